@@ -1,5 +1,6 @@
 //! A developer's machine: our packages as people install them, the code of the manual's pages, and programs that are kept running.
 
+use std::ffi::OsStr;
 use std::fs::{self, File};
 use std::net::TcpStream;
 use std::path::{Path, PathBuf};
@@ -41,6 +42,24 @@ fn run(command: &mut Command) -> Result<()> {
     Ok(())
 }
 
+/// Makes an environment for Python in `folder`, installs packages there, and returns its program. None: this machine
+/// cannot make one.
+pub fn python_with<P: AsRef<OsStr>>(folder: &Path, packages: &[P]) -> Result<Option<PathBuf>> {
+    let succeeds = |command: &mut Command| command.output().is_ok_and(|done| done.status.success());
+    let python = folder.join("bin/python");
+    // A pip of its own takes longer to make than everything else.
+    let is_shared = succeeds(Command::new("python3").args(["-m", "pip", "--version"]));
+    let own_pip = if is_shared { &["--without-pip"][..] } else { &[] };
+    if !succeeds(Command::new("python3").args(["-m", "venv"]).args(own_pip).arg(folder)) {
+        return Ok(None);
+    }
+    let program = if is_shared { Path::new("python3") } else { &python };
+    // Most of what is installed is never imported, so nothing is compiled before.
+    let install = ["install", "--quiet", "--no-compile"];
+    run(Command::new(program).args(["-m", "pip", "--python"]).arg(&python).args(install).args(packages))?;
+    Ok(Some(python))
+}
+
 impl Project {
     /// With Node, our packages, and `more` of npm's. None: this machine has no npm.
     pub fn with_node(more: &[&str]) -> Result<Option<Self>> {
@@ -56,8 +75,9 @@ impl Project {
             let from = repository().join("client").join(package);
             fs::create_dir_all(&copy)?;
             run(Command::new("cp").arg("-r").args(["src", "package.json", "README.md"]).arg(&copy).current_dir(&from))?;
-            run(Command::new("npm").args(["pack", "--ignore-scripts", "--pack-destination", ".."]).current_dir(&copy))?;
         }
+        let packages = NODE_PACKAGES.map(|package| format!("./{package}"));
+        run(Command::new("npm").args(["pack", "--ignore-scripts"]).args(packages).current_dir(&packed))?;
         for entry in fs::read_dir(&packed)? {
             files.extend(Some(entry?.path()).filter(|path| path.extension().is_some_and(|end| end == "tgz")));
         }
@@ -71,14 +91,10 @@ impl Project {
     /// With Python, our package, and `more` of PyPI's. None: this machine cannot make an environment for it.
     pub fn with_python(more: &[&str]) -> Result<Option<Self>> {
         let dir = tempfile::tempdir()?;
-        let environment = dir.path().join("environment");
-        let made = Command::new("python3").args(["-m", "venv"]).arg(&environment).output();
-        if !made.is_ok_and(|made| made.status.success()) {
-            return Ok(None);
-        }
-        let package = repository().join("client/python");
-        run(Command::new(environment.join("bin/pip")).args(["install", "--quiet"]).arg(package).args(more))?;
-        Ok(Some(Self { dir, program: environment.join("bin/python") }))
+        let package = repository().join("client/python").display().to_string();
+        let packages = [&[package.as_str()], more].concat();
+        let program = python_with(&dir.path().join("environment"), &packages)?;
+        Ok(program.map(|program| Self { dir, program }))
     }
 
     pub fn path(&self) -> &Path {

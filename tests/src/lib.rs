@@ -28,7 +28,7 @@ use chat::ids::{AppId, DeviceId, NodeId, UserId};
 use chat::wire::Credentials;
 use node::admin::IncidentInfo;
 use node::auth::signer::TokenSigner;
-use node::local::LocalCluster;
+use node::local::{LocalCluster, PollPauses};
 use tempfile::TempDir;
 
 use crate::raw::Raw;
@@ -36,8 +36,6 @@ use crate::waiting::WaitingReads;
 
 /// No condition may take longer.
 pub const DEADLINE: Duration = Duration::from_secs(180);
-/// Between two looks at a condition.
-const POLL: Duration = Duration::from_millis(20);
 
 /// A running cluster in a temporary directory; its processes end with it.
 pub struct TestStage {
@@ -168,6 +166,7 @@ impl TestStage {
     /// Waits until all running nodes that hold a shard have applied the same there, and their state digests are equal.
     pub async fn equal_digests(&mut self) -> Result<()> {
         let started = Instant::now();
+        let mut pauses = PollPauses::default();
         loop {
             let mut all = Vec::new();
             for node in self.cluster.nodes() {
@@ -180,7 +179,7 @@ impl TestStage {
                 return Ok(());
             }
             ensure!(started.elapsed() < DEADLINE, "replicas differ: {all:?}");
-            tokio::time::sleep(POLL).await;
+            pauses.pause().await;
         }
     }
 }
@@ -192,7 +191,7 @@ pub async fn has_incident(stage: &TestStage, rule: &str) -> Result<bool> {
 
 /// Between two steps of what goes on for as long as a test lasts, such as somebody who writes: without it that takes the whole machine.
 pub async fn breath() {
-    tokio::time::sleep(Duration::from_millis(10)).await;
+    tokio::time::sleep(Duration::from_millis(30)).await;
 }
 
 /// How many times as much as in a usual run a journey has of everything: `JOURNEY_SCALE`, 1 unless it is set.
@@ -211,9 +210,10 @@ where
     F: AsyncFnMut() -> Result<bool>,
 {
     let started = Instant::now();
+    let mut pauses = PollPauses::default();
     while !condition().await? {
         ensure!(started.elapsed() < DEADLINE, "not in time: {what}");
-        tokio::time::sleep(POLL).await;
+        pauses.pause().await;
     }
     Ok(())
 }

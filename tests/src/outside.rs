@@ -16,7 +16,7 @@ use tokio_rustls::TlsAcceptor;
 
 use crate::until;
 
-/// aiosmtpd, over TLS from the first byte on, keeping what it gets in a directory. Ends with this.
+/// aiosmtpd, keeping what it gets in a directory. Ends with this.
 pub struct MailServer {
     pub port: u16,
     dir: PathBuf,
@@ -36,16 +36,25 @@ pub fn free_port() -> Result<u16> {
 }
 
 impl MailServer {
-    /// None: this machine has none.
+    /// With TLS from the first byte on. None: this machine has none.
     pub async fn start(port: u16, dir: &Path, certificate: &Path, key: &Path) -> Result<Option<Self>> {
+        Self::encrypted(["--smtpscert", "--smtpskey"], port, dir, [certificate, key]).await
+    }
+
+    /// With STARTTLS, without which it takes nothing.
+    pub async fn with_starttls(port: u16, dir: &Path, certificate: &Path, key: &Path) -> Result<Option<Self>> {
+        Self::encrypted(["--tlscert", "--tlskey"], port, dir, [certificate, key]).await
+    }
+
+    async fn encrypted(options: [&str; 2], port: u16, dir: &Path, files: [&Path; 2]) -> Result<Option<Self>> {
         let Some(python) = python() else { return Ok(None) };
         let mails = dir.join("mails");
         let process = Command::new(python)
             .args(["-m", "aiosmtpd", "-n", "-c", "aiosmtpd.handlers.Mailbox", "-l", &format!("127.0.0.1:{port}")])
-            .arg("--smtpscert")
-            .arg(certificate)
-            .arg("--smtpskey")
-            .arg(key)
+            .arg(options[0])
+            .arg(files[0])
+            .arg(options[1])
+            .arg(files[1])
             .arg(&mails)
             .stdin(Stdio::null())
             .stdout(Stdio::null())
@@ -195,7 +204,7 @@ impl HookReceiver {
         };
         let head_text = String::from_utf8(request[..head].to_vec())?;
         let mut call = HookCall { head: head_text, connection, ..HookCall::default() };
-        let length: usize = call.header("content-length").parse()?;
+        let length: usize = call.header("content-length").parse().unwrap_or(0);
         while request.len() < head + length {
             ensure!(stream.read_buf(&mut request).await? > 0, "the request is cut short");
         }
@@ -226,6 +235,12 @@ impl HookReceiver {
 
     fn taking(&self) -> Result<MutexGuard<'_, Taking>> {
         self.taking.lock().map_err(|_| anyhow::anyhow!("a test failed"))
+    }
+
+    /// Settings with which nodes call it: as a webhook, and as a push service that browsers name.
+    pub fn settings(&self) -> String {
+        let port = self.port;
+        format!("\n[notify]\nprivate = [\"127.0.0.0/8\"]\n\n[outbound]\npush_services = [\"127.0.0.1:{port}\"]\n")
     }
 
     /// What it took.

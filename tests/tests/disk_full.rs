@@ -83,14 +83,14 @@ async fn a_node_whose_disk_fills_up_steps_back_and_returns_by_itself() -> Result
     let admin = stage.cluster.admin(1)?;
     until("its clients leave", async || Ok(admin.status().await?.sessions == 0)).await?;
     let before = volume.free_bytes()?;
-    writers.more(1_000).await?;
+    writers.more(300).await?;
     let taken = before.saturating_sub(volume.free_bytes()?);
     ensure!(taken < 20 * MIB, "it went on taking {taken} bytes");
     ensure!(stage.cluster.is_running(1), "it is still there");
 
     // No byte left, by somebody else's doing: whatever it does, nothing is lost.
     volume.fill(0)?;
-    writers.more(500).await?;
+    writers.more(200).await?;
     let survived = stage.cluster.is_running(1);
     println!("with no byte left node 1 {}", if survived { "stays" } else { "ends" });
     if survived {

@@ -17,7 +17,7 @@ use tests::attachments::{
 use tests::cli::done;
 use tests::files::BadLine;
 use tests::http::HttpBackend;
-use tests::{TestStage, app, until};
+use tests::{TestStage, app, sized, until};
 use tokio::task::JoinSet;
 use uuid::Uuid;
 
@@ -25,14 +25,15 @@ const OFTEN: &str = "\n[retention]\nsweep_every = \"200ms\"\n";
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_file_arrives_once_over_a_line_that_is_cut_while_nodes_die() -> Result<()> {
-    const SIZE: usize = 100 * 1024 * 1024;
-    const CUTS: u64 = 20;
+    // One cut in five MiB.
+    let cuts_wanted = sized(8, 20) as u64;
+    let size = cuts_wanted as usize * 5 * 1024 * 1024;
     // Before anybody is there: it takes a while, and who says nothing meanwhile is sent away.
-    let content = content(SIZE, 7);
+    let content = content(size, 7);
     let mut stage = TestStage::start(3, 2).await?;
     let mut alice = stage.logged_in("alice", "phone", 1).await?;
     stage.logged_in("bob", "desk", 3).await?;
-    let url = place(&mut alice, SIZE).await?;
+    let url = place(&mut alice, size).await?;
     let mut passed = 0;
     let mut cuts = 0;
     let mut node = 1;
@@ -45,24 +46,24 @@ async fn a_file_arrives_once_over_a_line_that_is_cut_while_nodes_die() -> Result
             Ok(answer.is_ok())
         })
         .await?;
-        if told == SIZE as u64 {
+        if told == size as u64 {
             break;
         }
-        let line = BadLine::start(files.address, SIZE as u64 / CUTS).await?;
+        let line = BadLine::start(files.address, size as u64 / cuts_wanted).await?;
         files.address = line.address;
         let answer = files.patch(&url, told, &content).await;
         passed += line.passed();
         cuts += u64::from(answer.is_err());
-        if cuts == 7 || cuts == 14 {
+        if cuts == cuts_wanted / 3 || cuts == 2 * cuts_wanted / 3 {
             // Without a warning. Its sender goes on at the next one.
             stage.cluster.kill(node)?;
             stage.cluster.start(node)?;
             node = node % 3 + 1;
         }
     }
-    ensure!(cuts >= CUTS, "{cuts} cuts");
+    ensure!(cuts >= cuts_wanted, "{cuts} cuts");
     // What was on its way at each cut, and what TLS and HTTP add.
-    let twice = passed as f64 / SIZE as f64 - 1.0;
+    let twice = passed as f64 / size as f64 - 1.0;
     ensure!(twice < 0.02, "{:.2} % came twice", twice * 100.0);
 
     stage.cluster.wait_all_ready(tests::DEADLINE).await?;

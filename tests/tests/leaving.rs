@@ -156,6 +156,7 @@ fn a_rolling_restart_under_load_loses_nothing() -> Result<()> {
     let load = Load { log_acks: true, ..load };
     let mut plan = RunPlan::new("failover", Shape::groups(6, 5, 2), load);
     plan.logins = plan.shape.users as usize;
+    plan.ends_with_failures = true;
     let measured = subject.run(&plan, Some(&rolling(3, 3, every, Duration::from_millis(500))), Progress::Silent);
     let described = subject.described();
     subject.stop(false, Progress::Silent);

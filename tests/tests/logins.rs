@@ -17,6 +17,7 @@ use chat::errors::{CloseCode, ErrorCode};
 use chat::ids::{DeviceId, NodeId};
 use chat::wire::Credentials;
 use serde_json::{Value, json};
+use tests::developer::python_with;
 use tests::raw::Raw;
 use tests::{TestStage, closed, until, user};
 
@@ -140,12 +141,7 @@ const EXAMPLES: [Example; 3] = [
         needs: "python3",
         file: "token_of_carol.py",
         call: "print(chat_token('carol'))",
-        install: |dir| {
-            let python = dir.join("python");
-            run(Command::new("python3").args(["-m", "venv"]).arg(&python))?;
-            run(Command::new(python.join("bin/pip")).args(["install", "--quiet", "pyjwt[crypto]"]))?;
-            Ok(python.join("bin/python"))
-        },
+        install: |dir| python_with(&dir.join("python"), &["pyjwt[crypto]"])?.context("an environment for Python"),
     },
     Example {
         language: "php",

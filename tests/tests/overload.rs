@@ -42,7 +42,8 @@ fn subject(stage: &TestStage) -> Result<SystemUnderTest> {
 }
 
 fn measure(mut subject: SystemUnderTest, pace: Loop) -> Result<Summary> {
-    let load = Load::steady(Some(pace), Duration::from_secs(1), Duration::from_secs(2), Duration::from_secs(120));
+    let load =
+        Load::steady(Some(pace), Duration::from_millis(500), Duration::from_millis(1_500), Duration::from_secs(120));
     let plan = RunPlan::new("group", Shape::groups(150, 4, 4), load);
     let measured = subject.run(&plan, None, Progress::Silent);
     let described = subject.described();

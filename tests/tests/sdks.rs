@@ -6,6 +6,7 @@ use std::process::{Command, Stdio};
 
 use anyhow::{Context, Result, ensure};
 use node::local::find_binary;
+use tests::developer::python_with;
 
 /// Runs its arguments where no interface comes or goes: a browser gives up what it is loading then, and other tests make networks.
 const OWN_NETWORK: &str = r#"ip link set lo up && ip link add eth0 type veth peer name eth1 && ip addr add 192.0.2.1/24 dev eth0 &&
@@ -72,13 +73,12 @@ fn the_python_package_does_what_it_promises() -> Result<()> {
     }
     let python = client().join("python");
     let environment = tempfile::tempdir()?;
-    let folder = environment.path().to_str().context("a path is text")?;
-    if let Err(why) = run(&python, "python3", &["-m", "venv", folder]) {
-        println!("SKIPPED Python package: no environment can be made: {why:#}");
+    let package = format!("{}[check]", python.display());
+    if python_with(environment.path(), &["--editable", &package])?.is_none() {
+        println!("SKIPPED Python package: no environment can be made");
         return Ok(());
     }
     let tool = |name: &str| environment.path().join("bin").join(name);
-    run(&python, tool("pip"), &["install", "--quiet", "--editable", ".[check]"])?;
     run(&python, tool("ruff"), &["check"])?;
     run(&python, tool("ruff"), &["format", "--check"])?;
     run(&python, tool("mypy"), &[])?;

@@ -40,6 +40,7 @@ fn nodes_that_listen_to_one_that_fails_miss_nothing_and_hear_nothing_twice() -> 
     let load = Load { log_acks: true, ..load };
     let mut plan = RunPlan::new("failover", Shape::groups(8, 10, 2), load);
     plan.logins = plan.shape.users as usize;
+    plan.ends_with_failures = true;
     let measured = subject.run(&plan, Some(&failures()), Progress::Silent);
     let described = subject.described();
     subject.stop(false, Progress::Silent);

@@ -6,13 +6,15 @@ use std::time::Duration;
 
 use chat::ids::{NodeId, ShardId};
 
-use super::MeasuredLoad;
 use super::watch::{Conductor, ConductorContext, TimeFromWindow};
+use super::{MeasuredLoad, RunPlan};
 use crate::spawn::{SpawnError, Spawned};
 use crate::summary::MarkKind;
 use node::admin::{AdminClient, NodeStatus};
 use tokio::runtime::Handle;
 
+/// The load that all nodes have after the last failure, in seconds, if it ends then.
+const AFTER_LAST_S: f64 = 2.0;
 /// Time limit for a node's response.
 const ANSWER_WITHIN: Duration = Duration::from_millis(300);
 
@@ -99,6 +101,9 @@ pub(super) struct FailoverRun<'a> {
     shards: Vec<ShardId>,
     /// The end of the measured window. There are no failures after it.
     until_s: f64,
+    ends_with_failures: bool,
+    /// The time when the last failed node was back.
+    all_back_s: Option<f64>,
     done: usize,
     down: Option<FailedNode>,
     pub(super) killed: Vec<KilledNode>,
@@ -112,13 +117,23 @@ impl<'a> FailoverRun<'a> {
         runtime: Handle,
         kills: Kills,
         shards: Vec<ShardId>,
-        until: Duration,
+        plan: &RunPlan,
     ) -> Self {
         let admins = spawned.nodes().into_iter().zip(admins).collect();
-        let until_s = until.as_secs_f64();
-        let killed = Vec::new();
-        let troubles = Vec::new();
-        Self { spawned, admins, runtime, kills, shards, until_s, done: 0, down: None, killed, errors: troubles }
+        Self {
+            spawned,
+            admins,
+            runtime,
+            kills,
+            shards,
+            until_s: plan.load.measured.as_secs_f64(),
+            ends_with_failures: plan.ends_with_failures,
+            all_back_s: None,
+            done: 0,
+            down: None,
+            killed: Vec::new(),
+            errors: Vec::new(),
+        }
     }
 
     fn status(&self) -> Option<NodeStatus> {
@@ -193,6 +208,12 @@ impl Conductor for FailoverRun<'_> {
         if let Err(trouble) = self.revive(at_s, scene) {
             self.errors.push(trouble);
             self.down = None;
+        }
+        if self.ends_with_failures && self.done == self.kills.len() && self.down.is_none() {
+            let all_back_s = *self.all_back_s.get_or_insert(at_s);
+            if at_s >= all_back_s + AFTER_LAST_S {
+                scene.engine.enough();
+            }
         }
         let Some(kill) = self.kills.get(self.done).copied().filter(|kill| at_s >= kill.at.as_secs_f64()) else {
             return;

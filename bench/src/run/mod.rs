@@ -69,6 +69,9 @@ pub struct RunPlan {
     pub setup_within: Duration,
     /// Number of newest events of each group to read back from every node at the end.
     pub read_back: usize,
+    /// With failures: the measured window ends soon after the last failed node is back.
+    #[serde(default)]
+    pub ends_with_failures: bool,
 }
 
 impl RunPlan {
@@ -87,6 +90,7 @@ impl RunPlan {
             silent: 0,
             setup_within: Duration::from_secs(180),
             read_back: 400,
+            ends_with_failures: false,
             shape,
         }
     }

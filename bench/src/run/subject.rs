@@ -182,9 +182,8 @@ fn failover(
 ) -> Result<MeasuredLoad, RunError> {
     let handle = cluster.runtime.handle().clone();
     let admins = cluster.options.admins.clone();
-    let until = plan.load.measured;
     let conduct =
-        |shards: &[ShardId]| Ok(FailoverRun::new(spawned, admins, handle, kills.clone(), shards.to_vec(), until));
+        |shards: &[ShardId]| Ok(FailoverRun::new(spawned, admins, handle, kills.clone(), shards.to_vec(), plan));
     let (mut measured, conductor, shards) = campanile::run(cluster, plan, conduct, progress)?;
     failover::record(&mut measured, &conductor.killed, conductor.errors, &shards, kills.len());
     Ok(measured)

@@ -13,12 +13,14 @@
 //! # Ok(()) }
 //! ```
 
+mod pauses;
 mod ports;
 mod process;
 mod refusals;
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
+use std::sync::OnceLock;
 use std::time::{Duration, Instant};
 
 use chat::ids::NodeId;
@@ -33,11 +35,9 @@ use crate::run::init::join::{JoinOptions, join};
 use crate::run::init::{self, ClusterLayout, InitError, InitOptions, MAIN_APP};
 use process::NodeProcess;
 
+pub use pauses::PollPauses;
 pub use process::find_binary;
 pub use refusals::{LoggedRefusal, RefusalLog};
-
-/// Interval of checks while waiting for a condition.
-const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 #[derive(Debug, thiserror::Error)]
 pub enum LocalError {
@@ -79,6 +79,8 @@ pub struct LocalCluster {
     configs: BTreeMap<NodeId, NodeConfig>,
     running: BTreeMap<NodeId, NodeProcess>,
     ca_pem: Vec<u8>,
+    /// Made for the first request.
+    admin_client: OnceLock<AdminClient>,
     app_key_pem: String,
     admin_token: String,
     binary: Option<PathBuf>,
@@ -118,6 +120,7 @@ impl LocalCluster {
         }
         Ok(Self {
             ca_pem: read(&layout.ca())?.into_bytes(),
+            admin_client: OnceLock::new(),
             // The key belongs on the app's servers, and may have been moved there.
             app_key_pem: match layout.app_key(MAIN_APP) {
                 path if path.exists() => read(&path)?,
@@ -147,8 +150,16 @@ impl LocalCluster {
             Some(port) => port,
             None => Self::free_port(1)? + 10,
         };
-        let options =
-            JoinOptions { dir: dir.clone(), host, name: None, port, zone: zone.to_owned(), token, config: None };
+        let options = JoinOptions {
+            dir: dir.clone(),
+            host,
+            bind: None,
+            name: None,
+            port,
+            zone: zone.to_owned(),
+            token,
+            config: None,
+        };
         let joined = join(&options).await.map_err(|error| LocalError::Join(error.to_string()))?;
         let node_dir = self.layout.node_dir(joined.node);
         std::fs::rename(&dir, &node_dir).map_err(|source| LocalError::Read { path: node_dir, source })?;
@@ -221,7 +232,12 @@ impl LocalCluster {
     }
 
     pub fn admin(&self, node: NodeId) -> Result<AdminClient, LocalError> {
-        Ok(AdminClient::new(&self.admin_url(node)?, &self.ca_pem, &self.admin_token)?)
+        let url = self.admin_url(node)?;
+        if let Some(client) = self.admin_client.get() {
+            return Ok(client.for_node(&url)?);
+        }
+        let client = AdminClient::new(&url, &self.ca_pem, &self.admin_token)?;
+        Ok(self.admin_client.get_or_init(|| client).for_node(&url)?)
     }
 
     /// The file with a node's standard output and error.
@@ -269,6 +285,7 @@ impl LocalCluster {
     pub async fn wait_ready(&mut self, node: NodeId, timeout: Duration) -> Result<(), LocalError> {
         let admin = self.admin(node)?;
         let start = Instant::now();
+        let mut pauses = PollPauses::default();
         loop {
             let log = self.log(node);
             let process = self.running.get_mut(&node).ok_or(LocalError::NotRunning { node })?;
@@ -283,7 +300,7 @@ impl LocalCluster {
             if start.elapsed() >= timeout {
                 return Err(LocalError::NotReady { node, waited: start.elapsed(), why });
             }
-            tokio::time::sleep(POLL_INTERVAL).await;
+            pauses.pause().await;
         }
     }
 

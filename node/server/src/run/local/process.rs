@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::time::Instant;
 
-use super::POLL_INTERVAL;
+use super::pauses::PollPauses;
 
 const BINARY: &str = "campanile";
 /// Bytes of a log that are shown if a node ended early.
@@ -63,11 +63,12 @@ impl NodeProcess {
 
     /// Waits for the end, and kills the process at the deadline. Returns true if it ended by itself.
     pub(super) async fn wait(mut self, deadline: Instant) -> bool {
+        let mut pauses = PollPauses::default();
         while self.ended().is_none() {
             if Instant::now() >= deadline {
                 return false;
             }
-            tokio::time::sleep(POLL_INTERVAL).await;
+            pauses.pause().await;
         }
         true
     }
