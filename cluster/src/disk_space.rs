@@ -12,7 +12,6 @@ use chat::ids::ShardId;
 use serde::{Deserialize, Serialize};
 
 use crate::peer::message::PeerRequest;
-use crate::proposal::ProposeError;
 
 /// The free space on a node's disk, the most first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default, Serialize, Deserialize)]
@@ -56,17 +55,12 @@ impl DiskSpaceGauge {
         }
     }
 
-    /// Refuses writes of users without enough space. Commands that the cluster needs, or that may free space, are
-    /// accepted.
-    pub(crate) fn admit(&self, command: &Command) -> Result<(), ProposeError> {
-        match command {
-            Command::Conversation { .. } | Command::FromBackend { .. } | Command::User { .. }
-                if !self.disk_space().may_lead() =>
-            {
-                Err(ProposeError::Overloaded)
-            }
-            _ => Ok(()),
-        }
+    /// Returns whether there is space for the command. Without enough, writes of users are refused. Commands that the
+    /// cluster needs, or that may free space, are accepted.
+    pub(crate) fn admits(&self, command: &Command) -> bool {
+        let is_of_users =
+            matches!(command, Command::Conversation { .. } | Command::FromBackend { .. } | Command::User { .. });
+        !is_of_users || self.disk_space().may_lead()
     }
 
     /// Returns whether a peer's request may be served.
@@ -110,9 +104,9 @@ mod tests {
         for room in [DiskSpace::Ample, DiskSpace::Low, DiskSpace::Tight, DiskSpace::Full] {
             gauge.set(room);
             assert_eq!(gauge.disk_space(), room);
-            seen.push((gauge.admit(&write).is_ok(), gauge.accepts(&append(3, 1))));
+            seen.push((gauge.admits(&write), gauge.accepts(&append(3, 1))));
             assert!(gauge.accepts(&append(3, 0)) && gauge.accepts(&append(0, 1)));
-            assert!(gauge.admit(&Command::OutboxDelivered { through: 1 }).is_ok());
+            assert!(gauge.admits(&Command::OutboxDelivered { through: 1 }));
         }
         assert_eq!(seen, [(true, true), (true, true), (false, true), (false, false)]);
     }

@@ -66,6 +66,7 @@ pub use maintenance::scrub::{ScrubProgress, Scrubbing};
 pub use maintenance::verify::{Compared, Comparison};
 pub use membership::placement::{NodeShare, PlacementPlan, PlannedMove, PlannedNode};
 pub use peer::connection::CallError;
+pub use peer::facts::CertificateFacts;
 pub use peer::hello::{PROTOCOL_5, Versions};
 pub use peer::rejected::{PeerRefusal, RejectedPeer};
 pub use peer::tls::{LiveCertificate, PeerTls};

@@ -1,8 +1,8 @@
 //! Proposes commands, and translates errors into codes for the caller.
 
-use chat::command::{Command, Outcome};
+use chat::command::{Command, Outcome, UserCommand};
 use chat::errors::ErrorCode;
-use chat::ids::ShardId;
+use chat::ids::{AppId, ShardId, UserId};
 
 use crate::{Cluster, ProposeError};
 
@@ -10,6 +10,7 @@ use crate::{Cluster, ProposeError};
 pub fn code_of(error: &ProposeError) -> ErrorCode {
     match error {
         ProposeError::Overloaded => ErrorCode::Overloaded,
+        ProposeError::NoSpace => ErrorCode::StorageFull,
         ProposeError::NotLeader { .. } | ProposeError::Unavailable => ErrorCode::Unavailable,
         ProposeError::Unknown => ErrorCode::OutcomeUnknown,
         ProposeError::Storage => ErrorCode::Internal,
@@ -23,4 +24,15 @@ pub async fn propose(cluster: &Cluster, shard: ShardId, command: Command) -> Res
         Outcome::Applied { duplicate, .. } => Ok(duplicate),
         Outcome::Rejected(code) => Err(code),
     }
+}
+
+/// Proposes a command about a user. Returns `true` if it changed nothing because it was already executed.
+pub async fn propose_for(
+    cluster: &Cluster,
+    app: &AppId,
+    user: &UserId,
+    command: UserCommand,
+) -> Result<bool, ErrorCode> {
+    let command = Command::User { app: app.clone(), user: user.clone(), command };
+    propose(cluster, cluster.home_shard(app, user), command).await
 }

@@ -17,6 +17,9 @@ pub enum ProposeError {
     NotLeader { leader: Option<NodeId> },
     #[error("too many commands wait for the shard")]
     Overloaded,
+    /// The disks of the nodes that could store it are full. The command was not executed.
+    #[error("the service cannot store anything now, because its disks are full")]
+    NoSpace,
     /// No leader or no majority within the deadline. The command was not executed.
     #[error("the shard has no leader, or the leader does not answer")]
     Unavailable,

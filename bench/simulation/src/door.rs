@@ -214,6 +214,7 @@ impl DoorRequest {
         let proposed = self.cluster.submit(shard, command).await.map_err(|error| match error {
             ProposeError::Unknown => ErrorCode::OutcomeUnknown,
             ProposeError::Overloaded => ErrorCode::Overloaded,
+            ProposeError::NoSpace => ErrorCode::StorageFull,
             ProposeError::Storage => ErrorCode::Internal,
             ProposeError::NotLeader { .. } | ProposeError::Unavailable => ErrorCode::Unavailable,
             ProposeError::NotSwitchedOn { .. } => ErrorCode::NotSwitchedOn,

@@ -32,5 +32,6 @@ mod session;
 pub use cluster_of_three::acked_apart;
 pub use faults::InjectedFaults;
 pub use outcome::SimulationResult;
+pub use sharded::lose_two_in_turn;
 pub use story::{ClusterKind, Options, simulate};
 pub use tokio::bug::Bug;

@@ -175,6 +175,7 @@ pub(crate) const HOUSEKEEPING: Housekeeping = Housekeeping {
     purge_every: Duration::from_millis(700),
     collect_every: Duration::from_millis(1_500),
     log_keep_entries: 100,
+    replace_after: Duration::from_secs(300),
 };
 
 impl NodeConfig {

@@ -3,7 +3,7 @@
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
-use simulation::{Bug, ClusterKind, Options, SimulationResult, acked_apart, simulate};
+use simulation::{Bug, ClusterKind, Options, SimulationResult, acked_apart, lose_two_in_turn, simulate};
 
 /// Number of seeds in a test run. Each takes a second or two without optimisations.
 const SEEDS: u64 = 6;
@@ -53,6 +53,11 @@ fn clusters_grow_and_shrink_and_everybody_sees_everything_once() {
     });
     assert!(backups.into_inner() > SHARDED_SEEDS, "hardly any backup was made");
     assert_eq!(simulate(1, sharded), simulate(1, sharded), "the same seed tells the same story");
+}
+
+#[test]
+fn two_of_five_nodes_that_die_in_turn_stop_nothing_and_get_work_when_they_return() {
+    assert_eq!(lose_two_in_turn(1), Vec::<String>::new());
 }
 
 #[test]

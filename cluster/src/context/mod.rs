@@ -6,6 +6,7 @@ pub(crate) mod leaving;
 pub(crate) mod reach;
 pub(crate) mod subscriptions;
 pub(crate) mod unresponsive;
+pub(crate) mod writable;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -13,8 +14,8 @@ use std::time::Duration;
 
 use chat::command::Command;
 use chat::ids::{NodeId, ShardId};
-use chat::limits;
 use chat::state::record::NodeState;
+use chat::{level, limits};
 use parking_lot::RwLock;
 use storage::Engine;
 use tokio::sync::{Notify, watch};
@@ -24,6 +25,7 @@ use self::held::HeldShards;
 use self::leaving::Leaving;
 use self::reach::PeerReach;
 use self::subscriptions::Subscriptions;
+use self::writable::AnnouncedShards;
 use crate::callbacks::PeerService;
 use crate::clock::Clock;
 use crate::consensus::copies::ShardCopies;
@@ -70,6 +72,7 @@ pub(crate) struct ClusterInner {
     pub(crate) peer_service: Arc<dyn PeerService>,
     pub(crate) leaving: Leaving,
     pub(crate) peer_reach: PeerReach,
+    pub(crate) announced_shards: AnnouncedShards,
     pub(crate) disk_space: DiskSpaceGauge,
     pub(crate) feature_levels: Arc<FeatureLevels>,
     pub(crate) rejected_peers: Arc<RejectedPeers>,
@@ -221,8 +224,23 @@ impl ClusterInner {
 
     pub(crate) async fn propose(&self, shard: ShardId, command: Command) -> Result<Proposed, ProposeError> {
         let replica = self.led_replica(shard)?;
-        self.disk_space.admit(&command)?;
+        self.check_space(&replica, &command)?;
         replica.proposer.propose(command).await
+    }
+
+    /// Refuses a command that this node has no space for.
+    pub(crate) fn check_space(&self, replica: &Replica, command: &Command) -> Result<(), ProposeError> {
+        if self.disk_space.admits(command) {
+            return Ok(());
+        }
+        // This node is about to hand over its leadership, if another one can lead.
+        let can_lead = |node: &NodeId| *node != self.node && self.connected(*node) && !self.leaving.contains(*node);
+        Err(match replica.members().voters.iter().any(can_lead) {
+            true => ProposeError::Unavailable,
+            // Earlier releases do not know the other error.
+            false if self.feature_levels.enabled() < level::STORAGE_FULL => ProposeError::Overloaded,
+            false => ProposeError::NoSpace,
+        })
     }
 
     pub(crate) async fn submit(&self, shard: ShardId, command: Command) -> Result<Proposed, ProposeError> {
@@ -296,9 +314,8 @@ pub(crate) fn check_response(answer: Result<Response, CallError>) -> Result<Resp
     match response {
         Response::Failed(PeerFailure::NotLeader { leader }) => Err(ProposeError::NotLeader { leader }),
         Response::Failed(PeerFailure::Overloaded) => Err(ProposeError::Overloaded),
-        Response::Failed(PeerFailure::Unavailable | PeerFailure::NoShard | PeerFailure::NoRoom) => {
-            Err(ProposeError::Unavailable)
-        }
+        Response::Failed(PeerFailure::NoRoom) => Err(ProposeError::NoSpace),
+        Response::Failed(PeerFailure::Unavailable | PeerFailure::NoShard) => Err(ProposeError::Unavailable),
         Response::Failed(PeerFailure::Unknown | PeerFailure::Fault(_)) => Err(ProposeError::Unknown),
         response => Ok(response),
     }

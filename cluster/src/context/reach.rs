@@ -15,6 +15,11 @@ impl PeerReach {
         self.0.lock().iter().map(|(node, reached)| (*node, reached.len())).collect()
     }
 
+    /// Returns whether any connected peer reaches the node.
+    pub(crate) fn contains(&self, node: NodeId) -> bool {
+        self.0.lock().iter().any(|(peer, reached)| *peer != node && reached.contains(&node))
+    }
+
     pub(crate) fn set(&self, peer: NodeId, reached: Option<BTreeSet<NodeId>>) {
         let mut all = self.0.lock();
         match reached {

@@ -28,7 +28,7 @@ pub(super) fn start_all(
     tokio::spawn(election::run(inner.clone(), inner.timing));
     peers::watch(inner);
     tokio::spawn(peers::run(inner.clone()));
-    tokio::spawn(placement::run(inner.clone()));
+    tokio::spawn(placement::run(inner.clone(), housekeeping.replace_after));
     tokio::spawn(balance::run(inner.clone()));
     tokio::spawn(verify::run(inner.clone()));
     tokio::spawn(key_hiding::run(inner.clone(), engine.clone()));

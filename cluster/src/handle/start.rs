@@ -21,6 +21,7 @@ use crate::context::held::HeldShards;
 use crate::context::leaving::Leaving;
 use crate::context::reach::PeerReach;
 use crate::context::subscriptions::Subscriptions;
+use crate::context::writable::AnnouncedShards;
 use crate::disk_space::DiskSpaceGauge;
 use crate::integrity::{Health, ShardView};
 use crate::level::FeatureLevels;
@@ -90,6 +91,7 @@ pub(super) async fn start(
         peer_service: service,
         leaving: Leaving::default(),
         peer_reach: PeerReach::default(),
+        announced_shards: AnnouncedShards::default(),
         disk_space: DiskSpaceGauge::default(),
         feature_levels: level.clone(),
         rejected_peers,

@@ -12,6 +12,7 @@ use crate::clock::status::ClockStatus;
 use crate::context::ClusterInner;
 use crate::integrity::Integrity;
 use crate::maintenance::scrub::ScrubProgress;
+use crate::membership::placement;
 use crate::replica::Replica;
 use crate::roster::ClusterMember;
 
@@ -24,6 +25,9 @@ pub struct ClusterStatus {
     pub level: u16,
     #[serde(default = "oldest")]
     pub supported: u16,
+    /// The number of copies of each shard, if there are enough nodes. 0 if the node does not report it.
+    #[serde(default)]
+    pub copies: u8,
     pub peers: Vec<PeerStatus>,
     pub shards: Vec<ShardStatus>,
     #[serde(default)]
@@ -47,6 +51,53 @@ impl ClusterStatus {
              node was down, add a running node to `members` in its configuration, and start it again",
             known.join(", ")
         ))
+    }
+}
+
+/// Number of shards that a message names at most.
+const NAMED_SHARDS: usize = 12;
+
+impl ClusterStatus {
+    fn stopped_shards(&self) -> impl Iterator<Item = &ShardStatus> {
+        self.shards.iter().filter(|shard| !shard.takes_writes)
+    }
+
+    /// Explains to an operator which shards take no writes, and why. `None` if all do.
+    pub fn stopped_writes(&self) -> Option<String> {
+        let stopped: Vec<String> = self.stopped_shards().map(|shard| shard.shard.to_string()).collect();
+        let count = stopped.len();
+        let names = match count {
+            0 => return None,
+            count if count == self.shards.len() => "no shard takes writes".to_owned(),
+            1 => format!("shard {} takes no writes", stopped[0]),
+            count => {
+                let rest = if count > NAMED_SHARDS { ", …" } else { "" };
+                let named = stopped[..count.min(NAMED_SHARDS)].join(", ");
+                format!("{count} of {} shards take no writes ({named}{rest})", self.shards.len())
+            }
+        };
+        let away = self.peers.iter().filter(|peer| !peer.connected).map(|peer| format!("node {}", peer.node));
+        let away: Vec<String> = away.collect();
+        let has_leaders = self.stopped_shards().all(|shard| shard.leader.is_some());
+        let cause = match (has_leaders, away.is_empty()) {
+            (true, _) => "disks are nearly full, or do not answer".to_owned(),
+            (false, true) => "a leader is being elected, or too few voters answer".to_owned(),
+            (false, false) => format!("too few voters are reached; away: {}", away.join(", ")),
+        };
+        Some(format!("{names}: {cause}"))
+    }
+
+    /// Returns whether this node can write hardly anything: it reaches no majority of the nodes, or most shards take no
+    /// writes. A few shards without writes are no reason to send clients elsewhere, because all nodes see the same.
+    pub fn is_mostly_stopped(&self) -> bool {
+        let leads_nowhere = |shard: &ShardStatus| shard.shard == ShardId::META && shard.leader.is_none();
+        self.shards.iter().any(leads_nowhere) || self.stopped_shards().count() * 2 > self.shards.len()
+    }
+
+    /// The number of copies that each shard has with the present number of nodes.
+    pub fn present_copies(&self) -> usize {
+        let active = self.peers.iter().filter(|peer| peer.state == state(NodeState::Active)).count();
+        placement::copies(usize::from(self.copies), active)
     }
 }
 
@@ -86,7 +137,11 @@ pub struct PeerStatus {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ShardStatus {
     pub shard: ShardId,
+    /// The leader, if a majority answers it.
     pub leader: Option<NodeId>,
+    /// The shard has a leader that can store new entries. Earlier releases do not report it.
+    #[serde(default = "yes")]
+    pub takes_writes: bool,
     /// This node has a replica. Otherwise the figures below come from other nodes.
     #[serde(default = "yes")]
     pub held: bool,
@@ -158,6 +213,7 @@ pub(super) fn cluster_status(inner: &ClusterInner, scrub: ScrubProgress) -> Clus
         node: inner.node,
         level: inner.feature_levels.enabled(),
         supported: inner.member_table().supported(),
+        copies: inner.member_table().roster.map_or(0, |roster| roster.replicas),
         peers: peers(inner),
         shards: (0..=inner.shards).map(ShardId).map(|id| shard_status(inner, id)).collect(),
         scrub,
@@ -191,9 +247,11 @@ fn shard_status(inner: &ClusterInner, shard: ShardId) -> ShardStatus {
 
 fn remote_status(inner: &ClusterInner, shard: ShardId) -> ShardStatus {
     let visible_index = inner.min_read_index(shard);
+    let leader = inner.active_leader(shard);
     ShardStatus {
         shard,
-        leader: inner.leader(shard),
+        leader: leader.map(|leader| leader.node),
+        takes_writes: leader.is_some_and(|leader| leader.takes_writes),
         held: false,
         voters: {
             let mut voters = inner.voters(shard);
@@ -216,9 +274,11 @@ fn remote_status(inner: &ClusterInner, shard: ShardId) -> ShardStatus {
 fn local_status(inner: &ClusterInner, replica: &Replica) -> ShardStatus {
     let members = replica.members();
     let metrics = replica.raft.metrics().borrow_watched().clone();
+    let leader = inner.active_leader(replica.shard);
     ShardStatus {
         shard: replica.shard,
-        leader: metrics.current_leader,
+        leader: leader.map(|leader| leader.node),
+        takes_writes: leader.is_some_and(|leader| leader.takes_writes),
         held: true,
         learners: members.members.difference(&members.voters).copied().collect(),
         voters: members.voters.into_iter().collect(),
@@ -231,5 +291,71 @@ fn local_status(inner: &ClusterInner, replica: &Replica) -> ShardStatus {
         integrity: replica.health.integrity(),
         purged: replica.log.bounds().purged.map_or(0, |position| position.index),
         snapshots: replica.health.snapshots.load(Ordering::Relaxed),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Each shard has its leader, and takes writes or not.
+    fn status(shards: &[(Option<NodeId>, bool)], away: &[NodeId]) -> ClusterStatus {
+        let shard = |(id, (leader, takes_writes)): (u16, &(Option<NodeId>, bool))| ShardStatus {
+            shard: ShardId(id),
+            leader: *leader,
+            takes_writes: *takes_writes,
+            held: true,
+            voters: Vec::new(),
+            learners: Vec::new(),
+            preferred: None,
+            term: 1,
+            last: 1,
+            applied: 1,
+            failed: None,
+            diverged: None,
+            integrity: Integrity::default(),
+            purged: 0,
+            snapshots: 0,
+        };
+        let peer = |node| {
+            let state = state(NodeState::Active).to_owned();
+            PeerStatus { node, connected: !away.contains(&node), state, ..PeerStatus::default() }
+        };
+        ClusterStatus {
+            cluster: "c".to_owned(),
+            node: 1,
+            level: 6,
+            supported: 6,
+            copies: 3,
+            peers: (1..=5).map(peer).collect(),
+            shards: (0..).zip(shards).map(shard).collect(),
+            scrub: ScrubProgress::default(),
+            clock: ClockStatus::default(),
+        }
+    }
+
+    #[test]
+    fn shards_without_writes_are_named_with_the_nodes_that_are_away() {
+        let good = (Some(1), true);
+        let dead = (None, false);
+        let few = status(&[good, dead, good, dead, good], &[4, 5]);
+        let expected = "2 of 5 shards take no writes (1, 3): too few voters are reached; away: node 4, node 5";
+        assert_eq!((few.stopped_writes().as_deref(), few.is_mostly_stopped()), (Some(expected), false));
+        let all = status(&[dead, dead], &[2, 3, 4]);
+        assert!(all.stopped_writes().unwrap().starts_with("no shard takes writes: ") && all.is_mostly_stopped());
+        assert!(status(&[dead, good, good], &[]).is_mostly_stopped(), "no majority of the nodes");
+        let full = status(&[good, (Some(2), false), good], &[]).stopped_writes().unwrap();
+        assert!(full.starts_with("shard 1 takes no writes: disks"), "{full}");
+        assert_eq!(status(&[good, good], &[5]).stopped_writes(), None);
+    }
+
+    #[test]
+    fn copies_are_limited_by_the_nodes() {
+        let copies = |wanted, nodes: usize| {
+            let mut status = status(&[], &[]);
+            status.peers.truncate(nodes);
+            ClusterStatus { copies: wanted, ..status }.present_copies()
+        };
+        assert_eq!((copies(3, 5), copies(5, 5), copies(5, 4), copies(3, 1)), (3, 5, 3, 1));
     }
 }

@@ -33,7 +33,7 @@ impl Cluster {
         reply: ProposeReply,
     ) -> Result<(), ProposeError> {
         let replica = self.inner.led_replica(shard)?;
-        self.inner.disk_space.admit(&command)?;
+        self.inner.check_space(&replica, &command)?;
         replica.proposer.propose_then(Some(fence), command, reply)
     }
 

@@ -1,5 +1,6 @@
 //! Intervals of the tasks that limit the size of the log and the database: [`super::retention`] deletes messages,
-//! [`super::log_purge`] purges the log, and [`super::log_gc`] removes log records without kept messages.
+//! [`super::log_purge`] purges the log, and [`super::log_gc`] removes log records without kept messages. And the time
+//! after which a missing node is replaced.
 
 use std::time::Duration;
 
@@ -15,6 +16,8 @@ pub struct Housekeeping {
     /// Number of log entries that a shard keeps for a member that is away. A member that lacks more gets a copy of the
     /// state.
     pub log_keep_entries: u64,
+    /// A node that nobody has reached for this long gives its votes to other nodes.
+    pub replace_after: Duration,
 }
 
 impl Default for Housekeeping {
@@ -24,6 +27,7 @@ impl Default for Housekeeping {
             purge_every: Duration::from_secs(30),
             collect_every: Duration::from_secs(900),
             log_keep_entries: 100_000,
+            replace_after: Duration::from_secs(300),
         }
     }
 }

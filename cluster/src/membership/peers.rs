@@ -54,6 +54,7 @@ async fn watch_connection(inner: Arc<ClusterInner>, peer: NodeId, connection: Pe
             return;
         }
         inner.member_changes.send_replace(());
+        inner.announced_shards.forget(peer);
         inner.peer_service.lost(peer);
         inner.subscriptions.source_lost.notify_one();
     }

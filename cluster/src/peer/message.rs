@@ -74,6 +74,16 @@ pub(crate) enum StreamMessage {
     Positions(Vec<StreamPosition>),
     /// The sender leads these shards in these terms.
     Leads(Vec<(ShardId, u64)>),
+    /// The sender leads these shards and no others. Replaces [`Self::Leads`] since [`super::hello::PROTOCOL_6`].
+    Led(Vec<LedShard>),
+}
+
+/// A shard whose leader is answered by a majority.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct LedShard {
+    pub(crate) shard: ShardId,
+    pub(crate) term: u64,
+    pub(crate) takes_writes: bool,
 }
 
 /// Those events of a log entry to which the receiver has subscribed.
@@ -419,6 +429,7 @@ mod tests {
         let shard = ShardId(3);
         let position = StreamPosition { shard, epoch: 1, number: 2, through: 4 };
         let leave = PeerRequest::Leave { shard };
+        let led = LedShard { shard, term: 5, takes_writes: true };
         let messages = [
             (ConnectionMessage::Request { id: 7, request: leave }, &[0, 7, 20, 3][..]),
             (ConnectionMessage::Request { id: 7, request: PeerRequest::Loads }, &[0, 7, 22]),
@@ -427,6 +438,7 @@ mod tests {
             (ConnectionMessage::PeerMessage(Bytes::from_static(b"a")), &[2, 1, b'a']),
             (ConnectionMessage::Quiet(vec![(shard, 5)]), &[3, 1, 3, 5]),
             (ConnectionMessage::Stream(StreamMessage::Positions(vec![position])), &[4, 1, 1, 3, 1, 2, 4]),
+            (ConnectionMessage::Stream(StreamMessage::Led(vec![led])), &[4, 3, 1, 3, 5, 1]),
             (ConnectionMessage::respond(7, response, Some(9)), &[5, 7, 9, 8]),
         ];
         for (message, bytes) in messages {

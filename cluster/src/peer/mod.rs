@@ -4,6 +4,7 @@
 use std::time::Duration;
 
 pub(crate) mod connection;
+pub(crate) mod facts;
 mod frame;
 mod half_open;
 pub(crate) mod hello;

@@ -13,6 +13,7 @@ use rustls_pki_types::{CertificateDer, PrivateKeyDer, ServerName};
 use x509_parser::extensions::GeneralName;
 use x509_parser::prelude::FromDer;
 
+use super::facts::CertificateFacts;
 use super::trust::{LiveAuthorities, PeerClientVerifier, PeerServerVerifier, PeerTlsError};
 
 /// This node's certificate, and the authorities that sign it and those of all peers.
@@ -32,15 +33,9 @@ impl LiveCertificate {
         Ok(Arc::new(Self(RwLock::new(Arc::new(certified_key(chain, key)?)))))
     }
 
-    /// Takes effect with the next handshake. If the certificate and the key do not match, the old ones stay.
-    pub fn replace(
-        &self,
-        chain: Vec<CertificateDer<'static>>,
-        key: PrivateKeyDer<'static>,
-    ) -> Result<(), rustls::Error> {
-        let certified = Arc::new(certified_key(chain, key)?);
-        *self.0.write() = certified;
-        Ok(())
+    /// Takes the certificate and the key of another one, from the next handshake on.
+    pub fn replace_with(&self, next: &Self) {
+        *self.0.write() = next.get();
     }
 
     /// The time from which the certificate is valid, in Unix seconds. 0 if it cannot be read.
@@ -51,11 +46,12 @@ impl LiveCertificate {
     /// The earliest expiry in the certificate chain, in Unix seconds. `None` if it cannot be read.
     pub fn ends_s(&self) -> Option<i64> {
         let certified = self.get();
-        let ends = |certificate: &CertificateDer<'_>| {
-            let (_, parsed) = x509_parser::certificate::X509Certificate::from_der(certificate).ok()?;
-            Some(parsed.validity().not_after.timestamp())
-        };
-        certified.cert.iter().filter_map(ends).min()
+        certified.cert.iter().filter_map(CertificateFacts::read).map(|facts| facts.ends_s).min()
+    }
+
+    /// What the first certificate of the chain says, which is the server's own. `None` if it cannot be read.
+    pub fn facts(&self) -> Option<CertificateFacts> {
+        CertificateFacts::read(self.get().cert.first()?)
     }
 
     fn get(&self) -> Arc<CertifiedKey> {

@@ -12,6 +12,8 @@ use rustls::server::danger::{ClientCertVerified, ClientCertVerifier};
 use rustls::{DigitallySignedStruct, DistinguishedName, Error, RootCertStore, SignatureScheme};
 use rustls_pki_types::{CertificateDer, ServerName, UnixTime};
 
+use super::facts::CertificateFacts;
+
 /// The reason why the authorities, or the node's own certificate, cannot be used.
 #[derive(Debug, thiserror::Error)]
 pub enum PeerTlsError {
@@ -73,6 +75,16 @@ impl LiveAuthorities {
             self.removals.fetch_add(1, Ordering::AcqRel);
         }
         Ok(true)
+    }
+
+    /// The end of the newest authority, which signs from now on, in Unix seconds. `None` if it cannot be read.
+    pub fn ends_s(&self) -> Option<i64> {
+        Some(CertificateFacts::read(self.get().certificates.first()?)?.ends_s)
+    }
+
+    /// The number of authorities. Two while one takes the place of the other.
+    pub fn count(&self) -> usize {
+        self.get().certificates.len()
     }
 
     /// Changes when an authority is removed.

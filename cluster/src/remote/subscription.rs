@@ -11,6 +11,7 @@ use crate::context::subscriptions::{SubscribedShard, SubscriptionUpdate};
 use crate::context::{ClusterInner, check_response};
 use crate::peer::PEER_TIMEOUT;
 use crate::peer::connection::PeerConnection;
+use crate::peer::hello::PROTOCOL_6;
 use crate::peer::message::{PeerRequest, Response, StreamMessage, StreamPosition, StreamedEntry};
 use crate::proposal::ProposeError;
 use crate::remote::serve::visible_index;
@@ -169,6 +170,11 @@ impl ClusterInner {
                 led.into_iter().for_each(|(shard, term)| self.subscriptions.on_leader(shard, term, from));
                 true
             }
+            StreamMessage::Led(led) => {
+                led.iter().for_each(|led| self.subscriptions.on_leader(led.shard, led.term, from));
+                self.announced_shards.set(from, led);
+                true
+            }
         };
         if !is_complete {
             self.subscriptions.source_lost.notify_one();
@@ -227,18 +233,18 @@ pub(crate) async fn run(inner: Arc<ClusterInner>) {
             _ = ticker.tick() => true,
             () = inner.subscriptions.source_lost.notified() => false,
         };
+        checks = checks.wrapping_add(u32::from(ticked));
+        if ticked && checks.is_multiple_of(CHECKS_PER_ANNOUNCEMENT) {
+            announce(&inner, &inner.peers.all());
+        }
         if !inner.event_streams.is_needed() {
             continue;
         }
-        checks = checks.wrapping_add(u32::from(ticked));
         for shard in (1..=inner.shards).map(ShardId).filter(|shard| !inner.event_streams.reads_locally(*shard)) {
             check_source(&inner, shard, ticked && checks.is_multiple_of(CHECKS_PER_CLEANUP));
         }
         if ticked && checks.is_multiple_of(CHECKS_PER_POSITIONS) {
             send_positions(&inner);
-        }
-        if ticked && checks.is_multiple_of(CHECKS_PER_ANNOUNCEMENT) {
-            announce(&inner, &inner.peers.all());
         }
     }
 }
@@ -277,19 +283,22 @@ fn send_positions(inner: &ClusterInner) {
     }
 }
 
-/// Announces to these peers which shards this node leads. Nodes without a replica have no other way to learn it.
+/// Announces to these peers which shards this node leads, and whether they take writes. A peer cannot learn that in
+/// another way: a leader that reaches it may not reach a majority.
 pub(crate) fn announce(inner: &ClusterInner, peers: &[PeerConnection]) {
-    if !inner.event_streams.is_needed() {
+    if peers.is_empty() {
         return;
     }
-    let replicas = inner.replicas();
-    let led_replicas =
-        replicas.iter().filter(|replica| replica.leader() == Some(inner.node) && !replica.has_handed_over());
-    let led: Vec<(ShardId, u64)> = led_replicas.map(|replica| (replica.shard, replica.term())).collect();
-    if !led.is_empty() {
-        for peer in peers {
-            // Best effort: announcements are repeated.
-            let _ = peer.send_stream_message(StreamMessage::Leads(led.clone()));
-        }
+    let led = inner.led_shards();
+    let terms: Vec<(ShardId, u64)> = led.iter().map(|led| (led.shard, led.term)).collect();
+    let for_old_releases = inner.event_streams.is_needed() && !terms.is_empty();
+    for peer in peers {
+        let message = match peer.hello().version {
+            Some(PROTOCOL_6..) => StreamMessage::Led(led.clone()),
+            _ if for_old_releases => StreamMessage::Leads(terms.clone()),
+            _ => continue,
+        };
+        // Best effort: announcements are repeated.
+        let _ = peer.send_stream_message(message);
     }
 }

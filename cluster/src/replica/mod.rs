@@ -1,6 +1,7 @@
 //! One shard's replica on this node: its Raft instance, its proposer and its state.
 
 pub(crate) mod ballot;
+mod commit_progress;
 pub(crate) mod leader_liveness;
 mod promise;
 #[cfg(test)]
@@ -25,6 +26,7 @@ use storage::{Engine, LogPosition, LogStore, StateStore};
 use tokio::sync::{Notify, watch};
 use tokio::time::{Instant, timeout};
 
+use self::commit_progress::CommitProgress;
 use self::leader_liveness::LeaderLiveness;
 use self::promise::Promises;
 use self::traffic::Traffic;
@@ -76,6 +78,7 @@ pub(crate) struct Replica {
     pub(crate) log_repair: Arc<LogRepair>,
     pub(crate) leader_liveness: LeaderLiveness,
     pub(crate) traffic: Arc<Traffic>,
+    pub(crate) commit_progress: CommitProgress,
     /// The term in which this node transferred its leadership.
     handed_over_term: AtomicU64,
 }
@@ -218,6 +221,7 @@ impl Replica {
             log_repair,
             leader_liveness: LeaderLiveness::default(),
             traffic,
+            commit_progress: CommitProgress::default(),
             handed_over_term: AtomicU64::new(0),
         })
     }

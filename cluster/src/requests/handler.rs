@@ -239,6 +239,7 @@ impl From<ProposeError> for PeerFailure {
         match error {
             ProposeError::NotLeader { leader } => Self::NotLeader { leader },
             ProposeError::Overloaded => Self::Overloaded,
+            ProposeError::NoSpace => Self::NoRoom,
             // The caller knows the new level already, and this node is about to learn it.
             ProposeError::NotSwitchedOn { .. } => Self::Unavailable,
             ProposeError::Unavailable | ProposeError::Storage => Self::Unavailable,

@@ -60,6 +60,30 @@ tests:
               description: Only 1 of the nodes can be reached. No message can be stored until a majority runs.
               runbook: docs/operate/alerts.md#campanilemajoritydown
 
+  - name: two of five nodes die at once, one shard loses its majority, and the disks of another one are full
+    interval: 1m
+    input_series:
+      - { series: 'up{job="campanile", instance="a"}', values: '1x10' }
+      - { series: 'up{job="campanile", instance="b"}', values: '1x10' }
+      - { series: 'up{job="campanile", instance="c"}', values: '1x10' }
+      - { series: 'up{job="campanile", instance="d"}', values: '1 0x10' }
+      - { series: 'up{job="campanile", instance="e"}', values: '1 0x10' }
+      - { series: 'campanile_ready{job="campanile", instance="a"}', values: '1x10' }
+      - { series: 'campanile_shard_has_leader{job="campanile", instance="a", shard="1"}', values: '1 0x10' }
+      - { series: 'campanile_shard_has_leader{job="campanile", instance="b", shard="1"}', values: '1 0x10' }
+      - { series: 'campanile_shard_takes_writes{job="campanile", instance="a", shard="1"}', values: '1 0x10' }
+      - { series: 'campanile_shard_has_leader{job="campanile", instance="a", shard="2"}', values: '1x10' }
+      - { series: 'campanile_shard_takes_writes{job="campanile", instance="a", shard="2"}', values: '1 0x10' }
+      - { series: 'campanile_shard_has_leader{job="campanile", instance="a", shard="3"}', values: '0x10' }
+      - { series: 'campanile_shard_has_leader{job="campanile", instance="b", shard="3"}', values: '1x10' }
+      - { series: 'campanile_shard_takes_writes{job="campanile", instance="b", shard="3"}', values: '1x10' }
+    promql_expr_test:
+      - eval_time: 3m
+        expr: count by (alertname, severity, shard) (ALERTS{alertstate="firing"})
+        exp_samples:
+          - { labels: '{alertname="CampanileNoLeader", severity="critical", shard="1"}', value: 1 }
+          - { labels: '{alertname="CampanileNoWrites", severity="critical", shard="2"}', value: 1 }
+
   - name: the only node of a cluster dies; other clusters and other programs are left out
     interval: 1m
     input_series:
@@ -186,25 +210,35 @@ tests:
           - { labels: '{alertname="CampanileDiskHangs", instance="b"}', value: 1 }
           - { labels: '{alertname="CampanileStorageFailed", instance="c"}', value: 1 }
 
-  - name: a cluster whose backups ended, one that never had any, and a new one
+  - name: a cluster whose backups ended, one that never had any, one without its files, and a new one
     interval: 1m
     input_series:
       - { series: 'campanile_uptime_seconds{job="campanile", instance="a"}', values: '900000+60x30' }
       - { series: 'campanile_uptime_seconds{job="campanile-test", instance="b"}', values: '900000+60x30' }
       - { series: 'campanile_uptime_seconds{job="campanile-new", instance="d"}', values: '0+60x30' }
+      - { series: 'campanile_uptime_seconds{job="campanile-texts", instance="e"}', values: '900000+60x30' }
       # The tests begin at Unix time 0. Node c made the newer backup, but not of shard 2.
       - { series: 'campanile_backup_timestamp_seconds{job="campanile", instance="a", shard="1"}', values: '-180000x30' }
       - { series: 'campanile_backup_timestamp_seconds{job="campanile", instance="a", shard="2"}', values: '-172000x30' }
       - { series: 'campanile_backup_timestamp_seconds{job="campanile", instance="c", shard="1"}', values: '-600x30' }
+      - { series: 'campanile_backup_part_timestamp_seconds{job="campanile", instance="a", part="files"}', values: '-600x30' }
+      - { series: 'campanile_backup_part_timestamp_seconds{job="campanile", instance="a", part="keys"}', values: '-600x30' }
+      - { series: 'campanile_backup_timestamp_seconds{job="campanile-texts", instance="e", shard="1"}', values: '-600x30' }
+      - { series: 'campanile_backup_part_timestamp_seconds{job="campanile-texts", instance="e", part="messages"}', values: '-600x30' }
+      - { series: 'campanile_backup_part_timestamp_seconds{job="campanile-texts", instance="e", part="keys"}', values: '-172000x30' }
     promql_expr_test:
       - eval_time: 15m
         expr: count by (alertname, job) (ALERTS{alertstate="firing"})
-        exp_samples: [{ labels: '{alertname="CampanileBackupMissing", job="campanile-test"}', value: 1 }]
+        exp_samples:
+          - { labels: '{alertname="CampanileBackupMissing", job="campanile-test"}', value: 1 }
+          - { labels: '{alertname="CampanileBackupMissing", job="campanile-texts"}', value: 1 }
       - eval_time: 30m
         expr: count by (alertname, job) (ALERTS{alertstate="firing"})
         exp_samples:
           - { labels: '{alertname="CampanileBackupOld", job="campanile"}', value: 1 }
+          - { labels: '{alertname="CampanileBackupOld", job="campanile-texts"}', value: 1 }
           - { labels: '{alertname="CampanileBackupMissing", job="campanile-test"}', value: 1 }
+          - { labels: '{alertname="CampanileBackupMissing", job="campanile-texts"}', value: 1 }
 
   - name: more load than a node can take, and less than one refusal in a hundred
     interval: 1m

@@ -74,8 +74,18 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: Shard {{ $labels.shard }} has no leader
-          description: No node knows a leader of the shard. Nothing can be written to its conversations.
+          description: Too few of its voters run, or reach each other. Nothing can be written to its conversations.
           runbook: docs/operate/alerts.md#campanilenoleader
+      - alert: CampanileNoWrites
+        expr: |
+          max by (job, shard) (campanile_shard_takes_writes) == 0
+            and max by (job, shard) (campanile_shard_has_leader) == 1
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: Shard {{ $labels.shard }} stores nothing
+          description: It has a leader, but the disks of its nodes are full or do not answer. Nothing can be written to its conversations.
+          runbook: docs/operate/alerts.md#campanilenowrites
       - alert: CampanileManyElections
         expr: max by (job, shard) (increase(campanile_shard_terms_total[30m])) > 10
         labels: { severity: warning }
@@ -178,20 +188,30 @@ groups:
           runbook: docs/operate/alerts.md#campanilefileslackcopies
 
       - alert: CampanileBackupOld
-        expr: time() - min by (job) (max by (job, shard) (campanile_backup_timestamp_seconds)) > 2 * 86400
+        # Each part that a restore needs: messages, files and keys. Earlier releases only count the copies of shards.
+        expr: |
+          time() - (
+            max by (job, part) (campanile_backup_part_timestamp_seconds{part!="settings"})
+            or label_replace(min by (job) (max by (job, shard) (campanile_backup_timestamp_seconds)), "part", "messages", "", "")
+          ) > 2 * 86400
         for: 10m
         labels: { severity: warning }
         annotations:
           summary: The newest backup of {{ $labels.job }} is too old
-          description: It was made {{ $value | humanizeDuration }} ago.
+          description: The last complete copy of its {{ $labels.part }} was made {{ $value | humanizeDuration }} ago.
           runbook: docs/operate/alerts.md#campanilebackupold
       - alert: CampanileBackupMissing
-        expr: max by (job) (campanile_uptime_seconds) > 2 * 86400 unless on (job) campanile_backup_timestamp_seconds
+        expr: |
+          max by (job) (campanile_uptime_seconds) > 2 * 86400
+          unless on (job) (
+            count by (job) (max by (job, part) (campanile_backup_part_timestamp_seconds{part=~"files|keys"})) == 2
+            and on (job) campanile_backup_timestamp_seconds
+          )
         for: 10m
         labels: { severity: warning }
         annotations:
-          summary: There is no backup of {{ $labels.job }}
-          description: No node has given its data to a backup, and the cluster has run for {{ $value | humanizeDuration }}.
+          summary: There is no complete backup of {{ $labels.job }}
+          description: Its messages, files or keys were never backed up, and it has run for {{ $value | humanizeDuration }}.
           runbook: docs/operate/alerts.md#campanilebackupmissing
 
   - name: campanile-load

@@ -29,6 +29,8 @@ const HOUSEKEEPING: Housekeeping = Housekeeping {
     purge_every: Duration::from_secs(2),
     collect_every: Duration::from_secs(3),
     log_keep_entries: 20,
+    // Less than the longest downtime, so that votes move while nodes are down, and while they return.
+    replace_after: Duration::from_millis(1_500),
 };
 
 /// A member of the cluster.
@@ -174,6 +176,24 @@ impl ShardedNodes {
         self.running.remove(member.config.id);
         member.is_known = false;
         member.node.kill(power_cut);
+    }
+
+    /// Ends a node, which stays away until [`Self::bring_back`].
+    pub(super) fn lose(&mut self, node: NodeId) {
+        self.restart_after(node, Duration::from_secs(86_400));
+    }
+
+    pub(super) fn bring_back(&mut self, node: NodeId) {
+        self.restart_after(node, Duration::ZERO);
+    }
+
+    fn restart_after(&mut self, node: NodeId, downtime: Duration) {
+        let Some(place) = self.members.iter().position(|member| member.config.id == node) else { return };
+        if self.members[place].back.is_none() {
+            self.kill(place, false);
+            self.faults.crashed(self.machine(place), false);
+        }
+        self.members[place].back = Some(Instant::now() + downtime);
     }
 
     /// Removes a node with all of its data.

@@ -4,12 +4,14 @@
 //! - `sessions`: users on any node. `readers`, `revocations`, `backend`, `backups`: other activity at the same time.
 //! - `files`: files of messages, on the nodes that should have them.
 //! - `changes`: random changes of the cluster. `judge`: checks the result.
+//! - `losses`: a simulation of its own, in which nodes die and stay away.
 
 mod backend;
 mod backups;
 mod changes;
 mod files;
 mod judge;
+mod losses;
 mod members;
 mod node;
 mod operator;
@@ -28,6 +30,7 @@ use tokio::machine::{Machine, Process};
 use tokio::time::Instant;
 
 use self::changes::NodeChanges;
+pub use self::losses::lose_two_in_turn;
 use self::members::ShardedNodes;
 use self::node::{NodeParts, RunningNodes};
 use crate::node::Ground;

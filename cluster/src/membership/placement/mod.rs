@@ -2,9 +2,11 @@
 //! replicas on the nodes that vote in it. The metadata shard stores the voters, and its leader maintains them:
 //!
 //! - [`plan`] calculates the target placement, with the shards' weights from [`weight`],
+//! - [`absence`] finds nodes that are gone for longer than a restart takes,
 //! - [`settle`] moves a shard to its target, on the shard's leader,
 //! - [`run`] calls both repeatedly, so that a new leader continues the work.
 
+mod absence;
 mod plan;
 mod preview;
 pub(crate) mod settle;
@@ -19,14 +21,17 @@ use chat::ids::{NodeId, ShardId};
 use chat::level;
 use chat::state::record::{NodeState, Roster};
 use futures_util::future::join_all;
-use tokio::time::{MissedTickBehavior, interval};
+use tokio::time::{Instant, MissedTickBehavior, interval};
 
+use self::absence::Absences;
+pub(crate) use self::plan::quorum_size as copies;
 use self::plan::{Candidate, Voters};
 pub use self::preview::{NodeShare, PlacementPlan, PlannedMove, PlannedNode};
 use self::settle::ShardTarget;
 use self::weight::Weights;
 use crate::context::ClusterInner;
 use crate::load::{ShardLoad, ShardLoads};
+use crate::maintenance::maintenance_slot;
 use crate::peer::PEER_TIMEOUT;
 use crate::peer::message::{PeerRequest, Response};
 use crate::proposal::ProposeError;
@@ -40,7 +45,7 @@ const MOVES_MAX: usize = 4;
 const CHANGES_MAX: usize = 16;
 
 /// Maintains the placement while this node leads the metadata shard.
-pub(crate) async fn run(inner: Arc<ClusterInner>) {
+pub(crate) async fn run(inner: Arc<ClusterInner>, replace_after: Duration) {
     let mut ticker = interval(CHECK_INTERVAL);
     ticker.set_missed_tick_behavior(MissedTickBehavior::Delay);
     let mut state = PlacementState::default();
@@ -49,7 +54,10 @@ pub(crate) async fn run(inner: Arc<ClusterInner>) {
         let leads = inner.replica(ShardId::META).is_some_and(|meta| meta.leader() == Some(inner.node));
         if !leads {
             state = PlacementState::default();
-        } else if let Err(error) = check_placement(&inner, &mut state).await {
+            continue;
+        }
+        update_absences(&inner, &mut state, replace_after);
+        if let Err(error) = check_placement(&inner, &mut state).await {
             tracing::debug!(%error, "placement check failed, will retry");
         }
     }
@@ -63,6 +71,32 @@ struct PlacementState {
     /// The weights of the shards when this node started to balance them. They stay the same until that is done, because
     /// balancing with changing weights might never end.
     weights: Option<Weights>,
+    absences: Absences,
+    /// Nodes whose votes go to others, because nobody has reached them for long.
+    away: BTreeSet<NodeId>,
+}
+
+/// Finds nodes that nobody has reached for `replace_after`.
+fn update_absences(inner: &ClusterInner, state: &mut PlacementState, replace_after: Duration) {
+    let active = inner.member_table().in_state(NodeState::Active);
+    let is_missing = |node: &NodeId| !inner.connected(*node) && !inner.peer_reach.contains(*node);
+    let missing = active.iter().copied().filter(is_missing).collect();
+    let mut away = state.absences.update(Instant::now(), &active, &missing, replace_after);
+    if !away.is_empty()
+        && let Some(turn) = maintenance_slot::holder(inner)
+        && turn.until_ms > inner.clock.now_ms()
+    {
+        // It compacts its database, which can take hours.
+        away.remove(&turn.node);
+    }
+    for node in away.difference(&state.away) {
+        tracing::warn!(
+            event = "node_away",
+            node,
+            "nobody reaches the node: its votes go to other nodes, if there are enough"
+        );
+    }
+    state.away = away;
 }
 
 /// One check: shards take their next step, nodes that have caught up or hold nothing any more are recorded as such, and
@@ -120,22 +154,36 @@ async fn begin_moves(
     roster: Roster,
     moving: usize,
 ) -> Result<(), ProposeError> {
+    if !roster.rebalance && state.absences.take_returned(Instant::now()) {
+        tracing::info!(
+            event = "node_returned",
+            "a node is back after a long time: it gets its share of the shards again"
+        );
+        return propose(inner, ClusterCommand::Rebalance { wanted: true, replicas: 0 }).await;
+    }
     let free_changes = CHANGES_MAX.saturating_sub(moving);
-    let placed = current_voters(inner);
-    if !roster.rebalance && !is_violated(inner, table, &placed) {
+    let mut placed = current_voters(inner);
+    // Without a majority no shard can change its voters. It would only use up the places of others.
+    let all_shards = placed.len();
+    placed.retain(|shard, _| inner.active_leader(*shard).is_some());
+    let nodes = candidates(inner, table, &state.away);
+    let replicas = replicas(table);
+    if !roster.rebalance && !placed.iter().any(|(shard, voters)| plan::is_violated(*shard, voters, &nodes, replicas)) {
         state.weights = None;
     } else if state.weights.is_none() {
         state.weights = Some(Weights::new(&loads(inner).await));
     }
     let planned = match &state.weights {
-        Some(weights) => plan_voters(inner, table, &placed, weights, roster.rebalance, free_changes.max(1)),
+        Some(weights) => plan::towards(&nodes, replicas, &placed, weights, roster.rebalance, free_changes.max(1)),
         None => placed.clone(),
     };
     let moves: Vec<(ShardId, Vec<NodeId>)> = planned
         .into_iter()
         .filter(|(shard, voters)| placed.get(shard) != Some(voters) || is_unplaced(table, *shard, voters))
         .collect();
-    if moves.is_empty() && moving == 0 && roster.rebalance {
+    // Nodes that restart get their share once they are back.
+    let is_complete = placed.len() == all_shards && nodes.iter().all(|node| node.is_connected || node.is_away);
+    if moves.is_empty() && moving == 0 && roster.rebalance && is_complete {
         return propose(inner, ClusterCommand::Rebalance { wanted: false, replicas: 0 }).await;
     }
     let mut copies = moving;
@@ -175,24 +223,6 @@ fn replicas(table: &MemberTable) -> usize {
     table.roster.map_or(1, |roster| usize::from(roster.replicas))
 }
 
-fn is_violated(inner: &ClusterInner, table: &MemberTable, placed: &Voters) -> bool {
-    let nodes = candidates(inner, table);
-    let replicas = replicas(table);
-    placed.iter().any(|(shard, voters)| plan::is_violated(*shard, voters, &nodes, replicas))
-}
-
-/// Plans the next changes of `placed`, limited to `steps`.
-fn plan_voters(
-    inner: &ClusterInner,
-    table: &MemberTable,
-    placed: &Voters,
-    weights: &Weights,
-    even: bool,
-    steps: usize,
-) -> Voters {
-    plan::towards(&candidates(inner, table), replicas(table), placed, weights, even, steps)
-}
-
 /// The load of all shards, as reported by the nodes with replicas.
 async fn loads(inner: &ClusterInner) -> ShardLoads {
     let mut loads = inner.local_loads();
@@ -214,13 +244,14 @@ async fn loads(inner: &ClusterInner) -> ShardLoads {
     loads
 }
 
-fn candidates(inner: &ClusterInner, table: &MemberTable) -> Vec<Candidate> {
+fn candidates(inner: &ClusterInner, table: &MemberTable, away: &BTreeSet<NodeId>) -> Vec<Candidate> {
     let active = table.members.iter().filter(|member| member.state == NodeState::Active);
     let active = active.filter(|member| !table.isolated.contains(&member.id));
     let candidate = |member: &ClusterMember| Candidate {
         id: member.id,
         zone: member.facts.zone.clone(),
         is_connected: inner.connected(member.id),
+        is_away: away.contains(&member.id),
     };
     active.map(candidate).collect()
 }
@@ -293,7 +324,8 @@ pub(crate) async fn preview(inner: &ClusterInner) -> PlacementPlan {
     let table = inner.member_table();
     let placed = current_voters(inner);
     let loads = loads(inner).await;
-    let planned = plan_voters(inner, &table, &placed, &Weights::new(&loads), true, usize::MAX);
+    let nodes = candidates(inner, &table, &BTreeSet::new());
+    let planned = plan::towards(&nodes, replicas(&table), &placed, &Weights::new(&loads), true, usize::MAX);
     let members = |shard| inner.members_of(shard).into_iter().collect();
     let held: BTreeMap<ShardId, BTreeSet<NodeId>> = placed.keys().map(|shard| (*shard, members(*shard))).collect();
     let has_places = table.uses_placement();

@@ -1,7 +1,7 @@
 //! Plans which nodes vote in which shard. A pure decision.
 //!
-//! Voters only move for a reason: a node that cannot vote, a wrong number of voters, a better distribution over failure
-//! zones, or, on request, a clearly uneven load ([`super::weight`]).
+//! Voters only move for a reason: a node that cannot vote or has been away for long, a wrong number of voters, a better
+//! distribution over failure zones, or, on request, a clearly uneven load ([`super::weight`]).
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -17,8 +17,10 @@ pub(crate) struct Candidate {
     pub(crate) id: NodeId,
     /// The failure zone. An empty name is a zone like any other.
     pub(crate) zone: String,
-    /// A new voter has to be connected, because it gets a copy first. A voter that is down stays one.
+    /// A new voter has to be connected, because it gets a copy first. A voter that is down stays one at first.
     pub(crate) is_connected: bool,
+    /// Nobody has reached the node for minutes ([`super::absence`]). It votes only where no other node can.
+    pub(crate) is_away: bool,
 }
 
 /// The voters of each shard, in the order in which they should lead.
@@ -37,10 +39,13 @@ pub(crate) fn voters_of(shard: ShardId, replicas: usize, nodes: usize) -> usize 
     quorum_size(if shard == ShardId::META { usize::from(META_REPLICAS) } else { replicas }, nodes)
 }
 
-/// Returns whether the shard must change, because of a node that cannot vote or a wrong number of voters.
+/// Returns whether the shard must change, because of a node that cannot vote or is away, or a wrong number of voters.
 pub(crate) fn is_violated(shard: ShardId, voters: &[NodeId], nodes: &[Candidate], replicas: usize) -> bool {
+    let can_replace = || nodes.iter().any(|node| node.is_connected && !voters.contains(&node.id));
+    // Nodes that are away count: the number of voters never falls because of a failure.
     voters.len() != voters_of(shard, replicas, nodes.len())
         || !voters.iter().all(|voter| nodes.iter().any(|node| node.id == *voter))
+        || nodes.iter().any(|node| node.is_away && voters.contains(&node.id)) && can_replace()
 }
 
 /// Plans the final state.
@@ -67,6 +72,7 @@ pub(crate) fn towards(
     let shards: Vec<ShardId> = current.keys().copied().collect();
     for shard in &shards {
         work.resize(*shard, voters_of(*shard, replicas, nodes.len()));
+        work.replace_absent(*shard);
     }
     if even {
         shards.iter().for_each(|shard| work.spread_over_zones(*shard));
@@ -174,12 +180,43 @@ impl<'a> PlanWork<'a> {
         }
     }
 
+    /// Gives the votes of nodes that are away to connected ones, as long as there are any without a vote.
+    fn replace_absent(&mut self, shard: ShardId) {
+        loop {
+            let is_away = |voter: &NodeId| self.nodes.iter().any(|node| node.id == *voter && node.is_away);
+            let Some(gone) = self.voters_in(shard).iter().copied().find(is_away) else { return };
+            let absent = self.connected().filter(|node| !self.voters_in(shard).contains(&node.id));
+            let best = absent.min_by_key(|node| {
+                let load = self.loads.get(&node.id).copied();
+                (self.zone_neighbours(shard, node.id, Some(gone)), load, node.id)
+            });
+            let Some(best) = best.map(|node| node.id) else { return };
+            // The new voter comes last, so that one with all the data leads.
+            let replace = |voters: &mut Vec<NodeId>| {
+                voters.retain(|voter| *voter != gone);
+                voters.push(best);
+            };
+            if !self.step(shard, replace) {
+                return;
+            }
+        }
+    }
+
+    /// The nodes that can get a copy now.
+    fn connected(&self) -> impl Iterator<Item = &'a Candidate> + use<'a> {
+        self.nodes.iter().filter(|node| node.is_connected)
+    }
+
+    fn is_connected(&self, id: NodeId) -> bool {
+        self.connected().any(|node| node.id == id)
+    }
+
     /// Moves voters that share a zone to zones without a voter.
     fn spread_over_zones(&mut self, shard: ShardId) {
         loop {
             let used: BTreeSet<&str> = self.voters_in(shard).iter().map(|node| self.zone(*node)).collect();
             let loads = &self.loads;
-            let unused = self.nodes.iter().filter(|node| !used.contains(node.zone.as_str()));
+            let unused = self.connected().filter(|node| !used.contains(node.zone.as_str()));
             let Some(to) = unused.min_by_key(|node| (loads.get(&node.id).copied(), node.id)) else { return };
             let crowded = self.voters_in(shard).iter().copied().enumerate();
             let crowded = crowded.filter(|(_, node)| self.zone_neighbours(shard, *node, None) > 0);
@@ -205,7 +242,7 @@ impl<'a> PlanWork<'a> {
         let mut busiest: Vec<(NodeId, u64)> = self.loads.iter().map(|(node, load)| (*node, *load)).collect();
         busiest.sort_by_key(|(node, load)| (Reverse(*load), *node));
         for (from, most) in &busiest {
-            for (to, least) in busiest.iter().rev() {
+            for (to, least) in busiest.iter().rev().filter(|(to, _)| self.is_connected(*to)) {
                 let apart = most.saturating_sub(*least);
                 if apart < self.weights.lightest + self.weights.margin() {
                     break;
@@ -241,7 +278,8 @@ impl<'a> PlanWork<'a> {
     fn next_leader(&self) -> Option<(ShardId, usize)> {
         let gain = |shard: ShardId, voters: &Vec<NodeId>| {
             let first = self.leads.get(voters.first()?)?;
-            let others = voters.iter().enumerate().filter_map(|(at, node)| Some((self.leads.get(node)?, at)));
+            let others = voters.iter().enumerate().filter(|(_, node)| self.is_connected(**node));
+            let others = others.filter_map(|(at, node)| Some((self.leads.get(node)?, at)));
             let (least, at) = others.min()?;
             let gain = self.weights.gain_of_leading(self.weights.of(shard).led, first.saturating_sub(*least))?;
             Some((gain, at))
@@ -259,8 +297,13 @@ mod tests {
     use super::*;
     use crate::load::{ShardLoad, ShardLoads};
 
+    fn candidate(id: NodeId, zone: &str) -> Candidate {
+        Candidate { id, zone: zone.to_owned(), is_connected: true, is_away: false }
+    }
+
     fn nodes(zones: &[(NodeId, &str)]) -> Vec<Candidate> {
-        zones.iter().map(|(id, zone)| Candidate { id: *id, zone: (*zone).to_owned(), is_connected: true }).collect()
+        let candidate = |(id, zone): &(NodeId, &str)| candidate(*id, zone);
+        zones.iter().map(candidate).collect()
     }
 
     fn shards(count: u16, voters: &[NodeId]) -> Voters {
@@ -295,6 +338,32 @@ mod tests {
         let placed = plan(&four, 3, &[(ShardId(1), vec![2, 4, 5]), (ShardId(2), vec![2, 3, 4])].into(), false);
         assert_eq!(placed[&ShardId(1)], [4, 5, 6], "node 3 is down");
         assert_eq!(placed[&ShardId(2)], [3, 4, 5], "and stays where it is");
+    }
+
+    #[test]
+    fn votes_of_a_node_that_is_away_go_to_living_ones_and_never_get_fewer() {
+        let mut five = nodes(&[(1, ""), (2, ""), (3, ""), (4, ""), (5, "")]);
+        let placed = plan(&five, 3, &shards(20, &[1, 2, 3]), true);
+        let lose = |nodes: &mut Vec<Candidate>, id: usize| {
+            nodes[id - 1].is_connected = false;
+            nodes[id - 1].is_away = true;
+        };
+        five[4].is_connected = false;
+        assert_eq!(plan(&five, 3, &placed, false), placed, "a restart moves nothing");
+        lose(&mut five, 5);
+        let four = plan(&five, 3, &placed, false);
+        lose(&mut five, 2);
+        let three = plan(&five, 3, &four, false);
+        for (shard, voters) in three.iter().filter(|(shard, _)| **shard != ShardId::META) {
+            assert!(four[shard].len() == 3 && !four[shard].contains(&5), "{shard}: {:?}", four[shard]);
+            assert_eq!(BTreeSet::from_iter(voters), BTreeSet::from([&1, &3, &4]), "{shard}");
+        }
+        assert_eq!(three[&ShardId::META].len(), 5, "there is nobody else");
+        lose(&mut five, 1);
+        assert_eq!(plan(&five, 3, &three, true), three, "and nobody is left for the third one's votes");
+        five.iter_mut().for_each(|node| *node = candidate(node.id, ""));
+        let back = plan(&five, 3, &three, true);
+        assert!((1..=5).all(|node| back.values().filter(|voters| voters.contains(&node)).count() > 10), "{back:?}");
     }
 
     #[test]
@@ -408,11 +477,16 @@ mod tests {
     }
 
     fn cluster() -> impl Strategy<Value = (Vec<Candidate>, usize, Voters)> {
-        let ids = prop::collection::btree_map(1..9u64, 0..4u8, 1..7);
+        // The second figure tells whether a node is there, down or away.
+        let ids = prop::collection::btree_map(1..9u64, (0..4u8, 0..8u8), 1..7);
         let voters = prop::collection::btree_set(1..9u64, 1..6);
         (ids, prop::sample::select(vec![1usize, 3, 5]), prop::collection::vec(voters, 1..20)).prop_map(
             |(ids, replicas, voters)| {
-                let candidate = |(id, zone): (_, u8)| Candidate { id, zone: zone.to_string(), is_connected: true };
+                let candidate = |(id, (zone, presence)): (_, (u8, u8))| Candidate {
+                    is_connected: presence < 6,
+                    is_away: presence == 7,
+                    ..candidate(id, &zone.to_string())
+                };
                 let nodes = ids.into_iter().map(candidate).collect();
                 let current =
                     (0..).zip(voters).map(|(shard, set)| (ShardId(shard), set.into_iter().collect())).collect();
@@ -476,7 +550,7 @@ mod tests {
 
         #[test]
         fn in_one_zone_nobody_votes_two_more_times_than_another((mut nodes, replicas, current) in cluster()) {
-            nodes.iter_mut().for_each(|node| node.zone.clear());
+            nodes.iter_mut().for_each(|node| *node = candidate(node.id, ""));
             let planned = plan(&nodes, replicas, &current, true);
             let alike = Weights::default();
             let work = PlanWork::new(&nodes, &planned, &alike, 0);
