@@ -117,6 +117,11 @@ pub fn is_playbook_step(by: &str) -> bool {
     by.starts_with(STEP_PREFIX)
 }
 
+/// The incident of the playbook step that is the initiator. None for people.
+pub fn incident_of_step(by: &str) -> Option<u64> {
+    by.strip_prefix(STEP_PREFIX)?.split_once(',')?.0.parse().ok()
+}
+
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum SecurityCommand {
     /// Begins a restriction for this duration. An existing one is extended if the new end is later.
@@ -223,6 +228,21 @@ impl Contained {
             | Self::NodeResting { .. }
             | Self::LogRaised { .. }
             | Self::StaffSuspended { .. } => None,
+        }
+    }
+
+    /// The user whose account is restricted. None for other restrictions.
+    pub fn user(&self) -> Option<&UserId> {
+        match self {
+            Self::AccountLocked { user, .. }
+            | Self::AccountMuted { user, .. }
+            | Self::AccountReadOnly { user, .. }
+            | Self::PasswordReset { user, .. }
+            | Self::AccountChallenged { user, .. }
+            | Self::AccountThrottled { user, .. }
+            | Self::UserKept { user, .. }
+            | Self::ExportsPaused { user: Some(user), .. } => Some(user),
+            _ => None,
         }
     }
 

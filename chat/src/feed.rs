@@ -2,10 +2,14 @@
 //! webhooks, and backends that poll. A consumer has a position in the feed, and one for each conversation in which it
 //! is behind. The events themselves are read from the conversations, in their current state. `state::feed` has the
 //! rules.
+//!
+//! The feed also has events of accounts, such as a changed password. A shard stores them for the users who have their home
+//! there, as long as the feed has their positions.
 
 use serde::{Deserialize, Serialize};
 
-use crate::ids::{ConversationId, KeyId};
+use crate::app::DELETED_USER;
+use crate::ids::{ConversationId, DeviceId, KeyId, UserId};
 use crate::limits;
 
 /// Commands for a feed, on the conversation's shard.
@@ -49,6 +53,43 @@ pub struct FeedItem {
     pub conversation: ConversationId,
     pub first: u64,
     pub last: u64,
+}
+
+/// Something that happened to a user's account. New variants go last.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub enum AccountEvent {
+    /// The device cannot log in until the user allows it again.
+    DeviceLoggedOut {
+        device: DeviceId,
+    },
+    DeviceAllowed {
+        device: DeviceId,
+    },
+    PasswordChanged,
+    Deactivated,
+    Activated,
+    /// The user's access has ended. The data is erased after a time in which the deletion can be cancelled.
+    DeletionRequested,
+    DeletionCancelled,
+    /// The service has no data of the user any more.
+    Erased,
+}
+
+/// The place of a user's account events in a feed, next to conversations. It has the form of a private conversation with
+/// an id that no account can have, so that consumers treat both in the same way. The seq of an account event is the number
+/// of its item.
+pub fn account_place(user: &UserId) -> ConversationId {
+    let nobody = UserId::new(DELETED_USER).expect("it is a valid id");
+    ConversationId::private(user.clone(), nobody)
+}
+
+/// The user whose account events have this place. None for conversations.
+pub fn account_at(place: &ConversationId) -> Option<&UserId> {
+    match place {
+        ConversationId::Private(first, second) if first.as_str() == DELETED_USER => Some(second),
+        ConversationId::Private(first, second) if second.as_str() == DELETED_USER => Some(first),
+        _ => None,
+    }
 }
 
 impl FeedCommand {

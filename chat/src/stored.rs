@@ -236,6 +236,13 @@ pub mod uses {
                 "reveals who talks with whom",
                 "sealed on the disk, visible only to the app",
             );
+    pub const ACCOUNT_FEED: Use =
+        new_use("telling the app's backend what happened to an account", "four days", "the user in the key", "")
+            .with_impact(
+                "contract: the app's backend protects the same user",
+                "reveals when a user lost a device or changed a password",
+                "sealed on the disk, visible only to the app",
+            );
     pub const CONSENT: Use = new_use("proving consent", "as long as the account", "the user in the key", "consents")
         .with_impact(
             "legal duty: consent must be provable",

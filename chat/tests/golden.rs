@@ -26,7 +26,7 @@ use chat::disclosure::DisclosureCommand;
 use chat::erasure::{Erased, ErasedCounts, ErasureStep};
 use chat::errors::ErrorCode;
 use chat::event::{BodyKind, Event, Forwarded, Life, Mentions, Relations, Role, SealedBody};
-use chat::feed::{Behind, FeedCommand, FeedItem, FeedPosition};
+use chat::feed::{AccountEvent, Behind, FeedCommand, FeedItem, FeedPosition};
 use chat::files::{FileFacts, NamedBy};
 use chat::filter::{FilterAction, FilterCommand, FilterRule};
 use chat::group::{GroupChange, GroupKind, GroupSettings, JoinMode, Rights, Visibility};
@@ -60,8 +60,8 @@ use chat::state::record::{
 use chat::state::record::{
     Agreement, AppFilter, AppInbox, ArchiveLink, Certificate, CertificateOpen, Consent, ConsentLine, Erasure,
     ErasureDue, FeedHead, FeedPage, GroupKey, HeldFromBackend, HeldMessage, MailedUser, MessageReport, Policies,
-    PublishedPolicy, PushRegistration, ReadsAll, RequestDue, RequestStep, RightRequest, SwitchedOff, Webhook,
-    WebhookSecret,
+    PublishedPolicy, PushRegistration, ReadsAll, RequestDue, RequestStep, RightRequest, StoredAccountEvent,
+    SwitchedOff, Webhook, WebhookSecret,
 };
 use chat::state::record::{
     AppDirectory, AppIds, AppMailAddresses, AppReceipts, AskedLogin, DevicePlace, FirstPassword, HiddenRead,
@@ -912,6 +912,8 @@ fn feeds_and_webhooks() {
     state("feed_head", FeedHead { oldest: 64, next: 70_000, since: 300, is_followed: true });
     state("feed_page", page);
     state("follower", position.clone());
+    let event = AccountEvent::DeviceLoggedOut { device: DeviceId::new("phone-1").unwrap() };
+    state("stored_account_event", StoredAccountEvent { time_ms: TIME_MS, event });
     let secret = || Bytes::from_static(b"sealed");
     let (url, events) = ("https://example.org/hook".to_owned(), vec!["message.*".to_owned()]);
     let secrets = vec![

@@ -3,10 +3,13 @@
 
 use anyhow::{Context, Result, ensure};
 use chat::errors::CloseCode;
+use chat::ids::KeyId;
+use node::webhooks::service::AddWebhook;
 use serde_json::{Value, json};
 use tests::cli::done;
 use tests::http::HttpBackend;
-use tests::{TestStage, until};
+use tests::outside::HookReceiver;
+use tests::{TestStage, app, until};
 
 use crate::passwords::{ask, login, password, stay};
 
@@ -24,6 +27,7 @@ async fn a_lost_phone_stays_out_and_its_owner_loses_nothing() -> Result<()> {
     let backend = HttpBackend::of(&stage, 1).await?;
     let alice = json!({"users": [{"user": "alice", "password": PASSWORD, "name": "Alise Smith"}]});
     backend.done("POST", "/v1/users/import", Some(alice)).await?;
+    let cursor = backend.done("GET", "/v1/events", None).await?["cursor"].clone();
     let (mut phone, on_phone) = login(&stage, 1, "phone", password("alice", PASSWORD)).await?;
     let (mut laptop, _) = login(&stage, 1, "laptop", password("alice", PASSWORD)).await?;
     until("both devices are listed", async || {
@@ -67,13 +71,31 @@ async fn a_lost_phone_stays_out_and_its_owner_loses_nothing() -> Result<()> {
     laptop.text(own.to_string()).await?;
     until("the laptop is logged out", async || Ok(laptop.hear().await.is_err())).await?;
     assert_eq!(login(&stage, 1, "laptop", password("alice", PASSWORD)).await?.1["type"], "hello");
+
+    // The app's backend was away, and asks for what happened to accounts. Others hear nothing of it.
+    backend.done("POST", "/v1/users/alice/password/reset", Some(json!({}))).await?;
+    let cursor = cursor.as_str().context("a cursor")?;
+    let told = backend.done("GET", &format!("/v1/events?after={cursor}&wait=5&types=device.*,user.*"), None).await?;
+    let told = told["events"].as_array().context("events")?;
+    let told: Vec<_> = told.iter().map(|event| [&event["type"], &event["data"]["device"]]).collect();
+    let expected = [["device.logged_out", "phone"], ["device.allowed", "phone"]].map(|event| event.map(Value::from));
+    let changed = [Value::from("user.password_changed"), Value::Null];
+    assert_eq!(told, [&expected[0], &expected[1], &changed].map(|event| [&event[0], &event[1]]));
+    let others = backend.done("GET", &format!("/v1/events?after={cursor}"), None).await?;
+    assert_eq!(others["events"], json!([]), "nobody who has not asked gets these events");
     Ok(())
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_office_keeps_a_lost_phone_out_for_a_user_who_calls() -> Result<()> {
-    let stage = TestStage::start(1, 1).await?;
+    let stage = TestStage::configured(1, 1, "\n[notify]\nprivate = [\"127.0.0.0/8\"]\n").await?;
     let config = stage.config_file(1);
+    // The app's backend refuses the first call, as while it starts.
+    let receiver = HookReceiver::plain(1).await?;
+    let url = format!("http://127.0.0.1:{}/", receiver.port);
+    let events = vec!["device.*".to_owned()];
+    let webhook = AddWebhook { id: KeyId::new("devices")?, url, events, texts: false, own_messages: false };
+    stage.cluster.admin(1)?.add_webhook(&app(), &webhook).await?;
     let (mut phone, _) = login(&stage, 1, "phone", json!({"token": stage.token("bob")?})).await?;
     let devices = async || done(&["user", "devices", "--config", &config, "bob"]).await;
     until("the phone is listed", async || Ok(devices().await?.contains("phone"))).await?;
@@ -89,5 +111,12 @@ async fn the_office_keeps_a_lost_phone_out_for_a_user_who_calls() -> Result<()> 
         let token = json!({"token": stage.token("bob")?});
         Ok(login(&stage, 1, "phone", token).await?.1["type"] == "hello")
     })
-    .await
+    .await?;
+    until("the app's backend knows", async || {
+        let kinds = receiver.calls().iter().map(|call| Ok(call.body()?["type"].clone())).collect::<Result<Vec<_>>>()?;
+        Ok(kinds == ["device.logged_out", "device.allowed"])
+    })
+    .await?;
+    assert_eq!(receiver.calls()[0].body()?["data"]["user"], "bob");
+    Ok(())
 }

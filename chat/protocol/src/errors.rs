@@ -212,6 +212,9 @@ catalogue! {
     DeviceLoggedOut = 1209, "device_logged_out", false, None;
     /// The new password is too short, too long, too common, or the same as before.
     WeakPassword = 1210, "weak_password", false, None;
+    // 15xx: the service
+    /// The service cannot store anything now, because its disks are full. Nothing was done.
+    StorageFull = 1506, "storage_full", true, None;
 }
 
 impl ErrorCode {
@@ -222,6 +225,7 @@ impl ErrorCode {
             Self::TooManyInFlight => Some(limits::WINDOW_RETRY_MS),
             Self::Unavailable => Some(limits::LEADER_RETRY_MS),
             Self::Overloaded | Self::RateLimited | Self::Internal => Some(limits::PAGES_RETRY_MS),
+            Self::StorageFull => Some(limits::STORAGE_FULL_RETRY_MS),
             Self::TokenNotYetValid => Some(limits::TOKEN_RETRY_S * 1_000),
             _ => None,
         }

@@ -380,6 +380,8 @@ pub const SHED_RETRY_MAX_MS: u64 = 10_000;
 /// flight.
 pub const FULL_RETRY_MS: u64 = 200;
 pub const LEADER_RETRY_MS: u64 = 500;
+/// The delay before a retry while the disks are full, in milliseconds. An operator has to free space first.
+pub const STORAGE_FULL_RETRY_MS: u64 = 15_000;
 pub const WINDOW_RETRY_MS: u64 = 100;
 /// Pages of history and lists that a node reads for clients at once; and the limit while one of its shards refuses new
 /// messages.
@@ -626,10 +628,11 @@ pub const NOTIFY_STEPS: usize = 32;
 pub const NOTIFY_AT_ONCE: usize = 8;
 /// Notices that a node retries for a day.
 pub const NOTIFY_LATE: usize = 1_000;
-/// Time limits for one mail, one webhook call and one step; and the shortest and longest pause between attempts. In
-/// milliseconds.
-pub const MAIL_DEADLINE_MS: u64 = 10_000;
-pub const WEBHOOK_DEADLINE_MS: u64 = 10_000;
+/// Time limits for a mail server to accept the recipient and the mail, for one webhook call and for one step; and the
+/// shortest and longest pause between attempts. In milliseconds.
+pub const MAIL_RECIPIENT_MS: u64 = 60_000;
+pub const MAIL_ANSWER_MS: u64 = 600_000;
+pub const WEBHOOK_DEADLINE_MS: u64 = 15_000;
 pub const NOTIFY_DEADLINE_MS: u64 = 50_000;
 pub const NOTIFY_RETRY_MS: u64 = 250;
 pub const NOTIFY_RETRY_MAX_MS: u64 = 8_000;

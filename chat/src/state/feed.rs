@@ -1,13 +1,15 @@
-//! Feeds of apps. Applying an entry records the positions of its events for apps with consumers ([`crate::feed`]).
+//! Feeds of apps. Applying an entry records the positions of its events, and the events of accounts, for apps with
+//! consumers ([`crate::feed`]).
 
 use crate::command::Outcome;
 use crate::errors::ErrorCode;
-use crate::feed::{FeedCommand, FeedItem, FeedPosition};
-use crate::ids::{AppId, KeyId};
+use crate::event::Committed;
+use crate::feed::{AccountEvent, FeedCommand, FeedItem, FeedPosition, account_at, account_place};
+use crate::ids::{AppId, KeyId, UserId};
 use crate::limits;
 use crate::state::key;
 use crate::state::overlay::{ApplyError, ApplyResult, Overlay, done, require};
-use crate::state::record::{FeedHead, FeedPage};
+use crate::state::record::{FeedHead, FeedPage, StoredAccountEvent};
 use crate::state::view::View;
 
 pub(crate) fn apply<V: View>(
@@ -26,22 +28,49 @@ pub(crate) fn apply<V: View>(
 /// Records the positions of the entry's events, after its last command.
 pub(crate) fn record_events<V: View>(overlay: &mut Overlay<'_, V>) -> ApplyResult<(), V> {
     for (app, items) in collect_items(overlay)? {
-        let head_key = key::feed_head(&app);
-        let mut head: FeedHead = overlay.load(&head_key)?.unwrap_or_default();
-        let mut number = head.next / FeedPage::ITEMS;
-        let mut page: FeedPage = overlay.load(&key::feed_page(&app, number))?.unwrap_or_default();
-        for item in items {
-            if head.next / FeedPage::ITEMS != number {
-                overlay.store(key::feed_page(&app, number), &page);
-                number += 1;
-                page = FeedPage::default();
-            }
-            page.push(&item, overlay.time_ms);
-            head.next += 1;
-        }
-        overlay.store(key::feed_page(&app, number), &page);
-        overlay.store(head_key, &head);
+        add_items(overlay, &app, items)?;
     }
+    for (app, user, event) in overlay.take_account_events() {
+        record_account_event(overlay, &app, user, event)?;
+    }
+    Ok(())
+}
+
+/// Adds items to the feed of an app with consumers.
+fn add_items<V: View>(overlay: &mut Overlay<'_, V>, app: &AppId, items: Vec<FeedItem>) -> ApplyResult<(), V> {
+    let head_key = key::feed_head(app);
+    let mut head: FeedHead = overlay.load(&head_key)?.unwrap_or_default();
+    let mut number = head.next / FeedPage::ITEMS;
+    let mut page: FeedPage = overlay.load(&key::feed_page(app, number))?.unwrap_or_default();
+    for item in items {
+        if head.next / FeedPage::ITEMS != number {
+            overlay.store(key::feed_page(app, number), &page);
+            number += 1;
+            page = FeedPage::default();
+        }
+        page.push(&item, overlay.time_ms);
+        head.next += 1;
+    }
+    overlay.store(key::feed_page(app, number), &page);
+    overlay.store(head_key, &head);
+    Ok(())
+}
+
+/// Stores the event and its position, if the app has consumers.
+fn record_account_event<V: View>(
+    overlay: &mut Overlay<'_, V>,
+    app: &AppId,
+    user: UserId,
+    event: AccountEvent,
+) -> ApplyResult<(), V> {
+    let Some(head) = overlay.load::<FeedHead>(&key::feed_head(app))?.filter(|head| head.is_followed) else {
+        return Ok(());
+    };
+    let time_ms = overlay.time_ms;
+    overlay.store(key::account_event(app, &user, head.next), &StoredAccountEvent { time_ms, event });
+    add_items(overlay, app, vec![FeedItem { conversation: account_place(&user), first: head.next, last: head.next }])?;
+    // Wakes the nodes that wait for the app's events.
+    overlay.emit(Committed::AccountChanged { app: app.clone(), user });
     Ok(())
 }
 
@@ -136,7 +165,13 @@ fn forget<V: View>(overlay: &mut Overlay<'_, V>, app: &AppId, below: u64) -> App
         return Ok(Outcome::Applied { seq: head.oldest, duplicate: true });
     }
     for page in first..end {
-        overlay.remove(key::feed_page(app, page));
+        let key = key::feed_page(app, page);
+        for item in overlay.load::<FeedPage>(&key)?.unwrap_or_default().items() {
+            if let Some(user) = account_at(&item.conversation) {
+                overlay.remove(key::account_event(app, user, item.first));
+            }
+        }
+        overlay.remove(key);
     }
     head.oldest = end * FeedPage::ITEMS;
     overlay.store(key::feed_head(app), &head);
@@ -145,11 +180,17 @@ fn forget<V: View>(overlay: &mut Overlay<'_, V>, app: &AppId, below: u64) -> App
 
 #[cfg(test)]
 mod tests {
+    use uuid::Uuid;
+
     use super::*;
-    use crate::command::Command;
-    use crate::ids::ConversationId;
+    use crate::command::{Command, UserCommand};
+    use crate::erasure::ErasureStep;
+    use crate::ids::{ConversationId, DeviceId};
+    use crate::login::LoginCommand;
+    use crate::privacy::{Right, RightCommand};
+    use crate::sealed::SealedText;
     use crate::state::query;
-    use crate::state::testing::{Shard, app, by, create, duplicate, group, ok, private, rejected, send};
+    use crate::state::testing::{Shard, app, by, create, duplicate, group, ok, private, rejected, send, user};
 
     fn act(shard: &mut Shard, command: FeedCommand) -> Outcome {
         shard.one(Command::Feed { app: app(), command })
@@ -225,6 +266,45 @@ mod tests {
         assert_eq!(feed(&shard, 0).first().map(|(number, ..)| *number), Some(192));
         shard.act("alice", &talk, send(999, "on"));
         assert_eq!(feed(&shard, 0).last().map(|(number, .., last)| (*number, *last)), Some((200, 201)));
+    }
+
+    #[test]
+    fn a_backend_learns_what_happens_to_accounts_until_the_user_is_erased_or_the_feed_forgets() {
+        let mut shard = Shard::upgraded();
+        let of = |command| Command::User { app: app(), user: user("alice"), command };
+        let login = |command| of(UserCommand::Login { command });
+        let phone = || DeviceId::new("phone").unwrap();
+        let log_out = || login(LoginCommand::LogOutDevice { device: phone() });
+        shard.one(of(UserCommand::CreateAccount { password: None }));
+        shard.one(login(LoginCommand::LogOutDevice { device: DeviceId::new("unheard").unwrap() }));
+        act(&mut shard, follow());
+        shard.entry(vec![log_out(), log_out(), login(LoginCommand::AllowDevice { device: phone() })]);
+        shard.one(of(UserCommand::SetPassword { password: Some(SealedText::new("new")) }));
+        let events = |shard: &Shard, from| {
+            let found = query::account_events(&shard.state, &app(), &user("alice"), from, 99).unwrap();
+            found.into_iter().map(|(number, stored)| (number, stored.event)).collect::<Vec<_>>()
+        };
+        let expected = [
+            (0, AccountEvent::DeviceLoggedOut { device: phone() }),
+            (1, AccountEvent::DeviceAllowed { device: phone() }),
+            (2, AccountEvent::PasswordChanged),
+        ];
+        assert_eq!((events(&shard, 0), events(&shard, 2)), (expected.to_vec(), expected[2..].to_vec()));
+        let place = account_place(&user("alice"));
+        assert_eq!(feed(&shard, 0), [0, 1, 2].map(|number| (number, place.clone(), number, number)));
+
+        let ask = RightCommand::Ask { id: Uuid::from_u128(1), right: Right::Deletion, verified: true };
+        shard.one(of(UserCommand::Right { command: ask }));
+        let steps = [ErasureStep::Begin, ErasureStep::Part { conversations: 0, messages: 0 }, ErasureStep::Remove];
+        for step in steps.into_iter().chain([ErasureStep::Remove, ErasureStep::End]) {
+            assert!(!matches!(shard.one(of(UserCommand::Erase { step })), Outcome::Rejected(_)), "{step:?}");
+        }
+        assert_eq!(events(&shard, 0), [(4, AccountEvent::Erased)], "nothing else is left of the user");
+        for n in 0..64 {
+            shard.act("bob", &private("bob", "carl"), send(n, "x"));
+        }
+        assert_eq!(act(&mut shard, FeedCommand::Forget { below: 64 }), ok(64));
+        assert!(events(&shard, 0).is_empty());
     }
 
     #[test]

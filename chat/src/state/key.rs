@@ -30,7 +30,9 @@ pub(crate) use app::{
 };
 pub(crate) use disclosure::{disclosure, disclosure_head, disclosures, parse_disclosure};
 pub(crate) use erasure::{certificate, certificate_open, certificates_open, erasure, erasure_due, erasures_due};
-pub(crate) use feed::{consumer, consumers, feed_head, feed_page, webhook, webhook_options, webhooks};
+pub(crate) use feed::{
+    account_event, account_events, consumer, consumers, feed_head, feed_page, webhook, webhook_options, webhooks,
+};
 pub(crate) use incident::{
     incident, incident_head, incident_line, incident_lines, incident_lowering, incident_open, incident_run,
     incident_runs, incidents,

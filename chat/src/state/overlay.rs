@@ -10,6 +10,7 @@ use bytes::Bytes;
 use crate::command::Outcome;
 use crate::errors::ErrorCode;
 use crate::event::{Committed, SequencedEvent};
+use crate::feed::AccountEvent;
 use crate::ids::{AppId, ClientMsgId, ConversationId, UserId};
 use crate::state::record::{Dedupe, DedupePage, IndexPage, Record, Slot};
 use crate::state::view::{Delta, View};
@@ -82,6 +83,8 @@ pub(crate) struct Overlay<'v, V> {
     /// Decoded pages of message ids, for the same reason.
     ids: BTreeMap<Bytes, Ids>,
     events: Vec<Committed>,
+    /// For the feeds of apps.
+    account_events: Vec<(AppId, UserId, AccountEvent)>,
     pub(crate) time_ms: u64,
     pub(crate) log_index: u64,
     /// The shard's feature level.
@@ -92,8 +95,9 @@ pub(crate) struct Overlay<'v, V> {
 
 impl<'v, V: View> Overlay<'v, V> {
     pub(crate) fn new(view: &'v V, log_index: u64, time_ms: u64) -> Self {
-        let (writes, pages, ids, events) = Default::default();
-        Self { view, writes, pages, ids, events, time_ms, log_index, level: crate::level::OLDEST, position: 0 }
+        let (writes, pages, ids, events, account_events) = Default::default();
+        let level = crate::level::OLDEST;
+        Self { view, writes, pages, ids, events, account_events, time_ms, log_index, level, position: 0 }
     }
 
     pub(crate) fn load<T: Record>(&self, key: &[u8]) -> ApplyResult<Option<T>, V> {
@@ -168,6 +172,18 @@ impl<'v, V: View> Overlay<'v, V> {
 
     pub(crate) fn emit(&mut self, event: Committed) {
         self.events.push(event);
+    }
+
+    /// Records something that happened to the account, for the app's backend.
+    pub(crate) fn tell_backend(&mut self, app: &AppId, user: &UserId, event: AccountEvent) {
+        if self.level >= crate::level::ACCOUNT_EVENTS {
+            self.account_events.push((app.clone(), user.clone(), event));
+        }
+    }
+
+    /// The account events of this entry. Nothing else takes them.
+    pub(crate) fn take_account_events(&mut self) -> Vec<(AppId, UserId, AccountEvent)> {
+        std::mem::take(&mut self.account_events)
     }
 
     /// The events of this entry so far.

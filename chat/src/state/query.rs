@@ -35,7 +35,7 @@ mod user;
 use load::{last_part, load, page_by_user};
 
 pub use erasure::{certificate, conversations_that_know, count_messages_by, erasure, erasures};
-pub use feed::{consumer, consumers, feed, feed_head, feed_since, webhook, webhook_options, webhooks};
+pub use feed::{account_events, consumer, consumers, feed, feed_head, feed_since, webhook, webhook_options, webhooks};
 pub use incident::{incident, incident_lines, incident_runs, incidents, lowering};
 pub use ledger::{ledger, ledger_head, vaults};
 pub use list::{crowded_lists, has_left_list, joined_conversations, joining_conversations, listed, unlisted};

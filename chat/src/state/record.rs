@@ -42,7 +42,7 @@ pub use app::{
 };
 pub use disclosure::{DisclosedCopy, Disclosure, DisclosureHead};
 pub use erasure::{Certificate, CertificateOpen, Erasure, ErasureDue};
-pub use feed::{FeedHead, FeedPage, SwitchedOff, Webhook, WebhookSecret};
+pub use feed::{FeedHead, FeedPage, StoredAccountEvent, SwitchedOff, Webhook, WebhookSecret};
 pub use incident::{Gravity, Incident, IncidentHead, IncidentLine, IncidentOpen, Line, Lowering, Owing, Run, Step};
 pub use ledger::{DestroyedSubject, LedgerHead, LedgerPlace, NodeVault};
 pub use list::{CrowdedList, Unlisted};

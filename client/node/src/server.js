@@ -258,11 +258,14 @@ export class Server {
    *
    * @param {object} options
    * @param {string | Store} options.store A file of its own, or an object like it.
+   * @param {string[]} [options.types] Only these, such as `["message.*", "device.*"]`. Without it, all events of conversations.
+   *   Events of accounts, `device.*` and `user.*`, must be named.
    * @param {AbortSignal} [options.signal] Ends the loop.
    */
-  events({ store, signal }) {
+  events({ store, types, signal }) {
     if (!store) throw new TypeError("store: expected the name of a file");
-    const ask = (/** @type {any} */ wanted) => this.#request("GET /events", wanted, signal);
+    const selected = types?.length ? { types: types.join(",") } : {};
+    const ask = (/** @type {any} */ wanted) => this.#request("GET /events", { ...wanted, ...selected }, signal);
     return followEvents(ask, typeof store === "string" ? fileStore(store) : store, signal);
   }
 

@@ -10,10 +10,11 @@ function memory(state) {
 
 /** A service with this many events, two a page. Every third request fails. */
 async function startFeed(t, total) {
-  const asked = [];
+  const asked = Object.assign([], { types: [] });
   const http = createServer((request, response) => {
     const { searchParams } = new URL(request.url, "http://feed");
     asked.push(searchParams.get("wait"));
+    asked.types.push(searchParams.get("types"));
     if (asked.length % 3 === 0) return request.socket.destroy();
     const after = Number(searchParams.get("after") ?? 0);
     const events = [after + 1, after + 2].filter((id) => searchParams.has("after") && id <= total);
@@ -40,6 +41,12 @@ test("each event is processed once, though the process ends in the middle of a p
   }
   assert.deepEqual(processed, ["evt_1", "evt_2", "evt_3", "evt_4", "evt_5"]);
   assert.deepEqual([...new Set(asked)], [null, "30"]);
+});
+
+test("only the wanted types are asked for", async (t) => {
+  const { server, asked } = await startFeed(t, 1);
+  for await (const _ of server.events({ store: memory(), types: ["message.*", "device.*"] })) break;
+  assert.deepEqual([...new Set(asked.types)], ["message.*,device.*"]);
 });
 
 test("the loop ends when it is to", async (t) => {

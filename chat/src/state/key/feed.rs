@@ -3,7 +3,7 @@
 use bytes::Bytes;
 
 use super::space::{Space, of_app};
-use crate::ids::{AppId, KeyId};
+use crate::ids::{AppId, KeyId, UserId};
 
 pub(crate) fn feed_head(app: &AppId) -> Bytes {
     of_app(app, Space::FeedHead, &[], b"")
@@ -11,6 +11,16 @@ pub(crate) fn feed_head(app: &AppId) -> Bytes {
 
 pub(crate) fn feed_page(app: &AppId, page: u64) -> Bytes {
     of_app(app, Space::FeedPage, &[], &page.to_be_bytes())
+}
+
+/// The events of a user's account.
+pub(crate) fn account_events(app: &AppId, user: &UserId) -> Bytes {
+    of_app(app, Space::AccountEvent, &[user.as_str().as_bytes()], b"")
+}
+
+/// `number` is that of the event's item in the feed.
+pub(crate) fn account_event(app: &AppId, user: &UserId, number: u64) -> Bytes {
+    of_app(app, Space::AccountEvent, &[user.as_str().as_bytes()], &number.to_be_bytes())
 }
 
 pub(crate) fn consumers(app: &AppId) -> Bytes {

@@ -109,6 +109,7 @@ pub(crate) enum Space {
     WebhookOptions = 180,
     HeldFromBackend = 181,
     ReadsAll = 182,
+    AccountEvent = 183,
     FirstPassword = 190,
     KeptLogin = 191,
     LoggedOutDevice = 192,

@@ -3,6 +3,7 @@
 use crate::command::Revoked;
 use crate::errors::ErrorCode;
 use crate::event::Committed;
+use crate::feed::AccountEvent;
 use crate::ids::{AppId, UserId};
 use crate::state::key;
 use crate::state::overlay::{ApplyResult, Overlay, require};
@@ -24,6 +25,7 @@ pub(crate) fn request_erasure<V: View>(overlay: &mut Overlay<'_, V>, app: &AppId
     overlay.emit(Committed::LoginsRevoked { app: app.clone(), user: user.clone(), which: Revoked::All });
     // The user's presence is hidden from now on.
     overlay.emit(Committed::PrivacySet { app: app.clone(), user: user.clone() });
+    overlay.tell_backend(app, user, AccountEvent::DeletionRequested);
     Ok(())
 }
 

@@ -10,6 +10,7 @@ use crate::command::Outcome;
 use crate::erasure::{ErasedCounts, ErasureStep};
 use crate::errors::ErrorCode;
 use crate::event::{Committed, Event, Role};
+use crate::feed::AccountEvent;
 use crate::ids::{AppId, ConversationId, UserId};
 use crate::limits;
 use crate::state::groups::{group, members, pair};
@@ -38,6 +39,7 @@ pub(crate) fn apply<V: View>(
             require(erasure.begun_ms.is_none(), ErrorCode::ErasureBegun)?;
             requests::close_deletion(overlay, app, user)?;
             overlay.emit(Committed::PrivacySet { app: app.clone(), user: user.clone() });
+            overlay.tell_backend(app, user, AccountEvent::DeletionCancelled);
         }
         ErasureStep::Begin | ErasureStep::Again => {
             let begun_ms = erasure.begun_ms.or(Some(overlay.time_ms));
@@ -59,6 +61,8 @@ pub(crate) fn apply<V: View>(
         }
         ErasureStep::End => {
             require(erasure.gone.is_some() && !has_records(overlay, app, user)?, ErrorCode::OutOfOrder)?;
+            // This event remains as long as the feed has the user's id, so that a backend that is away gets it.
+            overlay.tell_backend(app, user, AccountEvent::Erased);
         }
     }
     overlay.remove(key::erasure_due(erasure.asked_ms, app, user));
@@ -132,7 +136,7 @@ fn has_records<V: View>(overlay: &Overlay<'_, V>, app: &AppId, user: &UserId) ->
 fn remove<V: View>(overlay: &mut Overlay<'_, V>, app: &AppId, user: &UserId) -> ApplyResult<u64, V> {
     let mut removed = 0;
     let requests = key::requests(app, user);
-    for prefix in key_prefixes(app, user) {
+    for prefix in key_prefixes(app, user).into_iter().chain([key::account_events(app, user)]) {
         for (key, value) in overlay.scan(&prefix, limits::ERASED_AT_ONCE - removed)? {
             if prefix == requests {
                 requests::remove_due(overlay, app, &key, &prefix, &RightRequest::from_bytes(&value));

@@ -2,10 +2,10 @@
 
 use super::load::load;
 use crate::feed::{FeedItem, FeedPosition};
-use crate::ids::{AppId, KeyId};
+use crate::ids::{AppId, KeyId, UserId};
 use crate::limits;
 use crate::state::key;
-use crate::state::record::{FeedHead, FeedPage, Record, Webhook};
+use crate::state::record::{FeedHead, FeedPage, Record, StoredAccountEvent, Webhook};
 use crate::state::view::View;
 use crate::webhook::WebhookOptions;
 
@@ -45,6 +45,24 @@ pub fn feed_since<V: View>(view: &V, app: &AppId, time_ms: u64) -> Result<u64, V
         }
     }
     Ok((low * FeedPage::ITEMS).min(head.next))
+}
+
+/// Up to `limit` events of the account from item `from` of the feed on, with the numbers of their items.
+pub fn account_events<V: View>(
+    view: &V,
+    app: &AppId,
+    user: &UserId,
+    from: u64,
+    limit: usize,
+) -> Result<Vec<(u64, StoredAccountEvent)>, V::Error> {
+    let prefix = key::account_events(app, user);
+    let after = from.checked_sub(1).map(|before| key::account_event(app, user, before));
+    let records = view.scan(&prefix, after.as_deref(), limit)?;
+    let parse = |(key, value): &(bytes::Bytes, bytes::Bytes)| {
+        let number = key.strip_prefix(&prefix[..])?.try_into().ok().map(u64::from_be_bytes)?;
+        Some((number, StoredAccountEvent::from_bytes(value)))
+    };
+    Ok(records.iter().filter_map(parse).collect())
 }
 
 pub fn consumer<V: View>(view: &V, app: &AppId, consumer: &KeyId) -> Result<Option<FeedPosition>, V::Error> {

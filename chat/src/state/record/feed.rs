@@ -3,7 +3,7 @@
 use bytes::{Buf, BytesMut};
 use serde::{Deserialize, Serialize};
 
-use crate::feed::{FeedItem, FeedPosition};
+use crate::feed::{AccountEvent, FeedItem, FeedPosition};
 use crate::incident::Sealed;
 use crate::state::key::{ConversationPart, conversation_of};
 use crate::stored;
@@ -60,6 +60,13 @@ impl FeedPage {
     }
 }
 
+/// An event of an account, for the app's backend. The user and the number of its item in the feed are in the key.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct StoredAccountEvent {
+    pub time_ms: u64,
+    pub event: AccountEvent,
+}
+
 /// A webhook of an app's backend. Its id is in the key.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Webhook {
@@ -90,6 +97,7 @@ stored! {
     FeedHead: OPERATION { oldest: G1, next: G1, since: G1, is_followed: G1 }
     FeedPage: FEED { newest_ms: G1, places: G3 }
     FeedPosition: FEED { next: G1, moves: G1, behind: G3 }
+    StoredAccountEvent: ACCOUNT_FEED { time_ms: G2, event: G3 }
     Webhook: APP { url: G1, events: G1, texts: G1, secrets: G1, created_ms: G1, off: G1 }
     WebhookOptions: APP { own_messages: G1 }
 }

@@ -7,6 +7,7 @@ use crate::app::{LoginPolicy, is_reserved};
 use crate::command::{Outcome, Revoked, UserCommand};
 use crate::errors::ErrorCode;
 use crate::event::Committed;
+use crate::feed::AccountEvent;
 use crate::ids::{AppId, DeviceId, UserId};
 use crate::sealed::{SealedText, Words};
 use crate::state::overlay::{ApplyError, ApplyResult, Overlay, done, require};
@@ -120,6 +121,7 @@ fn set_password<V: View>(
     }
     work.store(key, &updated);
     login::password_was_set(work, app, user)?;
+    work.tell_backend(app, user, AccountEvent::PasswordChanged);
     Ok(done(false))
 }
 
@@ -248,6 +250,7 @@ pub(crate) fn set_active<V: View>(
     }
     if was_active != active {
         announce_change(work, app, user);
+        work.tell_backend(app, user, if active { AccountEvent::Activated } else { AccountEvent::Deactivated });
     }
     Ok(done(was_active == active))
 }

@@ -6,6 +6,7 @@ use super::push;
 use crate::command::{Outcome, Revoked};
 use crate::errors::ErrorCode;
 use crate::event::Committed;
+use crate::feed::AccountEvent;
 use crate::ids::{AppId, DeviceId, UserId};
 use crate::limits;
 use crate::login::{KeptLogin, LoginCommand, folded_id};
@@ -42,7 +43,13 @@ pub(crate) fn apply<V: View>(
         }
         LoginCommand::KeepLogin { device, login } => keep_login(overlay, app, user, device, *login),
         LoginCommand::LogOutDevice { device } => log_out_device(overlay, app, user, device),
-        LoginCommand::AllowDevice { device } => remove(overlay, key::logged_out_device(app, user, device)),
+        LoginCommand::AllowDevice { device } => {
+            let outcome = remove(overlay, key::logged_out_device(app, user, device))?;
+            if outcome == done(false) {
+                overlay.tell_backend(app, user, AccountEvent::DeviceAllowed { device: device.clone() });
+            }
+            Ok(outcome)
+        }
         LoginCommand::SetPlace { device, place } => set_place(overlay, app, user, device, place),
         LoginCommand::Ask { id, kind, device, place } => {
             require(place.check_label().is_ok(), ErrorCode::InvalidField)?;
@@ -97,6 +104,7 @@ fn set_password<V: View>(
     }
     end_logins(overlay, app, user, &which)?;
     overlay.emit(Committed::LoginsRevoked { app: app.clone(), user: user.clone(), which });
+    overlay.tell_backend(app, user, AccountEvent::PasswordChanged);
     Ok(done(false))
 }
 
@@ -194,6 +202,7 @@ fn log_out_device<V: View>(
         let all = overlay.scan(&key::logged_out_devices(app, user), limits::LOGGED_OUT_DEVICES)?;
         remove_oldest(overlay, all, limits::LOGGED_OUT_DEVICES, |bytes| LoggedOutDevice::from_bytes(bytes).since_ms);
         overlay.store(key, &LoggedOutDevice { since_ms: overlay.time_ms });
+        overlay.tell_backend(app, user, AccountEvent::DeviceLoggedOut { device: device.clone() });
     }
     let which = Revoked::Device(device.clone());
     end_logins(overlay, app, user, &which)?;

@@ -232,7 +232,9 @@ class Server:
         """Drops a held message, or ends a report."""
         return cast(t.Done, self.request("DELETE /reviews/{review}", review=review))
 
-    def events(self, store: str | os.PathLike[str] | Store) -> Iterator[t.AppEvent]:
+    def events(
+        self, store: str | os.PathLike[str] | Store, *, types: Sequence[str] | None = None
+    ) -> Iterator[t.AppEvent]:
         """Events of the app as they happen, without end.
 
         ``store`` is a file of its own, or an object like it. It remembers what was processed: after a crash
@@ -243,9 +245,17 @@ class Server:
 
         An event counts as processed when the loop asks for the next one. The one that was in work during a crash comes
         again, with the same ``id``.
+
+        ``types`` selects events, such as ``["message.*", "device.*"]``. Without it, all events of conversations come.
+        Events of accounts, ``device.*`` and ``user.*``, must be named.
         """
+        if isinstance(types, str):
+            raise TypeError("types: expected a list")
         place = FileStore(store) if isinstance(store, (str, os.PathLike)) else store
-        return follow_events(lambda **wanted: cast(t.Events, self.request("GET /events", **wanted)), place)
+        selected = ",".join(types) if types else None
+        return follow_events(
+            lambda **wanted: cast(t.Events, self.request("GET /events", types=selected, **wanted)), place
+        )
 
     def import_users(self, users: Sequence[t.ImportedUser]) -> t.Imported:
         """Any number. Check each entry of ``results``."""

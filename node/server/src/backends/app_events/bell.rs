@@ -47,7 +47,10 @@ impl EventNotifier {
         // Consecutive events are mostly of the same app.
         let mut last = None;
         for event in events {
-            let Committed::Sequenced(SequencedEvent { app, .. }) = event else { continue };
+            let (Committed::Sequenced(SequencedEvent { app, .. }) | Committed::AccountChanged { app, .. }) = event
+            else {
+                continue;
+            };
             if last != Some(app) {
                 listeners.get(app).into_iter().flatten().for_each(|listener| listener.add([shard]));
                 last = Some(app);

@@ -1,10 +1,11 @@
 //! Public names of event types, as Standard Webhooks recommend: the subject, a full stop, and what happened to it.
 
+use chat::feed::AccountEvent;
 use chat::limits;
 use chat::wire::EventContent;
 
-/// All event types.
-pub(crate) const KINDS: [&str; 19] = [
+/// The types of events in conversations.
+const KINDS: [&str; 19] = [
     "message.sent",
     "message.edited",
     "message.recalled",
@@ -24,6 +25,18 @@ pub(crate) const KINDS: [&str; 19] = [
     "member.unmuted",
     "member.role_changed",
     "member.nickname_changed",
+];
+
+/// The types of events about accounts.
+const ACCOUNT_KINDS: [&str; 8] = [
+    "device.logged_out",
+    "device.allowed",
+    "user.password_changed",
+    "user.deactivated",
+    "user.activated",
+    "user.deletion_requested",
+    "user.deletion_cancelled",
+    "user.erased",
 ];
 
 pub(crate) fn of(content: &EventContent) -> &'static str {
@@ -52,7 +65,21 @@ pub(crate) fn of(content: &EventContent) -> &'static str {
     }
 }
 
-/// Selects event types by name or by prefix, as in `message.*`. An empty list selects all.
+pub(crate) fn of_account(event: &AccountEvent) -> &'static str {
+    match event {
+        AccountEvent::DeviceLoggedOut { .. } => "device.logged_out",
+        AccountEvent::DeviceAllowed { .. } => "device.allowed",
+        AccountEvent::PasswordChanged => "user.password_changed",
+        AccountEvent::Deactivated => "user.deactivated",
+        AccountEvent::Activated => "user.activated",
+        AccountEvent::DeletionRequested => "user.deletion_requested",
+        AccountEvent::DeletionCancelled => "user.deletion_cancelled",
+        AccountEvent::Erased => "user.erased",
+    }
+}
+
+/// Selects event types by name or by prefix, as in `message.*`. An empty list selects all events of conversations. Those
+/// of accounts must be named, because receivers from before they existed do not expect them.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct KindFilter(Vec<String>);
 
@@ -67,10 +94,11 @@ impl KindFilter {
         let mut patterns: Vec<String> = names.iter().map(|name| name.trim().to_ascii_lowercase()).collect();
         patterns.sort_unstable();
         patterns.dedup();
-        if let Some(unknown) = patterns.iter().find(|name| !KINDS.iter().any(|kind| pattern_matches(name, kind))) {
+        if let Some(unknown) = patterns.iter().find(|name| !all_kinds().any(|kind| pattern_matches(name, kind))) {
+            let kinds: Vec<&str> = all_kinds().collect();
             return Err(format!(
                 "events: unknown type {unknown:?}; valid types are {}, and patterns such as message.*",
-                KINDS.join(", ")
+                kinds.join(", ")
             ));
         }
         if patterns.len() > limits::WEBHOOK_EVENTS {
@@ -80,8 +108,16 @@ impl KindFilter {
     }
 
     pub(crate) fn matches(&self, kind: &str) -> bool {
-        self.0.is_empty() || self.0.iter().any(|name| pattern_matches(name, kind))
+        let is_named = |name: &String| pattern_matches(name, kind);
+        match ACCOUNT_KINDS.contains(&kind) {
+            true => self.0.iter().any(|name| name != "*" && is_named(name)),
+            false => self.0.is_empty() || self.0.iter().any(is_named),
+        }
     }
+}
+
+fn all_kinds() -> impl Iterator<Item = &'static str> {
+    KINDS.into_iter().chain(ACCOUNT_KINDS)
 }
 
 fn pattern_matches(name: &str, kind: &str) -> bool {
@@ -103,5 +139,17 @@ mod tests {
         assert!(some.matches("message.sent") && some.matches("member.left") && !some.matches("member.joined"));
         assert!(KindFilter::default().matches("member.joined"));
         assert!(names(&["massage.sent"]).is_err() && names(&["reaction.*"]).is_err());
+    }
+
+    #[test]
+    fn events_of_accounts_are_for_those_who_name_them() {
+        let matches = |names: &[&str], kind| {
+            KindFilter::from_stored(names.iter().map(|name| (*name).to_owned()).collect()).matches(kind)
+        };
+        assert!(matches(&["device.*"], "device.allowed") && matches(&["user.erased"], "user.erased"));
+        assert!(
+            !matches(&[], "device.allowed") && !matches(&["*"], "device.allowed") && matches(&["*"], "member.left")
+        );
+        assert!(!matches(&["device.*"], "message.sent") && !matches(&["device.*"], "user.erased"));
     }
 }

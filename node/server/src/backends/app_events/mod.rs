@@ -1,10 +1,12 @@
-//! Events of an app's conversations for its backend: by webhook, and by polling `GET /v1/events`.
+//! Events of an app's conversations and accounts for its backend: by webhook, and by polling `GET /v1/events`.
 //!
 //! - `kind`: public names of event types. `bell`: wakes consumers when there are new events.
+//! - `accounts`: events of accounts.
 //! - `reports`: reports of other nodes about shards without a replica here.
 //! - `cursor`: a backend's position in all shards. `pages`: events after a cursor.
 //! - [`AppEvents`]: reads events, in the order of each conversation.
 
+mod accounts;
 mod bell;
 mod cursor;
 pub(crate) mod kind;
@@ -13,7 +15,7 @@ mod reports;
 
 use chat::app::is_system;
 use chat::event::SequencedEvent;
-use chat::feed::FeedItem;
+use chat::feed::{FeedItem, account_at};
 use chat::ids::{AppId, ConversationId, ShardId, UserId};
 use chat::limits;
 use chat::state::query;
@@ -22,6 +24,7 @@ use cluster::{Cluster, ShardView};
 use serde::Serialize;
 use utoipa::ToSchema;
 
+use accounts::AccountData;
 pub(crate) use bell::EventNotifier;
 pub(crate) use cursor::EventCursor;
 pub(crate) use pages::page_limit;
@@ -41,32 +44,61 @@ pub(crate) struct AppEvent {
     /// The app's backend sent this message or edit through the server API, as `system` or in the name of a user.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     from_backend: bool,
-    /// As in docs/reference/events.md.
+    /// As in docs/reference/events.md. Events of accounts have `user`, `time_ms`, and `device` if there is one.
     #[schema(value_type = Object)]
-    data: WireEvent,
+    data: EventData,
+}
+
+#[derive(Debug, Clone, PartialEq, Serialize)]
+#[serde(untagged)]
+enum EventData {
+    Conversation(Box<WireEvent>),
+    Account(AccountData),
 }
 
 impl AppEvent {
     pub(crate) fn seq(&self) -> u64 {
-        self.data.seq
+        match &self.data {
+            EventData::Conversation(event) => event.seq,
+            EventData::Account(account) => account.seq,
+        }
     }
 
     pub(crate) fn time_ms(&self) -> u64 {
-        self.data.time_ms
+        match &self.data {
+            EventData::Conversation(event) => event.time_ms,
+            EventData::Account(account) => account.time_ms,
+        }
     }
 
+    /// Events of accounts have no content that clients know.
     pub(crate) fn content(&self) -> &EventContent {
-        &self.data.content
+        match &self.data {
+            EventData::Conversation(event) => &event.content,
+            EventData::Account(_) => &EventContent::Unknown,
+        }
     }
 
+    /// The conversation, or the place of the account in the feed.
     pub(crate) fn conversation(&self) -> &ConversationId {
-        &self.data.conversation
+        match &self.data {
+            EventData::Conversation(event) => &event.conversation,
+            EventData::Account(account) => &account.place,
+        }
+    }
+
+    /// The user whose account the event is about. None for events of conversations.
+    pub(crate) fn account(&self) -> Option<&UserId> {
+        match &self.data {
+            EventData::Conversation(_) => None,
+            EventData::Account(account) => Some(&account.user),
+        }
     }
 
     /// True for a message or an edit that the app's backend sent. Those of `system` are recognized without the mark,
     /// which older ones lack.
     pub(crate) fn is_own_message(&self) -> bool {
-        let by_system = match &self.data.content {
+        let by_system = match self.content() {
             EventContent::Message { from: author, .. } | EventContent::Edited { by: author, .. } => is_system(author),
             _ => false,
         };
@@ -76,7 +108,7 @@ impl AppEvent {
     /// True if the event contains the text of a message.
     pub(crate) fn has_text(&self) -> bool {
         matches!(
-            self.data.content,
+            self.content(),
             EventContent::Message { body: Some(_), .. } | EventContent::Edited { body: Some(_), .. }
         )
     }
@@ -150,6 +182,9 @@ impl AppEvents {
         texts: bool,
     ) -> Result<ItemEvents, HistoryError> {
         let limit = limit.min(usize::try_from(item.last - item.first + 1).unwrap_or(usize::MAX));
+        if let Some(user) = account_at(&item.conversation) {
+            return self.read_account(app, user, item, limit);
+        }
         let epoch = self.epoch()?;
         let span = self.0.events(app, &item.conversation, item.first, limit, limits::HISTORY_PAGE_BYTES)?;
         let reader = UserId::new(chat::app::SYSTEM).expect("it is a valid id");
@@ -188,7 +223,9 @@ fn to_app_event(epoch: u32, event: &SequencedEvent, mut data: WireEvent, texts: 
         *body = None;
     }
     let id = event_id(epoch, app, conversation, *seq);
-    AppEvent { id, kind: kind::of(&data.content), timestamp: rfc3339(*time_ms), from_backend: false, data }
+    let kind = kind::of(&data.content);
+    let data = EventData::Conversation(Box::new(data));
+    AppEvent { id, kind, timestamp: rfc3339(*time_ms), from_backend: false, data }
 }
 
 /// Deterministic, so that a receiver recognizes an event that it has already received.

@@ -9,6 +9,7 @@ use chat::state::query;
 use chat::state::record::FeedHead;
 
 use super::cursor::{EventCursor, ShardCursor};
+use super::kind::KindFilter;
 use super::{AppEvent, AppEvents, ItemEvents, read_each};
 use crate::messaging::history::HistoryError;
 
@@ -34,17 +35,19 @@ impl AppEvents {
         .await
     }
 
-    /// Returns up to `limit` events after the cursor, from these shards.
+    /// Reads up to `limit` events after the cursor, from these shards. Returns those of the wanted types, with their texts.
     pub(crate) async fn read_after(
         &self,
         app: &AppId,
         cursor: EventCursor,
         shards: BTreeSet<ShardId>,
         limit: usize,
-        texts: bool,
+        kinds: &KindFilter,
     ) -> Result<EventPage, HistoryError> {
         let app = app.clone();
-        self.gather(move |reader| reader.read_page(&app, cursor.clone(), &shards, limit, texts)).await
+        let mut page = self.gather(move |reader| reader.read_page(&app, cursor.clone(), &shards, limit, true)).await?;
+        page.events.retain(|event| kinds.matches(event.kind));
+        Ok(page)
     }
 
     fn read_page(

@@ -102,6 +102,17 @@ impl WebhookService {
         }
     }
 
+    pub(crate) fn outbound(&self) -> &Outbound {
+        &self.0.outbound
+    }
+
+    /// The addresses of all webhooks that are enabled.
+    pub(crate) fn active(&self) -> Vec<(AppId, KeyId, String)> {
+        let all = self.all_webhooks().unwrap_or_default();
+        let enabled = all.into_iter().filter(|(.., webhook)| webhook.off.is_none());
+        enabled.map(|(app, id, webhook)| (app, id, webhook.url)).collect()
+    }
+
     fn meta(&self) -> Option<ShardView> {
         self.0.cluster.view(ShardId::META)
     }

@@ -5,7 +5,7 @@ use chat::app::AppCommand;
 use chat::command::Command;
 use chat::errors::ErrorCode;
 use chat::feed::{FeedCommand, FeedItem, FeedPosition};
-use chat::ids::{AppId, ConversationId, KeyId, ShardId};
+use chat::ids::{AppId, ConversationId, KeyId, ShardId, UserId};
 use chat::level;
 use chat::state::query;
 use chat::state::record::{FeedHead, Webhook};
@@ -119,8 +119,12 @@ pub struct Delivery {
     #[serde(rename = "type")]
     pub kind: String,
     pub time_ms: u64,
+    /// Events of accounts have a place of the same form.
     pub conversation: ConversationId,
     pub seq: u64,
+    /// The user whose account the event is about.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub user: Option<UserId>,
     pub state: EventOutcome,
 }
 
@@ -384,6 +388,7 @@ fn to_delivery(event: &AppEvent, number: u64, position: &FeedPosition) -> Delive
         time_ms: event.time_ms(),
         conversation: event.conversation().clone(),
         seq: event.seq(),
+        user: event.account().cloned(),
         state,
     }
 }

@@ -1,4 +1,4 @@
-//! Events of an app's conversations, for a backend that polls. It needs no public address.
+//! Events of an app's conversations and accounts, for a backend that polls. It needs no public address.
 
 use std::time::Duration;
 
@@ -14,6 +14,7 @@ use super::call::ApiCall;
 use super::input::Parameters;
 use super::messages::history_problem;
 use super::problem::{ApiProblem, Refusals};
+use crate::backends::app_events::kind::KindFilter;
 use crate::backends::app_events::{AppEvent, AppEvents, EventCursor, page_limit};
 use crate::clients::services::Services;
 
@@ -29,6 +30,9 @@ pub(super) struct EventsQuery {
     /// At most 100.
     #[param(minimum = 1)]
     limit: Option<usize>,
+    /// Only these types, separated by commas, such as `message.*,device.*`. Without it, all events of conversations. Events
+    /// of accounts (`device.*`, `user.*`) must be named.
+    types: Option<String>,
 }
 
 #[derive(Serialize, ToSchema)]
@@ -42,11 +46,14 @@ pub(crate) struct Events {
     missed: bool,
 }
 
-/// Returns the next events of the app's conversations, and waits for them.
+/// Returns the next events of the app, and waits for them.
 #[utoipa::path(tag = "events", params(EventsQuery), responses((status = 200, description = "The events. There may be none", body = Events), Refusals), security(("api_key" = ["messages:read"])))]
 #[get("/events")]
 pub(super) async fn events(call: ApiCall, query: Parameters<EventsQuery>) -> Result<web::Json<Events>, ApiProblem> {
-    let EventsQuery { after, wait, limit } = query.into_inner();
+    let EventsQuery { after, wait, limit, types } = query.into_inner();
+    let types: Vec<String> = types.iter().flat_map(|types| types.split(',')).map(str::to_owned).collect();
+    let kinds = KindFilter::parse(&types).map_err(|why| ApiProblem::new(ErrorCode::InvalidField, why))?;
+    let kinds = KindFilter::from_stored(kinds);
     let deadline =
         Instant::now() + Duration::from_secs(wait.unwrap_or(0)).min(Duration::from_millis(limits::EVENTS_WAIT_MS));
     let limit = page_limit(limit);
@@ -65,8 +72,10 @@ pub(super) async fn events(call: ApiCall, query: Parameters<EventsQuery>) -> Res
     loop {
         feed.catch_up(&shards).await;
         let from = cursor.clone();
-        let page = reader.read_after(app, cursor, shards, limit, true).await.map_err(history_problem)?;
+        let page = reader.read_after(app, cursor, shards.clone(), limit, &kinds).await.map_err(history_problem)?;
         let next = match page.events.is_empty() && !page.has_gap {
+            // There may be more behind events that are not wanted, or are deleted.
+            true if page.cursor != from && Instant::now() < deadline => Some(shards),
             true => timeout_at(deadline, feed.next_shards(&page.cursor)).await.ok(),
             false => None,
         };

@@ -11,11 +11,10 @@ use chat::limits;
 use chat::permission::PermissionSet;
 use chat::render::check_group_name;
 use chat::state::{apps, query};
-use chat::user::{ItemKey, ItemValue};
 use chat::wire::group::GroupInfo;
 use cluster::{Cluster, ShardView};
 use serde::{Deserialize, Serialize};
-use storage::{StorageError, TextKind};
+use storage::StorageError;
 use utoipa::{IntoParams, ToSchema};
 use uuid::Uuid;
 
@@ -419,11 +418,7 @@ pub(super) async fn list_members(
 /// Returns the name in a user's profile, if the user has one.
 fn profile_name(call: &ApiCall, cluster: &Cluster, user: &UserId) -> Result<Option<String>, StorageError> {
     let home = view(cluster, cluster.home_shard(&call.app, user))?;
-    let Some(ItemValue::Profile(profile)) = query::item(&home, &call.app, user, &ItemKey::Profile)? else {
-        return Ok(None);
-    };
-    let name = call.services().texts.open(&call.app, user, TextKind::Profile("name"), &profile.name);
-    Ok(Some(name).filter(|name| !name.is_empty()))
+    call.services().texts.profile_name(&home, &call.app, user)
 }
 
 #[derive(Deserialize, ToSchema)]

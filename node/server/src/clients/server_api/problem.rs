@@ -32,6 +32,7 @@ impl ApiProblem {
     pub(super) fn new(code: ErrorCode, message: impl Into<String>) -> Self {
         let retry_after_ms = match code {
             ErrorCode::Overloaded => Some(limits::PAGES_RETRY_MS),
+            ErrorCode::StorageFull => Some(limits::STORAGE_FULL_RETRY_MS),
             code if code.retryable() => Some(limits::FULL_RETRY_MS),
             _ => None,
         };
@@ -73,7 +74,8 @@ impl ApiProblem {
     pub(super) fn to_body(&self) -> ProblemBody {
         let Self { code, message, retry_after_ms } = self;
         let trace_id = Uuid::now_v7().simple().to_string();
-        if code.retryable() && !matches!(code, ErrorCode::Overloaded | ErrorCode::RateLimited) {
+        if code.retryable() && !matches!(code, ErrorCode::Overloaded | ErrorCode::RateLimited | ErrorCode::StorageFull)
+        {
             let name = code.name();
             tracing::warn!(event = "api_request_failed", name, trace_id, message, "server API request failed");
         }
@@ -169,6 +171,7 @@ fn message_of(code: ErrorCode) -> &'static str {
         ErrorCode::UserErased => "the user was erased: the id cannot be used again",
         ErrorCode::RateLimited => "rate limit exceeded",
         ErrorCode::Overloaded => "too many requests at once, nothing was done",
+        ErrorCode::StorageFull => "the service cannot store anything now because its disks are full, nothing was done",
         ErrorCode::Unavailable => "no leader or no majority at the moment, nothing was done",
         ErrorCode::OutcomeUnknown => "timeout, the request may have been carried out: it is safe to repeat it",
         ErrorCode::Internal => "internal error, the request may have been carried out",
@@ -213,7 +216,9 @@ pub(crate) fn status_of(code: ErrorCode) -> StatusCode {
         | ErrorCode::FilesFull
         | ErrorCode::NotSwitchedOn => StatusCode::CONFLICT,
         ErrorCode::RateLimited | ErrorCode::Overloaded => StatusCode::TOO_MANY_REQUESTS,
-        ErrorCode::Unavailable | ErrorCode::TokenNotYetValid => StatusCode::SERVICE_UNAVAILABLE,
+        ErrorCode::Unavailable | ErrorCode::TokenNotYetValid | ErrorCode::StorageFull => {
+            StatusCode::SERVICE_UNAVAILABLE
+        }
         ErrorCode::OutcomeUnknown => StatusCode::GATEWAY_TIMEOUT,
         ErrorCode::Internal => StatusCode::INTERNAL_SERVER_ERROR,
         // The remaining codes concern the rights of the caller or of a user.

@@ -9,7 +9,7 @@ use chat::limits;
 use chat::sealed::SealedText;
 use chat::state::record::Account;
 use chat::state::{apps, query};
-use chat::user::{AccountKind, ItemKey, ItemValue, Profile};
+use chat::user::{AccountKind, ItemKey, Profile};
 use cluster::{Cluster, ShardView};
 use futures_util::future::join_all;
 use serde::{Deserialize, Serialize};
@@ -26,7 +26,7 @@ use super::profiles::{seal_address, seal_profile};
 use crate::apps::quota;
 use crate::auth::registration::{self, RegistrationError};
 use crate::auth::{AccountStatus, account_status, foreign};
-use crate::people::search::{FoundUsers, SearchQuery, SearchScope};
+use crate::people::search::{FoundUser, FoundUsers, Match, SearchQuery, SearchScope};
 
 /// Users to create. Some may exist already.
 #[derive(Deserialize, ToSchema)]
@@ -279,17 +279,13 @@ impl User {
         user: UserId,
         account: &Account,
     ) -> Result<Self, StorageError> {
-        let profile = query::item(home, app, &user, &ItemKey::Profile);
+        let name = texts.profile_name(home, app, &user);
         let status = account_status(home, app, &user);
         let kind = query::account_kind(home, app, &user);
         let mail_address = query::mail_address(home, app, &user);
         let last_seen_ms = query::last_seen(home, app, &user);
-        let name = match profile? {
-            Some(ItemValue::Profile(profile)) => Some(texts.open(app, &user, TextKind::Profile("name"), &profile.name)),
-            _ => None,
-        };
         Ok(Self {
-            name: name.filter(|name| !name.is_empty()),
+            name: name?,
             user,
             created_ms: account.created_ms,
             active: status? == AccountStatus::Active,
@@ -374,23 +370,15 @@ async fn read_page(call: &ApiCall, after: Option<UserId>, limit: usize) -> Resul
 
 /// Finds users by name, id or mail address.
 async fn find_users(call: &ApiCall, text: String, limit: usize) -> Result<UserPage, ApiProblem> {
-    let wanted = text.trim().to_lowercase();
     let query = SearchQuery { text, scope: SearchScope::Staff, limit };
     let FoundUsers { users, more } = call.services().user_search.find(&call.app, query).await?;
     let page = call.gather(move |call, cluster| {
-        let found = read_all(&users, |user| {
+        let found = read_all(&users, |FoundUser { user, fit, .. }| {
             let home = view(cluster, cluster.home_shard(&call.app, user))?;
             let account = query::account(&home, &call.app, user)?;
             let Some(account) = account else { return Ok(None) };
-            let texts = &call.services().texts;
-            let address = query::mail_address(&home, &call.app, user)?;
-            let address = address.map(|address| texts.open(&call.app, user, TextKind::MailAddress, &address));
-            let mut found = User::read(&home, texts, &call.app, user.clone(), &account)?;
-            let is_whole = |text: &str| text.to_lowercase() == wanted;
-            found.whole = is_whole(user.as_str())
-                || found.name.as_deref().is_some_and(is_whole)
-                || address.as_deref().is_some_and(is_whole);
-            Ok::<_, StorageError>(Some(found))
+            let found = User::read(&home, &call.services().texts, &call.app, user.clone(), &account)?;
+            Ok::<_, StorageError>(Some(User { whole: *fit == Match::Whole, ..found }))
         })?;
         Ok(UserPage { users: found.into_iter().flatten().collect(), more })
     });
