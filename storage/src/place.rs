@@ -3,7 +3,7 @@
 use std::ffi::OsStr;
 use std::fs::{self, DirBuilder, File};
 use std::io;
-use std::os::unix::fs::{DirBuilderExt, MetadataExt};
+use std::os::unix::fs::{DirBuilderExt, MetadataExt, lchown};
 use std::path::{Path, PathBuf};
 
 /// `mkfs` creates this directory in the root of a volume.
@@ -55,14 +55,17 @@ fn copy_into_volume(part: &Path, volume: &Path) -> io::Result<()> {
     for entry in entries {
         let from = entry.path();
         let to = volume.join(entry.file_name());
+        let metadata = entry.metadata()?;
         if from.is_dir() {
-            DirBuilder::new().mode(entry.metadata()?.mode() & 0o777).create(&to)?;
+            DirBuilder::new().mode(metadata.mode() & 0o777).create(&to)?;
             copy_into_volume(&from, &to)?;
         } else {
             // The copy has the mode of the original from the first byte on.
             fs::copy(from, &to)?;
-            File::open(to)?.sync_all()?;
+            File::open(&to)?.sync_all()?;
         }
+        // Only root makes directories for others, and may give them away.
+        drop(lchown(&to, Some(metadata.uid()), Some(metadata.gid())));
     }
     sync(volume)
 }

@@ -16,6 +16,7 @@ use chat::ids::{ConversationId, GroupId, NodeId, ShardId, UserId};
 use chat::wire::{Body, EventContent, ResyncReason, Target};
 use node::admin::{RetentionChange, RetentionLimits};
 use node::auth::signer::TokenSigner;
+use node::config::NodeConfig;
 use node::local::{LocalCluster, find_binary};
 use serde_json::Value;
 use storage::backup::{About, Backup, BackupKey, BackupManifest, BackupWriter};
@@ -403,6 +404,8 @@ async fn a_backup_that_lacks_messages_says_which_and_is_restored_around_them() -
     let verified = done(&["backup", "verify", &whole, "--key", &key, "--json"]).await?;
     ensure!(verified["messages"] == 8 && verified["missing"] == serde_json::json!([]), "{verified}");
 
+    nightly(&config, &key, temp.path()).await?;
+
     // The newest of a directory: for now it is the only one.
     let backups = path("backups");
     let drill = ["backup", "drill", &backups, "--key", &key, "--people", &people, "--scratch", &scratch];
@@ -441,6 +444,32 @@ async fn a_backup_that_lacks_messages_says_which_and_is_restored_around_them() -
     let policy = Some(RetentionLimits { max_age_ms: None, max_count: Some(3) });
     restored.admin(1)?.call(&RetentionChange { app: app(), conversation: None, policy }).await?;
     until("what is old is deleted", async || Ok(shown(&alice, &talk).await?.len() == 3)).await
+}
+
+/// The backup of every night has all that a restore needs, besides the key. One of each day stays.
+async fn nightly(config: &str, key: &str, temp: &Path) -> Result<()> {
+    let path = |name: &str| temp.join(name).to_string_lossy().into_owned();
+    let to = path("nightly");
+    let run = ["backup", "run", "--config", config, "--key", key, "--to", &to, "--json"];
+    refused(&run, "there is no directory").await?;
+    std::fs::create_dir_all(Path::new(&to).join("2026-01-01T000000Z.partial/messages"))?;
+    let settings = std::fs::read_to_string(config)? + "\n[rates]\nlogins_per_ip = 7 # an office\n";
+    std::fs::write(config, settings)?;
+    let first = done(&run).await?;
+    ensure!(first["messages"] == 8 && first["kept"] == 1 && first["files"]["complete"] == true, "{first}");
+    let second = done(&run).await?;
+    ensure!(second["kept"] == 1 && second["removed"][0] == first["dir"], "{second}");
+    let left = std::fs::read_dir(&to)?.map(|entry| Ok(entry?.path())).collect::<Result<Vec<_>>>()?;
+    ensure!(left.iter().filter(|path| path.is_dir()).count() == 1, "{left:?}");
+
+    done(&["backup", "verify", &to, "--key", key]).await?;
+    let (copy, port) = (path("copy"), LocalCluster::free_port(1)?.to_string());
+    let restore = ["backup", "restore", &to, "--key", key, "--to", &copy, "--nodes", "1", "--port", &port, "--json"];
+    let made = done(&restore).await?;
+    ensure!(made["left_to_do"].as_array().is_some_and(|left| left.len() > 2), "{made}");
+    let restored = NodeConfig::load(&Path::new(&copy).join("node-1/campanile.toml"))?;
+    ensure!(restored.rates.logins_per_ip == 7 && restored.check_files().is_empty(), "{:?}", restored.check_files());
+    Ok(())
 }
 
 /// A drill that is told to end while its node runs takes everything with it.

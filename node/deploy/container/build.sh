@@ -2,7 +2,7 @@
 # Makes an image of a program that was built on this machine, for machines of its kind. Needs buildah, podman or docker, and no
 # registry.
 #
-#   build.sh [PROGRAM [IMAGE]]      target/dist/campanile, localhost/campanile
+#   build.sh [PROGRAM [IMAGE [ARCHIVE]]]      target/dist/campanile, localhost/campanile, and a file for `docker load`
 #
 # CONTAINER_TOOL names the tool, if it is not to be the first one that is here.
 set -eu
@@ -27,7 +27,7 @@ done
 command -v "$tool" >/dev/null || fail "there is no $tool here"
 
 # The same program gives the same image.
-built=$(date -r "$program" +%s)
+built=${SOURCE_DATE_EPOCH:-$(date -r "$program" +%s)}
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 root=$work/root
@@ -79,4 +79,10 @@ case $(basename "$tool") in
     buildah) "$tool" build --quiet --format docker --isolation chroot --timestamp "$built" --tag "$image" "$context" ;;
     *) "$tool" build --quiet --format docker --timestamp "$built" --tag "$image" "$context" ;;
 esac
+if [ -n "${3:-}" ]; then
+    case $(basename "$tool") in
+        buildah) "$tool" push --quiet "$image" "docker-archive:$3:$image" ;;
+        *) "$tool" save --output "$3" "$image" ;;
+    esac
+fi
 echo "$image"

@@ -35,7 +35,8 @@ put() {
 
 put 755 "$program" usr/bin/campanile
 strip --strip-unneeded --remove-section=.comment --remove-section=.note "$tree/usr/bin/campanile"
-put 644 "$here/campanile.service" usr/lib/systemd/system/campanile.service
+for unit in "$here"/*.service "$here"/*.timer; do put 644 "$unit" "usr/lib/systemd/system/$(basename "$unit")"; done
+mkdir -p "$tree/var/backups/campanile"
 put 644 "$here/copyright" $doc/copyright
 for file in prometheus/prometheus.yml prometheus/alerts.yml grafana; do
     mkdir -p "$tree/usr/share/campanile/$(dirname "$file")"
@@ -72,15 +73,17 @@ for library in $(readelf -d "$tree/usr/bin/campanile" | sed -n 's/.*(NEEDED).*\[
 done
 libc=$(readelf -V "$tree/usr/bin/campanile" | grep -o 'GLIBC_[0-9.]*' | sort -uV | tail -1)
 mkdir "$tree/DEBIAN"
-(cd "$tree" && find usr -type f -exec md5sum {} +) >"$tree/DEBIAN/md5sums"
+(cd "$tree" && find usr -type f -exec md5sum {} + | LC_ALL=C sort -k 2) >"$tree/DEBIAN/md5sums"
 {
     echo "Version: $version-1"
     echo "Architecture: $(dpkg --print-architecture)"
-    echo "Installed-Size: $(du -sk --exclude=DEBIAN "$tree" | cut -f1)"
+    # In KiB, and not in blocks, which depend on the file system.
+    echo "Installed-Size: $(find "$tree/usr" -type f -printf '%s\n' | awk '{ sum += int(($1 + 1023) / 1024) } END { print sum }')"
     echo "Depends: adduser, libc6 (>= ${libc#GLIBC_}), libgcc-s1"
     cat "$here/control"
 } >"$tree/DEBIAN/control"
 for script in postinst prerm postrm; do put 755 "$here/$script" "DEBIAN/$script"; done
 chmod -R u=rwX,go=rX "$tree"
+chmod 700 "$tree/var/backups/campanile"
 find "$tree" -exec touch -h -d "@$when" {} +
 SOURCE_DATE_EPOCH=$when dpkg-deb --root-owner-group --build "$tree" "$package"

@@ -3,6 +3,7 @@
 //! apps.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{SystemTime, UNIX_EPOCH};
 
@@ -12,17 +13,20 @@ use chat::erasure::ErasureStep;
 use chat::ids::{AppId, KeyId, NodeId, ShardId, UserId};
 use chat::limits::{APPS, RESTORED_LIST_ENTRIES};
 use chat::state::memory::MemoryState;
-use chat::state::outside::{self, OutsideLink};
+use chat::state::outside::{self, OutsideKind, OutsideLink};
 use chat::state::record::ClusterSettings;
 use chat::state::{query, relist};
+use chat::webhook::WebhookCommand;
 use cluster::{RestoredShard, RestoredView};
 use storage::backup::{Backup, BackupError, BackupGap, Staging};
 use storage::vault::VaultContents;
 use storage::{Engine, OpenError, SnapshotChunk, StorageError, WordSealer, hex};
 
-use node::config::{ConfigError, NodeConfig, SecretError};
+use node::config::{ConfigError, NodeConfig, SavedSettings, SecretError};
 use node::init::{self, AppOrigin, ClusterLayout, Created, InitError, InitOptions, Origin};
 use node::push::credentials::switched_off;
+
+use super::settings::{RestoredSettings, restore_settings};
 
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum BackupRestoreError {
@@ -48,6 +52,8 @@ pub(crate) enum BackupRestoreError {
     Shard(#[from] cluster::ShardRestoreError),
     #[error("cannot read a restored shard")]
     Read(#[from] StorageError),
+    #[error("cannot write the settings")]
+    Settings(#[source] std::io::Error),
     #[error("the system gives no random bytes")]
     Random(#[from] getrandom::Error),
     #[error("interrupted")]
@@ -66,6 +72,10 @@ pub(crate) struct RestoreOptions {
     pub(crate) init: InitOptions,
     /// Creates new signing keys for apps, because the old ones are lost or known to others.
     pub(crate) new_app_keys: bool,
+    /// The settings of the old nodes, if the backup has them.
+    pub(crate) settings: Option<Arc<SavedSettings>>,
+    /// The old cluster does not run any more, so the new one may reach the same people and systems.
+    pub(crate) old_is_gone: bool,
 }
 
 /// Result of a restore.
@@ -83,6 +93,8 @@ pub(crate) struct RestoredCluster {
     pub(crate) apps_without_key: Vec<String>,
     /// Disabled links to people and systems outside.
     pub(crate) disabled_links: Vec<OutsideLink>,
+    /// `None` if the backup has no settings.
+    pub(crate) settings: Option<RestoredSettings>,
 }
 
 /// Messages that a backup lacks, by shard. [`Backup::verify`] finds them.
@@ -116,14 +128,19 @@ pub(crate) fn restore(
         interrupted,
     };
     let words = WordSealer::new(&origin.cluster_key);
-    let disabled_links =
+    let links =
         outside::switch_off(&meta, |sealed| switched_off(&words, sealed)).unwrap_or_else(|never| match never {});
     let mut changes = replace_keys(&meta, &origin.apps);
-    changes.extend(
-        disabled_links
-            .iter()
-            .flat_map(|link| link.commands.iter().map(|command| app_command(&link.app, command.clone()))),
-    );
+    let disabled_links = match options.old_is_gone {
+        true => {
+            changes.extend(links.iter().filter_map(enable_webhook));
+            Vec::new()
+        }
+        false => links,
+    };
+    for link in &disabled_links {
+        changes.extend(link.commands.iter().map(|command| app_command(&link.app, command.clone())));
+    }
     let follow_up = work.restore_first_node(|views| {
         let erasures = repeat_erasures(views, &meta, &origin.vault)?;
         follow_up(views, &settings, &created, changes, erasures)
@@ -133,6 +150,9 @@ pub(crate) fn restore(
         work.restore_node(node, &follow_up.batches)?;
         on_node_done(node, options.init.nodes);
     }
+    let configs: Vec<_> = (1..=NodeId::from(options.init.nodes)).map(|node| created.layout.config(node)).collect();
+    let settings = options.settings.as_ref().map(|saved| restore_settings(saved, &configs, options.old_is_gone));
+    let settings = settings.transpose().map_err(BackupRestoreError::Settings)?;
     staging.commit()?;
     let created = Created { layout: ClusterLayout::new(&options.init.dir), ..created };
     let apps_without_key = origin.apps.into_iter().filter(|app| app.private.is_none()).map(|app| app.app).collect();
@@ -146,7 +166,15 @@ pub(crate) fn restore(
         destroyed_keys,
         apps_without_key,
         disabled_links,
+        settings,
     })
+}
+
+/// [`ClusterCommand::Restored`] disables all webhooks. This enables one again.
+fn enable_webhook(link: &OutsideLink) -> Option<Command> {
+    let OutsideKind::Webhook(id) = &link.kind else { return None };
+    let command = WebhookCommand::Switch { off: None };
+    Some(app_command(&link.app, AppCommand::Webhook { id: id.clone(), command }))
 }
 
 fn app_command(app: &AppId, command: AppCommand) -> Command {

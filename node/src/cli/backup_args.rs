@@ -7,6 +7,22 @@ use clap::{Args, Subcommand};
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum BackupCommand {
+    /// Back up everything that a restore needs, and remove old backups: for every night
+    #[command(after_help = "\
+Makes a new directory in DIR, named after the time, with messages, files, user keys and settings. Everything is encrypted. The backup is
+read before older ones are removed. Files that have not changed since the last backup take no more space (hard links).
+
+DIR must exist, so that nothing is written to the wrong disk if its own one is missing. Keep the backup key somewhere else, too: it opens
+everything, and nothing opens without it.
+
+Without a terminal, the command is silent unless it fails: cron mails failures only. Exit code 1 if something is missing in the backup, 4 if
+no node answers or another backup is being made.
+
+Examples:
+  campanile backup key new backup.key
+  campanile backup run --config chat/node-1/campanile.toml --key backup.key --to /mnt/backups
+  campanile backup run --config chat/node-1/campanile.toml --key backup.key --to /mnt/backups --keep 14 --keep-monthly 12")]
+    Run(RunArgs),
     /// Create a backup of a running cluster
     #[command(after_help = "\
 Run this where a node's configuration and keys are: a node gives its data only to a holder of the cluster key. The backup contains that
@@ -17,7 +33,7 @@ Examples:
   campanile backup create --config chat/node-1/campanile.toml --key backup.key --to backups/monday
   campanile backup create --dir chat --key backup.key --to backups/monday
 
-A backup has no user keys: copy them with `campanile keys copy`, and store them apart from backups. It has no files of messages, such as
+`campanile backup run` makes a backup with everything. This one has no user keys: copy them with `campanile keys copy`, and store them apart from backups. It has no files of messages, such as
 pictures: copy them with `campanile backup files`.")]
     Create(CreateArgs),
     /// Copy the files of messages, or update an earlier copy of them
@@ -43,10 +59,17 @@ Examples:
 The new cluster has its own id, certificates, node keys and admin token, and as many nodes as you like. The number of shards
 is the backup's. Apps keep their signing keys. Clients of the old cluster read everything again, because the epoch is new.
 
-A backup has no user keys, so that erased data stays unreadable. --people names the newest copy of them. Keys that
-the backup knows to be destroyed are removed from that copy first.
+BACKUP is a backup, or a directory of backups, of which the newest is restored. A backup by `campanile backup run` has everything that is
+needed, also the settings. For one by `campanile backup create`, name the copies of user keys and files with --people and --files.
+
+Nobody outside is called or notified by the new cluster until you switch that on, because the old one may still run. If it does not,
+--old-is-gone switches everything on as it was. At the end, a list says what is left to do by hand.
+
+On a machine with the package, leave out --to: the restored node takes the place of the package's own, empty one.
 
 Examples:
+  campanile backup restore /mnt/backups --key backup.key --to chat2 --nodes 1
+  sudo campanile backup restore /mnt/backups --key backup.key --old-is-gone
   campanile backup restore backups/monday --key backup.key --people people.keys --to chat2 --nodes 3 --dry-run
   campanile backup restore backups/monday --key backup.key --people people.keys --to chat2 --nodes 3
   campanile backup restore backups/monday --key backup.key --people people.keys --to chat2 --host 10.0.0.1")]
@@ -58,6 +81,7 @@ loopback addresses. Conversations are read there as an app's backend reads them,
 is always removed, also after a failure or an interruption. Your cluster is not contacted. Exit code 1 if anything differs.
 
 Examples:
+  campanile backup drill /mnt/backups --key backup.key
   campanile backup drill backups --key backup.key --people people.keys --files backups/files
   campanile backup drill backups/monday --key backup.key --people people.keys --nodes 3 --scratch /var/tmp --json")]
     Drill(DrillArgs),
@@ -75,6 +99,53 @@ Store the key in two places, apart from the backups. Without it a backup cannot 
 Example:
   campanile backup key new backup.key")]
     New { file: PathBuf },
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct RunArgs {
+    /// Configuration of the node to ask. Its settings are backed up
+    #[arg(long, value_name = "FILE")]
+    pub(crate) config: PathBuf,
+    /// URL of the node's admin listener, if it is not the one in the configuration
+    #[arg(long, value_name = "URL")]
+    pub(crate) admin: Option<String>,
+    /// File with your token, made by `campanile staff add` [default: the root account's, from the configuration]
+    #[arg(long, value_name = "FILE")]
+    pub(crate) token_file: Option<PathBuf>,
+    /// The backup key
+    #[arg(long, value_name = "FILE", env = "CAMPANILE_BACKUP_KEY", hide_env_values = true)]
+    pub(crate) key: PathBuf,
+    /// Directory of the backups. It must exist
+    #[arg(long, value_name = "DIR", env = "CAMPANILE_BACKUP_DIR", hide_env_values = true)]
+    pub(crate) to: PathBuf,
+    /// Number of days whose last backup is kept
+    #[arg(long, value_name = "DAYS", default_value_t = 7, env = "CAMPANILE_BACKUP_KEEP", hide_env_values = true,
+          value_parser = clap::value_parser!(u16).range(1..))]
+    pub(crate) keep: u16,
+    /// Number of weeks whose last backup is kept
+    #[arg(
+        long,
+        value_name = "WEEKS",
+        default_value_t = 4,
+        env = "CAMPANILE_BACKUP_KEEP_WEEKLY",
+        hide_env_values = true
+    )]
+    pub(crate) keep_weekly: u16,
+    /// Number of months whose last backup is kept
+    #[arg(
+        long,
+        value_name = "MONTHS",
+        default_value_t = 0,
+        env = "CAMPANILE_BACKUP_KEEP_MONTHLY",
+        hide_env_values = true
+    )]
+    pub(crate) keep_monthly: u16,
+    /// Copy only the list of files that are in the S3 store, which keeps their content
+    #[arg(long)]
+    pub(crate) without_bucket: bool,
+    /// Print JSON
+    #[arg(long)]
+    pub(crate) json: bool,
 }
 
 #[derive(Debug, Args)]
@@ -133,23 +204,29 @@ pub(crate) struct BackupVerifyArgs {
 
 #[derive(Debug, Args)]
 pub(crate) struct RestoreArgs {
-    /// The backup
+    /// A backup, or a directory of backups: the newest is restored
     pub(crate) backup: PathBuf,
     /// The backup key
     #[arg(long, value_name = "FILE")]
     pub(crate) key: PathBuf,
-    /// The newest copy of user keys, made by `campanile keys copy`
+    /// The newest copy of user keys, made by `campanile keys copy` [default: the one in the backup]
     #[arg(long, value_name = "FILE")]
-    pub(crate) people: PathBuf,
-    /// The copy of message files, made by `campanile backup files`
+    pub(crate) people: Option<PathBuf>,
+    /// The copy of message files, made by `campanile backup files` [default: the one in the backup]
     #[arg(long, value_name = "DIR")]
     pub(crate) files: Option<PathBuf>,
-    /// Directory of the new cluster. It must be empty or not exist
+    /// Directory of the new cluster. It must be empty or not exist [default: the place of this machine's package]
     #[arg(long, value_name = "DIR")]
-    pub(crate) to: PathBuf,
-    /// Number of nodes, 1 to 7. A majority of them must be running
-    #[arg(long, default_value_t = 3)]
-    pub(crate) nodes: u16,
+    pub(crate) to: Option<PathBuf>,
+    /// Put this machine's own node aside, even if people have accounts on it
+    #[arg(long, conflicts_with = "to")]
+    pub(crate) replace: bool,
+    /// The old cluster is stopped for good: webhooks, notifications, notices and the S3 store are on as they were
+    #[arg(long)]
+    pub(crate) old_is_gone: bool,
+    /// Number of nodes, 1 to 7. A majority of them must be running [default: 3, or 1 without --to]
+    #[arg(long)]
+    pub(crate) nodes: Option<u16>,
     /// Number of shards. It must be that of the backup, because conversations are assigned to shards for good
     #[arg(long)]
     pub(crate) shards: Option<u16>,
@@ -177,10 +254,10 @@ pub(crate) struct DrillArgs {
     /// The backup key
     #[arg(long, value_name = "FILE")]
     pub(crate) key: PathBuf,
-    /// The newest copy of user keys, made by `campanile keys copy`
+    /// The newest copy of user keys, made by `campanile keys copy` [default: the one in the backup]
     #[arg(long, value_name = "FILE")]
-    pub(crate) people: PathBuf,
-    /// The copy of message files, made by `campanile backup files`. They are tested, too
+    pub(crate) people: Option<PathBuf>,
+    /// The copy of message files, made by `campanile backup files`. They are tested, too [default: the one in the backup]
     #[arg(long, value_name = "DIR")]
     pub(crate) files: Option<PathBuf>,
     /// Number of nodes to start, 1 to 7

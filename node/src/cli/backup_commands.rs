@@ -8,19 +8,22 @@ use storage::backup::{Backup, BackupError, BackupKey, BackupManifest, FileDamage
 
 use super::args::NodesArgs;
 use super::backup_args::{BackupCommand, BackupVerifyArgs, CreateArgs, FilesArgs, KeyCommand};
+use super::backup_note::note_backup;
 use super::cluster_status::{admin_failure, bytes, client_from_config, targets};
 use super::output::{eprint, print, print_json, print_result, table};
 use super::{
-    Code, CommandFailure, Exit, backup_drill, backup_lacks, backup_restore, load_config, load_keys, read_secret,
+    Code, CommandFailure, Exit, backup_drill, backup_lacks, backup_restore, backup_run, load_config, load_keys,
+    read_secret,
 };
-use crate::backup::{self, CreateError, CreateProgress, CreatedBackup, MirrorError, Mirrored};
-use node::admin::{AdminClient, AdminError};
+use crate::backup::{self, BackupParts, CreateError, CreateProgress, CreatedBackup, MirrorError, Mirrored};
+use node::admin::{AdminClient, AdminError, BackupPart};
 use node::config::NodeConfig;
 use node::init::ClusterLayout;
 use node::quoting::shell_quoted;
 
 pub(super) async fn run(command: BackupCommand) -> Result<(), CommandFailure> {
     match command {
+        BackupCommand::Run(args) => backup_run::run(args).await,
         BackupCommand::Create(args) => create(args).await,
         BackupCommand::Files(args) => files(args).await,
         BackupCommand::Verify(args) => run_blocking(move || verify(&args)).await,
@@ -87,6 +90,9 @@ async fn create(args: CreateArgs) -> Result<(), CommandFailure> {
         _ = tokio::signal::ctrl_c() => return Err(interrupted()),
     };
     let CreatedBackup { manifest, gaps, with_files } = created.map_err(|error| create_failure(&error))?;
+    if gaps.is_empty() {
+        note_backup(&admin, [BackupPart::Messages]).await;
+    }
     if args.json {
         let mut output = summary(&manifest, &args.to);
         output["missing"] = backup_lacks::as_json(&gaps);
@@ -162,6 +168,9 @@ async fn files(args: FilesArgs) -> Result<(), CommandFailure> {
                 .next("run the same command again: it continues where this one stopped"),
         })?;
     let Mirrored { files, copied, bytes: size, removed, incomplete } = done;
+    if !incomplete {
+        note_backup(&admin, [BackupPart::Files]).await;
+    }
     let result =
         json!({ "files": files, "copied": copied, "bytes": size, "removed": removed, "complete": !incomplete });
     print_result(args.json, &result, || {
@@ -174,7 +183,7 @@ async fn files(args: FilesArgs) -> Result<(), CommandFailure> {
     })
 }
 
-fn create_failure(error: &CreateError) -> CommandFailure {
+pub(super) fn create_failure(error: &CreateError) -> CommandFailure {
     match error {
         CreateError::Admin(error) => admin_failure(error),
         CreateError::Backup(error) => backup_failure(error),
@@ -228,12 +237,17 @@ pub(super) fn mebibytes(bytes: u64) -> f64 {
 
 fn verify(args: &BackupVerifyArgs) -> Result<(), CommandFailure> {
     let key = args.key.as_deref().map(load_key).transpose()?;
-    let (manifest, verified) = examine(&args.backup, key.as_ref())?;
+    let BackupParts { messages: backup, files, .. } = BackupParts::find(&args.backup).or_else(|error| match error {
+        // This says what is wrong with the directory itself.
+        BackupError::None { .. } => Ok(BackupParts::bare(&args.backup)),
+        error => Err(backup_failure(&error)),
+    })?;
+    let (manifest, verified) = examine(&backup, key.as_ref())?;
     let VerifiedBackup { damages, gaps, messages, with_files } = &verified;
     if args.json {
         let damages: Vec<_> =
             damages.iter().map(|damage| json!({ "file": damage.file, "what": damage.what })).collect();
-        let mut output = summary(&manifest, &args.backup);
+        let mut output = summary(&manifest, &backup);
         output["opened"] = json!(key.is_some());
         output["damages"] = json!(damages);
         if key.is_some() {
@@ -259,6 +273,9 @@ fn verify(args: &BackupVerifyArgs) -> Result<(), CommandFailure> {
         };
         let files_note = match (&key, with_files) {
             (Some(_), 0) => String::new(),
+            _ if files.is_some() => {
+                "\nthe files of messages are beside it: campanile backup drill tests them, too".to_owned()
+            }
             (Some(_), count) => {
                 let messages = backup_lacks::message_count(*count);
                 format!("\nthe files of {messages} are not in a backup: campanile backup files copies them")

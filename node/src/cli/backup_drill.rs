@@ -7,17 +7,18 @@ use storage::backup::{Backup, BackupManifest};
 
 use super::backup_args::DrillArgs;
 use super::backup_commands::{backup_failure, damaged, examine, interrupted, load_key, run_blocking, summary};
-use super::backup_restore::{listen_for_signals, load_vault, restore_failure};
+use super::backup_restore::{listen_for_signals, load_vault, people_file, restore_failure};
 use super::output::{eprint, print, print_json};
 use super::{Code, CommandFailure, Exit, backup_lacks};
-use crate::backup::{DrillError, DrillOptions, OpenedFiles, Proof, drill};
+use crate::backup::{BackupParts, DrillError, DrillOptions, OpenedFiles, Proof, drill};
 
 /// Maximum number of differences in the output.
 const LISTED_DIFFERENCES: usize = 20;
 
 pub(super) async fn run(args: DrillArgs) -> Result<(), CommandFailure> {
     let key = load_key(&args.key)?;
-    let path = Backup::newest(&args.backups).map_err(|error| backup_failure(&error))?;
+    let parts = BackupParts::find(&args.backups).map_err(|error| backup_failure(&error))?;
+    let path = parts.messages.clone();
     if !args.json {
         eprint(format_args!("{}: verifying the backup", path.display()));
     }
@@ -28,10 +29,10 @@ pub(super) async fn run(args: DrillArgs) -> Result<(), CommandFailure> {
         return Err(damaged(&verified.damages));
     }
     let options = DrillOptions {
-        vault: load_vault(&args.people, &key, &manifest)?,
+        vault: load_vault(people_file(args.people.as_deref(), &parts)?, &key, &manifest)?,
         nodes: args.nodes,
         conversations: args.conversations,
-        files: args.files.clone(),
+        files: args.files.clone().or(parts.files),
         scratch: args.scratch.clone().unwrap_or_else(std::env::temp_dir),
     };
     let backup = Backup::open(&path, &key).map_err(|error| backup_failure(&error))?;

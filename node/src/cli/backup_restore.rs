@@ -1,7 +1,7 @@
 //! `campanile backup restore`.
 
-use std::fmt::Write as _;
-use std::path::Path;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 use std::time::Instant;
 
@@ -12,24 +12,45 @@ use storage::vault::VaultContents;
 
 use super::backup_args::RestoreArgs;
 use super::backup_commands::{backup_failure, cuts, damaged, examine, interrupted, load_key, run_blocking, summary};
+use super::backup_left::{left_to_do, missing_files_notice, numbered};
 use super::output::{eprint, print, print_json};
-use super::{Code, CommandFailure, Exit, backup_lacks, load_config};
-use crate::backup::{self, BackupRestoreError, Interrupt, RestoreOptions, RestoredCluster};
+use super::set_aside::{self, EarlierNode};
+use super::{Code, CommandFailure, Exit, backup_lacks, installed, load_config};
+use crate::backup::{self, BackupParts, BackupRestoreError, Interrupt, RestoreOptions, RestoredCluster};
+use node::config::SavedSettings;
 use node::init::{ClusterLayout, InitError, InitOptions};
 use node::quoting::shell_quoted;
 
 pub(super) async fn run(args: RestoreArgs) -> Result<(), CommandFailure> {
     let key = load_key(&args.key)?;
-    let dir = args.backup.clone();
+    let parts = BackupParts::find(&args.backup).map_err(|error| backup_failure(&error))?;
+    let dir = parts.messages.clone();
     let backup_key = key.clone();
     // Nothing is written yet, so a signal may end the process at once.
     let (manifest, verified) = run_blocking(move || examine(&dir, Some(&backup_key))).await?;
     if !verified.damages.is_empty() {
         return Err(damaged(&verified.damages));
     }
+    let mut source = RestoreSource::open(&args, parts, key, manifest, verified)?;
+    let target = RestoreTarget::of(&args, source.manifest.shards)?;
+    if args.dry_run {
+        return target.describe(&source);
+    }
+    // Without --to, the restored node takes the place of the one that the package made.
+    let earlier = match target.config.as_ref().filter(|_| args.to.is_none()) {
+        Some(config) => EarlierNode::set_aside(config, args.replace).await?,
+        None => None,
+    };
+    source.reports_progress = !args.json;
     let interrupt = listen_for_signals()?;
     let flag = interrupt.flag();
-    run_blocking(move || restore_blocking(&args, &key, &manifest, &verified, &flag)).await
+    let restoring = run_blocking(move || restore_blocking(&args, &source, &target, &flag)).await;
+    match (&restoring, earlier) {
+        (Err(_), Some(earlier)) => earlier.bring_back(),
+        (Ok(as_json), Some(earlier)) if !as_json => print(format_args!("\n{}", earlier.report())),
+        _ => {}
+    }
+    restoring.map(drop)
 }
 
 /// Handles signals from now on, so that an interruption leaves no files.
@@ -55,70 +76,164 @@ pub(super) fn load_vault(
     })
 }
 
-fn restore_blocking(
-    args: &RestoreArgs,
-    key: &BackupKey,
-    manifest: &BackupManifest,
-    verified: &VerifiedBackup,
-    interrupted: &AtomicBool,
-) -> Result<(), CommandFailure> {
-    let gaps = &verified.gaps;
-    let without_files = if args.files.is_none() { verified.with_files } else { 0 };
-    let shards = args.shards.unwrap_or(manifest.shards);
-    if shards != manifest.shards {
-        return Err(restore_failure(&BackupRestoreError::Shards { found: manifest.shards, asked: shards }));
+/// A verified backup with everything that the restore needs.
+struct RestoreSource {
+    parts: BackupParts,
+    key: BackupKey,
+    manifest: BackupManifest,
+    verified: VerifiedBackup,
+    vault: VaultContents,
+    settings: Option<Arc<SavedSettings>>,
+    reports_progress: bool,
+}
+
+impl RestoreSource {
+    fn open(
+        args: &RestoreArgs,
+        parts: BackupParts,
+        key: BackupKey,
+        manifest: BackupManifest,
+        verified: VerifiedBackup,
+    ) -> Result<Self, CommandFailure> {
+        let vault = load_vault(people_file(args.people.as_deref(), &parts)?, &key, &manifest)?;
+        let files = args.files.clone().or_else(|| parts.files.clone());
+        let load = |path: &PathBuf| {
+            let settings = key.load_settings(path, manifest.backup).and_then(|bytes| SavedSettings::from_bytes(&bytes));
+            settings.map(Arc::new).map_err(|error| CommandFailure::of_file(&error))
+        };
+        let settings = parts.settings.as_ref().map(load).transpose()?;
+        let parts = BackupParts { files, ..parts };
+        Ok(Self { parts, key, manifest, verified, vault, settings, reports_progress: false })
     }
-    let init = InitOptions {
-        dir: args.to.clone(),
-        nodes: args.nodes,
-        shards,
-        port: args.port,
-        hosts: args.host.clone(),
-        client_tls: true,
-        level: chat::level::NEWEST,
-        config: None,
-    };
-    let vault = load_vault(&args.people, key, manifest)?;
-    if args.dry_run {
-        let addresses = node::init::check(&init).map_err(|error| restore_failure(&error.into()))?;
-        if std::fs::read_dir(&args.to).is_ok_and(|mut entries| entries.next().is_some()) {
-            return Err(backup_failure(&BackupError::Exists { dir: args.to.clone() }));
+
+    fn without_files(&self) -> u64 {
+        if self.parts.files.is_none() { self.verified.with_files } else { 0 }
+    }
+}
+
+/// The copy of user keys: the named one, or that in the backup.
+pub(super) fn people_file<'a>(named: Option<&'a Path>, parts: &'a BackupParts) -> Result<&'a Path, CommandFailure> {
+    named.or(parts.people.as_deref()).ok_or_else(|| {
+        CommandFailure::new(
+            Code::Argument,
+            Exit::Usage,
+            "the backup has no user keys: name their newest copy with --people FILE",
+        )
+        .next("campanile keys copy makes one; without them the messages in a backup cannot be read")
+    })
+}
+
+/// Where the new cluster goes.
+struct RestoreTarget {
+    init: InitOptions,
+    /// The configuration of a single node, if it is not in the node's directory.
+    config: Option<PathBuf>,
+}
+
+impl RestoreTarget {
+    fn of(args: &RestoreArgs, backup_shards: u16) -> Result<Self, CommandFailure> {
+        let shards = args.shards.unwrap_or(backup_shards);
+        if shards != backup_shards {
+            return Err(restore_failure(&BackupRestoreError::Shards { found: backup_shards, asked: shards }));
         }
-        print(cuts(manifest));
+        let (dir, config) = match &args.to {
+            Some(dir) => (dir.clone(), None),
+            None => {
+                let (config, node_dir) = installed::joining_paths().ok_or_else(|| {
+                    let message =
+                        "no package of Campanile is installed on this machine, so the cluster needs a directory";
+                    CommandFailure::new(Code::Argument, Exit::Usage, message).next("--to DIR names one to create")
+                })?;
+                (set_aside::free_name(&node_dir.with_file_name("cluster"), "restored"), Some(config))
+            }
+        };
+        let nodes = args.nodes.unwrap_or(if config.is_some() { 1 } else { 3 });
+        if config.is_some() && nodes != 1 {
+            let message = "the package runs one node: name a directory with --to for a cluster of more";
+            return Err(CommandFailure::new(Code::Argument, Exit::Usage, message));
+        }
+        let init = InitOptions {
+            dir,
+            nodes,
+            shards,
+            port: args.port,
+            hosts: args.host.clone(),
+            client_tls: true,
+            level: chat::level::NEWEST,
+            copies: chat::limits::REPLICAS_DEFAULT,
+            config: None,
+        };
+        Ok(Self { init, config })
+    }
+
+    /// For `--dry-run`.
+    fn describe(&self, source: &RestoreSource) -> Result<(), CommandFailure> {
+        let addresses = node::init::check(&self.init).map_err(|error| restore_failure(&error.into()))?;
+        let dir = &self.init.dir;
+        if std::fs::read_dir(dir).is_ok_and(|mut entries| entries.next().is_some()) {
+            return Err(backup_failure(&BackupError::Exists { dir: dir.clone() }));
+        }
+        print(cuts(&source.manifest));
         print(format_args!(
-            "\n{}; the restore would create {} node(s) with {shards} shards in {}, clients at {}{}\n\
+            "\n{}; the restore would create {} node(s) with {} shards in {}, clients at {}{}\n\
              next: the same without --dry-run",
-            match backup_lacks::missing_messages(gaps) {
+            match backup_lacks::missing_messages(&source.verified.gaps) {
                 0 => "the backup is complete".to_owned(),
                 missing => format!("the backup lacks {missing} messages, which would have no text"),
             },
             addresses.len(),
-            args.to.display(),
+            self.init.shards,
+            dir.display(),
             addresses.iter().map(|node| node.client.to_string()).collect::<Vec<_>>().join(", "),
-            missing_files(without_files)
+            missing_files(source.without_files())
         ));
-        return Ok(());
+        Ok(())
     }
-    let backup = Backup::open(&args.backup, key).map_err(|error| backup_failure(&error))?;
+}
+
+/// Restores the cluster and reports it. Returns whether the report is JSON.
+fn restore_blocking(
+    args: &RestoreArgs,
+    source: &RestoreSource,
+    target: &RestoreTarget,
+    interrupted: &AtomicBool,
+) -> Result<bool, CommandFailure> {
+    let backup = Backup::open(&source.parts.messages, &source.key).map_err(|error| backup_failure(&error))?;
     let begun = Instant::now();
     let on_node_done = |node, nodes| {
-        if !args.json {
+        if source.reports_progress {
             eprint(format_args!("node {node} of {nodes}"));
         }
     };
-    let options = RestoreOptions { init, vault, new_app_keys: args.new_app_keys };
-    let restored =
-        backup::restore(&backup, gaps, &options, interrupted, on_node_done).map_err(|error| restore_failure(&error))?;
-    let files = args.files.as_deref().map_or(Ok(0), |files| restore_files(files, &restored.created.layout))?;
+    let options = RestoreOptions {
+        init: target.init.clone(),
+        vault: source.vault.clone(),
+        new_app_keys: args.new_app_keys,
+        settings: source.settings.clone(),
+        old_is_gone: args.old_is_gone,
+    };
+    let restored = backup::restore(&backup, &source.verified.gaps, &options, interrupted, on_node_done)
+        .map_err(|error| restore_failure(&error))?;
+    let layout = &restored.created.layout;
+    let files = source.parts.files.as_deref().map_or(Ok(0), |files| restore_files(files, layout))?;
+    if let Some(config) = &target.config {
+        backup::move_config(&layout.config(1), config).map_err(|error| CommandFailure::unwritable(config, &error))?;
+        node::init::hand_over(config).map_err(|error| CommandFailure::of_file(&error))?;
+    }
+    node::init::hand_over(layout.dir()).map_err(|error| CommandFailure::of_file(&error))?;
+    let left = left_to_do(&restored, args, source.without_files());
     if args.json {
-        let mut output = restored_json(&restored, manifest);
+        let mut output = restored_json(&restored, &source.manifest);
         output["files"] = json!(files);
-        output["messages_without_files"] = json!(without_files);
+        output["messages_without_files"] = json!(source.without_files());
+        output["left_to_do"] = json!(left);
         print_json(&output);
     } else {
-        print(report(&restored, manifest, begun, without_files));
+        let restart = target.config.as_deref().and_then(installed::restart_command);
+        print(report(&restored, &source.manifest, begun, restart));
+        print(format_args!("\nleft to do by hand:\n{}", numbered(&left)));
     }
-    Ok(())
+    Ok(args.json)
 }
 
 /// Copies the files of messages to the first node, which passes them on. Returns their number.
@@ -133,36 +248,8 @@ fn restore_files(files: &Path, layout: &ClusterLayout) -> Result<u64, CommandFai
 fn missing_files(messages: u64) -> String {
     match messages {
         0 => String::new(),
-        count => format!(
-            "\nthe files of {} are missing: name the copy that campanile backup files made with --files",
-            backup_lacks::message_count(count)
-        ),
+        count => format!("\n{}", missing_files_notice(count)),
     }
-}
-
-/// The command that enables a link to the outside once the new cluster has replaced the old one.
-fn switch_on_command(link: &OutsideLink, layout: &ClusterLayout) -> String {
-    let (command, id) = match &link.kind {
-        OutsideKind::Webhook(id) => ("hooks", format!(" {id}")),
-        OutsideKind::Push => ("push", String::new()),
-        OutsideKind::Filter(id) => ("filter", format!(" {id}")),
-    };
-    format!("campanile {command} on --config {} {}{id}", shell_quoted(layout.config(1).display()), link.app)
-}
-
-/// Lists the links to the outside that are disabled, and the commands that enable them.
-fn switched_off_notice(restored: &RestoredCluster) -> String {
-    let mut text = String::new();
-    if !restored.disabled_links.is_empty() {
-        text.push_str(
-            "\n\nwebhooks, filter hooks and notifications are disabled, because the old cluster may still run. To enable them:",
-        );
-    }
-    for link in &restored.disabled_links {
-        // Writing to a `String` does not fail.
-        let _ = write!(text, "\n  {}", switch_on_command(link, &restored.created.layout));
-    }
-    text
 }
 
 fn outside_json(link: &OutsideLink) -> Value {
@@ -183,11 +270,13 @@ fn restored_json(restored: &RestoredCluster, manifest: &BackupManifest) -> Value
     })
 }
 
-fn report(restored: &RestoredCluster, manifest: &BackupManifest, started: Instant, without_files: u64) -> String {
+fn report(restored: &RestoredCluster, manifest: &BackupManifest, started: Instant, restart: Option<String>) -> String {
     let layout = &restored.created.layout;
-    let starts: Vec<_> = (1..=restored.created.addresses.len() as u64)
-        .map(|node| format!("  campanile node start --config {}", shell_quoted(layout.config(node).display())))
-        .collect();
+    let start = |node| format!("campanile node start --config {}", shell_quoted(layout.config(node).display()));
+    let starts: Vec<_> = match restart {
+        Some(command) => vec![format!("  {command}")],
+        None => (1..=restored.created.addresses.len() as u64).map(|node| format!("  {}", start(node))).collect(),
+    };
     let apps = match restored.apps_without_key.as_slice() {
         [] => "the apps have new signing keys, in apps/".to_owned(),
         apps => format!("app {} signs with the key that its servers have", apps.join(", ")),
@@ -199,8 +288,8 @@ fn report(restored: &RestoredCluster, manifest: &BackupManifest, started: Instan
     format!(
         "{}\n\ncluster {} with {} node(s) is in {}: every shard of every node has the digest above ({:.1} s)\n\
          its epoch is {}: clients of the old cluster read everything again. {} list entries were corrected; {apps}\n\
-         the destroyed keys of {} users and apps stay destroyed{filled}{}\n\n\
-         next:\n{}\nthen:\n  campanile cluster verify --dir {}{}",
+         the destroyed keys of {} users and apps stay destroyed{filled}\n\n\
+         next:\n{}\nthen:\n  campanile cluster verify --dir {}",
         cuts(manifest),
         restored.created.cluster,
         restored.created.addresses.len(),
@@ -209,10 +298,8 @@ fn report(restored: &RestoredCluster, manifest: &BackupManifest, started: Instan
         restored.stream_epoch,
         restored.repaired_list_entries,
         restored.destroyed_keys,
-        missing_files(without_files),
         starts.join("\n"),
         shell_quoted(layout.dir().display()),
-        switched_off_notice(restored),
     )
 }
 

@@ -19,6 +19,7 @@ const CHUNKS: &str = "campanile 2026 backup chunks v1";
 const MANIFEST: &str = "campanile 2026 backup manifest v1";
 const VAULT: &str = "campanile 2026 vault copy v1";
 const CHECK: &str = "campanile 2026 backup key check v1";
+const SETTINGS: &str = "campanile 2026 backup settings v1";
 
 /// Seals all data of a backup. The operator keeps its 32 bytes.
 #[derive(Clone, Zeroize, ZeroizeOnDrop)]
@@ -69,6 +70,20 @@ impl BackupKey {
             Err(_) => format!("was made with another backup key, or of another cluster than {cluster}"),
         };
         Err(secret::invalid(path, &why))
+    }
+
+    /// Writes the settings of a node to a new file. They belong to one backup.
+    pub fn save_settings(&self, path: &Path, backup: Uuid, settings: &[u8]) -> io::Result<()> {
+        let sealer = ValueSealer::new(&blake3::derive_key(SETTINGS, &self.0));
+        secret::write_private(path, &sealer.seal(&SealContext::bytes(backup.as_bytes()), settings))
+    }
+
+    /// Reads the result of [`BackupKey::save_settings`] for the same backup.
+    pub fn load_settings(&self, path: &Path, backup: Uuid) -> io::Result<Zeroizing<Vec<u8>>> {
+        let sealer = ValueSealer::new(&blake3::derive_key(SETTINGS, &self.0));
+        let opened = sealer.open(&SealContext::bytes(backup.as_bytes()), &std::fs::read(path)?);
+        let why = "was made with another backup key, belongs to another backup, or was changed";
+        opened.map(Zeroizing::new).map_err(|_| secret::invalid(path, why))
     }
 
     pub(super) fn sealer(&self) -> ChunkSealer {

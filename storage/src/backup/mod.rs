@@ -26,7 +26,7 @@ pub use error::{BackupError, FileDamage};
 pub use gaps::{BackupGap, FoundMessage, Near};
 pub use key::BackupKey;
 pub use manifest::{BackupManifest, ShardManifest};
-pub use read::{Backup, ShardReader};
+pub use read::{Backup, MESSAGES, ShardReader};
 pub use staging::Staging;
 pub use stream::{StreamFrame, StreamSealer};
 pub use verify::VerifiedBackup;

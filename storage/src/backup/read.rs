@@ -16,6 +16,9 @@ use crate::record::{self, LogPosition, SnapshotChunk};
 use crate::secret::ClusterKey;
 use crate::shard::PairHasher;
 
+/// The name of the backup in a directory that also has its files and settings.
+pub const MESSAGES: &str = "messages";
+
 /// A backup with a valid manifest.
 pub struct Backup {
     dir: PathBuf,
@@ -24,21 +27,28 @@ pub struct Backup {
 }
 
 impl Backup {
-    /// Returns `dir` if it is a backup, otherwise the newest backup in it, whatever its key is.
+    /// Returns `dir` if it is a backup, otherwise the newest backup in it, whatever its key is. A backup may also be in
+    /// the part [`MESSAGES`] of its directory.
     pub fn newest(dir: &Path) -> Result<PathBuf, BackupError> {
-        if dir.join(FILE).exists() {
-            return Ok(dir.to_owned());
+        if let Some(found) = backup_in(dir) {
+            return Ok(found);
         }
         let mut newest: Option<(Uuid, PathBuf)> = None;
         for entry in std::fs::read_dir(dir).map_err(io_error("cannot read", dir))? {
             let path = entry.map_err(io_error("cannot read", dir))?.path();
-            if path.join(FILE).exists() {
+            let is_unfinished = path.extension().is_some_and(|end| end == "partial");
+            if let Some(path) = backup_in(&path).filter(|_| !is_unfinished) {
                 // The ids of backups begin with their time.
                 let found = (BackupManifest::load(&path, None)?.backup, path);
                 newest = newest.max(Some(found));
             }
         }
         newest.map(|(_, path)| path).ok_or_else(|| BackupError::None { dir: dir.to_owned() })
+    }
+
+    /// Reads what a backup says about itself. Without its key, the author is unknown.
+    pub fn describe(dir: &Path) -> Result<BackupManifest, BackupError> {
+        BackupManifest::load(dir, None)
     }
 
     /// Opens a backup; its chunks are checked when they are read.
@@ -79,6 +89,11 @@ impl Backup {
         damages.sort_by(|a, b| a.file.cmp(&b.file));
         Ok((manifest, damages))
     }
+}
+
+/// Returns the directory with the manifest: `dir`, or its part with the messages.
+fn backup_in(dir: &Path) -> Option<PathBuf> {
+    [dir.to_owned(), dir.join(MESSAGES)].into_iter().find(|dir| dir.join(FILE).exists())
 }
 
 /// The chunk files of a backup, and their sealer.

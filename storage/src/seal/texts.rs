@@ -4,6 +4,8 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD_NO_PAD;
 use chat::ids::{AppId, ConversationId, DeviceId, UserId};
 use chat::sealed::SealedText;
+use chat::state::{View, query};
+use chat::user::{ItemKey, ItemValue};
 use uuid::Uuid;
 
 use crate::error::SealError;
@@ -95,6 +97,15 @@ impl Texts {
                 String::new()
             }
         }
+    }
+
+    /// The name in a user's profile. `None` if there is none, or if it can no longer be read.
+    pub fn profile_name<V: View>(&self, home: &V, app: &AppId, user: &UserId) -> Result<Option<String>, V::Error> {
+        let Some(ItemValue::Profile(profile)) = query::item(home, app, user, &ItemKey::Profile)? else {
+            return Ok(None);
+        };
+        let name = self.open(app, user, TextKind::Profile("name"), &profile.name);
+        Ok(Some(name).filter(|name| !name.is_empty()))
     }
 
     /// True if the text belongs to this user. A mismatch is neither logged nor counted.

@@ -126,7 +126,7 @@ impl Interrupt {
         self.flag.clone()
     }
 
-    async fn signalled(&mut self) {
+    pub(crate) async fn signalled(&mut self) {
         // The task ends only after a signal.
         drop((&mut self.signal_task).await);
     }
@@ -157,7 +157,8 @@ pub(crate) async fn drill(
     let port = LocalCluster::free_port(options.nodes)?;
     let init = InitOptions::local(&dir, options.nodes, backup.manifest().shards, port);
     // All apps get new keys, so that the drill can read as their backends do.
-    let wanted = RestoreOptions { vault: options.vault.clone(), init, new_app_keys: true };
+    let vault = options.vault.clone();
+    let wanted = RestoreOptions { vault, init, new_app_keys: true, settings: None, old_is_gone: false };
     let flag = interrupt.flag();
     // Always awaited: it checks the flag itself, and writes into the directory that is removed.
     let restoring = tokio::task::spawn_blocking(move || {

@@ -1,0 +1,85 @@
+#!/bin/sh
+# Makes all that a release consists of: a Debian package, a container image, an archive for other systems, and a signed list of their
+# SHA-256 sums. The same commit, built on the same system, gives the same bytes in any directory.
+#
+#   release.sh [--sign KEY] [--to DIR] [--no-image] [PROGRAM]
+#
+# KEY is a private SSH key: `ssh-keygen -t ed25519 -f release.key` makes one. DIR is target/release-files. Without PROGRAM it builds one.
+set -eu
+
+here=$(cd "$(dirname "$0")" && pwd)
+root=$(cd "$here/../.." && pwd)
+target=${CARGO_TARGET_DIR:-$root/target}
+to=$target/release-files
+key=
+image=yes
+
+fail() {
+    echo "error: $1" >&2
+    exit 1
+}
+
+while [ $# -gt 0 ]; do
+    case $1 in
+        --sign) key=${2:?names a private SSH key} && shift 2 ;;
+        --to) to=${2:?names a directory} && shift 2 ;;
+        --no-image) image= && shift ;;
+        -*) fail "there is no option $1; next: read the first lines of $0" ;;
+        *) break ;;
+    esac
+done
+[ -z "$key" ] || [ -r "$key" ] || fail "there is no key $key; next: ssh-keygen -t ed25519 -f $key"
+
+# Everything in the files has the time of the commit, and one thread compresses, as the number of threads would show.
+SOURCE_DATE_EPOCH=${SOURCE_DATE_EPOCH:-$(git -C "$root" log -1 --format=%ct)}
+export SOURCE_DATE_EPOCH DPKG_DEB_THREADS_MAX=1 LC_ALL=C TZ=UTC
+umask 022
+
+if [ $# -eq 0 ]; then
+    # No path of this machine gets into the program.
+    registry=${CARGO_HOME:-$HOME/.cargo}
+    CFLAGS="${CFLAGS:-} -ffile-prefix-map=$root=campanile -ffile-prefix-map=$registry=cargo"
+    CXXFLAGS="${CXXFLAGS:-} -ffile-prefix-map=$root=campanile -ffile-prefix-map=$registry=cargo"
+    export CFLAGS CXXFLAGS
+    (cd "$root" && cargo --config "build.rustflags=['--remap-path-prefix=$root=campanile', '--remap-path-prefix=$registry=cargo']" \
+        build --locked --package campanile --profile dist)
+    set -- "$target/dist/campanile"
+fi
+program=$(realpath "$1")
+version=$("$program" --version | cut -d' ' -f2)
+machine=$(uname -m)
+
+work=$(mktemp -d)
+trap 'rm -rf "$work"' EXIT
+files=$work/files
+mkdir "$files"
+
+"$here/debian/build.sh" "$program" "$files" >/dev/null
+deb=$(echo "$files"/*.deb)
+
+# The archive has what the package has, for /usr/local.
+name=campanile-$version-linux-$machine
+dpkg-deb --extract "$deb" "$work/package"
+mv "$work/package/usr" "$work/$name"
+rm -r "$work/$name/share/doc/campanile/changelog.Debian.gz"
+cp "$root/LICENSE" "$work/$name/share/doc/campanile/"
+find "$work/$name/lib/systemd" -type f -exec sed -i 's|/usr/bin/campanile|/usr/local/bin/campanile|' {} +
+tar -C "$work" --sort=name --mtime="@$SOURCE_DATE_EPOCH" --owner=0 --group=0 --numeric-owner --format=gnu -cf "$work/archive.tar" "$name"
+gzip -9nc "$work/archive.tar" >"$files/$name.tar.gz"
+
+if [ -n "$image" ]; then
+    tag=localhost/campanile:$version
+    "$here/container/build.sh" "$program" "$tag" "$work/image.tar" >/dev/null
+    gzip -9nc "$work/image.tar" >"$files/campanile-$version-image-$machine.tar.gz"
+fi
+
+(cd "$files" && sha256sum -- *.* >"$work/sums" && mv "$work/sums" SHA256SUMS)
+if [ -n "$key" ]; then
+    ssh-keygen -q -Y sign -f "$key" -n campanile-release "$files/SHA256SUMS"
+else
+    echo "the list is not signed: --sign KEY signs it" >&2
+fi
+mkdir -p "$to"
+cp "$files"/* "$to/"
+echo "$to:"
+cat "$files/SHA256SUMS"
