@@ -1,8 +1,12 @@
 //! Certificates of running nodes are exchanged: no restart, no connection cut, and what does not fit is not used.
 
+use std::ops::Range;
+
 use anyhow::{Result, ensure};
-use chat::ids::NodeId;
+use chat::ids::{NodeId, peer_name};
 use chat::wire::Target;
+use cluster::CertificateFacts;
+use rcgen::{CertificateParams, DnType, Issuer, KeyPair};
 use serde_json::Value;
 use tests::cli::{done, refused};
 use tests::http::HttpBackend;
@@ -32,10 +36,19 @@ async fn a_node_takes_another_certificate_without_a_restart_and_keeps_the_old_on
         done(&["node", "renew", "--config", &stage.config_file(node)]).await?;
     }
     assert!(stage.cluster.stop(2, DEADLINE).await?);
+    // As an earlier release made it, on a node whose operator keeps the authority's key elsewhere.
+    certify(&stage, 2, 2020..2036)?;
+    std::fs::remove_file(stage.cluster.dir().join("node-2/keys/ca.secret"))?;
     stage.cluster.start(2)?;
     stage.cluster.wait_ready(2, DEADLINE).await?;
     stage.connect("ben", &[2]).await?;
     stage.equal_digests().await?;
+    let shown = HttpBackend::new(&stage.cluster.client_url(2)?, stage.cluster.ca_pem(), "")?;
+    until("another node has signed one that Apple's devices take", async || {
+        let facts = CertificateFacts::read(&shown.certificate().await?.0.into());
+        Ok(facts.is_some_and(|facts| facts.ends_s - facts.since_s < 825 * 24 * 3_600))
+    })
+    .await?;
 
     // A certificate whose key is another one's.
     let file = |node: NodeId| stage.cluster.dir().join(format!("node-{node}/node.pem"));
@@ -80,7 +93,31 @@ async fn with_a_renewal_the_key_from_before_lets_nobody_in() -> Result<()> {
     ensure!(stage.cluster.admin(3)?.ready().await.map_or(true, |readiness| !readiness.ready));
     done(&["node", "renew", "--config", &stage.config_file(3)]).await?;
     stage.cluster.wait_ready(3, DEADLINE).await?;
+    stage.equal_digests().await?;
+
+    // A node that was off for years.
+    assert!(stage.cluster.stop(3, DEADLINE).await?);
+    certify(&stage, 3, 2024..2025)?;
+    stage.cluster.start(3)?;
+    stage.cluster.wait_ready(3, DEADLINE).await?;
     stage.equal_digests().await
+}
+
+/// Gives a node that does not run a certificate of the cluster's authority, valid in these years.
+fn certify(stage: &TestStage, node: NodeId, years: Range<i32>) -> Result<()> {
+    let cluster = stage.cluster.dir();
+    let signs = KeyPair::from_pem(&std::fs::read_to_string(cluster.join("ca.key"))?)?;
+    let authority = Issuer::from_ca_cert_pem(std::str::from_utf8(stage.cluster.ca_pem())?, signs)?;
+    let known_as = peer_name(&stage.cluster.config(node)?.cluster.id, node);
+    let mut params = CertificateParams::new(vec![known_as, "localhost".to_owned(), "127.0.0.1".to_owned()])?;
+    params.distinguished_name.push(DnType::CommonName, format!("Campanile node {node}"));
+    params.not_before = rcgen::date_time_ymd(years.start, 1, 1);
+    params.not_after = rcgen::date_time_ymd(years.end, 1, 1);
+    let key = KeyPair::generate()?;
+    let dir = cluster.join(format!("node-{node}"));
+    std::fs::write(dir.join("node.pem"), params.signed_by(&key, &authority)?.pem())?;
+    std::fs::write(dir.join("node.key"), key.serialize_pem())?;
+    Ok(())
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -17,7 +17,17 @@ use tests::{DEADLINE, TestStage, until, user};
 async fn joins(token: &str, dir: &Path, port: u16) -> Result<JoinedNode, NodeJoinError> {
     let token = NodeJoinToken::decode(token).expect("a token that the cluster made");
     let host = IpAddr::V4(Ipv4Addr::LOCALHOST);
-    join(&JoinOptions { dir: dir.to_owned(), host, name: None, port, zone: "b".to_owned(), token, config: None }).await
+    join(&JoinOptions {
+        dir: dir.to_owned(),
+        host,
+        bind: None,
+        name: None,
+        port,
+        zone: "b".to_owned(),
+        token,
+        config: None,
+    })
+    .await
 }
 
 fn refusal(answer: Result<JoinedNode, NodeJoinError>) -> Result<String> {

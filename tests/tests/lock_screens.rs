@@ -28,8 +28,8 @@ use uuid::Uuid;
 
 use screens::{AUTH_SECRET, PUBLIC_KEY, Screens};
 
-/// Push services on this machine may be called, and expired messages are removed often.
-const CONFIG: &str = "\n[notify]\nprivate = [\"127.0.0.0/8\"]\n\n[retention]\nsweep_every = \"300ms\"\n";
+/// Expired messages are removed often.
+const CONFIG: &str = "\n[retention]\nsweep_every = \"300ms\"\n";
 const RECALLED: &str = "This message was recalled";
 
 async fn ask(device: &mut Raw, request: Value) -> Result<Value> {
@@ -97,8 +97,8 @@ async fn say(client: &Client, text: &str, expires_in_ms: Option<u64>) -> Result<
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn every_lock_screen_follows_what_becomes_of_a_message() -> Result<()> {
-    let mut stage = TestStage::configured(1, 2, CONFIG).await?;
     let service = HookReceiver::plain(0).await?;
+    let mut stage = TestStage::configured(1, 2, &(service.settings() + CONFIG)).await?;
     set_up(&stage, &service).await?;
     let (alice, _events) = stage.connect("alice", &[1]).await?;
     let conversation = ConversationId::private(user("alice"), user("bob"));
@@ -141,8 +141,8 @@ async fn every_lock_screen_follows_what_becomes_of_a_message() -> Result<()> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_messages_of_an_erased_author_leave_lock_screens() -> Result<()> {
-    let stage = TestStage::configured(1, 2, CONFIG).await?;
     let service = HookReceiver::plain(0).await?;
+    let stage = TestStage::configured(1, 2, &(service.settings() + CONFIG)).await?;
     set_up(&stage, &service).await?;
     stage.cluster.admin(1)?.set_app(&app(), vec![AppChange::CoolingOffMs(0)]).await?;
     let (alice, _events) = stage.connect("alice", &[1]).await?;
@@ -175,8 +175,8 @@ fn apples_answers() -> impl Fn(&HookCall) -> (&'static str, &'static str) + Send
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn apps_of_two_teams_have_connections_of_their_own_to_apple() -> Result<()> {
-    let stage = TestStage::configured(1, 1, CONFIG).await?;
     let service = HookReceiver::plain(0).await?;
+    let stage = TestStage::configured(1, 1, &(service.settings() + CONFIG)).await?;
     service.answer_with(apples_answers())?;
     let server = format!("http://127.0.0.1:{}", service.port);
     let admin = stage.cluster.admin(1)?;

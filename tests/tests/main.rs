@@ -8,6 +8,7 @@ mod audit;
 mod audit_proofs;
 mod backend_week;
 mod backup;
+mod balancers;
 mod broadcasts;
 mod broken_wal;
 mod canary;

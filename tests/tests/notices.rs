@@ -20,6 +20,7 @@ use node::push::service::PushMail;
 use security::playbook::Verb;
 use serde_json::{Value, json};
 use sha2::{Digest, Sha256};
+use tests::cli::{campanile, done};
 use tests::http::HttpBackend;
 use tests::outside::{HookReceiver, MailServer, free_port, only};
 use tests::{DEADLINE, TestStage, app, secret, until, user};
@@ -40,7 +41,12 @@ async fn town(refusals: usize) -> Result<Town> {
     let node = cluster.dir().join("node-1");
     let port = free_port()?;
     let (certificate, key): (PathBuf, PathBuf) = (node.join("node.pem"), node.join("node.key"));
-    let mail = MailServer::start(port, dir.path(), &certificate, &key).await?;
+    // Both kinds of encryption are tried.
+    let starttls = refusals == 0;
+    let mail = match starttls {
+        true => MailServer::with_starttls(port, dir.path(), &certificate, &key).await?,
+        false => MailServer::start(port, dir.path(), &certificate, &key).await?,
+    };
     let webhook = HookReceiver::start(&certificate, &key, refusals).await?;
     let hook = webhook.port;
     let ca = node.join("ca.pem");
@@ -58,6 +64,8 @@ private = ["127.0.0.0/8"]
 [notify.mail]
 server = "127.0.0.1:{port}"
 from = "Bell Security <security@bell.example>"
+starttls = {starttls}
+away_after = "1s"
 [notify.page]
 webhooks = ["https://127.0.0.1:{hook}/page"]
 mail = ["oncall@bell.example"]
@@ -72,14 +80,19 @@ mail = ["controller@bell.example"]
     );
     if mail.is_none() {
         // What cannot be sent would be an error.
-        let is_of_mail =
-            |line: &&str| ["[notify.mail]", "server =", "from =", "mail ="].iter().any(|key| line.starts_with(key));
+        let is_of_mail = |line: &&str| {
+            ["[notify.mail]", "server =", "from =", "starttls =", "away_after =", "mail ="]
+                .iter()
+                .any(|key| line.starts_with(key))
+        };
         config = config.lines().filter(|line| !is_of_mail(line)).map(|line| format!("{line}\n")).collect();
     }
     for node in cluster.nodes() {
-        use std::io::Write;
         let file = cluster.dir().join(format!("node-{node}/campanile.toml"));
-        std::fs::OpenOptions::new().append(true).open(file)?.write_all(config.as_bytes())?;
+        // Links in mails need the address of the service.
+        let url = format!("[client]\nurl = \"wss://{}\"\n", cluster.config(node)?.client.listen);
+        let settings = std::fs::read_to_string(&file)?.replacen("[client]\n", &url, 1);
+        std::fs::write(&file, settings + &config)?;
     }
     Ok(Town { stage: TestStage::of(cluster, dir).await?, mail, webhook })
 }
@@ -290,6 +303,20 @@ async fn reports_are_drafted_in_both_languages_and_wait_in_the_cluster() -> Resu
     ensure!(chinese["subject"].as_str().is_some_and(|subject| subject.contains("首次报告")), "{chinese}");
     ensure!(draft("other").await.is_err(), "there is no such draft");
     ensure!(town.webhook.calls().is_empty(), "nobody is told of a draft");
+
+    // The running node tries what it calls.
+    let tried = done(&["doctor", "--outbound", "--config", &town.stage.config_file(2)]).await?;
+    ensure!(tried.contains("incident notices: 127.0.0.1") && tried.contains("answers 200 OK"), "{tried}");
+    ensure!(town.mail.is_none() || tried.contains("answers with STARTTLS, and accepts the sender"), "{tried}");
+    if town.mail.is_some() {
+        // The first node does not run.
+        let settings = std::fs::read_to_string(town.stage.config_file(1))?;
+        let wrong = town.stage.cluster.dir().join("node-1/wrong.toml");
+        std::fs::write(&wrong, settings.replace("starttls = true", "starttls = false"))?;
+        let tried = campanile(&["doctor", "--outbound", "--config", &wrong.display().to_string()]).await?;
+        let advice = "speaks STARTTLS: set `starttls = true` in [notify.mail]";
+        ensure!(tried.code == Some(1) && tried.out.matches(advice).count() == 1, "{tried:?}");
+    }
     Ok(())
 }
 
@@ -302,9 +329,14 @@ async fn who_is_away_gets_one_mail_of_what_they_missed() -> Result<()> {
     drop(town.stage.logged_in("bob", "phone", 2).await?);
     let address = json!({ "address": "bob@example.org" });
     backend.done("PUT", "/v1/users/bob/mail-address", Some(address)).await?;
-    let link = "https://chat.example.org".to_owned();
-    let wanted = PushMail { mail: Some(AwayMail { after_ms: 1_000, link }) };
-    admin.post::<Value>("/v1/apps/main/push/mail", &wanted).await?;
+    let set_mail = async |after_ms, link: &str| {
+        let wanted = PushMail { mail: Some(AwayMail { after_ms, link: link.to_owned() }) };
+        admin.post::<Value>("/v1/apps/main/push/mail", &wanted).await
+    };
+    let page = format!("https://{}", town.stage.cluster.config(1)?.client.listen);
+    ensure!(set_mail(1_000, "https://bank.example").await.is_err(), "it is no page of the app");
+    ensure!(set_mail(999, &page).await.is_err(), "that is no absence");
+    set_mail(1_000, &page).await?;
     for text in ["a secret", "another"] {
         alice.send(Target::User(user("bob")), Body::Text { text: text.to_owned() }).await?;
     }
@@ -314,9 +346,27 @@ async fn who_is_away_gets_one_mail_of_what_they_missed() -> Result<()> {
     backend.done("PUT", "/v1/users/carol/mail-address", Some(json!({ "address": "carol@example.org" }))).await?;
     alice.send(Target::User(user("carol")), Body::Text { text: "hello".to_owned() }).await?;
     until("carol gets mail", async || Ok(mail.mails()?.iter().any(|mail| mail.contains("carol@example.org")))).await?;
-    let mails = mail.mails()?;
-    let to_bob: Vec<&String> = mails.iter().filter(|mail| mail.contains("bob@example.org")).collect();
-    ensure!(to_bob.len() == 1 && to_bob[0].contains("https://chat.example.org"), "{mails:?}");
-    ensure!(!to_bob[0].contains("secret"), "it does not say what was said");
+    let to = |name: &str| {
+        Ok::<_, anyhow::Error>(mail.mails()?.into_iter().filter(|mail| mail.contains(name)).collect::<Vec<_>>())
+    };
+    let to_bob = only(&to("bob@example.org")?)?;
+    ensure!(to_bob.contains(&page) && !to_bob.contains("secret"), "it does not say what was said: {to_bob}");
+
+    // The button of bob's mail program sends this.
+    ensure!(to_bob.contains("List-Unsubscribe-Post: List-Unsubscribe=One-Click"), "{to_bob}");
+    let headers = to_bob.replace("\n ", " ").replace("\r\n ", " ");
+    let link =
+        headers.split_once("List-Unsubscribe: <").and_then(|(_, rest)| rest.split_once('>')).context("a link")?.0;
+    let path = link.strip_prefix(&page).context("a page of the service")?;
+    let ended = backend.send("POST", path, "List-Unsubscribe=One-Click".to_owned()).await?;
+    ensure!(ended.status == 200 && ended.body.to_string().contains("no more mails"), "{ended:?}");
+    ensure!(backend.fetch("/mail/x").await?.0 == 404);
+    drop(town.stage.logged_in("bob", "phone", 2).await?);
+    drop(town.stage.logged_in("carol", "phone", 3).await?);
+    for name in ["bob", "carol"] {
+        alice.send(Target::User(user(name)), Body::Text { text: "again".to_owned() }).await?;
+    }
+    until("carol gets another mail", async || Ok(to("carol@example.org")?.len() == 2)).await?;
+    only(&to("bob@example.org")?)?;
     Ok(())
 }

@@ -58,12 +58,17 @@ fn topics(calls: &[HookCall]) -> Vec<(&str, &str)> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn who_is_away_is_told_once_a_conversation_until_it_is_read() -> Result<()> {
-    let mut stage = TestStage::configured(3, 4, LOOPBACK).await?;
     let service = HookReceiver::plain(0).await?;
+    let mut stage = TestStage::configured(3, 4, &service.settings()).await?;
     let admin = stage.cluster.admin(2)?;
     let web = PushCredentials::Web { contact: "mailto:ops@example.org".to_owned(), key: None };
     let key = admin.set_push(&app(), &web).await?.web_key.context("a key for browsers")?;
     register(&stage, "bob", "phone", browser(&service, "phone")).await?;
+    // Devices choose their push service, but not in the networks that operators name for webhooks.
+    let stranger = HookReceiver::plain(0).await?;
+    register(&stage, "dave", "phone", browser(&stranger, "phone")).await?;
+    let tested = only(&admin.test_push(&app(), &user("dave")).await?)?;
+    ensure!(!tested.taken && tested.answer.contains("not public") && stranger.calls().is_empty(), "{tested:?}");
     let (alice, _events) = stage.connect("alice", &[2]).await?;
     let (carol, _others) = stage.connect("carol", &[3]).await?;
 

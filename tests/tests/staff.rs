@@ -22,12 +22,14 @@ POST   /v1/verify/{shard}              operator auditor
 GET    /v1/metrics                     operator security auditor
 POST   /v1/scrub                       operator
 POST   /v1/backup/{backup}/{shard}     operator
+POST   /v1/backups                     operator
 GET    /v1/files                       operator security privacy auditor
 GET    /v1/files/{batch}               operator
 POST   /v1/files/{file}/copy           operator
 POST   /v1/drain                       operator
 DELETE /v1/drain                       operator
 POST   /v1/clock/confirm               operator
+POST   /v1/outbound/test               operator
 POST   /v1/users                       operator app_admin
 GET    /v1/retention                   operator privacy auditor app_admin
 PUT    /v1/retention                   privacy app_admin

@@ -24,7 +24,7 @@ use self::recent::RecentCounts;
 use super::Hook;
 use super::detect::{Alert, DetectionDelta, Flags, Mute, RuleEngine, RuleStats, Ruleset, Signal, SignalFacts};
 use super::network::Networks;
-use super::record::{SecurityEvent, SecurityRecord};
+use super::record::{LoginResult, SecurityEvent, SecurityRecord};
 use super::texts::NotableMessage;
 use crate::addresses::Proxies;
 use crate::identity::{Identity, SignedToken};
@@ -114,6 +114,10 @@ impl Detector {
         let detector = self.clone();
         Box::new(move |record: &SecurityRecord| {
             let mut events = Vec::new();
+            if let SecurityEvent::Login { visit, result, .. } = &record.event {
+                let accepted = *result == LoginResult::Accepted;
+                detector.0.proxies.observe_login(visit.ip, (&visit.app, &visit.user), accepted);
+            }
             if !judges() {
                 return events;
             }
@@ -204,11 +208,11 @@ impl Detector {
         waiting.iter().flat_map(|signal| engine.observe(signal)).collect()
     }
 
-    /// Adds the network of the signal's address, and its kind. Removes the address of a proxy, which says nothing about
-    /// a user.
+    /// Adds the network of the signal's address, and its kind. Removes an address that stands for many clients: it says
+    /// nothing about a user.
     fn with_network(&self, mut signal: Signal) -> Signal {
         let SignalFacts { ip, asn, asn_kind, .. } = &mut signal.facts;
-        *ip = ip.and_then(|ip| self.0.proxies.unless_proxy(ip));
+        *ip = ip.and_then(|ip| self.0.proxies.unless_shared(ip));
         *asn = asn.or_else(|| self.0.networks.asn(*ip.as_ref()?));
         *asn_kind = asn_kind.or_else(|| self.0.rules.kind_of((*asn)?));
         signal

@@ -22,7 +22,17 @@ const OPEN: &[(&str, &str, [&str; 3])] = &[
     ("clients", "GET /", ["the chat page", "nothing but memory", "nothing"]),
     ("clients", "GET /page/{file}", ["its scripts and styles", "nothing but memory", "nothing"]),
     ("clients", "GET /v1/nodes", ["addresses for clients", "nothing but memory", "nothing"]),
+    (
+        "clients",
+        "GET /readyz",
+        ["whether a load balancer should send clients to the node", "nothing but memory", "nothing"],
+    ),
     ("clients", "GET /my-data", ["the page for one's own account and data", "nothing but memory", "nothing"]),
+    (
+        "clients",
+        "GET, POST /mail/{code}",
+        ["ends mails about missed messages, for anyone with the link in one", "a write to the user's data", "nothing"],
+    ),
     (
         "clients",
         "GET /my-data/app",
@@ -86,6 +96,7 @@ const ADDED: &[(&str, &str, usize)] = &[
     ("clients/page/mod.rs", ".route(", 3),
     ("clients/server_api/mod.rs", ".route(", 5),
     ("clients/listener.rs", ".route(", 1),
+    ("clients/listener/health.rs", ".route(", 1),
     ("clients/listener/my_data.rs", ".route(", 2),
     ("clients/transfers/mod.rs", ".route(", 2),
     ("operators/admin/server.rs", ".route(", 2),

@@ -36,6 +36,6 @@ pub use backends::{push, webhooks};
 pub use clients::{page, session};
 pub use messaging::{delivery, directory, drain, files, filters, history, presence, rates, router};
 pub use net::connection;
-pub use operators::{admin, compaction, disk_space, nodes};
+pub use operators::{admin, compaction, disk_space, nodes, outbound};
 pub use people::{actions, containment, html, notify, privacy, search, vault};
 pub use run::{exit, init, local, start};

@@ -22,6 +22,9 @@ const CHECKS_PER_REMINDER: u64 = 360;
 /// A certificate that expires in fewer days is reported.
 const EXPIRY_WARNING_DAYS: u64 = 30;
 const DAY_S: u64 = 24 * 3_600;
+/// Apple's devices refuse certificates that are valid for more days than this, also those of a company's own authority:
+/// <https://support.apple.com/en-us/103769>.
+pub const LONGEST_DAYS: u64 = 825;
 
 #[derive(Debug, thiserror::Error)]
 pub enum TlsFileError {
@@ -31,8 +34,18 @@ pub enum TlsFileError {
     PrivateKey { path: PathBuf, source: pem::Error },
     #[error("cannot use the authorities in {}: {source}", path.display())]
     Authorities { path: PathBuf, source: PeerTlsError },
-    #[error("the certificate {} and its private key do not match: {source}", path.display())]
-    Pair { path: PathBuf, source: rustls::Error },
+    #[error("the private key {} is protected by a passphrase, which the node does not have: save it without one", path.display())]
+    Encrypted { path: PathBuf },
+    #[error("the certificate {} and its private key do not match: they belong to different pairs", path.display())]
+    Pair { path: PathBuf },
+    #[error("{} has the certificates in the wrong order: the server's own comes first, then the one that signed it", path.display())]
+    Order { path: PathBuf },
+    #[error("cannot use the certificate {} and its private key: {source}", path.display())]
+    Unusable { path: PathBuf, source: rustls::Error },
+    #[error("the certificate {} has ended", path.display())]
+    Ended { path: PathBuf },
+    #[error("the certificate {} is not valid yet", path.display())]
+    NotYetValid { path: PathBuf },
 }
 
 impl TlsFileError {
@@ -59,11 +72,48 @@ struct ReadCertificate {
     hash: blake3::Hash,
 }
 
+impl ReadCertificate {
+    /// Checks that the key belongs to the first certificate.
+    fn paired(&self, path: &Path) -> Result<Arc<LiveCertificate>, TlsFileError> {
+        let pair = |chain: &[CertificateDer<'static>]| LiveCertificate::new(chain.to_vec(), self.key.clone_key());
+        pair(&self.chain).map_err(|source| {
+            let path = path.to_owned();
+            match source {
+                rustls::Error::InconsistentKeys(_)
+                    if self.chain[1..].iter().any(|one| pair(&[one.clone()]).is_ok()) =>
+                {
+                    TlsFileError::Order { path }
+                }
+                rustls::Error::InconsistentKeys(_) => TlsFileError::Pair { path },
+                source => TlsFileError::Unusable { path, source },
+            }
+        })
+    }
+}
+
+/// Whether a certificate is valid at a certain time.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Validity {
+    NotYet,
+    Valid,
+    Ended,
+}
+
+/// Judges the server's own certificate. One that cannot be read counts as valid: rustls decides.
+fn validity(certificate: &LiveCertificate, now_s: u64) -> Validity {
+    let now_s = i64::try_from(now_s).unwrap_or(i64::MAX);
+    match certificate.facts() {
+        Some(facts) if facts.ends_s <= now_s => Validity::Ended,
+        Some(facts) if facts.since_s > now_s => Validity::NotYet,
+        _ => Validity::Valid,
+    }
+}
+
 impl CertificateFiles {
     pub fn open(certificate: &Path, private_key: &Path) -> Result<Self, TlsFileError> {
-        let ReadCertificate { chain, key, hash } = read(certificate, private_key)?;
-        let live = LiveCertificate::new(chain, key)
-            .map_err(|source| TlsFileError::Pair { path: certificate.to_owned(), source })?;
+        let read = read(certificate, private_key)?;
+        let live = read.paired(certificate)?;
+        let hash = read.hash;
         let certificate = certificate.to_owned();
         let private_key = private_key.to_owned();
         Ok(Self { certificate, private_key, hash, live })
@@ -81,14 +131,24 @@ impl CertificateFiles {
 
     /// Loads the files if they have changed. If they cannot be used, the current certificate stays.
     pub fn reload(&mut self) -> Result<bool, TlsFileError> {
-        let ReadCertificate { chain, key, hash } = read(&self.certificate, &self.private_key)?;
-        if hash == self.hash {
+        self.reload_at(unix_ms() / 1_000)
+    }
+
+    fn reload_at(&mut self, now_s: u64) -> Result<bool, TlsFileError> {
+        let read = read(&self.certificate, &self.private_key)?;
+        if read.hash == self.hash {
             return Ok(false);
         }
-        self.live
-            .replace(chain, key)
-            .map_err(|source| TlsFileError::Pair { path: self.certificate.clone(), source })?;
-        self.hash = hash;
+        let next = read.paired(&self.certificate)?;
+        let path = || self.certificate.clone();
+        match (validity(&next, now_s), validity(&self.live, now_s)) {
+            (Validity::Ended, Validity::Valid) => return Err(TlsFileError::Ended { path: path() }),
+            // It is taken as soon as it is valid.
+            (Validity::NotYet, Validity::Valid) => return Err(TlsFileError::NotYetValid { path: path() }),
+            _ => {}
+        }
+        self.live.replace_with(&next);
+        self.hash = read.hash;
         Ok(true)
     }
 
@@ -199,6 +259,9 @@ fn read(certificate: &Path, private_key: &Path) -> Result<ReadCertificate, TlsFi
     }
     let bad_key = |source| TlsFileError::PrivateKey { path: private_key.to_owned(), source };
     let text = read_pem(private_key).map_err(|error| bad_key(pem::Error::Io(error)))?;
+    if text.contains("-----BEGIN ENCRYPTED PRIVATE KEY-----") || text.contains("Proc-Type: 4,ENCRYPTED") {
+        return Err(TlsFileError::Encrypted { path: private_key.to_owned() });
+    }
     let key = PrivateKeyDer::from_pem_slice(text.as_bytes()).map_err(bad_key)?;
     let mut hash = blake3::Hasher::new();
     for certificate in &chain {
@@ -248,6 +311,68 @@ mod tests {
         let chain = format!("\u{feff}{}{}", leaf.trim_end(), above.replace('\n', "\r\n"));
         std::fs::write(file("node.pem"), chain).unwrap();
         assert_eq!(read(&file("node.pem"), &file("node.key")).unwrap().chain.len(), 2);
+    }
+
+    /// A server's certificate and the authority that signed it, valid in these years, and the server's key.
+    fn made(years: std::ops::Range<i32>, key: &rcgen::KeyPair) -> [String; 2] {
+        let above = rcgen::KeyPair::generate().unwrap();
+        let authority = rcgen::CertificateParams::new(vec!["authority.example".to_owned()]).unwrap();
+        let mut params = rcgen::CertificateParams::new(vec!["chat.example".to_owned()]).unwrap();
+        params.not_before = rcgen::date_time_ymd(years.start, 1, 1);
+        params.not_after = rcgen::date_time_ymd(years.end, 1, 1);
+        let signed = authority.self_signed(&above).unwrap().pem();
+        [params.signed_by(key, &rcgen::Issuer::new(authority, above)).unwrap().pem(), signed]
+    }
+
+    #[test]
+    fn what_would_end_the_service_is_refused_with_its_reason_and_the_old_certificate_stays() {
+        let dir = tempfile::tempdir().unwrap();
+        let file = |name: &str| dir.path().join(name);
+        let key = rcgen::KeyPair::generate().unwrap();
+        std::fs::write(file("own.key"), key.serialize_pem()).unwrap();
+        std::fs::write(file("own.pem"), made(2030..2031, &key)[0].clone()).unwrap();
+        let mut files = CertificateFiles::open(&file("own.pem"), &file("own.key")).unwrap();
+        let in_2030 = 1_900_000_000;
+        let mut refused = |certificate: String| {
+            std::fs::write(file("own.pem"), certificate).unwrap();
+            files.reload_at(in_2030).unwrap_err().to_string()
+        };
+        let [next, above] = made(2030..2032, &key);
+        let other = rcgen::KeyPair::generate().unwrap();
+        assert!(refused(made(2030..2031, &other)[0].clone()).ends_with("they belong to different pairs"));
+        assert!(refused(format!("{above}{next}")).contains("in the wrong order: the server's own comes first"));
+        assert!(refused(made(2028..2029, &key)[0].clone()).ends_with("has ended"));
+        assert!(refused(made(2031..2033, &key)[0].clone()).ends_with("is not valid yet"));
+        std::fs::write(file("own.pem"), format!("{next}{above}").replace('\n', "\r\n")).unwrap();
+        assert!(files.reload_at(in_2030).unwrap());
+        let locked = "-----BEGIN ENCRYPTED PRIVATE KEY-----\nAAAA\n-----END ENCRYPTED PRIVATE KEY-----\n";
+        std::fs::write(file("own.key"), locked).unwrap();
+        assert!(files.reload_at(in_2030).unwrap_err().to_string().contains("protected by a passphrase"));
+    }
+
+    #[test]
+    fn keys_are_read_in_each_form_that_openssl_writes() {
+        use base64::Engine;
+        let dir = tempfile::tempdir().unwrap();
+        let file = |name: &str| dir.path().join(name);
+        let text = |kind: &str, der: &[u8]| {
+            let content = base64::engine::general_purpose::STANDARD.encode(der);
+            format!("-----BEGIN {kind}-----\r\n{content}\r\n-----END {kind}-----\r\n")
+        };
+        // PKCS#8 wraps the older forms: what follows its header is SEC 1 or PKCS#1.
+        for (algorithm, kind, start) in [
+            (&rcgen::PKCS_ECDSA_P256_SHA256, "EC PRIVATE KEY", &[0x30, 0x77, 2, 1, 1][..]),
+            (&rcgen::PKCS_RSA_SHA256, "RSA PRIVATE KEY", &[0x30, 0x82][..]),
+        ] {
+            let key = rcgen::KeyPair::generate_for(algorithm).unwrap();
+            let der = key.serialize_der();
+            let inner = (4..der.len()).find(|at| der[*at..].starts_with(start)).unwrap();
+            std::fs::write(file("own.pem"), made(2030..2031, &key)[0].clone()).unwrap();
+            for pem in [key.serialize_pem(), text(kind, &der[inner..])] {
+                std::fs::write(file("own.key"), pem).unwrap();
+                CertificateFiles::open(&file("own.pem"), &file("own.key")).unwrap();
+            }
+        }
     }
 
     #[test]

@@ -137,8 +137,8 @@ fn rate(per_second: u32) -> String {
     }
 }
 
-/// As JSON has it.
-fn word(value: &impl Serialize) -> String {
+/// The name of a value, as JSON has it.
+pub(super) fn word(value: &impl Serialize) -> String {
     serde_json::to_value(value).ok().and_then(|value| Some(value.as_str()?.to_owned())).unwrap_or_default()
 }
 

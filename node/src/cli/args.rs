@@ -9,7 +9,8 @@ use security::data::Millis;
 
 use super::args_apps::AppSubcommand;
 use super::args_nodes::{
-    AuthorityArgs, JoinTokenArgs, MetricsTokenArgs, NodeJoinArgs, NodeRemoveArgs, ShardCommand, TrustArgs, UpgradeArgs,
+    AuthorityArgs, JoinTokenArgs, MetricsTokenArgs, NodeJoinArgs, NodeListenArgs, NodeRemoveArgs, SetArgs,
+    ShardCommand, TrustArgs, UpgradeArgs,
 };
 use super::at::AdminTarget;
 use super::audit_args::AuditCommand;
@@ -47,6 +48,7 @@ Exit codes:
  70  node start: a replica cannot continue, restart the node
  74  node start: the disk failed, check it first
  75  node start: the disk is full or read-only, restart the node once that is fixed
+ 78  node start: the node cannot run again as it is, for example because it was removed from its cluster
 
 Examples:
   campanile demo                                             three nodes and a chat page on this machine
@@ -178,6 +180,8 @@ pub(crate) enum NodeCommand {
     Join(NodeJoinArgs),
     /// Remove a node from its cluster for good
     Remove(NodeRemoveArgs),
+    /// Move a node to another address of its machine, so that other machines reach it
+    Listen(NodeListenArgs),
     /// Run a node until SIGINT or SIGTERM
     #[command(after_help = "\
 Prints one line once the node serves clients: ready node=1 client=wss://... admin=https://...
@@ -302,6 +306,8 @@ Example:
     MetricsToken(MetricsTokenArgs),
     /// Create a new certificate authority, to replace the old one while the cluster runs
     Authority(AuthorityArgs),
+    /// Change settings of the whole cluster: the number of copies of each shard
+    Set(SetArgs),
     /// Show which release each node runs, and enable the features that all of them support
     Upgrade(UpgradeArgs),
     /// Compare all replicas of every shard, at the same log entry
@@ -345,6 +351,9 @@ pub(crate) struct InitArgs {
     #[arg(long, default_value_t = chat::level::NEWEST,
           value_parser = clap::value_parser!(u16).range(i64::from(chat::level::OLDEST)..=i64::from(chat::level::NEWEST)))]
     pub(crate) level: u16,
+    /// Copies of each shard, once there are as many nodes: 1, 3, 5 or 7. `campanile cluster set` changes it later
+    #[arg(long, value_name = "N", default_value_t = chat::limits::REPLICAS_DEFAULT, value_parser = super::args_nodes::replicas)]
+    pub(crate) copies: u8,
     /// Write the configuration of a single node here, not into its directory
     #[arg(long, value_name = "FILE")]
     pub(crate) config: Option<PathBuf>,

@@ -21,7 +21,7 @@ pub(crate) struct JoinTokenArgs {
     #[command(flatten)]
     pub(crate) node: NodesArgs,
     /// Number of nodes that may join with the token
-    #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u32).range(1..=7))]
+    #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u32).range(1..=64))]
     pub(crate) uses: u32,
     /// Create no token, and make all unused ones invalid
     #[arg(long, conflicts_with_all = ["uses", "valid"])]
@@ -37,22 +37,29 @@ pub(crate) struct JoinTokenArgs {
 #[derive(Debug, Args)]
 #[command(group(clap::ArgGroup::new("by").required(true).args(["token", "token_file"])), after_help = "\
 Creates the node's directory with its own keys, a certificate that the cluster signs, its configuration and empty data. It does not
-start the node. Once started, the node catches up before it serves clients and votes. If the command is repeated after a failure,
+start the node. Without --dir, the node of this machine's package joins. If nobody uses its own cluster yet, that is put aside. Once started, the node catches up before it serves clients and votes. If the command is repeated after a failure,
 the node gets the same id.
 
 With --wait, the command waits until you or a service manager have started the node, it is active, and every shard and file has all
 its copies. Exit code 4 if there is no progress for five minutes.
 
 Examples:
+  campanile node join --token-file join.token
   campanile node join --dir chat/node-4 --port 7440 --token-file join.token
   campanile node join --dir /var/lib/campanile --host 10.0.0.4 --zone b --token-file -")]
 pub(crate) struct NodeJoinArgs {
-    /// Directory to create. It must be empty or not exist
+    /// Directory to create. It must be empty or not exist [default: where this machine's package has it]
     #[arg(long)]
-    pub(crate) dir: PathBuf,
-    /// Address at which the other nodes reach this one
-    #[arg(long, default_value = "127.0.0.1", value_name = "IP")]
-    pub(crate) host: IpAddr,
+    pub(crate) dir: Option<PathBuf>,
+    /// Address at which the other nodes reach this one [default: the one from which this machine reaches them]
+    #[arg(long, value_name = "IP")]
+    pub(crate) host: Option<IpAddr>,
+    /// Address to bind, if it differs: 0.0.0.0 in a container whose ports are published
+    #[arg(long, value_name = "IP")]
+    pub(crate) bind: Option<IpAddr>,
+    /// Put this machine's earlier node aside, even if it is in use. Its data is not deleted
+    #[arg(long, conflicts_with = "dir")]
+    pub(crate) replace: bool,
     /// Host name at which the other nodes find this one, if its address changes
     #[arg(long)]
     pub(crate) name: Option<String>,
@@ -75,6 +82,30 @@ pub(crate) struct NodeJoinArgs {
     /// Wait until the node was started and is active, and every shard and file has all its copies
     #[arg(long)]
     pub(crate) wait: bool,
+    /// Print JSON
+    #[arg(long)]
+    pub(crate) json: bool,
+}
+
+#[derive(Debug, Args)]
+#[command(after_help = "\
+Changes the addresses in the node's configuration, also in its entry in the list of members, and issues a certificate that is valid
+there. Ports, keys and data stay. The node uses the new address once it is started again, and tells the other nodes. If a step fails,
+nothing is changed.
+
+Examples:
+  campanile node listen --on 10.0.0.1
+  campanile node listen --on 10.0.0.1 --bind 0.0.0.0 --config /var/lib/campanile/campanile.toml      in a container")]
+pub(crate) struct NodeListenArgs {
+    /// Address at which other machines reach this one
+    #[arg(long, value_name = "IP")]
+    pub(crate) on: IpAddr,
+    /// Address to bind, if it differs: 0.0.0.0 in a container whose ports are published
+    #[arg(long, value_name = "IP")]
+    pub(crate) bind: Option<IpAddr>,
+    /// The node's configuration
+    #[arg(long, value_name = "FILE")]
+    pub(crate) config: PathBuf,
     /// Print JSON
     #[arg(long)]
     pub(crate) json: bool,
@@ -176,6 +207,25 @@ pub(crate) struct UpgradeArgs {
     pub(crate) json: bool,
 }
 
+#[derive(Debug, Args)]
+#[command(after_help = "\
+With 3 copies, one node may fail at any time, and a further one some minutes later. With 5 copies, any two may fail at once. Each
+message then waits for three disks instead of two. With fewer nodes, each shard has as many copies as possible.
+
+Examples:
+  campanile cluster set --copies 5 --dir chat
+  campanile cluster set --copies 3 --config chat/node-1/campanile.toml")]
+pub(crate) struct SetArgs {
+    /// Copies of each shard: 1, 3, 5 or 7
+    #[arg(long, value_name = "N", value_parser = replicas)]
+    pub(crate) copies: u8,
+    #[command(flatten)]
+    pub(crate) node: NodesArgs,
+    /// Print JSON
+    #[arg(long)]
+    pub(crate) json: bool,
+}
+
 #[derive(Debug, Subcommand)]
 pub(crate) enum ShardCommand {
     /// Show the voters, the leader and the other replicas of each shard
@@ -232,7 +282,7 @@ Examples:
     },
 }
 
-fn replicas(text: &str) -> Result<u8, String> {
+pub(super) fn replicas(text: &str) -> Result<u8, String> {
     match text.parse() {
         Ok(number @ (1 | 3 | 5 | 7)) => Ok(number),
         _ => Err("1, 3, 5 or 7".to_owned()),

@@ -19,6 +19,7 @@ use super::args::NodesArgs;
 use super::audit_args::{AuditCommand, AuditVerifyArgs, ExportArgs, KeysArgs, SearchArgs};
 use super::cluster_status::reachable_node;
 use super::output::{print, print_json, print_json_line, print_raw, print_result};
+use super::when::parse_day;
 use super::{Code, CommandFailure, Exit, audit_reads, load_config, load_keys, read_file};
 use node::clock::unix_ms;
 use node::quoting::shell_quoted;
@@ -215,13 +216,6 @@ struct RecordFilter {
     event: Option<String>,
     since_ms: u64,
     until_ms: u64,
-}
-
-fn parse_day(text: Option<&str>) -> Result<Option<Day>, CommandFailure> {
-    let parse = |text: &str| {
-        Day::named(text).ok_or_else(|| argument_failure(format!("{text:?} is not a day such as 2026-11-30")))
-    };
-    text.map(parse).transpose()
 }
 
 impl RecordFilter {

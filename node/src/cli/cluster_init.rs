@@ -19,6 +19,7 @@ pub(super) fn run(args: InitArgs) -> Result<(), CommandFailure> {
         hosts: args.host,
         client_tls: true,
         level: args.level,
+        copies: args.copies,
         config: args.config,
     };
     let created = create(&options).map_err(|error| failure(&error, &options.dir))?;

@@ -12,7 +12,7 @@ use serde::Serialize;
 
 use super::args::{NodesArgs, StatusArgs};
 use super::cluster_nodes::{ClusterNodes, node_options};
-use super::copies::{self, files_missing};
+use super::copies::{self, files_missing, pluralize};
 use super::output::{print_result, table};
 use super::when::span;
 use super::{Code, CommandFailure, Exit, load_config, read_file, read_secret};
@@ -156,13 +156,15 @@ fn report(answers: &[NodeAnswer]) -> String {
     if let Some((_, first)) = answered.first() {
         let cluster = &first.cluster;
         parts.push(format!(
-            "cluster {}, as node {} sees it (campanile {}), feature level {}{}",
+            "cluster {}, as node {} sees it (campanile {}), feature level {}{}{}",
             cluster.cluster,
             cluster.node,
             first.version,
             cluster.level,
+            shard_copies(cluster),
             upgrade(cluster)
         ));
+        parts.extend(cluster.stopped_writes().map(|why| format!("NO WRITES: {why}")));
         parts.push(nodes(answers, first));
         parts.push(shards(&answered));
         parts.extend(clocks(&answered));
@@ -174,6 +176,16 @@ fn report(answers: &[NodeAnswer]) -> String {
         parts.push(digests(&answered));
     }
     parts.join("\n\n")
+}
+
+/// The number of copies of each shard, if the node reports it.
+fn shard_copies(cluster: &ClusterStatus) -> String {
+    let present = cluster.present_copies();
+    match usize::from(cluster.copies) {
+        0 => String::new(),
+        wanted if wanted == present => format!(", {present} copies of each shard"),
+        wanted => format!(", {} of each shard ({wanted} with more nodes)", pluralize(present as u64, "copy", "copies")),
+    }
 }
 
 /// Features that all nodes support, but that are not enabled.

@@ -23,6 +23,7 @@ fn node(id: NodeId, applied: u64) -> NodeAnswer {
     });
     let shard = |shard, leader| ShardStatus {
         shard: ShardId(shard),
+        takes_writes: leader.is_some(),
         held: true,
         leader,
         voters: Vec::new(),
@@ -46,11 +47,13 @@ fn node(id: NodeId, applied: u64) -> NodeAnswer {
         presence: PresenceInfo::default(),
         passwords: Default::default(),
         files: Default::default(),
+        shared_address: None,
         cluster: ClusterStatus {
             cluster: "c".into(),
             node: id,
             level: 1,
             supported: 1,
+            copies: 3,
             peers: peers.to_vec(),
             shards: vec![shard(0, Some(1)), shard(1, None)],
             scrub: ScrubProgress::default(),
@@ -108,7 +111,9 @@ fn nodes_shards_and_lag_are_shown_and_a_silent_node_is_named() {
     };
     let text = report(&[node(1, 10), node(2, 7), silent]);
     let expected = "\
-cluster c, as node 1 sees it (campanile 1.0), feature level 1
+cluster c, as node 1 sees it (campanile 1.0), feature level 1, 2 copies of each shard (3 with more nodes)
+
+NO WRITES: shard 1 takes no writes: too few voters are reached; away: node 2
 
 node  peers at     zone  state   reachable  sessions  on disk  up
 1     127.0.0.1:1  -     active  yes        3         3.0 MiB  61 s

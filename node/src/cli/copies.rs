@@ -124,8 +124,17 @@ mod tests {
 
     fn missing(peers: Vec<PeerStatus>, plan: &PlacementPlan, files: &ClusterFiles) -> Vec<String> {
         let (shards, scrub, clock) = Default::default();
-        let cluster =
-            ClusterStatus { cluster: "c".into(), node: 1, level: 5, supported: 5, peers, shards, scrub, clock };
+        let cluster = ClusterStatus {
+            cluster: "c".into(),
+            node: 1,
+            level: 5,
+            supported: 5,
+            copies: 3,
+            peers,
+            shards,
+            scrub,
+            clock,
+        };
         MissingCopies::of(&cluster, plan, files).reasons
     }
 

@@ -8,6 +8,7 @@ use storage::hex;
 
 use super::at::AdminTarget;
 use super::disclosure_args::{AskArgs, DisclosureSubcommand, PartArg};
+use super::download::download;
 use super::output::table;
 use super::{CommandFailure, read_file, when};
 use node::privacy::disclosure::{DisclosureInfo, DisclosureRequest, DisclosureStage, NewDisclosure, OutsideAuthority};
@@ -61,17 +62,9 @@ async fn fetch(at: &AdminTarget, number: u64, to: Option<PathBuf>) -> Result<(),
     let wanted = all.into_iter().find(|one| one.number == number).and_then(|one| one.wanted);
     let extension = if wanted.is_some_and(|wanted| !wanted.readers.is_empty()) { ".age" } else { "" };
     let to = to.unwrap_or_else(|| format!("disclosure-{number}.tar{extension}").into());
-    let unwritable = |error: std::io::Error| CommandFailure::unwritable(&to, &error);
-    let mut options = tokio::fs::OpenOptions::new();
-    let mut file = options.write(true).create_new(true).mode(0o600).open(&to).await.map_err(unwritable)?;
     let name = to.to_string_lossy().to_lowercase();
     let format = if name.trim_end_matches(".age").ends_with(".zip") { "zip" } else { "tar" };
-    if let Err(error) = admin.disclosed(number, format, &mut file).await {
-        // An incomplete copy is useless.
-        drop(std::fs::remove_file(&to));
-        return Err(error.into());
-    }
-    file.sync_all().await.map_err(unwritable)?;
+    download(&to, async |file| admin.disclosed(number, format, file).await).await?;
     let sha256 = hex(digest(&SHA256, &read_file(&to)?).as_ref());
     at.print(&json!({ "file": to, "sha256": sha256 }), || {
         format!("{sha256}  {}\nthe ledger has this hash; next: pass the file on, then delete it", to.display())

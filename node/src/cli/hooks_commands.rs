@@ -139,7 +139,8 @@ fn deliveries(all: &[Delivery]) -> String {
     if all.is_empty() {
         return "there are no events for this webhook yet".to_owned();
     }
-    let mut rows = vec![["UTC", "EVENT", "STATE", "CONVERSATION", "SEQ", "WEBHOOK-ID"].map(str::to_owned).to_vec()];
+    let mut rows =
+        vec![["UTC", "EVENT", "STATE", "CONVERSATION OR USER", "SEQ", "WEBHOOK-ID"].map(str::to_owned).to_vec()];
     rows.extend(all.iter().map(|delivery| {
         let state = match delivery.state {
             EventOutcome::Taken => "taken",
@@ -147,7 +148,8 @@ fn deliveries(all: &[Delivery]) -> String {
             EventOutcome::Failing => "failing",
         };
         let time = format!("{} {}", when::day(delivery.time_ms), when::clock(delivery.time_ms));
-        let conversation = delivery.conversation.to_string();
+        let conversation =
+            delivery.user.as_ref().map_or_else(|| delivery.conversation.to_string(), ToString::to_string);
         vec![time, delivery.kind.clone(), state.to_owned(), conversation, delivery.seq.to_string(), delivery.id.clone()]
     }));
     table(&rows)

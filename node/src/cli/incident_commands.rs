@@ -14,6 +14,7 @@ use storage::hex;
 use uuid::Uuid;
 
 use super::at::AdminTarget;
+use super::download::download;
 use super::incident_args::{Confirmation, IncidentSubcommand, IncidentTarget, StepArgs};
 use super::incident_show::{describe_lowering, level, next, overview, show};
 use super::output::confirm;
@@ -206,18 +207,8 @@ async fn export(
 ) -> Result<(), CommandFailure> {
     let extension = if readers.is_empty() { "" } else { ".age" };
     let to = to.unwrap_or_else(|| format!("incident-{incident}.tar.gz{extension}").into());
-    let unwritable = |error: std::io::Error| CommandFailure::unwritable(&to, &error);
-    let mut options = tokio::fs::OpenOptions::new();
-    let mut file = options.write(true).create_new(true).mode(0o600).open(&to).await.map_err(unwritable)?;
-    let hash = match at.client()?.evidence(incident, readers, &mut file).await {
-        Ok(hash) => hash,
-        Err(error) => {
-            // An incomplete package is useless.
-            drop(std::fs::remove_file(&to));
-            return Err(error.into());
-        }
-    };
-    file.sync_all().await.map_err(unwritable)?;
+    let admin = at.client()?;
+    let hash = download(&to, async |file| admin.evidence(incident, readers, file).await).await?;
     let written = read_file(&to)?;
     if hex(digest(&SHA256, &written).as_ref()) != hash {
         let message = format!("{} differs from what the node sent: export it again", to.display());

@@ -4,6 +4,7 @@ use chat::incident::{Category, Level, Stage, StepStatus};
 use chat::state::record::Line;
 use security::response::words::IncidentText;
 
+use super::app_commands::word;
 use super::at::AdminTarget;
 use super::incident_commands::LEVEL;
 use super::output::table;
@@ -20,8 +21,11 @@ pub(super) fn level(incident: &IncidentInfo) -> String {
     format!("level {} ({})", incident.level, incident.level.colour())
 }
 
-/// The first address or user that it is about, and the number of others.
+/// The vulnerability that it is about, or the first address or user, and the number of others.
 fn about(incident: &IncidentInfo) -> String {
+    if let Some(advisory) = &incident.advisory {
+        return format!(": {advisory}");
+    }
     let (first, count) = match incident.addresses.first() {
         Some(address) => (address, incident.address_count),
         None => match incident.people.first() {
@@ -94,11 +98,12 @@ fn head(incident: &IncidentInfo, now_ms: u64) -> String {
     let ago = span(now_ms.saturating_sub(incident.opened_ms));
     let into = incident.into.map_or(String::new(), |into| format!(" into incident {into}"));
     format!(
-        "{drill}incident {}   {grave}{law}   {}{into}\n{} {}\nsince {} {opened} UTC, {ago} ago; {people}; {} alarms\n",
+        "{drill}incident {}   {grave}{law}   {}{into}\n{} {}{}\nsince {} {opened} UTC, {ago} ago; {people}; {} alarms\n",
         incident.id,
         stage_name(incident.stage).to_uppercase(),
         incident.rule,
         incident.title,
+        incident.advisory.as_ref().map_or_else(String::new, |advisory| format!(": {advisory}")),
         day(incident.opened_ms),
         incident.alarms
     )
@@ -198,17 +203,28 @@ fn effects(incident: u64, step: &StepInfo, at: &AdminTarget) -> String {
 }
 
 fn failed(runs: &[RunInfo], lines: &[LineInfo]) -> String {
-    let failed = steps(runs).filter(|(_, step)| matches!(step.status, StepStatus::Failed | StepStatus::UndoFailed));
+    let has_failed = |step: &StepInfo| matches!(step.status, StepStatus::Failed | StepStatus::UndoFailed);
+    let failed = steps(runs).filter(|(_, step)| has_failed(step) || is_repeated(step));
     let one = |(run, step): (&RunInfo, &StepInfo)| {
         let position = run.steps.iter().position(|other| other.id == step.id);
-        let last = lines.iter().rev().find(|line| {
+        let last = lines.iter().rev().filter(|line| line.words.is_some()).find(|line| {
             step_of(&line.line).is_some_and(|(of, number)| of == run.run && Some(usize::from(number)) == position)
         });
         let why =
             last.and_then(|line| line.words.as_ref()).map_or(String::new(), |why| format!(": {}", describe_text(why)));
-        format!("  {}: {} after {} attempts{why}", step_name(run, step), status_text(step.status), step.attempt)
+        let attempts = if is_repeated(step) { step.attempt - 1 } else { step.attempt };
+        format!("  {}: {} after {attempts} attempts{why}", step_name(run, step), step_status(step))
     };
     failed.map(one).collect::<Vec<_>>().join("\n")
+}
+
+/// True if an attempt has failed, and the next one is running.
+fn is_repeated(step: &StepInfo) -> bool {
+    step.status == StepStatus::Running && step.attempt > 1
+}
+
+fn step_status(step: &StepInfo) -> &'static str {
+    if is_repeated(step) { "failed, and is tried again" } else { status_text(step.status) }
 }
 
 /// The playbook and the number of the step that a line is about.
@@ -227,7 +243,7 @@ fn run_steps(runs: &[RunInfo], now_ms: u64) -> String {
             let verb = step.verb.map_or("", |verb| verb.name());
             let end = step.undo_ms.filter(|_| step.status == StepStatus::Done);
             let end = end.map_or(String::new(), |at| format!(", ends in {}", span(at.saturating_sub(now_ms))));
-            vec![format!("    {}", step.id), verb.to_owned(), format!("{}{end}", status_text(step.status))]
+            vec![format!("    {}", step.id), verb.to_owned(), format!("{}{end}", step_status(step))]
         }));
     }
     table(&rows)
@@ -313,8 +329,7 @@ fn describe_line(line: &Line, runs: &[RunInfo]) -> String {
 
 /// The code of a category, as in GB/T 20986.
 fn category_code(category: Category) -> String {
-    let code = serde_json::to_value(category).unwrap_or_default();
-    code.as_str().unwrap_or_default().to_owned()
+    word(&category)
 }
 
 /// The most likely next command.

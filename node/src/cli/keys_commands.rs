@@ -4,9 +4,12 @@ use std::path::Path;
 
 use super::at::AdminTarget;
 use super::backup_commands::load_key;
+use super::backup_note::note_backup;
+use super::cluster_status::client_from_config;
 use super::keys_args::KeysSubcommand;
 use super::output::{confirm, print, table};
 use super::{Code, CommandFailure, Exit, load_config, load_keys};
+use node::admin::BackupPart;
 use node::vault::api::{Destroy, KeysStatus, Renewal};
 
 pub(super) async fn run(command: KeysSubcommand) -> Result<(), CommandFailure> {
@@ -23,7 +26,7 @@ pub(super) async fn run(command: KeysSubcommand) -> Result<(), CommandFailure> {
             })
         }
         KeysSubcommand::Destroy { at, app, user, yes } => destroy(&at, &Destroy { app, user }, yes).await,
-        KeysSubcommand::Copy { config, key, file } => copy(&config, &key, &file),
+        KeysSubcommand::Copy { config, key, file } => copy(&config, &key, &file).await,
     }
 }
 
@@ -75,13 +78,17 @@ async fn destroy(at: &AdminTarget, wanted: &Destroy, yes: bool) -> Result<(), Co
     })
 }
 
-fn copy(config: &Path, key: &Path, file: &Path) -> Result<(), CommandFailure> {
-    let config = load_config(config)?;
+async fn copy(path: &Path, key: &Path, file: &Path) -> Result<(), CommandFailure> {
+    let config = load_config(path)?;
     let key = load_key(key)?;
     let keys = load_keys(&config)?;
     let contents = config.vault_contents(&keys).map_err(|error| CommandFailure::of_file(&error))?;
     let saved = key.save_vault(file, &config.cluster.id, &contents);
     saved.map_err(|error| CommandFailure::unwritable(file, &error))?;
+    // The node may be stopped: its keys are copied all the same.
+    if let Ok((_, admin)) = client_from_config(path, None) {
+        note_backup(&admin, [BackupPart::Keys]).await;
+    }
     print(format_args!(
         "the keys of cluster {} are in {}: store the file apart from the backups, and destroy older copies",
         config.cluster.id,

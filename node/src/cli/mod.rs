@@ -13,12 +13,16 @@ mod backup_args;
 mod backup_commands;
 mod backup_drill;
 mod backup_lacks;
+mod backup_left;
+mod backup_note;
 mod backup_restore;
+mod backup_run;
 mod chat_args;
 mod chat_commands;
 mod cluster_init;
 mod cluster_nodes;
 mod cluster_scrub;
+mod cluster_set;
 mod cluster_status;
 mod cluster_upgrade;
 mod cluster_verify;
@@ -29,6 +33,7 @@ mod dev;
 mod disclosure_args;
 mod disclosure_commands;
 mod doctor;
+mod download;
 mod erase_args;
 mod erase_commands;
 mod evidence_args;
@@ -55,6 +60,7 @@ mod node_compact;
 mod node_disk;
 mod node_duty;
 mod node_health;
+mod node_listen;
 mod node_membership;
 mod node_removal;
 mod node_renew;
@@ -76,6 +82,7 @@ mod retention_commands;
 mod rule_commands;
 mod security_args;
 mod security_commands;
+mod set_aside;
 mod shard_commands;
 mod shell;
 mod staff_args;
@@ -126,6 +133,7 @@ fn dispatch(command: CliCommand) -> Result<(), CommandFailure> {
         CliCommand::Node(NodeCommand::Remove(args)) => block_on(node_removal::run(args)),
         CliCommand::Node(NodeCommand::Drain { at, over }) => block_on(node_duty::drain(&at, over)),
         CliCommand::Node(NodeCommand::Compact { config, json }) => node_compact::run(&config, json),
+        CliCommand::Node(NodeCommand::Listen(args)) => node_listen::run(&args),
         CliCommand::Node(NodeCommand::Renew { config, json }) => node_renew::run(&config, json),
         CliCommand::Node(NodeCommand::Trust(args)) => block_on(node_trust::trust(args)),
         CliCommand::Cluster(ClusterSubcommand::Authority(args)) => node_trust::authority(&args),
@@ -135,6 +143,7 @@ fn dispatch(command: CliCommand) -> Result<(), CommandFailure> {
         CliCommand::Cluster(ClusterSubcommand::Init(args)) => cluster_init::run(args),
         CliCommand::Cluster(ClusterSubcommand::MetricsToken(args)) => metrics_token::run(&args),
         CliCommand::Cluster(ClusterSubcommand::Status(args)) => block_on(cluster_status::run(args)),
+        CliCommand::Cluster(ClusterSubcommand::Set(args)) => block_on(cluster_set::run(args)),
         CliCommand::Cluster(ClusterSubcommand::Upgrade(args)) => block_on(cluster_upgrade::run(args)),
         CliCommand::Cluster(ClusterSubcommand::JoinToken(args)) => block_on(node_membership::join_token(args)),
         CliCommand::Shard(command) => block_on(shard_commands::run(command)),

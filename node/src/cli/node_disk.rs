@@ -5,6 +5,7 @@ use std::path::Path;
 use storage::{DiskFault, OpenError, StorageError};
 
 use super::{Code, CommandFailure, Exit, output};
+use node::disk_space::{fullest_volume, read_only_volume};
 use node::quoting::shell_quoted;
 use node::start::NoDiskSpace;
 
@@ -16,9 +17,15 @@ pub(super) fn fault_of(error: &anyhow::Error) -> Option<DiskFault> {
     })
 }
 
-/// The exit code, and what to do next. `start_command` starts the node.
-pub(super) fn advice(fault: DiskFault, dir: &Path, start_command: &str) -> (Exit, String) {
-    let dir = shell_quoted(dir.display());
+/// The exit code, and what to do next. `start_command` starts the node. The database may be on another volume than the
+/// rest of the data directory, so the one with the fault is named.
+pub(super) fn advice(fault: DiskFault, data_dir: &Path, start_command: &str) -> (Exit, String) {
+    let place = match fault {
+        DiskFault::Full => fullest_volume(data_dir).ok().map(|fullest| fullest.dir),
+        DiskFault::ReadOnly => read_only_volume(data_dir),
+        DiskFault::Broken => None,
+    };
+    let dir = shell_quoted(place.as_deref().unwrap_or(data_dir).display());
     match fault {
         DiskFault::Full => {
             (Exit::DiskFull, format!("free space on the volume of {dir} (df -h {dir}), then: {start_command}"))

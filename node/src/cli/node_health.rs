@@ -6,7 +6,7 @@ use std::time::Duration;
 use clap::Args;
 
 use super::cluster_status::client_from_config;
-use super::output::print;
+use super::output::{eprint, print};
 use super::{Code, CommandFailure, Exit};
 
 /// A node that takes longer is not healthy.
@@ -14,8 +14,8 @@ const TIMEOUT: Duration = Duration::from_secs(5);
 
 #[derive(Debug, Args)]
 #[command(after_help = "\
-Succeeds if the node is ready for clients, like /readyz. Otherwise exit code 4. With --alive, it succeeds as soon as the process
-answers, like /healthz.
+Succeeds if the node is ready for clients, like /readyz. Otherwise exit code 4. Problems of a node that is ready are on standard
+error, such as single shards that take no writes. With --alive, it succeeds as soon as the process answers, like /healthz.
 
 Examples:
   campanile node health --config chat/node-1/campanile.toml
@@ -37,6 +37,7 @@ pub(super) async fn run(args: HealthArgs) -> Result<(), CommandFailure> {
     })??;
     if readiness.ready || args.alive {
         print(if readiness.ready { "ready" } else { "alive" });
+        readiness.warnings.iter().for_each(|why| eprint(format!("warning: {why}")));
         return Ok(());
     }
     let failure = CommandFailure::new(Code::NotReady, Exit::Unreachable, "the node is not ready for clients");

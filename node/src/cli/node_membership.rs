@@ -1,6 +1,8 @@
 //! `campanile cluster join-token` and `node join`.
 
 use std::io::Read;
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, ToSocketAddrs, UdpSocket};
+use std::path::PathBuf;
 
 use chat::errors::ErrorCode;
 use security::text_files::{decode_text, read_text};
@@ -10,8 +12,9 @@ use super::args_nodes::{JoinTokenArgs, NodeJoinArgs};
 use super::cluster_nodes::ClusterNodes;
 use super::cluster_status::{admin_failure, client_from_config, reachable_node};
 use super::copies;
-use super::output::{print, print_json, print_result};
-use super::{Code, CommandFailure, Exit};
+use super::output::{eprint, print, print_json, print_result};
+use super::set_aside::EarlierNode;
+use super::{Code, CommandFailure, Exit, installed};
 use node::admin::AdminError;
 use node::init::join::{JoinOptions, JoinedNode, NodeJoinError, join as join_cluster};
 use node::nodes::NodeJoinToken;
@@ -26,6 +29,12 @@ pub(super) async fn join_token(args: JoinTokenArgs) -> Result<(), CommandFailure
     }
     let new_token = NewJoinToken { uses: args.uses, lifetime_ms: args.valid * 3_600_000 };
     let made = admin.call(&new_token).await?;
+    if NodeJoinToken::decode(&made.token).is_ok_and(|token| is_local(&token)) {
+        eprint(
+            "this cluster listens on this machine's loopback address, so other machines cannot join with the token\n\
+             next: campanile node listen --help",
+        );
+    }
     let result = json!({ "token": *made.token, "expires_ms": made.expires_ms, "uses": args.uses });
     print_result(args.json, &result, || &*made.token)
 }
@@ -36,9 +45,24 @@ pub(super) async fn join(args: NodeJoinArgs) -> Result<(), CommandFailure> {
         CommandFailure::new(Code::Argument, Exit::Usage, error.to_string())
             .next("campanile cluster join-token creates one, on a machine that has the cluster's admin token")
     })?;
-    let NodeJoinArgs { dir, host, name, port, zone, config, .. } = args;
-    let options = JoinOptions { dir, host, name, port, zone, token, config };
-    let joined = join_cluster(&options).await.map_err(|error| join_failure(&error))?;
+    let host = args.host.or_else(|| own_address(&token)).unwrap_or(IpAddr::V4(Ipv4Addr::LOCALHOST));
+    let NodeJoinArgs { bind, name, port, zone, .. } = args;
+    let is_packaged = args.dir.is_none();
+    let (dir, config) = joining_paths(args.dir, args.config)?;
+    // With --dir, the operator says where everything goes, and nothing is put aside.
+    let earlier = match config.as_ref().filter(|_| is_packaged) {
+        Some(config) => EarlierNode::set_aside(config, args.replace).await?,
+        None => None,
+    };
+    let options = JoinOptions { dir, host, bind, name, port, zone, token, config };
+    let joined = match join_cluster(&options).await {
+        Ok(joined) => joined,
+        Err(error) => {
+            earlier.iter().for_each(EarlierNode::bring_back);
+            return Err(join_failure(&error));
+        }
+    };
+    let restart = options.config.as_deref().and_then(installed::restart_command);
     let config = shell_quoted(joined.config.display()).to_string();
     let wait_command = format!("campanile cluster status --config {config} --wait");
     if args.json {
@@ -52,7 +76,12 @@ pub(super) async fn join(args: NodeJoinArgs) -> Result<(), CommandFailure> {
         }));
     } else {
         print(format_args!("node {} of cluster {} is in {}", joined.node, joined.cluster, options.dir.display()));
-        print(format_args!("next: campanile node start --config {config}"));
+        earlier.iter().for_each(|earlier| print(earlier.report()));
+        print(format_args!(
+            "others reach it at {} (nodes) and {} (clients)",
+            joined.addresses.peer, joined.addresses.client
+        ));
+        print(format_args!("next: {}", restart.unwrap_or_else(|| format!("campanile node start --config {config}"))));
         if !args.wait {
             print(format_args!("then: {wait_command} returns once every shard and file has its copies"));
         }
@@ -65,6 +94,36 @@ pub(super) async fn join(args: NodeJoinArgs) -> Result<(), CommandFailure> {
         }
     }
     Ok(())
+}
+
+/// The node's directory, and its configuration if that is elsewhere.
+fn joining_paths(dir: Option<PathBuf>, config: Option<PathBuf>) -> Result<(PathBuf, Option<PathBuf>), CommandFailure> {
+    if let Some(dir) = dir {
+        return Ok((dir, config));
+    }
+    let (installed_config, dir) = installed::joining_paths().ok_or_else(|| {
+        let message = "no package of Campanile is installed on this machine, so the node needs a directory";
+        CommandFailure::new(Code::Argument, Exit::Usage, message).next("--dir DIR names one to create")
+    })?;
+    Ok((dir, Some(config.unwrap_or(installed_config))))
+}
+
+/// The address from which this machine reaches the cluster: the cluster reaches it there, too.
+fn own_address(token: &NodeJoinToken) -> Option<IpAddr> {
+    let nodes = token.admin.iter().filter_map(|admin| admin.to_socket_addrs().ok()).flatten();
+    let route = |node: std::net::SocketAddr| {
+        let any = if node.is_ipv4() { IpAddr::V4(Ipv4Addr::UNSPECIFIED) } else { Ipv6Addr::UNSPECIFIED.into() };
+        // This sends nothing: the system looks up the route.
+        let socket = UdpSocket::bind((any, 0)).ok()?;
+        socket.connect(node).ok()?;
+        Some(socket.local_addr().ok()?.ip())
+    };
+    nodes.into_iter().find_map(route)
+}
+
+/// Whether only programs on the cluster's own machine can use the token.
+fn is_local(token: &NodeJoinToken) -> bool {
+    token.admin.iter().all(|admin| admin.parse().is_ok_and(|admin: std::net::SocketAddr| admin.ip().is_loopback()))
 }
 
 /// The new node and those that accepted it, because the new one may not run yet.
@@ -101,9 +160,10 @@ fn join_failure(error: &NodeJoinError) -> CommandFailure {
         }
         NodeJoinError::Refused(error) => admin_failure(error).next("campanile cluster join-token creates a new token"),
         NodeJoinError::Unreachable(_) => {
-            CommandFailure::new(Code::AdminUnreachable, Exit::Unreachable, error.to_string())
-                .because(error)
-                .next("the token names the admin listeners: are they reachable from this machine?")
+            CommandFailure::new(Code::AdminUnreachable, Exit::Unreachable, error.to_string()).because(error).next(
+                "the token names the admin listeners: are they reachable from this machine? A cluster on a loopback \
+                     address is not, before: campanile node listen",
+            )
         }
         NodeJoinError::Answer(_) => CommandFailure::new(Code::AdminForm, Exit::Failed, error.to_string())
             .next("use the `campanile` of the version that the cluster runs"),

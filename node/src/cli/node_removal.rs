@@ -137,7 +137,7 @@ fn ensure_consent(args: &NodeRemoveArgs, loss: &Loss, cluster: &ClusterStatus) -
                 return Ok(());
             }
             let flags = if *loss == Loss::Nothing { "--yes" } else { "--yes --accept-loss" };
-            Err(CommandFailure::new(Code::Argument, Exit::Usage, "nothing was changed")
+            Err(CommandFailure::new(Code::Argument, Exit::Usage, "nothing was changed: the answer was another one")
                 .next(format!("{flags} confirms without a question")))
         }
     }

@@ -28,6 +28,7 @@ fn cluster(voters: &[&[NodeId]]) -> ClusterStatus {
     let shard = |(shard, voters): (u16, &&[NodeId])| ShardStatus {
         shard: ShardId(shard),
         leader: Some(1),
+        takes_writes: true,
         held: true,
         voters: voters.to_vec(),
         learners: Vec::new(),
@@ -46,6 +47,7 @@ fn cluster(voters: &[&[NodeId]]) -> ClusterStatus {
         node: 1,
         level: 5,
         supported: 5,
+        copies: 3,
         peers: (1..=4).map(peer).collect(),
         shards: (0..).zip(voters).map(shard).collect(),
         scrub: Default::default(),

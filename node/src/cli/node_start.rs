@@ -43,6 +43,7 @@ pub(super) fn run(path: &Path, exit_with_stdin: bool) -> Result<(), CommandFailu
                 let (exit, next) = node_disk::advice(fault, &dir, &restart_command);
                 (exit, Code::Disk, next)
             }
+            None if is_unfit(&error) => (Exit::Unfit, Code::Node, "see the reason above".to_owned()),
             None => {
                 let next = "see the log lines above; campanile config check FILE checks the files";
                 (Exit::Failed, Code::Node, next.to_owned())
@@ -55,6 +56,10 @@ pub(super) fn run(path: &Path, exit_with_stdin: bool) -> Result<(), CommandFailu
                  remove {node} --config FILE of another node, then campanile cluster join-token and node join \
                  (docs/operate/verify-data.md)"
             )
+        } else if is_removed(&error) {
+            "campanile cluster join-token (on another node) and campanile node join make this machine a new node; the \
+             directory of the old one is of no further use"
+                .to_owned()
         } else if is_outgrown(&error) {
             format!("install the release that the other nodes run (campanile --version), then {restart_command}")
         } else {
@@ -62,6 +67,26 @@ pub(super) fn run(path: &Path, exit_with_stdin: bool) -> Result<(), CommandFailu
         };
         causes.fold(CommandFailure::new(code, exit, format!("node {node}: {error}")), CommandFailure::detail).next(next)
     })
+}
+
+/// Returns true if each further start would fail for the same reason, until an operator has acted.
+fn is_unfit(error: &anyhow::Error) -> bool {
+    let is_others_data = |cause: &(dyn std::error::Error + 'static)| {
+        use storage::OpenError::{Missing, OtherCluster, OtherNode, Unfinished, WrongKey};
+        matches!(
+            cause.downcast_ref(),
+            Some(OtherCluster { .. } | OtherNode { .. } | WrongKey { .. } | Missing { .. } | Unfinished { .. })
+        )
+    };
+    is_removed(error) || is_damaged(error) || is_outgrown(error) || error.chain().any(is_others_data)
+}
+
+/// Returns true if the cluster does not know this node any more.
+fn is_removed(error: &anyhow::Error) -> bool {
+    matches!(
+        error.chain().find_map(|cause| cause.downcast_ref()),
+        Some(cluster::StartError::Removed { .. } | cluster::StartError::NotAMember { .. })
+    )
 }
 
 /// Returns true if the cause is damage that no other node can repair.

@@ -59,14 +59,15 @@ pub(crate) fn replace_line(text: &str) {
     drop(write!(error, "\r\x1b[K{shown}").and_then(|()| error.flush()));
 }
 
-/// Asks a question on the terminal. Returns whether the answer is `expected`, and false without a terminal.
+/// Asks a question and returns whether the answer is `expected`. It may come from another program: `yes | campanile`.
 pub(crate) fn confirm(question: &str, expected: &str) -> bool {
-    if !io::stdin().is_terminal() {
-        return false;
-    }
     drop(write!(io::stderr().lock(), "{}", escape_controls(question)));
     let mut answer = String::new();
-    io::stdin().read_line(&mut answer).is_ok() && answer.trim() == expected
+    let is_confirmed = io::stdin().read_line(&mut answer).is_ok() && answer.trim() == expected;
+    if !io::stdin().is_terminal() {
+        eprint("");
+    }
+    is_confirmed
 }
 
 /// Returns true if the character controls a terminal, or changes the order of the text around it.

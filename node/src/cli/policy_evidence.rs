@@ -7,28 +7,20 @@ use node::clock::display_utc;
 use node::quoting::shell_quoted;
 use storage::audit::Day;
 
+use super::CommandFailure;
 use super::cluster_status::reachable_node;
+use super::download::download;
 use super::output::print;
 use super::privacy_args::EvidenceArgs;
-use super::{Code, CommandFailure, Exit};
+use super::when::parse_day;
 
 pub(super) async fn pack(args: EvidenceArgs) -> Result<(), CommandFailure> {
     let EvidenceArgs { node, to, readers, since, until } = args;
-    let since_ms = day(since.as_deref())?.map_or(0, Day::start_ms);
-    let until_ms = day(until.as_deref())?.map(|day| Day(day.0 + 1).start_ms());
+    let since_ms = parse_day(since.as_deref())?.map_or(0, Day::start_ms);
+    let until_ms = parse_day(until.as_deref())?.map(|day| Day(day.0 + 1).start_ms());
     let (admin, _) = reachable_node(&node).await?;
-    let unwritable = |error: std::io::Error| CommandFailure::unwritable(&to, &error);
-    let mut options = tokio::fs::OpenOptions::new();
-    let mut file = options.write(true).create_new(true).mode(0o600).open(&to).await.map_err(unwritable)?;
-    let missing = match admin.period_evidence((since_ms, until_ms), &readers, &mut file).await {
-        Ok(missing) => missing,
-        Err(error) => {
-            // An incomplete package is useless.
-            drop(std::fs::remove_file(&to));
-            return Err(error.into());
-        }
-    };
-    file.sync_all().await.map_err(unwritable)?;
+    let receive = async |file: &mut _| admin.period_evidence((since_ms, until_ms), &readers, file).await;
+    let missing = download(&to, receive).await?;
     let from = if since_ms == 0 { "the beginning".to_owned() } else { display_utc(since_ms) };
     let end = until_ms.map_or_else(|| "now".to_owned(), display_utc);
     print(format_args!("evidence from {from} to {end}: {}", to.display()));
@@ -37,14 +29,6 @@ pub(super) async fn pack(args: EvidenceArgs) -> Result<(), CommandFailure> {
     }
     print(format_args!("next: {}", next(&to, !readers.is_empty())));
     Ok(())
-}
-
-fn day(text: Option<&str>) -> Result<Option<Day>, CommandFailure> {
-    let parse = |text: &str| {
-        let message = format!("{text:?} is not a day such as 2026-11-30");
-        Day::named(text).ok_or_else(|| CommandFailure::new(Code::Argument, Exit::Usage, message))
-    };
-    text.map(parse).transpose()
 }
 
 fn next(to: &Path, encrypted: bool) -> String {

@@ -1,6 +1,18 @@
-//! Formats times for people. All of them are UTC.
+//! Reads and formats times for people. All of them are UTC.
 
+use storage::audit::Day;
 use time::OffsetDateTime;
+
+use super::{Code, CommandFailure, Exit};
+
+/// Reads a day that an argument names, such as `2026-11-30`.
+pub(super) fn parse_day(text: Option<&str>) -> Result<Option<Day>, CommandFailure> {
+    let parse = |text: &str| {
+        let message = format!("{text:?} is not a day such as 2026-11-30");
+        Day::named(text).ok_or_else(|| CommandFailure::new(Code::Argument, Exit::Usage, message))
+    };
+    text.map(parse).transpose()
+}
 
 fn utc(at_ms: u64) -> OffsetDateTime {
     let seconds = i64::try_from(at_ms / 1_000).unwrap_or(i64::MAX);

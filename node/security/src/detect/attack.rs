@@ -46,6 +46,9 @@ impl AttackKind {
 /// The rule of incidents that a person has declared.
 pub const DECLARED: &str = "declared";
 
+/// The rule about vulnerable components.
+const VULNERABILITY: &str = "V01";
+
 /// True for rules that see an attack from many addresses piece by piece, one address or password at a time.
 fn is_spread(family: &str) -> bool {
     matches!(family, "A02" | "A03" | "A04" | "A05" | "A09" | "A10" | "A11" | "B04" | "B05" | "N01")
@@ -65,6 +68,8 @@ pub struct AttackSubjects {
     pub app: Option<String>,
     /// What staff has written who declared the incident.
     pub reported: Option<String>,
+    /// The name of the vulnerability, such as `CVE-2026-1234`.
+    pub advisory: Option<String>,
     kinds: BTreeSet<AttackKind>,
     /// In the order of the alerts.
     pub addresses: Vec<String>,
@@ -84,6 +89,9 @@ impl AttackSubjects {
         self.app = self.app.take().or_else(|| app_of(alert).map(str::to_owned));
         if alert.rule == DECLARED {
             self.reported = self.reported.take().or_else(|| alert.facts.reason.as_deref().map(str::to_owned));
+        }
+        if alert.family() == VULNERABILITY {
+            self.advisory = self.advisory.take().or_else(|| alert.facts.object.as_deref().map(str::to_owned));
         }
         self.kinds.extend(AttackKind::of(alert.family()));
         self.is_spread |= is_spread(alert.family());

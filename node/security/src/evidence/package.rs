@@ -11,6 +11,7 @@
 //! | `node.json` | release, SHA-256 of the program, configuration without secrets |
 //! | `custody.ndjson` | all packages that were made, with this one |
 
+mod logs;
 mod period;
 
 use std::fs::{self, File};
@@ -23,7 +24,6 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use chat::ids::{NodeId, ShardId};
 use chat::incident::{Initiator, StepStatus};
-use chat::limits;
 use chat::state::record::{Incident, IncidentLine, Run};
 use chat::state::{incident, query};
 use cluster::Cluster;
@@ -37,12 +37,13 @@ use storage::{NodeKey, WordSealer};
 
 use super::age::{AgeIdentity, AgeRecipient, AgeSealer, open};
 use super::archivist::EvidenceQuery;
-use super::inquiry::{Inquiries, Records};
+use super::inquiry::Inquiries;
 use crate::envelope::Index;
 use crate::incident::drafts::Drafts;
 use crate::ocsf;
 use crate::playbook::shipped;
 use crate::response::words::{IncidentSealer, IncidentText};
+use logs::AddedLogs;
 pub use period::{Period, PeriodRequest};
 
 pub(super) const MANIFEST: &str = "manifest.json";
@@ -283,7 +284,14 @@ impl Packer {
         let failed = |source| self.io_error(source);
         let mut draft = self.begin(&request.name, &request.recipients)?;
         self.add_case(&mut draft.archive, request, &case).map_err(failed)?;
-        let (records, missing) = self.add_logs(&mut draft.archive, request).await.map_err(failed)?;
+        let query = |log| {
+            // Administration and alerts belong to it for all users.
+            let about_people = matches!(log, LogName::Login | LogName::Usage);
+            let indexes = if about_people { request.indexes.clone() } else { Vec::new() };
+            EvidenceQuery { since_ms: request.since_ms, until_ms: request.until_ms, indexes }
+        };
+        let logs = self.add_logs(&mut draft.archive, Vec::new(), query).await.map_err(failed)?;
+        let AddedLogs { records, missing, .. } = logs;
         self.add_manifest(&mut draft.archive, request.incident, None)?;
         let (path, content) = self.complete(draft)?;
         Ok(PackedEvidence { sha256: sha256(&content), path, content, records, missing })
@@ -361,42 +369,6 @@ impl Packer {
         })
     }
 
-    fn nodes(&self) -> Vec<NodeId> {
-        let cluster = &self.parts.cluster;
-        let mut nodes: Vec<NodeId> = cluster.reached().into_iter().map(|(node, _)| node).collect();
-        nodes.push(cluster.node());
-        nodes.sort_unstable();
-        nodes.dedup();
-        nodes
-    }
-
-    /// Adds the logs of all nodes that answer, one after the other, to save memory.
-    async fn add_logs(&self, archive: &mut PackageArchive, request: &PackageRequest) -> io::Result<(u64, Vec<String>)> {
-        let cluster = &self.parts.cluster;
-        let mut count = 0;
-        let mut missing = Vec::new();
-        let mut cut = Vec::new();
-        for node in self.nodes() {
-            for log in LogName::ALL {
-                // Administration and alerts belong to it for all users.
-                let about_people = matches!(log, LogName::Login | LogName::Usage);
-                let indexes = if about_people { request.indexes.clone() } else { Vec::new() };
-                let query = EvidenceQuery { since_ms: request.since_ms, until_ms: request.until_ms, indexes };
-                let limit = limits::EVIDENCE_RECORDS;
-                match self.parts.inquiries.records(cluster, node, log, &query, limit).await {
-                    Ok(records) => {
-                        cut.extend(records.cut.then(|| cut_log(node, log)));
-                        count += add_records(archive, records)?;
-                    }
-                    Err(why) => missing.push(format!("node {node}, log {}: {why}", log.as_str())),
-                }
-            }
-        }
-        archive.add(MISSING, &lines(&missing))?;
-        missing.extend(cut);
-        Ok((count, missing))
-    }
-
     fn add_manifest(
         &self,
         archive: &mut PackageArchive,
@@ -434,16 +406,6 @@ fn hashes(line: &IncidentLine) -> Vec<String> {
 /// Says that the package has only the first records of a log. The log's file says so, too.
 pub(super) fn cut_log(node: NodeId, log: LogName) -> String {
     format!("node {node}, log {}: it has more records than a package", log.as_str())
-}
-
-fn add_records(archive: &mut PackageArchive, records: Records) -> io::Result<u64> {
-    let Records { node, log, anchor, records, cut } = records;
-    let Some(anchor) = anchor.filter(|_| !records.is_empty()) else { return Ok(0) };
-    let origin = anchor.origin().to_owned();
-    let mut text = lines([RecordsHead { node, log, cut, anchor }]);
-    text.extend(lines(records.iter().map(|proved| record_line(log, &origin, proved))));
-    archive.add(&format!("logs/node-{node}.{}.ndjson", log.as_str()), &text)?;
-    Ok(records.len() as u64)
 }
 
 /// The line of a record. To verify a package, the line is made again and compared.

@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 use chat::command::{ClusterCommand, Command, Outcome};
 use chat::ids::ShardId;
 use chat::incident::{IncidentCommand, Initiator};
-use chat::state::{muting, query};
+use chat::state::query;
 use chat::{level, limits};
 use cluster::process_clock::{judges, unix_ms};
 use cluster::{Cluster, ShardView};
@@ -18,10 +18,11 @@ use storage::StorageError;
 use tokio::sync::Notify;
 
 use super::case::{COVERED, IncidentCase, PlanInputs};
-use super::muting::innocent_value;
+use super::muting::Mutes;
 use super::tables::{Tables, playbook_id};
 use super::words::{IncidentSealer, IncidentText};
 use super::{ActionError, Actions, CountUsers, StepResult};
+use crate::detect::attack::AttackKind;
 use crate::playbook::{Context, EffectKey, Playbook, PlaybookEffect, end_command};
 use crate::response::planner::{self, PlannedStep};
 
@@ -45,6 +46,7 @@ pub(super) struct Coordinator {
     pub(super) cluster: Cluster,
     pub(super) tables: Arc<Tables>,
     pub(super) sealer: IncidentSealer,
+    pub(super) mutes: Mutes,
     pub(super) actions: Arc<dyn Actions>,
     pub(super) automatic: bool,
     /// Notified after a change.
@@ -124,13 +126,31 @@ impl Coordinator {
                 PlannedStep::Execute { playbook, effect, context } => {
                     self.execute(&state.executed, *playbook, *effect, *context)
                 }
-                PlannedStep::Warn { effect, context, then } => self.warn(&state.executed, *effect, *context, then),
+                PlannedStep::Warn { effect, context, then } => {
+                    let EffectKey { incident, playbook: duty, step: percent, .. } = effect.key.clone();
+                    if self.page(&state.executed, *effect, *context, then) {
+                        tracing::warn!(
+                            event = "duty_runs_out",
+                            incident,
+                            duty,
+                            percent,
+                            "a duty after an incident is not done, and its deadline approaches"
+                        );
+                    }
+                }
                 PlannedStep::Page { effect, context, level } => {
                     let incident = effect.key.incident;
                     let by = Initiator::Machine;
                     let text = self.sealer.seal(&IncidentText::Paged { level });
                     let then = IncidentCommand::Note { incident, by, text, evidence: Vec::new() };
-                    self.warn(&state.executed, *effect, *context, then);
+                    if self.page(&state.executed, *effect, *context, then) {
+                        tracing::warn!(
+                            event = "incident_level_raised",
+                            incident,
+                            ?level,
+                            "an incident is more severe now"
+                        );
+                    }
                 }
             }
         }
@@ -216,38 +236,31 @@ impl Coordinator {
         });
     }
 
-    fn warn(&self, executed: &ExecutedEffects, effect: PlaybookEffect, context: Context, then: IncidentCommand) {
+    /// Pages staff in the background, and records that in the log. Returns false if this was begun before.
+    fn page(
+        &self,
+        executed: &ExecutedEffects,
+        effect: PlaybookEffect,
+        context: Context,
+        then: IncidentCommand,
+    ) -> bool {
         if !executed.lock().insert(effect.key.clone()) {
-            return;
+            return false;
         }
         let actions = self.actions.clone();
         let changed = self.changed.clone();
         let cluster = self.cluster.clone();
         tokio::spawn(async move {
             let incident = effect.key.incident;
-            let duty = effect.key.playbook.clone();
-            let percent = effect.key.step;
-            tracing::warn!(
-                event = "duty_runs_out",
-                incident,
-                duty,
-                percent,
-                "a duty after an incident is not done, and its deadline approaches"
-            );
             if let Err(ActionError(why)) = execute_with_timeout(PAGING_TIMEOUT, &*actions, &effect, &context).await {
-                tracing::warn!(
-                    event = "page_failed",
-                    incident,
-                    duty,
-                    why,
-                    "cannot page staff about the deadline of a duty"
-                );
+                tracing::warn!(event = "page_failed", incident, why, "cannot page staff about an incident");
             }
             if let Err(error) = cluster.submit(ShardId::META, incident_command(then)).await {
-                tracing::warn!(%error, incident, duty, "cannot record the warning about a duty");
+                tracing::warn!(%error, incident, "cannot record that staff was paged");
             }
             changed.notify_one();
         });
+        true
     }
 
     /// Updates the numbers of users and nodes, and the nodes that may be isolated.
@@ -260,8 +273,9 @@ impl Coordinator {
         let dispensable = nodes.into_iter().filter(|_| all_connected).map(|(node, _)| node.to_string()).collect();
         state.inputs.dispensable = dispensable;
         state.inputs.widens = query::level(meta)? >= level::ONE_ATTACK;
-        let judged = muting::all(meta)?.into_iter().filter(|(_, mute)| mute.until_ms > unix_ms());
-        state.inputs.innocent = judged.filter_map(|(_, mute)| innocent_value(&self.sealer, &mute)).collect();
+        // Other mutes are of single rules.
+        let judged = self.mutes.all()?.into_iter();
+        state.inputs.innocent = judged.filter_map(|mute| AttackKind::parse(&mute.rule).zip(mute.value)).collect();
         if state.users_counted.is_some_and(|at| at.elapsed() < USER_COUNT_INTERVAL) {
             return Ok(());
         }

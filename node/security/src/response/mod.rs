@@ -118,7 +118,7 @@ pub fn start(parts: ResponseParts) {
     let raiser = IncidentRaiser {
         cluster: cluster.clone(),
         rules: detector.rules().clone(),
-        mutes,
+        mutes: mutes.clone(),
         sealer: sealer.clone(),
         index,
         alerts,
@@ -138,7 +138,7 @@ pub fn start(parts: ResponseParts) {
     };
     actix::spawn(exchange.run());
     let tables = service.tables().clone();
-    actix::spawn(Coordinator { cluster, tables, sealer, actions, automatic, changed, count_users }.run());
+    actix::spawn(Coordinator { cluster, tables, sealer, mutes, actions, automatic, changed, count_users }.run());
 }
 
 /// An id for the cluster's state. Only nodes can derive it from the text.

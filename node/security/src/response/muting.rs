@@ -18,7 +18,6 @@ use storage::audit::BlindIndex;
 use super::keyed_id;
 use super::words::{IncidentSealer, IncidentText};
 use crate::detect::Mute;
-use crate::detect::attack::AttackKind;
 use crate::watch::Detector;
 
 /// The interval of reads from the cluster's state.
@@ -34,13 +33,6 @@ pub struct Trial {
     pub reason: String,
     /// Unix milliseconds.
     pub since_ms: u64,
-}
-
-/// The address or user that staff has found innocent, and of which kind of attack. None for mutes of single rules.
-pub(super) fn innocent_value(sealer: &IncidentSealer, mute: &RuleMute) -> Option<(AttackKind, String)> {
-    let kind = AttackKind::parse(&mute.rule)?;
-    let IncidentText::Muted { value, .. } = sealer.open(&mute.words)? else { return None };
-    Some((kind, value?))
 }
 
 /// Sets and ends mutes and trials. Clones are equal.

@@ -10,7 +10,6 @@ use std::time::{Duration, Instant};
 use bytes::Bytes;
 use chat::ids::{NodeId, ShardId};
 use chat::incident::{Alarm, IncidentCommand};
-use chat::state::query;
 use chat::{level, limits};
 use cluster::process_clock::unix_ms;
 use cluster::{Cluster, ProposeError, ShardLeader};
@@ -150,7 +149,7 @@ impl SignalExchange {
             return;
         }
         let asks = self.detector.rules().rule(&alert.rule).is_some_and(|rule| rule.asks);
-        if asks && !alert.facts.flags.has(Flag::Drill) && has_level(&self.cluster, level::LOGINS) {
+        if asks && !alert.facts.flags.has(Flag::Drill) && self.cluster.level() >= level::LOGINS {
             self.ask_user.ask(alert);
         } else if self.alerts.try_send(alert).is_err() {
             tracing::warn!(
@@ -263,12 +262,6 @@ fn send(
     reached
 }
 
-/// True if the cluster has switched on this feature level.
-fn has_level(cluster: &Cluster, wanted: u16) -> bool {
-    let level = cluster.view(ShardId::META).map(|meta| query::level(&meta));
-    matches!(level, Some(Ok(level)) if level >= wanted)
-}
-
 /// Announces a planned stop, so that the silence of this node's logs is no incident.
 pub fn announce_stop(cluster: &Cluster, detector: &Detector, encode: EncodeDetection) {
     detector.observe(of_node(Kind::LogGoodbye, cluster.node(), None, None));
@@ -329,7 +322,7 @@ impl IncidentRaiser {
         // Rules may group by facts that drills do not rename. Even then a drill must not join a real incident.
         let own = || keyed_id(&self.index, if drill { "drill" } else { "incident" }, &alert.correlation());
         let affected = if alert.reaches_users() { alert.subjects().len() as u64 } else { 0 };
-        let placed = if drill || !has_level(&self.cluster, level::ONE_ATTACK) {
+        let placed = if drill || self.cluster.level() < level::ONE_ATTACK {
             None
         } else {
             attacks.place(&self.index, &alert, unix_ms())

@@ -79,6 +79,7 @@ mod tests {
     fn status(term: u64, integrity: Integrity) -> ClusterStatus {
         let shard = ShardStatus {
             shard: ShardId(1),
+            takes_writes: true,
             held: true,
             leader: None,
             voters: Vec::new(),
@@ -97,7 +98,7 @@ mod tests {
         let peers = Vec::new();
         let scrub = Default::default();
         let clock = Default::default();
-        ClusterStatus { cluster, node: 1, level: 4, supported: 4, peers, shards: vec![shard], scrub, clock }
+        ClusterStatus { cluster, node: 1, level: 4, supported: 4, copies: 3, peers, shards: vec![shard], scrub, clock }
     }
 
     #[test]

@@ -203,7 +203,7 @@ fn propose_error(error: ProposeError) -> AccountsError {
         ProposeError::Overloaded => AccountsError::Overloaded,
         ProposeError::Storage | ProposeError::NotSwitchedOn { .. } => AccountsError::Internal,
         // If it is unknown whether the account was created, the client tries again: creating it twice changes nothing.
-        ProposeError::NotLeader { .. } | ProposeError::Unavailable | ProposeError::Unknown => {
+        ProposeError::NotLeader { .. } | ProposeError::Unavailable | ProposeError::Unknown | ProposeError::NoSpace => {
             AccountsError::Unavailable
         }
     }

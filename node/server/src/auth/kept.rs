@@ -6,13 +6,13 @@ use aws_lc_rs::constant_time::verify_slices_are_equal;
 use aws_lc_rs::digest::{SHA256, digest};
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
-use chat::command::{Command, UserCommand};
+use chat::command::UserCommand;
 use chat::errors::ErrorCode;
 use chat::ids::DeviceId;
 use chat::limits;
 use chat::login::{KeptLogin, LoginCommand};
 use cluster::Cluster;
-use cluster::outcome::propose;
+use cluster::outcome::propose_for;
 
 use super::Identity;
 use crate::clock::unix_ms;
@@ -65,9 +65,7 @@ async fn submit(
     login: Option<KeptLogin>,
 ) -> Result<(), ErrorCode> {
     let command = LoginCommand::KeepLogin { device: device.clone(), login };
-    let Identity { app, user } = identity.clone();
-    let shard = cluster.home_shard(&app, &user);
-    propose(cluster, shard, Command::User { app, user, command: UserCommand::Login { command } }).await.map(drop)
+    propose_for(cluster, &identity.app, &identity.user, UserCommand::Login { command }).await.map(drop)
 }
 
 fn hash(secret: &str) -> [u8; 32] {

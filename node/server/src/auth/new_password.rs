@@ -1,14 +1,14 @@
 //! New passwords: by the user, who proves the old one, and by the office, which gives a first password that the user
 //! has to replace. Every new password ends the sessions that an older one began.
 
-use chat::command::{Command, Revoked, UserCommand};
+use chat::command::{Revoked, UserCommand};
 use chat::errors::ErrorCode;
 use chat::ids::DeviceId;
 use chat::level;
 use chat::login::LoginCommand;
 use chat::sealed::SealedText;
 use cluster::Cluster;
-use cluster::outcome::propose;
+use cluster::outcome::propose_for;
 use storage::{TextKind, Texts};
 use zeroize::Zeroizing;
 
@@ -106,9 +106,7 @@ pub(crate) async fn set_first_password(
 }
 
 async fn submit(cluster: &Cluster, identity: &Identity, command: UserCommand) -> Result<bool, ErrorCode> {
-    let Identity { app, user } = identity.clone();
-    let shard = cluster.home_shard(&app, &user);
-    propose(cluster, shard, Command::User { app, user, command }).await
+    propose_for(cluster, &identity.app, &identity.user, command).await
 }
 
 #[cfg(test)]

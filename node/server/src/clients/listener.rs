@@ -1,8 +1,10 @@
 //! The listener for clients: the chat page over HTTP, and connections that become WebSockets.
 
 mod cors;
+mod health;
 mod my_data;
 mod refused;
+mod unsubscribe;
 mod upgrade;
 
 use std::net::SocketAddr;
@@ -24,7 +26,6 @@ use chat::errors::ErrorCode;
 use chat::limits;
 use chat::wire::{PATH, WireError};
 use cluster::LiveCertificate;
-use security::addresses::Proxies;
 use security::record::Tls;
 use tokio::net::TcpStream;
 
@@ -72,10 +73,10 @@ pub(crate) fn serve_clients(
     // Connections above the limit are rejected with a reason. If there are many more, the rest waits in the socket's
     // backlog.
     let max_connections = services.sessions.max_connections().div_ceil(workers) + EXTRA_CONNECTIONS;
-    let proxies = Proxies::new(&config.client.proxies);
+    let proxies = services.rate_limits.proxies.clone();
     let refusals = RefusalCounter::default();
     let per_second = config.rates.connections_per_ip.div_ceil(NEW_CONNECTION_SHARE);
-    let accepting_proxies = proxies.clone();
+    let accepting_proxies = (proxies.clone(), config.client.proxy_protocol);
     let address_limits = AddressLimits::paced(limits::GUESTS_PER_ADDRESS, per_second);
     actix_web::rt::spawn(server_api::record_key_usage(Arc::downgrade(&api)));
     // Called once on each worker thread.
@@ -99,6 +100,8 @@ pub(crate) fn serve_clients(
                 .route(PATH, web::get().to(not_a_websocket))
                 .configure(endpoint.page.routes())
                 .configure(my_data::routes)
+                .configure(health::routes(&endpoint.services))
+                .configure(unsubscribe::routes(&endpoint.services))
                 .configure(transfers::routes)
                 .configure(server_api::routes(endpoint.api.clone()));
             let proxies = endpoint.proxies.clone();

@@ -64,6 +64,8 @@ pub(crate) struct Services {
     pub notifier: Notifier,
     /// The address of the chat page.
     pub page_url: String,
+    /// Whether a load balancer should send clients to this node.
+    pub(crate) serves_clients: Box<dyn Fn() -> bool + Send + Sync>,
 }
 
 impl Services {

@@ -5,11 +5,14 @@
 
 mod bucket;
 mod document;
+pub(crate) mod edit;
 mod files;
 mod notify;
+mod outbound;
 mod parse;
 mod problem;
 mod rules;
+mod saved;
 mod secret;
 mod security;
 mod units;
@@ -29,8 +32,10 @@ pub use ::security::syslog::SyslogSection;
 use ::security::text_files::read_text;
 pub use bucket::BucketSection;
 pub(crate) use notify::host_in_url;
-pub use notify::{AppRecipients, MailSection, NotifySection, Recipients};
+pub use notify::{AppRecipients, MailEncryption, MailSection, NotifySection, Recipients};
+pub use outbound::{HostPattern, NamedServer, OutboundSection};
 pub use problem::{ConfigProblem, ProblemLocation};
+pub use saved::{CarriedSettings, SavedSettings, with_absolute_paths};
 pub use secret::{SecretError, read_secret_text, read_token};
 pub use security::SecuritySection;
 
@@ -60,6 +65,7 @@ pub struct NodeConfig {
     pub keys: KeysSection,
     pub security: SecuritySection,
     pub notify: NotifySection,
+    pub outbound: OutboundSection,
     pub log: LogSection,
     #[serde(default)]
     pub apps: Vec<AppSection>,
@@ -91,10 +97,15 @@ pub struct ClusterSection {
     pub election_min: Duration,
     #[serde(deserialize_with = "values::duration")]
     pub election_max: Duration,
+    /// A node that nobody has reached for this long gives its votes to others.
+    #[serde(deserialize_with = "values::duration")]
+    pub replace_after: Duration,
     /// All nodes of the cluster, this one included. Empty if this node is alone.
     pub members: Vec<MemberSection>,
     /// The feature level of a new cluster.
     pub level: u16,
+    /// The number of copies of each shard in a new cluster.
+    pub copies: u8,
     /// This node joined an existing cluster. Written by `campanile node join`.
     pub joined: bool,
 }
@@ -127,8 +138,20 @@ pub struct ListenerSection {
     /// Proxies that are trusted to name the address of a client.
     #[serde(deserialize_with = "values::networks")]
     pub proxies: Vec<IpNet>,
+    pub proxy_protocol: ProxyProtocol,
     /// Pages from any address of this machine may connect, for development.
     pub local_pages: bool,
+}
+
+/// Whether a connection of a proxy begins with the client's address, in a header of the PROXY protocol.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum ProxyProtocol {
+    /// Read if there is one. The protocol forbids to guess, but earlier releases did.
+    Auto,
+    /// A connection without it is closed.
+    Always,
+    Never,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
@@ -296,11 +319,16 @@ impl NodeConfig {
     /// Reads `path`. Environment variables of this process override it.
     pub fn load(path: &Path) -> Result<Self, ConfigError> {
         let text = read_text(path).map_err(|source| ConfigError::Read { path: path.to_owned(), source })?;
+        Self::read(&text, path)
+    }
+
+    /// Reads a text as if it were in the file `path`.
+    pub(crate) fn read(text: &str, path: &Path) -> Result<Self, ConfigError> {
         let environment = std::env::vars_os()
             .filter_map(|(name, value)| Some((name.into_string().ok()?, value.into_string().ok()?)))
             .collect();
         let base = path.parent().unwrap_or(Path::new(""));
-        Self::parse(&text, &environment, base)
+        Self::parse(text, &environment, base)
             .map_err(|problems| ConfigError::Invalid { path: path.to_owned(), problems })
     }
 
@@ -380,6 +408,18 @@ impl NodeConfig {
         let url = url.unwrap_or_else(|| format!("{}://{}", self.client_scheme(), self.client.listen));
         // https goes with wss, http with ws.
         format!("{}/", url.replacen("ws", "http", 1).trim_end_matches('/'))
+    }
+
+    /// The address at which operators and joining nodes reach the admin listener. One that binds all addresses is reached
+    /// where the other nodes reach this one.
+    pub(crate) fn admin_address(&self) -> String {
+        let listen = self.admin.listen;
+        let own = self.members().into_iter().find(|member| member.id == self.node.id);
+        let host = own.as_ref().and_then(|own| values::split_port(&own.peer)).map(|(host, _)| host);
+        match host.filter(|_| listen.ip().is_unspecified()) {
+            Some(host) => format!("{host}:{}", listen.port()),
+            None => listen.to_string(),
+        }
     }
 
     /// All nodes of the cluster. If none is listed, only this node.

@@ -2,6 +2,7 @@
 
 use std::fmt;
 use std::path::PathBuf;
+use std::time::Duration;
 
 use chat::ids::AppId;
 use ipnet::IpNet;
@@ -47,15 +48,53 @@ pub struct MailSection {
     /// `host:port`. The server's certificate must be for this host.
     #[serde(default, deserialize_with = "values::mail_server")]
     pub server: String,
-    /// TLS from the first byte on (RFC 8314). Only loopback addresses may be used without it.
+    /// Only loopback addresses may be used without TLS.
     #[serde(default = "yes")]
     pub tls: bool,
+    /// TLS begins after a greeting (RFC 3207), not with the first byte (RFC 8314). `None`: the port tells.
+    pub starttls: Option<bool>,
     /// `name <address>`.
     #[serde(default, deserialize_with = "values::mail_sender")]
     pub from: String,
     #[serde(default)]
     pub user: String,
     pub password_file: Option<PathBuf>,
+    /// Mails about missed messages: the shortest absence that an app can choose, and the number for each app and day.
+    #[serde(default = "one_hour", deserialize_with = "values::duration")]
+    pub away_after: Duration,
+    #[serde(default = "away_per_day")]
+    pub away_per_day: u64,
+}
+
+/// How the connection to a mail server is encrypted.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum MailEncryption {
+    Tls,
+    StartTls,
+    None,
+}
+
+/// Ports on which mail servers speak STARTTLS.
+const STARTTLS_PORTS: [&str; 2] = [":587", ":25"];
+
+impl MailSection {
+    pub fn encryption(&self) -> MailEncryption {
+        let is_starttls_port = STARTTLS_PORTS.iter().any(|port| self.server.ends_with(port));
+        match (self.tls, self.starttls) {
+            (_, Some(true)) => MailEncryption::StartTls,
+            (false, _) => MailEncryption::None,
+            (true, None) if is_starttls_port => MailEncryption::StartTls,
+            (true, _) => MailEncryption::Tls,
+        }
+    }
+}
+
+fn one_hour() -> Duration {
+    Duration::from_secs(3_600)
+}
+
+fn away_per_day() -> u64 {
+    10_000
 }
 
 #[derive(Clone, Default, PartialEq, Eq, Deserialize)]
@@ -115,7 +154,7 @@ fn yes() -> bool {
 
 impl NotifySection {
     /// All webhooks in this section.
-    pub(super) fn webhooks(&self) -> impl Iterator<Item = &String> {
+    pub(crate) fn webhooks(&self) -> impl Iterator<Item = &String> {
         let apps = self.apps.iter().flat_map(|app| &app.to.webhooks);
         [&self.page, &self.drill, &self.privacy].into_iter().flat_map(|to| &to.webhooks).chain(apps)
     }
@@ -124,6 +163,19 @@ impl NotifySection {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_port_tells_how_mail_is_encrypted_unless_a_setting_does() {
+        let encryption = |text: &str| {
+            let text = format!("from = \"a@a.example\"\n{text}");
+            toml::from_str::<MailSection>(&text).unwrap().encryption()
+        };
+        assert_eq!(encryption("server = \"a.example:465\""), MailEncryption::Tls);
+        assert_eq!(encryption("server = \"a.example:587\""), MailEncryption::StartTls);
+        assert_eq!(encryption("server = \"a.example:587\"\nstarttls = false"), MailEncryption::Tls);
+        assert_eq!(encryption("server = \"a.example:2525\"\nstarttls = true"), MailEncryption::StartTls);
+        assert_eq!(encryption("server = \"127.0.0.1:25\"\ntls = false"), MailEncryption::None);
+    }
 
     #[test]
     fn a_webhook_is_shown_by_its_host_alone() {

@@ -10,7 +10,7 @@ use security::incident::notice::ALL_LANGUAGES;
 
 use super::parse::Report;
 use super::values::split_port;
-use super::{NodeConfig, NotifySection};
+use super::{MailEncryption, NodeConfig, NotifySection};
 
 /// Numbers of days that fit the calendar of the audit logs' files.
 const DAYS: std::ops::RangeInclusive<u32> = 1..=36_500;
@@ -44,6 +44,12 @@ fn check_cluster(config: &NodeConfig, report: &mut Report<'_>) {
     report.rule("cluster.election_min", fits, message, Some(format!("heartbeat is {:?}", cluster.heartbeat)));
     let fits = cluster.election_max > cluster.election_min;
     report.rule("cluster.election_max", fits, "must be longer than election_min", None);
+
+    let fits = cluster.replace_after >= 10 * cluster.election_max;
+    report.rule("cluster.replace_after", fits, "must be at least ten times election_max", None);
+    let message = format!("{} copies; 1, 3, 5 and 7 are possible", cluster.copies);
+    let fits = cluster.copies % 2 == 1 && usize::from(cluster.copies) <= limits::VOTERS_MAX;
+    report.value("cluster.copies", fits, message);
 
     let members = &cluster.members;
     let ids: BTreeSet<_> = members.iter().map(|member| member.id).collect();
@@ -123,6 +129,12 @@ fn check_people(config: &NodeConfig, report: &mut Report<'_>) {
     let apps: BTreeSet<_> = config.apps.iter().map(|app| &app.id).collect();
     report.rule("apps", apps.len() == config.apps.len(), "two [[apps]] have the same id", None);
     check_notify(&config.notify, report);
+    let outbound = &config.outbound;
+    let fits =
+        outbound.user.is_empty() == outbound.password_file.as_ref().is_none_or(|path| path.as_os_str().is_empty());
+    report.rule("outbound.user", fits, "`user` and `password_file` belong together", None);
+    let fits = outbound.user.is_empty() || outbound.proxy.as_ref().is_some_and(|proxy| !proxy.is_empty());
+    report.rule("outbound.user", fits, "a user needs a `proxy`", None);
 }
 
 fn check_notify(notify: &NotifySection, report: &mut Report<'_>) {
@@ -143,7 +155,7 @@ fn check_notify(notify: &NotifySection, report: &mut Report<'_>) {
         let host = split_port(&mail.server).map_or("", |(host, _)| host).trim_matches(['[', ']']);
         let is_local = host.parse::<IpAddr>().is_ok_and(|ip| ip.is_loopback());
         let message = "mail without TLS is only possible on loopback addresses";
-        report.rule("notify.mail.tls", mail.tls || is_local, message, None);
+        report.rule("notify.mail.tls", mail.encryption() != MailEncryption::None || is_local, message, None);
         let fits = mail.user.is_empty() == mail.password_file.is_none();
         report.rule("notify.mail.user", fits, "`user` and `password_file` belong together", None);
     }
@@ -151,7 +163,7 @@ fn check_notify(notify: &NotifySection, report: &mut Report<'_>) {
 
 /// Relative paths start at the directory of the configuration file.
 fn resolve_paths(config: &mut NodeConfig, base: &Path, report: &mut Report<'_>) {
-    let NodeConfig { node, client, peer, admin, bucket, keys, security, notify, apps, .. } = config;
+    let NodeConfig { node, client, peer, admin, bucket, keys, security, notify, outbound, apps, .. } = config;
     let mut required = vec![
         ("node.data_dir", &mut node.data_dir),
         ("client.certificate", &mut client.certificate),
@@ -184,6 +196,7 @@ fn resolve_paths(config: &mut NodeConfig, base: &Path, report: &mut Report<'_>) 
         &mut security.deadlines,
         &mut security.playbooks,
         &mut notify.webhook_key,
+        &mut outbound.password_file,
     ];
     optional.extend(notify.mail.as_mut().map(|mail| &mut mail.password_file));
     for path in optional {

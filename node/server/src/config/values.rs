@@ -11,6 +11,7 @@ use serde::de::Error;
 use serde::{Deserialize, Deserializer};
 use uuid::Uuid;
 
+use super::outbound::{HostPattern, NamedServer, check_proxy, parsed_list};
 use super::units;
 
 fn parse<'de, D: Deserializer<'de>, T>(from: D, parse: impl FnOnce(&str) -> Result<T, String>) -> Result<T, D::Error> {
@@ -34,6 +35,28 @@ pub(super) fn node_id<'de, D: Deserializer<'de>>(from: D) -> Result<u64, D::Erro
 
 pub(super) fn trimmed<'de, D: Deserializer<'de>>(from: D) -> Result<String, D::Error> {
     parse(from, |text| Ok(text.trim().to_owned()))
+}
+
+pub(super) fn trimmed_list<'de, D: Deserializer<'de>>(from: D) -> Result<Vec<String>, D::Error> {
+    let texts =
+        Vec::<String>::deserialize(from).map_err(|_| D::Error::custom("expected a list of texts, in brackets"))?;
+    Ok(texts.iter().map(|text| text.trim().to_owned()).collect())
+}
+
+/// The address of an HTTP proxy, or nothing.
+pub(super) fn proxy<'de, D: Deserializer<'de>>(from: D) -> Result<Option<String>, D::Error> {
+    parse(from, |text| match text.trim() {
+        "" => Ok(Some(String::new())),
+        text => check_proxy(text).map(|()| Some(text.to_owned())),
+    })
+}
+
+pub(super) fn host_patterns<'de, D: Deserializer<'de>>(from: D) -> Result<Vec<HostPattern>, D::Error> {
+    parsed_list(from)
+}
+
+pub(super) fn named_servers<'de, D: Deserializer<'de>>(from: D) -> Result<Vec<NamedServer>, D::Error> {
+    parsed_list(from)
 }
 
 /// A UUID, or nothing.
@@ -137,6 +160,10 @@ pub(super) fn networks<'de, D: Deserializer<'de>>(from: D) -> Result<Vec<IpNet>,
         let network = text.parse().or_else(|_| text.parse::<IpAddr>().map(IpNet::from));
         network.map_err(|_| "expected networks such as \"10.1.2.0/24\"".to_owned())
     })
+}
+
+pub(super) fn some_networks<'de, D: Deserializer<'de>>(from: D) -> Result<Option<Vec<IpNet>>, D::Error> {
+    networks(from).map(Some)
 }
 
 pub(super) fn age_recipients<'de, D: Deserializer<'de>>(from: D) -> Result<Vec<AgeRecipient>, D::Error> {

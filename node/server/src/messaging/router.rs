@@ -115,14 +115,14 @@ impl Router {
         let ConversationRequest { caller, conversation, mut action, order } = request;
         let Identity { app, user: actor } = caller.into();
         let key = ConversationKey { app, conversation };
-        // The leader decides if this node cannot.
-        let _ = limit_viewers_here(&self.cluster, &key, &actor, &mut action);
         match leader {
             None => reply.send(Err(ActionFailure::NotLeader { leader: None })),
             Some(node) if node == self.cluster.node() => {
                 self.forwarding.conversations.send(key, ActorRequest { actor, action, order, reply });
             }
             Some(node) => {
+                // This node knows a change of the setting first. The leader decides if this node cannot.
+                let _ = limit_viewers_here(&self.cluster, &key, &actor, &mut action);
                 let ConversationKey { app, conversation } = key;
                 self.post_to(node, reply, |number| ForwardedRequest { number, app, conversation, actor, action, order })
             }

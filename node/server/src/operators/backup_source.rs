@@ -16,7 +16,7 @@ use uuid::Uuid;
 
 use crate::clock::unix_ms;
 use crate::operator_error::OperatorRefusal;
-use crate::operators::backup_times::BackupTimes;
+use crate::operators::backup_times::{BackupDone, BackupTimes, LastCopies};
 
 /// Limit of sealed frames that wait for the socket.
 const FRAME_QUEUE: usize = 8;
@@ -43,9 +43,13 @@ impl BackupService {
         self.slots.available_permits() < BACKUPS
     }
 
-    /// The time of each shard's last complete copy from this node, in Unix milliseconds.
-    pub(crate) fn last_copies(&self) -> Vec<(ShardId, u64)> {
+    pub(crate) fn last_copies(&self) -> LastCopies {
         self.backup_times.all()
+    }
+
+    /// Notes that parts of a backup are complete. Only the program that makes a backup knows that.
+    pub(crate) fn note(&self, done: &BackupDone) {
+        self.backup_times.add_parts(&done.parts, unix_ms());
     }
 
     /// Starts to copy the shard in its current state, and sends frames while it is read. The copy fails if the replica
@@ -179,7 +183,7 @@ mod tests {
         };
         assert!(matches!(first(41).await, StreamFrame::Failed { reason } if reason.contains("not complete")));
         assert!(matches!(first(40).await, StreamFrame::Cut(cut) if cut.applied.position == Some(position)));
-        let copied: Vec<ShardId> = service.last_copies().into_iter().map(|(shard, _)| shard).collect();
+        let copied: Vec<ShardId> = service.last_copies().shards.into_keys().collect();
         assert_eq!(copied, [shard], "only a whole copy counts");
     }
 }

@@ -1,20 +1,66 @@
-//! The time of each shard's last complete copy for a backup, in a file, so that monitoring has it after a restart too.
+//! The times of backups, in a file, so that monitoring has them after a restart too: of each shard's last complete copy, and
+//! of each part that a restore needs.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use chat::ids::ShardId;
 use parking_lot::Mutex;
+use serde::{Deserialize, Serialize};
 
-/// The file in the node's data directory. Each line has a shard's number and Unix milliseconds.
+/// The file in the node's data directory. Each line has a shard's number or a part's name, and Unix milliseconds.
 const FILE: &str = "backups";
+
+/// What a restore needs.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum BackupPart {
+    Messages,
+    /// The files of messages.
+    Files,
+    /// The user keys.
+    Keys,
+    Settings,
+}
+
+impl BackupPart {
+    const ALL: [Self; 4] = [Self::Messages, Self::Files, Self::Keys, Self::Settings];
+
+    /// As in requests and metrics.
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Messages => "messages",
+            Self::Files => "files",
+            Self::Keys => "keys",
+            Self::Settings => "settings",
+        }
+    }
+
+    fn named(name: &str) -> Option<Self> {
+        Self::ALL.into_iter().find(|part| part.name() == name)
+    }
+}
+
+/// Tells a node that these parts were backed up completely.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct BackupDone {
+    pub parts: BTreeSet<BackupPart>,
+}
+
+/// Unix milliseconds of each copy.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub(crate) struct LastCopies {
+    pub(crate) shards: BTreeMap<ShardId, u64>,
+    pub(crate) parts: BTreeMap<BackupPart, u64>,
+}
 
 #[derive(Clone)]
 pub(crate) struct BackupTimes {
     file: PathBuf,
-    times: Arc<Mutex<BTreeMap<ShardId, u64>>>,
+    times: Arc<Mutex<LastCopies>>,
 }
 
 impl BackupTimes {
@@ -26,29 +72,44 @@ impl BackupTimes {
     }
 
     pub(crate) fn add(&self, shard: ShardId, unix_ms: u64) {
+        self.update(|times| _ = times.shards.insert(shard, unix_ms));
+    }
+
+    pub(crate) fn add_parts(&self, parts: &BTreeSet<BackupPart>, unix_ms: u64) {
+        self.update(|times| times.parts.extend(parts.iter().map(|part| (*part, unix_ms))));
+    }
+
+    fn update(&self, change: impl FnOnce(&mut LastCopies)) {
         let mut times = self.times.lock();
-        times.insert(shard, unix_ms);
+        change(&mut times);
         let new = self.file.with_extension("new");
         if let Err(error) = fs::write(&new, render(&times)).and_then(|()| fs::rename(&new, &self.file)) {
             tracing::warn!(%error, "cannot save the time of a backup: it is lost at the next start");
         }
     }
 
-    pub(crate) fn all(&self) -> Vec<(ShardId, u64)> {
-        self.times.lock().iter().map(|(shard, ms)| (*shard, *ms)).collect()
+    pub(crate) fn all(&self) -> LastCopies {
+        self.times.lock().clone()
     }
 }
 
-fn render(times: &BTreeMap<ShardId, u64>) -> String {
-    times.iter().map(|(shard, ms)| format!("{} {ms}\n", shard.0)).collect()
+fn render(times: &LastCopies) -> String {
+    let shards = times.shards.iter().map(|(shard, ms)| format!("{} {ms}\n", shard.0));
+    let parts = times.parts.iter().map(|(part, ms)| format!("{} {ms}\n", part.name()));
+    shards.chain(parts).collect()
 }
 
-fn parse(text: &str) -> BTreeMap<ShardId, u64> {
-    let line = |line: &str| {
-        let (shard, ms) = line.split_once(' ')?;
-        Some((ShardId(shard.parse().ok()?), ms.parse().ok()?))
-    };
-    text.lines().filter_map(line).collect()
+fn parse(text: &str) -> LastCopies {
+    let mut times = LastCopies::default();
+    for (name, ms) in text.lines().filter_map(|line| line.split_once(' ')) {
+        let Ok(ms) = ms.parse() else { continue };
+        if let Ok(shard) = name.parse() {
+            times.shards.insert(ShardId(shard), ms);
+        } else if let Some(part) = BackupPart::named(name) {
+            times.parts.insert(part, ms);
+        }
+    }
+    times
 }
 
 #[cfg(test)]
@@ -59,12 +120,15 @@ mod tests {
     fn times_are_there_after_a_restart_and_a_broken_file_is_none() {
         let dir = tempfile::tempdir().unwrap();
         let times = BackupTimes::open(dir.path());
-        assert_eq!(times.all(), []);
+        assert_eq!(times.all(), LastCopies::default());
         times.add(ShardId(2), 1_700_000_000_000);
         times.add(ShardId(0), 7);
         times.add(ShardId(0), 8);
-        assert_eq!(BackupTimes::open(dir.path()).all(), [(ShardId(0), 8), (ShardId(2), 1_700_000_000_000)]);
+        times.add_parts(&[BackupPart::Keys, BackupPart::Files].into(), 9);
+        let found = BackupTimes::open(dir.path()).all();
+        assert_eq!(found.shards, [(ShardId(0), 8), (ShardId(2), 1_700_000_000_000)].into());
+        assert_eq!(found.parts, [(BackupPart::Files, 9), (BackupPart::Keys, 9)].into());
         fs::write(dir.path().join(FILE), "\u{1}\nx 1\n3 4\n").unwrap();
-        assert_eq!(BackupTimes::open(dir.path()).all(), [(ShardId(3), 4)]);
+        assert_eq!(BackupTimes::open(dir.path()).all().shards, [(ShardId(3), 4)].into());
     }
 }

@@ -15,8 +15,11 @@ use time::{Duration, OffsetDateTime};
 /// The context that the authority's key is sealed with.
 pub(crate) const CA_KEY_CONTEXT: &str = "certificate authority key";
 
-/// Lifetime of the certificates of a new cluster: none of them expires early while the cluster runs.
-const LIFETIME: Duration = Duration::days(3_650);
+/// Lifetime of an authority. People import its certificate, so it stays for long.
+const AUTHORITY_LIFETIME: Duration = Duration::days(3_650);
+/// Lifetime of a node's certificate, which the node renews by itself. Apple's devices refuse certificates that are valid
+/// for more than [`crate::tls::LONGEST_DAYS`], and other browsers may follow with less.
+const NODE_LIFETIME: Duration = Duration::days(396);
 /// Allowed difference between the clocks of the nodes and of the machine that made the certificates.
 const CLOCK_SLACK: Duration = Duration::days(1);
 
@@ -47,7 +50,8 @@ pub(crate) struct PemPair {
 
 impl CertificateAuthority {
     pub(crate) fn new(cluster: &str) -> Result<Self, rcgen::Error> {
-        let mut params = validity(CertificateParams::default());
+        let now = OffsetDateTime::now_utc();
+        let mut params = validity(now - CLOCK_SLACK, AUTHORITY_LIFETIME);
         let key = KeyPair::generate()?;
         // The name is unique: a program that trusts two authorities of the same name may choose the wrong one as the
         // issuer. The limit is 64 characters.
@@ -85,20 +89,20 @@ impl CertificateAuthority {
     /// One certificate for all of a node's listeners: its peer name for other nodes, `localhost` and its
     /// address for clients and operators.
     pub(crate) fn node(&self, cluster: &str, node: NodeId, host: IpAddr) -> Result<PemPair, rcgen::Error> {
-        self.node_after(cluster, node, host, OffsetDateTime::UNIX_EPOCH)
+        self.node_after(cluster, node, &[host.to_string()], OffsetDateTime::UNIX_EPOCH)
     }
 
     /// Like `node`, but valid only after `before`. Of a node's certificates the newest counts, also if the clock of
-    /// this machine is wrong.
+    /// this machine is wrong. `hosts` are IP addresses and DNS names.
     pub(crate) fn node_after(
         &self,
         cluster: &str,
         node: NodeId,
-        host: IpAddr,
+        hosts: &[String],
         before: OffsetDateTime,
     ) -> Result<PemPair, rcgen::Error> {
         let key = KeyPair::generate()?;
-        let certificate = self.certify(cluster, node, host, &key, before)?;
+        let certificate = self.certify(cluster, node, hosts, &key, before)?;
         Ok(PemPair { certificate, private_key: key.serialize_pem() })
     }
 
@@ -110,27 +114,42 @@ impl CertificateAuthority {
         host: IpAddr,
         request_pem: &str,
     ) -> Result<String, rcgen::Error> {
+        self.sign_after(cluster, node, &[host.to_string()], request_pem, OffsetDateTime::UNIX_EPOCH)
+    }
+
+    /// Like `sign`, but valid only after `before`, and for these hosts.
+    pub(crate) fn sign_after(
+        &self,
+        cluster: &str,
+        node: NodeId,
+        hosts: &[String],
+        request_pem: &str,
+        before: OffsetDateTime,
+    ) -> Result<String, rcgen::Error> {
         let request = CertificateSigningRequestParams::from_pem(request_pem)?;
-        self.certify(cluster, node, host, &request.public_key, OffsetDateTime::UNIX_EPOCH)
+        self.certify(cluster, node, hosts, &request.public_key, before)
     }
 
     fn certify(
         &self,
         cluster: &str,
         node: NodeId,
-        host: IpAddr,
+        hosts: &[String],
         key: &impl PublicKeyData,
         before: OffsetDateTime,
     ) -> Result<String, rcgen::Error> {
-        let mut params = validity(CertificateParams::default());
-        params.not_before = params.not_before.max(before + Duration::SECOND);
+        let since = (OffsetDateTime::now_utc() - CLOCK_SLACK).max(before + Duration::SECOND);
+        let mut params = validity(since, NODE_LIFETIME + CLOCK_SLACK);
         params.distinguished_name = rcgen::DistinguishedName::new();
-        params.distinguished_name.push(DnType::CommonName, format!("Campanile node {node}"));
-        params.subject_alt_names = vec![dns(&peer_name(cluster, node))?, dns("localhost")?, SanType::IpAddress(host)];
-        let loopback = IpAddr::from([127, 0, 0, 1]);
-        if host != loopback {
-            params.subject_alt_names.push(SanType::IpAddress(loopback));
+        params.distinguished_name.push(DnType::CommonName, node_subject(node));
+        let loopback = IpAddr::from([127, 0, 0, 1]).to_string();
+        let mut names = vec![peer_name(cluster, node), "localhost".to_owned()];
+        for host in hosts.iter().chain([&loopback]) {
+            if !names.contains(host) {
+                names.push(host.clone());
+            }
         }
+        params.subject_alt_names = names.iter().map(|name| host_name(name)).collect::<Result<_, _>>()?;
         params.use_authority_key_identifier_extension = true;
         params.key_usages = vec![KeyUsagePurpose::DigitalSignature];
         params.extended_key_usages = vec![ExtendedKeyUsagePurpose::ServerAuth, ExtendedKeyUsagePurpose::ClientAuth];
@@ -154,14 +173,23 @@ pub(crate) fn public_key_hash(request_pem: &str) -> Result<[u8; 32], rcgen::Erro
     Ok(*blake3::hash(request.public_key.der_bytes()).as_bytes())
 }
 
-fn dns(name: &str) -> Result<SanType, rcgen::Error> {
-    Ok(SanType::DnsName(name.try_into()?))
+/// The subject of a node's certificate. Certificates of other authorities have other ones.
+pub(crate) fn node_subject(node: NodeId) -> String {
+    format!("Campanile node {node}")
 }
 
-fn validity(mut params: CertificateParams) -> CertificateParams {
-    let now = OffsetDateTime::now_utc();
-    params.not_before = now - CLOCK_SLACK;
-    params.not_after = now + LIFETIME;
+/// An IP address or a DNS name.
+fn host_name(host: &str) -> Result<SanType, rcgen::Error> {
+    match host.parse() {
+        Ok(address) => Ok(SanType::IpAddress(address)),
+        Err(_) => Ok(SanType::DnsName(host.try_into()?)),
+    }
+}
+
+fn validity(since: OffsetDateTime, lifetime: Duration) -> CertificateParams {
+    let mut params = CertificateParams::default();
+    params.not_before = since;
+    params.not_after = since + lifetime;
     params
 }
 
@@ -183,6 +211,7 @@ pub(crate) fn app_key() -> Result<AppKey, rcgen::Error> {
 mod tests {
     use std::sync::Arc;
 
+    use cluster::CertificateFacts;
     use rustls::RootCertStore;
     use rustls::client::WebPkiServerVerifier;
     use rustls::client::danger::ServerCertVerifier;
@@ -213,6 +242,22 @@ mod tests {
         assert!(!accepts(&own, &peer_name(CLUSTER, 1)));
         assert!(!accepts(&own, "example.com"));
         assert!(!accepts(&other, "localhost"));
+    }
+
+    #[test]
+    fn apples_devices_take_a_nodes_certificate_and_the_authority_lasts() {
+        let authority = CertificateAuthority::new(CLUSTER).unwrap();
+        let facts =
+            |pem: &str| CertificateFacts::read(&CertificateDer::from_pem_slice(pem.as_bytes()).unwrap()).unwrap();
+        let days = |facts: &CertificateFacts| (facts.ends_s - facts.since_s) / (24 * 3_600);
+        let hosts = ["chat.example.org", "2001:db8::7"].map(str::to_owned);
+        let earlier = OffsetDateTime::now_utc() + Duration::days(3);
+        let node = facts(&authority.node_after(CLUSTER, 1, &hosts, earlier).unwrap().certificate);
+        assert!(days(&node) < crate::tls::LONGEST_DAYS.cast_signed());
+        assert!(node.since_s > earlier.unix_timestamp(), "the newest counts");
+        assert_eq!(node.hosts[1..], ["localhost", "chat.example.org", "2001:db8::7", "127.0.0.1"]);
+        let above = facts(&authority.pem);
+        assert!(above.is_authority && days(&above) > 3_600);
     }
 
     #[test]

@@ -10,3 +10,5 @@ pub mod compaction;
 pub mod disk_space;
 pub(crate) mod node_looks;
 pub mod nodes;
+pub mod outbound;
+pub(crate) mod renewal;

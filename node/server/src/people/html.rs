@@ -11,8 +11,6 @@ pub fn head(title: &str) -> String {
 
 const STYLE: &str = ":root{color-scheme:light dark}\
 body{font:1rem/1.5 system-ui,sans-serif;max-width:44rem;margin:2rem auto;padding:0 1rem}body.wide{max-width:80rem}\
-p.said{white-space:pre-wrap;overflow-wrap:anywhere;margin:.5rem 0;padding:.5rem .75rem;border-radius:.75rem;\
-background:color-mix(in srgb,currentColor 8%,transparent)}time{display:block;font-size:.8rem;opacity:.7}\
 table{border-collapse:collapse}th,td{text-align:left;vertical-align:top;padding:.25rem 1rem .25rem 0;overflow-wrap:anywhere}\
 tr+tr td{border-top:1px solid color-mix(in srgb,currentColor 15%,transparent)}b.false{color:#d33}\
 @media(max-width:40rem){body.wide tr{display:block;padding:.5rem 0}body.wide td{display:block;border:0;padding:0}body.wide th{display:none}}";

@@ -21,4 +21,6 @@ pub enum Exit {
     Disk = 74,
     /// The disk of a node is full or read-only. A retry succeeds once that has changed.
     DiskFull = 75,
+    /// A node cannot run again as it is: it was removed from its cluster, for example. An operator has to act first.
+    Unfit = 78,
 }

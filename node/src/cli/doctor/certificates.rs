@@ -5,8 +5,9 @@ use std::path::Path;
 use std::sync::Arc;
 
 use chat::ids::peer_name;
+use cluster::CertificateFacts;
 use node::config::NodeConfig;
-use node::tls::CertificateFiles;
+use node::tls::{CertificateFiles, LONGEST_DAYS};
 use rustls::client::WebPkiServerVerifier;
 use rustls::client::danger::ServerCertVerifier;
 use rustls::pki_types::pem::PemObject;
@@ -24,6 +25,9 @@ const DAY_MS: i64 = 24 * 3_600 * 1_000;
 /// The node itself starts to warn at the same time.
 const WARNING_DAYS: i64 = 30;
 const PROBLEM_DAYS: i64 = 7;
+/// The authority is replaced by hand, on each node and at each client that trusts it.
+const AUTHORITY_WARNING_DAYS: i64 = 365;
+const AUTHORITY_PROBLEM_DAYS: i64 = 60;
 
 /// Checks every certificate of the node. Unusable files are reported by the module `secrets`.
 pub(super) fn judge(config: &NodeConfig, now_ms: i64, renew: &str) -> Vec<Finding> {
@@ -33,6 +37,9 @@ pub(super) fn judge(config: &NodeConfig, now_ms: i64, renew: &str) -> Vec<Findin
     let has_client_certificate = client.certificate != peer.certificate;
     let mut findings = Vec::new();
     let about = |file: &Path| file.display().to_string();
+    let authority = cluster_authorities.first().and_then(CertificateFacts::read);
+    findings
+        .extend(authority.and_then(|facts| judge_authority(&facts, now_ms)).map(|found| found.about(about(&peer.ca))));
     if let Some(ends_ms) = ends_ms(&peer.certificate, &peer.private_key) {
         findings.push(judge_end(ends_ms, now_ms, renew).about(about(&peer.certificate)));
         let name = peer_name(&config.cluster.id, config.node.id);
@@ -50,6 +57,11 @@ pub(super) fn judge(config: &NodeConfig, now_ms: i64, renew: &str) -> Vec<Findin
             "write a new one into the files of [client] certificate and private_key: the node uses it within seconds";
         findings.push(judge_end(ends_ms, now_ms, next).about(about(&client.certificate)));
     }
+    let facts = chain(&client.certificate).first().and_then(CertificateFacts::read);
+    let next = if has_client_certificate { "get one that is valid for a year at most" } else { renew };
+    findings.extend(
+        facts.and_then(|facts| judge_length(&facts, next)).map(|found| found.about(about(&client.certificate))),
+    );
     if ends_ms > now_ms {
         let host = client_host(config);
         let public_authorities = chain(&config.notify.ca);
@@ -74,6 +86,29 @@ fn judge_end(ends_ms: i64, now_ms: i64, next: &str) -> Finding {
         days if days < WARNING_DAYS * DAY_MS => Finding::warning(CHECK, format!("ends in {by}, on {date}"), next),
         _ => Finding::ok(CHECK, format!("ends on {date}")),
     }
+}
+
+/// Browsers ask nobody who signed the cluster's authority, but they look at its end.
+fn judge_authority(facts: &CertificateFacts, now_ms: i64) -> Option<Finding> {
+    let left_ms = facts.ends_s.saturating_mul(1_000).saturating_sub(now_ms);
+    let date = day(u64::try_from(facts.ends_s).unwrap_or(0).saturating_mul(1_000));
+    let found = match left_ms {
+        past if past <= 0 => format!("the cluster's authority ended on {date}: browsers and most apps refuse it"),
+        left => format!("the cluster's authority ends in {}, on {date}", span(left.unsigned_abs())),
+    };
+    let next = "give the cluster another authority, and clients its ca.pem: campanile cluster authority --help";
+    match left_ms {
+        left if left < AUTHORITY_PROBLEM_DAYS * DAY_MS => Some(Finding::problem(CHECK, found, next)),
+        left if left < AUTHORITY_WARNING_DAYS * DAY_MS => Some(Finding::warning(CHECK, found, next)),
+        _ => None,
+    }
+}
+
+/// Apple's devices refuse certificates that are valid for too long.
+fn judge_length(facts: &CertificateFacts, next: &str) -> Option<Finding> {
+    let days = (facts.ends_s - facts.since_s) / (DAY_MS / 1_000);
+    let found = format!("Apple's devices refuse it: it is valid for {days} days, and they take {LONGEST_DAYS} at most");
+    (days > LONGEST_DAYS.cast_signed()).then(|| Finding::warning(CHECK, found, next))
 }
 
 /// The host that clients look for in the certificate. On a loopback address, the client is a proxy, which has its own
@@ -145,6 +180,24 @@ mod tests {
         assert_eq!(
             [judge(-1), judge(3), judge(20), judge(300)].map(|severity| severity.word()),
             ["problem", "problem", "warning", "ok"]
+        );
+    }
+
+    #[test]
+    fn what_apple_refuses_and_an_authority_in_its_last_year_are_told() {
+        let facts = |days: i64| CertificateFacts {
+            since_s: 1_800_000_000,
+            ends_s: 1_800_000_000 + days * DAY_MS / 1_000,
+            subject: String::new(),
+            hosts: Vec::new(),
+            is_authority: true,
+        };
+        assert!(judge_length(&facts(825), "renew").is_none());
+        assert_eq!(judge_length(&facts(3_650), "renew").unwrap().severity, Severity::Warning);
+        let judge = |left: i64| judge_authority(&facts(left), 1_800_000_000_000).map(|found| found.severity);
+        assert_eq!(
+            [judge(400), judge(300), judge(50), judge(-1)],
+            [None, Some(Severity::Warning), Some(Severity::Problem), Some(Severity::Problem)]
         );
     }
 

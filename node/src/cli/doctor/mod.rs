@@ -1,6 +1,7 @@
 //! `campanile doctor`: finds problems early, and suggests the next command. Each module evaluates given facts. The
 //! facts are collected here and in `machine`.
 
+mod backups;
 mod certificates;
 mod clock;
 mod copies;
@@ -8,6 +9,8 @@ mod disk;
 mod finding;
 mod machine;
 mod network;
+mod outbound;
+mod proxies;
 mod resources;
 mod running;
 mod secrets;
@@ -37,16 +40,20 @@ const TIMEOUT: Duration = Duration::from_secs(5);
 
 #[derive(Debug, Args)]
 #[command(after_help = "\
-Checks the machine and the node's files, and asks the node if it is running. Changes nothing, and contacts no other machine.
+Checks the machine and the node's files, and asks the node if it is running. Changes nothing. Contacts other machines only with --outbound.
 Exit code 1 if there is a problem. Warnings do not count.
 
 Examples:
   campanile doctor --config chat/node-1/campanile.toml
+  campanile doctor --config chat/node-1/campanile.toml --outbound
   campanile doctor --config chat/node-1/campanile.toml --json")]
 pub(crate) struct DoctorArgs {
     /// The node's configuration
     #[arg(long, value_name = "FILE")]
     pub(crate) config: PathBuf,
+    /// Instead of the other checks, try each service that the node calls: mail, webhooks, push services, S3. Users get nothing from this
+    #[arg(long)]
+    pub(crate) outbound: bool,
     /// Print JSON
     #[arg(long)]
     pub(crate) json: bool,
@@ -62,14 +69,17 @@ pub(super) struct Examination {
 }
 
 pub(crate) async fn run(args: DoctorArgs) -> Result<(), CommandFailure> {
-    let Examination { findings, node, .. } = examine(&args.config).await?;
+    let (findings, is_running) = if args.outbound {
+        (outbound::examine(&args.config).await?, None)
+    } else {
+        let Examination { findings, node, .. } = examine(&args.config).await?;
+        (findings, Some(node.is_some()))
+    };
     let count = |severity| findings.iter().filter(|finding| finding.severity == severity).count();
     let problems = count(Severity::Problem);
     let warnings = count(Severity::Warning);
     if args.json {
-        print_json(
-            &json!({ "problems": problems, "warnings": warnings, "running": node.is_some(), "findings": findings }),
-        );
+        print_json(&json!({ "problems": problems, "warnings": warnings, "running": is_running, "findings": findings }));
     } else {
         print(finding::listing(&findings));
     }
@@ -77,7 +87,8 @@ pub(crate) async fn run(args: DoctorArgs) -> Result<(), CommandFailure> {
         0 => Ok(()),
         _ => {
             let message = format!("{problems} problem(s), {warnings} warning(s)");
-            let again = format!("campanile doctor --config {}", shell_quoted(args.config.display()));
+            let outbound = if args.outbound { " --outbound" } else { "" };
+            let again = format!("campanile doctor --config {}{outbound}", shell_quoted(args.config.display()));
             Err(CommandFailure::new(Code::Doctor, Exit::Failed, message)
                 .next(format!("follow the steps under the problems, then run {again}")))
         }
@@ -116,6 +127,8 @@ pub(super) async fn examine(path: &Path) -> Result<Examination, CommandFailure> 
     findings.extend(network::judge_ports(&config, &ports));
     let peers = node.as_ref().map(|answers| answers.status.cluster.peers.as_slice());
     findings.extend(network::judge_addresses(&config, &network::node_addresses(&config, peers)));
+    findings.extend(proxies::judge(&config, node.as_ref().and_then(|answers| answers.status.shared_address.as_ref())));
+    findings.extend(proxies::judge_rates(&config));
     findings.extend(copies::judge_leaving(peers.unwrap_or_default(), &shown));
     findings.extend(resources(&config, node.as_ref(), pid));
     findings.extend(disk(&config, node.as_ref()).await);

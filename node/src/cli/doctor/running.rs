@@ -3,26 +3,25 @@
 use cluster::PeerStatus;
 use node::admin::{NodeStatus, Readiness, shard_name};
 
+use super::backups;
 use super::finding::Finding;
 use crate::cli::top::answers::NodeAnswers;
-use crate::cli::top::metrics_page::MetricsPage;
 use crate::cli::when::span;
 
 const NODE: &str = "node";
 const PEERS: &str = "other nodes";
+const WRITES: &str = "writes";
 const DATA: &str = "stored data";
-const BACKUPS: &str = "backups";
 const LEVEL: &str = "feature level";
-/// Older backups cause a warning.
-const BACKUP_AGE_MS_MAX: u64 = 7 * 24 * 3_600 * 1_000;
 
 /// `config` is the configuration's path for suggested commands.
 pub(super) fn judge(answers: &NodeAnswers, config: &str, now_ms: u64) -> Vec<Finding> {
     let status = &answers.status;
     let mut findings = readiness(&answers.readiness, status, config);
+    findings.push(writes(status, config));
     findings.extend(peers(status, config));
     findings.extend(damage(status, config));
-    findings.push(backups(&answers.page, status.uptime_ms, config, now_ms));
+    findings.push(backups::judge(&answers.page, status.uptime_ms, config, now_ms));
     findings.push(level(status, config));
     findings
 }
@@ -37,6 +36,14 @@ fn readiness(readiness: &Readiness, status: &NodeStatus, config: &str) -> Vec<Fi
         findings.push(Finding::ok(NODE, found));
     }
     findings
+}
+
+fn writes(status: &NodeStatus, config: &str) -> Finding {
+    let next = format!("start the nodes that are away; then run campanile cluster status --config {config}");
+    match status.cluster.stopped_writes() {
+        Some(why) => Finding::problem(WRITES, why, next),
+        None => Finding::ok(WRITES, format!("all {} shards take them", status.cluster.shards.len())),
+    }
 }
 
 fn peers(status: &NodeStatus, config: &str) -> Vec<Finding> {
@@ -78,22 +85,6 @@ fn damage(status: &NodeStatus, config: &str) -> Vec<Finding> {
     findings
 }
 
-/// A node knows only backups for which it sent data itself. Other nodes may have sent some.
-fn backups(page: &MetricsPage, uptime_ms: u64, config: &str, now_ms: u64) -> Finding {
-    let given = page.by_label("campanile_backup_timestamp_seconds").map(|(_, at_s)| (at_s * 1e3) as u64);
-    let next = format!("campanile backup create --config {config} --key backup.key --to backups/NAME");
-    let age_ms = given.min().map(|at_ms| now_ms.saturating_sub(at_ms));
-    let found = age_ms.map_or_else(
-        || "this node has no backup yet".to_owned(),
-        |age| format!("the last one of this node is {} old", span(age)),
-    );
-    if age_ms.unwrap_or(uptime_ms) < BACKUP_AGE_MS_MAX {
-        Finding::ok(BACKUPS, found)
-    } else {
-        Finding::warning(BACKUPS, found, next)
-    }
-}
-
 fn level(status: &NodeStatus, config: &str) -> Finding {
     let level = status.cluster.level;
     let supported = status.cluster.supported;
@@ -113,23 +104,6 @@ fn level(status: &NodeStatus, config: &str) -> Finding {
 mod tests {
     use super::super::finding::Severity;
     use super::*;
-
-    const DAY_MS: u64 = 24 * 3_600 * 1_000;
-
-    #[test]
-    fn an_old_backup_is_a_warning_and_a_young_node_needs_none_yet() {
-        let page = |day: u64| {
-            MetricsPage::parse(&format!(
-                "campanile_backup_timestamp_seconds{{shard=\"1\"}} {}\ncampanile_backup_timestamp_seconds{{shard=\"2\"}} {}",
-                day * DAY_MS / 1_000,
-                (day + 30) * DAY_MS / 1_000
-            ))
-        };
-        let judge = |page: &MetricsPage, uptime| backups(page, uptime, "c", 100 * DAY_MS).severity;
-        assert_eq!((judge(&page(99), 0), judge(&page(90), 0)), (Severity::Ok, Severity::Warning));
-        let none = MetricsPage::default();
-        assert_eq!((judge(&none, DAY_MS), judge(&none, 8 * DAY_MS)), (Severity::Ok, Severity::Warning));
-    }
 
     #[test]
     fn a_node_that_is_away_is_a_problem() {

@@ -25,7 +25,10 @@ fn secret_files(config: &NodeConfig) -> Vec<&Path> {
         &keys.ca_key,
     ];
     let password = config.notify.mail.as_ref().and_then(|mail| mail.password_file.as_ref());
-    let optional = [keys.unlock.as_ref(), config.notify.webhook_key.as_ref(), password];
+    let proxy = config.outbound.password_file.as_ref();
+    let access = config.bucket.as_ref().map(|bucket| &bucket.access_key_file);
+    let secret = config.bucket.as_ref().map(|bucket| &bucket.secret_key_file);
+    let optional = [keys.unlock.as_ref(), config.notify.webhook_key.as_ref(), password, proxy, access, secret];
     let mut files: Vec<&Path> = required.into_iter().chain(optional.into_iter().flatten()).map(AsRef::as_ref).collect();
     files.sort_unstable();
     files.dedup();

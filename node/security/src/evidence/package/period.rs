@@ -1,19 +1,15 @@
 //! Writes evidence packages about a period, for auditors: what the service shows about itself, with the logs of all
 //! nodes. They are signed and verified like packages about an incident.
 
-use std::io;
-
-use chat::ids::NodeId;
-use chat::limits;
 use cluster::process_clock::unix_ms;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
-use storage::audit::{Anchor, LogName};
+use storage::audit::LogName;
 
-use super::{MISSING, PackageArchive, PackageError, PackedEvidence, Packer, add_records, cut_log, lines, sha256};
+use super::logs::AddedLogs;
+use super::{PackageError, PackedEvidence, Packer, lines, sha256};
 use crate::evidence::age::AgeRecipient;
 use crate::evidence::archivist::EvidenceQuery;
-use crate::evidence::inquiry::Records;
 
 /// From `since_ms` until before `until_ms`, Unix milliseconds.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -39,15 +35,6 @@ pub struct PeriodRequest {
     pub recipients: Vec<AgeRecipient>,
 }
 
-/// The newest signed checkpoint of a node's log, with the keys that lead to it.
-#[derive(Serialize)]
-struct SignedCheckpoint {
-    node: NodeId,
-    log: LogName,
-    #[serde(flatten)]
-    anchor: Anchor,
-}
-
 /// The name of the file with the checkpoints of all logs.
 const CHECKPOINTS: &str = "proof/checkpoints.json";
 
@@ -62,7 +49,16 @@ impl Packer {
         for (name, bytes) in &files {
             archive.add(name, bytes).map_err(failed)?;
         }
-        let (records, missing) = self.add_period_logs(archive, period, &logs, missing).await.map_err(failed)?;
+        let query = |log| {
+            // Of the other logs, it only has the checkpoints.
+            let Period { since_ms, until_ms } =
+                if logs.contains(&log) { period } else { Period { since_ms: 0, until_ms: 0 } };
+            EvidenceQuery { since_ms, until_ms, indexes: Vec::new() }
+        };
+        let AddedLogs { records, missing, checkpoints } =
+            self.add_logs(archive, missing, query).await.map_err(failed)?;
+        let checkpoints = serde_json::to_vec_pretty(&checkpoints).map_err(|error| failed(error.into()))?;
+        archive.add(CHECKPOINTS, &checkpoints).map_err(failed)?;
         let custody = json!({ "at_ms": unix_ms(), "by": by, "what": "this package was made" });
         archive.add("custody.ndjson", &lines([custody])).map_err(failed)?;
         self.add_manifest(archive, 0, Some(period))?;
@@ -70,48 +66,5 @@ impl Packer {
         // Who requested the package has it. Only evidence of incidents is kept on the node.
         std::fs::remove_file(&path).map_err(failed)?;
         Ok(PackedEvidence { sha256: sha256(&content), path, content, records, missing })
-    }
-
-    async fn add_period_logs(
-        &self,
-        archive: &mut PackageArchive,
-        period: Period,
-        opened: &[LogName],
-        mut missing: Vec<String>,
-    ) -> io::Result<(u64, Vec<String>)> {
-        let mut count = 0;
-        let mut cut = Vec::new();
-        let mut checkpoints = Vec::new();
-        for node in self.nodes() {
-            for log in LogName::ALL {
-                match self.period_records(node, log, period, opened.contains(&log)).await {
-                    Ok(records) => {
-                        cut.extend(records.cut.then(|| cut_log(node, log)));
-                        let anchor = records.anchor.clone();
-                        checkpoints.extend(anchor.map(|anchor| SignedCheckpoint { node, log, anchor }));
-                        count += add_records(archive, records)?;
-                    }
-                    Err(why) => missing.push(format!("node {node}, log {}: {why}", log.as_str())),
-                }
-            }
-        }
-        let checkpoints = serde_json::to_vec_pretty(&checkpoints).map_err(io::Error::other)?;
-        archive.add(CHECKPOINTS, &checkpoints)?;
-        archive.add(MISSING, &lines(&missing))?;
-        missing.extend(cut);
-        Ok((count, missing))
-    }
-
-    /// Without `opened`, there are no records, only the checkpoint.
-    async fn period_records(
-        &self,
-        node: NodeId,
-        log: LogName,
-        period: Period,
-        opened: bool,
-    ) -> Result<Records, String> {
-        let Period { since_ms, until_ms } = if opened { period } else { Period { since_ms: 0, until_ms: 0 } };
-        let query = EvidenceQuery { since_ms, until_ms, indexes: Vec::new() };
-        self.parts.inquiries.records(&self.parts.cluster, node, log, &query, limits::EVIDENCE_RECORDS).await
     }
 }

@@ -400,14 +400,8 @@ impl Audience {
 
     pub(super) async fn origin(&self, app: &AppId, author: &UserId) -> MessageOrigin {
         let home = self.cluster.home_shard(app, author);
-        let profile = self.cluster.reading(home, |view| query::item(view, app, author, &ItemKey::Profile)).await;
-        let name = match profile {
-            Some(Ok(Some(ItemValue::Profile(profile)))) => {
-                self.texts.open(app, author, TextKind::Profile("name"), &profile.name)
-            }
-            _ => String::new(),
-        };
-        MessageOrigin { name: Some(name).filter(|name| !name.is_empty()), title: self.title(app) }
+        let name = self.cluster.reading(home, |view| self.texts.profile_name(view, app, author)).await;
+        MessageOrigin { name: name.and_then(Result::ok).flatten(), title: self.title(app) }
     }
 
     /// Returns the app's name.

@@ -12,6 +12,7 @@ use chat::push::AwayMail;
 use chat::state::{apps, query};
 use chat::user::{ItemKey, ItemValue};
 use cluster::ShardView;
+use futures_util::{StreamExt, stream};
 use storage::StorageError;
 use tokio::time::sleep;
 
@@ -22,8 +23,9 @@ use crate::clock::{sure_ms, unix_ms};
 use crate::messaging::history::HistoryError;
 use crate::people::notify::{AwayMailer, MissedMessages};
 
-/// Users in one read.
+/// Users in one read, and mails that are sent at once.
 const PAGE: usize = 256;
+const MAILS_AT_ONCE: usize = 16;
 /// Limits for the interval of the check, which is a tenth of the absence.
 const CHECK_INTERVALS: (Duration, Duration) = (Duration::from_secs(1), Duration::from_secs(600));
 
@@ -66,22 +68,30 @@ impl PushNotifier {
             loop {
                 let page = query::mail_addresses(&view, app, after.as_ref(), PAGE)?;
                 after = page.items.last().map(|(user, _)| user.clone()).filter(|_| page.more);
+                let mut missed = Vec::new();
                 for (user, address) in page.items {
                     let Some(since_ms) = away_since(&view, app, &user, mail.after_ms)? else { continue };
                     if !self.0.connected.devices_of(app, std::slice::from_ref(&user)).await.is_empty() {
                         continue;
                     }
                     let conversations = self.count_missed(app, &user, since_ms).await?;
-                    let name = self.0.audience.title(app);
-                    let missed = MissedMessages { app, name, user: &user, conversations, link: mail.link.clone() };
-                    if conversations > 0 && mailer.send(&address, missed).await {
-                        let command = UserCommand::Mailed { at_ms: unix_ms() };
-                        let command = Command::User { app: app.clone(), user: user.clone(), command };
-                        if let Err(error) = cluster.submit(shard, command).await {
-                            tracing::debug!(%app, %error, "cannot record that a mail was sent: the user may get it twice");
-                        }
+                    if conversations > 0 && self.0.away_limits.take(app, shard, cluster.shards(), unix_ms()) {
+                        missed.push((user, address, conversations));
                     }
                 }
+                // Mail servers may take minutes for each.
+                let sending = stream::iter(missed).for_each_concurrent(MAILS_AT_ONCE, async |(user, address, conversations)| {
+                    let name = self.0.audience.title(app);
+                    let missed = MissedMessages { app, name, user: &user, conversations, link: mail.link.clone() };
+                    if !mailer.send(&address, missed).await {
+                        return;
+                    }
+                    let command = Command::User { app: app.clone(), user, command: UserCommand::Mailed { at_ms: unix_ms() } };
+                    if let Err(error) = cluster.submit(shard, command).await {
+                        tracing::debug!(%app, %error, "cannot record that a mail was sent: the user may get it twice");
+                    }
+                });
+                sending.await;
                 if after.is_none() {
                     break;
                 }

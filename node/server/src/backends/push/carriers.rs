@@ -24,7 +24,7 @@ use super::retries::{APPLE_ERROR_PAUSE, BUSY_PAUSE};
 use crate::clock::{rfc3339, unix_ms};
 use crate::config::host_in_url;
 use crate::net::outbound::signing::{SigningKey, signed_headers};
-use crate::net::outbound::{CallResponse, Outbound};
+use crate::net::outbound::{CallPurpose, CallResponse, Outbound};
 
 /// Time for which a carrier keeps a notification for a device that is offline, in seconds.
 pub(super) const TTL_S: u64 = 24 * 3_600;
@@ -34,6 +34,11 @@ pub(super) const TOKEN_S: u64 = 40 * 60;
 /// The name of this token in the cache. The other tokens have the addresses of push services as names.
 const FCM_TOKEN: &str = "fcm";
 const FCM_SCOPE: &str = "https://www.googleapis.com/auth/firebase.messaging";
+
+/// A token in the form of those of Apple, which no device has; and what carriers answer to it if the credentials are right.
+const UNKNOWN_TOKEN: &str = "0000000000000000000000000000000000000000000000000000000000000000";
+const TOKEN_COMPLAINTS: [&str; 2] = ["BadDeviceToken", "INVALID_ARGUMENT"];
+const ACCEPTS_KEY: &str = "answers, and accepts the app's key";
 
 /// The result of sending a notification.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -57,6 +62,8 @@ impl PushOutcome {
 
 pub(super) struct Carriers {
     outbound: Outbound,
+    /// For push services that devices name.
+    to_devices: Outbound,
     credentials: BTreeMap<PushCarrier, PushCredentials>,
     apple: Option<Arc<AppleConnection>>,
     /// Carriers that have accepted a notification with these credentials. Before that, a token that does not fit may be
@@ -75,12 +82,49 @@ impl Carriers {
         apple: Option<Arc<AppleConnection>>,
         texts: bool,
     ) -> Self {
-        Self { outbound, credentials, apple, working: Mutex::default(), texts, tokens: Mutex::default() }
+        let to_devices = outbound.for_purpose(CallPurpose::Devices);
+        Self { outbound, to_devices, credentials, apple, working: Mutex::default(), texts, tokens: Mutex::default() }
     }
 
     /// True if the app has no credentials that are enabled.
     pub(super) fn is_empty(&self) -> bool {
         self.credentials.is_empty()
+    }
+
+    /// The carriers with their servers. `None` if the devices name them.
+    pub(super) fn servers(&self) -> impl Iterator<Item = (PushCarrier, Option<String>)> {
+        self.credentials.iter().map(|(carrier, credentials)| {
+            let server = match credentials {
+                PushCredentials::Web { .. } => None,
+                PushCredentials::Apns { server, .. } | PushCredentials::Fcm { server, .. } => Some(server),
+                PushCredentials::Backend { url, .. } => Some(url),
+            };
+            (*carrier, server.map(|server| host_in_url(server).to_owned()))
+        })
+    }
+
+    /// Checks a carrier with a token that no device has. A backend only gets a request without content.
+    pub(super) async fn check(&self, carrier: PushCarrier) -> Result<String, String> {
+        if let Some(PushCredentials::Backend { url, .. }) = self.credentials.get(&carrier) {
+            let response = self.outbound.head(url).await.map_err(|failure| failure.reason)?;
+            return Ok(format!("is reached: answers {}", response.status));
+        }
+        let to = PushTarget { carrier, token: UNKNOWN_TOKEN.to_owned(), keys: None, quiet: None };
+        let notification = Notification {
+            topic: String::new(),
+            content: json!({}),
+            title: String::new(),
+            badge: None,
+            unread: None,
+            kind: NotificationKind::Read,
+        };
+        match self.send(&to, &notification).await {
+            PushOutcome::Accepted | PushOutcome::Gone => Ok(ACCEPTS_KEY.to_owned()),
+            PushOutcome::Refused(why) if TOKEN_COMPLAINTS.iter().any(|complaint| why.ends_with(complaint)) => {
+                Ok(ACCEPTS_KEY.to_owned())
+            }
+            PushOutcome::Refused(why) | PushOutcome::Retry { reason: why, .. } => Err(why),
+        }
     }
 
     pub(super) async fn send(&self, to: &PushTarget, notification: &Notification) -> PushOutcome {
@@ -143,7 +187,7 @@ impl Carriers {
             (HeaderName::from_static("topic"), &notification.topic),
             (HeaderName::from_static("urgency"), urgency(notification.kind)),
         ])?;
-        let response = post(&self.outbound, &to.token, headers, sealed.unwrap_or_default().into()).await?;
+        let response = post(&self.to_devices, &to.token, headers, sealed.unwrap_or_default().into()).await?;
         Ok(match response.status {
             StatusCode::NOT_FOUND | StatusCode::GONE => PushOutcome::Gone,
             _ => outcome_of(&response, &to.token),

@@ -7,11 +7,12 @@
 //! - `carriers`: sends notifications. `queue`: limits for each carrier. `encryption`: encrypts them for a device.
 //!   `apple`: connections to Apple. `notification`: the formats. `retries`: pauses after a failure.
 //! - `credentials`: an app's credentials for carriers.
-//! - `away`: mail to users who have been away for long. `service`: administration.
+//! - `away`: mail to users who have been away for long. `away_limits`: how many, and what for. `service`: administration.
 
 mod apple;
 mod audience;
 mod away;
+mod away_limits;
 mod carriers;
 mod changes;
 mod connected;
@@ -50,6 +51,7 @@ use crate::backends::app_events::{AppEvents, EventNotifier};
 use crate::net::outbound::Outbound;
 use apple::AppleConnections;
 use audience::{Audience, UnreadConversations};
+pub(crate) use away_limits::AwayLimits;
 use carriers::{Carriers, PushOutcome};
 pub(crate) use connected::ConnectedDevices;
 use credentials::PushCredentials;
@@ -82,6 +84,7 @@ pub(crate) struct PushParts {
     pub(crate) sealer: WordSealer,
     pub(crate) connected: ConnectedDevices,
     pub(crate) notified: NotifiedUsers,
+    pub(crate) away_limits: AwayLimits,
 }
 
 /// Clones share their state.
@@ -95,6 +98,7 @@ struct PushNotifierInner {
     sealer: WordSealer,
     connected: ConnectedDevices,
     notified: NotifiedUsers,
+    away_limits: AwayLimits,
     audience: Audience,
     apple: AppleConnections,
     count_permits: Semaphore,
@@ -131,7 +135,8 @@ struct AppCarriers {
 
 impl PushNotifier {
     pub(crate) fn new(parts: PushParts) -> Self {
-        let PushParts { cluster, events, event_notifier, outbound, texts, sealer, connected, notified } = parts;
+        let PushParts { cluster, events, event_notifier, outbound, texts, sealer, connected, notified, away_limits } =
+            parts;
         let audience = Audience { cluster, texts };
         let apps = Mutex::default();
         let (erased, erased_receiver) = channel(limits::PUSH_READS);
@@ -143,6 +148,7 @@ impl PushNotifier {
             sealer,
             connected,
             notified,
+            away_limits,
             audience,
             apple: AppleConnections::default(),
             count_permits,
@@ -213,6 +219,23 @@ impl PushNotifier {
     pub(crate) fn on_author_erased(&self, app: AppId, conversation: ConversationId, author: UserId) {
         // Best effort: if the queue is full, the notifications stay.
         let _ = self.0.erased.try_send(ErasedAuthor { app, author, conversation });
+    }
+
+    /// The carriers of all apps, each with its server. `None` if the devices name it.
+    pub(crate) fn carriers(&self) -> Vec<(AppId, PushCarrier, Option<String>)> {
+        self.refresh_carriers();
+        let apps = self.0.apps.lock();
+        apps.iter()
+            .flat_map(|(app, carriers)| {
+                carriers.carriers.servers().map(move |(carrier, server)| (app.clone(), carrier, server))
+            })
+            .collect()
+    }
+
+    /// Asks a carrier whether it accepts the app's credentials. No device gets anything.
+    pub(crate) async fn try_carrier(&self, app: &AppId, carrier: PushCarrier) -> Result<String, String> {
+        let carriers = self.carriers_of(app).ok_or("the app has no carriers any more")?;
+        carriers.carriers.check(carrier).await
     }
 
     fn carriers_of(&self, app: &AppId) -> Option<Arc<AppCarriers>> {

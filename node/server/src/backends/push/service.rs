@@ -4,7 +4,7 @@ use chat::app::AppCommand;
 use chat::ids::{AppId, DeviceId, UserId};
 use chat::incident::Sealed;
 use chat::push::{AppPush, AwayMail, PushCarrier, PushCommand};
-use chat::state::apps;
+use chat::state::{apps, query};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
@@ -97,7 +97,7 @@ impl PushNotifier {
             }
         }
         match mail.as_ref().and_then(AwayMail::switched_on) {
-            Some(mail) => self.set_mail(app, Some(mail)).await,
+            Some(mail) => self.change(app, PushCommand::SetMail { mail: Some(mail) }).await,
             None => self.show(app).await,
         }
     }
@@ -118,6 +118,11 @@ impl PushNotifier {
     }
 
     pub async fn set_mail(&self, app: &AppId, mail: Option<AwayMail>) -> Result<PushInfo, OperatorRefusal> {
+        if let Some(mail) = &mail {
+            let meta = metadata::read(&self.0.audience.cluster).await?;
+            let clients = query::app(&meta, app)?.map(|app| app.clients).unwrap_or_default();
+            self.0.away_limits.check(mail, &clients).map_err(OperatorRefusal::invalid)?;
+        }
         self.change(app, PushCommand::SetMail { mail }).await
     }
 

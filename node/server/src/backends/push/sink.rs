@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use chat::feed::FeedItem;
+use chat::feed::{FeedItem, account_at};
 use chat::ids::{AppId, UserId};
 use chat::limits;
 use futures_util::future::{join, join_all};
@@ -188,6 +188,9 @@ impl PushSink {
 impl EventSink for PushSink {
     async fn deliver(&self, item: &FeedItem) -> JobResult {
         let done = JobResult { next: item.last + 1, failure: None };
+        if account_at(&item.conversation).is_some() {
+            return done;
+        }
         let carriers = self.notifier.carriers_of(&self.app).filter(|carriers| !carriers.carriers.is_empty());
         let Some(carriers) = carriers else { return done };
         self.notifier.0.notified.begin_item(&self.app, item);

@@ -200,6 +200,7 @@ fn admit(
 /// Replaces the request's peer address by that of the client, if a proxy has sent the request. Returns true if one has.
 pub(crate) fn resolve_client_address(request: &mut Request, proxies: &Proxies) -> Result<bool, ConnectionRefusal> {
     let Some(peer) = request.peer_addr() else { return Ok(false) };
+    proxies.observe_request(peer.ip(), http::names_client(request.headers()));
     let client_address = http::client_address(proxies, peer, request.headers()).map_err(|ConflictingHeaders| {
         let message = "Forwarded and X-Forwarded-For name different clients: the proxy has to remove the one that it does not write";
         ConnectionRefusal::new(StatusCode::BAD_REQUEST, ErrorCode::InvalidField, message)

@@ -509,9 +509,12 @@ impl Listener for SessionContext {
 /// Logs an error with the `trace_id` that the client received. Failures of the service are warnings, mistakes of
 /// clients are not.
 fn log_code(code: ErrorCode, trace_id: &str) {
-    // Overload errors would be too many: the shard that rejects the requests logs once.
-    if code.retryable() && !matches!(code, ErrorCode::LoginTimeout | ErrorCode::Overloaded | ErrorCode::TooManyInFlight)
-    {
+    // Overload errors would be too many: the shard that rejects the requests logs once. So does a full disk.
+    let is_logged_elsewhere = matches!(
+        code,
+        ErrorCode::LoginTimeout | ErrorCode::Overloaded | ErrorCode::TooManyInFlight | ErrorCode::StorageFull
+    );
+    if code.retryable() && !is_logged_elsewhere {
         tracing::warn!(event = "request_failed", code = code.number(), name = code.name(), trace_id, "request failed");
     } else {
         tracing::debug!(

@@ -12,7 +12,7 @@ use chat::state::{query, record};
 use chat::user::AccountKind;
 use chat::wire::{Credentials, Device, Limits, Token};
 use chat::{level, limits};
-use cluster::outcome::propose;
+use cluster::outcome::{code_of, propose_for};
 use cluster::{ProposeError, Proposed, ShardView};
 use security::detect::{Kind, Signal, SignalFacts};
 use security::watch::signals;
@@ -196,7 +196,7 @@ async fn begin_session(
     let code = match services.cluster.submit(shard, Command::User { app, user, command }).await {
         Ok(Proposed { outcome: Outcome::Applied { .. }, .. }) => return Ok(()),
         Ok(Proposed { outcome: Outcome::Rejected(code), .. }) => code,
-        Err(ProposeError::Overloaded) => ErrorCode::Overloaded,
+        Err(error @ (ProposeError::Overloaded | ProposeError::NoSpace)) => code_of(&error),
         Err(_) => ErrorCode::Unavailable,
     };
     Err((code, "the login could not be written to the log"))
@@ -276,8 +276,7 @@ pub(super) async fn submit_command(
     command: UserCommand,
 ) -> Result<(), ErrorCode> {
     let Identity { app, user } = caller.into();
-    let shard = services.cluster.home_shard(&app, &user);
-    propose(&services.cluster, shard, Command::User { app, user, command }).await.map(drop)
+    propose_for(&services.cluster, &app, &user, command).await.map(drop)
 }
 
 /// Ends the secret of a device after a logout: the user wants to enter the password next time.

@@ -23,10 +23,10 @@ impl SessionReader {
             false => SearchScope::Known(self.gather(Self::known_people).await?),
         };
         let query = SearchQuery { text: text.clone(), scope, limit };
-        let found = match self.services.user_search.find(&app, query).await {
+        let found: Vec<UserId> = match self.services.user_search.find(&app, query).await {
             // The app has too many users to find them by name.
             Err(ErrorCode::LimitReached) => UserId::new(text).into_iter().collect(),
-            found => found?.users,
+            found => found?.users.into_iter().map(|found| found.user).collect(),
         };
         let read = move |reader: &Self| read_all(&found, |user| reader.person(user));
         let people = self.gather(read).await?.into_iter().flatten().collect();

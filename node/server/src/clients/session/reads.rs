@@ -74,9 +74,9 @@ pub(super) async fn await_barriers(cluster: &Cluster, shards: BTreeSet<ShardId>)
         Ok(_) => Ok(()),
         Err(ProposeError::Overloaded) => Err(ErrorCode::Overloaded),
         Err(ProposeError::Storage | ProposeError::NotSwitchedOn { .. }) => Err(ErrorCode::Internal),
-        Err(ProposeError::NotLeader { .. } | ProposeError::Unavailable | ProposeError::Unknown) => {
-            Err(ErrorCode::Unavailable)
-        }
+        Err(
+            ProposeError::NotLeader { .. } | ProposeError::Unavailable | ProposeError::Unknown | ProposeError::NoSpace,
+        ) => Err(ErrorCode::Unavailable),
     };
     try_join_all(shards.into_iter().map(barrier)).await.map(drop)
 }

@@ -386,6 +386,7 @@ fn rejection_message(code: ErrorCode) -> &'static str {
         ErrorCode::InviteInvalid => "the invite is invalid or has expired",
         ErrorCode::GroupDissolved => "the group is dissolved",
         ErrorCode::Unavailable => "the message cannot be checked now, nothing was done: send it again later",
+        ErrorCode::StorageFull => "the service cannot store anything now, nothing was done: try again later",
         ErrorCode::HeldForReview => "the app reviews the message before it is delivered",
         ErrorCode::MessageRefused => "the app refused this message",
         ErrorCode::PredecessorMissing => {

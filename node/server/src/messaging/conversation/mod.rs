@@ -322,6 +322,7 @@ fn action_failure(error: ProposeError) -> ActionFailure {
     match error {
         ProposeError::NotLeader { leader } => ActionFailure::NotLeader { leader },
         ProposeError::Overloaded => ActionFailure::Overloaded { retry_after_ms: limits::FULL_RETRY_MS },
+        ProposeError::NoSpace => ActionFailure::Rejected(ErrorCode::StorageFull),
         ProposeError::Unavailable => ActionFailure::Unavailable,
         ProposeError::Unknown => ActionFailure::Unknown,
         ProposeError::Storage => ActionFailure::Internal,

@@ -19,14 +19,17 @@ use tokio::io::{self, AsyncReadExt};
 use uuid::Uuid;
 
 use crate::config::{BucketSection, read_secret_text};
+use crate::net::outbound::OutboundProxy;
 
 const MIB: u64 = 1024 * 1024;
 /// The size of a part, which is also the memory that an upload needs. The smallest one that S3 accepts.
 const PART_BYTES: u64 = 5 * MIB;
 /// Maximum number of parts in S3.
 const PARTS: u64 = 10_000;
-/// Time limit for one request, including the bytes of a part.
-const REQUEST_TIMEOUT: Duration = Duration::from_secs(30);
+/// The longest silence of the store, including the time to send a part.
+const READ_TIMEOUT: Duration = Duration::from_secs(30);
+/// Time limit for one request. S3 takes minutes to put large files together, and sends spaces meanwhile.
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(600);
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 const RETRIES: usize = 4;
 /// No retry starts later than this.
@@ -50,14 +53,19 @@ pub(crate) struct Bucket {
 
 impl Bucket {
     /// Reads the credentials. Does not connect to the store yet.
-    pub(crate) fn open(section: &BucketSection) -> anyhow::Result<Self> {
+    pub(crate) fn open(section: &BucketSection, proxy: &OutboundProxy) -> anyhow::Result<Self> {
         let address = BucketAddress::of(section)?;
         let access_key = read_secret_text(&section.access_key_file)?;
         let secret_key = read_secret_text(&section.secret_key_file)?;
-        let client = ClientOptions::new()
+        let mut client = ClientOptions::new()
             .with_allow_http(address.is_loopback)
             .with_connect_timeout(CONNECT_TIMEOUT)
+            .with_read_timeout(READ_TIMEOUT)
             .with_timeout(REQUEST_TIMEOUT);
+        // The configuration names the store, so the proxy may look it up.
+        if let Some((url, no_proxy)) = proxy.settings().filter(|_| !address.is_loopback) {
+            client = client.with_proxy_url(url).with_proxy_excludes(no_proxy);
+        }
         let backoff = BackoffConfig { max_backoff: Duration::from_secs(5), ..BackoffConfig::default() };
         let mut store = AmazonS3Builder::new()
             .with_bucket_name(&section.name)

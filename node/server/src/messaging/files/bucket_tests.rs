@@ -52,6 +52,10 @@ impl Store {
         BucketSection { access_key_file, secret_key_file, ..section(&self.endpoint) }
     }
 
+    fn open(&self) -> anyhow::Result<Bucket> {
+        Bucket::open(&self.section(), &OutboundProxy::default())
+    }
+
     /// Creates a file whose MiB all differ.
     fn file(&self, bytes: usize) -> (std::path::PathBuf, Vec<u8>) {
         let content: Vec<u8> = (0..bytes).map(|at| (at ^ (at >> 8) ^ (at >> 20)) as u8).collect();
@@ -71,7 +75,7 @@ impl Drop for Store {
 #[tokio::test]
 async fn a_file_is_put_read_in_pieces_and_deleted() {
     let Some(store) = Store::start() else { return };
-    let bucket = Bucket::open(&store.section()).unwrap();
+    let bucket = store.open().unwrap();
     // One piece, one that is just full, and three pieces.
     for bytes in [1, PART_BYTES as usize, 2 * PART_BYTES as usize + 17] {
         let (path, content) = store.file(bytes);
@@ -98,7 +102,7 @@ async fn a_file_is_put_read_in_pieces_and_deleted() {
 #[tokio::test]
 async fn of_a_file_that_became_shorter_nothing_is_there() {
     let Some(store) = Store::start() else { return };
-    let bucket = Bucket::open(&store.section()).unwrap();
+    let bucket = store.open().unwrap();
     let (path, content) = store.file(PART_BYTES as usize + 9);
     let file = Uuid::new_v4();
     let other = Uuid::new_v4();
@@ -115,9 +119,11 @@ async fn what_is_wrong_with_a_bucket_is_said_and_no_file_seems_gone() {
     let Some(store) = Store::start() else { return };
     let (path, _) = store.file(9);
     let file = Uuid::new_v4();
-    Bucket::open(&store.section()).unwrap().put(file, &path).await.unwrap();
+    store.open().unwrap().put(file, &path).await.unwrap();
 
-    let missing = Bucket::open(&BucketSection { name: "another".to_owned(), ..store.section() }).unwrap();
+    let missing =
+        Bucket::open(&BucketSection { name: "another".to_owned(), ..store.section() }, &OutboundProxy::default())
+            .unwrap();
     for error in [
         missing.read(file, 0, 1).await.map(drop).unwrap_err(),
         missing.size(file).await.map(drop).unwrap_err(),
@@ -128,11 +134,12 @@ async fn what_is_wrong_with_a_bucket_is_said_and_no_file_seems_gone() {
 
     let secret_key_file = store.dir.path().join("wrong-key");
     private_file(&secret_key_file, "not the secret key").unwrap();
-    let stranger = Bucket::open(&BucketSection { secret_key_file, ..store.section() }).unwrap();
+    let stranger =
+        Bucket::open(&BucketSection { secret_key_file, ..store.section() }, &OutboundProxy::default()).unwrap();
     let error = stranger.put(file, &path).await.unwrap_err();
     assert_eq!(error.to_string(), "the bucket: 403 Forbidden, SignatureDoesNotMatch");
 
-    let absent = Bucket::open(&store.section()).unwrap().put(file, &path.with_extension("none")).await;
+    let absent = store.open().unwrap().put(file, &path.with_extension("none")).await;
     assert!(matches!(absent, Err(BucketError::File(_))));
 }
 

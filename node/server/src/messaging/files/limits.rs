@@ -43,15 +43,17 @@ impl FileService {
         let in_bucket = false;
         let facts = FileFacts { app: app.clone(), owner, size, made_ms, is_whole, in_bucket, named_by: Vec::new() };
         let mut holders = 0;
+        let mut is_full = false;
         for node in self.members()?.ranked(file) {
             let begun = self.request(node, FileRequest::Begin(file, Box::new(facts.clone()))).await;
             holders += usize::from(matches!(begun, Some(FileResponse::Done(true))));
+            is_full |= matches!(begun, Some(FileResponse::Done(false)));
             if holders == FILE_COPIES {
                 break;
             }
         }
         if holders == 0 {
-            return Err(ErrorCode::Unavailable);
+            return Err(if is_full { ErrorCode::StorageFull } else { ErrorCode::Unavailable });
         }
         let grant = UploadGrant { file, key: *key, app, user, size, until_ms: made_ms + FILE_UNNAMED_MS };
         if size == 0 {

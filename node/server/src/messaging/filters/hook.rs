@@ -50,6 +50,10 @@ impl MessageHook {
         Self { url, key, timeout, undecided: Mutex::default() }
     }
 
+    pub(super) fn url(&self) -> &str {
+        &self.url
+    }
+
     pub(super) async fn check(
         &self,
         outbound: &Outbound,

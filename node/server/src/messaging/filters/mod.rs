@@ -119,6 +119,17 @@ impl MessageFilters {
         self.0.apps.read().get(app).cloned()
     }
 
+    /// The addresses of all hooks that are enabled.
+    pub(crate) fn hooks(&self) -> Vec<(AppId, KeyId, String)> {
+        let apps = self.0.apps.read();
+        let all = apps.iter().flat_map(|(app, filters)| filters.ready.iter().map(move |(id, _, rule)| (app, id, rule)));
+        let hook = |(app, id, rule): (&AppId, &KeyId, &ReadyRule)| match rule {
+            ReadyRule::Hook(hook) => Some((app.clone(), id.clone(), hook.url().to_owned())),
+            _ => None,
+        };
+        all.filter_map(hook).collect()
+    }
+
     /// Runs as long as the node.
     pub(crate) async fn run(self) {
         let mut clock = interval(CHECK_INTERVAL);

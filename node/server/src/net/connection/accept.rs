@@ -17,6 +17,7 @@ use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, ReadBuf};
 use tokio::time::{sleep, timeout};
 
 use super::read_ahead::ReadAhead;
+use crate::config::ProxyProtocol;
 use crate::net::http::{AddressLimits, AddressSlot};
 
 /// Time limit for a PROXY header.
@@ -38,7 +39,11 @@ pub(crate) struct AcceptedStream {
 
 impl AcceptedStream {
     /// Reads the PROXY header if the peer is a proxy. Fails if the client's address has too many connections.
-    pub(crate) async fn new(mut stream: TcpStream, proxies: Proxies, address_limits: AddressLimits) -> Result<Self> {
+    pub(crate) async fn new(
+        mut stream: TcpStream,
+        (proxies, protocol): (Proxies, ProxyProtocol),
+        address_limits: AddressLimits,
+    ) -> Result<Self> {
         let too_many = || Error::from(ErrorKind::ConnectionRefused);
         let acquire_slot = |address: SocketAddr| match proxies.contains(address.ip()) {
             true => Ok(None),
@@ -47,9 +52,10 @@ impl AcceptedStream {
         // An ack behind an event must not wait for the client's delayed TCP acknowledgement (40 ms).
         stream.set_nodelay(true)?;
         let remote_address = stream.peer_addr()?;
-        let (buffered, proxied_address) = if proxies.contains(remote_address.ip()) {
+        let (buffered, proxied_address) = if protocol != ProxyProtocol::Never && proxies.contains(remote_address.ip()) {
             let timed_out = |_| Error::from(ErrorKind::TimedOut);
-            timeout(HEADER_TIMEOUT, read_proxy_header(&mut stream)).await.map_err(timed_out)??
+            let is_required = protocol == ProxyProtocol::Always;
+            timeout(HEADER_TIMEOUT, read_proxy_header(&mut stream, is_required)).await.map_err(timed_out)??
         } else {
             (Bytes::new(), None)
         };
@@ -80,7 +86,10 @@ impl AcceptedStream {
 }
 
 /// Reads a PROXY header if there is one. Returns the bytes after it, and the client's address.
-async fn read_proxy_header(stream: &mut (impl AsyncRead + Unpin)) -> Result<(Bytes, Option<SocketAddr>)> {
+async fn read_proxy_header(
+    stream: &mut (impl AsyncRead + Unpin),
+    is_required: bool,
+) -> Result<(Bytes, Option<SocketAddr>)> {
     let mut buffer = BytesMut::with_capacity(512);
     while buffer.len() < HEADER_BYTES {
         if stream.read_buf(&mut buffer).await? == 0 {
@@ -88,6 +97,7 @@ async fn read_proxy_header(stream: &mut (impl AsyncRead + Unpin)) -> Result<(Byt
         }
         let invalid = |error: &dyn std::fmt::Display| Error::new(ErrorKind::InvalidData, error.to_string());
         let (len, proxied_address) = match (may_start_with(&buffer, V1), may_start_with(&buffer, v2::PROTOCOL_PREFIX)) {
+            (false, false) if is_required => return Err(invalid(&"the proxy sends no PROXY header")),
             (false, false) => return Ok((buffer.freeze(), None)),
             (true, _) if !buffer.contains(&b'\n') => continue,
             (true, _) => {
@@ -195,10 +205,14 @@ mod tests {
 
     /// Parses a header whose bytes arrive a few at a time.
     async fn read_header(bytes: &[u8]) -> std::result::Result<(Bytes, Option<String>), ErrorKind> {
+        read(bytes, false).await
+    }
+
+    async fn read(bytes: &[u8], is_required: bool) -> std::result::Result<(Bytes, Option<String>), ErrorKind> {
         let (mut proxy, mut node) = tokio::io::duplex(7);
         let sent = bytes.to_vec();
         let sending = tokio::spawn(async move { drop(proxy.write_all(&sent).await) });
-        let (buffered, address) = read_proxy_header(&mut node).await.map_err(|error| error.kind())?;
+        let (buffered, address) = read_proxy_header(&mut node, is_required).await.map_err(|error| error.kind())?;
         let mut all = buffered.to_vec();
         node.read_to_end(&mut all).await.map_err(|error| error.kind())?;
         sending.await.unwrap();
@@ -226,6 +240,13 @@ mod tests {
         assert_eq!(read_header(&with(&binary(0x20))).await, no_address, "a health check by the proxy");
         assert_eq!(read_header(hello).await, no_address, "no PROXY header");
         assert_eq!(read_header(b"POST / HTTP/1.1\r\n\r\n").await.unwrap().1, None);
+    }
+
+    #[tokio::test]
+    async fn a_proxy_that_always_sends_the_header_may_not_leave_it_out() {
+        let with_header = b"PROXY TCP4 198.51.100.7 10.0.0.1 40001 443\r\nGET / HTTP/1.1\r\n";
+        assert_eq!(read(with_header, true).await.unwrap().1.as_deref(), Some("198.51.100.7:40001"));
+        assert_eq!(read(b"GET / HTTP/1.1\r\n", true).await, Err(ErrorKind::InvalidData));
     }
 
     #[tokio::test]

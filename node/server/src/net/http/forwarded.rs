@@ -29,6 +29,11 @@ pub(crate) fn client_address(
     }
 }
 
+/// True if a header names a client, as proxies write it.
+pub(crate) fn names_client(headers: &HeaderMap) -> bool {
+    headers.contains_key(X_FORWARDED_FOR) || headers.contains_key(FORWARDED)
+}
+
 /// The last address that is not a proxy. Each proxy appends the address of its own peer, so a client can only forge
 /// addresses in front of that.
 fn last_untrusted<'h>(proxies: &Proxies, hops: impl Iterator<Item = &'h str>) -> Option<SocketAddr> {

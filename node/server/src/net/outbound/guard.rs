@@ -1,60 +1,104 @@
 //! Prevents calls to private addresses. A name is refused if any of its addresses is private, and the connection uses
 //! the addresses that were checked.
 
-use std::net::{IpAddr, SocketAddr};
+use std::net::{IpAddr, Ipv4Addr};
 use std::sync::Arc;
 
 use ipnet::IpNet;
-use reqwest::dns::{Addrs, Name, Resolve, Resolving};
-use tokio::net::lookup_host;
 
-/// The URL has the real port.
-const ANY_PORT: u16 = 0;
+use crate::config::{HostPattern, NamedServer, NodeConfig};
+
+/// Whose server is called. Each has its own connections, so that no call uses one that another could not open.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum CallPurpose {
+    /// Notices to recipients in the node's configuration.
+    Notices,
+    /// Servers that the staff of an app names: webhooks, hooks of filters, push services with the app's credentials.
+    Apps,
+    /// Push services that users' devices name.
+    Devices,
+}
 
 /// An address that must not be called.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("{host} is {ip}, which is not public: add its network to [notify] private to allow it")]
+#[error("{host} is not public: {}", advice(*purpose))]
 pub(super) struct NotPublic {
-    pub(super) host: String,
-    pub(super) ip: IpAddr,
+    host: String,
+    purpose: CallPurpose,
 }
 
-/// Resolves the names of hosts, once for each connection.
-#[derive(Clone)]
-pub(super) struct GuardedResolver {
-    /// Private networks that can be called.
-    pub(super) private: Arc<[IpNet]>,
-    /// Only these networks can be called.
-    pub(super) only_private: bool,
-}
-
-impl GuardedResolver {
-    pub(super) fn check(&self, host: &str, ip: IpAddr) -> Result<(), NotPublic> {
-        let is_named = self.private.iter().any(|network| network.contains(&ip.to_canonical()));
-        if is_named || !self.only_private && is_public(ip) {
-            return Ok(());
-        }
-        Err(NotPublic { host: host.to_owned(), ip })
+fn advice(purpose: CallPurpose) -> &'static str {
+    match purpose {
+        CallPurpose::Notices => "add its network to [notify] private to allow it",
+        CallPurpose::Apps => "an operator can add its network to [outbound] private",
+        CallPurpose::Devices => "an operator can add the server to [outbound] push_services",
     }
 }
 
-impl Resolve for GuardedResolver {
-    fn resolve(&self, name: Name) -> Resolving {
-        let guard = self.clone();
-        Box::pin(async move {
-            let addresses: Vec<SocketAddr> = lookup_host((name.as_str(), ANY_PORT)).await?.collect();
-            for address in &addresses {
-                guard.check(name.as_str(), address.ip())?;
-            }
-            let addresses: Addrs = Box::new(addresses.into_iter());
-            Ok(addresses)
-        })
+/// The server of a call.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(super) struct Target {
+    pub(super) host: String,
+    pub(super) port: u16,
+    pub(super) is_encrypted: bool,
+}
+
+#[derive(Clone)]
+pub(super) struct Guard {
+    purpose: CallPurpose,
+    /// Private networks that can be called.
+    private: Arc<[IpNet]>,
+    /// Servers that can be called whatever their address is.
+    servers: Arc<[NamedServer]>,
+    /// Hosts that a proxy may look up.
+    hosts: Arc<[HostPattern]>,
+}
+
+impl Guard {
+    pub(super) fn new(config: &NodeConfig, purpose: CallPurpose) -> Self {
+        let private = match purpose {
+            CallPurpose::Notices => config.notify.private.clone(),
+            CallPurpose::Apps => config.outbound.private.clone().unwrap_or_else(|| config.notify.private.clone()),
+            CallPurpose::Devices => Vec::new(),
+        };
+        let servers = if purpose == CallPurpose::Devices { config.outbound.push_services.clone() } else { Vec::new() };
+        Self { purpose, private: private.into(), servers: servers.into(), hosts: config.outbound.hosts.clone().into() }
+    }
+
+    /// What is not encrypted only goes to servers that the operator names, in private networks.
+    pub(super) fn check(&self, target: &Target, ip: IpAddr) -> Result<(), NotPublic> {
+        let ip = translated(ip);
+        let is_public = is_public(ip);
+        let is_named = self.private.iter().any(|network| network.contains(&ip))
+            || !is_public && self.servers.iter().any(|server| server.is(&target.host, target.port));
+        if is_named || target.is_encrypted && is_public {
+            return Ok(());
+        }
+        tracing::debug!(host = target.host, %ip, purpose = ?self.purpose, "a call to this address is refused");
+        Err(NotPublic { host: target.host.clone(), purpose: self.purpose })
+    }
+
+    /// True if a proxy may look up the host, whose address is then unknown here.
+    pub(super) fn may_be_looked_up(&self, host: &str) -> bool {
+        self.hosts.iter().any(|pattern| pattern.includes(host))
+    }
+}
+
+/// The IPv4 address behind an IPv6 address: of a socket for both, or of the translation with which hosts without IPv4
+/// reach it (NAT64, RFC 6052).
+fn translated(ip: IpAddr) -> IpAddr {
+    match ip.to_canonical() {
+        IpAddr::V6(ip) => match ip.segments() {
+            [0x64, 0xff9b, 0, 0, 0, 0, high, low] => Ipv4Addr::from_bits(u32::from(high) << 16 | u32::from(low)).into(),
+            _ => ip.into(),
+        },
+        ip => ip,
     }
 }
 
 /// True for addresses of the public Internet.
 fn is_public(ip: IpAddr) -> bool {
-    match ip.to_canonical() {
+    match ip {
         IpAddr::V4(ip) => {
             let [a, b, c, _] = ip.octets();
             let shared = a == 100 && (64..128).contains(&b);
@@ -75,14 +119,26 @@ fn is_public(ip: IpAddr) -> bool {
 mod tests {
     use super::*;
 
-    fn may_reach(ip: IpAddr, private: &[IpNet]) -> bool {
-        GuardedResolver { private: private.into(), only_private: false }.check("host", ip).is_ok()
+    fn guard(purpose: CallPurpose, private: &[&str]) -> Guard {
+        let mut config = NodeConfig::default();
+        config.notify.private = private.iter().map(|network| network.parse().unwrap()).collect();
+        config.outbound.push_services = vec!["10.0.0.9:8443".parse().unwrap()];
+        Guard::new(&config, purpose)
+    }
+
+    fn target(host: &str, port: u16, is_encrypted: bool) -> Target {
+        Target { host: host.to_owned(), port, is_encrypted }
+    }
+
+    fn may_reach(ip: &str, private: &[&str]) -> bool {
+        guard(CallPurpose::Apps, private).check(&target("host", 443, true), ip.parse().unwrap()).is_ok()
     }
 
     #[test]
     fn only_public_addresses_are_reached_and_those_that_are_named() {
-        for public in ["93.184.216.34", "2606:2800:220:1::1"] {
-            assert!(may_reach(public.parse().unwrap(), &[]), "{public}");
+        // The last one is the first one, as hosts without IPv4 reach it.
+        for public in ["93.184.216.34", "2606:2800:220:1::1", "64:ff9b::5db8:d822"] {
+            assert!(may_reach(public, &[]), "{public}");
         }
         let private = [
             "127.0.0.1",
@@ -102,18 +158,27 @@ mod tests {
             "::ffff:10.0.0.1",
             "2002:a00:1::",
             "64:ff9b::a00:1",
+            "64:ff9b:1::5db8:d822",
         ];
         for private in private {
-            assert!(!may_reach(private.parse().unwrap(), &[]), "{private}");
+            assert!(!may_reach(private, &[]), "{private}");
         }
-        let named = ["10.1.2.0/24".parse().unwrap()];
-        assert!(may_reach("10.1.2.3".parse().unwrap(), &named) && !may_reach("10.1.3.3".parse().unwrap(), &named));
+        assert!(may_reach("10.1.2.3", &["10.1.2.0/24"]) && !may_reach("10.1.3.3", &["10.1.2.0/24"]));
     }
 
     #[test]
     fn what_is_not_encrypted_goes_to_named_networks_alone() {
-        let guard = GuardedResolver { private: ["10.0.0.0/8".parse().unwrap()].into(), only_private: true };
-        let judged = |ip: &str| guard.check("host", ip.parse().unwrap()).is_ok();
+        let guard = guard(CallPurpose::Notices, &["10.0.0.0/8"]);
+        let judged = |ip: &str| guard.check(&target("host", 80, false), ip.parse().unwrap()).is_ok();
         assert_eq!((judged("10.1.2.3"), judged("93.184.216.34"), judged("127.0.0.1")), (true, false, false));
+    }
+
+    #[test]
+    fn devices_reach_no_network_that_is_named_for_others() {
+        let guard = guard(CallPurpose::Devices, &["10.0.0.0/8"]);
+        let judged = |target: Target| guard.check(&target, "10.0.0.9".parse().unwrap()).is_ok();
+        assert!(!judged(target("push.example.org", 443, true)) && !judged(target("10.0.0.9", 22, true)));
+        assert!(judged(target("10.0.0.9", 8443, true)) && judged(target("10.0.0.9", 8443, false)));
+        assert!(guard.check(&target("push.example.org", 80, false), "93.184.216.34".parse().unwrap()).is_err());
     }
 }

@@ -1,31 +1,39 @@
 //! HTTP calls to servers outside the cluster. Only public addresses can be called, and networks that the operator
-//! allows ([`guard`]). Calls without encryption can only go to these networks. Redirects are not followed. [`signing`]:
-//! signatures of webhooks.
+//! allows ([`guard`]). Calls without encryption can only go to these networks. Redirects are not followed.
+//!
+//! - [`connector`]: opens the connections. [`proxy`]: the proxy through which they go. [`signing`]: signatures of
+//!   webhooks.
 
+mod connector;
 mod guard;
+mod proxy;
 pub mod signing;
 
 use std::error::Error;
-use std::net::IpAddr;
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, OnceLock};
+use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::{Bytes, BytesMut};
 use chat::limits;
-use ipnet::IpNet;
-use reqwest::header::{HeaderMap, RETRY_AFTER};
-use reqwest::redirect::Policy;
-use reqwest::{Client, StatusCode, Url};
-use rustls::{ClientConfig, RootCertStore};
+use http_body_util::{BodyExt, Full};
+use hyper::body::Incoming;
+use hyper::{Method, Request};
+use hyper_util::client::legacy::Client;
+use hyper_util::rt::{TokioExecutor, TokioTimer};
+use reqwest::header::{ACCEPT, HeaderMap, HeaderValue, RETRY_AFTER};
+use reqwest::{StatusCode, Url};
 use rustls_pki_types::CertificateDer;
 use rustls_pki_types::pem::PemObject;
+use tokio::time::timeout;
 
-use crate::config::{NotifySection, host_in_url};
-use guard::{GuardedResolver, NotPublic};
+use crate::config::{NodeConfig, SecretError, host_in_url};
+use connector::{ConnectError, Connector};
+pub(crate) use guard::CallPurpose;
+use guard::Guard;
+pub(crate) use proxy::OutboundProxy;
 
 const TIMEOUT: Duration = Duration::from_millis(limits::WEBHOOK_DEADLINE_MS);
-const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 /// Receivers close connections that are idle for longer.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(20);
 /// Interval at which connections that stay open are checked.
@@ -77,18 +85,17 @@ impl CallResponse {
     }
 }
 
-/// HTTP clients that share their connections. Clones share their state.
+/// An HTTP client for one purpose. Clones share their connections.
 #[derive(Clone)]
-pub(crate) struct Outbound(Arc<OutboundInner>);
+pub(crate) struct Outbound {
+    settings: Arc<OutboundSettings>,
+    connector: Connector,
+    client: Client<Connector, Full<Bytes>>,
+}
 
-struct OutboundInner {
-    ca: PathBuf,
-    private_networks: Arc<[IpNet]>,
-    /// Idle connections stay open.
-    stays_open: bool,
-    plain: OnceLock<Client>,
-    /// Created for the first call. Until then no CA certificates are needed.
-    encrypted: OnceLock<Client>,
+struct OutboundSettings {
+    config: NodeConfig,
+    proxy: OutboundProxy,
 }
 
 /// The CA certificates for outbound calls cannot be read.
@@ -107,81 +114,87 @@ pub(crate) fn read_ca(path: &Path) -> Result<Vec<CertificateDer<'static>>, CaUnr
 }
 
 impl Outbound {
-    pub(crate) fn new(notify: &NotifySection) -> Self {
-        let ca = notify.ca.clone();
-        let private = notify.private.clone().into();
-        Self(Arc::new(OutboundInner {
-            ca,
-            private_networks: private,
-            stays_open: false,
-            plain: OnceLock::new(),
-            encrypted: OnceLock::new(),
-        }))
+    /// Creates the client for servers of apps.
+    pub(crate) fn new(config: &NodeConfig) -> Result<Self, SecretError> {
+        let proxy = OutboundProxy::new(&config.outbound, |name| std::env::var(name).ok())?;
+        let settings = OutboundSettings { config: config.clone(), proxy };
+        Ok(Self::with_settings(Arc::new(settings), CallPurpose::Apps, false))
     }
 
-    /// Returns clients that share no connection with these, and keep theirs open while they are idle.
+    fn with_settings(settings: Arc<OutboundSettings>, purpose: CallPurpose, stays_open: bool) -> Self {
+        let OutboundSettings { config, proxy } = &*settings;
+        let connector = Connector::new(Guard::new(config, purpose), proxy.clone(), config.notify.ca.clone());
+        let mut client = Client::builder(TokioExecutor::new());
+        client.timer(TokioTimer::new()).pool_timer(TokioTimer::new());
+        match stays_open {
+            true => client
+                .pool_idle_timeout(None)
+                .http2_keep_alive_interval(KEEP_ALIVE_INTERVAL)
+                .http2_keep_alive_while_idle(true),
+            false => client.pool_idle_timeout(IDLE_TIMEOUT),
+        };
+        Self { client: client.build(connector.clone()), connector, settings }
+    }
+
+    /// Returns a client for another purpose. They share no connection.
+    pub(crate) fn for_purpose(&self, purpose: CallPurpose) -> Self {
+        Self::with_settings(self.settings.clone(), purpose, false)
+    }
+
+    /// Returns a client for servers of apps that shares no connection with this one, and keeps its own open while they
+    /// are idle.
     pub(crate) fn with_own_connections(&self) -> Self {
-        Self(Arc::new(OutboundInner {
-            ca: self.0.ca.clone(),
-            private_networks: self.0.private_networks.clone(),
-            stays_open: true,
-            plain: OnceLock::new(),
-            encrypted: OnceLock::new(),
-        }))
+        Self::with_settings(self.settings.clone(), CallPurpose::Apps, true)
+    }
+
+    /// The configuration that the node runs with.
+    pub(crate) fn config(&self) -> &NodeConfig {
+        &self.settings.config
+    }
+
+    /// The proxy for calls, if there is one.
+    pub(crate) fn proxy(&self) -> &OutboundProxy {
+        &self.settings.proxy
     }
 
     /// Loads the CA certificates now, to find errors at the start.
     pub(crate) fn load_ca(&self) -> Result<(), CaUnreadable> {
-        self.client(false).map(drop)
-    }
-
-    fn client(&self, is_plain: bool) -> Result<&Client, CaUnreadable> {
-        let slot = if is_plain { &self.0.plain } else { &self.0.encrypted };
-        if let Some(client) = slot.get() {
-            return Ok(client);
-        }
-        let mut store = RootCertStore::empty();
-        if !is_plain {
-            store.add_parsable_certificates(read_ca(&self.0.ca)?);
-        }
-        let mut tls = ClientConfig::builder().with_root_certificates(store).with_no_client_auth();
-        tls.alpn_protocols = vec![b"h2".to_vec(), b"http/1.1".to_vec()];
-        let client = Client::builder()
-            .dns_resolver(self.resolver(is_plain))
-            .redirect(Policy::none())
-            .no_proxy()
-            .referer(false)
-            .connect_timeout(CONNECT_TIMEOUT)
-            .timeout(TIMEOUT)
-            .pool_idle_timeout((!self.0.stays_open).then_some(IDLE_TIMEOUT))
-            .tls_backend_preconfigured(tls);
-        let client = match self.0.stays_open {
-            true => client.http2_keep_alive_interval(KEEP_ALIVE_INTERVAL).http2_keep_alive_while_idle(true),
-            false => client,
-        };
-        Ok(slot.get_or_init(|| client.build().expect("the client's settings are valid")))
-    }
-
-    fn resolver(&self, is_plain: bool) -> GuardedResolver {
-        GuardedResolver { private: self.0.private_networks.clone(), only_private: is_plain }
+        self.connector.tls().map(drop)
     }
 
     /// Makes a call and returns the response.
     pub(crate) async fn post(&self, url: &str, headers: HeaderMap, body: Bytes) -> Result<CallResponse, CallFailure> {
+        self.call(Method::POST, url, headers, body).await
+    }
+
+    /// Asks a server whether it is there. This has no effect on it.
+    pub(crate) async fn head(&self, url: &str) -> Result<CallResponse, CallFailure> {
+        self.call(Method::HEAD, url, HeaderMap::new(), Bytes::new()).await
+    }
+
+    async fn call(
+        &self,
+        method: Method,
+        url: &str,
+        headers: HeaderMap,
+        body: Bytes,
+    ) -> Result<CallResponse, CallFailure> {
         let to = host_in_url(url);
         let parsed = parse(url).map_err(|why| CallFailure::permanent(format!("{to}: {why}")))?;
-        let is_plain = parsed.scheme() == "http";
-        if let Some(ip) = parsed.host_str().and_then(ip_literal) {
-            self.resolver(is_plain).check(to, ip).map_err(|error| CallFailure::permanent(error.to_string()))?;
-        }
-        let client = self.client(is_plain).map_err(|error| CallFailure::retryable(error.to_string()))?;
-        let answered = client.post(parsed).headers(headers).body(body).send().await;
-        let response = answered.map_err(|error| call_failure(to, error))?;
-        let status = response.status();
-        let retry_after = retry_after(response.headers());
-        // A connection can be reused if the response was read to its end.
-        let body = read_body(response).await.unwrap_or_default();
-        Ok(CallResponse { status, retry_after, body })
+        let request = Request::builder().method(method).uri(parsed.as_str()).body(Full::new(body));
+        let mut request = request.map_err(|error| CallFailure::permanent(format!("{to}: {error}")))?;
+        *request.headers_mut() = headers;
+        request.headers_mut().entry(ACCEPT).or_insert(HeaderValue::from_static("*/*"));
+        let answered = timeout(TIMEOUT, async {
+            let response = self.client.request(request).await?;
+            let status = response.status();
+            let retry_after = retry_after(response.headers());
+            // A connection can be reused if the response was read to its end.
+            let body = read_body(response.into_body()).await.unwrap_or_default();
+            Ok(CallResponse { status, retry_after, body })
+        });
+        let answered = answered.await.map_err(|_| CallFailure::retryable(format!("{to} did not respond in time")))?;
+        answered.map_err(|error: hyper_util::client::legacy::Error| call_failure(to, &error))
     }
 }
 
@@ -189,7 +202,7 @@ impl Outbound {
 pub(crate) fn parse(url: &str) -> Result<Url, String> {
     let parsed = Url::parse(url).map_err(|error| format!("invalid address: {error}"))?;
     if !matches!(parsed.scheme(), "https" | "http") || parsed.host_str().is_none() {
-        return Err("must begin with https://, or with http:// in a network of [notify] private".to_owned());
+        return Err("must begin with https://, or with http:// in a private network that an operator allows".to_owned());
     }
     if !parsed.username().is_empty() || parsed.password().is_some() {
         return Err("must not contain a user or a password: the signature authenticates the call".to_owned());
@@ -197,17 +210,14 @@ pub(crate) fn parse(url: &str) -> Result<Url, String> {
     Ok(parsed)
 }
 
-/// Returns the IP address if the host is one, and not a name.
-fn ip_literal(host: &str) -> Option<IpAddr> {
-    host.trim_matches(['[', ']']).parse().ok()
-}
-
-async fn read_body(mut answer: reqwest::Response) -> reqwest::Result<Bytes> {
+async fn read_body(mut body: Incoming) -> hyper::Result<Bytes> {
     let mut read = BytesMut::new();
     while read.len() <= limits::WEBHOOK_ANSWER_BYTES
-        && let Some(chunk) = answer.chunk().await?
+        && let Some(frame) = body.frame().await
     {
-        read.extend_from_slice(&chunk);
+        if let Ok(data) = frame?.into_data() {
+            read.extend_from_slice(&data);
+        }
     }
     Ok(read.freeze())
 }
@@ -216,18 +226,18 @@ fn retry_after(headers: &HeaderMap) -> Option<Duration> {
     headers.get(RETRY_AFTER)?.to_str().ok()?.trim().parse().ok().map(Duration::from_secs)
 }
 
-fn call_failure(to: &str, error: reqwest::Error) -> CallFailure {
-    // Without the URL, because its path and query may contain secrets.
-    let error = error.without_url();
-    let mut reason: &dyn Error = &error;
+/// Does not contain the URL, because its path and query may contain secrets.
+fn call_failure(to: &str, error: &(dyn Error + 'static)) -> CallFailure {
+    let mut reason = error;
     while let Some(source) = reason.source() {
         reason = source;
-        if let Some(refused) = reason.downcast_ref::<NotPublic>() {
-            return CallFailure::permanent(refused.to_string());
+        if let Some(failed) = reason.downcast_ref::<ConnectError>() {
+            return match failed {
+                ConnectError::NotPublic(refused) => CallFailure::permanent(refused.to_string()),
+                ConnectError::Timeout => CallFailure::retryable(format!("{to} did not respond in time")),
+                failed => CallFailure::retryable(format!("{to}: {failed}")),
+            };
         }
-    }
-    if error.is_timeout() {
-        return CallFailure::retryable(format!("{to} did not respond in time"));
     }
     CallFailure::retryable(format!("{to}: {reason}"))
 }
@@ -259,10 +269,7 @@ mod tests {
             assert!(parse(wrong).is_err(), "{wrong}");
         }
         // An IP address is recognized in every notation.
-        let host = |url| parse(url).unwrap().host_str().and_then(ip_literal).unwrap().to_string();
-        assert_eq!(
-            (host("http://2130706433/"), host("http://0x7f.1"), host("http://[::1]")),
-            ("127.0.0.1".into(), "127.0.0.1".into(), "::1".into())
-        );
+        let host = |url| parse(url).unwrap().host_str().unwrap().to_owned();
+        assert_eq!((host("http://2130706433/"), host("http://0x7f.1")), ("127.0.0.1".into(), "127.0.0.1".into()));
     }
 }

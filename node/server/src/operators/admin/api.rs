@@ -2,6 +2,7 @@
 
 use chat::ids::{AppId, ShardId, UserId};
 use cluster::{ClockState, ClusterStatus, DiskSpace};
+use security::addresses::SharedAddress;
 use serde::{Deserialize, Serialize};
 
 use crate::auth::password::PasswordsState;
@@ -25,6 +26,9 @@ pub struct NodeStatus {
     pub passwords: PasswordsState,
     #[serde(default)]
     pub files: FileCounts,
+    /// An address that stands for many clients, although `[client] proxies` does not name it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub shared_address: Option<SharedAddress>,
     #[serde(flatten)]
     pub cluster: ClusterStatus,
 }
@@ -77,7 +81,7 @@ pub struct Readiness {
 }
 
 /// A replica counts as caught up if it is at most this many entries behind its log: it applies them within moments.
-const CAUGHT_UP_ENTRIES: u64 = 1_000;
+pub(super) const CAUGHT_UP_ENTRIES: u64 = 1_000;
 
 impl Readiness {
     /// Evaluates the state of a node.
@@ -90,8 +94,6 @@ impl Readiness {
                 reasons.push(format!("{name} failed: {why}"));
             } else if let Some(index) = shard.diverged {
                 reasons.push(format!("{name} differs from the other replicas since entry {index}"));
-            } else if shard.leader.is_none() {
-                reasons.push(format!("{name} has no leader"));
             } else if !shard.held {
                 // Other nodes have it.
             } else if shard.applied + CAUGHT_UP_ENTRIES < shard.last {
@@ -100,15 +102,15 @@ impl Readiness {
                 reasons.push(format!("{name} has applied nothing yet"));
             }
         }
-        let problem = cluster.clock.complaint();
-        let warnings = match cluster.clock.state {
+        let mut warnings = Vec::new();
+        let stopped = if cluster.is_mostly_stopped() { &mut reasons } else { &mut warnings };
+        stopped.extend(cluster.stopped_writes());
+        let clock = match cluster.clock.state {
             // The other nodes have the right time.
-            ClockState::Off => {
-                reasons.extend(problem);
-                Vec::new()
-            }
-            ClockState::Right | ClockState::Apart | ClockState::Jumped => problem.into_iter().collect(),
+            ClockState::Off => &mut reasons,
+            ClockState::Right | ClockState::Apart | ClockState::Jumped => &mut warnings,
         };
+        clock.extend(cluster.clock.complaint());
         Self { ready: reasons.is_empty(), reasons, warnings }
     }
 }
@@ -175,6 +177,7 @@ mod tests {
     fn shard(shard: u16, leader: Option<u64>, applied: u64, last: u64) -> ShardStatus {
         ShardStatus {
             shard: ShardId(shard),
+            takes_writes: leader.is_some(),
             held: true,
             leader,
             voters: Vec::new(),
@@ -197,6 +200,7 @@ mod tests {
             node: 1,
             level: 1,
             supported: 1,
+            copies: 3,
             peers: Vec::new(),
             shards,
             scrub: cluster::ScrubProgress::default(),
@@ -209,6 +213,15 @@ mod tests {
         let good = cluster(vec![shard(0, Some(2), 5, 5), shard(1, Some(1), 7, 9)]);
         let ready = Readiness { ready: true, reasons: Vec::new(), warnings: Vec::new() };
         assert_eq!(Readiness::of(&good, None), ready);
+    }
+
+    #[test]
+    fn a_node_that_can_write_to_most_shards_stays_in_service_and_names_the_others() {
+        let led = |dead: &[u16]| (0..5).map(|id| shard(id, (!dead.contains(&id)).then_some(2), 5, 5)).collect();
+        let few = Readiness::of(&cluster(led(&[2, 4])), None);
+        assert!(few.ready && few.warnings[0].starts_with("2 of 5 shards take no writes (2, 4): "), "{few:?}");
+        let most = Readiness::of(&cluster(led(&[1, 2, 4])), None);
+        assert!(!most.ready && most.warnings.is_empty() && most.reasons.len() == 1, "{most:?}");
     }
 
     #[test]
@@ -237,11 +250,11 @@ mod tests {
             readiness.reasons,
             [
                 "storage failed: fsync",
-                "shard meta has no leader",
                 "shard 1 is not caught up: 7 of 7000 entries",
                 "shard 2 has applied nothing yet",
                 "shard 4 failed: disk",
                 "shard 5 differs from the other replicas since entry 40",
+                "shard meta takes no writes: a leader is being elected, or too few voters answer",
             ]
         );
     }

@@ -4,14 +4,14 @@ use actix_web::{HttpResponse, web};
 use chat::command::Command;
 use chat::containment::{Contained, Containment, SecurityCommand};
 use chat::errors::ErrorCode;
-use chat::ids::{ShardId, UserId};
+use chat::ids::ShardId;
 use chat::limits;
 use chat::staff::StaffRole;
 use chat::state::{containment, query};
 use cluster::{Cluster, ShardView};
 use serde::{Deserialize, Serialize};
 
-use super::names::{Named, user_name};
+use super::names::{Named, user_name, with_names};
 use super::node_parts::NodeParts;
 use super::server::{refusal_response, respond};
 use super::staff::AdminCaller;
@@ -66,36 +66,20 @@ pub(super) fn routes(routes: &mut Routes<'_>) {
 }
 
 async fn list(node: web::Data<NodeParts>, people: web::ReqData<PeopleRead>) -> HttpResponse {
-    let all = match show(&node.cluster).await {
+    let mut all = match show(&node.cluster).await {
         Ok(all) => all,
         Err(refused) => return refusal_response(&refused),
     };
-    let mut named = Vec::with_capacity(all.len());
-    for (index, item) in all.into_iter().enumerate() {
-        let name = if index < NAMED { name(&node, &item.what, &people).await } else { None };
-        named.push(Named { item, name });
-    }
+    let others = all.split_off(all.len().min(NAMED));
+    let mut named = with_names(all, async |item| name(&node, &item.what, &people).await).await;
+    named.extend(others.into_iter().map(|item| Named { item, name: None }));
     respond(Ok(named))
-}
-
-fn user_of(what: &Contained) -> Option<&UserId> {
-    match what {
-        Contained::AccountLocked { user, .. }
-        | Contained::AccountMuted { user, .. }
-        | Contained::AccountReadOnly { user, .. }
-        | Contained::AccountChallenged { user, .. }
-        | Contained::AccountThrottled { user, .. }
-        | Contained::PasswordReset { user, .. }
-        | Contained::UserKept { user, .. }
-        | Contained::ExportsPaused { user: Some(user), .. } => Some(user),
-        _ => None,
-    }
 }
 
 /// The name of the user or group that is restricted.
 async fn name(node: &NodeParts, what: &Contained, people: &PeopleRead) -> Option<String> {
     let app = what.app()?;
-    if let Some(user) = user_of(what) {
+    if let Some(user) = what.user() {
         people.add(app, user);
         return user_name(node, app, user).await;
     }

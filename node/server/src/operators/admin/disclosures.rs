@@ -7,7 +7,7 @@ use chat::errors::ErrorCode;
 use chat::staff::StaffRole;
 
 use super::acts::record_data_read;
-use super::names::{Named, user_name};
+use super::names::{user_name, with_names};
 use super::node_parts::NodeParts;
 use super::server::{AdminShared, refusal_response, respond};
 use super::staff::AdminCaller;
@@ -15,7 +15,7 @@ use super::staff::routes::Routes;
 use crate::operator_error::OperatorRefusal;
 use crate::people::privacy::DisclosureService;
 use crate::people::privacy::archive::{Language, requested_format};
-use crate::people::privacy::disclosure::{DisclosureRequest, NewDisclosure};
+use crate::people::privacy::disclosure::{DisclosureInfo, DisclosureRequest, NewDisclosure};
 use crate::people::privacy::readers::PeopleRead;
 
 type DisclosuresData = web::Data<DisclosureService>;
@@ -45,16 +45,12 @@ async fn list(service: DisclosuresData, node: web::Data<NodeParts>, people: web:
         Ok(all) => all,
         Err(refused) => return refusal_response(&refused),
     };
-    let mut named = Vec::with_capacity(all.len());
-    for item in all {
-        let mut name = None;
-        if let Some(DisclosureRequest { app, user, .. }) = &item.wanted {
-            people.add(app, user);
-            name = user_name(&node, app, user).await;
-        }
-        named.push(Named { item, name });
-    }
-    respond(Ok(named))
+    let name = async |item: &DisclosureInfo| {
+        let DisclosureRequest { app, user, .. } = item.wanted.as_ref()?;
+        people.add(app, user);
+        user_name(&node, app, user).await
+    };
+    respond(Ok(with_names(all, name).await))
 }
 
 async fn ask(

@@ -14,6 +14,7 @@ use super::opened::{Agree, PersonSearch};
 use super::retention::{IdWindowChange, RetentionChange, RetentionStatus};
 use super::rules::{EndMute, EndTrial, NewMute, NewTrial};
 use super::staff::{AddStaff, CreatedStaff};
+use crate::operators::backup_times::BackupDone;
 use crate::operators::nodes::api::{
     CreatedJoinToken, Joined, NewJoinToken, NodeJoin, RaiseLevel, Rebalance, ShardPlacement,
 };
@@ -39,6 +40,7 @@ macro_rules! endpoints {
 
 endpoints! {
     POST "/v1/apps": NewApp => AppInfo;
+    POST "/v1/backups": BackupDone => IgnoredAny;
     POST "/v1/containments": NewContainment => ContainmentChanged;
     POST "/v1/containments/release": Release => ContainmentChanged;
     POST "/v1/disclosures": NewDisclosure => DisclosureInfo;

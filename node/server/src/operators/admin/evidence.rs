@@ -27,6 +27,7 @@ use crate::people::html::{escaped, head};
 use crate::people::privacy::PrivacyService;
 use crate::people::privacy::claims::ClaimVerdict;
 use crate::people::privacy::controls::{EvidencePack, register, shipped};
+use crate::people::privacy::readers::next_page;
 use crate::people::privacy::record_search::RecordsQuery;
 use crate::people::privacy::records::RECORDS_FOUND;
 use crate::people::vault::KeySync;
@@ -224,8 +225,6 @@ async fn staff_actions(privacy: &PrivacyService, period: Period) -> Result<Value
     let mut actions = Vec::new();
     let mut missing = BTreeSet::new();
     let mut complete = false;
-    // Records of the last millisecond of a page are in the next page, too.
-    let mut known: Vec<String> = Vec::new();
     let mut until_ms = period.until_ms.saturating_sub(1);
     for _ in 0..PAGES {
         let query = RecordsQuery {
@@ -239,16 +238,14 @@ async fn staff_actions(privacy: &PrivacyService, period: Period) -> Result<Value
             opened: true,
         };
         let found = privacy.records().find(&query).await;
-        let (found, silent) =
+        let (mut found, silent) =
             found.map_err(|code| OperatorRefusal::new(code, "cannot read the audit logs yet: try again soon"))?;
+        let next_ms = next_page(&mut found, RECORDS_FOUND);
         missing.extend(silent);
-        actions.extend(
-            found.iter().filter(|record| !known.contains(&record.line)).filter_map(|it| StaffAction::read(&it.line)),
-        );
-        complete = found.len() < RECORDS_FOUND;
-        let Some(oldest_ms) = found.last().map(|record| record.time_ms).filter(|_| !complete) else { break };
-        until_ms = if oldest_ms == until_ms { oldest_ms.saturating_sub(1) } else { oldest_ms };
-        known = found.into_iter().filter(|it| it.time_ms == oldest_ms).map(|it| it.line).collect();
+        actions.extend(found.iter().filter_map(|record| StaffAction::read(&record.line)));
+        complete = next_ms.is_none();
+        let Some(next_ms) = next_ms else { break };
+        until_ms = next_ms;
     }
     Ok(json!({ "complete": complete, "missing_nodes": missing, "actions": actions }))
 }

@@ -28,6 +28,7 @@ mod requests;
 mod retention;
 mod rules;
 mod server;
+mod serving;
 mod staff;
 mod stream;
 mod user_lists;
@@ -37,6 +38,7 @@ pub use crate::clients::server_api::{ListedAccount, ListedUser};
 pub use crate::messaging::files::{ClusterFiles, FileCounts, FileList, LeavingFiles};
 pub use crate::operator_error::OperatorRefusal;
 pub use crate::operators::backup_source::BackupService;
+pub use crate::operators::backup_times::{BackupDone, BackupPart};
 pub use crate::operators::nodes::api::LeavingNode;
 #[cfg(test)]
 pub(crate) use acts::verb;

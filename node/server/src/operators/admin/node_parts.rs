@@ -8,8 +8,9 @@ use bytes::Bytes;
 use chat::app::{is_forbidden_for_new, is_reserved};
 use chat::errors::ErrorCode;
 use chat::ids::{NodeId, ShardId};
-use cluster::{Cluster, ClusterStatus, Comparison, LiveCertificate, ShardDigest};
+use cluster::{Cluster, ClusterStatus, Comparison, LiveAuthorities, LiveCertificate, ShardDigest};
 use security::SecurityLog;
+use security::addresses::Proxies;
 use storage::{Engine, TextKind, Texts};
 use tokio::sync::mpsc;
 use uuid::Uuid;
@@ -46,9 +47,12 @@ pub struct NodeParts {
     pub notifier: Notifier,
     pub claims: ClaimsService,
     pub texts: Texts,
+    pub proxies: Proxies,
     pub(crate) metrics: Arc<ClientMetrics>,
     /// The certificates, with the listeners that use them.
     pub certificates: [(&'static str, Arc<LiveCertificate>); 2],
+    /// The cluster's own authority, which signs the nodes' certificates.
+    pub authorities: Arc<LiveAuthorities>,
     /// True once the listener for clients is open.
     pub serving: Arc<AtomicBool>,
     pub started: Instant,
@@ -85,11 +89,12 @@ impl NodeParts {
                 queued: stats.queue_depth as u64,
                 failed: self.engine.failed(),
                 room: disk_reading.space,
-                free_bytes: disk_reading.free_bytes,
+                free_bytes: disk_reading.fullest.bytes,
             },
             presence: self.presence.observable_state(),
             passwords: self.passwords.observable_state(),
             files: self.files.counts(),
+            shared_address: self.proxies.shared_address(),
             cluster: self.cluster.status(),
         }
     }
@@ -121,6 +126,7 @@ impl NodeParts {
         // This reads the storage, which must not block this thread.
         let incidents = tokio::task::spawn_blocking(move || metrics::open_incidents(&cluster)).await;
         let ends = self.certificates.iter().filter_map(|(name, live)| Some((*name, live.ends_s()?)));
+        let ends = ends.chain(self.authorities.ends_s().map(|ends_s| ("authority", ends_s)));
         let status = self.status();
         let files = Some(self.files.cluster_counts().await);
         let readings = NodeReadings {

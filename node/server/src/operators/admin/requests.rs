@@ -9,7 +9,7 @@ use chat::wire::privacy::RightItem;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
-use super::names::{Named, user_name};
+use super::names::{user_name, with_names};
 use super::node_parts::NodeParts;
 use super::server::respond;
 use super::staff::routes::Routes;
@@ -83,11 +83,7 @@ async fn open(
             all.iter().for_each(|OpenRequest { app, user, .. }| people.add(app, user));
         }
         all.sort_by_key(|open| open.item.due_ms);
-        let mut named = Vec::with_capacity(all.len());
-        for item in all {
-            named.push(Named { name: user_name(&node, &item.app, &item.user).await, item });
-        }
-        Ok(named)
+        Ok(with_names(all, async |open| user_name(&node, &open.app, &open.user).await).await)
     };
     respond(found.await.map_err(request_refusal))
 }

@@ -1,6 +1,7 @@
 //! The admin listener. Handlers translate requests to calls of the node's parts and services.
 
 use std::net::SocketAddr;
+use std::sync::Arc;
 use std::time::Duration;
 
 use actix_http::{Extensions, HttpService, Protocol, Request};
@@ -26,12 +27,15 @@ use uuid::Uuid;
 use crate::backends::push::PushNotifier;
 use crate::backends::webhooks::WebhookService;
 use crate::clients::server_api::{self, StaffApi};
+use crate::config::ProxyProtocol;
 use crate::messaging::files::{CopiedParts, FileFailure};
 use crate::messaging::filters::MessageFilters;
 use crate::net::connection::AcceptedStream;
 use crate::net::http::{AddressLimits, CHALLENGE, get_or_head, limit_requests, read_dot_names};
+use crate::operators::backup_times::BackupDone;
 use crate::operators::node_looks::NodeReports;
 use crate::operators::nodes::NodesService;
+use crate::operators::outbound;
 use crate::people::privacy::{DisclosureService, ErasureService, PrivacyService};
 use crate::people::vault::KeySync;
 
@@ -91,7 +95,7 @@ impl AdminShared {
 
 /// The services that handlers use.
 pub struct AdminServices {
-    pub node: NodeParts,
+    pub node: Arc<NodeParts>,
     pub nodes: NodesService,
     pub staff: StaffService,
     pub incidents: IncidentService,
@@ -110,7 +114,7 @@ impl AdminServices {
     /// Handlers get each service by its type.
     fn into_app_data(self) -> impl FnOnce(&mut web::ServiceConfig) + Clone {
         let Self { nodes, staff, incidents, erasures, keys, disclosures, privacy, webhooks, push, filters, .. } = self;
-        let node = web::Data::new(self.node);
+        let node = web::Data::from(self.node);
         let nodes = web::Data::new(nodes);
         let staff = web::Data::new(staff);
         let incidents = web::Data::new(incidents);
@@ -154,7 +158,8 @@ pub fn serve(
         Server::build().workers(WORKERS).max_concurrent_connections(CONNECTIONS).disable_signals().shutdown_timeout(1);
     let bound = server.bind("operators", listen, move || {
         let address_limits = address_limits.clone();
-        fn_service(move |stream: TcpStream| AcceptedStream::new(stream, Proxies::new(&[]), address_limits.clone()))
+        let no_proxies = (Proxies::new(&[]), ProxyProtocol::Never);
+        fn_service(move |stream: TcpStream| AcceptedStream::new(stream, no_proxies.clone(), address_limits.clone()))
             .map_err(drop)
             .and_then(fn_service(AcceptedStream::require_tls).map_err(drop))
             .and_then(Acceptor::new(tls.clone()).map_err(drop))
@@ -231,7 +236,9 @@ fn add_routes(routes: &mut Routes<'_>) {
         .post("/verify/{shard}", &[Operator, Auditor], verify)
         .post("/scrub", &[Operator], scrub)
         .post("/clock/confirm", &[Operator], confirm_time)
+        .post("/outbound/test", &[Operator], try_outbound)
         .post("/backup/{backup}/{shard}", &[Operator], backup)
+        .post("/backups", &[Operator], backup_done)
         .get("/files", &[Operator, Security, Privacy, Auditor], cluster_files)
         .get("/files/{batch}", &[Operator], list_files)
         .post("/files/{file}/copy", &[Operator], copy_file)
@@ -322,6 +329,15 @@ async fn verify(node: web::Data<NodeParts>, shard: web::Path<u16>) -> HttpRespon
     respond(node.verify(ShardId(shard.into_inner())).await)
 }
 
+/// Tries the services that the node calls.
+async fn try_outbound(
+    webhooks: web::Data<WebhookService>,
+    push: web::Data<PushNotifier>,
+    filters: web::Data<MessageFilters>,
+) -> HttpResponse {
+    HttpResponse::Ok().json(outbound::try_all(&webhooks, &push, &filters).await)
+}
+
 /// Starts to check every stored record. The status shows the progress.
 async fn scrub(node: web::Data<NodeParts>) -> HttpResponse {
     node.cluster.scrub();
@@ -339,6 +355,12 @@ async fn backup(node: web::Data<NodeParts>, asked: web::Path<(Uuid, u16)>) -> Ht
         Ok(frames) => stream_response(frames),
         Err(refused) => refusal_response(&refused),
     }
+}
+
+/// Remembers the time for monitoring.
+async fn backup_done(node: web::Data<NodeParts>, done: web::Json<BackupDone>) -> HttpResponse {
+    node.backups.note(&done);
+    HttpResponse::NoContent().finish()
 }
 
 fn stream_response(frames: mpsc::Receiver<Bytes>) -> HttpResponse {

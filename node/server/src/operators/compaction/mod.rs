@@ -108,7 +108,7 @@ impl CompactionShared {
             backing_up: backups.is_busy(),
             program_exists: std::env::current_exe().is_ok_and(|program| program.exists()),
             live_bytes: space.live_bytes,
-            free_bytes: disk_space.last_reading().free_bytes,
+            free_bytes: disk_space.last_reading().fullest.bytes,
             stop_below: self.options.stop_below,
         };
         if let Some(reason) = obstacle(&node, self.options.automatic, self.options.pause) {

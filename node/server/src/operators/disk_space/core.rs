@@ -2,6 +2,8 @@
 
 use cluster::DiskSpace;
 
+use super::volume::{FILES_NEEDED, FreeSpace};
+
 /// The state improves only if the free space exceeds the threshold by one part in this many.
 const RECOVERY_MARGIN: u64 = 4;
 /// Number of consecutive checks with more space after which the state improves.
@@ -17,6 +19,13 @@ pub struct SpaceThresholds {
 }
 
 impl SpaceThresholds {
+    /// The free bytes of the volume. With little room for more files they count as fewer, because a node cannot work
+    /// without new files either: [`FILES_NEEDED`] of them are worth as much as `stop_below`.
+    pub(super) fn usable_bytes(self, volume: &FreeSpace) -> u64 {
+        let worth_of_files = volume.files.map(|files| files.saturating_mul(self.stop_below / FILES_NEEDED));
+        volume.bytes.min(worth_of_files.unwrap_or(u64::MAX))
+    }
+
     fn classify(self, free: u64) -> DiskSpace {
         match free {
             full if full < self.stop_below / FULL_DIVISOR => DiskSpace::Full,
@@ -70,6 +79,18 @@ mod tests {
     use super::*;
 
     const THRESHOLDS: SpaceThresholds = SpaceThresholds { warn_below: 1_000, stop_below: 400 };
+
+    #[test]
+    fn a_disk_that_takes_no_more_files_is_full_too() {
+        let thresholds = SpaceThresholds { warn_below: 2 << 30, stop_below: 512 << 20 };
+        let state = |bytes: u64, files| {
+            let volume = FreeSpace { dir: "data".into(), bytes, files };
+            thresholds.classify(thresholds.usable_bytes(&volume))
+        };
+        assert_eq!((state(1 << 40, None), state(1 << 40, Some(100_000))), (DiskSpace::Ample, DiskSpace::Ample));
+        assert_eq!((state(1 << 40, Some(3_000)), state(1 << 40, Some(900))), (DiskSpace::Low, DiskSpace::Tight));
+        assert_eq!((state(1 << 40, Some(20)), state(1 << 20, Some(100_000))), (DiskSpace::Full, DiskSpace::Full));
+    }
 
     #[test]
     fn less_room_is_noticed_at_once() {

@@ -1,7 +1,8 @@
-//! Watches the free space of the data directory. A node that runs out of space hands over its leaderships, and takes
+//! Watches the free space of the data directory's volumes. A node that runs out of space hands over its leaderships, and takes
 //! them back once there is space again. `core` decides. [`cluster::DiskSpace`] explains the states.
 
 mod core;
+mod volume;
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -14,6 +15,8 @@ use tokio::time::{MissedTickBehavior, interval};
 
 use self::core::SpaceCore;
 pub use self::core::SpaceThresholds;
+use self::volume::FILES_NEEDED;
+pub use self::volume::{FreeSpace, fullest_volume, read_only_volume};
 use crate::messaging::drain::DrainControl;
 
 /// Interval of the check.
@@ -23,15 +26,14 @@ const RESIGN_TIMEOUT: Duration = Duration::from_secs(3);
 /// Clients of a node that falls behind reconnect elsewhere, spread over this time.
 const RECONNECT_SPREAD: Duration = Duration::from_secs(2);
 
-/// The result of a check.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+/// The result of a check: the state, and the fullest volume.
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub struct SpaceReading {
     pub space: DiskSpace,
-    /// Bytes that this process could still write.
-    pub free_bytes: u64,
+    pub fullest: FreeSpace,
 }
 
-/// Watches one directory. Clones share the result.
+/// Watches the volumes of one data directory. Clones share the result.
 #[derive(Clone)]
 pub struct DiskSpaceWatch {
     dir: PathBuf,
@@ -39,43 +41,42 @@ pub struct DiskSpaceWatch {
     last_reading: Arc<Mutex<SpaceReading>>,
 }
 
-/// Bytes on the volume of `dir` that this process could still write.
+/// Bytes that this process could still write below `dir`.
 pub fn free_bytes(dir: &Path) -> io::Result<u64> {
-    let volume = rustix::fs::statvfs(dir)?;
-    Ok(volume.f_bavail.saturating_mul(volume.f_frsize))
+    Ok(fullest_volume(dir)?.bytes)
 }
 
 impl DiskSpaceWatch {
     /// Checks the directory once.
     pub fn new(dir: &Path, thresholds: SpaceThresholds) -> io::Result<Self> {
-        let free_bytes = free_bytes(dir)?;
-        let last_reading = SpaceReading { space: SpaceCore::new(thresholds, free_bytes).space(), free_bytes };
+        let fullest = fullest_volume(dir)?;
+        let space = SpaceCore::new(thresholds, thresholds.usable_bytes(&fullest)).space();
+        let last_reading = SpaceReading { space, fullest };
         Ok(Self { dir: dir.to_owned(), thresholds, last_reading: Arc::new(Mutex::new(last_reading)) })
     }
 
     pub fn last_reading(&self) -> SpaceReading {
-        *self.last_reading.lock()
+        self.last_reading.lock().clone()
     }
 
     /// The reason why the node should get no clients, if there is one, and what it still does.
     pub fn unready_reason(&self) -> Option<String> {
-        let SpaceReading { space, free_bytes } = self.last_reading();
+        let SpaceReading { space, fullest } = self.last_reading();
         let restriction = match space {
             DiskSpace::Ample | DiskSpace::Low => return None,
             DiskSpace::Tight => "it leads no shards and accepts no writes",
             DiskSpace::Full => "it leads no shards and accepts no entries of other leaders",
         };
-        let free = free_bytes >> 20;
-        let needed = self.thresholds.stop_below >> 20;
-        Some(format!(
-            "the disk of {} is nearly full ({free} MiB free, {needed} needed): {restriction}",
-            self.dir.display()
-        ))
+        let left = match fullest.files.filter(|files| *files < FILES_NEEDED) {
+            Some(files) => format!("room for {files} more files, {FILES_NEEDED} needed"),
+            None => format!("{} MiB free, {} needed", fullest.bytes >> 20, self.thresholds.stop_below >> 20),
+        };
+        Some(format!("the disk of {} is nearly full ({left}): {restriction}", fullest.dir.display()))
     }
 
     /// Runs as long as the node does.
     pub async fn run(self, drain_control: DrainControl) {
-        let mut core = SpaceCore::new(self.thresholds, self.last_reading().free_bytes);
+        let mut core = SpaceCore::new(self.thresholds, self.thresholds.usable_bytes(&self.last_reading().fullest));
         if core.space() != DiskSpace::Ample {
             self.apply_change(&drain_control, core.space());
         }
@@ -85,9 +86,9 @@ impl DiskSpaceWatch {
             clock.tick().await;
             let dir = self.dir.clone();
             // A failing disk may not answer at once.
-            let Ok(Ok(free_bytes)) = tokio::task::spawn_blocking(move || free_bytes(&dir)).await else { continue };
-            let changed = core.update(free_bytes);
-            *self.last_reading.lock() = SpaceReading { space: core.space(), free_bytes };
+            let Ok(Ok(fullest)) = tokio::task::spawn_blocking(move || fullest_volume(&dir)).await else { continue };
+            let changed = core.update(self.thresholds.usable_bytes(&fullest));
+            *self.last_reading.lock() = SpaceReading { space: core.space(), fullest };
             if let Some(space) = changed {
                 self.apply_change(&drain_control, space);
             }
@@ -99,8 +100,9 @@ impl DiskSpaceWatch {
     }
 
     fn apply_change(&self, drain_control: &DrainControl, space: DiskSpace) {
-        let dir = self.dir.display();
-        let free_mib = self.last_reading().free_bytes >> 20;
+        let fullest = self.last_reading().fullest;
+        let dir = fullest.dir.display();
+        let free_mib = fullest.bytes >> 20;
         match space {
             DiskSpace::Ample => tracing::info!(event = "disk_room", %dir, free_mib, "the disk has enough free space"),
             DiskSpace::Low => tracing::warn!(event = "disk_low", %dir, free_mib, "the disk is filling up"),

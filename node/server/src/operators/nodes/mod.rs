@@ -47,7 +47,7 @@ pub(crate) fn node_facts(config: &NodeConfig) -> NodeFacts {
     NodeFacts {
         peer: own.map_or_else(|| config.peer.listen.to_string(), |member| member.peer),
         client: client.unwrap_or_else(|| config.client.listen.to_string()),
-        admin: config.admin.listen.to_string(),
+        admin: config.admin_address(),
         zone: config.node.zone.clone(),
     }
 }
@@ -84,7 +84,7 @@ impl NodesService {
             cluster_key: keys.cluster,
             admin_token: Zeroizing::new(admin_token.to_owned()),
             client_tls: config.client.tls,
-            admin: config.admin.listen.to_string(),
+            admin: config.admin_address(),
             losses: AcceptedLosses::default(),
         }
     }

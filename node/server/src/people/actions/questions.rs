@@ -11,7 +11,7 @@ use chat::ids::{AppId, DeviceId, ShardId, UserId};
 use chat::login::LoginCommand;
 use chat::state::query;
 use chat::wire::{LoginQuestion, LoginQuestionKind};
-use cluster::outcome::propose;
+use cluster::outcome::{propose, propose_for};
 use cluster::{Cluster, ShardView};
 use security::detect::{Alert, Field, Kind, Signal, SignalFacts};
 use security::identity::Identity;
@@ -92,9 +92,7 @@ impl LoginQuestions {
 
     /// Returns true if the command changed nothing.
     async fn change(&self, app: &AppId, user: &UserId, command: LoginCommand) -> Result<bool, ErrorCode> {
-        let shard = self.0.cluster.home_shard(app, user);
-        let command = UserCommand::Login { command };
-        propose(&self.0.cluster, shard, Command::User { app: app.clone(), user: user.clone(), command }).await
+        propose_for(&self.0.cluster, app, user, UserCommand::Login { command }).await
     }
 
     /// The user has answered a question with "no", on the device `from`: ends the sessions of the device in question and

@@ -1,6 +1,8 @@
 //! Sends mail through the server in the configuration. All commands that the server may refuse come before the notice
 //! is marked as being sent. Only the message itself follows.
 
+use std::error::Error;
+use std::io;
 use std::time::Duration;
 
 use chat::limits;
@@ -8,8 +10,8 @@ use lettre::message::header::{ContentType, HeaderName, HeaderValue};
 use lettre::message::{Mailbox, Message};
 use lettre::transport::smtp::authentication::{Credentials, Mechanism};
 use lettre::transport::smtp::client::{AsyncSmtpConnection, Certificate, CertificateStore, TlsParameters};
-use lettre::transport::smtp::commands::{Data, Mail, Rcpt};
-use lettre::transport::smtp::extension::ClientId;
+use lettre::transport::smtp::commands::{Data, Mail, Rcpt, Rset};
+use lettre::transport::smtp::extension::{ClientId, Extension, MailParameter};
 use lettre::{Address, transport::smtp};
 use security::incident::Draft;
 use tokio::time::timeout;
@@ -17,15 +19,38 @@ use zeroize::Zeroizing;
 
 use super::once::{NoticeLedger, NoticeMark, NoticeTurn};
 use super::{NotifyError, SendError, SendOutcome};
-use crate::config::{self, MailSection, NotifySection};
+use crate::config::{self, MailEncryption, MailSection, NotifySection};
 use crate::net::outbound::read_ca;
 
-const DEADLINE: Duration = Duration::from_millis(limits::MAIL_DEADLINE_MS);
+/// The time for a connection, until the server greets. Servers that wait for TLS never do.
+const GREETING_TIMEOUT: Duration = Duration::from_secs(20);
+/// The time for the server to accept sender and recipient.
+const RECIPIENT_TIMEOUT: Duration = Duration::from_millis(limits::MAIL_RECIPIENT_MS);
+/// The time for the server to accept the mail. Some look for viruses first (RFC 5321, 4.5.3.2.6).
+const ANSWER_TIMEOUT: Duration = Duration::from_millis(limits::MAIL_ANSWER_MS);
+/// The time for which another node may be sending the same notice.
+const OTHER_NODE_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// One mail to one recipient.
+#[derive(Debug, Clone)]
+pub(super) struct OutgoingMail {
+    pub(super) to: Address,
+    pub(super) draft: Draft,
+    /// The address that ends mails of this kind (RFC 8058).
+    pub(super) unsubscribe: Option<String>,
+}
+
+/// Logs in at the mail server. Sends nothing.
+pub(crate) async fn try_mail(notify: &NotifySection, section: &MailSection) -> Result<String, String> {
+    let mailer = Mailer::new(notify, section).map_err(|error| error.to_string())?;
+    mailer.check().await.map_err(|error| error.reason)
+}
 
 pub(super) struct Mailer {
     host: String,
     port: u16,
-    tls: Option<TlsParameters>,
+    encryption: MailEncryption,
+    tls: TlsParameters,
     from: Mailbox,
     credentials: Option<(String, Zeroizing<String>)>,
 }
@@ -34,37 +59,36 @@ impl Mailer {
     pub(super) fn new(notify: &NotifySection, section: &MailSection) -> Result<Self, NotifyError> {
         let (host, port) = section.server.rsplit_once(':').expect("the configuration was checked");
         let host = host.trim_matches(['[', ']']).to_owned();
-        let tls = section.tls.then(|| tls_parameters(notify, &host)).transpose()?;
+        let encryption = section.encryption();
         let password = section.password_file.as_deref().map(config::read_secret_text).transpose()?;
         Ok(Self {
             port: port.parse().expect("the configuration was checked"),
-            tls,
+            tls: tls_parameters(notify, encryption, &host)?,
+            encryption,
             from: section.from.parse().expect("the configuration was checked"),
             credentials: password.map(|password| (section.user.clone(), password)),
             host,
         })
     }
 
-    /// Sends one mail, once.
+    /// Sends one mail, once. This may take minutes, and must not be interrupted.
     pub(super) async fn send(
         &self,
-        to: &Address,
-        draft: &Draft,
+        mail: &OutgoingMail,
         once: &NoticeLedger,
         mark: &NoticeMark,
     ) -> Result<SendOutcome, SendError> {
-        let message = self.message(to, draft, mark)?;
-        let ready = timeout(DEADLINE, self.prepare_connection(to))
-            .await
-            .map_err(|_| SendError::retryable("the mail server is too slow"))?;
-        let mut connection = ready.map_err(send_error)?;
+        let message = self.message(mail, mark)?;
+        let mut connection = self.connect().await?;
+        let prepared = timeout(RECIPIENT_TIMEOUT, self.name_recipient(&mut connection, &mail.to)).await;
+        prepared.map_err(|_| self.slow())??;
         // No other node sends it during this time.
-        match once.begin(mark, DEADLINE).await.map_err(SendError::retryable)? {
+        match once.begin(mark, OTHER_NODE_TIMEOUT).await.map_err(SendError::retryable)? {
             NoticeTurn::Now => {}
             NoticeTurn::SentBefore => return Ok(SendOutcome::SentBefore),
             NoticeTurn::Unknown => return Ok(SendOutcome::Unknown),
         }
-        let result = timeout(DEADLINE, transmit(&mut connection, &message)).await;
+        let result = timeout(ANSWER_TIMEOUT, transmit(&mut connection, &message)).await;
         let error = match result {
             Ok(Ok(())) => {
                 once.end(mark, true).await;
@@ -75,38 +99,164 @@ impl Mailer {
             Ok(Err(_)) | Err(_) => return Ok(SendOutcome::Unknown),
         };
         once.end(mark, false).await;
-        Err(send_error(error))
+        Err(self.send_error(&error))
     }
 
-    fn message(&self, to: &Address, draft: &Draft, mark: &NoticeMark) -> Result<Vec<u8>, SendError> {
-        let automatic = HeaderValue::new(HeaderName::new_from_ascii_str("Auto-Submitted"), "auto-generated".to_owned());
+    /// Logs in, and asks whether the server accepts the sender. Sends nothing.
+    pub(super) async fn check(&self) -> Result<String, SendError> {
+        let mut connection = self.connect().await?;
+        let asked = async {
+            self.name_sender(&mut connection, false).await?;
+            connection.command(Rset).await?;
+            let _ = connection.quit().await;
+            Ok(())
+        };
+        let checked = timeout(RECIPIENT_TIMEOUT, asked).await.map_err(|_| self.slow())?;
+        checked.map_err(|error| self.send_error(&error))?;
+        let encryption = match self.encryption {
+            MailEncryption::Tls => "with TLS",
+            MailEncryption::StartTls => "with STARTTLS",
+            MailEncryption::None => "without encryption",
+        };
+        let login = if self.credentials.is_some() { "the login and the sender" } else { "the sender" };
+        Ok(format!("answers {encryption}, and accepts {login}"))
+    }
+
+    fn message(&self, mail: &OutgoingMail, mark: &NoticeMark) -> Result<Vec<u8>, SendError> {
+        let header = |name, text: String| HeaderValue::new(HeaderName::new_from_ascii_str(name), text);
+        let OutgoingMail { to, draft, unsubscribe } = mail;
         // The id is the same for every attempt, so that servers and mail programs can recognise a duplicate.
         let id = format!("<{}@{}>", storage::hex(&mark.key), self.from.email.domain());
-        let built = Message::builder()
+        let mut built = Message::builder()
             .from(self.from.clone())
             .to(Mailbox::new(None, to.clone()))
             .subject(draft.subject.replace('\n', " "))
             .message_id(Some(id))
-            .raw_header(automatic)
-            .header(ContentType::TEXT_PLAIN)
-            .body(draft.body.replace('\n', "\r\n"));
+            .raw_header(header("Auto-Submitted", "auto-generated".to_owned()))
+            .header(ContentType::TEXT_PLAIN);
+        if let Some(address) = unsubscribe {
+            built = built
+                .raw_header(header("List-Unsubscribe", format!("<{address}>")))
+                .raw_header(header("List-Unsubscribe-Post", "List-Unsubscribe=One-Click".to_owned()));
+        }
+        let built = built.body(draft.body.replace('\n', "\r\n"));
         built.map(|message| message.formatted()).map_err(|error| SendError::permanent(error.to_string()))
     }
 
-    /// A connection on which the server has accepted the sender and the recipient.
-    async fn prepare_connection(&self, to: &Address) -> Result<AsyncSmtpConnection, smtp::Error> {
-        let name = ClientId::Domain(self.from.email.domain().to_owned());
-        let server = (self.host.as_str(), self.port);
-        let mut connection =
-            AsyncSmtpConnection::connect_tokio1(server, Some(DEADLINE), &name, self.tls.clone(), None).await?;
+    /// Connects and logs in.
+    async fn connect(&self) -> Result<AsyncSmtpConnection, SendError> {
+        let mut connection = match timeout(GREETING_TIMEOUT, self.open(self.encryption)).await {
+            Ok(Ok(connection)) => connection,
+            Ok(Err(error)) if is_answer(&error) => return Err(self.send_error(&error)),
+            failed => return Err(self.explain_failure(failed.ok().and_then(Result::err)).await),
+        };
         if let Some((user, password)) = &self.credentials {
             let credentials = Credentials::new(user.clone(), password.to_string());
-            connection.auth(&[Mechanism::Plain, Mechanism::Login], &credentials).await?;
+            let login = connection.auth(&[Mechanism::Plain, Mechanism::Login], &credentials);
+            let login = timeout(RECIPIENT_TIMEOUT, login).await.map_err(|_| self.slow())?;
+            login.map_err(|error| self.send_error(&error))?;
         }
-        connection.command(Mail::new(Some(self.from.email.clone()), Vec::new())).await?;
-        connection.command(Rcpt::new(to.clone(), Vec::new())).await?;
         Ok(connection)
     }
+
+    async fn open(&self, encryption: MailEncryption) -> Result<AsyncSmtpConnection, smtp::Error> {
+        let name = ClientId::Domain(self.from.email.domain().to_owned());
+        let server = (self.host.as_str(), self.port);
+        let tls = (encryption == MailEncryption::Tls).then(|| self.tls.clone());
+        let mut connection =
+            AsyncSmtpConnection::connect_tokio1(server, Some(GREETING_TIMEOUT), &name, tls, None).await?;
+        if encryption == MailEncryption::StartTls {
+            connection.starttls(self.tls.clone(), &name).await?;
+        }
+        Ok(connection)
+    }
+
+    /// There is no connection. The reason may be that the server expects encryption to begin in another way. No attempt
+    /// can succeed then.
+    async fn explain_failure(&self, error: Option<smtp::Error>) -> SendError {
+        let server = format!("the mail server {}:{}", self.host, self.port);
+        let speaks = async |encryption| {
+            let connection = timeout(GREETING_TIMEOUT, self.open(encryption)).await.ok()?.ok()?;
+            Some(connection.can_starttls())
+        };
+        match self.encryption {
+            // Whoever speaks TLS, but has no valid certificate, would not greet.
+            MailEncryption::Tls if !error.as_ref().is_some_and(is_without_tls) => {}
+            MailEncryption::Tls => match speaks(MailEncryption::None).await {
+                Some(true) => {
+                    let advice = "speaks STARTTLS: set `starttls = true` in [notify.mail]";
+                    return SendError::permanent(format!("{server} {advice}"));
+                }
+                Some(false) => return SendError::permanent(format!("{server} offers no encryption")),
+                None => {}
+            },
+            MailEncryption::StartTls => {
+                if speaks(MailEncryption::Tls).await.is_some() {
+                    let advice = "speaks TLS from the first byte: set `starttls = false` in [notify.mail]";
+                    return SendError::permanent(format!("{server} {advice}"));
+                }
+                if speaks(MailEncryption::None).await == Some(false) {
+                    return SendError::permanent(format!("{server} offers no encryption"));
+                }
+            }
+            MailEncryption::None => {}
+        }
+        error.map_or_else(|| self.slow(), |error| self.send_error(&error))
+    }
+
+    async fn name_recipient(&self, connection: &mut AsyncSmtpConnection, to: &Address) -> Result<(), SendError> {
+        let is_international = !AsRef::<str>::as_ref(to).is_ascii();
+        if is_international && !connection.server_info().supports_feature(Extension::SmtpUtfEight) {
+            return Err(SendError::permanent("the mail server accepts no addresses with letters beyond ASCII"));
+        }
+        let named = async {
+            self.name_sender(connection, is_international).await?;
+            connection.command(Rcpt::new(to.clone(), Vec::new())).await
+        };
+        named.await.map(drop).map_err(|error| self.send_error(&error))
+    }
+
+    async fn name_sender(
+        &self,
+        connection: &mut AsyncSmtpConnection,
+        is_international: bool,
+    ) -> Result<(), smtp::Error> {
+        let parameters = if is_international { vec![MailParameter::SmtpUtfEight] } else { Vec::new() };
+        connection.command(Mail::new(Some(self.from.email.clone()), parameters)).await.map(drop)
+    }
+
+    fn slow(&self) -> SendError {
+        SendError::retryable(format!("the mail server {}:{} is too slow", self.host, self.port))
+    }
+
+    /// A permanent refusal is final. After all other errors the mail is sent again.
+    fn send_error(&self, error: &smtp::Error) -> SendError {
+        let innermost = std::iter::successors(error.source(), |cause| (*cause).source()).last();
+        // The error itself repeats its causes.
+        let why = innermost.map_or_else(|| error.to_string(), ToString::to_string);
+        let reason = match error.status() {
+            Some(code) => format!("the mail server {}:{} answers {code}: {why}", self.host, self.port),
+            None => format!("the mail server {}:{}: {why}", self.host, self.port),
+        };
+        if error.is_permanent() { SendError::permanent(reason) } else { SendError::retryable(reason) }
+    }
+}
+
+/// True if the server said that it refuses.
+fn is_answer(error: &smtp::Error) -> bool {
+    error.is_transient() || error.is_permanent()
+}
+
+/// True if the server answered something else than TLS.
+fn is_without_tls(error: &smtp::Error) -> bool {
+    let mut chain = std::iter::successors(Some(error as &dyn Error), |error| error.source());
+    chain.any(|error| {
+        let error = match error.downcast_ref::<io::Error>().and_then(io::Error::get_ref) {
+            Some(inner) => inner.downcast_ref::<rustls::Error>(),
+            None => error.downcast_ref::<rustls::Error>(),
+        };
+        matches!(error, Some(rustls::Error::InvalidMessage(_)))
+    })
 }
 
 async fn transmit(connection: &mut AsyncSmtpConnection, message: &[u8]) -> Result<(), smtp::Error> {
@@ -117,21 +267,17 @@ async fn transmit(connection: &mut AsyncSmtpConnection, message: &[u8]) -> Resul
     Ok(())
 }
 
-/// A permanent refusal is final. After all other errors the mail is sent again.
-fn send_error(error: smtp::Error) -> SendError {
-    let mut reason = format!("mail: {error}");
-    let mut source = std::error::Error::source(&error);
-    while let Some(cause) = source {
-        reason.push_str(&format!(": {cause}"));
-        source = cause.source();
-    }
-    if error.is_permanent() { SendError::permanent(reason) } else { SendError::retryable(reason) }
-}
-
-fn tls_parameters(notify: &NotifySection, host: &str) -> Result<TlsParameters, NotifyError> {
+/// Without encryption no certificates are needed.
+fn tls_parameters(
+    notify: &NotifySection,
+    encryption: MailEncryption,
+    host: &str,
+) -> Result<TlsParameters, NotifyError> {
     let mut builder = TlsParameters::builder(host.to_owned()).certificate_store(CertificateStore::None);
-    for certificate in read_ca(&notify.ca)? {
-        builder = builder.add_root_certificate(Certificate::from_der(certificate.to_vec())?);
+    if encryption != MailEncryption::None {
+        for certificate in read_ca(&notify.ca)? {
+            builder = builder.add_root_certificate(Certificate::from_der(certificate.to_vec())?);
+        }
     }
     Ok(builder.build_rustls()?)
 }

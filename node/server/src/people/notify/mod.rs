@@ -5,6 +5,7 @@
 //! - `mail`, `webhook`, `app`: the three channels. `once`: each notice is sent once, whichever node coordinates.
 //! - `plain`: notices about other subjects than incidents. `requests`: reminders of users' requests about their data.
 //! - [`service`]: the requests of operators. `gather`: evidence of an incident.
+//! - `unsubscribe`: lets users end mails about missed messages.
 //! - `facts`: the variables of notices and reports. `drafts`: reports that an operator may send after reading.
 //! - `content`: the texts that a step sends. [`approval`]: people approve exactly these texts.
 //!
@@ -25,6 +26,7 @@ mod plain;
 mod requests;
 pub mod service;
 mod tell;
+mod unsubscribe;
 mod webhook;
 
 use std::collections::HashSet;
@@ -50,12 +52,14 @@ use tokio::sync::Semaphore;
 
 use crate::config::{NodeConfig, NodeKeys, NotifySection, SecretError};
 use crate::messaging::router::Router;
-use crate::net::outbound::{CaUnreadable, CallFailure, Outbound};
+use crate::net::outbound::{CaUnreadable, CallFailure, CallPurpose, Outbound};
 use app::AppNotices;
 pub(crate) use away::{AwayMailer, MissedMessages};
 use mail::Mailer;
+pub(crate) use mail::try_mail;
 use once::NoticeLedger;
 pub(crate) use requests::remind;
+pub(crate) use unsubscribe::{UNSUBSCRIBE_PATH, UnsubscribeError};
 use webhook::Webhooks;
 
 /// Reasons why the configuration does not allow notices.
@@ -134,6 +138,8 @@ struct NotifierInner {
     incident_words: IncidentSealer,
     /// Facts about the service, on which the forms of reports depend.
     situation: Situation,
+    /// The address of the service's pages, if it is configured.
+    page: Option<String>,
     /// The address of the page "My data", if the service's own address is configured.
     my_data: Option<String>,
     vault: Vault,
@@ -177,14 +183,15 @@ impl Notifier {
             words: WordSealer::new(key),
             incident_words: IncidentSealer::new(key),
             situation: config.security.situation(),
-            my_data: config.client.url.as_deref().map(my_data_address),
+            page: config.client.url.is_some().then(|| config.page_url()),
+            my_data: config.client.url.is_some().then(|| format!("{}my-data", config.page_url())),
             vault,
             security,
             inquiries,
             packer,
             app_notices: AppNotices::new(router),
             mail: notify.mail.as_ref().map(|mail| Mailer::new(&notify, mail)).transpose()?,
-            webhooks: Webhooks::new(&notify, outbound)?,
+            webhooks: Webhooks::new(&notify, outbound.for_purpose(CallPurpose::Notices))?,
             retrying: Mutex::default(),
             steps: Semaphore::new(limits::NOTIFY_STEPS),
             config: notify,
@@ -230,10 +237,4 @@ impl Notifier {
             other => Err(ActionError(format!("{} does not notify anybody", other.name()))),
         }
     }
-}
-
-/// The page is part of the chat, whose address for clients begins with `wss` or `ws`.
-fn my_data_address(client_url: &str) -> String {
-    let address = client_url.strip_prefix("ws").map_or_else(|| client_url.to_owned(), |rest| format!("http{rest}"));
-    format!("{}/my-data", address.trim_end_matches('/'))
 }

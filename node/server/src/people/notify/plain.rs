@@ -1,6 +1,8 @@
 //! Notices that are about no incident. They are not recorded, so one may be sent twice.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
 
 use bytes::Bytes;
 use chat::ids::{AppId, DeviceId, KeyId, UserId};
@@ -8,24 +10,49 @@ use chat::sealed::SealedText;
 use chat::state::query;
 use chat::wire::{LoginQuestion, LoginQuestionKind};
 use futures_util::future::BoxFuture;
+use lettre::Address;
 use security::incident::template::Variable;
 use security::incident::{Draft, NoticeText, NoticeTexts};
 use serde_json::json;
 use storage::{TextKind, Texts};
+use tokio::time::timeout;
 
 use super::audience::addresses;
 use super::away::{AwayMailer, MissedMessages};
 use super::drafts::LANGUAGES;
+use super::mail::OutgoingMail;
 use super::once::NoticeMark;
 use super::tell::Reader;
 use super::{Notifier, NotifierInner, SendError, SendOutcome};
 use crate::clock::display_utc;
 use crate::config::Recipients;
 
+/// The time for which a caller waits for a mail server.
+const MAIL_PATIENCE: Duration = Duration::from_secs(20);
+
 impl NotifierInner {
+    /// Sends a mail that is about no incident. If the server takes long to accept it, the result is unknown here, and
+    /// the attempt continues.
+    async fn send_mail(self: &Arc<Self>, to: Address, draft: Draft) -> Result<SendOutcome, SendError> {
+        let inner = self.clone();
+        let sending = tokio::spawn(async move {
+            let Some(mail) = &inner.mail else { return Err(SendError::permanent("there is no mail server")) };
+            let outgoing = OutgoingMail { to, draft, unsubscribe: None };
+            let sent = mail.send(&outgoing, &inner.once, &NoticeMark::untracked()).await;
+            if let Err(SendError { reason: why, .. }) = &sent {
+                tracing::warn!(event = "mail_missed", why, "cannot send a mail");
+            }
+            sent
+        });
+        match timeout(MAIL_PATIENCE, sending).await {
+            Ok(ended) => ended.unwrap_or_else(|error| Err(SendError::retryable(error.to_string()))),
+            Err(_) => Ok(SendOutcome::Unknown),
+        }
+    }
+
     /// Sends a notice to all recipients, over each channel that is configured.
     pub(super) async fn send_to_all<'a>(
-        &self,
+        self: &Arc<Self>,
         to: impl Iterator<Item = &'a Recipients>,
         draft: &Draft,
         body: &Bytes,
@@ -33,8 +60,9 @@ impl NotifierInner {
         let mut sent = Vec::new();
         for to in to {
             for address in addresses(to) {
-                let Some(mail) = &self.mail else { continue };
-                sent.push(mail.send(&address, draft, &self.once, &NoticeMark::untracked()).await);
+                if self.mail.is_some() {
+                    sent.push(self.send_mail(address, draft.clone()).await);
+                }
             }
             for url in &to.webhooks {
                 let Some(webhooks) = &self.webhooks else { continue };
@@ -51,7 +79,9 @@ impl Notifier {
         let texts = Texts::new(inner.vault.clone());
         let address = super::address::open(&texts, missed.app, missed.user, address);
         let (Some(mail), Some(address)) = (&inner.mail, address) else { return true };
+        let unsubscribe = inner.unsubscribe_address(missed.app, missed.user);
         let texts = [
+            ("stop", unsubscribe.clone().unwrap_or_default()),
             ("app", missed.name),
             ("user", missed.user.to_string()),
             ("count", missed.conversations.to_string()),
@@ -65,7 +95,8 @@ impl Notifier {
                 return true;
             }
         };
-        match mail.send(&address, &draft, &inner.once, &NoticeMark::untracked()).await {
+        let outgoing = OutgoingMail { to: address, draft, unsubscribe };
+        match mail.send(&outgoing, &inner.once, &NoticeMark::untracked()).await {
             Ok(_) => true,
             Err(SendError { reason, retry }) => {
                 tracing::warn!(event = "away_mail_missed", app = %missed.app, why = reason, again = retry, "cannot send the mail about missed messages");
@@ -145,8 +176,8 @@ impl Notifier {
         let Some(reader) = reader else { return Ok(false) };
         let texts = vec![("app", app_name.to_owned()), ("link", link.to_owned()), ("until", display_utc(until_ms))];
         let draft = inner.render_for(&reader, "first_password", texts)?;
-        let (Some(mail), Some(address)) = (&inner.mail, &reader.address) else { return Ok(false) };
-        let sent = mail.send(address, &draft, &inner.once, &NoticeMark::untracked()).await;
+        let Some(address) = reader.address.filter(|_| inner.mail.is_some()) else { return Ok(false) };
+        let sent = inner.send_mail(address, draft).await;
         sent.map(|_| true).map_err(|error| error.reason)
     }
 
@@ -176,10 +207,10 @@ impl Notifier {
             ("place", question.place.clone().unwrap_or_default()),
         ];
         let draft = inner.render_for(&reader, "login_question", texts)?;
-        let sent = match (&inner.mail, &reader.address) {
-            (Some(mail), Some(address)) => mail.send(address, &draft, &inner.once, &NoticeMark::untracked()).await,
+        let sent = match reader.address.filter(|_| inner.mail.is_some()) {
+            Some(address) => inner.send_mail(address, draft).await,
             // The question's id makes a repeated message a duplicate.
-            _ => inner.app_notices.send(app, user, &draft, *question.id.as_bytes()).await,
+            None => inner.app_notices.send(app, user, &draft, *question.id.as_bytes()).await,
         };
         sent.map(|_| true).map_err(|error| error.reason)
     }

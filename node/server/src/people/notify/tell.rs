@@ -17,10 +17,12 @@ use security::playbook::{Context, PlaybookEffect, Verb};
 use security::response::{ActionError, StepResult};
 use serde_json::json;
 use storage::{StorageError, Texts};
-use tokio::time::{Instant, sleep};
+use tokio::task::{JoinError, JoinHandle};
+use tokio::time::{Instant, sleep, timeout_at};
 
 use super::audience::{NoticeAudience, NoticeChannels, addresses, audience};
 use super::content::NoticeContent;
+use super::mail::OutgoingMail;
 use super::once::NoticeMark;
 use super::{NotifierInner, SendError, SendOutcome};
 
@@ -262,9 +264,15 @@ impl NotifierInner {
             NoticeRoute::Mail(_) | NoticeRoute::App { .. } => Bytes::new(),
         };
         let queued = QueuedNotice { route: route.clone(), draft: draft.clone(), body, mark, incident: key.incident };
+        let queued = Arc::new(queued);
         let mut wait = Duration::from_millis(limits::NOTIFY_RETRY_MS);
         loop {
-            match self.send(&queued).await {
+            let mut attempt = self.start_attempt(&queued);
+            let Ok(result) = timeout_at(notice.deadline, &mut attempt).await else {
+                self.retry_later(queued, Some(attempt));
+                return Err(SendError::retryable("a recipient's server has not answered yet"));
+            };
+            match attempt_result(result) {
                 Err(missed) if missed.retry && Instant::now() + wait < notice.deadline => {
                     tracing::debug!(
                         event = "notice_missed",
@@ -274,7 +282,7 @@ impl NotifierInner {
                     );
                 }
                 Err(missed) if missed.retry => {
-                    self.retry_later(queued);
+                    self.retry_later(queued, None);
                     return Err(missed);
                 }
                 result => return result,
@@ -284,6 +292,13 @@ impl NotifierInner {
         }
     }
 
+    /// Starts an attempt that nobody interrupts: a mail server may take minutes to accept a mail.
+    fn start_attempt(self: &Arc<Self>, queued: &Arc<QueuedNotice>) -> NoticeAttempt {
+        let inner = self.clone();
+        let queued = queued.clone();
+        tokio::spawn(async move { inner.send(&queued).await })
+    }
+
     /// Makes one attempt.
     async fn send(
         &self,
@@ -291,7 +306,10 @@ impl NotifierInner {
     ) -> Result<SendOutcome, SendError> {
         match way {
             NoticeRoute::Mail(address) => match &self.mail {
-                Some(mail) => mail.send(address, draft, &self.once, mark).await,
+                Some(mail) => {
+                    let outgoing = OutgoingMail { to: address.clone(), draft: draft.clone(), unsubscribe: None };
+                    mail.send(&outgoing, &self.once, mark).await
+                }
                 None => Err(SendError::permanent("there is no mail server: [notify.mail]")),
             },
             NoticeRoute::Webhook { url, .. } => match &self.webhooks {
@@ -303,8 +321,8 @@ impl NotifierInner {
     }
 
     /// The receiver may be down for hours: this node retries for a day, as long as it runs. The notice is still sent
-    /// only once.
-    fn retry_later(self: &Arc<Self>, queued: QueuedNotice) {
+    /// only once. `running`: an attempt that has not ended yet.
+    fn retry_later(self: &Arc<Self>, queued: Arc<QueuedNotice>, running: Option<NoticeAttempt>) {
         let mut retrying = self.retrying.lock();
         if retrying.len() >= limits::NOTIFY_LATE || !retrying.insert(queued.mark.key) {
             return;
@@ -314,11 +332,18 @@ impl NotifierInner {
         tokio::spawn(async move {
             let until = Instant::now() + LATE_RETRY_TIME;
             let mut wait = LATE_PAUSE;
+            let mut running = running;
             while Instant::now() + wait < until {
-                sleep(wait).await;
-                wait = (wait * 2).min(LATE_PAUSE_MAX);
+                let attempt = match running.take() {
+                    Some(attempt) => attempt,
+                    None => {
+                        sleep(wait).await;
+                        wait = (wait * 2).min(LATE_PAUSE_MAX);
+                        inner.start_attempt(&queued)
+                    }
+                };
                 let incident = queued.incident;
-                match inner.send(&queued).await {
+                match attempt_result(attempt.await) {
                     Err(missed) if missed.retry => {}
                     Err(missed) => {
                         tracing::warn!(
@@ -338,6 +363,12 @@ impl NotifierInner {
             inner.retrying.lock().remove(&queued.mark.key);
         });
     }
+}
+
+type NoticeAttempt = JoinHandle<Result<SendOutcome, SendError>>;
+
+fn attempt_result(ended: Result<Result<SendOutcome, SendError>, JoinError>) -> Result<SendOutcome, SendError> {
+    ended.unwrap_or_else(|error| Err(SendError::retryable(error.to_string())))
 }
 
 /// The language in which the user has read the privacy policy, if there is one.

@@ -4,13 +4,14 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use chat::limits;
+use reqwest::StatusCode;
 
 use super::once::{NoticeLedger, NoticeMark, NoticeTurn};
 use super::{NotifyError, SendError, SendOutcome};
 use crate::clock::unix_ms;
 use crate::config::{self, NotifySection, host_in_url};
-use crate::net::outbound::Outbound;
 use crate::net::outbound::signing::{BadSecret, SigningKey, signed_headers};
+use crate::net::outbound::{CallFailure, Outbound};
 
 const DEADLINE: Duration = Duration::from_millis(limits::WEBHOOK_DEADLINE_MS);
 
@@ -44,8 +45,12 @@ impl Webhooks {
             return Ok(SendOutcome::SentBefore);
         }
         let headers = signed_headers(std::slice::from_ref(&self.key), &storage::hex(&mark.key), unix_ms(), &body);
-        // A call that was not accepted, or whose result is unknown, is repeated: the mark and the id stay the same.
-        self.outbound.post(url, headers, body).await?.check_status(host_in_url(url))?;
+        // A call that was not accepted, or whose result is unknown, is repeated: the mark and the id stay the same. A
+        // receiver may answer 404 or 403 while it is replaced, so only 410 is final.
+        let response = self.outbound.post(url, headers, body).await?;
+        response
+            .check_status(host_in_url(url))
+            .map_err(|CallFailure { reason, .. }| SendError { reason, retry: response.status != StatusCode::GONE })?;
         once.end(mark, true).await;
         Ok(SendOutcome::Sent)
     }

@@ -180,7 +180,7 @@ impl RecordsService {
 }
 
 /// Cuts a full page where the time changes, and returns the end of the next one. `found` has the newest first.
-fn next_page(found: &mut Vec<FoundRecord>, limit: usize) -> Option<u64> {
+pub(crate) fn next_page(found: &mut Vec<FoundRecord>, limit: usize) -> Option<u64> {
     let oldest_ms = found.last().filter(|_| found.len() >= limit)?.time_ms;
     match found.first().is_some_and(|newest| newest.time_ms > oldest_ms) {
         true => {

@@ -6,7 +6,7 @@ use aws_lc_rs::constant_time::verify_slices_are_equal;
 use aws_lc_rs::digest::{SHA256, digest};
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
-use chat::command::{Command, UserCommand};
+use chat::command::UserCommand;
 use chat::errors::ErrorCode;
 use chat::ids::{AppId, ShardId, UserId};
 use chat::privacy::{ConsentChange, FieldGroups, RequestState, Right, RightCommand};
@@ -15,7 +15,7 @@ use chat::state::query;
 use chat::state::record::{Policies, RequestDue, RightRequest};
 use chat::wire::privacy::{ConsentState, RightItem};
 use chat::{level, limits};
-use cluster::outcome::{code_of, propose};
+use cluster::outcome::{code_of, propose_for};
 use cluster::{Cluster, ShardView};
 use futures_util::future::join_all;
 use storage::{StorageError, TextKind, Texts};
@@ -129,9 +129,7 @@ impl PrivacyService {
     }
 
     pub(super) async fn change(&self, identity: &Identity, command: UserCommand) -> Result<bool, ErrorCode> {
-        let Identity { app, user } = identity.clone();
-        let shard = self.cluster.home_shard(&app, &user);
-        propose(&self.cluster, shard, Command::User { app, user, command }).await
+        propose_for(&self.cluster, &identity.app, &identity.user, command).await
     }
 
     pub(crate) async fn policies(&self, app: &AppId) -> Result<Policies, ErrorCode> {

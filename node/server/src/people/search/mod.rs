@@ -18,7 +18,6 @@ use chat::errors::ErrorCode;
 use chat::event::Committed;
 use chat::ids::{AppId, NodeId, ShardId, UserId};
 use chat::state::{apps, query};
-use chat::user::{ItemKey, ItemValue};
 use chat::{level, limits};
 use cluster::pending_calls::Questions;
 use cluster::{Cluster, ShardView};
@@ -32,8 +31,8 @@ use crate::auth::{AccountStatus, account_status};
 use crate::peers::Topic;
 use crate::started_cluster::StartedCluster;
 use changes::{Changed, Changes};
-use index::{FoundUser, SearchedUser, ShardNames};
-pub(crate) use index::{SearchQuery, SearchScope};
+pub(crate) use index::{FoundUser, Match, SearchQuery, SearchScope};
+use index::{SearchedUser, ShardNames};
 
 /// Another node may have to read all names first.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(8);
@@ -50,7 +49,7 @@ pub(crate) enum SearchMessage {
 /// The users who were found, the best match first.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(crate) struct FoundUsers {
-    pub(crate) users: Vec<UserId>,
+    pub(crate) users: Vec<FoundUser>,
     /// There are more matches than the limit.
     pub(crate) more: bool,
 }
@@ -103,7 +102,7 @@ impl UserSearch {
         found.sort_unstable();
         let more = found.len() > query.limit;
         found.truncate(query.limit);
-        Ok(FoundUsers { users: found.into_iter().map(|found| found.user).collect(), more })
+        Ok(FoundUsers { users: found, more })
     }
 
     async fn ask(
@@ -262,10 +261,7 @@ impl SearchInner {
         if self.texts.is_erased(app, user) {
             return Ok(None);
         }
-        let name = match query::item(view, app, user, &ItemKey::Profile)? {
-            Some(ItemValue::Profile(profile)) => self.texts.open(app, user, TextKind::Profile("name"), &profile.name),
-            _ => String::new(),
-        };
+        let name = self.texts.profile_name(view, app, user)?.unwrap_or_default();
         let address = query::mail_address(view, app, user)?.unwrap_or_default();
         let address = self.texts.open(app, user, TextKind::MailAddress, &address);
         let is_active = account_status(view, app, user)? == AccountStatus::Active;

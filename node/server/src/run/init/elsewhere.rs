@@ -36,6 +36,7 @@ impl SeparateConfig {
             std::fs::create_dir_all(parent).map_err(files::write_error(parent))?;
         }
         private_file(&self.file, text)?;
+        files::hand_over(&self.file)?;
         symlink(&self.file, link).map_err(files::write_error(link))
     }
 

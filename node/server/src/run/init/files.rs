@@ -2,8 +2,11 @@
 
 use std::fs::{DirBuilder, File, OpenOptions};
 use std::io::Write;
+use std::os::fd::OwnedFd;
 use std::os::unix::fs::{DirBuilderExt, MetadataExt, OpenOptionsExt, chown};
 use std::path::{Path, PathBuf};
+
+use rustix::fs::{AtFlags, Dir, FileType, Gid, Mode, OFlags, Uid, chownat, fchown, open, openat, statat};
 
 /// The path that could not be written.
 #[derive(Debug, thiserror::Error)]
@@ -37,6 +40,44 @@ fn file(path: &Path, content: &str, mode: u32) -> Result<(), InitWriteError> {
 /// Creates a directory with mode 700. It must not exist.
 pub(super) fn private_dir(path: &Path) -> Result<(), InitWriteError> {
     DirBuilder::new().mode(0o700).create(path).map_err(write_error(path))
+}
+
+/// Gives what root has made to the owner of the directory that it is in: a node does not run as root. `path` is a new file,
+/// or a new directory with everything in it. Others cannot enter that until it is theirs.
+pub fn hand_over(path: &Path) -> Result<(), InitWriteError> {
+    let parent = path.parent().filter(|parent| !parent.as_os_str().is_empty()).unwrap_or(Path::new("."));
+    let owner = std::fs::metadata(parent).map_err(write_error(parent))?;
+    if !rustix::process::geteuid().is_root() || owner.uid() == 0 {
+        return Ok(());
+    }
+    let owner = (Some(Uid::from_raw(owner.uid())), Some(Gid::from_raw(owner.gid())));
+    let given = open(path, OFlags::RDONLY | OFlags::NOFOLLOW | OFlags::CLOEXEC, Mode::empty()).and_then(|made| {
+        if FileType::from_raw_mode(rustix::fs::fstat(&made)?.st_mode).is_dir() {
+            give(&made, owner)
+        } else {
+            fchown(&made, owner.0, owner.1)
+        }
+    });
+    given.map_err(|error| write_error(path)(error.into()))
+}
+
+/// Gives a directory away, its content first.
+fn give(dir: &OwnedFd, owner: (Option<Uid>, Option<Gid>)) -> rustix::io::Result<()> {
+    for entry in Dir::read_from(dir)? {
+        let entry = entry?;
+        let name = entry.file_name();
+        if matches!(name.to_bytes(), b"." | b"..") {
+            continue;
+        }
+        let status = statat(dir, name, AtFlags::SYMLINK_NOFOLLOW)?;
+        if FileType::from_raw_mode(status.st_mode).is_dir() {
+            let flags = OFlags::RDONLY | OFlags::DIRECTORY | OFlags::NOFOLLOW | OFlags::CLOEXEC;
+            give(&openat(dir, name, flags, Mode::empty())?, owner)?;
+        } else {
+            chownat(dir, name, owner.0, owner.1, AtFlags::SYMLINK_NOFOLLOW)?;
+        }
+    }
+    fchown(dir, owner.0, owner.1)
 }
 
 /// Syncs a directory, which makes the names in it durable.

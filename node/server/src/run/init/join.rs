@@ -26,6 +26,8 @@ pub struct JoinOptions {
     pub dir: PathBuf,
     /// The address at which other nodes, clients and operators reach the node.
     pub host: IpAddr,
+    /// The address that the node's listeners bind, if it is another one, as in a container whose ports are published.
+    pub bind: Option<IpAddr>,
     /// A host name for the other nodes, if the address may change.
     pub name: Option<String>,
     /// The node listens on `port + 1` (clients), `+ 2` (peers) and `+ 3` (admin).
@@ -77,6 +79,7 @@ pub async fn join(options: &JoinOptions) -> Result<JoinedNode, NodeJoinError> {
     }
     let addresses =
         Addresses::from(options.host, options.port).ok_or(InitError::Port { node: 0, port: options.port })?;
+    let listeners = options.bind.and_then(|bind| Addresses::from(bind, options.port)).unwrap_or(addresses);
     let config = options.config.as_ref().map(|file| SeparateConfig::new(&dir, file)).transpose()?;
     let private_key = load_or_create_key(&staging)?;
     let facts = NodeFacts {
@@ -93,7 +96,8 @@ pub async fn join(options: &JoinOptions) -> Result<JoinedNode, NodeJoinError> {
     let level = chat::level::NEWEST;
     let version = env!("CARGO_PKG_VERSION").to_owned();
     let joined = request_join(&options.token, &NodeJoin { secret, request, facts, level, version }).await?;
-    let built = build(&staging, &joined, &options.token.ca_pem(), (&addresses, &options.zone), config.as_ref());
+    let built = build(&staging, &joined, &options.token.ca_pem(), (&listeners, &options.zone), config.as_ref());
+    let built = built.and_then(|()| Ok(files::hand_over(&staging)?));
     let settled = built.and_then(|()| Ok(place::settle(&staging, &dir).map_err(files::write_error(&dir))?));
     if settled.is_err() {
         config.iter().for_each(SeparateConfig::remove);
@@ -175,6 +179,7 @@ fn build(
         members: members.collect(),
         client_tls: joined.client_tls,
         level: None,
+        copies: chat::limits::REPLICAS_DEFAULT,
         zone,
         joined: true,
         apps: &apps,

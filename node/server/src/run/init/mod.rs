@@ -12,6 +12,7 @@ mod elsewhere;
 mod files;
 pub mod join;
 mod layout;
+pub mod listen;
 pub mod renew;
 mod settings;
 pub mod trust;
@@ -33,7 +34,7 @@ use files::{private_dir, public_file};
 use settings::InitSettings;
 
 pub use files::InitWriteError;
-pub use files::private_file;
+pub use files::{hand_over, private_file};
 pub use layout::{Addresses, ClusterLayout, MAIN_APP};
 pub use renew::{RenewError, renew, renew_for, renew_running};
 
@@ -50,6 +51,8 @@ pub struct InitOptions {
     pub client_tls: bool,
     /// The feature level of the new cluster ([`chat::level`]).
     pub level: u16,
+    /// The number of copies of each shard, once there are as many nodes.
+    pub copies: u8,
     /// The path of the configuration, if it is not in the node's directory. Only for a cluster of one node.
     pub config: Option<PathBuf>,
 }
@@ -60,7 +63,17 @@ impl InitOptions {
         let dir = dir.into();
         let hosts = vec![IpAddr::V4(Ipv4Addr::LOCALHOST)];
         let level = chat::level::NEWEST;
-        Self { dir, nodes, shards, port, hosts, client_tls: true, level, config: None }
+        Self {
+            dir,
+            nodes,
+            shards,
+            port,
+            hosts,
+            client_tls: true,
+            level,
+            copies: limits::REPLICAS_DEFAULT,
+            config: None,
+        }
     }
 }
 
@@ -113,7 +126,8 @@ pub fn create(options: &InitOptions) -> Result<Created, InitError> {
     let config = separate_config(options)?;
     let settle = || place::settle(&staging, &options.dir).map_err(files::write_error(&options.dir));
     let build = |layout: &ClusterLayout| build(layout, &plan, &Origin::new()?, config.as_ref());
-    match build(&ClusterLayout::new(&staging)).and_then(|()| Ok(settle()?)) {
+    let built = build(&ClusterLayout::new(&staging)).and_then(|()| Ok(files::hand_over(&staging)?));
+    match built.and_then(|()| Ok(settle()?)) {
         Ok(()) => {
             Ok(Created { cluster: plan.cluster, layout: ClusterLayout::new(&options.dir), addresses: plan.addresses })
         }
@@ -133,6 +147,7 @@ struct InitPlan {
     addresses: Vec<Addresses>,
     client_tls: bool,
     level: u16,
+    copies: u8,
 }
 
 /// Secrets that all nodes share.
@@ -194,6 +209,7 @@ fn plan(options: &InitOptions) -> Result<InitPlan, InitError> {
         shards: options.shards,
         client_tls: options.client_tls,
         level: options.level,
+        copies: options.copies,
     })
 }
 
@@ -302,6 +318,7 @@ fn build_node(
         members: (1..).zip(&plan.addresses).map(|(id, at)| (id, at.peer.to_string(), at.client.to_string())).collect(),
         client_tls: plan.client_tls,
         level: Some(plan.level),
+        copies: plan.copies,
         zone: "",
         joined: false,
         apps: &apps,

@@ -3,6 +3,8 @@
 use std::net::{IpAddr, SocketAddr};
 use std::path::PathBuf;
 
+use actix_web::http::Uri;
+use rustls_pki_types::ServerName;
 use time::OffsetDateTime;
 
 use super::files::{InitWriteError, private_file, public_file, replace};
@@ -30,23 +32,42 @@ pub struct Renewed {
 }
 
 pub fn renew(config: &NodeConfig, keys: &NodeKeys) -> Result<Renewed, RenewError> {
-    renew_for(config, keys, host(config))
+    renew_for_hosts(config, keys, &hosts(config))
 }
 
 /// The new certificate is also valid for `host`.
 pub fn renew_for(config: &NodeConfig, keys: &NodeKeys, host: IpAddr) -> Result<Renewed, RenewError> {
+    let hosts: Vec<String> = [host.to_string()].into_iter().chain(client_names(config)).collect();
+    renew_for_hosts(config, keys, &hosts)
+}
+
+/// The new certificate is valid for these addresses and names, besides those that every node has.
+pub(crate) fn renew_for_hosts(config: &NodeConfig, keys: &NodeKeys, hosts: &[String]) -> Result<Renewed, RenewError> {
     let authority = CertificateAuthority::open(&keys.node, &config.keys.ca_key, &config.peer.ca);
+    let authority = authority.map_err(RenewError::NoAuthority)?;
+    let pair = authority.node_after(&config.cluster.id, config.node.id, hosts, from_unix(current_since_s(config)))?;
+    install(config, &pair.private_key, &pair.certificate)
+}
+
+/// The time from which the node's certificate is valid, in Unix seconds. A certificate that cannot be read is replaced,
+/// too.
+pub(crate) fn current_since_s(config: &NodeConfig) -> u64 {
+    let current = CertificateFiles::open(&config.peer.certificate, &config.peer.private_key);
+    current.map_or(0, |files| files.live().since_s())
+}
+
+pub(crate) fn from_unix(seconds: u64) -> OffsetDateTime {
+    let time = OffsetDateTime::from_unix_timestamp(seconds.try_into().unwrap_or(0));
+    time.unwrap_or(OffsetDateTime::UNIX_EPOCH)
+}
+
+/// Puts a new certificate and its key in the place of the present ones.
+pub(crate) fn install(config: &NodeConfig, key_pem: &str, certificate_pem: &str) -> Result<Renewed, RenewError> {
     let certificate = config.peer.certificate.clone();
     let private_key = config.peer.private_key.clone();
-    // A certificate that cannot be read is replaced too.
-    let since_s = CertificateFiles::open(&certificate, &private_key).map_or(0, |files| files.live().since_s());
-    let before =
-        OffsetDateTime::from_unix_timestamp(since_s.try_into().unwrap_or(0)).unwrap_or(OffsetDateTime::UNIX_EPOCH);
-    let authority = authority.map_err(RenewError::NoAuthority)?;
-    let pair = authority.node_after(&config.cluster.id, config.node.id, host, before)?;
     // A node that checks the files between the two steps sees a pair that does not match, and checks again.
-    replace(&private_key, |path| private_file(path, &pair.private_key))?;
-    replace(&certificate, |path| public_file(path, &pair.certificate))?;
+    replace(&private_key, |path| private_file(path, key_pem))?;
+    replace(&certificate, |path| public_file(path, certificate_pem))?;
     let separate_client_certificate = config.client.certificate != certificate;
     Ok(Renewed { certificate, private_key, separate_client_certificate })
 }
@@ -57,6 +78,22 @@ pub fn renew_running(config: &NodeConfig) -> anyhow::Result<()> {
     Ok(())
 }
 
+/// The addresses and names at which clients and operators reach the node.
+pub(crate) fn hosts(config: &NodeConfig) -> Vec<String> {
+    [host(config).to_string()].into_iter().chain(client_names(config)).collect()
+}
+
+/// The names that clients are told: those of `url`, and of the node's own entry in `members`.
+fn client_names(config: &NodeConfig) -> Vec<String> {
+    let own = config.members().into_iter().find(|member| member.id == config.node.id);
+    let listed = own.and_then(|own| own.client).map(|address| format!("wss://{address}"));
+    let host = |url: String| {
+        let host = url.parse::<Uri>().ok()?.host()?.trim_matches(['[', ']']).to_ascii_lowercase();
+        ServerName::try_from(host.as_str()).is_ok().then_some(host)
+    };
+    config.client.url.clone().into_iter().chain(listed).filter_map(host).collect()
+}
+
 /// The address at which clients and operators reach the node.
 fn host(config: &NodeConfig) -> IpAddr {
     let address =
@@ -65,4 +102,25 @@ fn host(config: &NodeConfig) -> IpAddr {
     let listens = [config.client.listen.ip(), config.peer.listen.ip()];
     let known = listens.into_iter().chain(address).find(|ip| !ip.is_unspecified());
     known.unwrap_or(config.client.listen.ip())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::config::MemberSection;
+
+    #[test]
+    fn a_certificate_is_for_the_address_and_for_the_name_that_clients_are_told() {
+        let mut config = NodeConfig::default();
+        config.client.listen = "10.0.0.1:7411".parse().unwrap();
+        assert_eq!(hosts(&config), ["10.0.0.1"]);
+        for (url, name) in [("wss://Chat.Example.org", "chat.example.org"), ("wss://[2001:db8::1]:7411", "2001:db8::1")]
+        {
+            config.client.url = Some(url.to_owned());
+            assert_eq!(hosts(&config), ["10.0.0.1", name]);
+        }
+        let client = Some("chat-1.example.org:7411".to_owned());
+        config.cluster.members = vec![MemberSection { id: config.node.id, peer: "10.0.0.1:7412".to_owned(), client }];
+        assert_eq!(hosts(&config), ["10.0.0.1", "2001:db8::1", "chat-1.example.org"]);
+    }
 }

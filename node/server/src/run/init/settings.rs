@@ -3,6 +3,7 @@
 use std::path::Path;
 
 use chat::ids::NodeId;
+use chat::limits::REPLICAS_DEFAULT;
 
 use super::Addresses;
 
@@ -17,6 +18,8 @@ pub(super) struct InitSettings<'a> {
     pub(super) client_tls: bool,
     /// The feature level of a new cluster. `None` for an existing one.
     pub(super) level: Option<u16>,
+    /// The number of copies of each shard in a new cluster.
+    pub(super) copies: u8,
     pub(super) zone: &'a str,
     pub(super) joined: bool,
     pub(super) apps: &'a [String],
@@ -42,6 +45,10 @@ pub(super) fn render(settings: &InitSettings<'_>) -> String {
     let made_by = if settings.joined { "node join" } else { "cluster init" };
     let joined = if settings.joined { "joined = true\n" } else { "" };
     let level = settings.level.map_or_else(String::new, |level| format!("level = {level}\n"));
+    let copies = match settings.copies {
+        REPLICAS_DEFAULT => String::new(),
+        copies => format!("copies = {copies}\n"),
+    };
     let zone = if settings.zone.is_empty() { String::new() } else { format!("zone = {:?}\n", settings.zone) };
     let [data, certificate, private_key, ca] = ["data", "node.pem", "node.key", "ca.pem"].map(path);
     let [admin_token, node_key, cluster_key, vault, ca_key] =
@@ -61,7 +68,7 @@ id = "{cluster}"
 shards = {shards}
 members = [
 {members}]
-{level}{joined}
+{level}{copies}{joined}
 [client]
 listen = "{client}"
 {tls}certificate = {certificate}

@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use storage::DISK_OPEN_BYTES;
 
-use crate::operators::disk_space::free_bytes;
+use crate::operators::disk_space::{FreeSpace, fullest_volume};
 
 /// There is not enough free space to open the data directory.
 #[derive(Debug, thiserror::Error)]
@@ -17,8 +17,8 @@ pub struct NoDiskSpace {
 /// Opening writes to the disk, and starts over if it was interrupted. If the free space is unknown, the node tries to
 /// open anyway.
 pub(super) fn check_space(dir: &Path) -> Result<(), NoDiskSpace> {
-    match free_bytes(dir) {
-        Ok(free_bytes) if free_bytes < DISK_OPEN_BYTES => Err(NoDiskSpace { dir: dir.to_owned(), free_bytes }),
+    match fullest_volume(dir) {
+        Ok(FreeSpace { dir, bytes, .. }) if bytes < DISK_OPEN_BYTES => Err(NoDiskSpace { dir, free_bytes: bytes }),
         _ => Ok(()),
     }
 }

@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, bail};
 use chat::command::{ClusterCommand, Command, Outcome};
 use chat::ids::ShardId;
-use chat::limits::REPAIR_PATIENCE_MS;
+use chat::limits::{REPAIR_PATIENCE_MS, REPLICAS_DEFAULT};
 use chat::state::query;
 use cluster::Cluster;
 use security::text_files::read_text;
@@ -47,6 +47,7 @@ async fn try_found_cluster(cluster: &Cluster, config: &NodeConfig) -> anyhow::Re
         submit(cluster, founding_command(cluster, config))
             .await
             .context("the cluster was founded with other settings than this node has")?;
+        set_copies(cluster, config.cluster.copies).await?;
     }
     for app in &config.apps {
         let pem = read_text(&app.token_public_key)
@@ -67,6 +68,14 @@ async fn try_found_cluster(cluster: &Cluster, config: &NodeConfig) -> anyhow::Re
         bail!("this cluster has {} shards, the configuration says {}", settings.shards, cluster.shards());
     }
     Ok(settings.stream_epoch)
+}
+
+/// A new cluster has the usual number of copies. Each founder proposes the configured one, unless that has happened.
+async fn set_copies(cluster: &Cluster, copies: u8) -> anyhow::Result<()> {
+    if cluster.status().copies == copies || copies == REPLICAS_DEFAULT {
+        return Ok(());
+    }
+    submit(cluster, ClusterCommand::Rebalance { wanted: true, replicas: copies }).await.context("the number of copies")
 }
 
 fn founding_command(cluster: &Cluster, config: &NodeConfig) -> ClusterCommand {

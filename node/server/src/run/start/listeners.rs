@@ -28,6 +28,7 @@ pub(super) struct NodeListeners {
     operators: ServerHandle,
     clients: Option<ServerHandle>,
     people: StaffApi,
+    node: Arc<NodeParts>,
     /// True once clients are served.
     serving: Arc<AtomicBool>,
 }
@@ -42,7 +43,7 @@ impl NodeListeners {
         let token = config::read_token(&config.admin.token_file).context("cannot use the admin token")?;
         let cluster = &replicas.cluster;
         let serving = Arc::<AtomicBool>::default();
-        let node = NodeParts {
+        let node = Arc::new(NodeParts {
             cluster: cluster.clone(),
             engine: stored.engine.clone(),
             passwords: parts.passwords.clone(),
@@ -56,18 +57,20 @@ impl NodeListeners {
             notifier: parts.notifier.clone(),
             claims: parts.claims.clone(),
             texts: parts.texts.clone(),
+            proxies: replicas.rate_limits.proxies.clone(),
             serving: serving.clone(),
             metrics: replicas.metrics.clone(),
             certificates: [
                 ("clients", replicas.client_certificate.clone()),
                 ("nodes", replicas.peer_certificate.clone()),
             ],
+            authorities: replicas.authorities.clone(),
             started: stored.started,
-        };
+        });
         let people = StaffApi::default();
         let keys = NodeKeys { node: stored.keys.node.clone(), cluster: stored.keys.cluster.clone() };
         let services = AdminServices {
-            node,
+            node: node.clone(),
             nodes: NodesService::new(cluster.clone(), config, keys, stored.vault.clone(), &token),
             staff: StaffService::new(cluster.clone()),
             incidents: parts.incidents.clone(),
@@ -84,7 +87,7 @@ impl NodeListeners {
         let tls = tls::server_config(replicas.peer_certificate.clone());
         let server = admin::serve(config.admin.listen, tls, &token, services)
             .with_context(|| format!("cannot listen for operators on {}", config.admin.listen))?;
-        Ok(Self { operators: spawn(server), clients: None, people, serving })
+        Ok(Self { operators: spawn(server), clients: None, people, node, serving })
     }
 
     /// Opens the listener for clients. `epoch` changes when the service was restored from a backup.
@@ -95,6 +98,7 @@ impl NodeListeners {
         parts: &NodeServices,
         epoch: u32,
     ) -> anyhow::Result<()> {
+        let node = self.node.clone();
         let services = Arc::new(Services {
             cluster: replicas.cluster.clone(),
             router: parts.router.clone(),
@@ -122,6 +126,7 @@ impl NodeListeners {
             user_search: replicas.user_search.clone(),
             notifier: parts.notifier.clone(),
             page_url: config.page_url(),
+            serves_clients: Box::new(move || node.serves_clients()),
         });
         self.people.open(services.clone());
         let fan_out = replicas.delivery.clone();

@@ -11,6 +11,7 @@ mod founding;
 mod listeners;
 mod options;
 mod peer_services;
+mod renewing;
 mod replicas;
 mod services;
 mod signals;
@@ -20,6 +21,7 @@ mod supervisor;
 mod watching;
 
 use std::num::NonZero;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use ::storage::FailureHook;
@@ -63,6 +65,12 @@ pub fn run(config: NodeConfig, disk_failed: FailureHook) -> anyhow::Result<()> {
     }
 }
 
+/// A file in the data directory of a node that was removed from its cluster. It tells service managers and scripts that the
+/// node cannot run again.
+pub fn removal_mark(data_dir: &Path) -> PathBuf {
+    data_dir.join("removed")
+}
+
 /// The way in which a node ended.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum NodeEnd {
@@ -92,7 +100,7 @@ async fn serve(config: NodeConfig, disk_failed: FailureHook) -> anyhow::Result<N
     let cluster = node.replicas.cluster.clone();
     let epoch = tokio::select! {
         founded = wait_founded(&cluster, &config, &node.replicas.key_sync) => founded?,
-        () = cluster.expelled() => return removed(node).await,
+        () = cluster.expelled() => return removed(node, &config.node.data_dir).await,
         level = cluster.outgrown() => return outgrown(node, level).await,
         () = signals.await_stop() => return stop(node).await,
     };
@@ -105,7 +113,7 @@ async fn serve(config: NodeConfig, disk_failed: FailureHook) -> anyhow::Result<N
     print_ready(&config);
     node.supervisor.ready(&config.client.listen.to_string());
     start_background_tasks(&config, &node);
-    run_until_end(node, signals).await
+    run_until_end(node, signals, &config.node.data_dir).await
 }
 
 /// Starts the background tasks, which run as long as the node does.
@@ -115,6 +123,12 @@ fn start_background_tasks(config: &NodeConfig, RunningNode { replicas, parts, ..
     let rates = replicas.rate_limits.clone();
     tokio::spawn(async move { rates.run_cleanup().await });
     tokio::spawn(nodes::publish_certificate(cluster.clone(), replicas.peer_certificate.clone()));
+    tokio::spawn(renewing::keep_renewed(
+        config.clone(),
+        replicas.peer_certificate.clone(),
+        replicas.authorities.clone(),
+        replicas.remote_actions.clone(),
+    ));
     tokio::spawn(nodes::publish_build(cluster.clone(), node));
     tokio::spawn(nodes::publish_facts(cluster.clone(), node, nodes::node_facts(config)));
     tokio::spawn(shard_level::propose_upgrades(cluster.clone()));
@@ -149,7 +163,7 @@ async fn wait_founded(cluster: &Cluster, config: &NodeConfig, keeper: &KeySync) 
 }
 
 /// Serves until there is a reason to stop, and stops.
-async fn run_until_end(node: RunningNode, mut signals: StopSignals) -> anyhow::Result<NodeEnd> {
+async fn run_until_end(node: RunningNode, mut signals: StopSignals, data_dir: &Path) -> anyhow::Result<NodeEnd> {
     let compaction_parts = compaction::CompactionParts {
         cluster: &node.replicas.cluster,
         engine: &node.stored.engine,
@@ -163,7 +177,7 @@ async fn run_until_end(node: RunningNode, mut signals: StopSignals) -> anyhow::R
             node.supervisor.stopping();
             stop(node).await
         }
-        () = await_removal(&node) => removed(node).await,
+        () = await_removal(&node) => removed(node, data_dir).await,
         level = node.replicas.cluster.outgrown() => outgrown(node, level).await,
         () = node.parts.compaction.await_turn(&compaction_parts) => {
             node.supervisor.pause("compacting the database, then starting again");
@@ -186,14 +200,14 @@ async fn await_removal(node: &RunningNode) {
     cluster.expelled().await;
 }
 
-async fn removed(node: RunningNode) -> anyhow::Result<NodeEnd> {
+async fn removed(node: RunningNode, data_dir: &Path) -> anyhow::Result<NodeEnd> {
     let id = node.replicas.cluster.node();
     tracing::warn!(event = "node_expelled", node = id, "this node was removed from the cluster");
+    if let Err(error) = std::fs::write(removal_mark(data_dir), "") {
+        tracing::warn!(%error, "cannot mark the data directory: the next start finds out again");
+    }
     stop(node).await?;
-    anyhow::bail!(
-        "node {id} was removed from the cluster: its directory cannot be used any more, and its id is never reused; \
-         campanile cluster join-token and campanile node join make this machine a new node"
-    )
+    Err(StartError::Removed { node: id }.into())
 }
 
 /// The cluster has switched on a feature level that this build does not support.

@@ -32,6 +32,7 @@ pub(super) fn cluster_options(config: &NodeConfig, engine: &Engine, clock: Clock
             purge_every: config.retention.purge_every,
             collect_every: config.retention.collect_every,
             log_keep_entries: config.retention.log_keep_entries,
+            replace_after: config.cluster.replace_after,
         },
         level: chat::level::NEWEST,
         versions: Versions::default(),

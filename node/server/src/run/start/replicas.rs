@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use actix::{Arbiter, ArbiterHandle};
 use anyhow::Context;
-use cluster::{Cluster, LiveCertificate, PeerTls};
+use cluster::{Cluster, LiveAuthorities, LiveCertificate, PeerTls};
 use parking_lot::Mutex;
 use security::SecurityLog;
 use security::addresses::Proxies;
@@ -23,7 +23,7 @@ use super::apply_listener::NodeListener;
 use super::options::{cluster_options, security_options};
 use super::peer_services::PeerServices;
 use super::storage::Stored;
-use super::{descriptors, threads, watching};
+use super::{descriptors, renewing, threads, watching};
 use crate::backends::app_events::EventNotifier;
 use crate::backends::push::{ConnectedDevices, NotifiedKey, NotifiedUsers};
 use crate::clients::client_metrics::ClientMetrics;
@@ -79,6 +79,8 @@ pub(super) struct Replicas {
     pub(super) client_certificate: Arc<LiveCertificate>,
     /// For other nodes and operators, who trust the cluster's own authority.
     pub(super) peer_certificate: Arc<LiveCertificate>,
+    /// The cluster's own authority. Two while one takes the place of the other.
+    pub(super) authorities: Arc<LiveAuthorities>,
     /// The check for failed replicas. It must end before the replicas are stopped.
     pub(super) health_check: AbortHandle,
 }
@@ -92,7 +94,7 @@ pub(super) async fn start(config: &NodeConfig, stored: &Stored) -> anyhow::Resul
         Tables::open(&config.security.tables(), config.security.situation()).context("[security] cannot be used")?;
     let networks = Networks::open(config.security.geoip_city.as_deref(), config.security.geoip_asn.as_deref());
     let networks = Arc::new(networks.context("[security] cannot be used")?);
-    let proxies = Proxies::new(&config.client.proxies);
+    let proxies = Proxies::of_this_machine(&config.client.proxies);
     let detector = Detector::new(tables.rules.clone(), networks.clone(), proxies.clone());
     let options = security_options(config, keys, vault, (&detector, networks), &started_cluster);
     let security = security::open(options).context("cannot open the audit logs")?;
@@ -115,14 +117,19 @@ pub(super) async fn start(config: &NodeConfig, stored: &Stored) -> anyhow::Resul
     }
     let rate_limits = Arc::new(RateLimits::new(&config.rates, proxies));
     let store = FileStore::open(&config.node.data_dir, &keys.cluster).context("cannot open the directory of files")?;
-    let bucket = config.bucket.as_ref().map(Bucket::open).transpose().context("[bucket] cannot be used")?;
+    let outbound = Outbound::new(config).context("[outbound] cannot be used")?;
+    let bucket = config
+        .bucket
+        .as_ref()
+        .map(|section| Bucket::open(section, outbound.proxy()))
+        .transpose()
+        .context("[bucket] cannot be used")?;
     let disk = stored.disk_space.clone();
     let has_space = Box::new(move || disk.last_reading().space == DiskSpace::Ample);
     let files = FileService::new(store, &keys.cluster, (has_space, bucket), started_cluster.clone())
         .context("cannot start the thread for files")?;
     let sealer = BodySealer::new(vault.clone());
     let encoder = EventEncoder::new(sealer.clone());
-    let outbound = Outbound::new(&config.notify);
     let filters = MessageFilters::new(started_cluster.clone(), outbound.clone(), WordSealer::new(&keys.cluster));
     let before = (files.clone(), filters.clone());
     let directory = ConversationRegistry::new(arbiters, sealer, rate_limits.clone(), before, started_cluster.clone());
@@ -131,9 +138,8 @@ pub(super) async fn start(config: &NodeConfig, stored: &Stored) -> anyhow::Resul
     let containments = Containments::new(sessions.clone(), rate_limits.clone(), security.clone());
     let records = RecordsService::new(config.audit_dir(), &keys.cluster, vault.clone(), started_cluster.clone());
     let records = Arc::new(records);
-    let renewing = config.clone();
-    let renew = move || crate::run::init::renew_running(&renewing).map_err(|error| format!("{error:#}"));
-    let remote_actions = RemoteActions::new(containments.clone(), Box::new(renew), started_cluster.clone());
+    let certificate_actions = renewing::certificate_actions(config);
+    let remote_actions = RemoteActions::new(containments.clone(), certificate_actions, started_cluster.clone());
     let inquiries = Inquiries::new(AuditReader::new(config.audit_dir()), |cluster, node, message| {
         cluster.send_message(node, Topic::Inquiries.encode(&message))
     });
@@ -174,7 +180,9 @@ pub(super) async fn start(config: &NodeConfig, stored: &Stored) -> anyhow::Resul
         user_search: user_search.clone(),
     };
     services.register(&mut peers, &started_cluster);
+    renewing::renew_if_ended(config);
     let certificates = Certificates::open(config).context("a certificate cannot be used")?;
+    let authorities = certificates.authorities.live();
     let client_certificate = certificates.client.live();
     let peer_certificate = certificates.peer.live();
     let options = cluster_options(config, &stored.engine, stored.clock.clone(), certificates.of_peers());
@@ -212,6 +220,7 @@ pub(super) async fn start(config: &NodeConfig, stored: &Stored) -> anyhow::Resul
         forwarding,
         client_certificate,
         peer_certificate,
+        authorities,
         health_check,
     };
     Ok((replicas, detection_receiver))

@@ -15,7 +15,7 @@ use super::storage::Stored;
 use crate::apps::quota;
 use crate::auth::{Authenticator, ClusterAccounts, Passwords};
 use crate::backends::app_events::AppEvents;
-use crate::backends::push::{PushNotifier, PushParts};
+use crate::backends::push::{AwayLimits, PushNotifier, PushParts};
 use crate::backends::webhooks::{WebhookParts, WebhookService};
 use crate::config::NodeConfig;
 use crate::messaging::drain::DrainControl;
@@ -142,6 +142,7 @@ pub(super) fn start(
         sealer: WordSealer::new(&keys.cluster),
         connected: replicas.connected_devices.clone(),
         notified: replicas.notified_users.clone(),
+        away_limits: AwayLimits::new(config),
     });
     let notifications = push.clone();
     let copies = ArchiveCopies::new(stored.engine.spools());

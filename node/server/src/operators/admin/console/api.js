@@ -4,6 +4,12 @@
 /** @typedef {{ name: string, roles: string[], app?: string, expires_ms: number, created_ms: number, seen_ms?: number, by: string }} Account */
 /** @typedef {{ name: string, account?: Account, may: RouteInfo[] }} Me */
 
+/**
+ * Where the page keeps its half of a session. Browsers send the other half, a cookie, to every port of this host; this one is only for pages of this
+ * address.
+ */
+const SECRET = "campanile-console-session";
+
 export class Refusal extends Error {
   /** @param {number} status @param {string} message */
   constructor(status, message) {
@@ -18,7 +24,7 @@ export class Refusal extends Error {
  * @param {unknown} [body]
  */
 async function answerOf(method, path, body) {
-  const headers = { "x-campanile-console": "1", "content-type": "application/json" };
+  const headers = { "x-campanile-console": localStorage.getItem(SECRET) ?? "", "content-type": "application/json" };
   const response = await fetch(`/v1${path}`, {
     method,
     headers,
@@ -34,6 +40,12 @@ async function answerOf(method, path, body) {
 export async function ask(method, path, body) {
   const text = await (await answerOf(method, path, body)).text();
   return text && JSON.parse(text);
+}
+
+/** @param {string} token Of the account. */
+export async function begin(token) {
+  const { secret } = await ask("POST", "/session", { token });
+  localStorage.setItem(SECRET, secret);
 }
 
 /** @param {string} path @returns {Promise<any>} */

@@ -1,10 +1,13 @@
 //! Sessions of the console. A browser gets a cookie instead of the token, which is valid on this node and for a limited
 //! time. The account's rights are checked with every request, as for the token.
+//!
+//! Browsers send a cookie to every port of the host, so other services there receive it. Alone it opens nothing: the
+//! page also sends a second secret, which only pages of this address can read.
 
 use std::collections::HashMap;
 use std::time::{Duration, Instant};
 
-use actix_web::http::header::{COOKIE, HeaderMap, HeaderName, SET_COOKIE};
+use actix_web::http::header::{CACHE_CONTROL, COOKIE, HeaderMap, HeaderName, SET_COOKIE};
 use actix_web::{HttpMessage, HttpRequest, HttpResponse, web};
 use aws_lc_rs::rand;
 use chat::errors::ErrorCode;
@@ -19,7 +22,7 @@ use crate::operators::admin::staff::{StaffService, identify_caller};
 
 /// Browsers send the cookie only to this node, over TLS, and hide it from scripts.
 const COOKIE_NAME: &str = "__Host-campanile";
-/// The console's scripts send this header with each request. Forms of other sites cannot.
+/// The console's scripts send the page's secret in this header with each request. Forms of other sites cannot.
 const HEADER: &str = "x-campanile-console";
 /// A session ends after this time without a request.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(30 * 60);
@@ -31,32 +34,46 @@ const MAX_SESSIONS: usize = 1_000;
 pub(in crate::operators::admin) struct ConsoleSessions(Mutex<HashMap<blake3::Hash, ConsoleSession>>);
 
 struct ConsoleSession {
+    /// Hash of the secret that the page keeps.
+    page_secret: blake3::Hash,
     token: Zeroizing<String>,
     created: Instant,
     last_used: Instant,
 }
 
+/// What a browser needs for a session.
+struct BrowserSecrets {
+    cookie: String,
+    page: String,
+}
+
+fn new_secret() -> Option<String> {
+    let mut secret = [0; 32];
+    rand::fill(&mut secret).ok()?;
+    Some(storage::hex(&secret))
+}
+
 impl ConsoleSessions {
-    fn begin(&self, token: &str, now: Instant) -> Option<String> {
-        let mut secret = [0; 32];
-        rand::fill(&mut secret).ok()?;
-        let secret = storage::hex(&secret);
+    fn begin(&self, token: &str, now: Instant) -> Option<BrowserSecrets> {
+        let secrets = BrowserSecrets { cookie: new_secret()?, page: new_secret()? };
         let mut open = self.0.lock();
         open.retain(|_, session| session.is_open(now));
         while open.len() >= MAX_SESSIONS {
             let idle = open.iter().min_by_key(|(_, session)| session.last_used).map(|(key, _)| *key)?;
             open.remove(&idle);
         }
-        open.insert(
-            hash_secret(&secret),
-            ConsoleSession { token: Zeroizing::new(token.to_owned()), created: now, last_used: now },
-        );
-        Some(secret)
+        let page_secret = hash_secret(&secrets.page);
+        let token = Zeroizing::new(token.to_owned());
+        let session = ConsoleSession { page_secret, token, created: now, last_used: now };
+        open.insert(hash_secret(&secrets.cookie), session);
+        Some(secrets)
     }
 
-    fn token(&self, secret: &str, now: Instant) -> Option<String> {
+    fn token(&self, cookie: &str, page: &str, now: Instant) -> Option<String> {
         let mut open = self.0.lock();
-        let session = open.get_mut(&hash_secret(secret)).filter(|session| session.is_open(now))?;
+        // Hashes are compared in constant time.
+        let is_valid = |session: &&mut ConsoleSession| session.is_open(now) && session.page_secret == hash_secret(page);
+        let session = open.get_mut(&hash_secret(cookie)).filter(is_valid)?;
         session.last_used = now;
         Some(session.token.as_str().to_owned())
     }
@@ -85,8 +102,8 @@ fn cookie_secret(headers: &HeaderMap) -> Option<&str> {
 
 /// The token of the account that signed in with this browser.
 pub(in crate::operators::admin) fn session_token(headers: &HeaderMap, shared: &AdminShared) -> Option<String> {
-    headers.get(HEADER)?;
-    shared.sessions.token(cookie_secret(headers)?, Instant::now())
+    let page = headers.get(HEADER)?.to_str().ok()?;
+    shared.sessions.token(cookie_secret(headers)?, page, Instant::now())
 }
 
 fn cookie(secret: &str) -> (HeaderName, String) {
@@ -120,7 +137,13 @@ pub(super) async fn begin(
         return refusal_response(&refused);
     }
     match shared.sessions.begin(token, Instant::now()) {
-        Some(secret) => HttpResponse::Ok().insert_header(cookie(&secret)).json(serde_json::json!({ "name": name })),
+        Some(secrets) => {
+            let body = serde_json::json!({ "name": name, "secret": secrets.page });
+            HttpResponse::Ok()
+                .insert_header(cookie(&secrets.cookie))
+                .insert_header((CACHE_CONTROL, "no-store"))
+                .json(body)
+        }
         None => refusal_response(&OperatorRefusal::new(ErrorCode::Internal, "cannot get random bytes from the system")),
     }
 }
@@ -140,20 +163,32 @@ mod tests {
     fn a_session_ends_by_itself_and_when_it_is_ended() {
         let sessions = ConsoleSessions::default();
         let begun = Instant::now();
+        let token = |of: &BrowserSecrets, now| sessions.token(&of.cookie, &of.page, now);
         let ann = sessions.begin("a", begun).unwrap();
         let ben = sessions.begin("b", begun).unwrap();
-        assert_eq!(sessions.token(&ann, begun + IDLE_TIMEOUT / 2).as_deref(), Some("a"));
-        assert_eq!(sessions.token(&ann, begun + IDLE_TIMEOUT).as_deref(), Some("a"), "it was used meanwhile");
-        assert_eq!(sessions.token(&ben, begun + IDLE_TIMEOUT), None);
-        assert_eq!(sessions.token("other", begun), None);
-        sessions.end(&ann);
-        assert_eq!(sessions.token(&ann, begun + IDLE_TIMEOUT), None);
+        assert_eq!(token(&ann, begun + IDLE_TIMEOUT / 2).as_deref(), Some("a"));
+        assert_eq!(token(&ann, begun + IDLE_TIMEOUT).as_deref(), Some("a"), "it was used meanwhile");
+        assert_eq!(token(&ben, begun + IDLE_TIMEOUT), None);
+        assert_eq!(sessions.token("other", &ann.page, begun), None);
+        sessions.end(&ann.cookie);
+        assert_eq!(token(&ann, begun + IDLE_TIMEOUT), None);
         let long = sessions.begin("c", begun).unwrap();
         let mut now = begun;
         while now < begun + MAX_AGE {
-            assert!(sessions.token(&long, now).is_some());
+            assert!(token(&long, now).is_some());
             now += IDLE_TIMEOUT / 2;
         }
-        assert_eq!(sessions.token(&long, now), None);
+        assert_eq!(token(&long, now), None);
+    }
+
+    #[test]
+    fn the_cookie_alone_opens_nothing() {
+        let sessions = ConsoleSessions::default();
+        let now = Instant::now();
+        let (ann, ben) = (sessions.begin("a", now).unwrap(), sessions.begin("b", now).unwrap());
+        for page in ["1", "", &ben.page, &ann.cookie] {
+            assert_eq!(sessions.token(&ann.cookie, page, now), None, "{page}");
+        }
+        assert!(sessions.token(&ann.cookie, &ann.page, now).is_some());
     }
 }

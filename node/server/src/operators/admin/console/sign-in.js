@@ -1,6 +1,6 @@
 // Whoever has a staff token signs in with it, for a while.
 
-import { ask } from "./api.js";
+import { begin } from "./api.js";
 import { make } from "./dom.js";
 import { command, deed, field, fold } from "./forms.js";
 import { t } from "./words.js";
@@ -10,7 +10,7 @@ export async function signInByLink() {
   const token = /^#token=(.+)$/.exec(location.hash)?.[1];
   if (!token) return;
   history.replaceState(null, "", "#/");
-  await ask("POST", "/session", { token: decodeURIComponent(token) });
+  await begin(decodeURIComponent(token));
 }
 
 /** @param {() => Promise<void>} then */
@@ -21,7 +21,7 @@ export function signIn(then) {
     required: true,
     autocomplete: "current-password",
   });
-  const form = deed({ verb: t("Sign in"), run: ({ token }) => ask("POST", "/session", { token }) }, [token], then);
+  const form = deed({ verb: t("Sign in"), run: ({ token }) => begin(token) }, [token], then);
   const card = make(
     "div",
     { className: "card" },

@@ -52,6 +52,9 @@ pub struct IncidentInfo {
     /// The earliest open deadline or decision.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub due_ms: Option<u64>,
+    /// The name of the vulnerability that it is about.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub advisory: Option<String>,
     /// What it is about, for staff who may open it: the app, the number of addresses and users, and the first of them.
     /// Names from failed logins may not exist.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -340,6 +343,7 @@ impl IncidentInfo {
             asking: 0,
             lowering: None,
             due_ms: None,
+            advisory: None,
             app: None,
             address_count: 0,
             addresses: Vec::new(),

@@ -81,7 +81,7 @@ async fn list(
     let listed = async {
         let mut incidents = service.list(filter.all, limit, filter.app.as_ref()).await?;
         if by.has_one_of(READERS) {
-            service.add_subjects(&mut incidents, &people).await?;
+            service.add_subjects(&mut incidents, &people, subjects::NAMED).await?;
         }
         Ok(incidents)
     };
@@ -100,8 +100,8 @@ async fn show(
             service.require_app(id, app).await?;
         }
         let mut view = service.show(id).await?;
-        service.add_subjects(std::slice::from_mut(&mut view.incident), &people).await?;
-        service.add_all_people(id, &people).await?;
+        // The page has the users of all alerts, and not only the first.
+        service.add_subjects(std::slice::from_mut(&mut view.incident), &people, usize::MAX).await?;
         Ok(view)
     };
     respond(shown.await)

@@ -26,7 +26,7 @@ use crate::clock::unix_ms;
 use crate::metadata;
 use crate::operator_error::OperatorRefusal;
 use crate::operators::admin::staff::{AdminCaller, require_person};
-use crate::people::actions::RemoteActions;
+use crate::people::actions::{RemoteActions, StepReach};
 use crate::people::notify::Notifier;
 use crate::people::notify::approval::{NoticeApproval, is_notice};
 
@@ -271,15 +271,16 @@ impl IncidentService {
                 format!("step {step} of {run} does not wait for approval: it is {}", status_text(info.status));
             return Err(OperatorRefusal::new(ErrorCode::Forbidden, message));
         }
-        if approve && !insist {
-            self.add_step_reach(&meta, incident, (&run, number), info).await?;
-            if let Some(why) = &info.locks_out {
-                let message = format!("{why}: use --insist to approve it anyway");
-                return Err(OperatorRefusal::new(ErrorCode::Forbidden, message));
-            }
-        }
         let tables = (&self.words, &**self.security.tables());
         let effect = pending_effect(&meta, tables, incident, (&run, number))?;
+        if approve
+            && !insist
+            && let Some((effect, about)) = &effect
+            && let Some(why) = StepReach::of((effect, about), &self.cluster, &self.remote_actions).await?.locks_out
+        {
+            let message = format!("{why}: use --insist to approve it anyway");
+            return Err(OperatorRefusal::new(ErrorCode::Forbidden, message));
+        }
         let is_other = |read: &Vec<String>| effect.as_ref().is_some_and(|(effect, _)| effect.action.targets != *read);
         if approve && acts_on.as_ref().is_some_and(is_other) {
             let message = "the step acts on others now than you have read: read it again, then approve it";

@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 
 use chat::command::Command;
-use chat::containment::{Contained, SecurityCommand, is_playbook_step};
+use chat::containment::{Contained, SecurityCommand, incident_of_step, is_playbook_step};
 use chat::errors::ErrorCode;
 use chat::ids::{AppId, ShardId, UserId};
 use chat::incident::{IncidentCommand, Stage};
@@ -24,16 +24,18 @@ use crate::people::privacy::readers::PeopleRead;
 /// The time for which staff's judgement holds: 30 days. Addresses change hands.
 const BELIEVED_MS: u64 = 30 * 24 * 3_600 * 1_000;
 /// Addresses and users in a list of incidents.
-const NAMED: usize = 3;
+pub(super) const NAMED: usize = 3;
 /// The most addresses and users that one judgement frees. The list of mutes is short.
 const FREED: usize = 50;
 
 impl IncidentService {
-    /// Adds the subjects to incidents for staff who may see them. The record of the request names the users.
+    /// Adds the subjects to incidents for staff who may see them. The record of the request names the first `recorded`
+    /// users of each.
     pub(super) async fn add_subjects(
         &self,
         incidents: &mut [IncidentInfo],
         people: &PeopleRead,
+        recorded: usize,
     ) -> Result<(), OperatorRefusal> {
         let meta = self.metadata().await?;
         let mut reader = self.subjects.lock();
@@ -41,6 +43,7 @@ impl IncidentService {
             let Some(record) = query::incident(&meta, info.id)? else { continue };
             let subjects = reader.read(&meta, &self.words, info.id, record.lines)?;
             info.app.clone_from(&subjects.app);
+            info.advisory.clone_from(&subjects.advisory);
             info.address_count = subjects.addresses.len() as u64;
             info.addresses = subjects.addresses.iter().take(NAMED).cloned().collect();
             info.people_count = subjects.users.len() as u64;
@@ -48,19 +51,10 @@ impl IncidentService {
             if let Some(reported) = &subjects.reported {
                 info.title.clone_from(reported);
             }
-            let app = info.app.as_deref().and_then(|app| AppId::new(app).ok());
-            let named = info.people.iter().filter_map(|user| UserId::new(user.as_str()).ok());
-            app.into_iter().for_each(|app| named.clone().for_each(|user| people.add(&app, &user)));
+            let Some(app) = info.app.as_deref().and_then(|app| AppId::new(app).ok()) else { continue };
+            let users = subjects.users.iter().take(recorded).filter_map(|user| UserId::new(user.as_str()).ok());
+            users.for_each(|user| people.add(&app, &user));
         }
-        Ok(())
-    }
-
-    /// The page of one incident has the users of all its alerts, and not only the first.
-    pub(super) async fn add_all_people(&self, id: u64, people: &PeopleRead) -> Result<(), OperatorRefusal> {
-        let subjects = self.subjects_of(&self.metadata().await?, id)?;
-        let Some(app) = subjects.app.as_deref().and_then(|app| AppId::new(app).ok()) else { return Ok(()) };
-        let users = subjects.users.iter().filter_map(|user| UserId::new(user.as_str()).ok());
-        users.for_each(|user| people.add(&app, &user));
         Ok(())
     }
 
@@ -195,7 +189,7 @@ impl IncidentService {
             waiting.extend(merged_into(&meta, id)?);
             incidents.push(id);
         }
-        let of_incident = |by: &str| incidents.iter().any(|id| by.starts_with(&format!("incident {id},")));
+        let of_incident = |by: &str| incident_of_step(by).is_some_and(|id| incidents.contains(&id));
         let all = containment::all(&meta)?;
         let held = all.into_iter().filter(|(what, held)| {
             let is_innocent = held_subject(what).is_some_and(|subject| innocent.contains(&subject));
@@ -226,14 +220,9 @@ fn held_subject(what: &Contained) -> Option<String> {
         Contained::NetBlocked { net } | Contained::NetChallenged { net } | Contained::NetThrottled { net } => {
             Some(address_text(&net.to_string()))
         }
-        Contained::AccountLocked { user, .. }
-        | Contained::AccountMuted { user, .. }
-        | Contained::AccountReadOnly { user, .. }
-        | Contained::AccountChallenged { user, .. }
-        | Contained::AccountThrottled { user, .. }
-        | Contained::PasswordReset { user, .. }
-        | Contained::ExportsPaused { user: Some(user), .. } => Some(user.to_string()),
-        _ => None,
+        // A legal hold restricts nobody.
+        Contained::UserKept { .. } => None,
+        _ => what.user().map(ToString::to_string),
     }
 }
 

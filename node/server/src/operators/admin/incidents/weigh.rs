@@ -26,7 +26,7 @@ impl IncidentService {
         Ok(())
     }
 
-    pub(super) async fn add_step_reach(
+    async fn add_step_reach(
         &self,
         meta: &ShardView,
         incident: u64,

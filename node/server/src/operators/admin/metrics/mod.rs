@@ -26,6 +26,7 @@ pub(super) use self::process::ProcessUse;
 use super::NodeStatus;
 use crate::clients::client_metrics::ClientMetrics;
 use crate::messaging::files::{ClusterFiles, FileCounts};
+use crate::operators::backup_times::LastCopies;
 
 /// The format of the page.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -75,8 +76,7 @@ pub(super) struct NodeReadings {
     pub(super) incidents: Option<Vec<(Level, u64)>>,
     /// The ends of the certificates, Unix seconds.
     pub(super) certificates: Vec<(&'static str, i64)>,
-    /// The last complete copy of each shard for a backup from this node, Unix milliseconds.
-    pub(super) backups: Vec<(ShardId, u64)>,
+    pub(super) backups: LastCopies,
     /// The files of the whole cluster. `None` if it is unknown which of them lack a copy.
     pub(super) files: Option<ClusterFiles>,
     /// Nodes that are leaving the cluster, each with the number of files and shards that it still has to hand over.
@@ -244,7 +244,10 @@ impl NodeReadings {
             DiskSpace::Full => 3,
         };
         writer.gauge("campanile_disk_space", "0: ample, 1: low, 2: tight, 3: full", None, space)?;
-        let backups = self.backups.iter().map(|(shard, ms)| (shard_label(*shard), *ms as f64 / 1e3));
+        let parts = self.backups.parts.iter().map(|(part, ms)| (("part", part.name().to_owned()), *ms as f64 / 1e3));
+        let help = "Time of the last complete backup of messages, files, keys and settings, in Unix time; absent if there is none";
+        writer.gauges("campanile_backup_part_timestamp", help, Some(Unit::Seconds), parts)?;
+        let backups = self.backups.shards.iter().map(|(shard, ms)| (shard_label(*shard), *ms as f64 / 1e3));
         let help =
             "Time of this node's last complete copy of the shard for a backup, in Unix time; absent if there is none";
         writer.gauges("campanile_backup_timestamp", help, Some(Unit::Seconds), backups)
@@ -266,7 +269,15 @@ impl NodeReadings {
         let led = shards.iter().map(|shard| (shard_label(shard.shard), u64::from(shard.leader == Some(own))));
         writer.gauges("campanile_shard_leading", "1 if this node leads the shard", None, led)?;
         let known = shards.iter().map(|shard| (shard_label(shard.shard), u64::from(shard.leader.is_some())));
-        writer.gauges("campanile_shard_has_leader", "1 if this node knows a leader of the shard", None, known)?;
+        let help = "1 if the shard has a leader that this node reaches and a majority answers";
+        writer.gauges("campanile_shard_has_leader", help, None, known)?;
+        let taking = shards.iter().map(|shard| (shard_label(shard.shard), u64::from(shard.takes_writes)));
+        writer.gauges(
+            "campanile_shard_takes_writes",
+            "1 if the shard has such a leader and it stores entries",
+            None,
+            taking,
+        )?;
         let held = shards.iter().map(|shard| (shard_label(shard.shard), u64::from(shard.held)));
         writer.gauges("campanile_shard_held", "1 if this node has a replica of the shard", None, held)?;
         let help = "Requests to other nodes about shards that this node has no replica of";

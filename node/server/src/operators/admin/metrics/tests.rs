@@ -7,11 +7,12 @@ use cluster::{ClockStatus, ClusterStatus, Integrity, PeerStatus, ScrubProgress, 
 
 use super::*;
 use crate::golden::is_page;
-use crate::operators::admin::StorageStatus;
+use crate::operators::admin::{BackupPart, StorageStatus};
 
 fn readings() -> NodeReadings {
     let shard = ShardStatus {
         shard: ShardId(3),
+        takes_writes: true,
         held: true,
         leader: Some(1),
         voters: vec![1, 2],
@@ -41,11 +42,13 @@ fn readings() -> NodeReadings {
         presence: Default::default(),
         passwords: Default::default(),
         files: Default::default(),
+        shared_address: None,
         cluster: ClusterStatus {
             cluster: "c".into(),
             node: 1,
             level: 5,
             supported: 5,
+            copies: 3,
             peers: vec![peer],
             shards: vec![shard],
             scrub: ScrubProgress::default(),
@@ -60,7 +63,10 @@ fn readings() -> NodeReadings {
         audit: Some(SecurityState::default()),
         incidents: Some(vec![(Level::II, 1)]),
         certificates: vec![("clients", 1_900_000_000)],
-        backups: vec![(ShardId(3), 1_800_000_000_000)],
+        backups: LastCopies {
+            shards: [(ShardId(3), 1_800_000_000_000)].into(),
+            parts: [(BackupPart::Files, 1_800_000_001_000)].into(),
+        },
         files: Some(ClusterFiles { files: 20, lacking: 8, known: true, silent: Vec::new() }),
         leaving: vec![(2, 11)],
         questions: 4,
@@ -90,6 +96,7 @@ fn each_value_is_in_its_unit() {
         "campanile_incidents{level=\"II\"} 1",
         "campanile_certificate_end_timestamp_seconds{certificate=\"clients\"} 1900000000",
         "campanile_backup_timestamp_seconds{shard=\"3\"} 1800000000.0",
+        "campanile_backup_part_timestamp_seconds{part=\"files\"} 1800000001.0",
     ] {
         assert!(open.lines().any(|one| one == line), "{line}\n{open}");
     }

@@ -2,14 +2,14 @@
 
 use std::sync::Arc;
 
-use chat::command::{Command, UserCommand};
+use chat::command::UserCommand;
 use chat::erasure::ErasureStep;
 use chat::errors::ErrorCode;
 use chat::ids::ShardId;
 use chat::ledger::Subject;
 use chat::privacy::{Right, RightCommand};
 use chat::state::{containment, query};
-use cluster::outcome::{code_of, propose};
+use cluster::outcome::{code_of, propose_for};
 use cluster::{Cluster, ShardView};
 use serde::{Deserialize, Serialize};
 use storage::StorageError;
@@ -93,8 +93,7 @@ impl ErasureService {
     }
 
     async fn change(&self, identity: &Identity, command: UserCommand) -> Result<bool, ErrorCode> {
-        let Identity { app, user } = identity.clone();
-        propose(&self.cluster, self.cluster.home_shard(&app, &user), Command::User { app, user, command }).await
+        propose_for(&self.cluster, &identity.app, &identity.user, command).await
     }
 
     /// Requests the erasure of a user, on behalf of a caller who has the right to do so.

@@ -1,0 +1,108 @@
+//! `/mail/CODE`: the page that ends mails about missed messages. Mail programs send the same request when their own
+//! button is pressed (RFC 8058), so it needs neither a login nor a page of ours.
+
+use std::sync::Arc;
+
+use actix_web::http::header::{CACHE_CONTROL, ContentType, HeaderName};
+use actix_web::http::{StatusCode, header};
+use actix_web::{HttpRequest, HttpResponse, web};
+use serde::Deserialize;
+
+use crate::clients::services::Services;
+use crate::net::http::get_or_head;
+use crate::people::notify::{UNSUBSCRIBE_PATH, UnsubscribeError};
+
+/// Nothing in the page runs or loads.
+const POLICY: &str = "default-src 'none'; style-src 'unsafe-inline'; form-action 'self'; frame-ancestors 'none'";
+
+#[derive(Deserialize)]
+struct Choice {
+    /// Mails are wanted again.
+    #[serde(default)]
+    again: Option<String>,
+}
+
+pub(super) fn routes(services: &Arc<Services>) -> impl FnOnce(&mut web::ServiceConfig) + use<> {
+    let services = services.clone();
+    move |config| {
+        let asking = services.clone();
+        let ask = move |request: HttpRequest, code: web::Path<String>| {
+            let is_known = asking.notifier.is_mail_link(&code);
+            async move { if is_known { page(&request, Step::Ask) } else { page(&request, Step::Unknown) } }
+        };
+        let change = move |request: HttpRequest, code: web::Path<String>, choice: Option<web::Form<Choice>>| {
+            let services = services.clone();
+            async move {
+                let on = choice.is_some_and(|choice| choice.again.is_some());
+                match services.notifier.switch_away_mail(&code, on).await {
+                    Ok(()) => page(&request, if on { Step::On } else { Step::Off }),
+                    Err(UnsubscribeError::UnknownLink) => page(&request, Step::Unknown),
+                    Err(UnsubscribeError::Unavailable) => page(&request, Step::Later),
+                }
+            }
+        };
+        let resource = web::resource(format!("{UNSUBSCRIBE_PATH}/{{code}}"));
+        config.service(resource.route(get_or_head().to(ask)).route(web::post().to(change)));
+    }
+}
+
+/// What the page says.
+#[derive(Clone, Copy)]
+enum Step {
+    Ask,
+    Off,
+    On,
+    Unknown,
+    Later,
+}
+
+/// The language is that of the browser.
+fn page(request: &HttpRequest, step: Step) -> HttpResponse {
+    let language = request.headers().get(header::ACCEPT_LANGUAGE).and_then(|language| language.to_str().ok());
+    let is_chinese = language.is_some_and(|language| language.trim_start().to_ascii_lowercase().starts_with("zh"));
+    let [title, text, button] = match (step, is_chinese) {
+        (Step::Ask, false) => ["Mail about missed messages", "Do you want no more of these mails?", "No more mails"],
+        (Step::Off, false) => ["No more mails", "You get no more mails about missed messages.", "Send them again"],
+        (Step::On, false) => ["Mail about missed messages", "You get these mails again.", "No more mails"],
+        (Step::Unknown, false) => ["Unknown link", "This link is not complete. Copy it from the mail again.", ""],
+        (Step::Later, false) => ["Not done", "This does not work at the moment.", "Try again"],
+        (Step::Ask, true) => ["未读消息邮件", "不想再收到此类邮件?", "不再接收"],
+        (Step::Off, true) => ["不再接收", "您不会再收到未读消息邮件。", "重新接收"],
+        (Step::On, true) => ["未读消息邮件", "您会重新收到此类邮件。", "不再接收"],
+        (Step::Unknown, true) => ["链接无效", "链接不完整,请从邮件中重新复制。", ""],
+        (Step::Later, true) => ["未完成", "暂时无法处理。", "重试"],
+    };
+    let status = match step {
+        Step::Ask | Step::Off | Step::On => StatusCode::OK,
+        Step::Unknown => StatusCode::NOT_FOUND,
+        Step::Later => StatusCode::SERVICE_UNAVAILABLE,
+    };
+    let again = if matches!(step, Step::Off) { r#"<input type="hidden" name="again" value="yes">"# } else { "" };
+    let form = match button {
+        "" => String::new(),
+        button => format!(r#"<form method="post">{again}<button>{button}</button></form>"#),
+    };
+    let language = if is_chinese { "zh" } else { "en" };
+    let html = format!(
+        r#"<!doctype html>
+<html lang="{language}">
+<meta charset="utf-8">
+<meta name="viewport" content="width=device-width">
+<title>{title}</title>
+<style>
+:root {{ color-scheme: light dark; font: 1rem/1.5 system-ui, sans-serif }}
+body {{ max-width: 30rem; margin: 15vh auto; padding: 0 1rem }}
+button {{ font: inherit; padding: .5rem 1rem }}
+</style>
+<h1>{title}</h1>
+<p>{text}</p>
+{form}
+"#
+    );
+    HttpResponse::build(status)
+        .content_type(ContentType::html())
+        .insert_header((CACHE_CONTROL, "no-store"))
+        .insert_header((HeaderName::from_static("content-security-policy"), POLICY))
+        .insert_header((HeaderName::from_static("referrer-policy"), "no-referrer"))
+        .body(html)
+}
