@@ -249,7 +249,7 @@ fn is_answer(error: &smtp::Error) -> bool {
 
 /// True if the server answered something else than TLS.
 fn is_without_tls(error: &smtp::Error) -> bool {
-    let mut chain = std::iter::successors(Some(error as &dyn Error), |error| error.source());
+    let mut chain = std::iter::successors(Some(error as &dyn Error), |&error| error.source());
     chain.any(|error| {
         let error = match error.downcast_ref::<io::Error>().and_then(io::Error::get_ref) {
             Some(inner) => inner.downcast_ref::<rustls::Error>(),
