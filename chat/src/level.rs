@@ -53,6 +53,9 @@ pub const ACCOUNT_EVENTS: u16 = 6;
 /// From this level on, a node without the authority's key has another node sign its certificate.
 pub const SIGNED_BY_OTHERS: u16 = 6;
 
+/// From this level on, nodes with the same public name share the proof for its authority, and its certificate.
+pub const SHARED_ACME: u16 = 6;
+
 /// From this level on, nodes tell each other and their clients that the disks are full. Before, that is an overload.
 pub const STORAGE_FULL: u16 = 6;
 

@@ -5,8 +5,10 @@ use std::ops::Range;
 use anyhow::{Result, ensure};
 use chat::ids::{NodeId, peer_name};
 use chat::wire::Target;
-use cluster::CertificateFacts;
+use node::tls::CertificateFiles;
 use rcgen::{CertificateParams, DnType, Issuer, KeyPair};
+use rustls::pki_types::CertificateDer;
+use rustls::pki_types::pem::PemObject;
 use serde_json::Value;
 use tests::cli::{done, refused};
 use tests::http::HttpBackend;
@@ -45,8 +47,12 @@ async fn a_node_takes_another_certificate_without_a_restart_and_keeps_the_old_on
     stage.equal_digests().await?;
     let shown = HttpBackend::new(&stage.cluster.client_url(2)?, stage.cluster.ca_pem(), "")?;
     until("another node has signed one that Apple's devices take", async || {
-        let facts = CertificateFacts::read(&shown.certificate().await?.0.into());
-        Ok(facts.is_some_and(|facts| facts.ends_s - facts.since_s < 825 * 24 * 3_600))
+        let config = stage.cluster.config(2)?;
+        let Ok(files) = CertificateFiles::open(&config.peer.certificate, &config.peer.private_key) else {
+            return Ok(false);
+        };
+        let is_short = files.live().facts().is_some_and(|facts| facts.ends_s - facts.since_s < 825 * 24 * 3_600);
+        Ok(is_short && shown.certificate().await?.0 == *CertificateDer::from_pem_file(&config.peer.certificate)?)
     })
     .await?;
 

@@ -38,4 +38,4 @@ pub use messaging::{delivery, directory, drain, files, filters, history, presenc
 pub use net::connection;
 pub use operators::{admin, compaction, disk_space, nodes, outbound};
 pub use people::{actions, containment, html, notify, privacy, search, vault};
-pub use run::{exit, init, local, start};
+pub use run::{acme, exit, init, local, start};

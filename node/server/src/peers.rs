@@ -32,10 +32,12 @@ pub(crate) enum Topic {
     Feeds,
     /// Only for clusters at feature level 6.
     Search,
+    /// Only for clusters at feature level 6.
+    Acme,
 }
 
 impl Topic {
-    const COUNT: usize = Self::Search as usize + 1;
+    const COUNT: usize = Self::Acme as usize + 1;
 
     /// Encodes a message for other nodes.
     pub(crate) fn encode(self, message: &impl Serialize) -> Bytes {

@@ -90,8 +90,8 @@ fn settings_left(settings: &RestoredSettings, restored: &RestoredCluster) -> Vec
         };
         let commands: Vec<_> = (1..=restored.created.addresses.len() as u64).map(append).collect();
         left.push(format!(
-            "notices, syslog and the S3 store are off for the same reason. Once the old cluster is gone, append their settings \
-             and restart:\n{}",
+            "notices, syslog, ACME and the S3 store are off for the same reason. Once the old cluster is gone, append their \
+             settings and restart:\n{}",
             commands.join("\n")
         ));
     }

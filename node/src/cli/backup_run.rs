@@ -136,8 +136,8 @@ fn failure(error: &NightlyError, args: &RunArgs) -> CommandFailure {
     }
 }
 
-fn is_disk_full(error: &dyn Error) -> bool {
-    let mut causes = std::iter::successors(Some(error), |error| error.source());
+fn is_disk_full(error: &(dyn Error + 'static)) -> bool {
+    let mut causes = std::iter::successors(Some(error), |&error| error.source());
     causes.any(|cause| {
         let kind = cause.downcast_ref::<io::Error>().map(io::Error::kind);
         matches!(kind, Some(io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded))

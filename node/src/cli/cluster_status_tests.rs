@@ -21,7 +21,7 @@ fn node(id: NodeId, applied: u64) -> NodeAnswer {
         supports: Some(2),
         refused: (!connected).then(|| "it speaks another version".to_owned()),
     });
-    let shard = |shard, leader| ShardStatus {
+    let shard = |shard, leader: Option<u64>| ShardStatus {
         shard: ShardId(shard),
         takes_writes: leader.is_some(),
         held: true,

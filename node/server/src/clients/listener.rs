@@ -25,7 +25,7 @@ use anyhow::Context;
 use chat::errors::ErrorCode;
 use chat::limits;
 use chat::wire::{PATH, WireError};
-use cluster::LiveCertificate;
+use rustls::ServerConfig;
 use security::record::Tls;
 use tokio::net::TcpStream;
 
@@ -41,7 +41,6 @@ use crate::messaging::rates::RateLimits;
 use crate::net::connection::AcceptedStream;
 use crate::net::http::{AddressLimits, limit_requests, read_dot_names};
 use crate::refusal_log;
-use crate::tls;
 use cors::Origins;
 
 /// Time limits for a request, and for closing the connection.
@@ -64,7 +63,7 @@ pub(crate) fn serve_clients(
     config: &NodeConfig,
     workers: usize,
     services: Arc<Services>,
-    certificate: Arc<LiveCertificate>,
+    tls: ServerConfig,
     worker: impl Fn() -> WorkerContext + Clone + Send + 'static,
 ) -> anyhow::Result<Server> {
     let page = ChatPage::new(config);
@@ -141,8 +140,6 @@ pub(crate) fn serve_clients(
         .disable_signals()
         .shutdown_timeout(1);
     let bound = if config.client.tls {
-        let mut tls = tls::server_config(certificate);
-        tls.alpn_protocols = vec![b"http/1.1".to_vec()];
         server.bind("clients", listen, move || {
             accepted()
                 .and_then(fn_service(AcceptedStream::require_tls).map_err(drop))

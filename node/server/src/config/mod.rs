@@ -3,6 +3,7 @@
 //! `campanile config default` prints the manual: `golden/default.toml`. Unknown keys are refused, with the most similar
 //! key as a suggestion. All problems are reported at once, and secrets are only named by their files.
 
+mod acme;
 mod bucket;
 mod document;
 pub(crate) mod edit;
@@ -30,6 +31,7 @@ use storage::vault::{Vault, VaultContents};
 
 pub use ::security::syslog::SyslogSection;
 use ::security::text_files::read_text;
+pub use acme::AcmeSection;
 pub use bucket::BucketSection;
 pub(crate) use notify::host_in_url;
 pub use notify::{AppRecipients, MailEncryption, MailSection, NotifySection, Recipients};
@@ -55,6 +57,8 @@ pub struct NodeConfig {
     pub node: NodeSection,
     pub cluster: ClusterSection,
     pub client: ListenerSection,
+    /// `None` if the node asks no public authority for a certificate.
+    pub acme: Option<AcmeSection>,
     pub peer: PeerSection,
     pub admin: AdminSection,
     pub storage: StorageSection,

@@ -21,6 +21,8 @@ pub(super) fn apply(mut config: NodeConfig, base: &Path, report: &mut Report<'_>
         config.node.name = format!("node-{}", config.node.id);
     }
     config.bucket = config.bucket.filter(|bucket| !bucket.name.is_empty());
+    config.acme = config.acme.filter(|acme| !acme.name.is_empty());
+    config.acme.iter().for_each(|acme| acme.check(config.client.tls, report));
     check_cluster(&config, report);
     check_listeners(&config, report);
     check_storage(&config, report);

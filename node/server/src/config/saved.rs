@@ -29,7 +29,7 @@ const OWN: [&str; 11] = [
     "apps",
 ];
 /// Sections that reach people and systems outside the cluster.
-const OUTSIDE: [&str; 3] = ["bucket", "notify", "security.syslog"];
+const OUTSIDE: [&str; 4] = ["acme", "bucket", "notify", "security.syslog"];
 /// Keys that name files, besides those in [`OWN`].
 const FILES: [&str; 15] = [
     "client.certificate",

@@ -113,6 +113,10 @@ fn settings_attempts<'a>(config: &'a NodeConfig, outbound: &Outbound) -> Vec<Att
         let purpose = "incident notices".to_owned();
         attempts.push(server_attempt(notices.clone(), purpose, url.clone(), "[notify]".to_owned()));
     }
+    if let Some(acme) = &config.acme {
+        let purpose = format!("certificate for {}", acme.name);
+        attempts.push(server_attempt(notices, purpose, acme.directory.clone(), "[acme]".to_owned()));
+    }
     if let Some(bucket) = &config.bucket {
         let service = if bucket.endpoint.is_empty() { "AWS" } else { host_in_url(&bucket.endpoint) };
         let proxy = outbound.proxy().clone();

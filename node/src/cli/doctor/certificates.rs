@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use chat::ids::peer_name;
 use cluster::CertificateFacts;
+use node::acme::AcmeFiles;
 use node::config::NodeConfig;
 use node::tls::{CertificateFiles, LONGEST_DAYS};
 use rustls::client::WebPkiServerVerifier;
@@ -62,7 +63,11 @@ pub(super) fn judge(config: &NodeConfig, now_ms: i64, renew: &str) -> Vec<Findin
     findings.extend(
         facts.and_then(|facts| judge_length(&facts, next)).map(|found| found.about(about(&client.certificate))),
     );
-    if ends_ms > now_ms {
+    if let Some(acme) = &config.acme {
+        let files = AcmeFiles::new(&config.node.data_dir, acme);
+        let facts = chain(&files.certificate()).first().and_then(CertificateFacts::read);
+        findings.push(judge_public(&acme.name, facts.as_ref(), files.last_failure(), now_ms));
+    } else if ends_ms > now_ms {
         let host = client_host(config);
         let public_authorities = chain(&config.notify.ca);
         let judged = [&cluster_authorities, &public_authorities]
@@ -86,6 +91,25 @@ fn judge_end(ends_ms: i64, now_ms: i64, next: &str) -> Finding {
         days if days < WARNING_DAYS * DAY_MS => Finding::warning(CHECK, format!("ends in {by}, on {date}"), next),
         _ => Finding::ok(CHECK, format!("ends on {date}")),
     }
+}
+
+/// The node renews the certificate of a public authority by itself, so only a failed attempt needs the operator.
+fn judge_public(name: &str, facts: Option<&CertificateFacts>, failure: Option<String>, now_ms: i64) -> Finding {
+    let next = "let port 443 of the name in [acme] lead to the clients' port, then restart the node: it tries at once";
+    let ends_ms = facts.map(|facts| facts.ends_s.saturating_mul(1_000)).filter(|ends_ms| *ends_ms > now_ms);
+    let finding = match (ends_ms.map(|ends_ms| day(ends_ms.unsigned_abs())), &failure) {
+        (Some(date), None) => {
+            Finding::ok(CHECK, format!("the public certificate ends on {date}, and is renewed before"))
+        }
+        (Some(date), Some(_)) => {
+            Finding::warning(CHECK, format!("the public certificate ends on {date}, and its renewal fails"), next)
+        }
+        (None, Some(_)) => Finding::problem(CHECK, "the node gets no public certificate", next),
+        (None, None) => {
+            Finding::warning(CHECK, "the node has no public certificate yet", "start the node, and give it a minute")
+        }
+    };
+    finding.about(failure.map_or_else(|| name.to_owned(), |failure| format!("{name}: {failure}")))
 }
 
 /// Browsers ask nobody who signed the cluster's authority, but they look at its end.
@@ -154,7 +178,7 @@ fn trust(judged: [Option<Result<(), Error>>; 2], file: &Path, host: &str, renew:
     }
     let about = format!("{}, for {host}", file.display());
     if other_host(&own) || other_host(&public) {
-        // The cluster's authority signs addresses, not names.
+        // A name is usually a proxy's, which has its own certificate.
         let renew = renew.filter(|_| host.parse::<IpAddr>().is_ok());
         let Some(renew) = renew else {
             let found = "it is for another host: clients refuse it, unless a proxy has its own certificate";

@@ -11,7 +11,7 @@ use crate::config::{HostPattern, NamedServer, NodeConfig};
 /// Whose server is called. Each has its own connections, so that no call uses one that another could not open.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum CallPurpose {
-    /// Notices to recipients in the node's configuration.
+    /// Servers in the node's configuration: recipients of notices, and the authority of `[acme]`.
     Notices,
     /// Servers that the staff of an app names: webhooks, hooks of filters, push services with the app's credentials.
     Apps,

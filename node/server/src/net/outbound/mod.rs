@@ -18,7 +18,7 @@ use bytes::{Bytes, BytesMut};
 use chat::limits;
 use http_body_util::{BodyExt, Full};
 use hyper::body::Incoming;
-use hyper::{Method, Request};
+use hyper::{Method, Request, Response};
 use hyper_util::client::legacy::Client;
 use hyper_util::rt::{TokioExecutor, TokioTimer};
 use reqwest::header::{ACCEPT, HeaderMap, HeaderValue, RETRY_AFTER};
@@ -179,6 +179,18 @@ impl Outbound {
         headers: HeaderMap,
         body: Bytes,
     ) -> Result<CallResponse, CallFailure> {
+        let (head, body) = self.exchange(method, url, headers, body).await?.into_parts();
+        Ok(CallResponse { status: head.status, retry_after: retry_after(&head.headers), body })
+    }
+
+    /// Makes a call, and returns the response with all its headers and the beginning of its body.
+    pub(crate) async fn exchange(
+        &self,
+        method: Method,
+        url: &str,
+        headers: HeaderMap,
+        body: Bytes,
+    ) -> Result<Response<Bytes>, CallFailure> {
         let to = host_in_url(url);
         let parsed = parse(url).map_err(|why| CallFailure::permanent(format!("{to}: {why}")))?;
         let request = Request::builder().method(method).uri(parsed.as_str()).body(Full::new(body));
@@ -186,12 +198,9 @@ impl Outbound {
         *request.headers_mut() = headers;
         request.headers_mut().entry(ACCEPT).or_insert(HeaderValue::from_static("*/*"));
         let answered = timeout(TIMEOUT, async {
-            let response = self.client.request(request).await?;
-            let status = response.status();
-            let retry_after = retry_after(response.headers());
+            let (head, body) = self.client.request(request).await?.into_parts();
             // A connection can be reused if the response was read to its end.
-            let body = read_body(response.into_body()).await.unwrap_or_default();
-            Ok(CallResponse { status, retry_after, body })
+            Ok(Response::from_parts(head, read_body(body).await.unwrap_or_default()))
         });
         let answered = answered.await.map_err(|_| CallFailure::retryable(format!("{to} did not respond in time")))?;
         answered.map_err(|error: hyper_util::client::legacy::Error| call_failure(to, &error))

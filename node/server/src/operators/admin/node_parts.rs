@@ -31,6 +31,7 @@ use crate::operators::compaction::CompactionWatch;
 use crate::operators::disk_space::DiskSpaceWatch;
 use crate::people::notify::Notifier;
 use crate::people::privacy::ClaimsService;
+use crate::tls::PublicCertificate;
 
 /// Handlers call the parts directly, or the methods here, which need several parts.
 pub struct NodeParts {
@@ -51,6 +52,8 @@ pub struct NodeParts {
     pub(crate) metrics: Arc<ClientMetrics>,
     /// The certificates, with the listeners that use them.
     pub certificates: [(&'static str, Arc<LiveCertificate>); 2],
+    /// `None` without `[acme] name`.
+    pub public_certificate: Option<Arc<PublicCertificate>>,
     /// The cluster's own authority, which signs the nodes' certificates.
     pub authorities: Arc<LiveAuthorities>,
     /// True once the listener for clients is open.
@@ -126,6 +129,9 @@ impl NodeParts {
         // This reads the storage, which must not block this thread.
         let incidents = tokio::task::spawn_blocking(move || metrics::open_incidents(&cluster)).await;
         let ends = self.certificates.iter().filter_map(|(name, live)| Some((*name, live.ends_s()?)));
+        // A certificate that is missing counts as one that has ended, so that the same alert reports it.
+        let public = self.public_certificate.as_ref().map(|public| public.facts().map_or(0, |facts| facts.ends_s));
+        let ends = ends.chain(public.map(|ends_s| ("acme", ends_s)));
         let ends = ends.chain(self.authorities.ends_s().map(|ends_s| ("authority", ends_s)));
         let status = self.status();
         let files = Some(self.files.cluster_counts().await);

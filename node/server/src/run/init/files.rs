@@ -91,7 +91,7 @@ pub(super) fn rename(from: &Path, to: &Path) -> Result<(), InitWriteError> {
 }
 
 /// Replaces a file: it has either the new content or the old one.
-pub(super) fn replace(
+pub(crate) fn replace(
     path: &Path,
     write: impl FnOnce(&Path) -> Result<(), InitWriteError>,
 ) -> Result<(), InitWriteError> {

@@ -34,6 +34,7 @@ use files::{private_dir, public_file};
 use settings::InitSettings;
 
 pub use files::InitWriteError;
+pub(crate) use files::replace;
 pub use files::{hand_over, private_file};
 pub use layout::{Addresses, ClusterLayout, MAIN_APP};
 pub use renew::{RenewError, renew, renew_for, renew_running};

@@ -64,6 +64,7 @@ impl NodeListeners {
                 ("clients", replicas.client_certificate.clone()),
                 ("nodes", replicas.peer_certificate.clone()),
             ],
+            public_certificate: replicas.acme.as_ref().map(|acme| acme.certificate()),
             authorities: replicas.authorities.clone(),
             started: stored.started,
         });
@@ -132,7 +133,12 @@ impl NodeListeners {
         let fan_out = replicas.delivery.clone();
         let history = parts.history.clone();
         let floor = move || WorkerContext::open(&fan_out, history.clone());
-        let server = listener::serve_clients(config, threads(), services, replicas.client_certificate.clone(), floor)?;
+        let mut tls = tls::server_config(replicas.client_certificate.clone());
+        tls.alpn_protocols = vec![b"http/1.1".to_vec()];
+        if let Some(public) = &self.node.public_certificate {
+            public.add_to(&mut tls);
+        }
+        let server = listener::serve_clients(config, threads(), services, tls, floor)?;
         self.clients = Some(spawn(server));
         self.serving.store(true, Ordering::Relaxed);
         Ok(())

@@ -129,6 +129,9 @@ fn start_background_tasks(config: &NodeConfig, RunningNode { replicas, parts, ..
         replicas.authorities.clone(),
         replicas.remote_actions.clone(),
     ));
+    if let Some(acme) = &replicas.acme {
+        tokio::spawn(acme.clone().run());
+    }
     tokio::spawn(nodes::publish_build(cluster.clone(), node));
     tokio::spawn(nodes::publish_facts(cluster.clone(), node, nodes::node_facts(config)));
     tokio::spawn(shard_level::propose_upgrades(cluster.clone()));

@@ -45,6 +45,7 @@ use crate::people::containment::Containments;
 use crate::people::privacy::RecordsService;
 use crate::people::search::UserSearch;
 use crate::people::vault::KeySync;
+use crate::run::acme::AcmeService;
 use crate::started_cluster::StartedCluster;
 use crate::tls::{AuthorityFile, CertificateFiles};
 
@@ -77,6 +78,8 @@ pub(super) struct Replicas {
     pub(super) notified_keys: Mutex<Option<Receiver<NotifiedKey>>>,
     pub(super) forwarding: Arc<RequestForwarding>,
     pub(super) client_certificate: Arc<LiveCertificate>,
+    /// `None` without `[acme] name`.
+    pub(super) acme: Option<Arc<AcmeService>>,
     /// For other nodes and operators, who trust the cluster's own authority.
     pub(super) peer_certificate: Arc<LiveCertificate>,
     /// The cluster's own authority. Two while one takes the place of the other.
@@ -180,6 +183,7 @@ pub(super) async fn start(config: &NodeConfig, stored: &Stored) -> anyhow::Resul
         user_search: user_search.clone(),
     };
     services.register(&mut peers, &started_cluster);
+    let acme = AcmeService::open(config, &outbound, &started_cluster, &mut peers).await;
     renewing::renew_if_ended(config);
     let certificates = Certificates::open(config).context("a certificate cannot be used")?;
     let authorities = certificates.authorities.live();
@@ -219,6 +223,7 @@ pub(super) async fn start(config: &NodeConfig, stored: &Stored) -> anyhow::Resul
         notified_keys: Mutex::new(Some(notified_keys)),
         forwarding,
         client_certificate,
+        acme,
         peer_certificate,
         authorities,
         health_check,

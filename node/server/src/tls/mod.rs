@@ -1,6 +1,8 @@
 //! TLS of the listeners for clients, browsers and operators, and the certificates of all listeners, which are reloaded
 //! while the node runs. Peers have their own handshake, in `cluster`.
 
+mod public;
+
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
@@ -14,6 +16,7 @@ use security::text_files::read_pem;
 use security::watch::signals::CertificateFault;
 
 use crate::clock::unix_ms;
+pub use public::PublicCertificate;
 
 /// Interval of the check for changed files.
 const CHECK_INTERVAL: Duration = Duration::from_secs(5);

@@ -1,0 +1,54 @@
+//! Decides whether a node orders a certificate, and when it tries again.
+
+use std::time::Duration;
+
+use cluster::CertificateFacts;
+
+/// The longest pause between two attempts, and the interval of the checks while all is well.
+pub(super) const LONGEST_PAUSE: Duration = Duration::from_secs(3_600);
+/// Let's Encrypt allows five failed checks of a name in an hour: these pauses make four.
+const FIRST_PAUSE: Duration = Duration::from_secs(60);
+const PAUSE_GROWTH: u32 = 4;
+/// A node waits this long for one with a lower number. That one may be unable to reach the authority.
+const PATIENCE: Duration = Duration::from_secs(1_800);
+
+/// True if there is no certificate, or the last third of its lifetime has begun.
+pub(super) fn is_due(facts: Option<&CertificateFacts>, now_s: i64) -> bool {
+    facts.is_none_or(|facts| facts.ends_s - now_s < (facts.ends_s - facts.since_s) / 3)
+}
+
+/// Of nodes with the same name one orders, and the others take its certificate: authorities limit equal certificates.
+pub(super) fn is_own_turn(has_lower_node: bool, waited: Duration) -> bool {
+    !has_lower_node || waited >= PATIENCE
+}
+
+/// The pause after so many failed attempts in a row, from 1.
+pub(super) fn pause_after(failures: u32) -> Duration {
+    FIRST_PAUSE.saturating_mul(PAUSE_GROWTH.saturating_pow(failures.saturating_sub(1))).min(LONGEST_PAUSE)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_certificate_is_renewed_in_its_last_third() {
+        let day_s = 86_400;
+        let hosts = Vec::new();
+        let facts =
+            CertificateFacts { since_s: 0, ends_s: 90 * day_s, subject: String::new(), hosts, is_authority: false };
+        assert_eq!([59, 61, 91].map(|day| is_due(Some(&facts), day * day_s)), [false, true, true]);
+        assert!(is_due(None, 0));
+    }
+
+    #[test]
+    fn a_node_orders_itself_if_the_first_one_gets_nothing() {
+        assert!(is_own_turn(false, Duration::ZERO) && !is_own_turn(true, Duration::from_secs(600)));
+        assert!(is_own_turn(true, PATIENCE));
+    }
+
+    #[test]
+    fn failed_attempts_stay_below_the_limit_of_the_authority() {
+        assert_eq!([1, 2, 3, 4, 99].map(|failures| pause_after(failures).as_secs() / 60), [1, 4, 16, 60, 60]);
+    }
+}

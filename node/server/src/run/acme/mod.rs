@@ -1,0 +1,239 @@
+//! Gets the certificate for `[acme] name` from a public authority, and renews it.
+//!
+//! The authority checks the name by a handshake with the clients' port, which may reach any node of that name. So the
+//! node that orders sends its proof to all others first. They fetch the certificate from it afterwards.
+
+mod core;
+mod order;
+mod store;
+
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use anyhow::ensure;
+use chat::ids::NodeId;
+use chat::{level, limits};
+use cluster::pending_calls::Questions;
+use futures_util::future::join_all;
+use serde::{Deserialize, Serialize};
+use zeroize::Zeroizing;
+
+use crate::clock::unix_ms;
+use crate::config::{AcmeSection, NodeConfig};
+use crate::net::outbound::{CallPurpose, Outbound};
+use crate::peers::{PeerMessages, Topic};
+use crate::started_cluster::StartedCluster;
+use crate::tls::PublicCertificate;
+use order::{ChallengeDigest, OpenOrder, challenge_certificate};
+pub use store::AcmeFiles;
+use store::parse_certificate;
+
+const PEER_TIMEOUT: Duration = Duration::from_millis(limits::PEER_TIMEOUT_MS);
+/// Interval at which a node asks for the certificate that another one orders.
+const FETCH_INTERVAL: Duration = Duration::from_secs(2);
+
+/// A message between nodes. The order of variants is the format: new ones go last.
+#[derive(Serialize, Deserialize)]
+enum AcmeMessage {
+    /// Asks for the certificate of a name. With a digest, the receiver presents that proof to the authority from now on.
+    Request {
+        number: u64,
+        name: String,
+        directory: String,
+        challenge: Option<ChallengeDigest>,
+    },
+    Response {
+        number: u64,
+        response: PeerCertificate,
+    },
+}
+
+#[derive(Serialize, Deserialize)]
+enum PeerCertificate {
+    /// The node has another name, another authority or none.
+    OtherName,
+    Missing,
+    /// The key and the chain, PEM.
+    Stored(Zeroizing<String>),
+}
+
+/// The end of a check of the certificate.
+enum Progress {
+    Valid,
+    /// Another node orders it.
+    Waiting,
+}
+
+pub(crate) struct AcmeService {
+    settings: AcmeSection,
+    files: AcmeFiles,
+    certificate: Arc<PublicCertificate>,
+    outbound: Outbound,
+    cluster: StartedCluster,
+    pending_calls: Questions<PeerCertificate>,
+}
+
+impl AcmeService {
+    /// `None` if the node has no `[acme] name`. It still answers other nodes then.
+    pub(crate) async fn open(
+        config: &NodeConfig,
+        outbound: &Outbound,
+        cluster: &StartedCluster,
+        peers: &mut PeerMessages,
+    ) -> Option<Arc<Self>> {
+        let service = config.acme.clone().map(|settings| Self {
+            files: AcmeFiles::new(&config.node.data_dir, &settings),
+            certificate: PublicCertificate::new(settings.name.clone()),
+            settings,
+            outbound: outbound.for_purpose(CallPurpose::Notices),
+            cluster: cluster.clone(),
+            pending_calls: Questions::default(),
+        });
+        let service = service.map(Arc::new);
+        let receiver = service.clone();
+        let cluster = cluster.clone();
+        peers.on(Topic::Acme, move |from, message| on_message(receiver.clone(), cluster.clone(), from, message));
+        let service = service?;
+        let stored = service.files.read(service.files.certificate()).await;
+        // A file that cannot be used is replaced by the next order.
+        if let Some(certificate) = stored.and_then(|pem| parse_certificate(&pem).ok()) {
+            service.certificate.set(certificate);
+        }
+        Some(service)
+    }
+
+    pub(crate) fn certificate(&self) -> Arc<PublicCertificate> {
+        self.certificate.clone()
+    }
+
+    /// Keeps the certificate valid as long as the node runs. The clients' port must be open.
+    pub(crate) async fn run(self: Arc<Self>) {
+        let mut failures = 0;
+        let mut waiting_since = None;
+        loop {
+            let waited = waiting_since.map_or(Duration::ZERO, |since: Instant| since.elapsed());
+            let pause = match Box::pin(self.check(waited)).await {
+                Ok(Progress::Valid) => {
+                    failures = 0;
+                    waiting_since = None;
+                    core::LONGEST_PAUSE
+                }
+                Ok(Progress::Waiting) => {
+                    waiting_since.get_or_insert_with(Instant::now);
+                    FETCH_INTERVAL
+                }
+                Err(error) => {
+                    failures += 1;
+                    let pause = core::pause_after(failures);
+                    self.report(&format!("{error:#}"), pause).await;
+                    pause
+                }
+            };
+            tokio::time::sleep(pause).await;
+        }
+    }
+
+    async fn report(&self, error: &str, pause: Duration) {
+        let name = &self.settings.name;
+        let retry_s = pause.as_secs();
+        tracing::warn!(event = "acme_failed", name, error, retry_s, "cannot get the public certificate, will retry");
+        // Only `campanile doctor` reads it, and the log has the reason, too.
+        drop(self.files.write(self.files.failure(), error).await);
+    }
+
+    async fn check(&self, waited: Duration) -> anyhow::Result<Progress> {
+        let now_s = i64::try_from(unix_ms() / 1_000).unwrap_or(i64::MAX);
+        if !core::is_due(self.certificate.facts().as_ref(), now_s) {
+            return Ok(Progress::Valid);
+        }
+        let own = self.cluster.get().map_or(0, |cluster| cluster.node());
+        let mut has_lower_node = false;
+        for (node, response) in self.ask_peers(None).await {
+            has_lower_node |= node < own && !matches!(response, PeerCertificate::OtherName);
+            let PeerCertificate::Stored(pem) = response else { continue };
+            let facts = parse_certificate(&pem).ok().and_then(|certificate| certificate.facts());
+            if !core::is_due(facts.as_ref(), now_s) {
+                self.install(&pem).await?;
+                return Ok(Progress::Valid);
+            }
+        }
+        if !core::is_own_turn(has_lower_node, waited) {
+            return Ok(Progress::Waiting);
+        }
+        let mut order = OpenOrder::open(&self.settings, &self.files, &self.outbound).await?;
+        if let Some(digest) = order.challenge().await? {
+            self.present(&digest)?;
+            self.ask_peers(Some(digest)).await;
+            order.start_check().await?;
+        }
+        self.install(&order.finish().await?).await?;
+        Ok(Progress::Valid)
+    }
+
+    fn present(&self, digest: &ChallengeDigest) -> anyhow::Result<()> {
+        self.certificate.set_challenge(challenge_certificate(&self.settings.name, digest)?);
+        Ok(())
+    }
+
+    async fn install(&self, pem: &str) -> anyhow::Result<()> {
+        let certificate = parse_certificate(pem)?;
+        let name = &self.settings.name;
+        let is_for_name = certificate.facts().is_some_and(|facts| facts.hosts.contains(name));
+        ensure!(is_for_name, "the new certificate is not for {name}");
+        // It is used even if it cannot be stored, or each attempt would order another one.
+        self.certificate.set(certificate);
+        tracing::info!(event = "acme_certificate", name, "the node has a new public certificate");
+        self.files.write(self.files.certificate(), pem).await?;
+        self.files.write(self.files.failure(), "").await
+    }
+
+    /// The responses of the other nodes that are reached and answer in time.
+    async fn ask_peers(&self, challenge: Option<ChallengeDigest>) -> Vec<(NodeId, PeerCertificate)> {
+        let Some(cluster) = self.cluster.get().filter(|cluster| cluster.level() >= level::SHARED_ACME) else {
+            return Vec::new();
+        };
+        let ask = async |node| {
+            let AcmeSection { name, directory, .. } = self.settings.clone();
+            let request = |number| Topic::Acme.encode(&AcmeMessage::Request { number, name, directory, challenge });
+            let send = |number| cluster.send_message(node, request(number));
+            Some((node, self.pending_calls.ask(node, PEER_TIMEOUT, send).await.ok()?))
+        };
+        let mut calls = Vec::new();
+        for (node, is_reached) in cluster.reached() {
+            if is_reached && node != cluster.node() {
+                calls.push(ask(node));
+            }
+        }
+        join_all(calls).await.into_iter().flatten().collect()
+    }
+
+    async fn respond(&self, challenge: Option<ChallengeDigest>) -> PeerCertificate {
+        if let Some(Err(error)) = challenge.map(|digest| self.present(&digest)) {
+            tracing::warn!(%error, "cannot present another node's proof to the authority");
+        }
+        self.files.read(self.files.certificate()).await.map_or(PeerCertificate::Missing, PeerCertificate::Stored)
+    }
+}
+
+fn on_message(service: Option<Arc<AcmeService>>, cluster: StartedCluster, from: NodeId, message: AcmeMessage) {
+    match message {
+        AcmeMessage::Request { number, name, directory, challenge } => {
+            let service = service.filter(|own| own.settings.name == name && own.settings.directory == directory);
+            tokio::spawn(async move {
+                let response = match service {
+                    Some(service) => service.respond(challenge).await,
+                    None => PeerCertificate::OtherName,
+                };
+                if let Some(cluster) = cluster.get() {
+                    // If the connection is gone, the caller's own timeout ends the call.
+                    let _ = cluster.send_message(from, Topic::Acme.encode(&AcmeMessage::Response { number, response }));
+                }
+            });
+        }
+        AcmeMessage::Response { number, response } => {
+            if let Some(service) = service {
+                service.pending_calls.answered(from, number, response);
+            }
+        }
+    }
+}
