@@ -8,6 +8,7 @@ pub mod developer;
 pub mod figures;
 pub mod files;
 pub mod http;
+pub mod machine;
 pub mod outside;
 pub mod person;
 pub mod places;

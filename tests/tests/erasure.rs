@@ -369,6 +369,7 @@ async fn nothing_of_an_erased_person_is_legible_anywhere_and_everything_else_is(
 async fn an_account_can_be_kept_in_time_and_a_court_keeps_data_but_lets_nobody_in() -> Result<()> {
     let stage = TestStage::start(3, 4).await?;
     let backend = HttpBackend::of(&stage, 1).await?;
+    let cursor = backend.done("GET", "/v1/events", None).await?["cursor"].as_str().context("a cursor")?.to_owned();
     let (wren, _events) = stage.connect("wren", &[3]).await?;
     let (bob, _bobs) = stage.connect("bob", &[2]).await?;
     wren.set_profile(Profile { name: "Wren".to_owned(), ..Profile::default() }).await?;
@@ -410,6 +411,19 @@ async fn an_account_can_be_kept_in_time_and_a_court_keeps_data_but_lets_nobody_i
     ensure!(login(&stage, "wren", 3).await? == erasing);
     done(&["security", "unblock", "--config", &config, "--user", "wren", "--how", "kept"]).await?;
     until("it is done", async || Ok(user_command("erased", &[]).await?["stage"] == "erased")).await?;
+    // The app's backend learns that it has to delete its own data.
+    backend.done("POST", "/v1/users/bob/deactivate", None).await?;
+    backend.done("POST", "/v1/users/bob/activate", None).await?;
+    until("the backend has the events of both accounts", async || {
+        let page = backend.done("GET", &format!("/v1/events?after={cursor}&types=user.*"), None).await?;
+        let events = page["events"].as_array().context("events")?;
+        let of = |name: &str| -> Vec<&Value> {
+            events.iter().filter(|event| event["data"]["user"] == name).map(|event| &event["type"]).collect()
+        };
+        Ok(of("wren").last().is_some_and(|last| *last == "user.erased")
+            && of("bob") == ["user.deactivated", "user.activated"])
+    })
+    .await?;
     refused(&["user", "keep", "--config", &config, "wren"], 5, "cannot be cancelled").await?;
     refused(&["user", "erase", "--config", &config, "wren", "--yes"], 5, "was erased").await
 }

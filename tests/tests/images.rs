@@ -14,8 +14,10 @@ use node::auth::signer::TokenSigner;
 use node::local::{LocalCluster, find_binary};
 use serde_json::Value;
 use tempfile::TempDir;
+use tests::developer::repository;
+use tests::machine::manual_block;
 use tests::raw::Raw;
-use tests::{DEADLINE, app, until, user};
+use tests::{DEADLINE, app, sized, until, user};
 
 const IMAGE: &str = "localhost/campanile-test";
 /// The image's user.
@@ -163,6 +165,32 @@ async fn two_people_chat_over_a_node_in_a_container() -> Result<()> {
     assert_eq!(tokio::time::timeout(DEADLINE, heard).await?.as_deref(), Some("hello"));
     node.stopped().await?;
     develop(&containers, &container, &entrypoint[0]).await
+}
+
+/// Two runs of the one command give the same files, and the manual's commands accept their signed list.
+#[test]
+fn a_release_is_made_twice_with_the_same_bytes() -> Result<()> {
+    // Compressing takes most of a minute.
+    if !can_build() || sized(0, 1) == 0 {
+        println!("SKIPPED release: it needs buildah and root, and runs under `just journeys`");
+        return Ok(());
+    }
+    let program = find_binary().context("cargo build -p campanile")?;
+    let dir = tempfile::tempdir()?;
+    let shell = |line: &str| said(Command::new("sh").args(["-ec", line]).current_dir(&dir).output()?);
+    shell("ssh-keygen -q -t ed25519 -N '' -f release.key")?;
+    for to in ["first", "second"] {
+        let containers = Containers::new()?;
+        let mut release = containers.command(&repository().join("node/deploy/release.sh"));
+        said(release.args(["--sign", "release.key", "--to", to]).arg(&program).current_dir(&dir).output()?)?;
+    }
+    shell("diff first/SHA256SUMS second/SHA256SUMS")?;
+    let check = manual_block("internals/release.md", "-Y verify")?;
+    let checked = shell(&format!("cp release.key.pub first; cd first; {check}"))?;
+    ensure!(checked.matches(": OK").count() == 3, "{checked}");
+    let version = shell("tar -xf first/*-linux-*.tar.gz; campanile-*/bin/campanile --version")?;
+    ensure!(version.contains(env!("CARGO_PKG_VERSION")), "{version}");
+    Ok(())
 }
 
 /// A developer runs a node in the container, and connects from outside.

@@ -1,11 +1,13 @@
 //! Everything that is tried on real processes, as one program: nodes are shared code, linked once.
 
+mod acme;
 mod addresses;
 mod alerts;
 mod announcements;
 mod apps;
 mod audit;
 mod audit_proofs;
+mod backend_waits;
 mod backend_week;
 mod backup;
 mod balancers;
@@ -47,6 +49,7 @@ mod isolation;
 mod joining;
 mod keys;
 mod kubernetes;
+mod last_release;
 mod lists;
 mod local_reads;
 mod lock_screens;
@@ -65,7 +68,6 @@ mod one_attack;
 mod operators;
 mod order_system;
 mod own_copy;
-mod packages;
 mod partition;
 mod passwords;
 mod places;
@@ -92,3 +94,4 @@ mod tidy;
 mod upgrade;
 mod webhooks;
 mod websocket;
+mod year;

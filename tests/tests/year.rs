@@ -1,242 +1,313 @@
-//! The Debian package on a machine of its own: systemd in namespaces, on this machine's files as they are, with what it writes
-//! gone at the end. Needs root, systemd and binutils; without them it says that it was skipped.
+//! An operator's year with the Debian package, on four machines, by the commands of the manual. Needs root, systemd and the programs in
+//! [`TOOLS`]; without them it says that it was skipped.
+//!
+//! The year begins with the last release if `CAMPANILE_RELEASED` names a directory with its package, as under `just journeys`.
+
+mod office;
 
 use std::fs::{self, File};
-use std::io::{BufRead, BufReader};
 use std::path::Path;
-use std::process::{Child, Command, Stdio};
+use std::process::Command;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread;
+use std::time::Instant;
 
 use anyhow::{Context, Result, ensure};
-use node::exit::Exit;
 use node::local::find_binary;
 use serde_json::Value;
-use tests::until;
-use uuid::Uuid;
+use tests::developer::repository;
+use tests::figures::figure;
+use tests::machine::{Machine, Network, manual_block, missing, output};
+use tests::{sized, until};
 
-/// What else the machine is made with.
-const TOOLS: &[&str] = &["dpkg-deb", "readelf", "unshare", "nsenter", "setpriv", "ip", "systemctl"];
+use office::{Door, Office, PEOPLE};
 
-/// Lives in mounts and a network of its own, until its standard input ends. `$1` is an empty directory, `$2` the packages'.
-const MACHINE: &str = r#"
-set -e
-cd "$1"
-mkdir files groups
-mount -t tmpfs none files
-mkdir files/written files/work files/whole
-mount -t overlay -o lowerdir=/,upperdir=files/written,workdir=files/work none files/whole
-mount --bind "$2" files/whole/mnt
-mount -t cgroup2 none groups
-group=groups/machine-$$
-mkdir "$group"
-ip link set lo up
-sh -c 'echo $$ >"$1/cgroup.procs"; exec unshare --mount --pid --cgroup --fork --kill-child sh -ec "$2"' - "$group" "$3" </dev/null &
-# Whoever started it says when it has to go, or is gone.
-exec >/dev/null
-read -r _ || true
-exec 2>&1
-kill -9 $!
-wait $! || true
-until find "$group" -depth -type d -exec rmdir {} +; do sleep 0.05; done
-"#;
-
-/// Its first process, which becomes systemd: it changes nothing of the kernel that others run on, too.
-const INIT: &str = r#"
-read -r pid _ </proc/self/stat
-cd files/whole
-mount -t proc none proc
-mount --bind proc/sys proc/sys
-mount -o remount,bind,ro proc/sys
-mount -t sysfs -o ro none sys
-mount -t cgroup2 none sys/fs/cgroup
-for place in run tmp dev; do mount -t tmpfs -o mode=755 none "$place"; done
-chmod 1777 tmp
-for device in null zero full random urandom tty; do
-    touch "dev/$device"
-    mount --bind "/dev/$device" "dev/$device"
-done
-mkdir -p dev/shm dev/pts run/systemd/system
-mount -t devpts -o ptmxmode=666 none dev/pts
-ln -s /proc/self/fd dev/fd
-ln -s pts/ptmx dev/ptmx
-# Images for containers let packages start nothing. An index of manuals takes seconds.
-rm -f usr/sbin/policy-rc.d var/lib/man-db/auto-update
-for unit in sysctl.service modules-load.service remount-fs.service journald-audit.socket; do
-    ln -s /dev/null "run/systemd/system/systemd-$unit"
-done
-mkdir run/old
-pivot_root . run/old
-umount -l /run/old
-echo "$pid"
-exec env -i container=test PATH="$PATH" setpriv \
-    --bounding-set=-sys_module,-sys_rawio,-sys_time,-sys_boot,-syslog,-audit_control,-mac_admin,-mac_override \
-    /lib/systemd/systemd --unit=sysinit.target --show-status=no >/dev/null 2>&1
-"#;
-
-/// Whom the commands of the two talk to, and as whom.
-const AS_APP: &str = "--url wss://127.0.0.1:7411 --ca /var/lib/campanile/cluster/ca.pem \
-                      --app-key /var/lib/campanile/cluster/apps/main.key";
-const STATUS: &str = "systemctl show --property StatusText campanile";
+const TOOLS: &[&str] = &["apt", "readelf", "curl", "openssl", "faketime", "nginx", "haproxy", "caddy"];
+const INSTALL: &str = "operate/install-debian.md";
+const BACKUP: &str = "operate/backup.md";
+const CONFIG: &str = "/etc/campanile/campanile.toml";
+const CLUSTER: &str = "/var/lib/campanile/cluster";
+const NAME: &str = "chat.example.org";
+/// The packages, as the manual calls them.
+const FIRST: &str = "campanile_0.1.0-1_amd64.deb";
+const LATER: &str = "campanile_0.2.0-1_amd64.deb";
+const INSTALL_LATER: &str = "./campanile_0.2.0";
 const PROCESS: &str = "systemctl show --property MainPID campanile";
 
-struct Machine {
-    /// What it lives in; it ends when its standard input does.
-    life: Child,
-    init: String,
+/// The samples for proxies: the command that starts each one, and the one that ends it.
+const PROXIES: [(&str, &str); 4] = [
+    ("caddy start --adapter caddyfile --config Caddyfile >caddy.log 2>&1", "caddy stop"),
+    ("haproxy -D -p /run/proxy.pid -f proxy/haproxy.cfg", "kill $(cat /run/proxy.pid)"),
+    ("haproxy -D -p /run/proxy.pid -f proxy/haproxy-tls.cfg", "kill $(cat /run/proxy.pid)"),
+    ("cp proxy/nginx.conf /etc/nginx/conf.d/campanile.conf; nginx", "nginx -s stop"),
+];
+
+/// The people who say something after each step.
+fn some() -> usize {
+    sized(2, PEOPLE)
 }
 
-impl Machine {
-    async fn boot(home: &Path, packages: &Path) -> Result<Self> {
-        let mut life = Command::new("unshare")
-            .args(["--mount", "--net", "--uts", "--ipc", "sh", "-c", MACHINE, "machine"])
-            .args([home, packages])
-            .arg(INIT)
-            .stdin(Stdio::piped())
-            .stdout(Stdio::piped())
-            .spawn()?;
-        let mut init = String::new();
-        BufReader::new(life.stdout.take().context("it is piped")?).read_line(&mut init)?;
-        let machine = Self { life, init: init.trim().to_owned() };
-        ensure!(!machine.init.is_empty(), "the machine did not start: the lines above say why");
-        until("systemd runs", async || Ok(machine.shell("systemctl is-system-running --wait").is_ok())).await?;
-        Ok(machine)
-    }
-
-    fn command(&self, line: &str) -> Command {
-        let mut command = Command::new("nsenter");
-        command.args(["--all", "--target", &self.init, "env", "-i", "LANG=C.UTF-8", "DEBIAN_FRONTEND=noninteractive"]);
-        command.args(["PATH=/usr/sbin:/usr/bin:/sbin:/bin", "sh", "-ec", line]).stdin(Stdio::null());
-        command
-    }
-
-    /// `campanile send`: alice writes to bob, and has an ack. Told that no node answers yet she tries again, as the same message.
-    fn send(&self, text: &str) -> Result<()> {
-        let id = Uuid::now_v7();
-        let unreachable = Exit::Unreachable as u8;
-        self.shell(&format!(
-            "for attempt in $(seq 18); do
-                 campanile send {AS_APP} --user alice --to bob --id {id} '{text}' && exit
-                 test $? = {unreachable}
-             done
-             exit 1"
-        ))
-        .map(drop)
-    }
-
-    /// What root types there, and reads.
-    fn shell(&self, line: &str) -> Result<String> {
-        ended(&mut self.command(line)).with_context(|| line.to_owned())
-    }
-}
-
-impl Drop for Machine {
-    fn drop(&mut self) {
-        drop(self.life.stdin.take());
-        drop(self.life.wait());
-    }
-}
-
-fn ended(command: &mut Command) -> Result<String> {
-    let output = command.output()?;
-    let text = String::from_utf8_lossy(&output.stdout).into_owned();
-    ensure!(output.status.success(), "{}: {text}{}", output.status, String::from_utf8_lossy(&output.stderr));
-    Ok(text)
-}
-
-/// Makes the package of this build, and the same again as a later version.
-fn packages(dir: &Path) -> Result<()> {
+/// Makes the first package and the later one, and puts a program and the samples for proxies beside them.
+fn make_packages(dir: &Path) -> Result<()> {
     let program = find_binary().context("cargo build -p campanile")?;
-    let build = Path::new(env!("CARGO_MANIFEST_DIR")).join("../node/deploy/debian/build.sh");
-    let quickly = |command: &mut Command| ended(command.env("DPKG_DEB_COMPRESSOR_TYPE", "none").current_dir(dir));
-    quickly(Command::new(build).arg(program).arg("now.deb"))?;
-    let later = "dpkg-deb --raw-extract now.deb later; sed -i 's/^Version: .*/Version: 999.0-1/' later/DEBIAN/control; \
-                 dpkg-deb --build later later.deb; rm -r later";
-    quickly(Command::new("sh").args(["-ec", later])).map(drop)
+    let deploy = repository().join("node/deploy");
+    let quickly = |command: &mut Command| output(command.env("DPKG_DEB_COMPRESSOR_TYPE", "none").current_dir(dir));
+    quickly(Command::new(deploy.join("debian/build.sh")).arg(program).arg(FIRST))?;
+    let later = format!(
+        "dpkg-deb --raw-extract {FIRST} later; sed -i 's/^Version: .*/Version: 999.0-1/' later/DEBIAN/control
+         dpkg-deb --build later {LATER}; mv later/usr/bin/campanile .; rm -r later"
+    );
+    quickly(Command::new("sh").args(["-ec", &later]))?;
+    quickly(Command::new("cp").arg("-r").arg(deploy.join("proxy")).arg("."))?;
+    if let Some(released) = std::env::var_os("CAMPANILE_RELEASED") {
+        fs::copy(Path::new(&released).join("campanile.deb"), dir.join(FIRST))?;
+    }
+    Ok(())
 }
 
-/// What is missing on this machine to try it.
-fn missing() -> Option<&'static str> {
-    let path = std::env::var_os("PATH").unwrap_or_default();
-    let has = |tool: &&&str| std::env::split_paths(&path).any(|dir| dir.join(tool).is_file());
-    let spaces = ["--mount", "--net", "--pid", "--cgroup", "--fork", "mount", "-t", "tmpfs", "none", "/mnt"];
-    let tool = TOOLS.iter().find(|tool| !has(tool)).copied();
-    tool.or_else(|| ended(Command::new("unshare").args(spaces)).is_err().then_some("right to make namespaces"))
+async fn machine(network: &Network, number: u8) -> Result<Machine> {
+    let machine = network.boot(number).await?;
+    // Reading the lists of all packages takes apt seconds.
+    machine.shell("mount -t tmpfs none /var/lib/apt/lists; mkdir -p /var/lib/campanile")?;
+    machine.shell("mount -t tmpfs -o size=4G,mode=755 none /var/lib/campanile")?;
+    Ok(machine)
 }
 
-#[tokio::test]
-async fn two_people_chat_on_what_a_package_installs_while_it_is_upgraded() -> Result<()> {
-    if let Some(missing) = missing() {
-        println!("skipped: there is no {missing} here");
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn nothing_is_lost_in_an_operators_year() -> Result<()> {
+    if let Some(missing) = missing(TOOLS) {
+        println!("SKIPPED: there is no {missing} here");
         return Ok(());
     }
     let dir = tempfile::tempdir()?;
-    let home = dir.path().join("machine");
-    let to = dir.path().join("packages");
-    fs::create_dir(&home)?;
-    fs::create_dir(&to)?;
-    packages(&to)?;
-    let machine = Machine::boot(&home, &to).await?;
+    let network = Network::new(dir.path())?;
+    make_packages(&network.shared)?;
+    let mut first = machine(&network, 1).await?;
+    let mut office = install(&first)?;
+    upgrade(&first, &mut office, &network.shared).await?;
+    fill_the_disk(&first, &mut office).await?;
 
-    let told = machine.shell("dpkg --install /mnt/now.deb")?;
-    ensure!(told.contains("campanile user add alice"), "{told}");
-    for name in ["alice", "bob"] {
-        machine.shell(&format!("echo {name} has a long password | campanile user add {name}"))?;
-    }
-    ensure!(machine.shell(STATUS)?.contains("serving clients at 127.0.0.1:7411"));
+    let mut others = [machine(&network, 2).await?, machine(&network, 3).await?];
+    grow(&first, &others, &mut office)?;
+    let mut proxy = machine(&network, 10).await?;
+    try_proxies(&proxy, [&first, &others[0], &others[1]], &mut office).await?;
+    back_up_nightly(&first, Door { from: &proxy, host: NAME }, &mut office)?;
 
-    let heard = dir.path().join("heard");
-    let said = dir.path().join("said");
-    let follow = format!("exec campanile tail {AS_APP} --user bob --json");
-    let mut tail = machine.command(&follow).stdout(File::create(&heard)?).stderr(File::create(&said)?).spawn()?;
-    until("bob follows", async || Ok(fs::read_to_string(&said)?.contains("following"))).await?;
+    let [second, third] = &mut others;
+    let_a_year_pass(&mut proxy, [&mut first, second, third]).await?;
+    let door = Door { from: &proxy, host: NAME };
+    office.chat(door, some())?;
+    office.send_picture(door)?;
+    first.shell("systemctl start campanile-backup")?;
+    let in_backup = office.said.len();
 
-    // She writes all the time while the node is exchanged.
-    let before = machine.shell(PROCESS)?;
-    let upgraded = AtomicBool::new(false);
-    let sent = thread::scope(|scope| {
-        let writing = scope.spawn(|| {
-            let mut sent = Vec::new();
-            while !upgraded.load(Ordering::Relaxed) {
-                let text = format!("message {}", sent.len());
-                machine.send(&text)?;
-                sent.push(text);
-            }
-            anyhow::Ok(sent)
-        });
-        let done = machine.shell("dpkg --install /mnt/later.deb");
-        upgraded.store(true, Ordering::Relaxed);
-        let sent = writing.join().expect("it does not panic")?;
-        done.map(|_| sent)
-    })?;
-    ensure!(machine.shell(PROCESS)? != before, "the old program still runs");
-    until("bob has heard everything", async || Ok(texts(&heard)?.len() >= sent.len())).await?;
-    assert_eq!(texts(&heard)?, sent);
-    tail.kill()?;
-    tail.wait()?;
-    leaves_at_purge(&machine)?;
-    serves_without_systemd(&machine)
+    drop(first);
+    office.chat(door, some())?;
+    office.finds_everything(door)?;
+
+    drop(others);
+    office.said.truncate(in_backup);
+    restore(&proxy, &mut office)?;
+    remove(&proxy)
 }
 
-fn texts(heard: &Path) -> Result<Vec<String>> {
-    let lines = fs::read_to_string(heard)?;
+/// From the package to people who chat.
+fn install(machine: &Machine) -> Result<Office> {
+    let begun = Instant::now();
+    // Without a terminal, a password is a line of standard input.
+    let commands = manual_block(INSTALL, "./campanile_0.1.0")?;
+    let printed = machine.shell(&commands.replace("sudo campanile", "echo a long password | sudo campanile"))?;
+    ensure!(printed.contains("campanile user add alice"), "{printed}");
+    machine.shell(&format!("cp {CLUSTER}/ca.pem trusted.pem; cp {CLUSTER}/apps/main.key ."))?;
+    machine.shell(
+        "curl --silent --fail --cacert trusted.pem https://127.0.0.1:7411/ | grep -qi '<!doctype html'
+         umask 077; echo a long password > password
+         campanile send --url wss://127.0.0.1:7411 --ca trusted.pem --user alice --password-file password --to bob hello",
+    )?;
+    figure("from `apt install` to the chat page and a first message", format!("{:.1?}", begun.elapsed()))?;
+    let status = machine.shell("systemctl show --property StatusText campanile")?;
+    ensure!(status.contains("serving clients at 127.0.0.1:7411"), "{status}");
+
+    let key: Value =
+        serde_json::from_str(&machine.shell("campanile app api-key create main --name office --all-scopes --json")?)?;
+    let door = Door { from: machine, host: "127.0.0.1:7411" };
+    let mut office = Office::open(door, key["key"].as_str().context("a key")?)?;
+    office.chat(door, PEOPLE)?;
+    office.send_picture(door)?;
+    Ok(office)
+}
+
+/// One person writes all the time while the program is exchanged, and another one misses nothing.
+async fn upgrade(machine: &Machine, office: &mut Office, shared: &Path) -> Result<()> {
+    let door = Door { from: machine, host: "127.0.0.1:7411" };
+    let received = shared.join("received");
+    let notes = shared.join("notes");
+    let mut tail = machine.command(&format!("exec ./campanile tail {} --json", door.login(1)));
+    let mut tail = tail.stdout(File::create(&received)?).stderr(File::create(&notes)?).spawn()?;
+    until("the reader follows", async || Ok(fs::read_to_string(&notes)?.contains("following"))).await?;
+
+    let process = machine.shell(PROCESS)?;
+    let before = office.said.len();
+    let is_upgraded = AtomicBool::new(false);
+    thread::scope(|scope| {
+        let writing = scope.spawn(|| {
+            while !is_upgraded.load(Ordering::Relaxed) {
+                office.chat(door, 1)?;
+            }
+            anyhow::Ok(())
+        });
+        let installed = machine.follow(INSTALL, INSTALL_LATER);
+        is_upgraded.store(true, Ordering::Relaxed);
+        writing.join().expect("it does not panic").and(installed)
+    })?;
+    ensure!(machine.shell(PROCESS)? != process, "the old program still runs");
+    let sent = &office.said[before..];
+    until("the reader has everything", async || Ok(texts(&received)?.len() >= sent.len())).await?;
+    assert_eq!(texts(&received)?, sent);
+    tail.kill()?;
+    tail.wait()?;
+    machine.shell(&(manual_block(INSTALL, "cluster upgrade")?.trim_end().to_owned() + " --yes"))?;
+    office.finds_everything(door)
+}
+
+fn texts(received: &Path) -> Result<Vec<String>> {
+    let lines = fs::read_to_string(received)?;
     let whole = lines.split_inclusive('\n').filter(|line| line.ends_with('\n'));
     let events = whole.map(serde_json::from_str).collect::<Result<Vec<Value>, _>>()?;
     Ok(events.iter().filter_map(|event| event["body"]["text"].as_str().map(str::to_owned)).collect())
 }
 
-/// What people wrote goes when somebody says so, and not before.
-fn leaves_at_purge(machine: &Machine) -> Result<()> {
-    machine.shell(
-        "dpkg --remove campanile && test -s /etc/campanile/campanile.toml && test -d /var/lib/campanile/cluster",
-    )?;
-    machine.shell("! systemctl is-active campanile")?;
-    machine.shell("dpkg --purge campanile && ! test -e /etc/campanile && ! test -e /var/lib/campanile").map(drop)
+/// The node says that it cannot store, goes on reading, and takes messages again once there is room.
+async fn fill_the_disk(machine: &Machine, office: &mut Office) -> Result<()> {
+    let door = Door { from: machine, host: "127.0.0.1:7411" };
+    machine.shell("mount -o remount,size=400M /var/lib/campanile")?;
+    until("the node is not ready", async || Ok(machine.shell("campanile node health").is_err())).await?;
+    let health = machine.shell("campanile node health 2>&1 || true")?;
+    ensure!(health.contains("disk"), "{health}");
+    let refusal = office.try_once(door)?;
+    ensure!(refusal["name"] == "storage_full" && refusal["effect"] == "none", "{refusal}");
+    office.finds_everything(door)?;
+    machine.shell("mount -o remount,size=4G /var/lib/campanile")?;
+    until("the node is ready", async || Ok(machine.shell("campanile node health").is_ok())).await?;
+    office.chat(door, some())
 }
 
-/// As in a container, or where an image of a machine is made.
-fn serves_without_systemd(machine: &Machine) -> Result<()> {
-    let install = "unshare --mount sh -ec 'mount -t tmpfs none /run && dpkg --install /mnt/now.deb'";
-    ensure!(machine.shell(install)?.contains("campanile node start"));
+/// One node becomes three.
+fn grow(first: &Machine, others: &[Machine; 2], office: &mut Office) -> Result<()> {
+    first.follow(INSTALL, "node listen")?;
+    first.follow(INSTALL, "join-token")?;
+    for other in others {
+        other.follow(INSTALL, INSTALL_LATER)?;
+        other.follow(INSTALL, "node join")?;
+    }
+    first.follow(INSTALL, "status --wait")?;
+    let door = Door { from: first, host: "10.0.0.3:7411" };
+    office.chat(door, some())?;
+    office.finds_everything(door)
+}
+
+/// People chat through each sample while a node is drained. nginx stays.
+async fn try_proxies(proxy: &Machine, nodes: [&Machine; 3], office: &mut Office) -> Result<()> {
+    for node in nodes {
+        let settings = format!("url = \"wss://{NAME}\"\\nproxies = [\"10.0.0.10\"]");
+        node.shell(&format!("sed -i '/^\\[client\\]/a {settings}' {CONFIG}; systemctl restart campanile"))?;
+    }
+    proxy.shell(&format!(
+        "echo 10.0.0.10 {NAME} >> /etc/hosts
+         openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 800 -subj /CN={NAME} \
+             -addext subjectAltName=DNS:{NAME} -addext basicConstraints=critical,CA:FALSE \
+             -out /etc/ssl/{NAME}.pem -keyout /etc/ssl/private/{NAME}.key
+         cat /etc/ssl/{NAME}.pem /etc/ssl/private/{NAME}.key > /etc/haproxy/{NAME}.pem
+         for dir in ssl haproxy caddy; do cp trusted.pem /etc/$dir/campanile-ca.pem; done
+         cat /etc/ssl/{NAME}.pem >> trusted.pem
+         sed '/^{NAME} {{/a tls /etc/ssl/{NAME}.pem /etc/ssl/private/{NAME}.key' proxy/Caddyfile > Caddyfile"
+    ))?;
+    for number in 1..=3 {
+        let ask = format!("curl --fail --cacert trusted.pem --connect-to ::10.0.0.{number}:7411 https://{NAME}/readyz");
+        until("each node has certified the new name", async || Ok(proxy.shell(&ask).is_ok())).await?;
+    }
+    nodes[0].shell("campanile node drain --over 1")?;
+    let door = Door { from: proxy, host: NAME };
+    let mut running = None;
+    for (start, stop) in PROXIES {
+        if let Some(stop) = running.replace(stop) {
+            stop_proxy(proxy, stop).await?;
+        }
+        proxy.shell(start)?;
+        office.chat(door, some()).context(start)?;
+        office.send_picture(door).context(start)?;
+    }
+    nodes[0].shell("campanile node resume")?;
+    let logins = nodes[1].shell("campanile doctor || true")?;
+    ensure!(!logins.contains("proxies"), "{logins}");
+    office.finds_everything(door)
+}
+
+async fn stop_proxy(proxy: &Machine, stop: &str) -> Result<()> {
+    proxy.shell(stop)?;
+    until("the port is free", async || Ok(proxy.shell("ss -Htln sport = :443")?.is_empty())).await
+}
+
+/// Two nights and a Sunday.
+fn back_up_nightly(machine: &Machine, door: Door<'_>, office: &mut Office) -> Result<()> {
+    machine.shell("mkdir /mnt/backups")?;
+    let settings = manual_block(BACKUP, "CAMPANILE_BACKUP_DIR")?;
+    machine.shell(&format!("echo '{settings}' > /etc/default/campanile-backup"))?;
+    machine.follow(BACKUP, "systemctl start campanile-backup")?;
+    machine.shell("cp /etc/campanile/backup.key .; systemctl is-active campanile-backup.timer")?;
+    office.chat(door, some())?;
+    machine.shell("systemctl start campanile-backup; systemctl start campanile-backup-drill")?;
+    let journal = machine.shell("journalctl --unit 'campanile-backup*' --output cat")?;
+    ensure!(journal.contains("1 backups kept, 1 removed") && journal.contains("can be restored"), "{journal}");
+    Ok(())
+}
+
+/// All machines are off, and start 380 days later: their certificates end in two weeks, and they renew them.
+async fn let_a_year_pass(proxy: &mut Machine, mut nodes: [&mut Machine; 3]) -> Result<()> {
+    let library = crate::clocks::library().context("faketime has a library")?;
+    let clock =
+        [&format!("LD_PRELOAD={library}"), "FAKETIME=+380d", "FAKETIME_DONT_FAKE_MONOTONIC=1"].map(str::to_owned);
+    stop_proxy(proxy, "nginx -s stop").await?;
+    proxy.set_environment(&clock)?;
+    proxy.shell("nginx")?;
+    for node in &mut nodes {
+        node.shell("systemctl stop campanile")?;
+        node.set_environment(&clock)?;
+    }
+    let doctor = nodes[0].shell("campanile doctor || true")?;
+    ensure!(doctor.lines().any(|line| line.contains("certificates") && line.contains("ends in")), "{doctor}");
+    for node in &nodes {
+        node.shell("systemctl start --no-block campanile")?;
+    }
+    for number in 1..=3 {
+        let lasts = format!("openssl s_client -connect 10.0.0.{number}:7411 | openssl x509 -checkend 30000000");
+        until("each node has renewed its certificate", async || Ok(proxy.shell(&lasts).is_ok())).await?;
+    }
+    Ok(())
+}
+
+/// All nodes are lost. The backups and their key are what is left.
+fn restore(machine: &Machine, office: &mut Office) -> Result<()> {
+    machine.follow(INSTALL, INSTALL_LATER)?;
+    let printed = machine.follow(BACKUP, "sudo campanile backup restore")?;
+    ensure!(
+        printed.contains("left to do by hand") && printed.contains(&format!("let wss://{NAME} lead to")),
+        "{printed}"
+    );
+    machine.shell(&format!(
+        "grep -q 10.0.0.10 {CONFIG}; cp $(sed -n 's/^ca = \"\\(.*\\)\"/\\1/p' {CONFIG}) trusted.pem"
+    ))?;
+    let door = Door { from: machine, host: "127.0.0.1:7411" };
+    office.chat(door, some())?;
+    office.finds_everything(door)
+}
+
+/// People's messages go at a purge, and not before. Without systemd, as in a container, the package starts nothing.
+fn remove(machine: &Machine) -> Result<()> {
+    machine.shell(&format!("dpkg --remove campanile; test -s {CONFIG}; test -d {CLUSTER}"))?;
+    machine.shell("! systemctl is-active campanile")?;
+    machine.shell("dpkg --purge campanile; ! test -e /etc/campanile && test -z \"$(ls -A /var/lib/campanile)\"")?;
+    let install = format!("unshare --mount sh -ec 'mount -t tmpfs none /run && dpkg --install {LATER}'");
+    ensure!(machine.shell(&install)?.contains("campanile node start"));
     machine.shell("systemctl start campanile").map(drop)
 }
