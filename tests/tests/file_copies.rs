@@ -1,4 +1,8 @@
-//! Files of messages outside the nodes: in a backup, and in a real S3 store. And what a cluster that was made from a backup tells whom.
+//! Copies of files: in a backup, in a real S3 store, and for a node that stays away. And what a cluster that was made from a backup
+//! tells whom.
+
+use std::collections::BTreeSet;
+use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, ensure};
 use chat::filter::FilterAction;
@@ -18,6 +22,7 @@ use tests::cli::done;
 use tests::outside::HookReceiver;
 use tests::raw::Raw;
 use tests::{DEADLINE, TestStage, app, until, user};
+use uuid::Uuid;
 
 const OFTEN: &str = "\n[retention]\nsweep_every = \"200ms\"\n";
 /// Receivers on this machine may be called.
@@ -179,4 +184,80 @@ async fn a_store_has_files_and_can_read_none_of_them() -> Result<()> {
     let recall = json!({ "type": "recall", "conversation": talk, "seq": seq });
     ensure!(ask(&mut alice, 1, recall).await?["type"] == "ack");
     until("the store has nothing", async || Ok(store.objects().await? == 0)).await
+}
+
+/// Returns the files of one part that the node's disk has, with a message that refers to them.
+fn stored(stage: &TestStage, node: NodeId) -> Result<BTreeSet<Uuid>> {
+    let config = stage.cluster.config(node)?;
+    let store = FileStore::at(&config.node.data_dir.join("files"), &config.load_keys()?.cluster)?;
+    let mut found = BTreeSet::new();
+    for batch in 0..=u8::MAX {
+        for file in store.batch(batch)? {
+            let is_named = store.facts(file)?.is_some_and(|facts| facts.is_whole && !facts.named_by.is_empty());
+            if is_named && store.part(file, 0)?.is_some() {
+                found.insert(file);
+            }
+        }
+    }
+    Ok(found)
+}
+
+/// Returns the number of files that lack a copy, if node 1 knows it.
+async fn lacking(stage: &TestStage) -> Result<Option<u64>> {
+    let figures: Value = stage.cluster.admin(1)?.get("/v1/files").await?;
+    Ok(figures["lacking"].as_u64().filter(|_| figures["known"] == true))
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn files_survive_two_nodes_that_die_one_after_the_other() -> Result<()> {
+    // The shortest time that the default election timeout allows.
+    let replace_after = Duration::from_millis(7_500);
+    let dir = tempfile::tempdir()?;
+    let cluster = LocalCluster::init(&dir.path().join("cluster"), 3, 1, 0)?;
+    for node in cluster.nodes() {
+        let config = cluster.dir().join(format!("node-{node}/campanile.toml"));
+        let section = format!("\n[cluster]\nreplace_after = \"{}ms\"\n", replace_after.as_millis());
+        std::fs::write(&config, std::fs::read_to_string(&config)?.replacen("\n[cluster]\n", &section, 1))?;
+    }
+    let mut stage = TestStage::of(cluster, dir).await?;
+    let uploads = client(&stage, 1)?;
+    let mut alice = stage.logged_in("alice", "phone", 1).await?;
+    until("node 1 reaches the others", async || {
+        let figures: Value = stage.cluster.admin(1)?.get("/v1/files").await?;
+        Ok(figures["known"] == true && figures["silent"] == json!([]))
+    })
+    .await?;
+    // Ids are random. At least one file has to be on just the two nodes that die.
+    let mut sent = 0;
+    while sent < 4 || stored(&stage, 2)?.is_disjoint(&stored(&stage, 3)?) {
+        sent += 1;
+        let url = brought(&uploads, &mut alice, &content(2_000, sent)).await?;
+        send(&mut alice, &json!({ "user": "alice" }), &url, json!({})).await?;
+    }
+    until("each file has two copies", async || {
+        let copies = (1..=3).map(|node| Ok(stored(&stage, node)?.len() as u64)).sum::<Result<u64>>()?;
+        Ok(copies == 2 * sent)
+    })
+    .await?;
+    let before = [stored(&stage, 1)?, stored(&stage, 2)?, stored(&stage, 3)?];
+    let all = &before[0] | &before[1];
+    ensure!(all.len() as u64 == sent, "{before:?}");
+
+    let killed = Instant::now();
+    stage.cluster.kill(3)?;
+    until("node 3's files lack a copy", async || Ok(lacking(&stage).await? == Some(before[2].len() as u64))).await?;
+    until("node 1 gets a further file", async || Ok(stored(&stage, 1)? != before[0])).await?;
+    ensure!(killed.elapsed() >= replace_after, "a restart would have copied files");
+    until("no file lacks a copy", async || Ok(lacking(&stage).await? == Some(0))).await?;
+    ensure!(stored(&stage, 2)? == all);
+
+    stage.cluster.kill(2)?;
+    ensure!(stored(&stage, 1)? == all);
+
+    stage.cluster.start(2)?;
+    stage.cluster.start(3)?;
+    until("only the homes have the files", async || {
+        Ok([stored(&stage, 1)?, stored(&stage, 2)?, stored(&stage, 3)?] == before)
+    })
+    .await
 }

@@ -150,7 +150,7 @@ pub(super) async fn run(
     } else {
         config.found(&cluster).await;
     }
-    let files = FileService::start(cluster.clone(), nodes, disks);
+    let files = FileService::start(cluster.clone(), nodes, disks, config.housekeeping.replace_after);
     sessions::open(client_address(config.id), cluster.clone(), sessions.clone(), files.clone()).await;
     Ok(NodeParts { cluster, engine, sessions, files })
 }

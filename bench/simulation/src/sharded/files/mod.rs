@@ -53,6 +53,7 @@ pub(super) struct FileService {
     nodes: RunningNodes,
     disks: FileDisks,
     figures: Arc<Mutex<FileFigures>>,
+    away: Arc<Mutex<BTreeSet<NodeId>>>,
 }
 
 /// The files that a node has stored.
@@ -64,9 +65,9 @@ struct NodeFiles {
 
 impl FileService {
     /// Compares files and takes the resulting steps as long as the process lives.
-    pub(super) fn start(cluster: Cluster, nodes: RunningNodes, disks: FileDisks) -> Self {
-        let files = Self { cluster, nodes, disks, figures: Arc::default() };
-        tokio::spawn(files.clone().run());
+    pub(super) fn start(cluster: Cluster, nodes: RunningNodes, disks: FileDisks, replace_after: Duration) -> Self {
+        let files = Self { cluster, nodes, disks, figures: Arc::default(), away: Arc::default() };
+        tokio::spawn(files.clone().run(replace_after));
         files
     }
 
@@ -78,6 +79,10 @@ impl FileService {
 
     fn cluster(&self) -> Result<&Cluster, FileFailure> {
         Ok(&self.cluster)
+    }
+
+    fn away(&self) -> &Mutex<BTreeSet<NodeId>> {
+        &self.away
     }
 
     /// Runs `question` on a node, which may be this one. Returns `None` if it does not respond in time; it may still

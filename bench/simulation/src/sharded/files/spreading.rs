@@ -1,15 +1,16 @@
 //! Nodes repeatedly compare all of their files, and each one takes its own steps of the resulting plan.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
 
 use chat::ids::NodeId;
 use tokio::bug::{Bug, planted};
 use tokio::chance;
-use tokio::time::sleep;
+use tokio::time::{Instant, sleep};
 use uuid::Uuid;
 
 use super::disks::{MessageName, StoredFile};
-use super::members::FileMembers;
+use super::members::{Absences, FileMembers};
 use super::plan::{ComparedFile, FileCopy, Step};
 use super::{FileService, NodeFiles};
 
@@ -50,6 +51,7 @@ impl PlannedFile {
             held: &copies,
             silent,
             assisted: &BTreeSet::new(),
+            away: &members.nodes(|member| member.is_away),
         };
         let steps = compared.steps();
         Self { file, only_holder: compared.only_holder(), keeper: compared.keeper(), steps, held }
@@ -66,11 +68,14 @@ impl PlannedFile {
 }
 
 impl FileService {
-    pub(super) async fn run(self) {
+    pub(super) async fn run(self, replace_after: Duration) {
         let own = self.cluster.node();
         let mut living = BTreeSet::new();
+        let begun = Instant::now();
+        let mut absences = Absences::new(replace_after);
         loop {
-            let compared = self.compare().await;
+            let Ok(members) = self.update_members(&mut absences, begun.elapsed());
+            let compared = self.compare(members).await;
             self.figures.lock().record(&compared);
             for (planned, step) in compared.steps_of(own) {
                 // Something has changed, which the next comparison shows.
@@ -83,8 +88,7 @@ impl FileService {
         }
     }
 
-    async fn compare(&self) -> ComparedFiles {
-        let Ok(members) = self.members();
+    async fn compare(&self, members: FileMembers) -> ComparedFiles {
         let view = members.view();
         let ask = |node: NodeId| {
             let files = self.clone();

@@ -47,11 +47,12 @@ pub(super) struct PlannedFile<'a> {
 impl ComparedFiles {
     pub(super) fn planned(&self) -> impl Iterator<Item = PlannedFile<'_>> {
         let copies = self.members.copies();
+        let away = self.members.nodes(|member| member.is_away);
         self.files.iter().map(move |(file, held)| {
             let ranked = self.members.ranked(*file);
             let silent = &self.silent;
             let assisted = &self.assisted;
-            let compared = ComparedFile { ranked: &ranked, copies, held, silent, assisted };
+            let compared = ComparedFile { ranked: &ranked, copies, held, silent, assisted, away: &away };
             PlannedFile {
                 file: *file,
                 held,

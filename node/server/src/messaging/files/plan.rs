@@ -9,6 +9,9 @@
 //!   or be leaving the cluster. Homes that have not responded do not count;
 //! - a leaving node can be removed once it has no copy.
 //!
+//! A home that is away stays a home. The next node in the ranking is its substitute, and fetches the file, too. An
+//! absence only adds copies and names, so nodes need not agree on it.
+//!
 //! Everything here is pure: with the same responses, all nodes decide on the same steps.
 
 use std::collections::BTreeSet;
@@ -44,14 +47,16 @@ pub(super) struct ComparedFile<'a> {
     pub(super) silent: &'a BTreeSet<NodeId>,
     /// Members whose release does not follow this plan. The first active node that does acts for them.
     pub(super) assisted: &'a BTreeSet<NodeId>,
+    /// The silent members that have not been reached for long.
+    pub(super) away: &'a BTreeSet<NodeId>,
 }
 
 /// A step that a node can take.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) enum Step {
-    /// A home fetches missing bytes, with the names of all nodes.
+    /// A home or a substitute fetches missing bytes, with the names of all nodes.
     Copy { from: NodeId, to: NodeId },
-    /// A home fetches missing names from these nodes.
+    /// A home fetches missing names from these nodes. While a home is away, other nodes with a copy do so, too.
     Merge { from: Vec<NodeId>, to: NodeId },
     /// A node that is not a home removes its copy after these homes have its names. The other homes have them already.
     Remove { node: NodeId, uninformed: Vec<NodeId> },
@@ -61,9 +66,13 @@ impl ComparedFile<'_> {
     /// Returns all steps that are possible now, each with the node that takes it.
     pub(super) fn steps(&self) -> Vec<(NodeId, Step)> {
         let homes = self.homes();
-        let guests = self.held.iter().map(|(node, _)| *node).filter(|node| !homes.contains(node));
-        let candidates = homes.iter().copied().chain(guests);
-        candidates.filter_map(|node| Some((self.actor(node)?, self.step_of(node)?))).collect()
+        let substitutes = self.substitutes();
+        let fetches = |node: &NodeId| homes.contains(node) || substitutes.contains(node);
+        let guests = self.held.iter().map(|(node, _)| *node).filter(|node| !fetches(node));
+        let candidates = homes.iter().chain(&substitutes).copied().chain(guests);
+        let step = |node| if fetches(&node) { self.fetch(node) } else { self.guest_step(node) };
+        let responding = candidates.filter(|node| !self.silent.contains(node));
+        responding.filter_map(|node| Some((self.actor(node)?, step(node)?))).collect()
     }
 
     /// True if a message may need the file, and too few active nodes have all of it.
@@ -88,6 +97,19 @@ impl ComparedFile<'_> {
         &self.ranked[..self.copies.min(self.ranked.len())]
     }
 
+    fn homes_away(&self) -> usize {
+        self.homes().iter().filter(|home| self.away.contains(home)).count()
+    }
+
+    /// Returns the nodes that have yet to fetch the file for homes that are away. A node that has been silent for a
+    /// short time keeps its turn, so that its restart does not send its files to the next one.
+    fn substitutes(&self) -> Vec<NodeId> {
+        let others = self.ranked[self.homes().len()..].iter().copied();
+        let whole = others.clone().filter(|node| self.is_whole(*node)).count();
+        let candidates = others.filter(|node| !self.is_whole(*node) && !self.away.contains(node));
+        candidates.take(self.homes_away().saturating_sub(whole)).collect()
+    }
+
     fn copy(&self, node: NodeId) -> Option<FileCopy> {
         self.held.iter().find(|(holder, _)| *holder == node).map(|(_, copy)| *copy)
     }
@@ -102,17 +124,24 @@ impl ComparedFile<'_> {
         if self.assisted.contains(&node) { self.ranked.iter().copied().find(acts) } else { Some(node) }
     }
 
-    fn step_of(&self, node: NodeId) -> Option<Step> {
-        if self.silent.contains(&node) {
-            return None;
-        }
-        if !self.homes().contains(&node) {
+    /// Returns the step of a node that has some of the file, but need not fetch its bytes.
+    fn guest_step(&self, node: NodeId) -> Option<Step> {
+        if self.homes_away() == 0 {
             return self.removal(node);
         }
+        // The copy stays until the home is back, and may become the last one. So it needs all names.
+        if self.copy(node).is_some_and(FileCopy::is_needed) { self.merge(node) } else { None }
+    }
+
+    fn fetch(&self, node: NodeId) -> Option<Step> {
         if !self.is_whole(node) {
             let from = self.held.iter().find(|(_, copy)| copy.is_whole).map(|(holder, _)| *holder)?;
             return Some(Step::Copy { from, to: node });
         }
+        self.merge(node)
+    }
+
+    fn merge(&self, node: NodeId) -> Option<Step> {
         let from =
             self.differing(node, self.held.iter().filter(|(_, copy)| copy.names != 0).map(|(holder, _)| *holder));
         (!from.is_empty()).then_some(Step::Merge { from, to: node })

@@ -10,11 +10,17 @@ const WHOLE_OTHER: FileCopy = FileCopy { is_whole: true, names: 5 };
 const NAMED: FileCopy = FileCopy { is_whole: false, names: 7 };
 const UPLOAD: FileCopy = FileCopy { is_whole: false, names: 0 };
 
+/// A file for two homes, in a cluster whose nodes all respond and run this release.
+fn compared<'a>(ranked: &'a [NodeId], held: &'a [(NodeId, FileCopy)]) -> ComparedFile<'a> {
+    static NONE: BTreeSet<NodeId> = BTreeSet::new();
+    ComparedFile { ranked, copies: 2, held, silent: &NONE, assisted: &NONE, away: &NONE }
+}
+
 /// Nodes 1, 2 and 3 are active and rank in this order. Two of them should have the file.
 fn steps(held: &[(NodeId, FileCopy)], silent: &[NodeId], assisted: &[NodeId]) -> (Vec<(NodeId, Step)>, bool) {
     let silent = silent.iter().copied().collect();
     let assisted = assisted.iter().copied().collect();
-    let file = ComparedFile { ranked: &[1, 2, 3], copies: 2, held, silent: &silent, assisted: &assisted };
+    let file = ComparedFile { silent: &silent, assisted: &assisted, ..compared(&[1, 2, 3], held) };
     (file.steps(), file.is_lacking())
 }
 
@@ -26,7 +32,7 @@ fn homes_fetch_and_all_others_let_go_of_what_homes_have() {
     let none = Vec::new();
     assert_eq!(steps(&[(1, WHOLE), (2, WHOLE)], &[], &[]), (none.clone(), false));
     assert_eq!(steps(&[(1, WHOLE)], &[], &[]), (vec![(2, copy(1, 2))], true));
-    assert_eq!(steps(&[(1, WHOLE)], &[2], &[]), (none.clone(), true), "home 2 is away");
+    assert_eq!(steps(&[(1, WHOLE)], &[2], &[]), (none.clone(), true), "home 2 restarts");
     assert_eq!(steps(&[(1, UPLOAD), (2, UPLOAD)], &[], &[]), (none.clone(), false), "it has not come yet");
     assert_eq!(steps(&[(1, NAMED)], &[2], &[]), (none.clone(), true), "node 2 may have it");
     // Node 9 is leaving the cluster.
@@ -52,15 +58,83 @@ fn a_node_of_an_earlier_release_is_helped() {
 
 #[test]
 fn one_node_counts_a_file_and_the_only_holder_is_known() {
-    let silent = BTreeSet::new();
-    let assisted = BTreeSet::new();
-    let file = |held| ComparedFile { ranked: &[3, 1], copies: 2, held, silent: &silent, assisted: &assisted };
+    let file = |held| compared(&[3, 1], held);
     assert_eq!(file(&[(1, WHOLE), (3, WHOLE)]).keeper(), Some(3));
     assert_eq!((file(&[(9, WHOLE)]).keeper(), file(&[]).keeper()), (Some(9), None));
     assert_eq!(
         (file(&[(1, WHOLE), (3, NAMED)]).only_holder(), file(&[(1, WHOLE), (3, WHOLE)]).only_holder()),
         (Some(1), None)
     );
+}
+
+/// Nodes 1 to 5 rank in this order. Those in `restarting` have been silent for a short time only.
+fn steps_without(held: &[(NodeId, FileCopy)], away: &[NodeId], restarting: &[NodeId]) -> (Vec<(NodeId, Step)>, bool) {
+    let silent = away.iter().chain(restarting).copied().collect();
+    let away = away.iter().copied().collect();
+    let file = ComparedFile { silent: &silent, away: &away, ..compared(&[1, 2, 3, 4, 5], held) };
+    (file.steps(), file.is_lacking())
+}
+
+#[test]
+fn the_next_node_fetches_a_file_for_a_home_that_is_away() {
+    let copy = |from, to| (to, Step::Copy { from, to });
+    let merge = |from, to| (to, Step::Merge { from: vec![from], to });
+    assert_eq!(steps_without(&[(1, WHOLE)], &[2], &[]), (vec![copy(1, 3)], true));
+    assert_eq!(steps_without(&[(1, WHOLE), (3, NAMED)], &[2], &[]), (vec![copy(1, 3)], true));
+    assert_eq!(steps_without(&[(1, WHOLE), (3, WHOLE)], &[2], &[]), (vec![], false));
+    assert_eq!(steps_without(&[(1, WHOLE), (5, WHOLE)], &[2], &[]), (vec![], false), "any second copy counts");
+    assert_eq!(steps_without(&[(1, WHOLE), (2, WHOLE)], &[3], &[]), (vec![], false), "node 3 is no home");
+    assert_eq!(steps_without(&[(1, UPLOAD)], &[2], &[]), (vec![], false));
+    // A second node fails: the substitute, or the other home.
+    assert_eq!(steps_without(&[(1, WHOLE)], &[2, 3], &[]), (vec![copy(1, 4)], true));
+    assert_eq!(steps_without(&[(3, WHOLE)], &[1, 2], &[]), (vec![copy(3, 4)], true));
+    assert_eq!(steps_without(&[(1, WHOLE)], &[2, 3, 4, 5], &[]), (vec![], true));
+    // Node 9 is leaving, so its copy does not count.
+    assert_eq!(steps_without(&[(1, WHOLE), (9, WHOLE)], &[2], &[]), (vec![copy(1, 3)], true));
+    assert_eq!(steps_without(&[(1, WHOLE), (3, WHOLE_OTHER)], &[2], &[]), (vec![merge(3, 1), merge(1, 3)], false));
+}
+
+#[test]
+fn a_restart_copies_nothing() {
+    assert_eq!(steps_without(&[(1, WHOLE)], &[], &[2]), (vec![], true));
+    assert_eq!(steps_without(&[(1, WHOLE)], &[2], &[3]), (vec![], true), "the substitute restarts");
+    assert_eq!(steps_without(&[(3, WHOLE)], &[2], &[1]), (vec![], true), "the other home restarts");
+}
+
+#[test]
+fn a_substitute_keeps_its_copy_until_the_home_has_bytes_and_names() {
+    assert_eq!(steps_without(&[(1, WHOLE), (3, WHOLE)], &[], &[]).0, [(2, Step::Copy { from: 1, to: 2 })]);
+    let (steps, _) = steps_without(&[(1, WHOLE), (2, WHOLE_OTHER), (3, WHOLE)], &[], &[]);
+    assert_eq!(steps.last(), Some(&(3, Step::Remove { node: 3, uninformed: vec![2] })));
+}
+
+#[test]
+fn a_node_of_an_earlier_release_is_helped_as_a_substitute() {
+    let away = BTreeSet::from([2]);
+    let assisted = BTreeSet::from([3]);
+    let steps = |held: &[(NodeId, FileCopy)]| {
+        ComparedFile { silent: &away, away: &away, assisted: &assisted, ..compared(&[1, 2, 3, 4], held) }.steps()
+    };
+    assert_eq!(steps(&[(1, WHOLE)]), [(1, Step::Copy { from: 1, to: 3 })]);
+    assert_eq!(steps(&[(1, WHOLE), (3, WHOLE)]), []);
+}
+
+/// This is why nodes may disagree about absences.
+#[test]
+fn an_absence_adds_only_steps_that_remove_nothing() {
+    let states = [None, Some(UPLOAD), Some(NAMED), Some(WHOLE), Some(WHOLE_OTHER)];
+    // Each of four nodes has one of these states, or restarts (5), or is away (6).
+    for case in 0..7usize.pow(4) {
+        let state = |node: NodeId| case / 7usize.pow(node as u32 - 1) % 7;
+        let held: Vec<_> = (1..=4).filter_map(|node| Some((node, (*states.get(state(node))?)?))).collect();
+        let silent: Vec<NodeId> = (1..=4).filter(|node| state(*node) >= 5).collect();
+        let away: Vec<NodeId> = (1..=4).filter(|node| state(*node) == 6).collect();
+        let (before, _) = steps_without(&held, &[], &silent);
+        let (after, _) = steps_without(&held, &away, &silent);
+        assert!(before.iter().all(|step| after.contains(step)), "{held:?}, away {away:?}");
+        let mut added = after.iter().filter(|step| !before.contains(step));
+        assert!(added.all(|(_, step)| !matches!(step, Step::Remove { .. })), "{held:?}, away {away:?}");
+    }
 }
 
 /// Number of files in each simulation.
@@ -198,8 +272,7 @@ impl World {
             .collect();
         let ranked = order(file, &active);
         let copies = ranked.len().min(2);
-        let compared =
-            ComparedFile { ranked: &ranked, copies, held: &held, silent: &silent, assisted: &BTreeSet::new() };
+        let compared = ComparedFile { copies, silent: &silent, ..compared(&ranked, &held) };
         let own = compared.steps().into_iter().filter(|(node, _)| *node == by);
         let names = self.nodes[&by].copies.get(&file).map(|copy| copy.names.clone()).unwrap_or_default();
         let intend = |(node, step)| Intention { node, file, step, active: active.clone(), names: names.clone() };

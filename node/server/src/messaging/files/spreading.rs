@@ -1,5 +1,5 @@
 //! Distributes files according to [`super::plan`]. One task compares the directories of all nodes, immediately after
-//! members or connections have changed. Others take this node's steps.
+//! members or connections have changed, or a member begins to count as away. Others take this node's steps.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -16,7 +16,7 @@ use uuid::Uuid;
 use super::FileService;
 use super::comparing::ComparedFiles;
 use super::figures::RecordedBatch;
-use super::members::FileMembers;
+use super::members::{Absences, FileMembers};
 use super::peers::{FileRequest, FileResponse};
 use super::plan::{FileCopy, Step};
 use super::schedule::{Outcome, Schedule};
@@ -57,6 +57,11 @@ impl PendingBatches {
 }
 
 impl FileService {
+    /// Members that were away before the latest comparison.
+    pub(super) fn away(&self) -> &Mutex<BTreeSet<NodeId>> {
+        &self.0.away
+    }
+
     /// Schedules a comparison of the directory, because one of its files has changed.
     pub(super) fn compare_soon(&self, batch: u8) {
         self.0.pending.compare.lock().insert(batch);
@@ -64,14 +69,15 @@ impl FileService {
     }
 
     /// Compares directories as long as the node runs. All are compared within 32 times `every`.
-    pub(super) async fn run_comparisons(self, every: Duration) {
+    pub(super) async fn run_comparisons(self, every: Duration, replace_after: Duration) {
         // Set before this task starts.
         let Ok(mut member_changes) = self.cluster().map(Cluster::member_changes) else { return };
         let begun = Instant::now();
         let mut schedule = Schedule::new(every * 32);
         let mut before = FileMembers::default();
+        let mut absences = Absences::new(replace_after);
         loop {
-            let Ok(members) = self.members() else { return };
+            let Ok(members) = self.update_members(&mut absences, begun.elapsed()) else { return };
             if members != before {
                 schedule.schedule_all(begun.elapsed());
                 before = members;
@@ -96,8 +102,9 @@ impl FileService {
             }
             // Comparisons take at most a third of the time, even with many files.
             sleep((started.elapsed() * 2).max(MIN_PAUSE)).await;
+            let next = schedule.next().min(absences.next().unwrap_or(Duration::MAX));
             tokio::select! {
-                () = sleep_until(begun + schedule.next()) => {}
+                () = sleep_until(begun + next) => {}
                 () = self.0.pending.has_compare.notified() => {}
                 // The sender lives as long as the cluster.
                 _ = member_changes.changed() => {}

@@ -20,10 +20,10 @@ const BATCHES: u8 = 8;
 const _: () = assert!(256 % BATCHES as usize == 0);
 
 /// Runs as long as the node.
-pub(crate) async fn run(files: FileService, history: HistoryReader, every: Duration) {
+pub(crate) async fn run(files: FileService, history: HistoryReader, every: Duration, replace_after: Duration) {
     files.check_bucket().await;
     tokio::spawn(files.clone().offload());
-    tokio::spawn(files.clone().run_comparisons(every));
+    tokio::spawn(files.clone().run_comparisons(every, replace_after));
     for _ in 0..BATCHES_AT_ONCE {
         tokio::spawn(files.clone().run_steps());
     }
