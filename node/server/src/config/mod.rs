@@ -33,7 +33,7 @@ use ::security::text_files::read_text;
 pub use bucket::BucketSection;
 pub(crate) use notify::host_in_url;
 pub use notify::{AppRecipients, MailEncryption, MailSection, NotifySection, Recipients};
-pub use outbound::{HostPattern, NamedServer, OutboundSection};
+pub use outbound::{AppNetworks, HostPattern, NamedServer, OutboundSection};
 pub use problem::{ConfigProblem, ProblemLocation};
 pub use saved::{CarriedSettings, SavedSettings, with_absolute_paths};
 pub use secret::{SecretError, read_secret_text, read_token};

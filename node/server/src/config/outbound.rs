@@ -6,7 +6,9 @@ use std::path::PathBuf;
 use std::str::FromStr;
 
 use actix_web::http::Uri;
+use chat::ids::AppId;
 use ipnet::IpNet;
+use reqwest::Url;
 use serde::{Deserialize, Deserializer};
 
 use super::values;
@@ -32,6 +34,18 @@ pub struct OutboundSection {
     /// Private networks that servers of apps may be in. `None`: those of `[notify] private`.
     #[serde(default, deserialize_with = "values::some_networks")]
     pub private: Option<Vec<IpNet>>,
+    /// Further private networks, each for the servers of one app.
+    #[serde(default)]
+    pub apps: Vec<AppNetworks>,
+}
+
+/// Private networks that no other app may reach.
+#[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct AppNetworks {
+    pub id: AppId,
+    #[serde(deserialize_with = "values::networks")]
+    pub private: Vec<IpNet>,
 }
 
 /// A host name, or all names below one: `*.example.org`.
@@ -121,7 +135,8 @@ pub(super) fn check_proxy(text: &str) -> Result<(), String> {
         return Err("a user and a password belong in `user` and `password_file`".to_owned());
     }
     match uri.scheme_str() {
-        Some("http" | "https") => Ok(()),
+        // The node connects with this parser, which also judges the host and the port.
+        Some("http" | "https") => Url::parse(text).map(drop).map_err(|_| wrong()),
         Some(scheme) if scheme.starts_with("socks") => Err("only HTTP proxies are supported, not SOCKS".to_owned()),
         _ => Err(wrong()),
     }
@@ -160,7 +175,14 @@ mod tests {
     #[test]
     fn a_proxy_is_named_without_its_password() {
         assert_eq!(check_proxy("http://proxy.example.org:3128"), Ok(()));
-        for wrong in ["proxy", "socks5://proxy:1080", "http://ann:secret@proxy:3128", "ftp://proxy"] {
+        for wrong in [
+            "proxy",
+            "socks5://proxy:1080",
+            "http://ann:secret@proxy:3128",
+            "ftp://proxy",
+            "http://proxy:99999",
+            "http://10.0.0.256",
+        ] {
             assert!(check_proxy(wrong).is_err(), "{wrong}");
         }
     }

@@ -217,7 +217,7 @@ fn explain_value(path: &str, value: &DeValue<'_>, message: &str) -> String {
     if message.starts_with("invalid value") {
         return format!("{} is not a whole number in range", names(message).concat());
     }
-    let is_list = matches!(path, "apps" | "cluster.members" | "notify.apps");
+    let is_list = matches!(path, "apps" | "cluster.members" | "notify.apps" | "outbound.apps");
     match message.strip_prefix("invalid type: ").and_then(|types| types.rsplit_once(", expected ")) {
         Some((_, "a boolean")) => "expected true or false, without quotes".to_owned(),
         Some((_, "a string" | "path string")) => format!("expected text in quotes, found {found}"),

@@ -69,11 +69,11 @@ pub(crate) async fn try_all(
     let mut attempts = settings_attempts(outbound.config(), outbound);
     for (app, id, url) in webhooks.active() {
         let settings = format!("campanile hooks test {app} {id}");
-        attempts.push(server_attempt(outbound.clone(), format!("webhook {id} of {app}"), url, settings));
+        attempts.push(server_attempt(outbound.for_app(&app).clone(), format!("webhook {id} of {app}"), url, settings));
     }
     for (app, id, url) in filters.hooks() {
         let settings = format!("campanile filter list {app}");
-        attempts.push(server_attempt(outbound.clone(), format!("filter {id} of {app}"), url, settings));
+        attempts.push(server_attempt(outbound.for_app(&app).clone(), format!("filter {id} of {app}"), url, settings));
     }
     let mut has_browsers = false;
     for (app, carrier, service) in push.carriers() {
@@ -117,10 +117,14 @@ fn settings_attempts<'a>(config: &'a NodeConfig, outbound: &Outbound) -> Vec<Att
         let service = if bucket.endpoint.is_empty() { "AWS" } else { host_in_url(&bucket.endpoint) };
         let proxy = outbound.proxy().clone();
         let attempt = Box::pin(async move {
-            let store = Bucket::open(bucket, &proxy).map_err(|error| format!("{error:#}"))?;
-            // There is no such file.
-            let found = store.size(Uuid::new_v4()).await.map_err(|error| error.to_string())?;
-            Ok(if found.is_none() { "answers, and accepts the keys".to_owned() } else { "answers".to_owned() })
+            let store = Bucket::open(bucket, &proxy, config.notify.own_ca()).map_err(|error| format!("{error:#}"))?;
+            // A read needs other rights than a write. There is no such file.
+            store.size(Uuid::new_v4()).await.map_err(|error| error.to_string())?;
+            let answer = match store.keeps_versions().await.map_err(|error| error.to_string())? {
+                true => "accepts the keys, but keeps versions: deleted files stay until a lifecycle rule expires them",
+                false => "answers, and accepts the keys",
+            };
+            Ok(answer.to_owned())
         });
         let purpose = "files of messages".to_owned();
         attempts.push(Attempt { purpose, service: service.to_owned(), settings: "[bucket]".to_owned(), attempt });

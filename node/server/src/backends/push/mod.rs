@@ -197,20 +197,21 @@ impl PushNotifier {
                 Ok(push) if push.carriers.is_empty() => drop(current.remove(&app)),
                 Ok(push) if current.get(&app).is_none_or(|before| before.push != push) => {
                     let queues = current.get(&app).map(|before| before.queues.clone()).unwrap_or_default();
-                    current.insert(app, Arc::new(self.open_carriers(push, queues)));
+                    let carriers = self.open_carriers(&app, push, queues);
+                    current.insert(app, Arc::new(carriers));
                 }
                 _ => {}
             }
         }
     }
 
-    fn open_carriers(&self, push: AppPush, queues: CarrierQueues) -> AppCarriers {
+    fn open_carriers(&self, app: &AppId, push: AppPush, queues: CarrierQueues) -> AppCarriers {
         let open = |sealed| PushCredentials::open(&self.0.sealer, sealed);
         let credentials: BTreeMap<_, _> =
             push.carriers.iter().filter_map(|(carrier, sealed)| Some((*carrier, open(sealed)?))).collect();
         let apple = credentials.get(&PushCarrier::Apns);
         let apple = apple.and_then(|credentials| self.0.apple.open(&self.0.outbound, credentials));
-        let carriers = Carriers::new(self.0.outbound.clone(), credentials, apple, push.texts);
+        let carriers = Carriers::new(self.0.outbound.for_app(app).clone(), credentials, apple, push.texts);
         AppCarriers { push, carriers, queues }
     }
 

@@ -4,6 +4,7 @@
 use std::net::{IpAddr, Ipv4Addr};
 use std::sync::Arc;
 
+use chat::ids::AppId;
 use ipnet::IpNet;
 
 use crate::config::{HostPattern, NamedServer, NodeConfig};
@@ -19,7 +20,7 @@ pub(crate) enum CallPurpose {
     Devices,
 }
 
-/// An address that must not be called.
+/// An address that must not be called. The staff of an app reads this error, so it never has the address of the host.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{host} is not public: {}", advice(*purpose))]
 pub(super) struct NotPublic {
@@ -30,7 +31,9 @@ pub(super) struct NotPublic {
 fn advice(purpose: CallPurpose) -> &'static str {
     match purpose {
         CallPurpose::Notices => "add its network to [notify] private to allow it",
-        CallPurpose::Apps => "an operator can add its network to [outbound] private",
+        CallPurpose::Apps => {
+            "an operator can add its network to [outbound] private, or to that of the app in [[outbound.apps]]"
+        }
         CallPurpose::Devices => "an operator can add the server to [outbound] push_services",
     }
 }
@@ -63,6 +66,13 @@ impl Guard {
         };
         let servers = if purpose == CallPurpose::Devices { config.outbound.push_services.clone() } else { Vec::new() };
         Self { purpose, private: private.into(), servers: servers.into(), hosts: config.outbound.hosts.clone().into() }
+    }
+
+    /// Returns the guard for servers of one app, which may be in the app's own networks, too.
+    pub(super) fn for_app(config: &NodeConfig, app: &AppId) -> Self {
+        let common = Self::new(config, CallPurpose::Apps);
+        let own = config.outbound.apps.iter().filter(|named| named.id == *app).flat_map(|named| &named.private);
+        Self { private: common.private.iter().chain(own).copied().collect(), ..common }
     }
 
     /// What is not encrypted only goes to servers that the operator names, in private networks.
@@ -118,6 +128,7 @@ fn is_public(ip: IpAddr) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::config::AppNetworks;
 
     fn guard(purpose: CallPurpose, private: &[&str]) -> Guard {
         let mut config = NodeConfig::default();
@@ -171,6 +182,25 @@ mod tests {
         let guard = guard(CallPurpose::Notices, &["10.0.0.0/8"]);
         let judged = |ip: &str| guard.check(&target("host", 80, false), ip.parse().unwrap()).is_ok();
         assert_eq!((judged("10.1.2.3"), judged("93.184.216.34"), judged("127.0.0.1")), (true, false, false));
+    }
+
+    #[test]
+    fn the_networks_of_one_app_are_closed_to_others_and_a_refusal_names_no_address() {
+        let app = |id: &str| AppId::new(id).unwrap();
+        let mut config = NodeConfig::default();
+        config.outbound.private = Some(vec!["10.1.0.0/16".parse().unwrap()]);
+        config.outbound.apps = vec![AppNetworks { id: app("shop"), private: vec!["10.2.0.0/16".parse().unwrap()] }];
+        let judged = |guard: Guard, ip: &str| guard.check(&target("orders.internal", 443, true), ip.parse().unwrap());
+        for ip in ["10.1.7.7", "10.2.7.7"] {
+            assert_eq!(judged(Guard::for_app(&config, &app("shop")), ip), Ok(()));
+        }
+        assert_eq!(judged(Guard::for_app(&config, &app("game")), "10.1.7.7"), Ok(()));
+        let others = [CallPurpose::Apps, CallPurpose::Notices, CallPurpose::Devices];
+        let others = others.map(|purpose| Guard::new(&config, purpose));
+        for guard in others.into_iter().chain([Guard::for_app(&config, &app("game"))]) {
+            let refusal = judged(guard, "10.2.7.7").unwrap_err().to_string();
+            assert!(refusal.starts_with("orders.internal is not public") && !refusal.contains("10.2"), "{refusal}");
+        }
     }
 
     #[test]

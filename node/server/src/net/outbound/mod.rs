@@ -9,12 +9,14 @@ mod guard;
 mod proxy;
 pub mod signing;
 
+use std::collections::HashMap;
 use std::error::Error;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::{Bytes, BytesMut};
+use chat::ids::AppId;
 use chat::limits;
 use http_body_util::{BodyExt, Full};
 use hyper::body::Incoming;
@@ -91,6 +93,8 @@ pub(crate) struct Outbound {
     settings: Arc<OutboundSettings>,
     connector: Connector,
     client: Client<Connector, Full<Bytes>>,
+    /// The clients of apps that have private networks of their own.
+    apps: Arc<HashMap<AppId, Outbound>>,
 }
 
 struct OutboundSettings {
@@ -117,13 +121,20 @@ impl Outbound {
     /// Creates the client for servers of apps.
     pub(crate) fn new(config: &NodeConfig) -> Result<Self, SecretError> {
         let proxy = OutboundProxy::new(&config.outbound, |name| std::env::var(name).ok())?;
-        let settings = OutboundSettings { config: config.clone(), proxy };
-        Ok(Self::with_settings(Arc::new(settings), CallPurpose::Apps, false))
+        let settings = Arc::new(OutboundSettings { config: config.clone(), proxy });
+        let own_client = |app: &AppId| Self::with_guard(settings.clone(), Guard::for_app(config, app), false);
+        let apps = config.outbound.apps.iter().map(|app| (app.id.clone(), own_client(&app.id))).collect();
+        Ok(Self { apps: Arc::new(apps), ..Self::with_settings(settings, CallPurpose::Apps, false) })
     }
 
     fn with_settings(settings: Arc<OutboundSettings>, purpose: CallPurpose, stays_open: bool) -> Self {
+        let guard = Guard::new(&settings.config, purpose);
+        Self::with_guard(settings, guard, stays_open)
+    }
+
+    fn with_guard(settings: Arc<OutboundSettings>, guard: Guard, stays_open: bool) -> Self {
         let OutboundSettings { config, proxy } = &*settings;
-        let connector = Connector::new(Guard::new(config, purpose), proxy.clone(), config.notify.ca.clone());
+        let connector = Connector::new(guard, proxy.clone(), config.notify.ca.clone());
         let mut client = Client::builder(TokioExecutor::new());
         client.timer(TokioTimer::new()).pool_timer(TokioTimer::new());
         match stays_open {
@@ -133,7 +144,12 @@ impl Outbound {
                 .http2_keep_alive_while_idle(true),
             false => client.pool_idle_timeout(IDLE_TIMEOUT),
         };
-        Self { client: client.build(connector.clone()), connector, settings }
+        Self { client: client.build(connector.clone()), connector, settings, apps: Arc::default() }
+    }
+
+    /// Returns the client for the servers of one app. Other apps cannot use its connections to its own networks.
+    pub(crate) fn for_app(&self, app: &AppId) -> &Self {
+        self.apps.get(app).unwrap_or(self)
     }
 
     /// Returns a client for another purpose. They share no connection.
