@@ -14,4 +14,5 @@ pub(crate) mod lists;
 pub mod presence;
 pub mod rates;
 pub mod router;
+pub(crate) mod sent_texts;
 pub(crate) mod shard_level;

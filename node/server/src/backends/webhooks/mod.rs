@@ -1,13 +1,12 @@
 //! Webhooks: the nodes that lead an app's conversations send the events to the app's backend.
 //!
 //! - `receiver`: sends events to one webhook. `selection`: the events that it gets.
-//! - `service`: administration. `secrets`: signing secrets. `texts_read`: counts message texts for the audit log.
+//! - `service`: administration. `secrets`: signing secrets.
 
 mod receiver;
 mod secrets;
 mod selection;
 pub mod service;
-mod texts_read;
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -27,16 +26,16 @@ use storage::{StorageError, WordSealer};
 use tokio::task::JoinHandle;
 use tokio::time::{MissedTickBehavior, interval};
 
-use crate::backends::app_events::{AppEvents, EventNotifier};
+use crate::backends::app_events::{AppEvent, AppEvents, EventNotifier};
 use crate::backends::consumers::{Consumer, FollowEnd, backend_consumer};
 use crate::clock::sure_ms;
 use crate::config::host_in_url;
 use crate::messaging::filters::waiting;
+use crate::messaging::sent_texts::SentTexts;
 use crate::net::outbound::Outbound;
 pub use crate::net::outbound::signing;
 use crate::people::notify::Notifier;
 use receiver::WebhookReceiver;
-use texts_read::SentTexts;
 
 /// Interval at which webhooks are reloaded.
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
@@ -71,7 +70,7 @@ struct WebhookInner {
 impl WebhookService {
     pub(crate) fn new(parts: WebhookParts) -> Self {
         let WebhookParts { cluster, events, event_notifier, outbound, security, teller, sealer } = parts;
-        let sent_texts = SentTexts::default();
+        let sent_texts = SentTexts::new("webhook");
         Self(Arc::new(WebhookInner { cluster, events, event_notifier, outbound, security, teller, sealer, sent_texts }))
     }
 
@@ -99,6 +98,12 @@ impl WebhookService {
             {
                 tracing::debug!(%error, "cleanup of event feeds failed, will retry");
             }
+        }
+    }
+
+    fn count_text(&self, app: &AppId, id: &KeyId, event: &AppEvent) {
+        if event.has_text() {
+            self.0.sent_texts.count(app, id);
         }
     }
 

@@ -44,8 +44,14 @@ impl WebhookReceiver {
         let body = Bytes::from(serde_json::to_vec(event).expect("an event serializes"));
         let headers = signed_headers(&self.keys, &event.id, unix_ms(), &body);
         let job_failure = |why| JobFailure { reason: why, retry_after_ms: 0, is_gone: false };
-        let response =
-            self.service.0.outbound.post(url, headers, body).await.map_err(|failure| job_failure(failure.reason))?;
+        let response = self
+            .service
+            .0
+            .outbound
+            .for_app(&self.app)
+            .post(url, headers, body)
+            .await
+            .map_err(|failure| job_failure(failure.reason))?;
         response.check_status(host_in_url(url)).map_err(|failure| JobFailure {
             reason: failure.reason,
             retry_after_ms: response.retry_after.map_or(0, |pause| pause.as_millis().try_into().unwrap_or(u64::MAX)),
@@ -79,7 +85,7 @@ impl EventSink for WebhookReceiver {
                 if let Err(failure) = self.send(event).await {
                     return JobResult { next: event.seq(), failure: Some(failure) };
                 }
-                self.service.0.sent_texts.count(&self.app, &self.id, event);
+                self.service.count_text(&self.app, &self.id, event);
             }
             next = rest;
         }

@@ -254,7 +254,7 @@ impl WebhookService {
             "timestamp": rfc3339(unix_ms()),
             "data": { "app": app, "webhook": id },
         });
-        let result = self.call(&webhook, event["id"].as_str().unwrap_or_default(), &event).await?;
+        let result = self.call(app, &webhook, event["id"].as_str().unwrap_or_default(), &event).await?;
         if result.taken
             && let Err(error) = self.retry_failed(app, id).await
         {
@@ -263,11 +263,17 @@ impl WebhookService {
         Ok(result)
     }
 
-    async fn call(&self, webhook: &Webhook, id: &str, event: &impl Serialize) -> Result<CallResult, OperatorRefusal> {
+    async fn call(
+        &self,
+        app: &AppId,
+        webhook: &Webhook,
+        id: &str,
+        event: &impl Serialize,
+    ) -> Result<CallResult, OperatorRefusal> {
         let body = Bytes::from(serde_json::to_vec(event).map_err(OperatorRefusal::internal)?);
         let keys: Vec<SigningKey> = secrets::open(&self.0.sealer, webhook, unix_ms());
         let headers = signed_headers(&keys, id, unix_ms(), &body);
-        let response = self.0.outbound.post(&webhook.url, headers, body).await;
+        let response = self.0.outbound.for_app(app).post(&webhook.url, headers, body).await;
         let result = response
             .and_then(|answer| answer.check_status(host_in_url(&webhook.url)).map(|()| answer.status.to_string()));
         Ok(match result {
@@ -318,8 +324,8 @@ impl WebhookService {
                     let message = format!("the app's backend sent this message, and webhook {id} leaves those out");
                     return Err(OperatorRefusal::new(ErrorCode::EventNotFound, message));
                 }
-                self.0.sent_texts.count(app, id, &event);
-                self.call(&webhook, &event.id, &event).await
+                self.count_text(app, id, &event);
+                self.call(app, &webhook, &event.id, &event).await
             }
         }
     }

@@ -22,6 +22,7 @@ use super::server::{AdminShared, refusal_response};
 use super::staff::AdminCaller;
 use super::staff::routes::ReadBody;
 use crate::net::http::{replayed, user_in_path};
+use crate::net::outbound;
 use crate::operator_error::OperatorRefusal;
 use crate::people::privacy::readers::{PeopleRead, by_record, describe_people};
 
@@ -194,7 +195,7 @@ fn filter_action(
     fields_of: &dyn Fn(&[&str]) -> String,
 ) -> Option<AuditedAction> {
     let (verb, subject) = match (method, rest) {
-        ("PUT", [id]) => ("filter.set", format!("app={app} id={id} {}", fields_of(&["kind", "action"]))),
+        ("PUT", [id]) => ("filter.set", format!("app={app} id={id} {}", fields_of(&["kind", "action", "url"]))),
         ("POST", [id, "on"]) => ("filter.on", format!("app={app} id={id}")),
         ("POST", []) => ("filter.test", format!("app={app}")),
         ("DELETE", [id]) => ("filter.remove", format!("app={app} id={id}")),
@@ -206,7 +207,7 @@ fn filter_action(
 /// The same for push notifications of an app.
 fn push_action(method: &str, app: &str, rest: &[&str], fields_of: &dyn Fn(&[&str]) -> String) -> Option<AuditedAction> {
     let (verb, subject) = match (method, rest) {
-        ("PUT", []) => ("push.set", fields_of(&["carrier"])),
+        ("PUT", []) => ("push.set", fields_of(&["carrier", "url", "server", "token_uri"])),
         ("POST", ["on"]) => ("push.on", String::new()),
         ("POST", ["texts"]) => ("push.texts", fields_of(&["on"])),
         ("POST", ["mail"]) => ("push.mail", fields_of(&["mail"])),
@@ -225,7 +226,9 @@ fn webhook_action(
     fields_of: &dyn Fn(&[&str]) -> String,
 ) -> Option<AuditedAction> {
     let (verb, subject) = match (method, rest) {
-        ("POST", []) => ("webhook.add", format!("app={app} {}", fields_of(&["id", "events", "texts", "own_messages"]))),
+        ("POST", []) => {
+            ("webhook.add", format!("app={app} {}", fields_of(&["id", "url", "texts", "own_messages", "events"])))
+        }
         ("DELETE", [id]) => ("webhook.remove", format!("app={app} id={id}")),
         ("POST", [id, "on"]) => ("webhook.on", format!("app={app} id={id}")),
         ("DELETE", [id, "on"]) => ("webhook.off", format!("app={app} id={id}")),
@@ -275,8 +278,19 @@ pub(crate) fn verb(method: &str, path: &str) -> Option<String> {
 /// The named fields of a request's body. Others may hold passwords and secrets.
 fn subject(body: &Value, fields: &[&str]) -> String {
     let text = |value: &Value| value.as_str().map_or_else(|| value.to_string(), str::to_owned);
-    let named = |field: &&str| Some(format!("{field}={}", text(body.get(field)?)));
+    let named = |field: &&str| {
+        let value = text(body.get(field)?);
+        Some(format!("{field}={}", if ADDRESS_FIELDS.contains(field) { origin(&value) } else { value }))
+    };
     fields.iter().filter_map(named).collect::<Vec<_>>().join(" ")
+}
+
+/// Fields with the address of a server that nodes will call. Its path may be a secret.
+const ADDRESS_FIELDS: [&str; 3] = ["url", "server", "token_uri"];
+
+/// The scheme, host and port of an address, read by the parser that calls use.
+fn origin(url: &str) -> String {
+    outbound::parse(url).map_or_else(|_| "invalid".to_owned(), |url| url.origin().ascii_serialization())
 }
 
 /// Records that data is read, before it is shown.
@@ -443,6 +457,19 @@ mod tests {
         assert_eq!(user("/v1/privacy/erasures/main/eve", "eve").as_deref(), Some("main/eve"));
         assert_eq!(user("/v1/apps/main/users/%C3%28", "%C3%28"), None);
         assert_eq!(user("/v1/privacy/readers/main/eve", "eve"), None, "only what staff did is shown");
+    }
+
+    #[test]
+    fn a_record_names_the_server_that_will_be_called_without_its_path() {
+        let subject = |method: Method, path: &str, url: &str| {
+            change_action(&method, &format!("/v1/apps/shop/{path}"), &json!({ "url": url })).unwrap().subject
+        };
+        let url = "https://Hooks.example:8443/s3cret?key=s3cret";
+        assert_eq!(subject(Method::PUT, "filters/check", url), "app=shop id=check url=https://hooks.example:8443");
+        assert_eq!(subject(Method::POST, "webhooks", url), "app=shop url=https://hooks.example:8443");
+        assert_eq!(subject(Method::PUT, "push", url), "app=shop url=https://hooks.example:8443");
+        assert_eq!(subject(Method::PUT, "push", "https://a.example\\@b.example"), "app=shop url=https://a.example");
+        assert_eq!(subject(Method::PUT, "push", "https://ann:s3cret@a.example"), "app=shop url=invalid");
     }
 
     #[test]

@@ -4,8 +4,9 @@ use actix_web::{HttpResponse, web};
 use chat::ids::{AppId, KeyId};
 use chat::staff::StaffRole;
 
-use super::server::respond;
+use super::server::{refusal_response, respond};
 use super::staff::routes::Routes;
+use super::staff::{AdminCaller, require_app_admin};
 use crate::messaging::filters::MessageFilters;
 use crate::messaging::filters::service::{FilterConfig, FilterTest};
 
@@ -30,7 +31,17 @@ async fn test(filters: FiltersData, app: web::Path<AppId>, text: web::Json<Filte
     respond(filters.test(&app, text.into_inner()).await)
 }
 
-async fn set(filters: FiltersData, path: FilterPath, wanted: web::Json<FilterConfig>) -> HttpResponse {
+async fn set(
+    filters: FiltersData,
+    caller: web::ReqData<AdminCaller>,
+    path: FilterPath,
+    wanted: web::Json<FilterConfig>,
+) -> HttpResponse {
+    if matches!(*wanted, FilterConfig::Hook { .. })
+        && let Err(refused) = require_app_admin(&caller, &path.0, "a hook")
+    {
+        return refusal_response(&refused);
+    }
     respond(filters.set(&path.0, &path.1, wanted.into_inner()).await)
 }
 

@@ -4,8 +4,9 @@ use actix_web::{HttpResponse, web};
 use chat::ids::{AppId, KeyId};
 use chat::staff::StaffRole;
 
-use super::server::respond;
+use super::server::{refusal_response, respond};
 use super::staff::routes::Routes;
+use super::staff::{AdminCaller, require_app_admin};
 use crate::backends::webhooks::WebhookService;
 use crate::backends::webhooks::service::{AddWebhook, Replay};
 
@@ -30,7 +31,17 @@ async fn list(service: WebhooksData, app: web::Path<AppId>) -> HttpResponse {
     respond(service.list(&app).await)
 }
 
-async fn add(service: WebhooksData, app: web::Path<AppId>, wanted: web::Json<AddWebhook>) -> HttpResponse {
+async fn add(
+    service: WebhooksData,
+    caller: web::ReqData<AdminCaller>,
+    app: web::Path<AppId>,
+    wanted: web::Json<AddWebhook>,
+) -> HttpResponse {
+    if wanted.texts
+        && let Err(refused) = require_app_admin(&caller, &app, "a webhook with texts")
+    {
+        return refusal_response(&refused);
+    }
     respond(service.add(&app, wanted.into_inner()).await)
 }
 

@@ -44,6 +44,20 @@ pub fn all(config: &NodeConfig) -> Vec<DataRecipient> {
             Vec::new(),
         ),
         row(
+            "the app's backend, by hook of a filter",
+            "each new or edited message, with its author and its conversation",
+            "the app checks messages before they are sent",
+            "campanile filter list",
+            Vec::new(),
+        ),
+        row(
+            "an S3 store",
+            "the files of messages, encrypted",
+            "files are kept outside of the nodes",
+            "[bucket]",
+            config.bucket.iter().map(|bucket| store_host(&bucket.endpoint).to_owned()).collect(),
+        ),
+        row(
             "push services of browsers, Apple and Google",
             "the device and the time of a notification; its content is encrypted for the device",
             "users are notified of messages while their app is closed",
@@ -112,6 +126,10 @@ pub fn all(config: &NodeConfig) -> Vec<DataRecipient> {
     ]
 }
 
+fn store_host(endpoint: &str) -> &str {
+    if endpoint.is_empty() { "AWS" } else { host_in_url(endpoint) }
+}
+
 /// Returns only the hosts, because the path of a webhook may be a secret.
 fn hooks(to: &Recipients) -> Vec<String> {
     to.webhooks.iter().map(|url| host_in_url(url).to_owned()).collect()
@@ -127,6 +145,9 @@ mod tests {
     fn whoever_the_configuration_names_is_listed_without_secrets() {
         let mut config = NodeConfig::default();
         assert!(all(&config).iter().all(|recipient| recipient.here.is_empty()));
+        for named_by in ["campanile filter list", "[bucket]"] {
+            assert!(all(&config).iter().any(|recipient| recipient.named_by == named_by), "{named_by}");
+        }
         let to = Recipients {
             webhooks: vec!["https://u:pw@b.example/s3cret".into()],
             mail: vec!["ann@shop.example".into()],

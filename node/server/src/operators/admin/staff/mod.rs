@@ -2,6 +2,7 @@
 //! to the root account. It may do everything except approve, and creates the other accounts, one for each person.
 
 mod accounts;
+mod refused;
 pub(super) mod routes;
 mod secret;
 
@@ -19,12 +20,14 @@ use chat::state::record::StaffAccount;
 
 use super::console::session_token;
 use super::server::{AdminShared, METRICS, refusal_response, unauthorized};
+use crate::clients::server_api::StaffName;
 use crate::clock::unix_ms;
 use crate::net::http::{AddressSlot, bearer};
 use crate::operator_error::OperatorRefusal;
 use accounts::StaffLookup;
 pub(super) use accounts::routes as account_routes;
 pub use accounts::{AddStaff, CreatedStaff, Me, StaffInfo, StaffService};
+pub(super) use refused::refuse_token;
 use routes::Roles;
 use secret::StaffToken;
 
@@ -67,6 +70,10 @@ impl AdminCaller {
 
     pub(crate) fn by(&self) -> &str {
         &self.by
+    }
+
+    pub(crate) fn staff_name(&self) -> StaffName<'_> {
+        StaffName { account: &self.name, in_audit_log: &self.by }
     }
 
     /// The author for the history of incidents.
@@ -138,7 +145,10 @@ pub(super) async fn authenticate(
             request.extensions_mut().insert(caller);
             Ok(next.call(request).await?.map_into_boxed_body())
         }
-        Ok(None) => Ok(request.into_response(unauthorized())),
+        Ok(None) => {
+            let response = refuse_token(request.request(), &shared, &token).await;
+            Ok(request.into_response(response))
+        }
         // If it is unknown whether the account was revoked, the request is refused.
         Err(refused) => Ok(request.into_response(refusal_response(&refused))),
     }
@@ -148,7 +158,7 @@ impl StaffService {
     /// Identifies the owner of a staff token. `None` if the token is invalid, expired or revoked.
     async fn identify(&self, text: &str) -> Result<Option<AdminCaller>, OperatorRefusal> {
         let Some(token) = StaffToken::parse(text) else { return Ok(None) };
-        let StaffLookup { account, recently_seen: fresh } = self.look_up(&token.name).await?;
+        let StaffLookup { account, recently_seen: fresh } = self.look_up(&token).await?;
         let is_valid = |account: &StaffAccount| token.matches(&account.hash) && account.expires_ms > unix_ms();
         match account.filter(is_valid) {
             Some(account) => {
@@ -163,6 +173,15 @@ impl StaffService {
             }
         }
     }
+}
+
+/// Refuses all accounts except the root account and the admins of the app. Other roles may not read its messages.
+pub(super) fn require_app_admin(caller: &AdminCaller, app: &AppId, what: &str) -> Result<(), OperatorRefusal> {
+    if caller.is_allowed(&[StaffRole::AppAdmin], Some(app)) {
+        return Ok(());
+    }
+    let message = format!("{what} receives the messages of users: it needs the role app_admin for app {app}");
+    Err(OperatorRefusal::new(ErrorCode::Forbidden, message))
 }
 
 /// Refuses the root account, since the action needs a person.
