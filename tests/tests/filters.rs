@@ -4,6 +4,8 @@ use anyhow::{Context, Result, ensure};
 use chat::app::AppChange;
 use chat::filter::FilterAction;
 use chat::ids::KeyId;
+use chat::staff::StaffRole;
+use node::admin::{AddStaff, CreatedStaff};
 use node::filters::service::{FilterConfig, FilterTest, FilterTested};
 use serde_json::{Value, json};
 use standardwebhooks::Webhook;
@@ -134,6 +136,92 @@ async fn the_apps_backend_has_its_say_before_a_message() -> Result<()> {
     let asked = receiver.turned_away();
     ensure!(say(&mut alice, Uuid::now_v7(), "free").await?["type"] == "ack");
     ensure!(receiver.turned_away() == asked);
+    Ok(())
+}
+
+/// Only the app `main` may call receivers on this machine, and a conversation takes two messages at once.
+const NARROW: &str =
+    "\n[rates]\nmessages_per_conversation = 1\n\n[[outbound.apps]]\nid = \"main\"\nprivate = [\"127.0.0.0/8\"]\n";
+
+/// Staff tries to have the app's messages sent to `url`. Only the app's admin succeeds.
+async fn set_hook_as_staff(stage: &TestStage, url: &str) -> Result<()> {
+    let root = stage.cluster.admin(1)?;
+    let hook = json!({ "kind": "hook", "url": url, "timeout_ms": 3_000, "action": "refuse" });
+    for (role, status) in [(StaffRole::Security, 403), (StaffRole::Operator, 403), (StaffRole::AppAdmin, 200)] {
+        let of_app = (role == StaffRole::AppAdmin).then(app);
+        let wanted = AddStaff { name: id(role.name()), roles: [role].into(), of_app, lifetime_ms: 3_600_000 };
+        let created: CreatedStaff = root.post("/v1/staff", &wanted).await?;
+        let staff = HttpBackend::new(&stage.cluster.admin_url(1)?, stage.cluster.ca_pem(), &created.token)?;
+        let answer = staff.ask("PUT", "/v1/apps/main/filters/hook", Some(hook.clone())).await?;
+        ensure!(answer.status == status, "{role}: {answer:?}");
+        if role == StaffRole::Operator {
+            let webhook = json!({ "id": "copies", "url": url, "texts": true });
+            staff.refused("POST", "/v1/apps/main/webhooks", Some(webhook), 403, "forbidden").await?;
+        }
+    }
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn words_apply_to_all_that_others_read_and_hooks_only_hear_of_those_who_may_write() -> Result<()> {
+    let mut stage = TestStage::configured(1, 2, NARROW).await?;
+    let receiver = HookReceiver::plain(0).await?;
+    receiver.answer_with(verdicts)?;
+    set_hook_as_staff(&stage, &format!("http://127.0.0.1:{}/check", receiver.port)).await?;
+    let words = FilterConfig::Words { words: vec!["spam".to_owned()], action: FilterAction::Refuse };
+    stage.cluster.admin(1)?.set_filter(&app(), &id("words"), &words).await?;
+    let mut bob = stage.logged_in("bob", "phone", 1).await?;
+    let mut alice = stage.logged_in("alice", "phone", 1).await?;
+
+    // A message does not have to wait for the answer to the request that makes its author a member.
+    let group = Uuid::now_v7();
+    let to = json!({ "group": group });
+    let send =
+        |body: Value| json!({ "id": 2, "type": "send", "to": to, "client_msg_id": Uuid::now_v7(), "body": body });
+    let create = |group: Uuid, name: &str| json!({ "id": 1, "type": "create_group", "group": group, "name": name, "members": [] });
+    alice.text(create(group, "Team").to_string()).await?;
+    let answer = ask(&mut alice, send(text("first"))).await?;
+    ensure!(answer["type"] == "ack", "{answer}");
+    let asked = receiver.calls().len();
+    ensure!(asked > 0, "the hook is in the app's own network");
+
+    for said in ["let me in", "spam"] {
+        let answer = ask(&mut bob, send(text(said))).await?;
+        ensure!(answer["name"] == "not_a_member", "{answer}");
+    }
+    let refused = [
+        send(json!({ "kind": "custom", "data": { "title": "spam" } })),
+        create(Uuid::now_v7(), "spam"),
+        json!({ "id": 3, "type": "change_group", "group": group, "change": { "name": "spam" } }),
+        json!({ "id": 4, "type": "set_nickname", "group": group, "nickname": "spam" }),
+        json!({ "id": 5, "type": "ask_contact", "user": "bob", "text": "spam" }),
+        json!({ "id": 6, "type": "set_profile", "profile": { "name": "spam", "avatar": "", "fields": {} } }),
+        json!({ "id": 7, "type": "stream", "to": to, "client_msg_id": Uuid::now_v7(), "offset": 0, "text": "spam" }),
+    ];
+    for request in refused {
+        let answer = ask(&mut alice, request.clone()).await?;
+        ensure!(answer["name"] == "message_refused", "{request}: {answer}");
+    }
+    ensure!(receiver.calls().len() == asked, "{:?}", receiver.calls().last());
+
+    // Refused messages count, and those above the rate cause no call.
+    let mut refusals = 0;
+    loop {
+        let answer = say(&mut alice, Uuid::now_v7(), "my price").await?;
+        if answer["name"] == "rate_limited" {
+            break;
+        }
+        refusals += 1;
+        ensure!(answer["name"] == "message_refused" && refusals < 50, "{answer}");
+    }
+    ensure!(receiver.calls().len() == asked + refusals, "{refusals} were refused");
+
+    // The filters apply from the first message after a start.
+    stage.cluster.kill(1)?;
+    stage.cluster.start(1)?;
+    stage.cluster.wait_all_ready(tests::DEADLINE).await?;
+    let answer = say(&mut stage.logged_in("alice", "phone", 1).await?, Uuid::now_v7(), "spam").await?;
+    ensure!(answer["name"] == "message_refused", "{answer}");
     Ok(())
 }
 

@@ -16,12 +16,16 @@ pub const FILE_BYTES: u64 = 100 * 1024 * 1024;
 pub const FILE_BYTES_MAX: u64 = 16 * 1024 * 1024 * 1024;
 /// Total bytes of a user's files, unless the app has another setting.
 pub const USER_FILES_BYTES: u64 = 10 * 1024 * 1024 * 1024;
+/// A smaller file counts as this many bytes towards the limits of its user and its app, because it takes inodes, too.
+pub const FILE_COUNTED_BYTES_MIN: u64 = 64 * 1024;
+/// Uploads of one user that no message has yet. An app's backend has no such limit.
+pub const USER_UNNAMED_FILES: usize = 100;
 /// Files of one message, including thumbnails.
 pub const MESSAGE_FILES: usize = 60;
 /// Bytes of a file's name, of its preview, and of its address.
 pub const FILE_NAME_BYTES: usize = 255;
 pub const FILE_PREVIEW_BYTES: usize = 256;
-pub const FILE_ADDRESS_BYTES: usize = 512;
+pub const FILE_ADDRESS_BYTES: usize = 640;
 /// Bytes of a file part. Each part is sealed separately.
 pub const FILE_PART_BYTES: usize = 64 * 1024;
 /// The minimum validity of a file's address, which is valid for at most twice as long; and the time after which an
@@ -149,6 +153,11 @@ pub const IMPORT_TIMEOUT_MS: u64 = 55_000;
 /// Concurrent requests to the server API on one node, and concurrent request bodies being read.
 pub const API_AT_ONCE: usize = 256;
 pub const API_BODIES_AT_ONCE: usize = 512;
+/// Requests that wait for events on one node: of all apps, and of one app.
+pub const API_WAITING: usize = 4_096;
+pub const API_WAITING_PER_APP: usize = 256;
+/// The shortest time between two requests of a node to the leader about unknown keys and tokens, in milliseconds.
+pub const UNKNOWN_KEY_INTERVAL_MS: u64 = 20;
 /// Bytes of the body of an unauthenticated request, and the time to receive the body of any request, in milliseconds.
 pub const LOGIN_BODY_BYTES: usize = 16 * 1024;
 pub const BODY_TIMEOUT_MS: u64 = 10_000;
@@ -156,6 +165,9 @@ pub const BODY_TIMEOUT_MS: u64 = 10_000;
 /// these on, connections are not kept alive.
 pub const GUESTS_PER_ADDRESS: usize = 1_024;
 pub const ADMIN_GUESTS_PER_ADDRESS: usize = 32;
+/// Time limit for a TLS handshake, in milliseconds, and handshakes at once on one thread. One address cannot hold all.
+pub const TLS_HANDSHAKE_MS: u64 = 10_000;
+pub const TLS_HANDSHAKES: usize = 2 * GUESTS_PER_ADDRESS;
 
 /// Members of one group, and of one community or channel.
 pub const GROUP_MEMBERS: usize = 10_000;
@@ -192,7 +204,7 @@ pub const REQUEST_TEXT_BYTES: usize = 512;
 pub const INVITE_USERS: usize = 500;
 /// Conversations in a user's list, and in a client's `resume` request.
 pub const USER_CONVERSATIONS: usize = 2_000;
-/// Conversations that a session follows while the user's list is temporarily longer: the ones that were added last.
+/// Conversations that clients get while the user's list is temporarily longer: the ones that were added last.
 pub const LISTED_AT_ONCE: usize = 2_500;
 /// A session that follows this many conversations does not add one because its client opened it.
 pub const SESSION_CONVERSATIONS: usize = 10_000;
@@ -511,6 +523,8 @@ pub const SYSLOG_DEADLINE_MS: u64 = 10_000;
 pub const SYSLOG_SETTLE_MS: u64 = 500;
 pub const SYSLOG_RETRY_MS: u64 = 1_000;
 pub const SYSLOG_RETRY_MAX_MS: u64 = 60_000;
+/// Bytes of a syslog message. Collectors should accept this many (RFC 5425, section 4.3.1).
+pub const SYSLOG_MESSAGE_BYTES: usize = 8_192;
 /// Refused logins with a record of their own: per address and minute, and in total per day. Others are counted per
 /// minute, with this many addresses named.
 pub const REFUSALS_PER_MINUTE: u32 = 60;
@@ -567,6 +581,8 @@ pub const ARCHIVE_AGAIN_MS: u64 = 3_600 * 1_000;
 pub const ARCHIVES_AT_ONCE: usize = 2;
 pub const ARCHIVE_TAKEN_MS: u64 = 30_000;
 pub const ARCHIVE_PART_BYTES: usize = 512 * 1024;
+/// A slower receiver does not hold up the creation of its archive, and gets the rest of it afterwards.
+pub const ARCHIVE_BYTES_PER_S_MIN: u64 = 1024 * 1024;
 /// The time in which users can cancel the erasure of their account, in milliseconds: the maximum that an app can set, and the
 /// default.
 pub const COOLING_OFF_MS_MAX: u64 = 15 * 24 * 3_600 * 1_000;
@@ -691,12 +707,17 @@ pub const FILTERS: usize = 16;
 pub const FILTER_WORD_BYTES: usize = 128;
 pub const FILTER_BYTES: usize = 32 * 1024;
 pub const FILTER_HOOK_MS: u64 = 3_000;
+/// Calls that a node makes to one hook at once, and messages of one author that wait for the hook.
+pub const FILTER_HOOK_CALLS: usize = 512;
+pub const FILTER_HOOK_CALLS_OF_USER: usize = 64;
+/// Bytes before a part of a streamed message that filters read with it, because a word or a link can span parts.
+pub const FILTER_STREAM_CONTEXT_BYTES: usize = 1024;
 /// The delay before a retry of a message that could not be checked, because a hook or a file's node does not answer.
 pub const CHECK_RETRY_MS: u64 = 2_000;
 /// Bytes of the reason that a hook returns to the sender of a refused message.
 pub const REFUSAL_BYTES: usize = 96;
-/// Held messages of one user in one conversation, and reports by one user; how long they wait for review, in
-/// milliseconds (30 days); and entries of one page.
+/// Held messages of one user in one conversation, and open reports by one user in one shard; how long they wait for
+/// review, in milliseconds (30 days); and entries of one page.
 pub const REVIEWS_OF_USER: usize = 100;
 pub const REVIEW_KEPT_MS: u64 = 30 * 24 * 3_600_000;
 pub const REVIEWS_PAGE: usize = 100;

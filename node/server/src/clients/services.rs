@@ -16,6 +16,7 @@ use crate::clients::client_metrics::ClientMetrics;
 use crate::clients::page_reads::PageLimiter;
 use crate::messaging::directory::SessionRegistry;
 use crate::messaging::files::FileService;
+use crate::messaging::filters::MessageFilters;
 use crate::messaging::history::HistoryReader;
 use crate::messaging::presence::PresenceHandle;
 use crate::messaging::rates::RateLimits;
@@ -49,6 +50,7 @@ pub(crate) struct Services {
     pub privacy: PrivacyService,
     pub erasures: ErasureService,
     pub files: FileService,
+    pub(crate) filters: MessageFilters,
     /// Notified when something has happened in a conversation.
     pub(crate) event_notifier: EventNotifier,
     pub(crate) polling_backends: PollingBackends,

@@ -1,5 +1,6 @@
 //! Carries out ephemeral requests of a session. This node checks the membership, and the frame goes to all nodes.
 
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use chat::app::ProfilesBy;
@@ -9,6 +10,7 @@ use chat::ids::{AppId, ConversationId, ShardId, UserId};
 use chat::limits;
 use chat::state::record::Privacy;
 use chat::state::{apps, query};
+use chat::user::Profile;
 use chat::wire::{ReadAudience, ReadMode, ServerFrame};
 use cluster::ShardView;
 use tokio::time::sleep;
@@ -19,6 +21,7 @@ use super::login;
 use super::reads::{SessionReader, await_barriers, internal};
 use crate::auth::Identity;
 use crate::clock::unix_ms;
+use crate::messaging::filters::AppFilters;
 use crate::net::frames::encode;
 
 /// Time limit until a new conversation is in its members' lists. Normally it takes moments.
@@ -45,23 +48,15 @@ pub(super) async fn run(reader: SessionReader, request: EphemeralRequest) -> Res
             reader.services.router.broadcast_ephemeral(app, conversation, None, frame);
             Ok(EphemeralDone::Sent)
         }
-        EphemeralRequest::Stream(conversation, StreamedText { id, offset, text }) => {
-            let from = user;
-            let client_msg_id = id;
-            let at = conversation.clone();
-            let frame = ServerFrame::Stream { conversation: at, from: from.clone(), client_msg_id, offset, text };
-            let frame = encode(&frame);
-            check_recipients(&reader, &conversation, Some(frame.len())).await?;
-            reader.services.router.broadcast_ephemeral(app, conversation, Some(from), frame);
-            Ok(EphemeralDone::Sent)
-        }
+        EphemeralRequest::Stream(conversation, part) => Box::pin(stream(&reader, conversation, part)).await,
         EphemeralRequest::SetPrivacy(privacy, read) => set_privacy(&reader, privacy, read).await,
-        EphemeralRequest::UpdateUserData(update) => {
-            if matches!(*update, UserDataUpdate::Profile(_)) {
+        EphemeralRequest::UpdateUserData(mut update) => {
+            if let UserDataUpdate::Profile(profile) = &mut *update {
                 let meta = reader.view(ShardId::META)?;
                 if apps::profiles_by(&meta, &app).map_err(internal)? == ProfilesBy::App {
                     return Err(ErrorCode::Forbidden);
                 }
+                Box::pin(filter_profile(&reader, profile)).await?;
             }
             let marked_conversation = match &*update {
                 UserDataUpdate::Mark { conversation, .. } => Some(conversation.clone()),
@@ -79,6 +74,39 @@ pub(super) async fn run(reader: SessionReader, request: EphemeralRequest) -> Res
         // `SessionContext` handles privacy requests, because they need data of the connection.
         EphemeralRequest::Privacy(_) => Err(ErrorCode::Internal),
     }
+}
+
+async fn stream(
+    reader: &SessionReader,
+    conversation: ConversationId,
+    StreamedText { id, offset, mut text, before }: StreamedText,
+) -> Result<EphemeralDone, ErrorCode> {
+    let Identity { app, user } = reader.caller.clone().into();
+    let frame = |text: String| {
+        let conversation = conversation.clone();
+        encode(&ServerFrame::Stream { conversation, from: user.clone(), client_msg_id: id, offset, text })
+    };
+    let mut encoded = frame(text.clone());
+    check_recipients(reader, &conversation, Some(encoded.len())).await?;
+    let is_self_chat = matches!(&conversation, ConversationId::Private(one, other) if one == other);
+    if !is_self_chat && let Some(filters) = filters(reader).await? {
+        filters.check_part(&before, &mut text).map_err(|_| ErrorCode::MessageRefused)?;
+        encoded = frame(text);
+    }
+    reader.services.router.broadcast_ephemeral(app, conversation, Some(user), encoded);
+    Ok(EphemeralDone::Sent)
+}
+
+/// The picture is left out: it is an address, which users do not read.
+async fn filter_profile(reader: &SessionReader, profile: &mut Profile) -> Result<(), ErrorCode> {
+    let Some(filters) = filters(reader).await? else { return Ok(()) };
+    let mut texts = std::iter::once(&mut profile.name).chain(profile.fields.values_mut());
+    texts.try_for_each(|text| filters.check_text(text)).map_err(|_| ErrorCode::MessageRefused)
+}
+
+async fn filters(reader: &SessionReader) -> Result<Option<Arc<AppFilters>>, ErrorCode> {
+    let Identity { app, user } = &*reader.caller;
+    reader.services.filters.for_author(app, user).await.map_err(|_| ErrorCode::Unavailable)
 }
 
 /// Changes data that the user stores. A conversation can be marked once it is in the user's list. A new one is on its

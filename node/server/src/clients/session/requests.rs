@@ -3,7 +3,7 @@
 use chat::command::{ConversationAction, MarksChange, UserCommand};
 use chat::errors::ErrorCode;
 use chat::event::{Life, Relations};
-use chat::group::code_hash;
+use chat::group::{GroupChange, code_hash};
 use chat::ids::{ClientMsgId, ConversationId, GroupId, UserId};
 use chat::limits;
 use chat::login::LoginCommand;
@@ -18,6 +18,7 @@ use super::privacy::PrivacyRequest;
 use super::recent::parse_cursor;
 use crate::messaging::conversation::ActionFailure;
 use crate::messaging::lists::ListPosition;
+use crate::names::{NamedBy, profile_name};
 use crate::people::privacy::service::ConsentInput;
 
 /// A page that is read on this node, after a read barrier or without one.
@@ -155,9 +156,24 @@ impl Route {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct RequestRefusal(pub(super) ErrorCode, pub(super) String);
 
+/// Applies the rule for names, if the request has one. `chat::parse` has refused empty ones, except in a profile.
+fn clean_name(request: &mut Request) -> Result<(), RequestRefusal> {
+    let (field, name) = match request {
+        Request::SetProfile { profile } => ("profile", &mut profile.name),
+        Request::SetNickname { nickname: Some(nickname), .. } => ("nickname", nickname),
+        Request::CreateGroup { name, .. } => ("name", name),
+        Request::ChangeGroup { change: GroupChange::Name(name), .. } => ("change", name),
+        _ => return Ok(()),
+    };
+    let cleaned = profile_name(name, NamedBy::User);
+    *name = cleaned.map_err(|error| RequestRefusal(ErrorCode::InvalidField, format!("{field}: {error}")))?;
+    Ok(())
+}
+
 /// Routes a request of a logged-in user. `chat::parse` has checked its form. Long because it has an arm for each type
 /// of request, and nothing else.
-pub(super) fn route(user: &UserId, request: Request) -> Result<Route, RequestRefusal> {
+pub(super) fn route(user: &UserId, mut request: Request) -> Result<Route, RequestRefusal> {
+    clean_name(&mut request)?;
     let group = |group: GroupId, action| Route::Conversation(group.into(), action);
     let pair = |peer, action| Route::Conversation(ConversationId::private(user.clone(), peer), action);
     let update_user_data = |update| Route::Ephemeral(EphemeralRequest::UpdateUserData(Box::new(update)));
@@ -298,7 +314,7 @@ pub(super) fn route(user: &UserId, request: Request) -> Result<Route, RequestRef
         Request::Typing { conversation } => Route::Ephemeral(EphemeralRequest::Typing(conversation)),
         Request::Stream { to, client_msg_id, offset, text } => Route::Ephemeral(EphemeralRequest::Stream(
             to.conversation(user),
-            StreamedText { id: client_msg_id, offset, text },
+            StreamedText { id: client_msg_id, offset, text, before: String::new() },
         )),
         Request::Signal { to, body } => Route::Ephemeral(EphemeralRequest::Signal(to.conversation(user), body)),
         Request::GetConsent => privacy(PrivacyRequest::Consent),

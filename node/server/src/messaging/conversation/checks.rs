@@ -17,6 +17,7 @@ use storage::StorageError;
 use super::ConversationKey;
 use super::message::ActionFailure;
 use crate::apps;
+use crate::clock::unix_ms;
 use crate::messaging::history::HistoryReader;
 
 /// Waits until this node shows everything committed in the shard before now.
@@ -154,6 +155,48 @@ pub(super) async fn confirm_member(
     barrier(&cluster, shard).await?;
     let checked = cluster.reading(shard, |view| check_member(view, &key, &user, message)).await;
     checked.ok_or(ActionFailure::Internal)?
+}
+
+/// Checks that the log would accept a message of the user, or an edit. A rejection is confirmed after a barrier.
+pub(super) async fn check_may_write(
+    cluster: &Cluster,
+    key: &ConversationKey,
+    user: &UserId,
+    is_edit: bool,
+) -> Result<(), ActionFailure> {
+    let shard = cluster.conversation_shard(&key.app, &key.conversation);
+    let read = async || {
+        let refusal = cluster.reading(shard, |view| refusal_to_write(view, key, user, is_edit)).await;
+        refusal.ok_or(ActionFailure::Internal)?.map_err(read_failure)
+    };
+    if read().await?.is_none() {
+        return Ok(());
+    }
+    barrier(cluster, shard).await?;
+    match (read().await?, key.conversation.peer_of(user)) {
+        (None, _) => Ok(()),
+        // The first message creates a private conversation.
+        (Some(ErrorCode::NotAMember), Some(peer)) if !is_edit => {
+            check_peer_accepts(cluster.clone(), key.clone(), user.clone(), peer.clone(), false).await
+        }
+        (Some(code), _) => Err(ActionFailure::Rejected(code)),
+    }
+}
+
+fn refusal_to_write(
+    view: &ShardView,
+    ConversationKey { app, conversation }: &ConversationKey,
+    user: &UserId,
+    is_edit: bool,
+) -> Result<Option<ErrorCode>, StorageError> {
+    if let Some(peer) = conversation.peer_of(user)
+        && query::pair(view, app, conversation)?.blocked_by.iter().any(|(by, _)| by == peer)
+    {
+        return Ok(Some(ErrorCode::NotAccepted));
+    }
+    let refusal = query::count_recipients(view, (app, conversation), user, !is_edit, unix_ms())?.err();
+    // Members who have lost the right to send may still edit.
+    Ok(refusal.filter(|code| !(is_edit && *code == ErrorCode::Forbidden)))
 }
 
 fn check_member(

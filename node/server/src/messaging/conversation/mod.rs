@@ -13,6 +13,7 @@ mod preparing;
 mod quota;
 mod receipts;
 mod request_order;
+mod target;
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -37,7 +38,7 @@ use crate::clock::now_ms;
 use crate::messaging::files::FileService;
 use crate::messaging::filters::MessageFilters;
 use crate::messaging::history::{EventEncoder, HistoryReader};
-use crate::messaging::rates::{RateExceeded, RateLimits};
+use crate::messaging::rates::RateLimits;
 use crate::messaging::shard_level;
 use crate::poll_eagerly::poll_eagerly;
 pub use message::ConversationActorState;
@@ -45,7 +46,7 @@ pub(crate) use message::{
     ActionAnswer, ActionDone, ActionFailure, ActorRequest, AnswerSender, RequestOrder, new_backend_session,
 };
 use message::{Decided, ObserveConversation, Retire};
-use preparing::{MessagePreparer, PreparedRequest, PreparingRequests};
+use preparing::{MessagePreparer, MessageRate, PreparedRequest, PreparingRequests};
 pub(crate) use receipts::limit_viewers_here;
 
 /// Interval of the idle check.
@@ -74,7 +75,6 @@ pub(crate) struct ConversationActor {
     cluster: Cluster,
     sealer: BodySealer,
     history: HistoryReader,
-    rates: Arc<RateLimits>,
     preparer: MessagePreparer,
     preparing: PreparingRequests<PreparedRequest>,
     registry: Arc<dyn Registry>,
@@ -102,8 +102,14 @@ impl ConversationActor {
         let owner = message_owner(&cluster, &key);
         let level = level::OLDEST;
         let retiring = false;
-        let preparer =
-            MessagePreparer { cluster: cluster.clone(), files, filters, history: history.clone(), key: key.clone() };
+        let preparer = MessagePreparer {
+            cluster: cluster.clone(),
+            files,
+            filters,
+            history: history.clone(),
+            rates,
+            key: key.clone(),
+        };
         Self {
             key,
             shard,
@@ -111,7 +117,6 @@ impl ConversationActor {
             cluster,
             sealer,
             history,
-            rates,
             preparer,
             preparing: PreparingRequests::default(),
             registry,
@@ -187,7 +192,7 @@ impl ConversationActor {
         context.spawn(prepared.map(move |request, this: &mut Self, context| {
             for request in this.preparing.complete(session, number, request) {
                 match request {
-                    PreparedRequest::Admit(request) => this.accept(request, context),
+                    PreparedRequest::Admit(request, rate) => this.accept(request, rate, context),
                     PreparedRequest::Answer(reply, answer) => reply.send(answer),
                 }
             }
@@ -275,12 +280,6 @@ impl ConversationActor {
         LocalView { exists: member, member }
     }
 
-    /// Checks the rate limits for messages.
-    fn check_message_rate(&self, actor: &UserId) -> Result<(), RateExceeded> {
-        let key = (&self.key.app, &self.key.conversation);
-        self.rates.message(key, actor, || self.settings().messages_per_second)
-    }
-
     /// An app whose settings cannot be read has the defaults.
     fn settings(&self) -> AppSettings {
         settings(&self.cluster, &self.key.app)
@@ -347,15 +346,15 @@ impl Handler<ActorRequest> for ConversationActor {
         if !has_viewers || self.preparer.is_needed(&request.actor, &request.action) {
             self.prepare(request, context);
         } else if self.preparing.has(request.order.session) {
-            self.preparing.enqueue(request.order.session, PreparedRequest::Admit(request));
+            self.preparing.enqueue(request.order.session, PreparedRequest::Admit(request, MessageRate::NotCounted));
         } else {
-            self.accept(request, context);
+            self.accept(request, MessageRate::NotCounted, context);
         }
     }
 }
 
 impl ConversationActor {
-    fn accept(&mut self, request: ActorRequest, context: &mut Context<Self>) {
+    fn accept(&mut self, request: ActorRequest, rate: MessageRate, context: &mut Context<Self>) {
         self.last_request_ms = now_ms();
         let ActorRequest { actor, action, order, reply } = request;
         // Messages that the session sends after a rejected one lack their predecessor, and are rejected as well.
@@ -370,9 +369,11 @@ impl ConversationActor {
             return reply.send(Err(ActionFailure::Overloaded { retry_after_ms }));
         }
         let is_message = matches!(action, ConversationAction::Send { .. } | ConversationAction::Hold { .. });
-        if let (true, Err(early)) = (is_message, self.check_message_rate(&actor)) {
-            let retry_after_ms = early.retry_after_ms;
-            return reply.send(Err(ActionFailure::TooOften { retry_after_ms }));
+        if is_message
+            && rate == MessageRate::NotCounted
+            && let Err(too_often) = self.preparer.check_message_rate(&actor)
+        {
+            return reply.send(Err(too_often));
         }
         let Some(fence) = self.cluster.fence(self.shard) else { return reply.send(Err(ActionFailure::Unavailable)) };
         let view = self.cluster.view_here(self.shard);

@@ -2,21 +2,29 @@
 //! requests of the same session wait meanwhile. Those of other sessions do not.
 
 use std::collections::{HashMap, VecDeque};
+use std::sync::Arc;
 
 use chat::app::is_system;
 use chat::body::open_body;
 use chat::command::{ConversationAction, PlainBody};
 use chat::errors::ErrorCode;
+use chat::group::GroupChange;
 use chat::ids::{ClientMsgId, ConversationId, UserId};
 use chat::state::query;
 use cluster::Cluster;
 use uuid::Uuid;
 
 use super::attach::{FileResolver, has_files};
-use super::{ActionAnswer, ActionDone, ActionFailure, ActorRequest, AnswerSender, ConversationKey, receipts};
+use super::message::is_backend_session;
+use super::target::TargetEvent;
+use super::{
+    ActionAnswer, ActionDone, ActionFailure, ActorRequest, AnswerSender, ConversationKey, RequestOrder, checks,
+    receipts,
+};
 use crate::messaging::files::FileService;
-use crate::messaging::filters::{FilterVerdict, MessageDraft, MessageFilters};
+use crate::messaging::filters::{AppFilters, FilterVerdict, MessageDraft, MessageFilters, TextRefused};
 use crate::messaging::history::HistoryReader;
+use crate::messaging::rates::RateLimits;
 
 /// Requests by session, in order, from the first one that is not ready.
 pub(super) struct PreparingRequests<T> {
@@ -70,8 +78,15 @@ impl<T> PreparingRequests<T> {
 
 /// The result of a preparation.
 pub(super) enum PreparedRequest {
-    Admit(ActorRequest),
+    Admit(ActorRequest, MessageRate),
     Answer(AnswerSender, ActionAnswer),
+}
+
+/// Whether a request has passed the rate limits for messages. Each request counts once.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum MessageRate {
+    Counted,
+    NotCounted,
 }
 
 /// Prepares the messages of one conversation.
@@ -81,38 +96,48 @@ pub(super) struct MessagePreparer {
     pub(super) files: FileService,
     pub(super) filters: MessageFilters,
     pub(super) history: HistoryReader,
+    pub(super) rates: Arc<RateLimits>,
     pub(super) key: ConversationKey,
 }
 
 impl MessagePreparer {
     pub(super) fn is_needed(&self, author: &UserId, action: &ConversationAction) -> bool {
-        has_files(action) || self.is_filtered(author, action)
+        TargetEvent::of(&self.key.conversation, author, action).is_some()
+            || has_files(action)
+            || self.is_filtered(author, action)
     }
 
     /// The filters do not get notes to oneself, nor messages of the app itself.
     fn is_filtered(&self, author: &UserId, action: &ConversationAction) -> bool {
-        let is_message = matches!(action, ConversationAction::Send { .. } | ConversationAction::Edit { .. });
         let is_self_chat = matches!(&self.key.conversation, ConversationId::Private(one, other) if one == other);
-        is_message && !is_self_chat && !is_system(author) && self.filters.for_app(&self.key.app).is_some()
+        let has_text = is_message(action) || has_other_text(action);
+        has_text && !is_self_chat && !is_system(author) && self.filters.may_apply(&self.key.app)
     }
 
     pub(super) async fn prepare(self, request: ActorRequest) -> PreparedRequest {
         let ActorRequest { actor, mut action, order, mut reply } = request;
         let id = action.client_msg_id();
+        if let Some(target) = TargetEvent::of(&self.key.conversation, &actor, &action)
+            && let Err(failure) = target.check(self.history.clone(), self.key.clone(), actor.clone()).await
+        {
+            return PreparedRequest::Answer(reply, self.find_sent(&actor, id).ok_or(failure));
+        }
         if receipts::is_read(&self.cluster, &self.key, &actor, &action) {
             action = match receipts::limit_viewers(&self.cluster, &self.key, &actor, action).await {
                 Ok(action) => action,
                 Err(failure) => return PreparedRequest::Answer(reply, Err(failure)),
             };
         }
+        let mut rate = MessageRate::NotCounted;
         if self.is_filtered(&actor, &action) {
             // A repetition gets the answer of the first copy, even if the filters have changed.
             if let Some(done) = self.find_sent(&actor, id) {
                 return PreparedRequest::Answer(reply, Ok(done));
             }
-            action = match self.filter(&actor, action).await {
-                Ok(action) => action,
-                Err(failure) => return PreparedRequest::Answer(reply, Err(failure)),
+            (action, rate) = match Box::pin(self.filter(&actor, action, order)).await {
+                Ok(filtered) => filtered,
+                // The first copy may have been applied meanwhile.
+                Err(failure) => return PreparedRequest::Answer(reply, self.find_sent(&actor, id).ok_or(failure)),
             };
         }
         if has_files(&action) {
@@ -126,7 +151,7 @@ impl MessagePreparer {
         if matches!(action, ConversationAction::Hold { .. }) {
             reply = AnswerSender::new(move |answer| reply.send(answer.and_then(held_answer)));
         }
-        PreparedRequest::Admit(ActorRequest { actor, action, order, reply })
+        PreparedRequest::Admit(ActorRequest { actor, action, order, reply }, rate)
     }
 
     fn find_sent(&self, actor: &UserId, id: Option<ClientMsgId>) -> Option<ActionDone> {
@@ -136,13 +161,57 @@ impl MessagePreparer {
         Some(ActionDone { seq, duplicate: true })
     }
 
-    /// Applies the app's message filters.
-    async fn filter(&self, author: &UserId, action: ConversationAction) -> Result<ConversationAction, ActionFailure> {
+    /// Applies the app's filters.
+    async fn filter(
+        &self,
+        author: &UserId,
+        mut action: ConversationAction,
+        order: RequestOrder,
+    ) -> Result<(ConversationAction, MessageRate), ActionFailure> {
+        let filters = self.filters.for_author(&self.key.app, author).await.map_err(|_| ActionFailure::Unavailable)?;
+        let Some(filters) = filters else { return Ok((action, MessageRate::NotCounted)) };
+        if is_message(&action) {
+            self.check_author(author, &action, order).await?;
+            return Ok((self.filter_message(&filters, author, action).await?, MessageRate::Counted));
+        }
+        // Names that a backend sets are the app's own, in whichever user's name it acts.
+        if !is_backend_session(order.session) {
+            filter_other_text(&filters, &mut action).map_err(|_| ActionFailure::Rejected(ErrorCode::MessageRefused))?;
+        }
+        Ok((action, MessageRate::NotCounted))
+    }
+
+    /// Checks rights and rates before the filters. Otherwise every user could have the app's backend called, or try out
+    /// its words, as fast as they can send.
+    async fn check_author(
+        &self,
+        author: &UserId,
+        action: &ConversationAction,
+        order: RequestOrder,
+    ) -> Result<(), ActionFailure> {
+        let is_edit = matches!(action, ConversationAction::Edit { .. });
+        match checks::check_may_write(&self.cluster, &self.key, author, is_edit).await {
+            // The request before this one may give the right, as `join` does. The session repeats this one after it.
+            Err(ActionFailure::Rejected(_)) if order.after.is_some() => Err(ActionFailure::OutOfTurn),
+            checked => checked.and_then(|()| self.check_message_rate(author)),
+        }
+    }
+
+    /// Checks the rate limits for messages.
+    pub(super) fn check_message_rate(&self, author: &UserId) -> Result<(), ActionFailure> {
         let ConversationKey { app, conversation } = &self.key;
-        let home = self.cluster.home_shard(app, author);
-        let kind = self.cluster.reading(home, |home| query::account_kind(home, app, author)).await;
-        let kind = kind.ok_or(ActionFailure::Internal)?.map_err(|_| ActionFailure::Unavailable)?;
-        let (Some(filters), false) = (self.filters.for_app(app), kind.works_for_app()) else { return Ok(action) };
+        let app_rate = || super::settings(&self.cluster, app).messages_per_second;
+        let checked = self.rates.message((app, conversation), author, app_rate);
+        checked.map_err(|early| ActionFailure::TooOften { retry_after_ms: early.retry_after_ms })
+    }
+
+    async fn filter_message(
+        &self,
+        filters: &AppFilters,
+        author: &UserId,
+        action: ConversationAction,
+    ) -> Result<ConversationAction, ActionFailure> {
+        let ConversationKey { app, conversation } = &self.key;
         let (id, body, edits) = match &action {
             ConversationAction::Send { client_msg_id, body, .. } => (*client_msg_id, body, None),
             ConversationAction::Edit { client_msg_id, body, original, .. } => (*client_msg_id, body, Some(*original)),
@@ -153,7 +222,7 @@ impl MessagePreparer {
         let conversation = conversation.clone();
         let author = author.clone();
         let message = MessageDraft { app, conversation, author, id, body, edits };
-        match self.filters.check(&filters, &message).await.verdict {
+        match self.filters.check(filters, &message).await.verdict {
             FilterVerdict::Pass(None) => Ok(action),
             FilterVerdict::Pass(Some(body)) => Ok(with_body(action, body.into())),
             FilterVerdict::Refuse(reason) => Err(ActionFailure::Refused(reason.as_str().into())),
@@ -167,6 +236,44 @@ impl MessagePreparer {
                 _ => Err(ActionFailure::Rejected(ErrorCode::MessageRefused)),
             },
         }
+    }
+}
+
+fn is_message(action: &ConversationAction) -> bool {
+    matches!(action, ConversationAction::Send { .. } | ConversationAction::Edit { .. })
+}
+
+/// Returns true for the actions that [`filter_other_text`] may change or refuse.
+fn has_other_text(action: &ConversationAction) -> bool {
+    matches!(
+        action,
+        ConversationAction::CreateGroup { .. }
+            | ConversationAction::ChangeGroup { .. }
+            | ConversationAction::SetNickname { .. }
+            | ConversationAction::Join { .. }
+            | ConversationAction::AskContact { .. }
+            | ConversationAction::React { .. }
+    )
+}
+
+/// Filters a text that other users read outside of messages. Reports are left out: they quote what they report.
+fn filter_other_text(filters: &AppFilters, action: &mut ConversationAction) -> Result<(), TextRefused> {
+    match action {
+        ConversationAction::CreateGroup { name: text, .. }
+        | ConversationAction::ChangeGroup {
+            change:
+                GroupChange::Name(text) | GroupChange::Announcement(text) | GroupChange::Attribute { value: Some(text), .. },
+        }
+        | ConversationAction::SetNickname { nickname: Some(text) }
+        | ConversationAction::Join { text, .. }
+        | ConversationAction::AskContact { text } => filters.check_text(text),
+        // A masked reaction could not be removed with the text that set it.
+        ConversationAction::React { reaction, on: true, .. } => {
+            let mut masked = reaction.clone();
+            filters.check_text(&mut masked)?;
+            if masked == *reaction { Ok(()) } else { Err(TextRefused) }
+        }
+        _ => Ok(()),
     }
 }
 

@@ -3,31 +3,51 @@
 use std::time::Duration;
 
 use chat::body::{check_body, tidy_body};
+use chat::ids::{KeyId, UserId};
+use chat::limits;
 use chat::wire::Body;
 use parking_lot::Mutex;
 use serde::Deserialize;
 use serde_json::json;
+use tokio::sync::Semaphore;
 use tokio::time::timeout;
 
 use super::MessageDraft;
 use super::undecided::UndecidedMessages;
 use crate::clock::{rfc3339, unix_ms};
+use crate::messaging::sent_texts::SentTexts;
 use crate::net::outbound::signing::{SigningKey, signed_headers};
 use crate::net::outbound::{CallResponse, Outbound};
+use crate::places::FairLimit;
+
+/// What all hooks of a node use for their calls.
+pub(super) struct HookCalls {
+    pub(super) outbound: Outbound,
+    pub(super) sent_texts: SentTexts,
+}
 
 pub(super) struct MessageHook {
+    id: KeyId,
     url: String,
     key: SigningKey,
     timeout: Duration,
+    /// Limits the calls at once. The wait for a permit is part of `timeout`.
+    permits: Semaphore,
+    /// Limits the messages of each author that wait or are asked about, so that one cannot take all permits.
+    authors: FairLimit<UserId>,
     undecided: Mutex<UndecidedMessages>,
 }
 
 /// The backend did not decide about a message.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) struct HookFailure {
-    pub(super) reason: String,
-    /// The backend decides other messages, but not this one.
-    pub(super) is_due_to_message: bool,
+pub(super) enum HookFailure {
+    Silent {
+        reason: String,
+        /// The backend decides other messages, but not this one.
+        is_due_to_message: bool,
+    },
+    /// The backend was not asked, because too many messages of the author wait for it.
+    AuthorIsBusy,
 }
 
 /// The backend's decision.
@@ -46,8 +66,10 @@ pub(super) enum HookVerdict {
 }
 
 impl MessageHook {
-    pub(super) fn new(url: String, key: SigningKey, timeout: Duration) -> Self {
-        Self { url, key, timeout, undecided: Mutex::default() }
+    pub(super) fn new(id: KeyId, url: String, key: SigningKey, timeout: Duration) -> Self {
+        let permits = Semaphore::new(limits::FILTER_HOOK_CALLS);
+        let authors = FairLimit::new(usize::MAX, limits::FILTER_HOOK_CALLS_OF_USER);
+        Self { id, url, key, timeout, permits, authors, undecided: Mutex::default() }
     }
 
     pub(super) fn url(&self) -> &str {
@@ -56,20 +78,21 @@ impl MessageHook {
 
     pub(super) async fn check(
         &self,
-        outbound: &Outbound,
+        calls: &HookCalls,
         draft: &MessageDraft,
         body: &Body,
     ) -> Result<HookVerdict, HookFailure> {
-        let verdict = self.ask(outbound, draft, body).await;
+        let _slot = self.authors.acquire(&draft.author).ok_or(HookFailure::AuthorIsBusy)?;
+        let verdict = self.ask(calls, draft, body).await;
         let mut undecided = self.undecided.lock();
         verdict.inspect(|_| undecided.on_decided(draft.id)).map_err(|reason| {
             let is_due_to_message = undecided.on_failed(draft.id);
-            HookFailure { reason, is_due_to_message }
+            HookFailure::Silent { reason, is_due_to_message }
         })
     }
 
     /// Fails if the response is invalid or late.
-    async fn ask(&self, outbound: &Outbound, draft: &MessageDraft, body: &Body) -> Result<HookVerdict, String> {
+    async fn ask(&self, calls: &HookCalls, draft: &MessageDraft, body: &Body) -> Result<HookVerdict, String> {
         let id = format!("chk_{}", draft.id.0.simple());
         let mut sent_body = body.clone();
         if let Some(attachment) = sent_body.attachment_mut() {
@@ -83,7 +106,12 @@ impl MessageHook {
         let event = json!({ "id": id, "type": "message.check", "timestamp": rfc3339(unix_ms()), "data": data });
         let event = serde_json::to_vec(&event).map_err(|error| error.to_string())?;
         let headers = signed_headers(std::slice::from_ref(&self.key), &id, unix_ms(), &event);
-        let called = timeout(self.timeout, outbound.post(&self.url, headers, event.into())).await;
+        let call = async {
+            let _permit = self.permits.acquire().await.expect("the semaphore is never closed");
+            calls.sent_texts.count(&draft.app, &self.id);
+            calls.outbound.for_app(&draft.app).post(&self.url, headers, event.into()).await
+        };
+        let called = timeout(self.timeout, call).await;
         let response = called.map_err(|_| "no response in time".to_owned())?.map_err(|failure| failure.reason)?;
         parse_verdict(&response, body)
     }

@@ -1,5 +1,6 @@
 //! Finds links in texts.
 
+use std::collections::HashSet;
 use std::ops::Range;
 
 /// Top-level domains by which a host is recognized without a scheme: `example.com`, but not `e.g.` or `notes.txt`.
@@ -8,18 +9,32 @@ const KNOWN_TLDS: [&str; 28] = [
     "online", "org", "ru", "shop", "site", "store", "to", "top", "tv", "uk", "xyz",
 ];
 
-/// Returns links to hosts other than `allowed` and their subdomains.
-pub(super) fn find(text: &str, allowed: &[String]) -> Vec<Range<usize>> {
-    let is_allowed = |host: &str| {
-        allowed.iter().any(|allowed| {
-            let allowed = allowed.trim().trim_start_matches("*.").to_lowercase();
-            host == allowed || host.strip_suffix(&allowed).is_some_and(|rest| rest.ends_with('.'))
-        })
-    };
+/// The hosts to which links may lead, with their subdomains.
+pub(super) struct AllowedHosts {
+    hosts: HashSet<String>,
+    longest_bytes: usize,
+}
+
+impl AllowedHosts {
+    pub(super) fn new(hosts: &[String]) -> Self {
+        let hosts: HashSet<_> = hosts.iter().map(|host| host.trim().trim_start_matches("*.").to_lowercase()).collect();
+        Self { longest_bytes: hosts.iter().map(String::len).max().unwrap_or(0), hosts }
+    }
+
+    /// The time does not depend on the number of hosts: long lists meet texts that consist of links.
+    fn includes(&self, host: &str) -> bool {
+        let parents = host.rmatch_indices('.').map(|(dot, _)| &host[dot + 1..]);
+        let mut names = parents.chain([host]).take_while(|name| name.len() <= self.longest_bytes);
+        names.any(|name| self.hosts.contains(name))
+    }
+}
+
+/// Returns links to hosts other than `allowed`, in the order of the text.
+pub(super) fn find(text: &str, allowed: &AllowedHosts) -> Vec<Range<usize>> {
     let start = |word: &str| word.as_ptr() as usize - text.as_ptr() as usize;
     let words = text.split(|c: char| c.is_whitespace() || "<>()[]{}\"'`|，。、！？「」《》（）".contains(c));
     let words = words.map(|word| word.trim_end_matches(['.', ',', ';', '!', '?', ':']));
-    let foreign = words.filter(|word| host(word).is_some_and(|host| !is_allowed(&host)));
+    let foreign = words.filter(|word| host(word).is_some_and(|host| !allowed.includes(&host)));
     foreign.map(|word| start(word)..start(word) + word.len()).collect()
 }
 
@@ -53,7 +68,7 @@ mod tests {
     fn links_are_found_with_and_without_a_scheme_and_other_words_with_dots_are_none() {
         let found = |text: &str, allowed: &[&str]| -> Vec<String> {
             let allowed: Vec<String> = allowed.iter().map(|host| (*host).to_owned()).collect();
-            find(text, &allowed).into_iter().map(|range| text[range].to_owned()).collect()
+            find(text, &AllowedHosts::new(&allowed)).into_iter().map(|range| text[range].to_owned()).collect()
         };
         assert_eq!(
             found("see https://Evil.example/x?y, www.bad.example or win.com!", &[]),

@@ -1,7 +1,8 @@
 //! Message filters: each message passes the app's filters before it is stored.
 //!
 //! - `words`, `links`: find words and links in any notation (`fold`). `hook`: asks the app's backend. `undecided`:
-//!   messages at which it fails.
+//!   messages at which it fails. `texts`: the texts of a message.
+//! - Words and links also apply to texts that are no messages, such as names. Hooks only get messages.
 //! - `service`: administration. `waiting`: ends old reviews. Held messages are reviewed through `server_api`.
 //!
 //! **Invariant:** nothing of a refused message is stored.
@@ -9,7 +10,10 @@
 mod fold;
 mod hook;
 mod links;
+#[cfg(test)]
+mod mangled_tests;
 pub mod service;
+mod texts;
 mod undecided;
 pub(crate) mod waiting;
 mod words;
@@ -17,32 +21,38 @@ mod words;
 use std::collections::HashMap;
 use std::ops::Range;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use chat::filter::{FilterAction, FilterRule};
 use chat::ids::{AppId, ClientMsgId, ConversationId, KeyId, ShardId, UserId};
+use chat::incident::Sealed;
 use chat::limits;
 use chat::state::query;
 use chat::state::record::AppFilter;
 use chat::wire::Body;
 use parking_lot::RwLock;
+use security::SecurityLog;
 use serde::{Deserialize, Serialize};
 use storage::{StorageError, WordSealer};
 use tokio::time::{MissedTickBehavior, interval};
 
+use crate::messaging::sent_texts::SentTexts;
 use crate::net::outbound::Outbound;
 use crate::net::outbound::signing::SigningKey;
 use crate::started_cluster::StartedCluster;
-use hook::{HookFailure, HookVerdict, MessageHook};
+use hook::{HookCalls, HookFailure, HookVerdict, MessageHook};
+use links::AllowedHosts;
+use texts::{MASK, mask};
 use words::WordSearch;
 
 /// Interval at which filters are reloaded.
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 const PURPOSE: &str = "message hook secret";
-/// Replaces each character of a match.
-const MASK: char = '*';
 /// Tells operators why a disabled hook does not decide.
 const NOT_ASKED: &str = "it is not asked since the cluster was restored from a backup: run `campanile filter on`";
+const NO_SECRET: &str = "its secret cannot be opened: set the hook again to get a new one";
+const TOO_MANY_WORDS: &str = "it has too many words: set it again with fewer";
 /// Tells the author of a message at which the hook fails again and again.
 const CANNOT_CHECK: &str = "the app could not check this message";
 
@@ -84,14 +94,24 @@ pub(crate) enum FilterVerdict {
     Undecided,
 }
 
+/// The filters or the author's account cannot be read now.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct FiltersUnavailable;
+
+/// A filter does not accept a text that is no message.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct TextRefused;
+
 /// Clones share their state.
 #[derive(Clone)]
 pub struct MessageFilters(Arc<FiltersInner>);
 
 struct FiltersInner {
     cluster: StartedCluster,
-    outbound: Outbound,
+    calls: HookCalls,
     sealer: WordSealer,
+    /// False until the filters were read once. Other nodes forward messages before this node serves clients.
+    is_loaded: AtomicBool,
     apps: RwLock<HashMap<AppId, Arc<AppFilters>>>,
 }
 
@@ -103,20 +123,60 @@ pub(crate) struct AppFilters {
 
 enum ReadyRule {
     Words(WordSearch),
-    Links(Vec<String>),
+    Links(AllowedHosts),
     Hook(Box<MessageHook>),
-    /// A hook that was disabled by a restore from a backup.
-    SwitchedOff,
+    /// The rule cannot decide, for this reason. Its action applies to every message.
+    Unusable(&'static str),
 }
 
 impl MessageFilters {
     pub(crate) fn new(cluster: StartedCluster, outbound: Outbound, sealer: WordSealer) -> Self {
-        Self(Arc::new(FiltersInner { cluster, outbound, sealer, apps: RwLock::default() }))
+        let calls = HookCalls { outbound, sent_texts: SentTexts::new("filter") };
+        Self(Arc::new(FiltersInner {
+            cluster,
+            calls,
+            sealer,
+            is_loaded: AtomicBool::new(false),
+            apps: RwLock::default(),
+        }))
     }
 
     /// Returns `None` if the app has no filters.
-    pub(crate) fn for_app(&self, app: &AppId) -> Option<Arc<AppFilters>> {
+    fn for_app(&self, app: &AppId) -> Option<Arc<AppFilters>> {
         self.0.apps.read().get(app).cloned()
+    }
+
+    fn is_loaded(&self) -> bool {
+        self.0.is_loaded.load(Ordering::Acquire)
+    }
+
+    /// Returns false if the app is known to have no filters.
+    pub(crate) fn may_apply(&self, app: &AppId) -> bool {
+        !self.is_loaded() || self.0.apps.read().contains_key(app)
+    }
+
+    /// Returns the filters for the texts of a user. `None` if the app has none, or if the user works for the app.
+    pub(crate) async fn for_author(
+        &self,
+        app: &AppId,
+        author: &UserId,
+    ) -> Result<Option<Arc<AppFilters>>, FiltersUnavailable> {
+        let cluster = self.0.cluster.get().ok_or(FiltersUnavailable)?;
+        if !self.is_loaded() {
+            // Filters may have been set while this node was down.
+            cluster.read_barrier(ShardId::META).await.map_err(|_| FiltersUnavailable)?;
+            if !self.is_loaded() {
+                self.reload();
+            }
+            if !self.is_loaded() {
+                return Err(FiltersUnavailable);
+            }
+        }
+        let Some(filters) = self.for_app(app) else { return Ok(None) };
+        let kind =
+            cluster.reading(cluster.home_shard(app, author), |home| query::account_kind(home, app, author)).await;
+        let kind = kind.and_then(Result::ok).ok_or(FiltersUnavailable)?;
+        Ok((!kind.works_for_app()).then_some(filters))
     }
 
     /// The addresses of all hooks that are enabled.
@@ -131,19 +191,24 @@ impl MessageFilters {
     }
 
     /// Runs as long as the node.
-    pub(crate) async fn run(self) {
+    pub(crate) async fn run(self, security: SecurityLog) {
         let mut clock = interval(CHECK_INTERVAL);
         clock.set_missed_tick_behavior(MissedTickBehavior::Delay);
         loop {
             clock.tick().await;
-            if let Err(error) = self.refresh() {
-                tracing::debug!(%error, "cannot read the filters, will retry");
-            }
+            self.reload();
+            self.0.calls.sent_texts.record(&security);
         }
     }
 
-    /// Reloads the filters of all apps.
-    pub(crate) fn refresh(&self) -> Result<(), StorageError> {
+    /// Reloads the filters of all apps. The metadata shard must have passed a read barrier since the start.
+    pub(crate) fn reload(&self) {
+        if let Err(error) = self.refresh() {
+            tracing::debug!(%error, "cannot read the filters, will retry");
+        }
+    }
+
+    fn refresh(&self) -> Result<(), StorageError> {
         let Some(meta) = self.0.cluster.get().and_then(|cluster| cluster.view(ShardId::META)) else { return Ok(()) };
         let mut filters = HashMap::new();
         for (app, _) in query::apps(&meta, limits::APPS)? {
@@ -152,55 +217,106 @@ impl MessageFilters {
                 continue;
             }
             let current = self.for_app(&app).filter(|known| known.stored == stored);
-            filters.insert(app, current.unwrap_or_else(|| Arc::new(self.prepare(stored))));
+            let prepare = || Arc::new(AppFilters::new(stored, |secret| self.open_key(secret)));
+            filters.insert(app, current.unwrap_or_else(prepare));
         }
         if !(filters.is_empty() && self.0.apps.read().is_empty()) {
             *self.0.apps.write() = filters;
         }
+        self.0.is_loaded.store(true, Ordering::Release);
         Ok(())
     }
 
-    fn prepare(&self, stored: Vec<(KeyId, AppFilter)>) -> AppFilters {
-        let ready = |(id, AppFilter { rule, action }): &(KeyId, AppFilter)| {
-            let rule = match rule {
-                rule if rule.with_hook(true).is_some() => {
-                    tracing::warn!(event = "message_hook_off", filter = %id, ?action, "message hook is disabled: default action applied");
-                    Some(ReadyRule::SwitchedOff)
-                }
-                FilterRule::Words { words } => WordSearch::new(words).map(ReadyRule::Words),
-                FilterRule::Links { allowed } => Some(ReadyRule::Links(allowed.clone())),
-                FilterRule::Hook { url, secret, timeout_ms } => {
-                    let secret = self.0.sealer.open(PURPOSE, secret).ok();
-                    let secret = secret.and_then(|secret| String::from_utf8(secret).ok());
-                    let key = secret.and_then(|secret| SigningKey::read(&secret).ok());
-                    let url = url.clone();
-                    let timeout = Duration::from_millis(*timeout_ms);
-                    key.map(|key| ReadyRule::Hook(Box::new(MessageHook::new(url, key, timeout))))
-                }
-            };
-            Some((id.clone(), *action, rule?))
-        };
-        let mut ready: Vec<_> = stored.iter().filter_map(ready).collect();
-        // Hooks come last, so that they receive the masked text.
-        ready.sort_by_key(|(.., rule)| matches!(rule, ReadyRule::Hook(_)));
-        AppFilters { stored, ready }
+    fn open_key(&self, secret: &Sealed) -> Option<SigningKey> {
+        let secret = String::from_utf8(self.0.sealer.open(PURPOSE, secret).ok()?).ok()?;
+        SigningKey::read(&secret).ok()
     }
 
     pub(crate) async fn check(&self, filters: &AppFilters, draft: &MessageDraft) -> FilterResult {
         let mut silent = Vec::new();
-        let verdict = self.decide(filters, draft, &mut silent).await;
+        let verdict = filters.decide(&self.0.calls, draft, &mut silent).await;
         FilterResult { verdict, silent }
     }
+}
 
-    async fn decide(&self, filters: &AppFilters, draft: &MessageDraft, silent: &mut Vec<SilentHook>) -> FilterVerdict {
+impl AppFilters {
+    fn new(stored: Vec<(KeyId, AppFilter)>, open_key: impl Fn(&Sealed) -> Option<SigningKey>) -> Self {
+        let ready = |(id, AppFilter { rule, action }): &(KeyId, AppFilter)| {
+            let unusable = |why: &'static str| {
+                tracing::error!(event = "filter_unusable", filter = %id, ?action, why, "filter cannot be used: its action applies to every message");
+                ReadyRule::Unusable(why)
+            };
+            let rule = match rule {
+                rule if rule.with_hook(true).is_some() => {
+                    tracing::warn!(event = "message_hook_off", filter = %id, ?action, "message hook is disabled: default action applied");
+                    ReadyRule::Unusable(NOT_ASKED)
+                }
+                FilterRule::Words { words } => {
+                    WordSearch::new(words).map_or_else(|| unusable(TOO_MANY_WORDS), ReadyRule::Words)
+                }
+                FilterRule::Links { allowed } => ReadyRule::Links(AllowedHosts::new(allowed)),
+                FilterRule::Hook { url, secret, timeout_ms } => match open_key(secret) {
+                    Some(key) => {
+                        let timeout = Duration::from_millis(*timeout_ms);
+                        ReadyRule::Hook(Box::new(MessageHook::new(id.clone(), url.clone(), key, timeout)))
+                    }
+                    None => unusable(NO_SECRET),
+                },
+            };
+            (id.clone(), *action, rule)
+        };
+        let mut ready: Vec<_> = stored.iter().map(ready).collect();
+        // Hooks come last, so that they receive the masked text.
+        ready.sort_by_key(|(.., rule)| matches!(rule, ReadyRule::Hook(_)));
+        Self { stored, ready }
+    }
+
+    /// Applies words and links to a text that is no message, such as a name. It cannot be held, and is refused instead.
+    pub(crate) fn check_text(&self, text: &mut String) -> Result<(), TextRefused> {
+        *text = mask(text, &self.find_masked(text, 0)?);
+        Ok(())
+    }
+
+    /// The same for a part of a streamed message, which follows `before`. The part keeps its length in bytes, because
+    /// the offset of the next one depends on it.
+    pub(crate) fn check_part(&self, before: &str, part: &mut String) -> Result<(), TextRefused> {
+        let whole = [before, part.as_str()].concat();
+        for found in self.find_masked(&whole, before.len())? {
+            let within = found.start.saturating_sub(before.len())..found.end - before.len();
+            part.replace_range(within.clone(), &MASK.to_string().repeat(within.len()));
+        }
+        Ok(())
+    }
+
+    /// Returns the matches to mask, in order. Matches within the first `checked_bytes` do not count.
+    fn find_masked(&self, text: &str, checked_bytes: usize) -> Result<Vec<Range<usize>>, TextRefused> {
+        let mut masked = Vec::new();
+        for (_, action, rule) in &self.ready {
+            let mut found = match rule {
+                ReadyRule::Words(search) => search.find(text),
+                ReadyRule::Links(allowed) => links::find(text, allowed),
+                ReadyRule::Hook(_) | ReadyRule::Unusable(_) => continue,
+            };
+            found.retain(|range| range.end > checked_bytes);
+            match action {
+                FilterAction::Mask => masked.append(&mut found),
+                FilterAction::Hold | FilterAction::Refuse if !found.is_empty() => return Err(TextRefused),
+                _ => {}
+            }
+        }
+        masked.sort_by_key(|range| range.start);
+        Ok(masked)
+    }
+
+    async fn decide(&self, calls: &HookCalls, draft: &MessageDraft, silent: &mut Vec<SilentHook>) -> FilterVerdict {
         let mut body = draft.body.clone();
         let mut held = None;
-        for (id, action, rule) in &filters.ready {
+        for (id, action, rule) in &self.ready {
             let decided = match rule {
                 ReadyRule::Words(search) => Ok(apply_action(&mut body, *action, |text| search.find(text))),
                 ReadyRule::Links(allowed) => Ok(apply_action(&mut body, *action, |text| links::find(text, allowed))),
-                ReadyRule::SwitchedOff => Err(NOT_ASKED.to_owned()),
-                ReadyRule::Hook(hook) => match hook.check(&self.0.outbound, draft, &body).await {
+                ReadyRule::Unusable(why) => Err((*why).to_owned()),
+                ReadyRule::Hook(hook) => match hook.check(calls, draft, &body).await {
                     Ok(HookVerdict::Allow) => Ok(FilterAction::Allow),
                     Ok(HookVerdict::Hold) => Ok(FilterAction::Hold),
                     Ok(HookVerdict::Refuse { reason }) => return FilterVerdict::Refuse(reason),
@@ -208,7 +324,9 @@ impl MessageFilters {
                         body = changed;
                         Ok(FilterAction::Allow)
                     }
-                    Err(HookFailure { reason: why, is_due_to_message }) => {
+                    // The hook's own action would let an author pass it by sending much at once.
+                    Err(HookFailure::AuthorIsBusy) => return FilterVerdict::Undecided,
+                    Err(HookFailure::Silent { reason: why, is_due_to_message }) => {
                         tracing::warn!(event = "message_hook_silent", app = %draft.app, filter = %id, why, "message hook did not decide: default action applied");
                         let cannot_be_held = *action == FilterAction::Hold && draft.edits.is_some();
                         if is_due_to_message && (*action == FilterAction::Refuse || cannot_be_held) {
@@ -239,7 +357,7 @@ impl MessageFilters {
 /// Searches a message, and masks matches if the action requires it. Returns the action to take.
 fn apply_action(body: &mut Body, action: FilterAction, find: impl Fn(&str) -> Vec<Range<usize>>) -> FilterAction {
     let mut is_found = false;
-    for_each_text(body, &mut |text| {
+    texts::in_body(body, &mut |text| {
         let ranges = find(text);
         is_found |= !ranges.is_empty();
         if action == FilterAction::Mask && !ranges.is_empty() {
@@ -249,38 +367,77 @@ fn apply_action(body: &mut Body, action: FilterAction, find: impl Fn(&str) -> Ve
     if is_found { action } else { FilterAction::Allow }
 }
 
-/// `ranges` are in order and may overlap.
-fn mask(text: &str, ranges: &[Range<usize>]) -> String {
-    let is_found = |at: usize| ranges.iter().any(|range| range.contains(&at));
-    text.char_indices().map(|(at, c)| if is_found(at) { MASK } else { c }).collect()
-}
-
-/// Calls `each` for all texts of a message that users see.
-fn for_each_text(body: &mut Body, each: &mut impl FnMut(&mut String)) {
-    match body {
-        Body::Text { text } | Body::Action { text } | Body::Pressed { text, .. } => each(text),
-        Body::Location { label, .. } => each(label),
-        Body::Contact { name, .. } => each(name),
-        Body::Buttons { text, buttons } => {
-            each(text);
-            buttons.iter_mut().for_each(|button| each(&mut button.text));
-        }
-        Body::Merged { title, items } => {
-            each(title);
-            items.iter_mut().for_each(|item| for_each_text(&mut item.body, each));
-        }
-        // Only the app's hook can check custom content.
-        Body::Custom { .. } => {}
-        Body::Image(attachment) | Body::Audio(attachment) | Body::Video(attachment) | Body::File(attachment) => {
-            each(&mut attachment.text);
-            each(&mut attachment.name);
-        }
-    }
-}
-
 #[cfg(test)]
 mod tests {
+    use serde_json::json;
+    use uuid::Uuid;
+
     use super::*;
+    use crate::config::NodeConfig;
+
+    /// The secrets of these filters cannot be opened.
+    fn filters(rule: FilterRule, action: FilterAction) -> AppFilters {
+        AppFilters::new(vec![(KeyId::new("only").unwrap(), AppFilter { rule, action })], |_| None)
+    }
+
+    fn words(action: FilterAction) -> AppFilters {
+        filters(FilterRule::Words { words: vec!["früh".to_owned()] }, action)
+    }
+
+    #[test]
+    fn a_name_is_masked_or_refused_but_never_held() {
+        let checked = |action| {
+            let mut name = "Früh Ann".to_owned();
+            words(action).check_text(&mut name).map(|()| name)
+        };
+        assert_eq!(checked(FilterAction::Mask), Ok("**** Ann".to_owned()));
+        assert_eq!([FilterAction::Hold, FilterAction::Refuse].map(checked), [Err(TextRefused), Err(TextRefused)]);
+    }
+
+    #[test]
+    fn a_streamed_word_is_found_across_parts_and_offsets_stay() {
+        let checked = |action, before: &str, part: &str| {
+            let mut part = part.to_owned();
+            words(action).check_part(before, &mut part).map(|()| part)
+        };
+        assert_eq!(checked(FilterAction::Mask, "so fr", "üh, früh!"), Ok("***, *****!".to_owned()));
+        assert_eq!(checked(FilterAction::Refuse, "so fr", "üh"), Err(TextRefused));
+        assert_eq!(checked(FilterAction::Refuse, "so früh", " am Tag"), Ok(" am Tag".to_owned()));
+    }
+
+    #[test]
+    fn the_texts_of_a_custom_body_are_searched() {
+        let search = WordSearch::new(&["spam".to_owned()]).unwrap();
+        let mut body = Body::Custom { data: json!({ "spam": 1, "cards": [{ "title": "spam!" }] }) };
+        assert_eq!(apply_action(&mut body, FilterAction::Mask, |text| search.find(text)), FilterAction::Mask);
+        assert_eq!(body, Body::Custom { data: json!({ "spam": 1, "cards": [{ "title": "****!" }] }) });
+    }
+
+    #[tokio::test]
+    async fn a_hook_whose_secret_cannot_be_opened_takes_its_action() {
+        let outbound = Outbound::new(&NodeConfig::default()).unwrap();
+        let calls = HookCalls { outbound, sent_texts: SentTexts::new("filter") };
+        let author = UserId::new("alice").unwrap();
+        let draft = MessageDraft {
+            app: AppId::new("main").unwrap(),
+            conversation: ConversationId::private(author.clone(), UserId::new("bob").unwrap()),
+            author,
+            id: ClientMsgId(Uuid::from_u128(1)),
+            body: Body::Text { text: "hi".to_owned() },
+            edits: None,
+        };
+        let verdicts = [
+            (FilterAction::Refuse, FilterVerdict::Undecided),
+            (FilterAction::Hold, FilterVerdict::Hold(KeyId::new("only").unwrap())),
+            (FilterAction::Allow, FilterVerdict::Pass(None)),
+        ];
+        for (action, verdict) in verdicts {
+            let hook = FilterRule::Hook { url: String::new(), secret: vec![0_u8].into(), timeout_ms: 1 };
+            let mut silent = Vec::new();
+            assert_eq!(filters(hook, action).decide(&calls, &draft, &mut silent).await, verdict);
+            assert_eq!(silent.iter().map(|hook| hook.reason.as_str()).collect::<Vec<_>>(), [NO_SECRET]);
+        }
+    }
 
     #[test]
     fn what_is_found_is_masked_character_by_character() {

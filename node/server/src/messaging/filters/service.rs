@@ -101,7 +101,7 @@ impl MessageFilters {
         Ok(self.stored_filters(app).await?.into_iter().map(info).collect())
     }
 
-    /// Sets or replaces a filter. A hook keeps its secret if its address does not change.
+    /// Sets or replaces a filter. A hook keeps its secret if its address does not change, and if it can be opened.
     pub async fn set(&self, app: &AppId, id: &KeyId, config: FilterConfig) -> Result<CreatedFilter, OperatorRefusal> {
         let mut created = CreatedFilter::default();
         let (rule, action) = match config {
@@ -120,7 +120,7 @@ impl MessageFilters {
                         _ => None,
                     }
                 });
-                let secret = match before {
+                let secret = match before.filter(|secret| self.open_key(secret).is_some()) {
                     Some(secret) => secret,
                     None => {
                         let no_random = || OperatorRefusal::internal("the system returned no random bytes");

@@ -3,7 +3,7 @@
 use chat::command::{Command, ConversationCommand};
 use chat::ids::AppId;
 use chat::limits;
-use chat::state::query;
+use chat::state::query::{self, StoredReview};
 use cluster::ShardView;
 use storage::StorageError;
 
@@ -17,14 +17,17 @@ pub(crate) fn expired_review_commands(
     now_ms: u64,
 ) -> Result<Vec<Command>, StorageError> {
     let is_over = |time_ms: u64| time_ms.saturating_add(limits::REVIEW_KEPT_MS) <= now_ms;
-    let held = query::held_messages(view, app, BATCH)?.into_iter().filter(|(_, held)| is_over(held.time_ms));
-    let held = held.map(|((conversation, author, client_msg_id), _)| {
-        (conversation, author, ConversationCommand::EndHold { client_msg_id })
-    });
-    let reports = query::message_reports(view, app, BATCH)?.into_iter().filter(|(_, report)| is_over(report.time_ms));
-    let reports =
-        reports.map(|((conversation, by, seq), _)| (conversation, by, ConversationCommand::EndReport { seq }));
-    let command =
-        |(conversation, actor, command)| Command::Conversation { app: app.clone(), conversation, actor, command };
-    Ok(held.chain(reports).map(command).collect())
+    let oldest = query::reviews(view, app, None, BATCH)?.into_iter().map(|(_, review)| review);
+    let end = |review: StoredReview| {
+        let (conversation, actor, command) = match review {
+            StoredReview::Held((conversation, author, client_msg_id), _) => {
+                (conversation, author, ConversationCommand::EndHold { client_msg_id })
+            }
+            StoredReview::Reported((conversation, by, seq), _) => {
+                (conversation, by, ConversationCommand::EndReport { seq })
+            }
+        };
+        Command::Conversation { app: app.clone(), conversation, actor, command }
+    };
+    Ok(oldest.take_while(|review| is_over(review.time_ms())).map(end).collect())
 }

@@ -119,6 +119,7 @@ impl NodeListeners {
             erasures: parts.erasures.clone(),
             archives: parts.archives.clone(),
             files: replicas.files.clone(),
+            filters: replicas.filters.clone(),
             event_notifier: replicas.event_notifier.clone(),
             polling_backends: PollingBackends::default(),
             epoch,

@@ -106,6 +106,7 @@ async fn serve(config: NodeConfig, disk_failed: FailureHook) -> anyhow::Result<N
     };
     let containments = &node.replicas.containments;
     containments.load(&cluster).context("cannot read the containment measures")?;
+    node.replicas.filters.reload();
     node.parts.mutes.apply(&node.replicas.detector).context("cannot read the muted rules")?;
     tokio::spawn(containments.clone().run(cluster.clone()));
     actix::spawn(containments.clone().apply_to_node(node.parts.drain_control.clone()));
@@ -139,20 +140,22 @@ fn start_background_tasks(config: &NodeConfig, RunningNode { replicas, parts, ..
     tokio::spawn(parts.eraser.clone().run());
     tokio::spawn(compaction::release_turn(cluster.clone()));
     let filters = replicas.filters.clone();
+    let security = replicas.security.clone();
     let teller = parts.notifier.clone();
     let webhooks = parts.webhooks.clone();
     let push = parts.push.clone();
     let read = replicas.notified_keys.lock().take();
     // Tasks that call other servers have a thread of their own, which may wait for disks.
     Arbiter::new().spawn_fn(move || {
-        actix::spawn(filters.run());
+        actix::spawn(filters.run(security));
         actix::spawn(webhooks.run());
         actix::spawn(push.clone().run_away_mail(teller));
         if let Some(read) = read {
             actix::spawn(push.run(read));
         }
     });
-    tokio::spawn(files::sweep(replicas.files.clone(), parts.history.clone(), config.retention.sweep_every));
+    let every = config.retention.sweep_every;
+    tokio::spawn(files::sweep(replicas.files.clone(), parts.history.clone(), every, config.cluster.replace_after));
 }
 
 /// Returns once the cluster is founded and this node has applied the ledger of keys.

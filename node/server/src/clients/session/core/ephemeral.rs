@@ -91,6 +91,18 @@ pub(in crate::clients::session) struct StreamedText {
     pub(in crate::clients::session) id: ClientMsgId,
     pub(in crate::clients::session) offset: u64,
     pub(in crate::clients::session) text: String,
+    /// The end of the text before this part, for filters. It is not sent again.
+    pub(in crate::clients::session) before: String,
+}
+
+impl StreamedText {
+    /// The empty part that follows this one.
+    fn next_part(&self) -> Self {
+        let mut before = [self.before.as_str(), self.text.as_str()].concat();
+        let start = before.floor_char_boundary(before.len().saturating_sub(limits::FILTER_STREAM_CONTEXT_BYTES));
+        let before = before.split_off(start);
+        Self { id: self.id, offset: self.offset + self.text.len() as u64, text: String::new(), before }
+    }
 }
 
 /// A message that is being written: the text that was not sent yet, and the time of the last part that was.
@@ -152,10 +164,7 @@ impl EphemeralRequests {
             if self.streams.len() >= limits::STREAMS {
                 return Err(ErrorCode::LimitReached);
             }
-            let id = chunk.id;
-            let offset = chunk.offset + chunk.text.len() as u64;
-            let rest = StreamedText { id, offset, text: String::new() };
-            self.streams.push(OutgoingStream { unsent: rest, sent_ms: now_ms });
+            self.streams.push(OutgoingStream { unsent: chunk.next_part(), sent_ms: now_ms });
             return Ok(Some(chunk));
         };
         let unsent = &mut stream.unsent;
@@ -169,8 +178,7 @@ impl EphemeralRequests {
             return Ok(None);
         }
         stream.sent_ms = now_ms;
-        let offset = unsent.offset + unsent.text.len() as u64;
-        let rest = StreamedText { id: unsent.id, offset, text: String::new() };
+        let rest = unsent.next_part();
         Ok(Some(std::mem::replace(unsent, rest)))
     }
 
@@ -296,6 +304,7 @@ impl SessionCore {
                     ErrorCode::LimitReached => "the group is too large for typing notices",
                     ErrorCode::UserNotFound => "no such contact",
                     ErrorCode::NotAccepted => "the other user does not accept this from you",
+                    ErrorCode::MessageRefused => "the app refused this text",
                     ErrorCode::Muted => "you are muted in this group",
                     ErrorCode::SlowMode => "slow mode: wait before you send again",
                     ErrorCode::RateLimited => "too much data for so many receivers",
@@ -386,6 +395,20 @@ mod tests {
         );
         core.on_text(limits::TYPING_EVERY_MS + 1, &frame(6));
         assert_eq!(take_requests(&mut core).1.len(), 1);
+    }
+
+    #[test]
+    fn a_part_of_a_stream_knows_the_end_of_the_text_before_it() {
+        let mut requests = super::EphemeralRequests::default();
+        let mut before = |offset: usize, text: &str| {
+            let id = chat::ids::ClientMsgId(uuid::Uuid::nil());
+            let part = super::StreamedText { id, offset: offset as u64, text: text.to_owned(), before: String::new() };
+            let now_ms = offset as u64 * limits::STREAM_EVERY_MS;
+            requests.add_stream_text(now_ms, part).unwrap().unwrap().before
+        };
+        let long = "x".repeat(limits::FILTER_STREAM_CONTEXT_BYTES);
+        assert_eq!([before(0, "sp"), before(2, "a"), before(3, &long)], ["", "sp", "spa"]);
+        assert_eq!(before(3 + long.len(), "m"), long);
     }
 
     #[test]

@@ -1,0 +1,54 @@
+//! Finds the texts that other users read, and masks parts of them.
+
+use std::ops::Range;
+
+use chat::wire::Body;
+use serde_json::Value;
+
+/// Replaces each character of a match.
+pub(super) const MASK: char = '*';
+
+/// `ranges` are in the order of their starts, and may overlap.
+pub(super) fn mask(text: &str, ranges: &[Range<usize>]) -> String {
+    let mut ranges = ranges.iter().peekable();
+    let mut masked_until = 0;
+    let shown = |(at, c): (usize, char)| {
+        while let Some(range) = ranges.next_if(|range| range.start <= at) {
+            masked_until = masked_until.max(range.end);
+        }
+        if at < masked_until { MASK } else { c }
+    };
+    text.char_indices().map(shown).collect()
+}
+
+/// Calls `each` for all texts of a message that users see.
+pub(super) fn in_body(body: &mut Body, each: &mut impl FnMut(&mut String)) {
+    match body {
+        Body::Text { text } | Body::Action { text } | Body::Pressed { text, .. } => each(text),
+        Body::Location { label, .. } => each(label),
+        Body::Contact { name, .. } => each(name),
+        Body::Buttons { text, buttons } => {
+            each(text);
+            buttons.iter_mut().for_each(|button| each(&mut button.text));
+        }
+        Body::Merged { title, items } => {
+            each(title);
+            items.iter_mut().for_each(|item| in_body(&mut item.body, each));
+        }
+        Body::Custom { data } => in_json(data, each),
+        Body::Image(attachment) | Body::Audio(attachment) | Body::Video(attachment) | Body::File(attachment) => {
+            each(&mut attachment.text);
+            each(&mut attachment.name);
+        }
+    }
+}
+
+/// The names of fields are left out: the app's program chooses which fields it shows.
+fn in_json(value: &mut Value, each: &mut impl FnMut(&mut String)) {
+    match value {
+        Value::String(text) => each(text),
+        Value::Array(items) => items.iter_mut().for_each(|item| in_json(item, each)),
+        Value::Object(fields) => fields.values_mut().for_each(|field| in_json(field, each)),
+        Value::Null | Value::Bool(_) | Value::Number(_) => {}
+    }
+}
