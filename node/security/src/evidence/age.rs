@@ -3,7 +3,7 @@
 //! for lack of other recipients. docs/adr/0065.
 
 use std::fmt;
-use std::io::{self, Write};
+use std::io::{self, BufRead, Read, Write};
 use std::str::FromStr;
 
 use aws_lc_rs::aead::{Aad, CHACHA20_POLY1305, LessSafeKey, Nonce, UnboundKey};
@@ -128,6 +128,15 @@ pub enum NotOpened {
 
 /// The content of a file that is sealed to `identity`, and perhaps to others.
 pub fn open(sealed: &[u8], identity: &AgeIdentity) -> Result<Vec<u8>, NotOpened> {
+    let mut plain = Vec::with_capacity(sealed.len());
+    for chunk in AgeOpener::new(sealed, identity)? {
+        plain.extend(chunk.map_err(|_| NotOpened::Changed)?);
+    }
+    Ok(plain)
+}
+
+/// Reads the beginning of a file. Returns the key of its chunks, and the position of the first one.
+fn open_header(sealed: &[u8], identity: &AgeIdentity) -> Result<(LessSafeKey, usize), NotOpened> {
     const END: &[u8] = b"\n--- ";
     let header_end =
         sealed.windows(END.len()).position(|window| window == END).filter(|_| sealed.starts_with(MAGIC.as_bytes()));
@@ -142,15 +151,50 @@ pub fn open(sealed: &[u8], identity: &AgeIdentity) -> Result<Vec<u8>, NotOpened>
     hmac::verify(&key, header, &tag).map_err(changed)?;
     let (nonce, body) = rest[line + 1..].split_at_checked(16).ok_or(NotOpened::Changed)?;
     let payload = cipher(&*derive(&file_key, nonce, "payload").map_err(changed)?).map_err(changed)?;
-    let chunks = body.chunks(CHUNK + payload.algorithm().tag_len());
-    let last = chunks.len().checked_sub(1).ok_or(NotOpened::Changed)?;
-    let mut plain = Vec::with_capacity(body.len());
-    for (number, chunk) in chunks.enumerate() {
-        let mut chunk = chunk.to_vec();
-        let opened = payload.open_in_place(chunk_nonce(number as u64, number == last), Aad::empty(), &mut chunk);
-        plain.extend_from_slice(opened.map_err(changed)?);
+    Ok((payload, sealed.len() - body.len()))
+}
+
+/// Opens a file chunk by chunk. Its content is complete only if the iterator ends without an error.
+pub struct AgeOpener<R> {
+    from: R,
+    cipher: LessSafeKey,
+    opened: u64,
+    is_ended: bool,
+}
+
+impl<R: BufRead> AgeOpener<R> {
+    /// The header must fit into the reader's buffer. It has about 100 bytes for each recipient.
+    pub fn new(mut from: R, identity: &AgeIdentity) -> Result<Self, NotOpened> {
+        let (cipher, header_bytes) = open_header(from.fill_buf().map_err(|_| NotOpened::Form)?, identity)?;
+        from.consume(header_bytes);
+        Ok(Self { from, cipher, opened: 0, is_ended: false })
     }
-    Ok(plain)
+
+    /// Returns the next chunk, and whether it is the last one.
+    fn open_chunk(&mut self) -> io::Result<(Vec<u8>, bool)> {
+        let sealed_bytes = CHUNK + self.cipher.algorithm().tag_len();
+        let mut chunk = Vec::with_capacity(sealed_bytes);
+        self.from.by_ref().take(sealed_bytes as u64).read_to_end(&mut chunk)?;
+        let is_last = self.from.fill_buf()?.is_empty();
+        let opened = self.cipher.open_in_place(chunk_nonce(self.opened, is_last), Aad::empty(), &mut chunk);
+        let plain_bytes = opened.map_err(|_| io::Error::other(NotOpened::Changed))?.len();
+        chunk.truncate(plain_bytes);
+        self.opened += 1;
+        Ok((chunk, is_last))
+    }
+}
+
+impl<R: BufRead> Iterator for AgeOpener<R> {
+    type Item = io::Result<Vec<u8>>;
+
+    fn next(&mut self) -> Option<Self::Item> {
+        if self.is_ended {
+            return None;
+        }
+        let opened = self.open_chunk();
+        self.is_ended = !matches!(opened, Ok((_, false)));
+        Some(opened.map(|(chunk, _)| chunk))
+    }
 }
 
 /// The first eleven bytes are the chunk's number, the last one marks the last chunk.

@@ -11,6 +11,7 @@
 //! | `node.json` | release, SHA-256 of the program, configuration without secrets |
 //! | `custody.ndjson` | all packages that were made, with this one |
 
+mod content;
 mod logs;
 mod period;
 
@@ -35,7 +36,7 @@ use serde_json::{Value, json};
 use storage::audit::{self, Anchor, LogName, Proved};
 use storage::{NodeKey, WordSealer};
 
-use super::age::{AgeIdentity, AgeRecipient, AgeSealer, open};
+use super::age::{AgeIdentity, AgeRecipient, AgeSealer};
 use super::archivist::EvidenceQuery;
 use super::inquiry::Inquiries;
 use crate::envelope::Index;
@@ -43,6 +44,7 @@ use crate::incident::drafts::Drafts;
 use crate::ocsf;
 use crate::playbook::shipped;
 use crate::response::words::{IncidentSealer, IncidentText};
+pub use content::{PackageContent, PackagePieces};
 use logs::AddedLogs;
 pub use period::{Period, PeriodRequest};
 
@@ -156,12 +158,10 @@ pub struct Packer {
 }
 
 /// A finished package.
-#[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PackedEvidence {
     pub path: PathBuf,
     /// The content to hand over: opened, if it is sealed to the cluster alone.
-    pub content: Vec<u8>,
-    pub sha256: [u8; 32],
+    pub content: PackageContent,
     pub records: u64,
     /// Logs of nodes that are not in it, with the reason.
     pub missing: Vec<String>,
@@ -294,7 +294,7 @@ impl Packer {
         let AddedLogs { records, missing, .. } = logs;
         self.add_manifest(&mut draft.archive, request.incident, None)?;
         let (path, content) = self.complete(draft)?;
-        Ok(PackedEvidence { sha256: sha256(&content), path, content, records, missing })
+        Ok(PackedEvidence { path, content, records, missing })
     }
 
     fn io_error(&self, source: io::Error) -> PackageError {
@@ -314,16 +314,13 @@ impl Packer {
     }
 
     /// Returns the package's path and the content to hand over.
-    fn complete(&self, draft: PackageDraft) -> Result<(PathBuf, Vec<u8>), PackageError> {
+    fn complete(&self, draft: PackageDraft) -> Result<(PathBuf, PackageContent), PackageError> {
         let PackageDraft { archive, path, next, cluster_only } = draft;
         let failed = |source| self.io_error(source);
         archive.finish().map_err(failed)?;
         fs::rename(&next, &path).map_err(failed)?;
-        let sealed = fs::read(&path).map_err(failed)?;
-        let content = match cluster_only {
-            true => open(&sealed, &self.parts.cluster_identity).map_err(|error| failed(io::Error::other(error)))?,
-            false => sealed,
-        };
+        let identity = cluster_only.then_some(&self.parts.cluster_identity);
+        let content = PackageContent::of(&path, identity).map_err(failed)?;
         Ok((path, content))
     }
 
@@ -360,7 +357,7 @@ impl Packer {
 
     fn node(&self) -> Value {
         // The hash of the running program, even if its file was replaced since.
-        let program = fs::read("/proc/self/exe").map(|bytes| storage::hex(&sha256(&bytes)));
+        let program = PackageContent::of(Path::new("/proc/self/exe"), None).map(|read| storage::hex(&read.sha256));
         json!({
             "node": self.parts.cluster.node(),
             "version": env!("CARGO_PKG_VERSION"),

@@ -7,7 +7,7 @@ use serde_json::json;
 use storage::audit::LogName;
 
 use super::logs::AddedLogs;
-use super::{PackageError, PackedEvidence, Packer, lines, sha256};
+use super::{PackageError, PackedEvidence, Packer, lines};
 use crate::evidence::age::AgeRecipient;
 use crate::evidence::archivist::EvidenceQuery;
 
@@ -65,6 +65,6 @@ impl Packer {
         let (path, content) = self.complete(draft)?;
         // Who requested the package has it. Only evidence of incidents is kept on the node.
         std::fs::remove_file(&path).map_err(failed)?;
-        Ok(PackedEvidence { sha256: sha256(&content), path, content, records, missing })
+        Ok(PackedEvidence { path, content, records, missing })
     }
 }

@@ -1,11 +1,14 @@
 //! `/v1/incidents/{id}/…`: an incident's drafts, manual notices, and its evidence package.
 
-use actix_web::{HttpResponse, web};
+use actix_web::body::SizedStream;
+use actix_web::{HttpResponse, HttpResponseBuilder, web};
+use bytes::Bytes;
 use chat::errors::ErrorCode;
 use chat::limits;
 use chat::staff::StaffRole;
-use security::evidence::PackedEvidence;
+use futures_util::stream;
 use security::evidence::age::AgeRecipient;
+use security::evidence::{PackageContent, PackedEvidence};
 use security::response::ActionError;
 use serde::{Deserialize, Serialize};
 
@@ -95,10 +98,17 @@ async fn evidence(
         node.notifier.evidence(incident.into_inner(), by, recipients).await.map_err(not_done)
     };
     match made.await {
-        Ok(PackedEvidence { content, sha256, .. }) => HttpResponse::Ok()
-            .content_type("application/octet-stream")
-            .insert_header((HASH_HEADER, storage::hex(&sha256)))
-            .body(content),
+        Ok(PackedEvidence { content, .. }) => package_response(HttpResponse::Ok(), content),
         Err(refused) => refusal_response(&refused),
     }
+}
+
+/// Sends a package as fast as the caller reads it.
+pub(super) fn package_response(mut response: HttpResponseBuilder, content: PackageContent) -> HttpResponse {
+    let pieces = stream::unfold(content.pieces, |mut pieces| async move {
+        let (piece, pieces) = tokio::task::spawn_blocking(move || (pieces.next(), pieces)).await.ok()?;
+        Some((piece?.map(Bytes::from), pieces))
+    });
+    response.content_type("application/octet-stream").insert_header((HASH_HEADER, storage::hex(&content.sha256)));
+    response.body(SizedStream::new(content.bytes, pieces))
 }

@@ -14,7 +14,7 @@ use serde_json::{Value, json};
 use storage::audit::LogName;
 
 use super::apps;
-use super::case_files::{HASH_HEADER, recipients};
+use super::case_files::{package_response, recipients};
 use super::incidents::{IncidentInfo, IncidentService};
 use super::node_parts::NodeParts;
 use super::server::refusal_response;
@@ -61,15 +61,14 @@ async fn evidence(
     query: web::Query<Vec<(String, String)>>,
 ) -> HttpResponse {
     match pack(&services, &caller, &query).await {
-        Ok(PackedEvidence { content, sha256, missing, .. }) => {
+        Ok(PackedEvidence { content, missing, .. }) => {
             // A header has one line of ASCII.
             let missing = missing.join("; ").replace(|c: char| !(' '..='~').contains(&c), "?");
             let mut response = HttpResponse::Ok();
-            response.content_type("application/octet-stream").insert_header((HASH_HEADER, storage::hex(&sha256)));
             if !missing.is_empty() {
                 response.insert_header((MISSING_HEADER, missing));
             }
-            response.body(content)
+            package_response(response, content)
         }
         Err(refused) => refusal_response(&refused),
     }

@@ -229,7 +229,7 @@ impl NotifierInner {
         let packed = self.pack(key.incident, back_ms, indexes, by, name, Vec::new()).await?;
         let values = [
             ("path".to_owned(), vec![packed.path.display().to_string()]),
-            ("sha256".to_owned(), vec![storage::hex(&packed.sha256)]),
+            ("sha256".to_owned(), vec![storage::hex(&packed.content.sha256)]),
         ];
         let mut note = format!("{} records are in a package on node {}", packed.records, self.cluster.node());
         if !packed.missing.is_empty() {
@@ -266,7 +266,7 @@ impl NotifierInner {
         };
         let packed = self.packer.pack(&order).await.map_err(|error| ActionError(error.to_string()))?;
         let text = self.incident_words.seal(&IncidentText::Text(format!("an evidence package was made for {by}")));
-        let evidence = vec![packed.sha256];
+        let evidence = vec![packed.content.sha256];
         let note = IncidentCommand::Note { incident, by: Initiator::Machine, text, evidence };
         self.propose(ClusterCommand::Incident { command: Box::new(note) }).await?;
         Ok(packed)
