@@ -17,6 +17,7 @@ use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, ReadBuf};
 use tokio::time::{sleep, timeout};
 
 use super::read_ahead::ReadAhead;
+use super::write_deadline::WriteDeadline;
 use crate::config::ProxyProtocol;
 use crate::net::http::{AddressLimits, AddressSlot};
 
@@ -35,6 +36,7 @@ pub(crate) struct AcceptedStream {
     /// `None` for proxies: they connect for many clients.
     address_slot: Option<Arc<AddressSlot>>,
     read_ahead: Rc<ReadAhead>,
+    write_deadline: Rc<WriteDeadline>,
 }
 
 impl AcceptedStream {
@@ -64,7 +66,7 @@ impl AcceptedStream {
         if let Some(delay) = address_slot.as_ref().map(|slot| slot.delay).filter(|wait| !wait.is_zero()) {
             sleep(delay).await;
         }
-        Ok(Self { stream, buffered, client_address, address_slot, read_ahead: Rc::default() })
+        Ok(Self { stream, buffered, client_address, address_slot, read_ahead: Rc::default(), write_deadline: Rc::default() })
     }
 
     /// Waits for the first byte and leaves it in place. `None` if the client has closed the connection.
@@ -82,6 +84,7 @@ impl AcceptedStream {
             data.insert(slot.clone());
         }
         data.insert(self.read_ahead.clone());
+        data.insert(self.write_deadline.clone());
     }
 }
 
@@ -159,7 +162,8 @@ impl AsyncRead for AcceptedStream {
 
 impl AsyncWrite for AcceptedStream {
     fn poll_write(mut self: Pin<&mut Self>, context: &mut Context<'_>, bytes: &[u8]) -> Poll<Result<usize>> {
-        Pin::new(&mut self.stream).poll_write(context, bytes)
+        let written = Pin::new(&mut self.stream).poll_write(context, bytes);
+        self.write_deadline.check(context, &self.stream, &[IoSlice::new(bytes)], written)
     }
 
     fn poll_write_vectored(
@@ -167,7 +171,8 @@ impl AsyncWrite for AcceptedStream {
         context: &mut Context<'_>,
         bytes: &[IoSlice<'_>],
     ) -> Poll<Result<usize>> {
-        Pin::new(&mut self.stream).poll_write_vectored(context, bytes)
+        let written = Pin::new(&mut self.stream).poll_write_vectored(context, bytes);
+        self.write_deadline.check(context, &self.stream, bytes, written)
     }
 
     fn is_write_vectored(&self) -> bool {
@@ -257,5 +262,43 @@ mod tests {
         assert_eq!(read_header(b"PROXY TCP4 198").await, Err(ErrorKind::UnexpectedEof));
         let endless = [v2::PROTOCOL_PREFIX, &[0x21, 0x11, 0xff, 0xff], &[0; 8_000]].concat();
         assert_eq!(read_header(&endless).await, Err(ErrorKind::InvalidData));
+    }
+
+    /// Parses bytes that arrive in two parts.
+    fn read_in_parts(bytes: &[u8], first: usize) -> Result<(Vec<u8>, Option<SocketAddr>)> {
+        let (first, second) = bytes.split_at(first);
+        let mut stream = AsyncReadExt::chain(first, second);
+        let read = futures_util::FutureExt::now_or_never(read_proxy_header(&mut stream, false));
+        let (buffered, address) = read.expect("memory does not wait")?;
+        let (first, second) = stream.into_inner();
+        Ok(([&buffered[..], first, second].concat(), address))
+    }
+
+    #[test]
+    fn a_mangled_header_is_refused_or_leaves_the_visitors_bytes_as_they_are() {
+        let addresses = [198, 51, 100, 7, 10, 0, 0, 1, 0x9c, 0x41, 0x01, 0xbb];
+        let examples = [
+            b"PROXY TCP4 198.51.100.7 10.0.0.1 40001 443\r\nGET /".to_vec(),
+            b"PROXY TCP6 2001:db8::7 2001:db8::1 40001 443\r\n\x16\x03".to_vec(),
+            b"PROXY UNKNOWN\r\nGET /".to_vec(),
+            [v2::PROTOCOL_PREFIX, &[0x21, 0x11, 0, 16], &addresses, &[0x05, 0, 1, 9], b"GET /"].concat(),
+        ];
+        crate::mangled::each(&examples, |input| {
+            let Ok((rest, address)) = read_in_parts(input, input.len() / 3) else { return };
+            assert!(input.ends_with(&rest), "{input:?}");
+            let has_header = input.starts_with(V1) || input.starts_with(v2::PROTOCOL_PREFIX);
+            assert!(has_header || address.is_none() && rest == input, "{input:?}");
+        });
+    }
+
+    #[test]
+    fn a_header_without_an_end_costs_no_more_than_its_limit() {
+        for start in [V1.to_vec(), [v2::PROTOCOL_PREFIX, &[0x21, 0x11, 0xff, 0xff]].concat()] {
+            let endless = [start, vec![b'1'; 1 << 20]].concat();
+            let mut stream = &endless[..];
+            let read = futures_util::FutureExt::now_or_never(read_proxy_header(&mut stream, false));
+            assert_eq!(read.unwrap().unwrap_err().kind(), ErrorKind::InvalidData);
+            assert!(endless.len() - stream.len() <= 2 * HEADER_BYTES);
+        }
     }
 }

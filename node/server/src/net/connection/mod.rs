@@ -1,7 +1,8 @@
 //! The client's WebSocket connection. It moves bytes and makes no decisions.
 //!
 //! - [`accept`]: finds the client's address behind a proxy. `plain_http`: answers HTTP on a port with TLS.
-//! - [`read_ahead`]: limits how much is read before it is needed.
+//! - `tls_handshake`: limits the time and the number of TLS handshakes.
+//! - [`read_ahead`]: limits how much is read before it is needed. `write_deadline`: ends stalled downloads.
 //! - [`transport`]: reads and writes the socket after the handshake.
 //! - [`guard`]: rejects frames that are too large.
 //! - [`packed`]: converts frames to MessagePack.
@@ -18,7 +19,9 @@ mod pipe;
 mod plain_http;
 pub(crate) mod pump;
 mod read_ahead;
+mod tls_handshake;
 mod transport;
+mod write_deadline;
 
 use std::net::IpAddr;
 
@@ -28,9 +31,11 @@ use bytestring::ByteString;
 use security::record::Tls;
 
 pub(crate) use accept::AcceptedStream;
+pub(crate) use tls_handshake::tls_acceptor;
 pub(crate) use carry::serve_websocket;
 pub(crate) use pipe::{InputEnd, OutgoingQueue};
 pub(crate) use read_ahead::{OnDemandConnection, ReadAhead};
+pub(crate) use write_deadline::WriteDeadline;
 
 /// Messages from the pump to its session. If the session's mailbox is full, the pump answers a text with `overloaded`.
 /// It drops the other messages: the session checks the outgoing queue after every message anyway.

@@ -19,6 +19,7 @@ use tokio::sync::mpsc;
 use tokio::task::JoinHandle;
 use uuid::Uuid;
 
+use super::writer::SlowReader;
 use super::{ARCHIVE_PIECES, ArchiveFormat, Archives, response_head};
 use crate::net::http::{RequestedRange, requested_range};
 use crate::people::privacy::service::OpenedLink;
@@ -46,8 +47,35 @@ pub(super) struct StoredArchive {
 
 /// An archive that is still being written.
 pub(super) struct PendingArchive {
-    key: CopyKey,
     writing: JoinHandle<Result<Scratch, StorageError>>,
+}
+
+impl PendingArchive {
+    /// Returns the archive, after all of its pieces have arrived.
+    pub(super) async fn finish(self) -> Option<Arc<StoredArchive>> {
+        let written = self.writing.await.ok()?.inspect_err(|error| {
+            tracing::warn!(event = "archive_not_kept", %error, "cannot keep an archive: an interrupted download must start again");
+        });
+        let tag = HeaderValue::try_from(format!("\"{}\"", Uuid::now_v7().simple())).expect("digits are a value");
+        Some(Arc::new(StoredArchive { bytes: written.ok()?, tag }))
+    }
+}
+
+impl StoredArchive {
+    /// Sends a slow reader the rest, and the empty piece that marks the end. The reader's connection has a deadline.
+    pub(super) async fn send_rest(self: Arc<Self>, reader: SlowReader, is_stopped: impl Fn() -> bool) {
+        let SlowReader { pieces, mut position } = reader;
+        loop {
+            let archive = self.clone();
+            let read = tokio::task::spawn_blocking(move || archive.bytes.read(position)).await;
+            let Ok(Ok(piece)) = read else { return };
+            let is_end = piece.is_empty();
+            position += piece.len() as u64;
+            if is_stopped() || pieces.send(piece.into()).await.is_err() || is_end {
+                return;
+            }
+        }
+    }
 }
 
 impl ArchiveCopies {
@@ -60,7 +88,7 @@ impl ArchiveCopies {
     }
 
     /// Starts to store the pieces of an archive.
-    pub(super) fn store(&self, request: Uuid, format: ArchiveFormat) -> (mpsc::Sender<Bytes>, PendingArchive) {
+    pub(super) fn store(&self) -> (mpsc::Sender<Bytes>, PendingArchive) {
         let (sender, mut pieces) = mpsc::channel::<Bytes>(ARCHIVE_PIECES);
         let spools = self.0.spools.clone();
         let writing = tokio::task::spawn_blocking(move || {
@@ -70,21 +98,12 @@ impl ArchiveCopies {
             }
             Ok(writer.finish())
         });
-        (sender, PendingArchive { key: (request, format), writing })
+        (sender, PendingArchive { writing })
     }
 
-    /// Keeps the archive, after all of its pieces have arrived.
-    pub(super) async fn finish(&self, PendingArchive { key, writing }: PendingArchive) {
-        let bytes = match writing.await {
-            Ok(Ok(bytes)) => bytes,
-            Ok(Err(error)) => {
-                tracing::warn!(event = "archive_not_kept", %error, "cannot keep an archive: an interrupted download must start again");
-                return;
-            }
-            Err(_) => return,
-        };
-        let tag = HeaderValue::try_from(format!("\"{}\"", Uuid::now_v7().simple())).expect("digits are a value");
-        self.0.archives.lock().insert(key, Arc::new(StoredArchive { bytes, tag }));
+    /// Keeps a complete archive for further downloads.
+    pub(super) fn keep(&self, key: CopyKey, archive: Arc<StoredArchive>) {
+        self.0.archives.lock().insert(key, archive);
         let inner = self.0.clone();
         tokio::spawn(async move {
             tokio::time::sleep(KEEP_FOR).await;
@@ -142,4 +161,28 @@ pub(super) fn serve(
         }
     });
     response.body(SizedStream::new(to - from, pieces))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test]
+    async fn a_slow_reader_gets_the_rest_and_the_end_from_the_copy() {
+        let dir = tempfile::tempdir().unwrap();
+        let (copy, pending) = ArchiveCopies::new(Spools::in_dir(dir.path()).unwrap()).store();
+        for piece in ["first, ", "second, ", "third"] {
+            copy.send(Bytes::from(piece)).await.unwrap();
+        }
+        drop(copy);
+        let archive = pending.finish().await.unwrap();
+        for is_stopped in [false, true] {
+            let (sender, mut receiver) = mpsc::channel(8);
+            archive.clone().send_rest(SlowReader { pieces: sender, position: 7 }, || is_stopped).await;
+            let pieces: Vec<Bytes> = std::iter::from_fn(|| receiver.try_recv().ok()).collect();
+            let expected = if is_stopped { "" } else { "second, third" };
+            assert_eq!(pieces.concat(), expected.as_bytes());
+            assert_eq!(pieces.last().is_some_and(Bytes::is_empty), !is_stopped);
+        }
+    }
 }

@@ -41,6 +41,7 @@ use crate::auth::Identity;
 use crate::clock::unix_ms;
 use crate::messaging::files::FileService;
 use crate::messaging::history::HistoryReader;
+use crate::net::connection::WriteDeadline;
 use crate::places::FairLimit;
 use index::Contents;
 pub use kept::ArchiveCopies;
@@ -151,6 +152,7 @@ pub(crate) async fn fetch(archives: Arc<Archives>, request: &HttpRequest, link: 
     };
     let format = requested_format(request.query_string(), request.headers());
     let OpenedLink { identity, id, was_delivered } = opened.clone();
+    WriteDeadline::start(request);
     if let Some(copy) = archives.copies.get(id, format) {
         return kept::serve(archives, (opened, format), copy, request.headers());
     }
@@ -169,17 +171,23 @@ pub(crate) async fn fetch(archives: Arc<Archives>, request: &HttpRequest, link: 
     let (sender, pieces) = mpsc::channel(ARCHIVE_PIECES);
     let (on_delivered, delivered) = oneshot::channel();
     actix_web::rt::spawn(async move {
-        let _slot = slot;
         let service = archives.privacy.clone();
         let owner = identity.clone();
         // Continues even if the reader goes, so that an interrupted download can be resumed.
-        let (copy, pending) = archives.copies.store(id, format);
-        let writer = ArchiveWriter::new(format, sender, move || service.is_paused(&owner)).with_copy(copy);
+        let (copy, pending) = archives.copies.store();
+        let (on_slow, mut slow_reader) = mpsc::channel(1);
+        let writer = ArchiveWriter::new(format, sender, move || service.is_paused(&owner)).with_copy(copy, on_slow);
         let parts = ArchivePart::ALL.to_vec();
         let order = CopyOrder { identity: identity.clone(), id, parts, recipient: Recipient::User, language };
         let result = write_archive(&archives, &order, writer).await;
-        if result == Ok(true) {
-            archives.copies.finish(pending).await;
+        let stored = if result.is_ok() { pending.finish().await } else { None };
+        if let Some(stored) = stored.clone().filter(|_| result == Ok(true)) {
+            archives.copies.keep((id, format), stored);
+        }
+        // The slot is for creating archives. Other users do not wait for this one's reader.
+        drop(slot);
+        if let Some((stored, reader)) = stored.zip(slow_reader.try_recv().ok()) {
+            stored.send_rest(reader, || archives.privacy.is_paused(&identity)).await;
         }
         // The reader has received the whole archive.
         let is_delivered = result == Ok(true) && delivered.await.is_ok();

@@ -13,7 +13,7 @@ use storage::hex;
 use tar::{EntryType, Header};
 use time::OffsetDateTime;
 use tokio::sync::mpsc;
-use tokio::time::timeout;
+use tokio::time::{Instant, timeout};
 
 use super::zip::{self, DosTime, Written, ZipDirectory};
 use crate::clock::unix_ms;
@@ -59,6 +59,19 @@ pub(super) struct ArchivedFile {
     pub(super) lines: usize,
 }
 
+/// A reader that the writer has stopped waiting for.
+pub(super) struct SlowReader {
+    pub(super) pieces: mpsc::Sender<Bytes>,
+    /// Bytes that it has got.
+    pub(super) position: u64,
+}
+
+/// Gets the whole file, and a reader that is too slow.
+struct CopySink {
+    pieces: mpsc::Sender<Bytes>,
+    slow_reader: mpsc::Sender<SlowReader>,
+}
+
 pub(super) struct ArchiveWriter {
     format: ArchiveFormat,
     /// The files so far, for the end of a zip file.
@@ -69,8 +82,10 @@ pub(super) struct ArchiveWriter {
     reader: Option<mpsc::Sender<Bytes>>,
     /// Maximum time that a piece waits for the reader.
     read_timeout: Duration,
+    /// The time for which all pieces have waited.
+    waited: Duration,
     /// Gets a copy of the whole file, even if the reader goes.
-    copy: Option<mpsc::Sender<Bytes>>,
+    copy: Option<CopySink>,
     /// True if nothing more may be sent.
     is_stopped: Box<dyn Fn() -> bool + Send + Sync>,
     files: Vec<ArchivedFile>,
@@ -88,14 +103,15 @@ impl ArchiveWriter {
             position: 0,
             reader: Some(reader),
             read_timeout: Duration::from_millis(limits::ARCHIVE_TAKEN_MS),
+            waited: Duration::ZERO,
             copy: None,
             is_stopped: Box::new(is_stopped),
             files: Vec::new(),
         }
     }
 
-    pub(super) fn with_copy(self, copy: mpsc::Sender<Bytes>) -> Self {
-        Self { copy: Some(copy), ..self }
+    pub(super) fn with_copy(self, pieces: mpsc::Sender<Bytes>, slow_reader: mpsc::Sender<SlowReader>) -> Self {
+        Self { copy: Some(CopySink { pieces, slow_reader }), ..self }
     }
 
     pub(super) fn format(&self) -> ArchiveFormat {
@@ -205,9 +221,12 @@ impl ArchiveWriter {
             false if (self.is_stopped)() => Err(ArchiveAborted),
             false => {
                 let is_stored = match &self.copy {
-                    Some(copy) => copy.send(piece.clone()).await.is_ok(),
+                    Some(copy) => copy.pieces.send(piece.clone()).await.is_ok(),
                     None => false,
                 };
+                if !is_stored {
+                    self.copy = None;
+                }
                 let is_received = self.send_to_reader(piece).await;
                 if is_received || is_stored { Ok(()) } else { Err(ArchiveAborted) }
             }
@@ -217,12 +236,32 @@ impl ArchiveWriter {
     /// Sends a piece to the reader. Returns false if the reader does not take it in time, and sends no more then,
     /// because others wait for the slot.
     async fn send_to_reader(&mut self, piece: Bytes) -> bool {
-        let Some(reader) = &self.reader else { return false };
-        let is_received = matches!(timeout(self.read_timeout, reader.send(piece)).await, Ok(Ok(())));
-        if !is_received {
-            self.reader = None;
+        let Some(reader) = self.reader.take() else { return false };
+        let position = self.position - piece.len() as u64;
+        let begun = Instant::now();
+        let sent = timeout(self.time_for_reader(), reader.send(piece)).await;
+        self.waited += begun.elapsed();
+        match sent {
+            Ok(Ok(())) => self.reader = Some(reader),
+            Ok(Err(_)) => {}
+            Err(_) => {
+                if let Some(copy) = self.copy.as_ref() {
+                    // There is room for it: an archive has one reader.
+                    let _ = copy.slow_reader.try_send(SlowReader { pieces: reader, position });
+                }
+            }
         }
-        is_received
+        self.reader.is_some()
+    }
+
+    /// Returns how long the next piece may wait. If there is a copy, the waits of all pieces add up, because the reader
+    /// can get the rest from the copy.
+    fn time_for_reader(&self) -> Duration {
+        if self.copy.is_none() {
+            return self.read_timeout;
+        }
+        let earned = Duration::from_secs(self.position / limits::ARCHIVE_BYTES_PER_S_MIN);
+        (self.read_timeout + earned).saturating_sub(self.waited).min(self.read_timeout)
     }
 }
 
@@ -374,9 +413,10 @@ mod tests {
     async fn who_reads_nothing_is_not_waited_for() {
         let (sender, mut pieces) = mpsc::channel(1);
         let (keeper, mut kept) = mpsc::channel(64);
+        let (on_slow, _) = mpsc::channel(1);
         let mut archive = ArchiveWriter {
             read_timeout: Duration::from_millis(1),
-            ..ArchiveWriter::new(ArchiveFormat::Tar, sender, || false).with_copy(keeper)
+            ..ArchiveWriter::new(ArchiveFormat::Tar, sender, || false).with_copy(keeper, on_slow)
         };
         archive.add_file("profile.ndjson", b"{}\n".to_vec()).await.unwrap();
         archive.end().await.unwrap();
@@ -386,6 +426,29 @@ mod tests {
             whole += piece.len();
         }
         assert_eq!(whole, 4 * BLOCK);
+    }
+
+    #[actix_web::test]
+    async fn a_reader_that_takes_each_piece_just_in_time_is_handed_over_to_the_copy() {
+        let (sender, pieces) = mpsc::channel(1);
+        let (keeper, kept) = mpsc::channel(64);
+        let (on_slow, mut slow) = mpsc::channel(1);
+        let alone = ArchiveWriter::new(ArchiveFormat::Tar, sender, || false);
+        let limit = alone.read_timeout;
+        let alone = ArchiveWriter { waited: 2 * limit, ..alone };
+        assert_eq!(alone.time_for_reader(), limit, "without a copy the reader would lose the archive");
+        let mut archive = alone.with_copy(keeper, on_slow);
+        assert_eq!(archive.time_for_reader(), Duration::ZERO);
+        archive.position = 3_600 * limits::ARCHIVE_BYTES_PER_S_MIN;
+        assert_eq!(archive.time_for_reader(), limit, "this reader is fast enough");
+        archive.position = 0;
+
+        archive.add_file("profile.ndjson", b"{}\n".to_vec()).await.unwrap();
+        archive.end().await.unwrap();
+        let position = slow.try_recv().unwrap().position;
+        let received = sent(pieces).await;
+        assert_eq!((position, received.len()), (BLOCK as u64, BLOCK));
+        assert!(sent(kept).await.starts_with(&received));
     }
 
     #[actix_web::test]
