@@ -56,6 +56,9 @@ pub const SIGNED_BY_OTHERS: u16 = 6;
 /// From this level on, nodes tell each other and their clients that the disks are full. Before, that is an overload.
 pub const STORAGE_FULL: u16 = 6;
 
+/// From this level on, addresses of files name their holders, and nodes tell each other of uploads without a message.
+pub const FILE_HOLDERS: u16 = 6;
+
 /// A feature level.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct FeatureLevel {
@@ -107,8 +110,10 @@ pub const LEVELS: [FeatureLevel; NEWEST as usize] = [
                  users change their passwords, and replace those that the office set; \
                  devices stay logged in, or logged out until the user allows them again; \
                  questions to users about unusual logins; \
+                 addresses of files end with their login or API key, and users have at most 100 unsent uploads; \
                  users and apps decide who sees read receipts; \
                  users find each other by name; \
+                 a limit for the open reports of each user; \
                  one attack is one incident, whose containment covers addresses that join it later",
     },
 ];
@@ -130,6 +135,12 @@ pub(crate) mod since {
     pub(crate) const COPIES_ARE_REPLACED: u16 = 6;
     /// An incident can turn out to be a false alarm at every stage, not only until it is contained.
     pub(crate) const LATE_FALSE_ALARMS: u16 = 6;
+    /// A user without a valid invite learns nothing about a group that takes one.
+    pub(crate) const INVITES_COME_FIRST: u16 = 6;
+    /// Members cannot refer to events from before their time, if the group hides those.
+    pub(crate) const ONLY_VISIBLE_EVENTS: u16 = 6;
+    /// The limit of a user's reports counts all conversations of the shard, and notes to oneself cannot be reported.
+    pub(crate) const REPORTS_BY_USER: u16 = 6;
 }
 
 /// Returns true if the log of a cluster at `level` may have the command.

@@ -111,6 +111,7 @@ async fn whoever_may_not_read_a_message_has_no_file() -> Result<()> {
     ensure!(
         got.header("x-content-type-options") == "nosniff" && got.header("content-security-policy").contains("sandbox")
     );
+    ensure!(got.header("content-security-policy").contains("media-src 'self'"), "a film would not play");
     let part = files.ask("GET", his["url"].as_str().context("a url")?, &[("range", "bytes=70000-70009")], b"").await?;
     ensure!(part.status == 206 && part.body == content[70_000..70_010], "{part:?}");
 
@@ -331,7 +332,9 @@ async fn a_hundred_files_at_once_take_little_memory() -> Result<()> {
     let files = client(&stage, 1)?;
     let mut alice = stage.logged_in("alice", "phone", 1).await?;
     let film = Arc::new(content(2 << 20, 13));
-    brought(&files, &mut alice, &film).await?;
+    let first = brought(&files, &mut alice, &film).await?;
+    // Otherwise it would count as one of her unsent uploads.
+    send(&mut alice, &json!({ "user": "alice" }), &first, json!({})).await?;
     let node = WatchedProcess { name: "node 1".to_owned(), pid: stage.cluster.pid(1).context("a process")? };
     let before = node.usage()?.resident_bytes;
     let mut all = JoinSet::new();
@@ -392,6 +395,7 @@ async fn tus_is_spoken_as_its_text_says() -> Result<()> {
     let override_method = ("x-http-method-override", "PATCH");
     let rest = files.ask("POST", &url, &at("5", &[override_method]), b" world").await?;
     ensure!((rest.status, rest.offset()?) == (204, 11), "{rest:?}");
+    ensure!(rest.header("upload-expires") == made.header("upload-expires"), "{rest:?}");
     ensure!(files.ask("DELETE", &url, &[], b"").await?.status == 204);
     ensure!(files.ask("HEAD", &url, &[], b"").await?.status == 404);
     Ok(())

@@ -192,7 +192,9 @@ fn forbidden_calls_are_not_made() {
 /// `(file, why)`: tests that pause, with their reason.
 const POLLERS: &[(&str, &str)] = &[
     ("cluster/tests/three_nodes.rs", "leaders and applied positions of other replicas are only to be asked for"),
+    ("node/server/src/messaging/files/bucket_aws_tests.rs", "the stand-in for S3 is slow on purpose"),
     ("tests/src/lib.rs", "real processes are watched from outside: ports, status, logs"),
+    ("tests/src/slow_mail.rs", "stands for a mail server that is slow"),
     ("tests/tests/many_files.rs", "measures the CPU time that idle nodes use in a fixed time"),
     ("tests/tests/polls.rs", "the same"),
 ];

@@ -172,3 +172,16 @@ for (const [name, keep, status] of [
     const left = () => [...storage.values.keys()].filter((key) => !key.endsWith("/device"));
     await until(() => left().length === 0, "nothing is left in the storage");
   });
+
+test("files behind a slow one do not use up the uploads that the service keeps unsent", async (t) => {
+  const { cluster, chat } = await start(t);
+  let isSlow = true;
+  cluster.fault = ({ method, length }) => (isSlow && method === "PATCH" && length === 2_000 ? 503 : undefined);
+  const sent = [chat.send(BOB, { file: document(bytes(2_000)) })];
+  for (let count = 0; count < 60; count += 1) sent.push(chat.send(BOB, { file: document() }));
+  const arrived = () => chat.getMessages(BOB).items.filter(({ attachment }) => attachment.progress === 1).length;
+  await until(() => arrived() >= 40 && arrived() === asked(cluster, "upload").length - 1, "only the slow one is left");
+  assert.ok(arrived() < 45, `${arrived()} files wait`);
+  isSlow = false;
+  for (const { status } of await Promise.all(sent)) assert.equal(status, "acked");
+});

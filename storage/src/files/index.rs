@@ -1,14 +1,14 @@
 //! An index of all files in memory, so that a comparison with other nodes reads no disk.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::BTreeMap;
 use std::ops::Bound;
 
-use chat::ids::{AppId, UserId};
-use parking_lot::Mutex;
+use parking_lot::{Mutex, MutexGuard};
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use super::FileFacts;
+use super::usage::FileUsage;
 
 /// The state of a file on this node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -22,7 +22,7 @@ pub struct FileEntry {
     pub names: u128,
 }
 
-/// Bytes of the files of one owner and of the whole app on this node.
+/// Bytes with which the files on this node count for one owner and for the whole app.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct UsedSpace {
     pub owner: u64,
@@ -41,19 +41,12 @@ type Batch = BTreeMap<Uuid, FileEntry>;
 /// By the last two digits of the id, as on the disk. None until the directory has been read.
 pub(super) struct FileIndex {
     batches: [Mutex<Option<Batch>>; 256],
-    used: Mutex<UsedBytes>,
-}
-
-#[derive(Default)]
-struct UsedBytes {
-    owners: HashMap<(AppId, UserId), u64>,
-    apps: HashMap<AppId, u64>,
-    all: StoredFiles,
+    usage: Mutex<FileUsage>,
 }
 
 impl Default for FileIndex {
     fn default() -> Self {
-        Self { batches: std::array::from_fn(|_| Mutex::default()), used: Mutex::default() }
+        Self { batches: std::array::from_fn(|_| Mutex::default()), usage: Mutex::default() }
     }
 }
 
@@ -72,7 +65,7 @@ impl FileIndex {
     }
 
     pub(super) fn load(&self, batch: u8, files: Vec<(Uuid, FileEntry, FileFacts)>) {
-        files.iter().for_each(|(_, _, facts)| self.add_usage(facts));
+        files.iter().for_each(|(file, entry, facts)| self.usage().add(*file, entry, facts));
         let loaded = files.into_iter().map(|(file, entry, _)| (file, entry)).collect();
         *self.batches[usize::from(batch)].lock() = Some(loaded);
     }
@@ -91,11 +84,12 @@ impl FileIndex {
 
     /// Adds a new file.
     pub(super) fn add(&self, file: Uuid, entry: FileEntry, facts: &FileFacts) {
-        self.add_usage(facts);
+        self.usage().add(file, &entry, facts);
         self.set(file, entry);
     }
 
     pub(super) fn set(&self, file: Uuid, entry: FileEntry) {
+        self.usage().update(file, &entry);
         if let Some(files) = self.batch(file).lock().as_mut() {
             files.insert(file, entry);
         }
@@ -110,37 +104,7 @@ impl FileIndex {
         Some(entry)
     }
 
-    fn add_usage(&self, facts: &FileFacts) {
-        let mut used = self.used.lock();
-        *used.owners.entry((facts.app.clone(), facts.owner.clone())).or_default() += facts.size;
-        *used.apps.entry(facts.app.clone()).or_default() += facts.size;
-        used.all.files += 1;
-        used.all.bytes += facts.size;
-    }
-
-    pub(super) fn subtract_usage(&self, facts: &FileFacts) {
-        let mut used = self.used.lock();
-        let owner = (facts.app.clone(), facts.owner.clone());
-        if let Some(bytes) = used.owners.get_mut(&owner) {
-            *bytes = bytes.saturating_sub(facts.size);
-            if *bytes == 0 {
-                used.owners.remove(&owner);
-            }
-        }
-        if let Some(bytes) = used.apps.get_mut(&facts.app) {
-            *bytes = bytes.saturating_sub(facts.size);
-        }
-        used.all.files = used.all.files.saturating_sub(1);
-        used.all.bytes = used.all.bytes.saturating_sub(facts.size);
-    }
-
-    pub(super) fn used(&self, app: &AppId, owner: &UserId) -> UsedSpace {
-        let used = self.used.lock();
-        let of_owner = used.owners.get(&(app.clone(), owner.clone())).copied().unwrap_or(0);
-        UsedSpace { owner: of_owner, app: used.apps.get(app).copied().unwrap_or(0) }
-    }
-
-    pub(super) fn stored(&self) -> StoredFiles {
-        self.used.lock().all
+    pub(super) fn usage(&self) -> MutexGuard<'_, FileUsage> {
+        self.usage.lock()
     }
 }

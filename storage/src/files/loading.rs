@@ -46,12 +46,18 @@ impl FileStore {
 
     /// Returns the bytes that files of this owner and of the app use here. Counts only directories that have been read.
     pub fn used(&self, app: &AppId, owner: &UserId) -> UsedSpace {
-        self.0.index.used(app, owner)
+        self.0.index.usage().used(app, owner)
+    }
+
+    /// Returns up to `limit` files of this owner that were created since `since_ms`, and that no message has referred
+    /// to. Counts only directories that have been read.
+    pub fn unnamed(&self, app: &AppId, owner: &UserId, since_ms: u64, limit: usize) -> Vec<Uuid> {
+        self.0.index.usage().unnamed(app, owner, since_ms, limit)
     }
 
     /// Returns the number and the bytes of all files. Counts only directories that have been read.
     pub fn stored(&self) -> StoredFiles {
-        self.0.index.stored()
+        self.0.index.usage().stored()
     }
 
     /// Reads a directory into the index. The caller holds its lock.
@@ -62,6 +68,7 @@ impl FileStore {
             if_exists(fs::remove_file(path))?;
         }
         let mut loaded = Vec::with_capacity(directory.files.len());
+        let mut incomplete = Vec::new();
         for file in directory.files {
             match self.read_facts(file) {
                 Ok(Some(facts)) => {
@@ -70,6 +77,9 @@ impl FileStore {
                         true => self.digest(&self.read_names(file)?.unwrap_or_default()),
                         false => self.digest(&facts.named_by),
                     };
+                    if !facts.is_whole {
+                        incomplete.push((file, self.length(file)?.unwrap_or(0)));
+                    }
                     loaded.push((file, self.entry(&facts, names), facts));
                 }
                 Ok(None) => {}
@@ -80,6 +90,9 @@ impl FileStore {
             }
         }
         self.0.index.load(batch, loaded);
+        for (file, length) in incomplete {
+            self.0.index.usage().set_length(file, length);
+        }
         Ok(())
     }
 

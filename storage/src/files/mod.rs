@@ -16,6 +16,7 @@ mod index;
 mod loading;
 mod names;
 mod sealer;
+mod usage;
 
 use std::fs::{self, DirBuilder, File, OpenOptions};
 use std::io::{self, ErrorKind, Write};
@@ -33,6 +34,7 @@ pub use copying::WholeFile;
 pub use index::{FileEntry, StoredFiles, UsedSpace, batch_of};
 pub use names::NamesPage;
 pub use sealer::{FileSealer, SealedPart};
+pub use usage::counted_bytes;
 
 use crate::secret::ClusterKey;
 use about::FactsSealer;
@@ -162,7 +164,9 @@ impl FileStore {
         if part.unsealed() > 0 {
             disk.write_all_at(part.bytes(), offset)?;
         }
-        Ok(PartWritten::Until(end.max(if purpose == PartFor::Repair { stored } else { 0 })))
+        let length = end.max(if purpose == PartFor::Repair { stored } else { 0 });
+        self.0.index.usage().set_length(file, length);
+        Ok(PartWritten::Until(length))
     }
 
     /// Returns a part, or none if it is missing or damaged.
@@ -279,7 +283,7 @@ impl FileStore {
         }
         self.0.names.lock().forget(file);
         if let Some(facts) = facts {
-            self.0.index.subtract_usage(&facts);
+            self.0.index.usage().remove(file, &facts);
         }
         Ok(true)
     }

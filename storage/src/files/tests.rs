@@ -141,3 +141,43 @@ fn small_files_are_copied_together_with_their_names() {
     let half = WholeFile { facts: FileFacts { size: 5, ..half.facts.clone() }, ..half };
     assert_eq!(store(dirs[1].path()).add_whole(0, &[half]).unwrap(), 0, "its part is missing");
 }
+
+#[test]
+fn small_files_count_as_a_part_and_the_app_pays_only_for_bytes_that_arrive() {
+    const LEAST: u64 = chat::limits::FILE_COUNTED_BYTES_MIN;
+    let dir = tempfile::tempdir().unwrap();
+    let files = store(dir.path());
+    let FileFacts { app, owner, made_ms, .. } = facts(0);
+    let empty = Uuid::from_u128(1 << 8);
+    let film = Uuid::from_u128(2 << 8);
+    let size = 3 * PART as u64;
+    files.begin(empty, &facts(0)).unwrap();
+    files.begin(film, &facts(3 * PART)).unwrap();
+    assert_eq!(files.used(&app, &owner), UsedSpace { owner: LEAST + size, app: 2 * LEAST });
+
+    let sealer = FileSealer::new(film, &[1; 32]);
+    let put = |files: &FileStore, number: u64| {
+        files.put(film, number * PART as u64, &sealer.seal(number, &vec![1; PART]), PartFor::Growth).unwrap();
+    };
+    put(&files, 0);
+    put(&files, 1);
+    let restarted = store(dir.path());
+    restarted.entries(0, None, 9).unwrap();
+    for files in [&files, &restarted] {
+        assert_eq!(files.used(&app, &owner), UsedSpace { owner: LEAST + size, app: LEAST + 2 * PART as u64 });
+        assert_eq!(files.unnamed(&app, &owner, made_ms, 9).len(), 2);
+    }
+    assert!(files.unnamed(&app, &owner, made_ms + 1, 9).is_empty(), "their addresses have expired");
+
+    put(&files, 2);
+    assert!(files.finish(film).unwrap());
+    let conversation = ConversationId::private(owner.clone(), owner.clone());
+    let name = NamedBy { conversation, author: owner.clone(), message: ClientMsgId(film), at_ms: 9 };
+    files.add_names(film, &[name]).unwrap();
+    assert_eq!(files.unnamed(&app, &owner, 0, 9), [empty]);
+    files.remove(empty).unwrap();
+    assert_eq!(files.used(&app, &owner), UsedSpace { owner: size, app: size });
+    assert!(files.unnamed(&app, &owner, 0, 9).is_empty());
+    files.remove(film).unwrap();
+    assert_eq!(files.used(&app, &owner), UsedSpace::default());
+}

@@ -16,6 +16,8 @@ import { attachmentOf } from "./message.js";
 
 /** Browsers have six connections to a host, and pictures to show need some. */
 const AT_ONCE = 3;
+/** Files that wait for an earlier one, such as a film. With their thumbnails they must be fewer than the 100 that the service keeps unsent. */
+const AHEAD = 40;
 
 /** The message cannot leave yet. @param {Stored} stored */
 export const isLoading = ({ upload, error }) => Boolean(upload && !upload.done && !error);
@@ -46,9 +48,13 @@ export class Uploads {
 
   next() {
     const { outbox, out } = this.#store;
+    let isBehind = false;
+    let ahead = 0;
     for (const pending of outbox.all.values()) {
       const { stored } = pending;
-      if (this.#running.size >= AT_ONCE) return;
+      isBehind ||= this.#running.has(stored.id);
+      if (isBehind && stored.upload?.done && !stored.error) ahead += 1;
+      if (this.#running.size >= AT_ONCE || ahead >= AHEAD) return;
       if (!isLoading(stored) || stored.upload?.paused || this.#running.has(stored.id)) continue;
       if (stored.file || stored.upload?.from) {
         this.#running.add(stored.id);

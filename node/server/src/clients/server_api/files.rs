@@ -20,7 +20,8 @@ use super::problem::{ApiProblem, Refusals, status_of};
 use super::system;
 use crate::auth::{Identity, LoginPurpose};
 use crate::clients::credentials::{self, AttemptRefusal, LoginRefusal};
-use crate::messaging::files::FileAddress;
+use crate::clients::file_holders;
+use crate::messaging::files::{AddressHolder, FileAddress};
 use crate::net::http::bearer;
 
 #[derive(Deserialize, ToSchema)]
@@ -51,7 +52,8 @@ impl From<FileAddress> for FilePlace {
 #[post("/uploads")]
 pub(super) async fn begin_upload(call: ApiCall, new: JsonBody<NewFile>) -> Result<web::Json<FilePlace>, ApiProblem> {
     let user = call.app.user(system());
-    let address = call.services().files.begin_upload(&user, new.size).await?;
+    let holder = AddressHolder::ApiKey(call.key.clone());
+    let address = call.services().files.begin_upload(&user, &holder, new.size).await?;
     Ok(web::Json(address.into()))
 }
 
@@ -66,13 +68,17 @@ pub(super) async fn locate_file(
     call.fresh_conversation_view(&conversation).await?;
     let user = call.app.user(system());
     let services = call.services();
-    let address = services.files.address_of(&services.history, &user, (conversation, seq), file).await?;
+    let holder = AddressHolder::ApiKey(call.key.clone());
+    let address = services.files.address_of(&services.history, &user, &holder, (conversation, seq), file).await?;
     call.count_rows(1);
     Ok(web::Json(address.into()))
 }
 
 /// Authenticates an upload that has no address yet: an app's backend by its API key, a user by a login token.
-pub(crate) async fn authenticate_upload(api: &Arc<Api>, request: &HttpRequest) -> Result<Identity, HttpResponse> {
+pub(crate) async fn authenticate_upload(
+    api: &Arc<Api>,
+    request: &HttpRequest,
+) -> Result<(Identity, AddressHolder), HttpResponse> {
     let refused = |problem: ApiProblem| problem.error_response();
     let token = bearer(request.headers()).ok_or_else(|| refused(ErrorCode::BadApiKey.into()))?;
     if !token.contains('.') {
@@ -80,7 +86,7 @@ pub(crate) async fn authenticate_upload(api: &Arc<Api>, request: &HttpRequest) -
         if !call.scopes().contains(&Scope::MessagesSend) {
             return Err(refused(ErrorCode::MissingScope.into()));
         }
-        return Ok(call.app.user(system()).into());
+        return Ok((call.app.user(system()).into(), AddressHolder::ApiKey(call.key.clone())));
     }
     let auth = Credentials::Token(token.to_owned());
     let error_response =
@@ -115,5 +121,6 @@ pub(crate) async fn authenticate_upload(api: &Arc<Api>, request: &HttpRequest) -
         .map_err(error_response)?;
     let outcome = LoginOutcome::Accepted { identity: &login.identity, session: &Uuid::now_v7().simple().to_string() };
     credentials::record_login(services, &visitor, &auth, outcome).await.map_err(error_response)?;
-    Ok(login.identity.into())
+    let holder = file_holders::of_login(services, &login.identity, &device).await;
+    Ok((login.identity.into(), holder.map_err(|code| refused(code.into()))?))
 }

@@ -19,6 +19,7 @@ use storage::StorageError;
 
 use super::requests::PageRequest;
 use crate::auth::{Caller, Identity};
+use crate::clients::file_holders;
 use crate::clients::services::Services;
 use crate::clock::unix_ms;
 use crate::messaging::delivery::live::LiveEvent;
@@ -161,9 +162,7 @@ impl SessionReader {
         }
         self.gather(move |reader| {
             let Identity { app, user } = &*reader.caller;
-            let mut listed = query::listed(&reader.view(home)?, app, user).map_err(internal)?;
-            listed.drain(..listed.len().saturating_sub(limits::LISTED_AT_ONCE));
-            Ok(listed)
+            query::shown_list(&reader.view(home)?, app, user).map_err(internal)
         })
         .await
     }
@@ -189,13 +188,16 @@ impl SessionReader {
             }
             PageRequest::UnreadTotal => self.unread_total(re).await.map(|frame| vec![frame]),
             PageRequest::Upload { size } => {
-                let address = self.services.files.begin_upload(&self.caller, size).await?;
+                let holder = file_holders::of_login(&self.services, &self.caller, &self.device).await?;
+                let address = self.services.files.begin_upload(&self.caller, &holder, size).await?;
                 Ok(vec![file_address(re, address)])
             }
             PageRequest::Download { conversation, seq, file } => {
                 self.await_shards(std::slice::from_ref(&conversation), ReadMode::Local).await?;
                 let SessionReader { services, caller, .. } = &self;
-                let address = services.files.address_of(&services.history, caller, (conversation, seq), file).await?;
+                let holder = file_holders::of_login(services, caller, &self.device).await?;
+                let message = (conversation, seq);
+                let address = services.files.address_of(&services.history, caller, &holder, message, file).await?;
                 self.report_reads(1);
                 Ok(vec![file_address(re, address)])
             }

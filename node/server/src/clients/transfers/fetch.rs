@@ -16,10 +16,12 @@ use crate::auth::Identity;
 use crate::clients::services::Services;
 use crate::clock::unix_ms;
 use crate::messaging::files::{DownloadGrant, MessageFile, file_for};
+use crate::net::connection::WriteDeadline;
 use crate::net::http::{RequestedRange, requested_range};
 
-/// Browsers run nothing in the file.
-const POLICY: &str = "default-src 'none'; sandbox";
+/// Browsers run nothing in the file. They play a film that is opened by its address in a page of their own, which has
+/// this policy, too.
+const POLICY: &str = "default-src 'none'; media-src 'self'; sandbox";
 
 /// Checks again that the user may read the file, so that a recall or a removal ends the download's address at once.
 pub(super) async fn serve_file(
@@ -86,5 +88,6 @@ async fn response(
     if head {
         return Ok(response.no_chunking(to - from).finish());
     }
+    WriteDeadline::start(request);
     Ok(response.body(SizedStream::new(to - from, Box::pin(reader.bytes(from, to)))))
 }

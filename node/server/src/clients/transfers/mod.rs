@@ -25,8 +25,9 @@ use time::format_description::well_known::Rfc2822;
 use tokio::sync::oneshot;
 use tokio::time::{Instant, sleep, timeout_at};
 
+use crate::clients::file_holders;
 use crate::clients::server_api::{Api, authenticate_upload, status_of};
-use crate::messaging::files::{FileAddress, FileFailure, FileService, Grant, Upload, UploadGrant};
+use crate::messaging::files::{BufferPermit, FileAddress, FileFailure, FileService, Grant, Upload, UploadGrant};
 use crate::net::connection::{OnDemandConnection, ReadAhead};
 
 const VERSION: &str = "1.0.0";
@@ -78,6 +79,7 @@ fn error_message(code: ErrorCode) -> &'static str {
         ErrorCode::FileNotFound => "no such file, or its address has expired",
         ErrorCode::FileTooLarge => "the file is larger than the app allows",
         ErrorCode::FilesFull => "the files of the user or of the app have reached their limit",
+        ErrorCode::AddressBlocked => "your network address is blocked",
         ErrorCode::NotSwitchedOn => "files need the command campanile cluster upgrade first",
         _ => "too few nodes with disk space for files are available now",
     }
@@ -140,10 +142,10 @@ async fn create_upload(
     let headers = request.headers();
     let size = header(headers, "upload-length").and_then(|length| length.parse().ok());
     let size: u64 = size.ok_or_else(|| invalid("Upload-Length: the size of the file in bytes"))?;
-    let caller = authenticate_upload(&api, request).await?;
+    let (caller, holder) = authenticate_upload(&api, request).await?;
     let files = &api.services().files;
     let FileAddress { url, until_ms } =
-        files.begin_upload(&caller, size).await.map_err(|code| error_response(code, error_message(code)))?;
+        files.begin_upload(&caller, &holder, size).await.map_err(|code| error_response(code, error_message(code)))?;
     let mut response = response(StatusCode::CREATED);
     response.insert_header((LOCATION, url.clone())).insert_header(("upload-expires", date(until_ms)));
     if header(headers, CONTENT_TYPE.as_str()) == Some(BYTES)
@@ -174,11 +176,17 @@ async fn at_address(
     if method == Method::OPTIONS {
         return options();
     }
-    match files.open_address(&address) {
-        Some(Grant::Download(grant)) if matches!(method, Method::GET | Method::HEAD) => {
+    let Some(opened) = files.open_with_holder(&address) else {
+        return error_response(ErrorCode::FileNotFound, error_message(ErrorCode::FileNotFound));
+    };
+    if let Err(code) = file_holders::check(api.services(), &opened, request.peer_addr().map(|from| from.ip())).await {
+        return error_response(code, error_message(code));
+    }
+    match opened.grant {
+        Grant::Download(grant) if matches!(method, Method::GET | Method::HEAD) => {
             fetch::serve_file(api.services(), grant, &request, method == Method::HEAD).await
         }
-        Some(Grant::Upload(grant)) => {
+        Grant::Upload(grant) => {
             let done = match method {
                 Method::HEAD => read_offset(files, &grant).await,
                 Method::PATCH => append(files, grant, &request, body).await,
@@ -187,8 +195,7 @@ async fn at_address(
             };
             done.unwrap_or_else(|refused| refused)
         }
-        Some(Grant::Download(_)) => response(StatusCode::METHOD_NOT_ALLOWED).finish(),
-        None => error_response(ErrorCode::FileNotFound, error_message(ErrorCode::FileNotFound)),
+        Grant::Download(_) => response(StatusCode::METHOD_NOT_ALLOWED).finish(),
     }
 }
 
@@ -233,8 +240,13 @@ async fn append(
     if from != upload.offset() {
         return Err(failure_response(FileFailure::Elsewhere(upload.offset())));
     }
+    upload.check_space().await.map_err(failure_response)?;
     let offset = receive(upload, &grant, headers, body).await?;
-    Ok(response(StatusCode::NO_CONTENT).insert_header(("upload-offset", offset)).finish())
+    let mut response = response(StatusCode::NO_CONTENT);
+    Ok(response
+        .insert_header(("upload-offset", offset))
+        .insert_header(("upload-expires", date(grant.until_ms)))
+        .finish())
 }
 
 /// Stores the data of a request, and returns the size of the file so far. Data that has arrived stays, even if the
@@ -315,7 +327,7 @@ async fn receive_body(
     };
     let mut takeover_deadline = None;
     let mut last_received = Instant::now();
-    let mut hand = None;
+    let mut hand: Option<BufferPermit> = None;
     loop {
         let wait = takeover_deadline
             .map_or(last_received + STALL_TIMEOUT, |last: Instant| last.min(last_received + TAKEOVER_GAP));
@@ -328,7 +340,7 @@ async fn receive_body(
                 continue;
             }
             () = sleep(IDLE_TIMEOUT), if hand.is_some() => {
-                if let Some(hand) = hand.take_if(|_| upload.is_buffer_needed()) {
+                if let Some(hand) = hand.take_if(|hand| hand.is_needed()) {
                     upload.release_buffer(hand).await?;
                 }
                 continue;
@@ -343,10 +355,13 @@ async fn receive_body(
         }
         let held = match hand.take() {
             Some(held) => held,
-            None => upload.acquire_buffer().await?,
+            None => upload.acquire_buffer().await,
         };
         // A part of the file is full, so another upload gets its turn.
         hand = (!upload.write(&held, &bytes).await?).then_some(held);
+        if let Some(hand) = hand.take_if(|hand| hand.is_overdue()) {
+            upload.release_buffer(hand).await?;
+        }
         last_received = Instant::now();
     }
     drop(hand);

@@ -14,7 +14,7 @@ use uuid::Uuid;
 use super::{ActionFailure, ConversationKey};
 use crate::auth::Identity;
 use crate::clock::unix_ms;
-use crate::messaging::files::{FileService, Grant, file_for, may_use};
+use crate::messaging::files::{AddressHolder, FileService, Grant, OpenedAddress, file_for, may_use};
 use crate::messaging::history::HistoryReader;
 
 /// Returns true if the message's files must be found before it can be proposed.
@@ -62,8 +62,8 @@ impl FileResolver {
         }
         let mut files_by_address = HashMap::new();
         for address in addresses {
-            let grant = self.files.open_address(&address).ok_or(missing)?;
-            let file = self.file_key(grant).await.map_err(ActionFailure::Rejected)?;
+            let opened = self.files.open_with_holder(&address).ok_or(missing)?;
+            let file = self.file_key(opened).await.map_err(ActionFailure::Rejected)?;
             files_by_address.insert(address, file);
         }
         // Two addresses may stand for the same file.
@@ -90,7 +90,7 @@ impl FileResolver {
     }
 
     /// The file of an address, if the address was issued to the author.
-    async fn file_key(&self, grant: Grant) -> Result<FileKey, ErrorCode> {
+    async fn file_key(&self, OpenedAddress { grant, holder }: OpenedAddress) -> Result<FileKey, ErrorCode> {
         let Identity { app, user } = grant.identity();
         if app != self.key.app || !may_use(&user, &self.author) {
             return Err(ErrorCode::FileNotFound);
@@ -98,6 +98,12 @@ impl FileResolver {
         match grant {
             Grant::Upload(upload) => Ok(FileKey { id: upload.file, key: upload.key, size: upload.size }),
             Grant::Download(of) => {
+                // Every user may forward the address of a backend, and could read the file in this way.
+                if let Some(AddressHolder::ApiKey(key)) = &holder
+                    && !self.files.is_key_valid(key).await?
+                {
+                    return Err(ErrorCode::FileNotFound);
+                }
                 let history = self.history.clone();
                 let identity = Identity { app, user };
                 let find = move || file_for(&history, &identity, (&of.conversation, of.seq), of.file);

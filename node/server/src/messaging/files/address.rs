@@ -3,7 +3,8 @@
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use chat::codec::{self, Kind};
-use chat::ids::{AppId, ConversationId, UserId};
+use chat::ids::{AppId, ConversationId, DeviceId, KeyId, UserId};
+use chat::level;
 use chat::wire::FILES_PATH;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
@@ -61,19 +62,91 @@ impl Grant {
     }
 }
 
+/// What the caller used to get an address. The address ends with it. The order of variants and fields is the format.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) enum AddressHolder {
+    /// `revoked_ms`: the last revocation of this device's logins before the address was issued. The time of issue would
+    /// depend on clocks, and would give a file a new address with each request.
+    Login {
+        device: DeviceId,
+        revoked_ms: u64,
+    },
+    ApiKey(KeyId),
+}
+
+/// The content of an address. Those from before [`level::FILE_HOLDERS`] have no holder.
+pub(crate) struct OpenedAddress {
+    pub(crate) grant: Grant,
+    pub(crate) holder: Option<AddressHolder>,
+}
+
+impl OpenedAddress {
+    fn decode(plain: &[u8]) -> Option<Self> {
+        match codec::decode(Kind::Peer, plain) {
+            Ok((grant, holder)) => Some(Self { grant, holder: Some(holder) }),
+            Err(_) => Some(Self { grant: codec::decode(Kind::Peer, plain).ok()?, holder: None }),
+        }
+    }
+}
+
 impl FileService {
-    pub(super) fn address(&self, grant: &Grant) -> FileAddress {
-        let plain = codec::encode(Kind::Peer, grant).expect("ids are short");
+    /// True if no node runs a release from before [`level::FILE_HOLDERS`].
+    pub(super) fn knows_holders(&self) -> bool {
+        self.cluster().is_ok_and(|cluster| cluster.level() >= level::FILE_HOLDERS)
+    }
+
+    pub(super) fn address(&self, grant: &Grant, holder: &AddressHolder) -> FileAddress {
+        let plain = match self.knows_holders() {
+            true => codec::encode(Kind::Peer, &(grant, holder)),
+            false => codec::encode(Kind::Peer, grant),
+        };
         // Deterministic, so that browsers can cache the file by its address.
-        let sealed = self.0.addresses.seal_same(PURPOSE, &plain);
+        let sealed = self.0.addresses.seal_same(PURPOSE, &plain.expect("ids are short"));
         FileAddress { url: format!("{FILES_PATH}/{}", URL_SAFE_NO_PAD.encode(sealed)), until_ms: grant.until_ms() }
     }
 
     /// Decodes an address, with or without the service's own address before it. `None` if it is invalid or has expired.
-    pub(crate) fn open_address(&self, address: &str) -> Option<Grant> {
+    pub(crate) fn open_with_holder(&self, address: &str) -> Option<OpenedAddress> {
         let path = address.split(['?', '#']).next()?;
         let sealed = URL_SAFE_NO_PAD.decode(path.rsplit('/').next()?).ok()?;
         let plain = self.0.addresses.open(PURPOSE, &sealed).ok()?;
-        codec::decode(Kind::Peer, &plain).ok().filter(|grant: &Grant| grant.until_ms() > unix_ms())
+        OpenedAddress::decode(&plain).filter(|opened| opened.grant.until_ms() > unix_ms())
+    }
+
+    /// Does the same for a caller that has credentials of its own.
+    pub(crate) fn open_address(&self, address: &str) -> Option<Grant> {
+        self.open_with_holder(address).map(|opened| opened.grant)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use chat::limits::{FILE_ADDRESS_BYTES, ID_BYTES};
+    use storage::{ClusterKey, WordSealer};
+
+    use super::*;
+
+    #[test]
+    fn addresses_of_both_releases_are_read_and_the_longest_fits_a_message() {
+        let long = |letter: &str| letter.repeat(ID_BYTES);
+        let user = UserId::new(&long("u")).unwrap();
+        let grant = Grant::Download(DownloadGrant {
+            file: Uuid::max(),
+            app: AppId::new(&long("a")).unwrap(),
+            conversation: ConversationId::private(user.clone(), UserId::new(&long("v")).unwrap()),
+            user,
+            seq: u64::MAX,
+            until_ms: u64::MAX,
+        });
+        let holder = AddressHolder::Login { device: DeviceId::new(&long("d")).unwrap(), revoked_ms: u64::MAX };
+        let old = OpenedAddress::decode(&codec::encode(Kind::Peer, &grant).unwrap()).unwrap();
+        assert!(old.grant == grant && old.holder.is_none());
+        let plain = codec::encode(Kind::Peer, &(&grant, &holder)).unwrap();
+        let new = OpenedAddress::decode(&plain).unwrap();
+        assert!(new.grant == grant && new.holder == Some(holder));
+
+        let sealed = WordSealer::new(&ClusterKey::from_bytes([3; 32])).seal_same(PURPOSE, &plain);
+        let url = format!("https://chat.example.org{FILES_PATH}/{}", URL_SAFE_NO_PAD.encode(sealed));
+        assert!(url.len() <= FILE_ADDRESS_BYTES, "{}", url.len());
     }
 }

@@ -11,15 +11,15 @@ use bytes::Bytes;
 use object_store::aws::{AmazonS3, AmazonS3Builder};
 use object_store::path::Path;
 use object_store::{
-    BackoffConfig, ClientOptions, Error, GetOptions, MultipartUpload, ObjectStore, ObjectStoreExt, PutPayload,
-    RetryConfig,
+    BackoffConfig, Certificate, ClientOptions, Error, GetOptions, MultipartUpload, ObjectStore, ObjectStoreExt,
+    PutPayload, RetryConfig,
 };
 use tokio::fs::File;
 use tokio::io::{self, AsyncReadExt};
 use uuid::Uuid;
 
 use crate::config::{BucketSection, read_secret_text};
-use crate::net::outbound::OutboundProxy;
+use crate::net::outbound::{OutboundProxy, read_ca};
 
 const MIB: u64 = 1024 * 1024;
 /// The size of a part, which is also the memory that an upload needs. The smallest one that S3 accepts.
@@ -52,19 +52,32 @@ pub(crate) struct Bucket {
 }
 
 impl Bucket {
-    /// Reads the credentials. Does not connect to the store yet.
-    pub(crate) fn open(section: &BucketSection, proxy: &OutboundProxy) -> anyhow::Result<Self> {
+    /// Reads the credentials. Does not connect to the store yet. The authorities in `ca` are trusted besides the system's.
+    pub(crate) fn open(section: &BucketSection, proxy: &OutboundProxy, ca: Option<&FilePath>) -> anyhow::Result<Self> {
+        Self::with_timeouts(section, proxy, ca, READ_TIMEOUT, REQUEST_TIMEOUT)
+    }
+
+    fn with_timeouts(
+        section: &BucketSection,
+        proxy: &OutboundProxy,
+        ca: Option<&FilePath>,
+        read_timeout: Duration,
+        request_timeout: Duration,
+    ) -> anyhow::Result<Self> {
         let address = BucketAddress::of(section)?;
         let access_key = read_secret_text(&section.access_key_file)?;
         let secret_key = read_secret_text(&section.secret_key_file)?;
         let mut client = ClientOptions::new()
             .with_allow_http(address.is_loopback)
             .with_connect_timeout(CONNECT_TIMEOUT)
-            .with_read_timeout(READ_TIMEOUT)
-            .with_timeout(REQUEST_TIMEOUT);
+            .with_read_timeout(read_timeout)
+            .with_timeout(request_timeout);
         // The configuration names the store, so the proxy may look it up.
-        if let Some((url, no_proxy)) = proxy.settings().filter(|_| !address.is_loopback) {
-            client = client.with_proxy_url(url).with_proxy_excludes(no_proxy);
+        let proxy = if address.is_loopback { &OutboundProxy::default() } else { proxy };
+        let (url, no_proxy) = proxy.settings();
+        client = client.with_proxy_url(url).with_proxy_excludes(no_proxy);
+        for authority in ca.map(read_ca).transpose()?.unwrap_or_default() {
+            client = client.with_root_certificate(Certificate::from_der(&authority)?);
         }
         let backoff = BackoffConfig { max_backoff: Duration::from_secs(5), ..BackoffConfig::default() };
         let mut store = AmazonS3Builder::new()
@@ -120,6 +133,17 @@ impl Bucket {
         let first = GetOptions::new().with_range(Some(0..1));
         let found = none_if_missing(self.store.get_opts(&self.object(file), first).await)?;
         Ok(found.map(|object| object.meta.size))
+    }
+
+    /// Returns true if the bucket keeps the bytes of deleted objects as versions. Writes and deletes one byte to find
+    /// out, because the node's credentials need no right to read the bucket's settings.
+    pub(crate) async fn keeps_versions(&self) -> Result<bool, BucketError> {
+        // No file has this id.
+        let probe = Uuid::nil();
+        let written = self.store.put(&self.object(probe), PutPayload::from_static(b"?")).await?;
+        self.delete(probe).await?;
+        // A bucket whose versioning is suspended gives every object the version `null`.
+        Ok(written.version.is_some_and(|version| !version.is_empty() && version != "null"))
     }
 
     fn object(&self, file: Uuid) -> Path {
@@ -225,6 +249,9 @@ fn innermost(error: &dyn std::error::Error) -> &dyn std::error::Error {
     std::iter::successors(Some(error), |error| error.source()).last().unwrap_or(error)
 }
 
+#[cfg(test)]
+#[path = "bucket_aws_tests.rs"]
+mod aws_tests;
 #[cfg(test)]
 #[path = "bucket_tests.rs"]
 mod tests;

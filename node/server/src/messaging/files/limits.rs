@@ -1,22 +1,29 @@
-//! Checks the limits for a new file before its upload starts.
+//! Checks the limits for a new file, before its upload starts and while it arrives.
+
+use std::collections::BTreeSet;
 
 use chat::errors::ErrorCode;
 use chat::ids::ShardId;
 use chat::level;
-use chat::limits::{FILE_COPIES, FILE_UNNAMED_MS};
+use chat::limits::{FILE_COPIES, FILE_UNNAMED_MS, USER_UNNAMED_FILES};
 use chat::state::apps;
-use storage::files::{FileFacts, FileSealer, UsedSpace};
+use storage::files::{FileFacts, FileSealer, UsedSpace, counted_bytes};
 use uuid::Uuid;
 
-use super::address::{Grant, UploadGrant};
+use super::address::{AddressHolder, Grant, UploadGrant};
 use super::peers::{FileRequest, FileResponse};
-use super::{FileAddress, FileService};
+use super::{FileAddress, FileFailure, FileService};
 use crate::auth::Identity;
 use crate::clock::unix_ms;
 
 impl FileService {
     /// Creates an upload for a file of `size` bytes, and returns its address.
-    pub(crate) async fn begin_upload(&self, identity: &Identity, size: u64) -> Result<FileAddress, ErrorCode> {
+    pub(crate) async fn begin_upload(
+        &self,
+        identity: &Identity,
+        holder: &AddressHolder,
+        size: u64,
+    ) -> Result<FileAddress, ErrorCode> {
         let cluster = self.cluster()?;
         if cluster.level() < level::FILES {
             return Err(ErrorCode::NotSwitchedOn);
@@ -27,9 +34,14 @@ impl FileService {
             return Err(ErrorCode::FileTooLarge);
         }
         let used = self.used_space(identity).await;
-        // Files of an app's backend only count for the app.
-        let exceeds_user_limit = !chat::app::is_system(&identity.user) && used.owner + size > limits.user_bytes;
-        if exceeds_user_limit || (limits.app_bytes > 0 && used.app + size > limits.app_bytes) {
+        let counted = counted_bytes(size);
+        if limits.app_bytes > 0 && used.app + counted > limits.app_bytes {
+            return Err(ErrorCode::FilesFull);
+        }
+        // Files of an app's backend only count for the app. It may upload thousands before it sends the first one.
+        if !chat::app::is_system(&identity.user)
+            && (used.owner + counted > limits.user_bytes || self.unnamed_files(identity).await >= USER_UNNAMED_FILES)
+        {
             return Err(ErrorCode::FilesFull);
         }
         // A time-ordered id would reveal the time of the message on the disk.
@@ -60,7 +72,35 @@ impl FileService {
             // An empty file is complete at once.
             self.upload(grant.clone()).await?.finish().await?;
         }
-        Ok(self.address(&Grant::Upload(grant)))
+        Ok(self.address(&Grant::Upload(grant), holder))
+    }
+
+    /// Checks that the rest of a file still fits into the app's limit. A declared size reserves nothing of it.
+    pub(super) async fn check_app_space(&self, grant: &UploadGrant, written: u64) -> Result<(), FileFailure> {
+        let meta = self.cluster()?.view(ShardId::META).ok_or(FileFailure::Unavailable)?;
+        let limit = apps::file_limits(&meta, &grant.app).map_err(|_| FileFailure::Unavailable)?.app_bytes;
+        let rest = counted_bytes(grant.size).saturating_sub(counted_bytes(written));
+        if limit == 0 || rest == 0 {
+            return Ok(());
+        }
+        let used = self.used_space(&Identity { app: grant.app.clone(), user: grant.user.clone() }).await;
+        if used.app + rest > limit { Err(FileFailure::Full) } else { Ok(()) }
+    }
+
+    /// Returns the number of the user's uploads that a message may still use, and that none has.
+    async fn unnamed_files(&self, identity: &Identity) -> usize {
+        if !self.knows_holders() {
+            return 0;
+        }
+        let since_ms = unix_ms().saturating_sub(FILE_UNNAMED_MS);
+        let request = FileRequest::Unnamed { app: identity.app.clone(), owner: identity.user.clone(), since_ms };
+        let mut files = BTreeSet::new();
+        for (_, answer) in self.request_all(request).await {
+            if let FileResponse::Listed(listed) = answer {
+                files.extend(listed);
+            }
+        }
+        files.len()
     }
 
     /// Returns the space that the user's and the app's files take. Adds up all copies and divides by their number.

@@ -3,7 +3,7 @@
 //! - `members`, `places`: the nodes for each file. `peers`: requests between nodes.
 //! - `plan`: rules for making and removing copies.
 //! - `naming`: stores the references from messages to files.
-//! - `upload`, `reading`: receive and read the bytes of files, part by part.
+//! - `upload`, `reading`: receive and read the bytes of files, part by part. `buffers`: shares the memory for this.
 //! - `threads`: the threads for this. `turns`: allows one upload request for a file at a time.
 //! - `address`: addresses for uploads and downloads. `rights`: access to files.
 //! - `bucket`, `offload`: the operator's S3 store. `copying`: copies for backups.
@@ -13,6 +13,7 @@
 
 mod address;
 mod bucket;
+mod buffers;
 mod comparing;
 mod copying;
 mod figures;
@@ -34,6 +35,7 @@ mod threads;
 mod turns;
 mod upload;
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -43,6 +45,7 @@ use chat::limits::{FILE_PARTS_AT_ONCE, PEER_TIMEOUT_MS};
 use cluster::Cluster;
 use cluster::pending_calls::Questions;
 use futures_util::future::join_all;
+use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use storage::files::FileStore;
 use storage::{ClusterKey, WordSealer};
@@ -51,8 +54,10 @@ use uuid::Uuid;
 
 use crate::peers::Topic;
 use crate::started_cluster::StartedCluster;
-pub(crate) use address::{DownloadGrant, Grant, UploadGrant};
+pub(crate) use address::{AddressHolder, DownloadGrant, Grant, OpenedAddress, UploadGrant};
 pub(crate) use bucket::Bucket;
+pub(crate) use buffers::BufferPermit;
+use buffers::UploadBuffers;
 pub(crate) use copying::CopiedParts;
 pub use copying::FileList;
 use figures::ComparedFigures;
@@ -83,12 +88,15 @@ pub(crate) enum FileFailure {
     Elsewhere(u64),
     #[error("too few nodes with disk space are reachable")]
     Unavailable,
+    #[error("the files of the app have reached their limit")]
+    Full,
 }
 
 impl From<FileFailure> for ErrorCode {
     fn from(failure: FileFailure) -> Self {
         match failure {
             FileFailure::Missing => Self::FileNotFound,
+            FileFailure::Full => Self::FilesFull,
             FileFailure::Elsewhere(_) | FileFailure::Unavailable => Self::Unavailable,
         }
     }
@@ -105,8 +113,7 @@ struct ServiceInner {
     addresses: WordSealer,
     /// Limits the number of parts in memory.
     part_permits: Arc<Semaphore>,
-    /// Limits the number of uploads with a part in memory.
-    upload_permits: Arc<Semaphore>,
+    upload_buffers: UploadBuffers,
     threads: FileThreads,
     has_space: HasSpace,
     active_uploads: ActiveUploads,
@@ -115,6 +122,7 @@ struct ServiceInner {
     offload_queue: OffloadQueue,
     figures: ComparedFigures,
     pending: PendingBatches,
+    away: Mutex<BTreeSet<NodeId>>,
 }
 
 impl FileService {
@@ -131,7 +139,7 @@ impl FileService {
             pending_calls: Questions::default(),
             addresses: WordSealer::new(key),
             part_permits: Arc::new(Semaphore::new(FILE_PARTS_AT_ONCE)),
-            upload_permits: Arc::new(Semaphore::new(upload::MAX_BUFFERED_UPLOADS)),
+            upload_buffers: UploadBuffers::default(),
             threads,
             has_space,
             active_uploads: ActiveUploads::default(),
@@ -139,6 +147,7 @@ impl FileService {
             offload_queue: OffloadQueue::default(),
             figures: ComparedFigures::default(),
             pending: PendingBatches::default(),
+            away: Mutex::default(),
         })))
     }
 

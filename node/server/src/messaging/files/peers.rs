@@ -4,7 +4,7 @@ use std::io;
 use std::time::{Duration, Instant};
 
 use chat::ids::{AppId, NodeId, UserId};
-use chat::limits::FILES_PAGE;
+use chat::limits::{FILES_PAGE, USER_UNNAMED_FILES};
 use serde::{Deserialize, Serialize};
 use storage::files::{
     FileEntry, FileFacts, FileStore, NamedBy, NamesPage, PartFor, PartWritten, SealedPart, UsedSpace, WholeFile,
@@ -73,6 +73,12 @@ pub(crate) enum FileRequest {
     AcceptLoss(NodeId),
     /// Returns complete files of at most one part, as many as fit into a response.
     Whole(Vec<Uuid>),
+    /// Lists the user's uploads since this time that no message has. Needs [`chat::level::FILE_HOLDERS`].
+    Unnamed {
+        app: AppId,
+        owner: UserId,
+        since_ms: u64,
+    },
 }
 
 #[derive(Debug, Serialize, Deserialize)]
@@ -168,6 +174,9 @@ pub(super) fn handle(store: &FileStore, context: RequestContext, request: FileRe
             FileResponse::Done(true)
         }
         FileRequest::Used { app, owner } => FileResponse::Used(store.used(&app, &owner)),
+        FileRequest::Unnamed { app, owner, since_ms } => {
+            FileResponse::Listed(store.unnamed(&app, &owner, since_ms, USER_UNNAMED_FILES))
+        }
         FileRequest::List(batch) => FileResponse::Listed(store.batch(batch)?),
         FileRequest::Offloaded(file) => FileResponse::Done(store.offloaded(file)?),
         FileRequest::Names { file, from } => {

@@ -2,13 +2,13 @@
 
 use chat::body::FileKey;
 use chat::errors::ErrorCode;
-use chat::ids::{ConversationId, UserId};
+use chat::ids::{ConversationId, KeyId, ShardId, UserId};
 use chat::limits::FILE_ADDRESS_MS;
-use chat::state::query;
+use chat::state::{apps, query};
 use chat::wire::{Attachment, EventContent};
 use uuid::Uuid;
 
-use super::address::{DownloadGrant, Grant};
+use super::address::{AddressHolder, DownloadGrant, Grant};
 use super::{FileAddress, FileService};
 use crate::auth::{AccountStatus, Identity, account_status};
 use crate::clock::unix_ms;
@@ -88,6 +88,7 @@ impl FileService {
         &self,
         history: &HistoryReader,
         identity: &Identity,
+        holder: &AddressHolder,
         (conversation, seq): (ConversationId, u64),
         file: Uuid,
     ) -> Result<FileAddress, ErrorCode> {
@@ -98,7 +99,23 @@ impl FileService {
         tokio::task::spawn_blocking(check).await.unwrap_or(Err(ErrorCode::Internal))?;
         let Identity { app, user } = identity.clone();
         let until_ms = (unix_ms() / FILE_ADDRESS_MS + 2) * FILE_ADDRESS_MS;
-        Ok(self.address(&Grant::Download(DownloadGrant { file, app, user, conversation, seq, until_ms })))
+        Ok(self.address(&Grant::Download(DownloadGrant { file, app, user, conversation, seq, until_ms }), holder))
+    }
+
+    /// True if the API key that got an address has neither been revoked nor expired.
+    pub(crate) async fn is_key_valid(&self, key: &KeyId) -> Result<bool, ErrorCode> {
+        let cluster = self.cluster()?;
+        let is_valid = || -> Result<bool, ErrorCode> {
+            let meta = cluster.view(ShardId::META).ok_or(ErrorCode::Internal)?;
+            let key = apps::api_key(&meta, key).map_err(|_| ErrorCode::Internal)?;
+            Ok(key.is_some_and(|key| key.expires_ms.is_none_or(|at_ms| at_ms > unix_ms())))
+        };
+        if is_valid()? {
+            return Ok(true);
+        }
+        // The key may be newer than this node's replica.
+        cluster.read_barrier(ShardId::META).await.map_err(|_| ErrorCode::Unavailable)?;
+        is_valid()
     }
 }
 

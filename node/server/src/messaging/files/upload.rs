@@ -8,20 +8,16 @@ use chat::ids::NodeId;
 use chat::limits::{FILE_COPIES, FILE_PART_BYTES};
 use futures_util::future::join_all;
 use storage::files::{FileFacts, FileSealer, PartFor, PartWritten};
-use tokio::sync::OwnedSemaphorePermit;
 
 use super::address::UploadGrant;
+use super::buffers::BufferPermit;
 use super::peers::{FileRequest, FileResponse, FileStatus};
 use super::turns::UploadTurn;
 use super::{FileFailure, FileService};
 
 const PART: u64 = FILE_PART_BYTES as u64;
-/// Number of uploads that have a part in memory. Others are not read meanwhile: their bytes wait in the kernel or at
-/// the sender.
-pub(super) const MAX_BUFFERED_UPLOADS: usize = 24;
-
-/// Permits an upload to have a part in memory.
-pub(crate) struct BufferPermit(#[expect(dead_code, reason = "it is held")] OwnedSemaphorePermit);
+/// The app's limit is checked again after so many parts, because other uploads arrive at the same time.
+const PARTS_BETWEEN_CHECKS: u64 = 16;
 
 /// Receives the bytes of one file, in order.
 pub(crate) struct Upload {
@@ -123,20 +119,13 @@ impl Upload {
 
     /// Waits for the permit to have a part in memory. It is needed to read more than a piece of a part, until the part
     /// is written. Waiting uploads need no memory.
-    pub(crate) async fn acquire_buffer(&self) -> Result<BufferPermit, FileFailure> {
-        self.files
-            .0
-            .upload_permits
-            .clone()
-            .acquire_owned()
-            .await
-            .map(BufferPermit)
-            .map_err(|_| FileFailure::Unavailable)
+    pub(crate) async fn acquire_buffer(&self) -> BufferPermit {
+        self.files.0.upload_buffers.acquire(&self.grant.app, &self.grant.user).await
     }
 
-    /// True if other uploads wait for a permit.
-    pub(crate) fn is_buffer_needed(&self) -> bool {
-        self.files.0.upload_permits.available_permits() == 0
+    /// Checks that the rest of the file fits into the app's limit.
+    pub(crate) async fn check_space(&self) -> Result<(), FileFailure> {
+        self.files.check_app_space(&self.grant, self.written).await
     }
 
     /// Writes the incomplete part and frees its memory. It is read again when more bytes arrive.
@@ -168,6 +157,9 @@ impl Upload {
                 self.store(PartFor::Growth).await?;
                 self.tail = Vec::new();
                 is_stored = true;
+                if self.written.is_multiple_of(PARTS_BETWEEN_CHECKS * PART) {
+                    self.check_space().await?;
+                }
             }
         }
         Ok(is_stored)

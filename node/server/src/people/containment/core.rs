@@ -171,6 +171,22 @@ impl ContainedSet {
         by_user.into_iter().filter_map(since).any(|since_ms| at_ms <= since_ms)
     }
 
+    /// The last time up to which logins of the user's device, or tokens of the app, were ended. 0 if there is none.
+    pub(super) fn logins_ended_ms(&self, Identity { app, user }: &Identity, device: &DeviceId) -> u64 {
+        let since = |whose| self.all.get(&Contained::LoginsEnded { app: app.clone(), whose }).map(|span| span.since_ms);
+        let by_user =
+            [LoginScope::Everybody, LoginScope::User(user.clone()), LoginScope::Device(user.clone(), device.clone())];
+        let of_tokens = self.tokens.get(app).into_iter().flatten().map(|(_, by_ms)| *by_ms);
+        by_user.into_iter().filter_map(since).chain(of_tokens).max().unwrap_or(0)
+    }
+
+    /// True if the user cannot log in with any credentials.
+    pub(super) fn keeps_out(&self, Identity { app, user }: &Identity) -> bool {
+        self.freezes(app)
+            || self.contains(&Contained::AppClosed { app: app.clone() })
+            || self.contains(&Contained::AccountLocked { app: app.clone(), user: user.clone() })
+    }
+
     /// True if the token was revoked.
     pub(super) fn revokes(&self, identity: &Identity, device: &DeviceId, token: &SignedToken) -> bool {
         let revoked = self.tokens.get(&identity.app).into_iter().flatten();

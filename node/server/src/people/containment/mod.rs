@@ -247,6 +247,16 @@ impl Containments {
         self.0.contained.read().refusal(login, device)
     }
 
+    /// The last time up to which logins of the user's device were ended, in Unix milliseconds. 0 if there is none.
+    pub(crate) fn logins_ended_ms(&self, identity: &Identity, device: &DeviceId) -> u64 {
+        self.0.contained.read().logins_ended_ms(identity, device)
+    }
+
+    /// True if the user cannot log in with any credentials.
+    pub(crate) fn keeps_out(&self, identity: &Identity) -> bool {
+        self.0.contained.read().keeps_out(identity)
+    }
+
     /// True if no copies of the user's data are handed out now.
     pub(crate) fn pauses_exports(&self, identity: &Identity) -> bool {
         self.0.contained.read().pauses_exports(identity)
