@@ -7,7 +7,6 @@ use crate::ids::UserId;
 use crate::privacy::PolicyDocument;
 use crate::sealed::SealedText;
 use crate::state::record::{Consent, Policies, RequestStep, RightRequest};
-use crate::text::{self, TextError};
 use crate::user::{Item, ItemKey, ItemValue};
 use crate::wire::privacy::{Agreed, ConsentOnRecord, ConsentState, Policy, RightItem, RightOnRecord, Step};
 use crate::wire::{Body, EventContent, Kept, Recalled, UserItem, WireEvent};
@@ -149,11 +148,6 @@ impl RightOnRecord for RightRequest {
 
 fn hex(hash: &[u8; 32]) -> String {
     blake3::Hash::from_bytes(*hash).to_hex().to_string()
-}
-
-/// Checks a group's name with [`text::check_name`].
-pub fn check_group_name(name: &str) -> Result<(), TextError> {
-    text::check_name(name)
 }
 
 #[cfg(test)]

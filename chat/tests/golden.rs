@@ -59,8 +59,8 @@ use chat::state::record::{
 };
 use chat::state::record::{
     Agreement, AppFilter, AppInbox, ArchiveLink, Certificate, CertificateOpen, Consent, ConsentLine, Erasure,
-    ErasureDue, FeedHead, FeedPage, GroupKey, HeldFromBackend, HeldMessage, MailedUser, MessageReport, Policies,
-    PublishedPolicy, PushRegistration, ReadsAll, RequestDue, RequestStep, RightRequest, StoredAccountEvent,
+    ErasureDue, FeedHead, FeedPage, GroupKey, HeldFromBackend, HeldMessage, MailedUser, MessageReport, OpenReport,
+    Policies, PublishedPolicy, PushRegistration, ReadsAll, RequestDue, RequestStep, RightRequest, StoredAccountEvent,
     SwitchedOff, Webhook, WebhookSecret,
 };
 use chat::state::record::{
@@ -953,6 +953,7 @@ fn backends_at_level_6() {
     state("webhook_options", options);
     state("reads_all", ReadsAll { reason: "search index".into() });
     state("held_from_backend", HeldFromBackend { time_ms: TIME_MS });
+    state("open_report", OpenReport { time_ms: TIME_MS });
     let client_msg_id = client_msg_id();
     let digest = [9; 16];
     let original = Original {

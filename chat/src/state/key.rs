@@ -48,8 +48,8 @@ pub(crate) use privacy::{
     consent, consent_line, consent_lines, parse_request_due, policies, request, request_due, requests, requests_due,
 };
 pub(crate) use review::{
-    all_held, all_reports, filter, filters, held, held_from_backend, held_from_backend_of, held_of, parse_held,
-    parse_report, report, reports_of,
+    all_held, all_reports, filter, filters, held, held_from_backend, held_from_backend_of, held_of, open_report,
+    open_reports, open_reports_in, parse_held, parse_report, report, reports_of,
 };
 pub(crate) use space::{ConversationPart, conversation_of};
 pub(crate) use staff::{all_staff, mute, mutes, staff, trial, trials};

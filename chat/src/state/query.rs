@@ -12,8 +12,8 @@ use crate::sealed::SealedText;
 use crate::state::groups::moderation;
 use crate::state::key;
 use crate::state::record::{
-    Account, App, Ban, Conversation, Dedupe, DedupePage, Device, IdWindow, JoinRequest, LastSeen, ListEntry, Member,
-    Nickname, OutboxHead, Privacy, Record,
+    Account, App, Ban, Conversation, Dedupe, DedupePage, Device, IdWindow, JoinRequest, LastSeen, Member, Nickname,
+    OutboxHead, Privacy, Record,
 };
 use crate::state::view::{Delta, View};
 use crate::wire::Audience;
@@ -38,7 +38,10 @@ pub use erasure::{certificate, conversations_that_know, count_messages_by, erasu
 pub use feed::{account_events, consumer, consumers, feed, feed_head, feed_since, webhook, webhook_options, webhooks};
 pub use incident::{incident, incident_lines, incident_runs, incidents, lowering};
 pub use ledger::{ledger, ledger_head, vaults};
-pub use list::{crowded_lists, has_left_list, joined_conversations, joining_conversations, listed, unlisted};
+pub use list::{
+    conversations, crowded_lists, has_left_list, joined_conversations, joining_conversations, listed, shown_list,
+    unlisted,
+};
 pub use load::Page;
 pub use login::{
     asked_logins, device_place, first_password, is_logged_out, kept_login, logged_out_devices, read_privacy,
@@ -50,7 +53,7 @@ pub use messages::{
 };
 pub use nodes::{builds, cluster_settings, has_join_token, level, node_certificates, nodes, placements, roster, turn};
 pub use privacy::{consent, consent_lines, known_conversations, policies, request, requests, requests_due};
-pub use review::{filters, held_message, held_messages, is_held_from_backend, message_reports};
+pub use review::{ReviewPosition, StoredReview, filters, held_message, is_held_from_backend, reviews};
 pub use standing::{member_since_ms, refused_until_ms};
 pub use user::{
     Items, account_kind, deleted, expired, hidden_read, hidden_reads, item, items, mail_address, mail_addresses,
@@ -234,35 +237,6 @@ pub fn visible_from<V: View>(
     let since_join = matches!(conversation, ConversationId::Group(_))
         && group_settings(view, app, conversation)?.is_some_and(|settings| settings.history == Visibility::SinceJoin);
     Ok(if since_join { oldest.max(member.joined) } else { oldest })
-}
-
-/// The user's listed conversations after `after`, in the order of their text form.
-pub fn conversations<V: View>(
-    view: &V,
-    app: &AppId,
-    user: &UserId,
-    after: Option<&ConversationId>,
-    limit: usize,
-) -> Result<Page<ConversationId>, V::Error> {
-    let prefix = key::list_entries(app, user);
-    let mut after = after.map(|conversation| key::list_entry(app, user, conversation));
-    let mut items = Vec::new();
-    // Entries of conversations that left the list are skipped.
-    loop {
-        let step = limit.saturating_add(1);
-        let records = view.scan(&prefix, after.as_deref(), step)?;
-        let is_last = records.len() < step;
-        after = records.last().map(|(key, _)| key.clone());
-        let entries = records.iter().map(|(_, value)| ListEntry::from_bytes(value));
-        items.extend(entries.filter(|entry| entry.order.is_some()).map(|entry| entry.conversation));
-        if items.len() > limit {
-            items.truncate(limit);
-            return Ok(Page { items, more: true });
-        }
-        if is_last {
-            return Ok(Page { items, more: false });
-        }
-    }
 }
 
 /// The conversation's own retention policy, if it has one.

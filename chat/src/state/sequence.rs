@@ -4,8 +4,9 @@ use crate::app::is_system;
 use crate::command::ConversationCommand;
 use crate::errors::ErrorCode;
 use crate::event::{Committed, Event, Role, SequencedEvent};
+use crate::group::{GroupSettings, Visibility};
 use crate::ids::{ConversationId, UserId};
-use crate::level::APP_EDITS_IN_GROUPS;
+use crate::level::{APP_EDITS_IN_GROUPS, since};
 use crate::state::key::{self, page_of};
 use crate::state::outbox;
 use crate::state::overlay::{ApplyError, ApplyResult, CommandScope, Overlay, require};
@@ -95,6 +96,20 @@ pub(crate) fn find_event<V: View>(work: &Overlay<'_, V>, scope: &CommandScope<'_
         false => None,
     };
     slot.ok_or(ApplyError::Rejected(ErrorCode::EventNotFound))
+}
+
+/// Rejects the command if the group hides the event at `seq` from the member, as if the event did not exist.
+pub(crate) fn require_visible<V: View>(
+    work: &Overlay<'_, V>,
+    scope: &CommandScope<'_>,
+    member: &Member,
+    seq: u64,
+) -> ApplyResult<(), V> {
+    if seq >= member.joined || work.level < since::ONLY_VISIBLE_EVENTS {
+        return Ok(());
+    }
+    let settings: Option<GroupSettings> = work.load(&key::group_settings(scope.app, scope.conversation))?;
+    require(settings.is_none_or(|settings| settings.history != Visibility::SinceJoin), ErrorCode::EventNotFound)
 }
 
 /// Appends `event` to the conversation and stores the conversation.

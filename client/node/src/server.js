@@ -32,6 +32,7 @@ const PAGED = /** @type {const} */ ({
   "GET /groups/{group}/members": "user",
   "GET /groups/{group}/bans": "user",
   "GET /conversations/{conversation}/messages": "seq",
+  "GET /reviews": "cursor",
 });
 /** @typedef {keyof typeof PAGED} Paged */
 /**
@@ -230,7 +231,7 @@ export class Server {
     });
   }
 
-  /** Messages that a filter held, and messages that users reported: the oldest first. @param {{ limit?: number }} [page] */
+  /** Messages that a filter held, and messages that users reported: the oldest first. @param {{ after?: string, limit?: number }} [page] */
   listReviews(page) {
     return this.request("GET /reviews", page ?? {});
   }

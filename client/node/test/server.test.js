@@ -90,7 +90,7 @@ test("all entries of a list come, however many pages it has", async (t) => {
   const lines = asked.map(({ line }) => line);
   const first = "GET /v1/users/alice/groups?limit=2";
   assert.deepEqual(lines, [first, `${first}&after=g2`, "GET /v1/groups"]);
-  await assert.rejects(server.all("GET /reviews").next(), /GET \/reviews: it has no pages/);
+  await assert.rejects(server.all("GET /app").next(), /GET \/app: it has no pages/);
 });
 
 test("any id is one part of a path, and half of a character is no error", async (t) => {

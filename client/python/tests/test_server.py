@@ -107,8 +107,8 @@ class Servers(unittest.TestCase):
         groups = service.server.all("GET /users/{user}/groups", user="alice", limit=2)
         self.assertEqual([group["group"] for group in groups], ["g1", "g2", "g3"])
         self.assertEqual(service.asked[1][0], "GET /v1/users/alice/groups?limit=2&after=g2")
-        with self.assertRaisesRegex(TypeError, "GET /reviews: it has no pages"):
-            service.server.all("GET /reviews")
+        with self.assertRaisesRegex(TypeError, "GET /app: it has no pages"):
+            service.server.all("GET /app")
 
     def test_any_id_is_one_part_of_a_path_and_half_of_a_character_is_no_error(self) -> None:
         service = Service(self, {}, {}, {}, {}, {})

@@ -8,6 +8,7 @@ use crate::errors::ErrorCode;
 use crate::event::{Committed, Event, Role};
 use crate::group::JoinMode;
 use crate::ids::UserId;
+use crate::level::since;
 use crate::limits;
 use crate::permission::Permission;
 use crate::sealed::{SealedText, Words};
@@ -31,6 +32,13 @@ pub(crate) fn join<V: View>(
     let settings = group::settings(overlay, scope)?;
     // Does not reveal the existence of a group to users who cannot join it.
     require(invite.is_some() || settings.join != JoinMode::Invite, ErrorCode::NotAMember)?;
+    if let Some(code) = invite
+        && settings.join == JoinMode::Invite
+        && overlay.level >= since::INVITES_COME_FIRST
+    {
+        // The answers below would show that the group exists.
+        valid_invite(overlay, scope, code)?;
+    }
     require(!settings.dissolved, ErrorCode::GroupDissolved)?;
     require(!moderation::is_banned(overlay, scope, scope.actor)?, ErrorCode::Banned)?;
     require(conversation.members < settings.kind.members_max(), ErrorCode::LimitReached)?;
@@ -145,10 +153,18 @@ pub(crate) fn revoke_invite<V: View>(
     Ok(done(false))
 }
 
+fn valid_invite<V: View>(
+    overlay: &Overlay<'_, V>,
+    scope: &CommandScope<'_>,
+    code: &[u8; 32],
+) -> ApplyResult<Invite, V> {
+    let invite = overlay.load::<Invite>(&key::invite(scope.app, scope.conversation, code))?;
+    invite.filter(|invite| invite.expires_ms > overlay.time_ms).ok_or(ApplyError::Rejected(ErrorCode::InviteInvalid))
+}
+
 fn use_invite<V: View>(overlay: &mut Overlay<'_, V>, scope: &CommandScope<'_>, code: &[u8; 32]) -> ApplyResult<(), V> {
     let key = key::invite(scope.app, scope.conversation, code);
-    let invite = overlay.load::<Invite>(&key)?.filter(|invite| invite.expires_ms > overlay.time_ms);
-    let mut invite = invite.ok_or(ApplyError::Rejected(ErrorCode::InviteInvalid))?;
+    let mut invite = valid_invite(overlay, scope, code)?;
     invite.uses -= 1;
     if invite.uses == 0 {
         overlay.remove(key);
@@ -195,6 +211,23 @@ mod tests {
         assert_eq!(shard.act("dave", &g, with(1)), ok(3));
         assert_eq!(shard.act("frank", &g, with(1)), rejected(ErrorCode::InviteInvalid), "it is used up");
         assert_eq!(shard.inline(&g, 3), Event::Joined { users: users(&["dave"]), by: user("dave") });
+    }
+
+    #[test]
+    fn a_made_up_invite_shows_nothing_of_a_hidden_group() {
+        let answers = |mut shard: Shard| {
+            let g = group(1);
+            let members = users(&["bob"]);
+            shard.act("owner", &g, CreateGroup { name: "Team".into(), members, kind: GroupKind::Work });
+            shard.act("owner", &g, AddInvite { code: [1; 32], life_ms: 60_000, uses: 9 });
+            shard.act("owner", &g, ConversationCommand::Ban { user: user("bob"), duration_ms: None });
+            assert_eq!(shard.act("bob", &g, with(1)), rejected(ErrorCode::Banned), "a valid invite gets the reason");
+            let banned = shard.act("bob", &g, with(2));
+            shard.act("owner", &g, ConversationCommand::Dissolve);
+            [banned, shard.act("eve", &g, with(2))]
+        };
+        assert_eq!(answers(Shard::upgraded()), [ErrorCode::InviteInvalid; 2].map(rejected));
+        assert_eq!(answers(Shard::default()), [ErrorCode::Banned, ErrorCode::GroupDissolved].map(rejected));
     }
 
     #[test]

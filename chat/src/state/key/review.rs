@@ -54,6 +54,20 @@ pub(crate) fn report(app: &AppId, conversation: &ConversationId, by: &UserId, se
     of_app(app, Space::MessageReport, &parts(&ConversationPart::new(conversation), by), &seq.to_be_bytes())
 }
 
+/// The open reports of one user in all conversations of this shard.
+pub(crate) fn open_reports(app: &AppId, by: &UserId) -> Bytes {
+    of_app(app, Space::OpenReport, &[by.as_str().as_bytes()], b"")
+}
+
+pub(crate) fn open_reports_in(app: &AppId, conversation: &ConversationId, by: &UserId) -> Bytes {
+    of_app(app, Space::OpenReport, &[by.as_str().as_bytes(), ConversationPart::new(conversation).get()], b"")
+}
+
+pub(crate) fn open_report(app: &AppId, conversation: &ConversationId, by: &UserId, seq: u64) -> Bytes {
+    let conversation = ConversationPart::new(conversation);
+    of_app(app, Space::OpenReport, &[by.as_str().as_bytes(), conversation.get()], &seq.to_be_bytes())
+}
+
 fn parts<'a>(conversation: &'a ConversationPart, user: &'a UserId) -> [&'a [u8]; 2] {
     [conversation.get(), user.as_str().as_bytes()]
 }

@@ -110,6 +110,7 @@ pub(crate) enum Space {
     HeldFromBackend = 181,
     ReadsAll = 182,
     AccountEvent = 183,
+    OpenReport = 184,
     FirstPassword = 190,
     KeptLogin = 191,
     LoggedOutDevice = 192,

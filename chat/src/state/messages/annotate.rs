@@ -124,6 +124,10 @@ pub(crate) fn react<V: View>(
     require(text::check_reaction(reaction).is_ok() && reaction.len() <= max_bytes, ErrorCode::InvalidField)?;
     let (conversation, member) = sequence::require_member(overlay, scope)?;
     moderation::require_may_annotate(overlay, scope, &conversation, &member)?;
+    // A member who has left and returned can still take a reaction back.
+    if on {
+        sequence::require_visible(overlay, scope, &member, target)?;
+    }
     let mut annotation = load_annotation(overlay, scope, target)?;
     require(annotation.recalled.is_none(), ErrorCode::MessageRecalled)?;
     let index = annotation.reactions.iter().position(|known| known.reaction == reaction);
@@ -175,6 +179,10 @@ pub(crate) fn pin<V: View>(
     moderation::require_may_annotate(overlay, scope, &conversation, &member)?;
     let private = matches!(scope.conversation, ConversationId::Private(..));
     require(private || has_group_permission(overlay, scope, &member, Permission::Pin)?, ErrorCode::Forbidden)?;
+    // A pin can always be removed, because it takes one of few places.
+    if on {
+        sequence::require_visible(overlay, scope, &member, target)?;
+    }
     let mut annotation = load_annotation(overlay, scope, target)?;
     require(annotation.recalled.is_none(), ErrorCode::MessageRecalled)?;
     if annotation.pinned == on {

@@ -279,3 +279,31 @@ fn who_left_changes_nothing_but_hears_of_what_was_done() {
     assert_eq!(shard.act("bob", &g, edit(first(), 3, "x")), rejected(ErrorCode::NotAMember));
     assert_eq!(shard.act("bob", &g, recall(first())), rejected(ErrorCode::NotAMember));
 }
+
+#[test]
+fn a_newcomer_cannot_refer_to_what_the_group_hides() {
+    use crate::group::{GroupChange, Visibility};
+    use crate::sealed::SealedText;
+    use crate::state::testing::{answer, join};
+
+    let refusals = |mut shard: Shard, history| {
+        let g = group(1);
+        shard.act("alice", &g, create("g", &[]));
+        assert_eq!(shard.act("alice", &g, send(1, "early")), ok(2));
+        shard.act("alice", &g, ConversationCommand::ChangeGroup { change: GroupChange::History(history) });
+        shard.act("bob", &g, join());
+        shard.act("alice", &g, SetRole { user: user("bob"), role: Role::Admin });
+        let Outcome::Applied { seq: late, .. } = shard.act("alice", &g, send(2, "late")) else { panic!() };
+        let mut refusals = |seq: u64| {
+            let report = ConversationCommand::Report { seq, text: SealedText::default() };
+            let commands = [react(seq, "+1", true), Pin { seq, on: true }, answer(seq.into(), "re", seq), report];
+            let outcomes = commands.map(|command| shard.act("bob", &g, command));
+            outcomes.into_iter().filter(|outcome| matches!(outcome, Outcome::Rejected(_))).collect::<Vec<_>>()
+        };
+        assert_eq!(refusals(late), []);
+        refusals(2)
+    };
+    assert_eq!(refusals(Shard::upgraded(), Visibility::SinceJoin), [ErrorCode::EventNotFound; 4].map(rejected));
+    assert_eq!(refusals(Shard::upgraded(), Visibility::All), []);
+    assert_eq!(refusals(Shard::default(), Visibility::SinceJoin), [], "older entries keep their effect");
+}

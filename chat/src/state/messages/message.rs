@@ -89,10 +89,9 @@ fn require_valid_relations<V: View>(
     if mentions.all && conversation.members > limits::MENTION_ALL_MEMBERS {
         require(author.role >= Role::Admin, ErrorCode::Forbidden)?;
     }
-    match reply_to {
-        Some(seq) => sequence::find_event(overlay, scope, *seq).map(drop),
-        None => Ok(()),
-    }
+    let Some(seq) = *reply_to else { return Ok(()) };
+    sequence::require_visible(overlay, scope, &author, seq)?;
+    sequence::find_event(overlay, scope, seq).map(drop)
 }
 
 /// Returns the conversation and the author's membership. Creates a private conversation that does not exist yet.

@@ -5,11 +5,12 @@ use crate::command::Outcome;
 use crate::errors::ErrorCode;
 use crate::event::{Relations, SealedBody};
 use crate::ids::{ClientMsgId, ConversationId, UserId};
+use crate::level::since;
 use crate::limits;
 use crate::sealed::SealedText;
 use crate::state::groups::{moderation, pair};
 use crate::state::overlay::{ApplyError, ApplyResult, CommandScope, Overlay, done, require};
-use crate::state::record::{HeldFromBackend, HeldMessage, MessageReport};
+use crate::state::record::{HeldFromBackend, HeldMessage, MessageReport, OpenReport};
 use crate::state::view::View;
 use crate::state::{key, sequence};
 
@@ -73,7 +74,8 @@ pub(crate) fn report<V: View>(
     text: &SealedText,
 ) -> ApplyResult<Outcome, V> {
     let CommandScope { app, conversation, actor } = scope;
-    sequence::require_member(overlay, scope)?;
+    let (_, member) = sequence::require_member(overlay, scope)?;
+    sequence::require_visible(overlay, scope, &member, seq)?;
     sequence::find_event(overlay, scope, seq)?;
     let key = key::report(app, conversation, actor, seq);
     if overlay.load::<MessageReport>(&key)?.is_some() {
@@ -81,6 +83,12 @@ pub(crate) fn report<V: View>(
     }
     let all = overlay.scan(&key::reports_of(app, conversation, actor), limits::REVIEWS_OF_USER)?;
     require(all.len() < limits::REVIEWS_OF_USER, ErrorCode::LimitReached)?;
+    if overlay.level >= since::REPORTS_BY_USER {
+        require(conversation.peer_of(actor) != Some(*actor), ErrorCode::Forbidden)?;
+        let open = overlay.scan(&key::open_reports(app, actor), limits::REVIEWS_OF_USER)?;
+        require(open.len() < limits::REVIEWS_OF_USER, ErrorCode::LimitReached)?;
+        overlay.store(key::open_report(app, conversation, actor, seq), &OpenReport { time_ms: overlay.time_ms });
+    }
     overlay.store(key, &MessageReport { time_ms: overlay.time_ms, text: text.clone() });
     Ok(done(false))
 }
@@ -114,6 +122,10 @@ pub(crate) fn end_report<V: View>(
     if exists {
         overlay.remove(key);
     }
+    let counted = key::open_report(scope.app, scope.conversation, scope.actor, seq);
+    if overlay.load::<OpenReport>(&counted)?.is_some() {
+        overlay.remove(counted);
+    }
     Ok(done(!exists))
 }
 
@@ -127,7 +139,8 @@ pub(crate) fn remove_all_of<V: View>(
     let mut removed = false;
     let held = key::held_of(app, conversation, user);
     let marks = key::held_from_backend_of(app, conversation, user);
-    for prefix in [held, marks, key::reports_of(app, conversation, user)] {
+    let counted = key::open_reports_in(app, conversation, user);
+    for prefix in [held, marks, key::reports_of(app, conversation, user), counted] {
         for (key, _) in overlay.scan(&prefix, limits::REVIEWS_OF_USER)? {
             overlay.remove(key);
             removed = true;
@@ -142,12 +155,20 @@ mod tests {
 
     use super::*;
     use crate::command::{Command, ConversationCommand};
-    use crate::state::query;
+    use crate::state::query::{self, StoredReview};
     use crate::state::testing::{Shard, app, create, duplicate, group, ok, private, rejected, send, user};
 
     fn held(id: u128, text: &str) -> ConversationCommand {
         let ConversationCommand::Send { client_msg_id, digest, body, relations } = send(id, text) else { panic!() };
         ConversationCommand::Hold { client_msg_id, digest, body, relations, filter: "words".to_owned() }
+    }
+
+    fn report(seq: u64) -> ConversationCommand {
+        ConversationCommand::Report { seq, text: SealedText::new("why") }
+    }
+
+    fn waiting(shard: &Shard) -> Vec<StoredReview> {
+        query::reviews(&shard.state, &app(), None, 10).unwrap().into_iter().map(|(_, review)| review).collect()
     }
 
     #[test]
@@ -158,8 +179,8 @@ mod tests {
         assert_eq!(shard.act("alice", &talk, held(1, "hm")), duplicate(0));
         assert_eq!(shard.act("alice", &talk, held(1, "other")), rejected(ErrorCode::IdConflict));
         assert!(query::conversation(&shard.state, &app(), &talk).unwrap().is_none());
-        let all = query::held_messages(&shard.state, &app(), 10).unwrap();
-        let ((conversation, author, id), message) = &all[0];
+        let all = waiting(&shard);
+        let StoredReview::Held((conversation, author, id), message) = &all[0] else { panic!("{all:?}") };
         assert_eq!((conversation, author, all.len()), (&talk, &user("alice"), 1));
         let sent = ConversationCommand::Send {
             client_msg_id: *id,
@@ -170,7 +191,7 @@ mod tests {
         assert_eq!(shard.act("alice", &talk, sent), ok(1));
         assert_eq!(shard.act("alice", &talk, ConversationCommand::EndHold { client_msg_id: *id }), ok(0));
         assert_eq!(shard.act("alice", &talk, held(1, "hm")), duplicate(1), "it was sent since");
-        assert!(query::held_messages(&shard.state, &app(), 10).unwrap().is_empty());
+        assert_eq!(waiting(&shard), []);
     }
 
     #[test]
@@ -199,17 +220,60 @@ mod tests {
         let group = group(1);
         shard.act("alice", &group, create("g", &["bob"]));
         shard.act("alice", &group, send(1, "rude"));
-        let report = |seq| ConversationCommand::Report { seq, text: SealedText::new("why") };
         assert_eq!(shard.act("bob", &group, report(2)), ok(0));
         assert_eq!(shard.act("bob", &group, report(2)), duplicate(0));
         assert_eq!(shard.act("bob", &group, report(9)), rejected(ErrorCode::EventNotFound));
         assert_eq!(shard.act("eve", &group, report(2)), rejected(ErrorCode::NotAMember));
         assert_eq!(shard.act("eve", &group, held(2, "x")), rejected(ErrorCode::NotAMember));
-        let reports = query::message_reports(&shard.state, &app(), 10).unwrap();
-        assert_eq!(reports[0].0, (group.clone(), user("bob"), 2));
+        let [StoredReview::Reported(reported, _)] = &waiting(&shard)[..] else { panic!("one report") };
+        assert_eq!(*reported, (group.clone(), user("bob"), 2));
         shard.act("bob", &group, held(Uuid::from_u128(3).as_u128(), "x"));
         shard.act("bob", &group, ConversationCommand::ForgetMember);
-        assert!(query::message_reports(&shard.state, &app(), 10).unwrap().is_empty());
-        assert!(query::held_messages(&shard.state, &app(), 10).unwrap().is_empty());
+        assert_eq!(waiting(&shard), []);
+    }
+
+    #[test]
+    fn a_users_open_reports_are_counted_over_all_conversations() {
+        let mut shard = Shard::upgraded();
+        let notes = private("alice", "alice");
+        shard.act("alice", &notes, send(1, "milk"));
+        assert_eq!(shard.act("alice", &notes, report(1)), rejected(ErrorCode::Forbidden));
+        let limit = limits::REVIEWS_OF_USER as u128;
+        for number in 0..limit + 2 {
+            shard.act("carol", &group(number), create("g", &["alice", "bob"]));
+            shard.act("carol", &group(number), send(1, "rude"));
+            let expected = if number < limit { ok(0) } else { rejected(ErrorCode::LimitReached) };
+            assert_eq!(shard.act("alice", &group(number), report(2)), expected);
+        }
+        assert_eq!(shard.act("bob", &group(limit), report(2)), ok(0), "other users have their own count");
+        assert_eq!(shard.act("alice", &group(0), report(2)), duplicate(0));
+        shard.act("alice", &group(0), ConversationCommand::EndReport { seq: 2 });
+        assert_eq!(shard.act("alice", &group(limit), report(2)), ok(0), "a decision makes room");
+        shard.act("alice", &group(1), ConversationCommand::ForgetMember);
+        assert_eq!(shard.act("alice", &group(limit + 1), report(2)), ok(0), "an erasure leaves no count behind");
+    }
+
+    #[test]
+    fn pages_of_reviews_have_each_one_once_and_the_oldest_first() {
+        let mut shard = Shard::upgraded();
+        // More than one read takes, in an order that is not that of their keys.
+        let authors: Vec<String> = (0..1_100).rev().map(|number| format!("user-{number:04}")).collect();
+        for author in &authors {
+            assert_eq!(shard.act(author, &private(author, "bob"), held(1, "hm")), ok(0));
+        }
+        let talk = private("alice", "bob");
+        shard.act("alice", &talk, send(1, "rude"));
+        shard.act("bob", &talk, report(1));
+        let mut after = None;
+        let mut users = Vec::new();
+        loop {
+            let page = query::reviews(&shard.state, &app(), after.as_ref(), 300).unwrap();
+            let Some((last, _)) = page.last() else { break };
+            after = Some(last.clone());
+            users.extend(page.into_iter().map(|(_, review)| match review {
+                StoredReview::Held((_, user, _), _) | StoredReview::Reported((_, user, _), _) => user.to_string(),
+            }));
+        }
+        assert_eq!(users, [authors, vec!["bob".to_owned()]].concat());
     }
 }

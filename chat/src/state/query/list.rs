@@ -3,6 +3,7 @@
 use super::load::{Page, load};
 use crate::command::Owed;
 use crate::ids::{AppId, ConversationId, UserId};
+use crate::limits;
 use crate::state::key;
 use crate::state::record::{CrowdedList, ListEntry, ListHead, ListOrder, OutboxHead, Record, Unlisted};
 use crate::state::view::View;
@@ -15,8 +16,34 @@ pub fn listed<V: View>(view: &V, app: &AppId, user: &UserId) -> Result<Vec<Conve
     Ok(records.iter().map(|(_, order)| ListOrder::from_bytes(order).conversation).collect())
 }
 
+/// The list that clients get: of one that is too long, the conversations that entered it last. Pages of the list, the
+/// sum of unread messages and `resume` all come from here, so that they agree.
+pub fn shown_list<V: View>(view: &V, app: &AppId, user: &UserId) -> Result<Vec<ConversationId>, V::Error> {
+    let mut all = listed(view, app, user)?;
+    all.drain(..all.len().saturating_sub(limits::LISTED_AT_ONCE));
+    Ok(all)
+}
+
+/// The conversations of [`shown_list`] after `after`, in the order of their text form.
+pub fn conversations<V: View>(
+    view: &V,
+    app: &AppId,
+    user: &UserId,
+    after: Option<&ConversationId>,
+    limit: usize,
+) -> Result<Page<ConversationId>, V::Error> {
+    let place = |conversation: &ConversationId| key::list_entry(app, user, conversation);
+    let after = after.map(place);
+    let mut items = shown_list(view, app, user)?;
+    items.retain(|conversation| after.as_ref().is_none_or(|after| place(conversation) > *after));
+    items.sort_by_cached_key(place);
+    let more = items.len() > limit;
+    items.truncate(limit);
+    Ok(Page { items, more })
+}
+
 /// Conversations after `after` that the user is or was a member of, in the order of their text form. Unlike
-/// [`super::conversations`], this includes those that a full list had no space for.
+/// [`conversations`], this includes those that a full list had no space for.
 pub fn joined_conversations<V: View>(
     view: &V,
     app: &AppId,

@@ -39,9 +39,16 @@ pub struct MessageReport {
     pub text: SealedText,
 }
 
+/// Counts a report for its user. The key is that of the report, with the user first.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct OpenReport {
+    pub time_ms: u64,
+}
+
 stored! {
     AppFilter: APP { rule: G1, action: G1 }
     HeldMessage: REVIEW { time_ms: G2, digest: G1, body: G4, relations: G3, filter: G1 }
     HeldFromBackend: REVIEW { time_ms: G2 }
     MessageReport: REVIEW { time_ms: G2, text: G4 }
+    OpenReport: REVIEW { time_ms: G2 }
 }

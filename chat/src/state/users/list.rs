@@ -239,6 +239,20 @@ mod tests {
     }
 
     #[test]
+    fn the_pages_of_an_overlong_list_have_the_conversations_whose_unread_messages_are_summed_up() {
+        let mut home = Shard::upgraded();
+        let count = limits::LISTED_AT_ONCE as u128 + 3;
+        home.entry((1..=count).map(|n| change(&group(n), 1, true)).collect());
+        let summed_up = query::shown_list(&home.state, &app(), &user("u")).unwrap();
+        assert_eq!(summed_up, (4..=count).map(group).collect::<Vec<_>>());
+        let (mut paged, more) = listed(&home.state, limits::USER_CONVERSATIONS);
+        let rest = query::conversations(&home.state, &app(), &user("u"), paged.last(), 1_000).unwrap();
+        assert!(more && !rest.more);
+        paged.extend(rest.items);
+        assert_eq!(paged, summed_up);
+    }
+
+    #[test]
     fn an_event_brings_its_conversation_back_into_the_lists_that_had_no_room() {
         let mut shard = Shard::upgraded();
         let talk = private("desk", "first");

@@ -38,6 +38,7 @@ _PAGED = {
     "GET /groups/{group}/members": "user",
     "GET /groups/{group}/bans": "user",
     "GET /conversations/{conversation}/messages": "seq",
+    "GET /reviews": "cursor",
 }
 
 
@@ -220,9 +221,9 @@ class Server:
         name = "POST /conversations/{conversation}/messages/{seq}/recall"
         return cast(t.Done, self.request(name, conversation=conversation, seq=seq, body=_there(by=by)))
 
-    def list_reviews(self, *, limit: int | None = None) -> t.Reviews:
+    def list_reviews(self, *, after: str | None = None, limit: int | None = None) -> t.Reviews:
         """Messages that a filter held, and messages that users reported: the oldest first."""
-        return cast(t.Reviews, self.request("GET /reviews", limit=limit))
+        return cast(t.Reviews, self.request("GET /reviews", after=after, limit=limit))
 
     def approve(self, review: str) -> t.Sent:
         """Sends a held message after all. ``review`` is its ``id``."""

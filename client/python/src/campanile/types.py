@@ -58,6 +58,7 @@ class Events(_Events, total=False):
 
 class _Review(TypedDict):
     conversation: str
+    cursor: str
     id: str
     kind: str
     time_ms: int

@@ -7,8 +7,8 @@ use chat::command::{Command, ConversationCommand, Outcome};
 use chat::errors::ErrorCode;
 use chat::ids::{AppId, ClientMsgId, ConversationId, ShardId, UserId};
 use chat::limits;
-use chat::state::query;
-use chat::state::record::{HeldMessage, MessageReport};
+use chat::state::query::{self, ReviewPosition, StoredReview};
+use chat::state::record::HeldMessage;
 use chat::wire::{Body, EventContent};
 use cluster::{Cluster, Proposed, ShardView};
 use futures_util::future::try_join_all;
@@ -23,9 +23,6 @@ use super::messages::{Sent, history_problem};
 use super::problem::{ApiProblem, Refusals};
 use crate::clock::unix_ms;
 use crate::messaging::history::{HistoryReader, Viewer};
-
-/// Entries that are read from each shard to find the oldest ones.
-const SCAN_LIMIT: usize = 1_000;
 
 /// Identifies a review. Encoded, this is the review's id.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -59,6 +56,8 @@ pub(crate) enum ReviewKind {
 #[derive(Serialize, ToSchema)]
 pub(crate) struct Review {
     id: String,
+    /// As `after`, it lists the reviews after this one, even if this one has ended.
+    cursor: String,
     kind: ReviewKind,
     /// The time since which it waits, Unix milliseconds.
     time_ms: u64,
@@ -98,23 +97,24 @@ pub(crate) struct Reviews {
 #[derive(Deserialize, IntoParams)]
 #[into_params(parameter_in = Query)]
 pub(super) struct ReviewRange {
+    /// Reviews after the one with this `cursor`.
+    after: Option<String>,
     /// At most 100.
     #[param(minimum = 1)]
     limit: Option<usize>,
 }
 
-enum StoredReview {
-    Held((ConversationId, UserId, ClientMsgId), HeldMessage),
-    Reported((ConversationId, UserId, u64), MessageReport),
+fn to_cursor(position: &ReviewPosition) -> String {
+    URL_SAFE_NO_PAD.encode([&position.time_ms.to_be_bytes()[..], &position.key[..]].concat())
 }
 
-impl StoredReview {
-    fn time_ms(&self) -> u64 {
-        match self {
-            Self::Held(_, held) => held.time_ms,
-            Self::Reported(_, report) => report.time_ms,
-        }
-    }
+/// The key in a cursor is only compared with others. Nothing is read by it.
+fn read_cursor(cursor: &str) -> Result<ReviewPosition, ApiProblem> {
+    let bytes = URL_SAFE_NO_PAD.decode(cursor).unwrap_or_default();
+    let Some((time, key)) = bytes.split_first_chunk::<8>() else {
+        return Err(ApiProblem::new(ErrorCode::InvalidField, "after: not the cursor of a review"));
+    };
+    Ok(ReviewPosition { time_ms: u64::from_be_bytes(*time), key: key.to_vec().into() })
 }
 
 /// Lists messages that a filter holds, and messages that users reported. They wait for 30 days.
@@ -125,23 +125,22 @@ pub(super) async fn list_reviews(
     range: Parameters<ReviewRange>,
 ) -> Result<web::Json<Reviews>, ApiProblem> {
     let limit = super::page_limit(range.limit, limits::REVIEWS_PAGE)?;
+    let after = range.after.as_deref().map(read_cursor).transpose()?;
     let shards = call.data_shards();
     let views: Vec<ShardView> = try_join_all(shards.map(|shard| call.fresh_view(shard))).await?;
     let _turn = call.services().pages.acquire(&call.app, call.services().cluster.is_pressed()).await?;
     blocking(move || {
         let mut all = Vec::new();
         for view in &views {
-            let held = query::held_messages(view, &call.app, SCAN_LIMIT).map_err(storage_problem)?;
-            all.extend(held.into_iter().map(|(key, held)| StoredReview::Held(key, held)));
-            let reports = query::message_reports(view, &call.app, SCAN_LIMIT).map_err(storage_problem)?;
-            all.extend(reports.into_iter().map(|(key, report)| StoredReview::Reported(key, report)));
+            // One more than the limit shows whether there is another page.
+            all.extend(query::reviews(view, &call.app, after.as_ref(), limit + 1).map_err(storage_problem)?);
         }
-        all.sort_by_key(StoredReview::time_ms);
+        all.sort_by(|(one, _), (other, _)| one.cmp(other));
         let more = all.len() > limit;
         all.truncate(limit);
         let history = &call.services().history;
-        let reviews =
-            all.into_iter().map(|stored| to_review(history, &call.app, stored)).collect::<Result<Vec<_>, _>>()?;
+        let reviews = all.into_iter().map(|(position, stored)| to_review(history, &call.app, &position, stored));
+        let reviews = reviews.collect::<Result<Vec<_>, _>>()?;
         call.count_rows(reviews.len());
         Ok(web::Json(Reviews { reviews, more }))
     })
@@ -149,8 +148,14 @@ pub(super) async fn list_reviews(
 }
 
 /// Blocks on storage.
-fn to_review(history: &HistoryReader, app: &AppId, stored: StoredReview) -> Result<Review, ApiProblem> {
-    let time_ms = stored.time_ms();
+fn to_review(
+    history: &HistoryReader,
+    app: &AppId,
+    position: &ReviewPosition,
+    stored: StoredReview,
+) -> Result<Review, ApiProblem> {
+    let time_ms = position.time_ms;
+    let cursor = to_cursor(position);
     Ok(match stored {
         StoredReview::Held((conversation, author, id), held) => {
             let body =
@@ -159,7 +164,19 @@ fn to_review(history: &HistoryReader, app: &AppId, stored: StoredReview) -> Resu
             let kind = ReviewKind::Held;
             let author = Some(author);
             let filter = Some(held.filter);
-            Review { id: key.id(), kind, time_ms, conversation, author, body, filter, seq: None, by: None, text: None }
+            Review {
+                id: key.id(),
+                cursor,
+                kind,
+                time_ms,
+                conversation,
+                author,
+                body,
+                filter,
+                seq: None,
+                by: None,
+                text: None,
+            }
         }
         StoredReview::Reported((conversation, by, seq), report) => {
             let span = history.events(app, &conversation, seq, 1, usize::MAX).map_err(history_problem)?;
@@ -178,6 +195,7 @@ fn to_review(history: &HistoryReader, app: &AppId, stored: StoredReview) -> Resu
             let text = Some(text).filter(|text| !text.is_empty());
             Review {
                 id: key.id(),
+                cursor,
                 kind,
                 time_ms,
                 conversation,

@@ -38,7 +38,7 @@ impl SessionReader {
         let Identity { app, user } = &*self.caller;
         let home = self.view(self.cluster.home_shard(app, user))?;
         let items = query::items(&home, app, user, 0, limits::USER_ITEMS);
-        let listed = query::conversations(&home, app, user, None, limits::USER_CONVERSATIONS).map_err(internal)?;
+        let listed = query::conversations(&home, app, user, None, limits::LISTED_AT_ONCE).map_err(internal)?;
         let contact = |item: Item<_>| match (item.key, item.value) {
             (ItemKey::Contact(peer), Some(ItemValue::Contact(Contact { state: ContactState::Contact, .. }))) => {
                 Some(peer)

@@ -77,7 +77,7 @@ impl SessionReader {
         if others.is_empty() {
             return Ok(others);
         }
-        let listed = query::conversations(&home, app, reader, None, limits::USER_CONVERSATIONS).map_err(internal)?;
+        let listed = query::conversations(&home, app, reader, None, limits::LISTED_AT_ONCE).map_err(internal)?;
         let mut missed = None;
         let is_member = |group: &ConversationId, user: &UserId| {
             let view = self.view(self.shard(group))?;

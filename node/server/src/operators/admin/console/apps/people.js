@@ -8,9 +8,9 @@ import { ago, t, time } from "../words.js";
 
 /** @typedef {() => Promise<void>} Redraw */
 
-/** @param {string} app @param {Redraw} redraw */
-export async function reviews(app, redraw) {
-  const { reviews: all, more } = await get(`/apps/${part(app)}/reviews`);
+/** @param {string} app @param {Redraw} redraw @param {string} [after] @returns {Promise<HTMLElement>} */
+export async function reviews(app, redraw, after) {
+  const { reviews: all, more } = await get(`/apps/${part(app)}/reviews${after ? `?after=${part(after)}` : ""}`);
   const one = (/** @type {any} */ review) => {
     const at = `/apps/${part(app)}/reviews/${part(review.id)}`;
     const said = review.body?.text ?? (review.body ? t(review.body.kind) : t("The message is gone."));
@@ -48,7 +48,11 @@ export async function reviews(app, redraw) {
   const shown = all.length
     ? table(t("Messages to look at"), [t("Since"), t("Author"), t("Message"), ""], all.map(one))
     : make("p", { className: "faint" }, t("Nothing was held or reported."));
-  return section(t("Messages to look at"), shown, more && make("p", { className: "faint" }, t("There are more.")));
+  const showNext = async () => page.replaceWith(await reviews(app, redraw, all.at(-1).cursor));
+  const next = more && make("button", { type: "button", className: "plain", onclick: showNext }, t("More"));
+  /** @type {HTMLElement} */
+  const page = section(t("Messages to look at"), shown, next);
+  return page;
 }
 
 /** @param {string} app */

@@ -1,0 +1,78 @@
+//! Checks the event that a reply, reaction, pin or report refers to. Only the log has the author and the recipients of a
+//! message, so the state machine cannot do this.
+
+use chat::app::is_system;
+use chat::command::ConversationAction;
+use chat::errors::ErrorCode;
+use chat::event::Event;
+use chat::ids::{ConversationId, UserId};
+use chat::state::query;
+
+use super::ConversationKey;
+use super::message::ActionFailure;
+use crate::messaging::history::{HistoryError, HistoryReader};
+
+/// An event that has to be read before an action is admitted.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) struct TargetEvent {
+    seq: u64,
+    is_reported: bool,
+}
+
+impl TargetEvent {
+    /// Only groups have messages for some of their members. The app itself sees all of them.
+    pub(super) fn of(conversation: &ConversationId, actor: &UserId, action: &ConversationAction) -> Option<Self> {
+        let seq = match action {
+            ConversationAction::Report { seq, .. } => return Some(Self { seq: *seq, is_reported: true }),
+            ConversationAction::React { seq, on: true, .. } | ConversationAction::Pin { seq, on: true } => *seq,
+            ConversationAction::Send { relations: Some(relations), .. } => relations.reply_to?,
+            _ => return None,
+        };
+        let may_be_hidden = matches!(conversation, ConversationId::Group(_)) && !is_system(actor);
+        may_be_hidden.then_some(Self { seq, is_reported: false })
+    }
+
+    pub(super) async fn check(
+        self,
+        history: HistoryReader,
+        key: ConversationKey,
+        actor: UserId,
+    ) -> Result<(), ActionFailure> {
+        let read = tokio::task::spawn_blocking(move || self.read_refusal(&history, &key, &actor));
+        match read.await.map_err(|_| ActionFailure::Internal)? {
+            Ok(None) => Ok(()),
+            Ok(Some(code)) => Err(ActionFailure::Rejected(code)),
+            Err(error) if error.is_repairable() || error.is_elsewhere() => Err(ActionFailure::Unavailable),
+            Err(_) => Err(ActionFailure::Internal),
+        }
+    }
+
+    /// Blocks on storage. Strangers and missing events pass: the state machine has the answers for those.
+    fn read_refusal(
+        self,
+        history: &HistoryReader,
+        ConversationKey { app, conversation }: &ConversationKey,
+        actor: &UserId,
+    ) -> Result<Option<ErrorCode>, HistoryError> {
+        let cluster = history.cluster();
+        let view = cluster.view(cluster.conversation_shard(app, conversation)).ok_or(HistoryError::NoShard)?;
+        if query::member(&view, app, conversation, actor)?.is_none() {
+            return Ok(None);
+        }
+        let span = history.events(app, conversation, self.seq, 1, usize::MAX)?;
+        let found = span.events.first().filter(|shown| shown.seq() == self.seq);
+        Ok(found.and_then(|shown| self.refusal(&shown.event.event, actor)))
+    }
+
+    fn refusal(self, event: &Event, actor: &UserId) -> Option<ErrorCode> {
+        match event {
+            Event::Message { author, .. } | Event::Edited { by: author, .. } if author == actor => {
+                self.is_reported.then_some(ErrorCode::Forbidden)
+            }
+            Event::Message { relations: Some(relations), .. } if !relations.only_to.is_empty() => {
+                (!relations.only_to.contains(actor)).then_some(ErrorCode::EventNotFound)
+            }
+            _ => None,
+        }
+    }
+}
