@@ -4,9 +4,7 @@ use unicode_properties::{EmojiStatus, UnicodeEmoji};
 
 use crate::limits;
 
-/// Normalizes line ends to `
-/// `. The input may have `\r
-/// `, `\r`, vertical tabs or form feeds.
+/// Normalizes line ends to `\n`. The input may have `\r\n`, `\r`, vertical tabs or form feeds.
 pub fn tidy(text: &mut String) {
     const LINE_ENDS: [char; 3] = ['\r', '\u{b}', '\u{c}'];
     if text.contains(LINE_ENDS) {
@@ -31,6 +29,11 @@ pub fn tidy_reaction(reaction: &mut String) {
         }
     }
     *reaction = tidied;
+}
+
+/// Returns true for an emoji or a skin tone. Digits, `#` and `*` are emoji only on a keycap, and do not count.
+pub fn is_emoji(sign: char) -> bool {
+    !sign.is_ascii() && sign.is_emoji_char()
 }
 
 /// Returns true if the character is displayed as text unless a selector asks for an emoji.

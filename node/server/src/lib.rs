@@ -10,6 +10,9 @@ pub mod clock;
 pub mod config;
 #[cfg(test)]
 mod golden;
+#[cfg(test)]
+#[path = "../../../chat/protocol/src/growth.rs"]
+mod growth;
 pub mod log_level;
 #[cfg(test)]
 #[path = "../../../chat/src/mangled.rs"]
@@ -18,6 +21,7 @@ mod mangled;
 mod mangled_tests;
 mod messaging;
 mod metadata;
+pub mod names;
 mod net;
 mod operator_error;
 mod operators;

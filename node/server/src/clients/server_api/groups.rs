@@ -9,7 +9,6 @@ use chat::group::{GroupChange, GroupKind, JoinMode, Rights, Visibility};
 use chat::ids::{AppId, ConversationId, GroupId, UserId};
 use chat::limits;
 use chat::permission::PermissionSet;
-use chat::render::check_group_name;
 use chat::state::{apps, query};
 use chat::wire::group::GroupInfo;
 use cluster::{Cluster, ShardView};
@@ -27,6 +26,7 @@ use super::{Done, system};
 use crate::apps::group_info::group_info;
 use crate::clock::unix_ms;
 use crate::messaging::history::nickname;
+use crate::names::{NamedBy, display_name};
 use chat::command::ConversationAction;
 
 /// Number of groups that a search reads at once.
@@ -69,7 +69,7 @@ pub(super) async fn create_group(
 ) -> Result<web::Json<CreatedGroup>, ApiProblem> {
     let NewGroup { group, owner, name, members, kind } = body.into_inner();
     let invalid = |message: String| ApiProblem::new(ErrorCode::InvalidField, message);
-    check_group_name(&name).map_err(|error| invalid(format!("name: {error}")))?;
+    let name = display_name(&name, NamedBy::App).map_err(|error| invalid(format!("name: {error}")))?;
     check_user_count(&members)?;
     let (_, active) = call.account(&owner).await.map_err(|problem| problem.about_user(&owner))?;
     if !active {
@@ -332,7 +332,11 @@ pub(super) async fn change_group(
     group: web::Path<GroupId>,
     body: JsonBody<ChangeGroup>,
 ) -> Result<web::Json<Done>, ApiProblem> {
-    let ChangeGroup { change } = body.into_inner();
+    let ChangeGroup { mut change } = body.into_inner();
+    if let GroupChange::Name(name) = &mut change {
+        let checked = display_name(name, NamedBy::App);
+        *name = checked.map_err(|error| ApiProblem::new(ErrorCode::InvalidField, format!("change: {error}")))?;
+    }
     change.check().map_err(|error| ApiProblem::new(ErrorCode::InvalidField, format!("change: {error}")))?;
     run_as_app(&call, group.into_inner(), ConversationAction::ChangeGroup { change }).await
 }

@@ -19,10 +19,14 @@ use super::call::ApiCall;
 use super::forms::UserName;
 use super::input::{JsonBody, null_as_default};
 use super::problem::{ApiProblem, Refusals};
+use crate::names::{NamedBy, profile_name};
 use crate::people::notify::address;
 
 pub(super) fn seal_profile(call: &ApiCall, user: &UserId, profile: Profile) -> Result<Profile<SealedText>, ApiProblem> {
     check_profile(&profile).map_err(|error| ApiProblem::new(ErrorCode::InvalidField, error.to_string()))?;
+    let name = profile_name(&profile.name, NamedBy::App);
+    let name = name.map_err(|error| ApiProblem::new(ErrorCode::InvalidField, format!("name: {error}")))?;
+    let profile = Profile { name, ..profile };
     let texts = &call.services().texts;
     let sealed = profile.try_map(|name, text| texts.seal(&call.app, user, TextKind::Profile(name), &text));
     sealed.map_err(|_| ErrorCode::UserErased.into())

@@ -27,6 +27,7 @@ use crate::apps::secret::ApiSecret;
 use crate::auth::app_key;
 use crate::clock::unix_ms;
 use crate::metadata;
+use crate::names::{NamedBy, display_name};
 use crate::operator_error::OperatorRefusal;
 
 /// `POST /v1/apps`.
@@ -281,8 +282,17 @@ async fn get_one(node: web::Data<NodeParts>, app: web::Path<AppId>) -> HttpRespo
     respond(show(&node.cluster, app.into_inner()).await)
 }
 
+fn clean_name(name: &mut String) -> Result<(), OperatorRefusal> {
+    let cleaned = display_name(name, NamedBy::App);
+    *name = cleaned.map_err(|error| OperatorRefusal::new(ErrorCode::InvalidField, format!("name: {error}")))?;
+    Ok(())
+}
+
 async fn create(node: web::Data<NodeParts>, new: web::Json<NewApp>) -> HttpResponse {
-    let NewApp { app, name } = new.into_inner();
+    let NewApp { app, mut name } = new.into_inner();
+    if let Err(refusal) = clean_name(&mut name) {
+        return refusal_response(&refusal);
+    }
     respond(change(&node.cluster, app, AppCommand::Create { name }).await)
 }
 
@@ -292,7 +302,14 @@ async fn set(
     app: web::Path<AppId>,
     wanted: web::Json<AppChanges>,
 ) -> HttpResponse {
-    let AppChanges { changes } = wanted.into_inner();
+    let AppChanges { mut changes } = wanted.into_inner();
+    for change in &mut changes {
+        if let AppChange::Name(name) = change
+            && let Err(refusal) = clean_name(name)
+        {
+            return refusal_response(&refusal);
+        }
+    }
     let quota = |change: &AppChange| {
         matches!(
             change,

@@ -14,6 +14,7 @@ use uuid::Uuid;
 use super::archive::Language;
 use super::service::{FiledRequest, PrivacyService};
 use crate::auth::Identity;
+use crate::names::{NamedBy, profile_name};
 use crate::people::notify::address;
 
 /// What staff can correct.
@@ -81,7 +82,7 @@ impl PrivacyService {
         &self,
         identity: &Identity,
         id: Uuid,
-        correction: Correction,
+        mut correction: Correction,
     ) -> Result<FiledRequest, CorrectionError> {
         let request = self.request(identity, id).await?;
         let is_open = matches!(request.state(), RequestState::Verified | RequestState::Running);
@@ -90,6 +91,10 @@ impl PrivacyService {
             return Err(CorrectionError::Invalid(message.to_owned()));
         }
         let before = self.correctable(identity).await?;
+        if let Some(name) = correction.name.as_mut().filter(|name| **name != before.name) {
+            let cleaned = profile_name(name, NamedBy::App);
+            *name = cleaned.map_err(|error| CorrectionError::Invalid(format!("name: {error}")))?;
+        }
         let answer = describe(&before, &correction, self.language(identity).await);
         if answer.is_empty() {
             return Err(CorrectionError::Invalid("nothing is changed: give a new name or mail address".to_owned()));

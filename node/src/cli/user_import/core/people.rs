@@ -5,8 +5,8 @@ use std::collections::HashMap;
 use chat::app::is_forbidden_for_new;
 use chat::ids::{IdError, UserId};
 use chat::limits;
-use chat::user::{Profile, check_profile};
 use node::auth::password;
+use node::names::{NamedBy, profile_name};
 use node::notify::address;
 use zeroize::Zeroizing;
 
@@ -147,10 +147,9 @@ impl PersonReader<'_> {
             }
             None => derived_user(mail_address.as_deref(), name.as_deref()).map_err(problem)?,
         };
-        if let Some(name) = &name {
-            let profile = Profile { name: name.clone(), ..Profile::default() };
-            check_profile(&profile)
-                .map_err(|error| problem(format!("the name {} is not valid: {error}", quotable(name))))?;
+        if let Some(name) = &mut name {
+            let cleaned = profile_name(name, NamedBy::App);
+            *name = cleaned.map_err(|error| problem(format!("the name {} is not valid: {error}", quotable(name))))?;
         }
         let password = self.header.cell(row, Field::Password);
         if let Some(password) = password {
