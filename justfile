@@ -26,6 +26,20 @@ journeys:
     cat "$JOURNEY_FIGURES"
     exit $ended
 
+# Mangled input for all parsers, with new seeds, for about MINUTES. It stops at the first failure, which prints its seed.
+fuzz MINUTES="10":
+    #!/usr/bin/env bash
+    set -euo pipefail
+    cargo nextest run --workspace --lib --bins --no-run
+    export CAMPANILE_CASES="${CAMPANILE_CASES:-200000}"
+    end=$((SECONDS + 60 * {{MINUTES}}))
+    while ((SECONDS < end)); do
+        export CAMPANILE_SEED=$(($(od -An -N4 -tu4 /dev/urandom) + 1))
+        echo "CAMPANILE_SEED=$CAMPANILE_SEED CAMPANILE_CASES=$CAMPANILE_CASES"
+        cargo nextest run --workspace --lib --bins --status-level fail mangled
+        node --test client/js/test/upload/mangled.test.js
+    done
+
 # Three real nodes on loopback and a chat page.
 demo:
     cargo run -- demo

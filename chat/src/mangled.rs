@@ -1,8 +1,9 @@
 //! Fuzzing of parsers: examples are cut, repeated, combined and modified, in the same way for each seed. The module is
-//! also compiled into the tests of other crates. `CAMPANILE_CASES=10000000 cargo test mangled` runs more cases than a
-//! build.
+//! also compiled into the tests of other crates. `CAMPANILE_CASES` is the number of cases, and `CAMPANILE_SEED` the
+//! seed of the first one. `just fuzz` runs all tests with `mangled` in their names, with new seeds.
 
 use std::ops::Range;
+use std::panic::{AssertUnwindSafe, catch_unwind};
 
 /// The number of cases for each parser in a build.
 const DEFAULT_CASES: u64 = 20_000;
@@ -50,15 +51,17 @@ impl Xorshift {
 pub(crate) fn each(examples: &[Vec<u8>], mut parse: impl FnMut(&[u8])) {
     assert!(!examples.is_empty(), "something has to be mangled");
     examples.iter().for_each(|example| parse(example));
-    let cases = std::env::var("CAMPANILE_CASES").ok().and_then(|cases| cases.parse().ok()).unwrap_or(DEFAULT_CASES);
-    for seed in 1..=cases {
+    let setting = |name: &str| std::env::var(name).ok().and_then(|value| value.parse::<u64>().ok());
+    let first = setting("CAMPANILE_SEED").unwrap_or(1);
+    for seed in first..first.saturating_add(setting("CAMPANILE_CASES").unwrap_or(DEFAULT_CASES)) {
         let mut chance = Xorshift(seed.wrapping_mul(0x9e37_79b9_7f4a_7c15));
         let mut input = examples[chance.below(examples.len())].clone();
         for _ in 0..=chance.below(6) {
             mangle(&mut input, examples, &mut chance);
         }
         input.truncate(MAX_INPUT_BYTES);
-        parse(&input);
+        let result = catch_unwind(AssertUnwindSafe(|| parse(&input)));
+        assert!(result.is_ok(), "repeat this case with CAMPANILE_SEED={seed} CAMPANILE_CASES=1");
     }
 }
 

@@ -5,6 +5,13 @@ mod cli;
 #[cfg(test)]
 #[path = "../server/src/golden.rs"]
 mod golden;
+#[cfg(test)]
+#[path = "../../chat/protocol/src/growth.rs"]
+mod growth;
+#[cfg(test)]
+#[allow(dead_code, reason = "lists of users are bytes, not text")]
+#[path = "../../chat/src/mangled.rs"]
+mod mangled;
 
 use std::process::ExitCode;
 

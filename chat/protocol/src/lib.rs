@@ -16,6 +16,8 @@ pub mod body;
 mod describe;
 pub mod errors;
 pub mod group;
+#[cfg(test)]
+mod growth;
 pub mod ids;
 pub mod limits;
 #[cfg(test)]

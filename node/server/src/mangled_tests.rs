@@ -12,11 +12,12 @@ use security::evidence::verify::{PackageTrust, verify};
 use crate::apps::secret::ApiSecret;
 use crate::auth::{Authenticator, foreign};
 use crate::config::{DEFAULT, NodeConfig, host_in_url};
-use crate::mangled;
+use crate::names::{NamedBy, display_name};
 use crate::net::http::{client_address, escape_dot_names};
 use crate::operators::certificates;
 use crate::operators::nodes::NodeJoinToken;
 use crate::people::privacy::erasure::certificate::parse_commitment;
+use crate::{growth, mangled};
 
 #[test]
 fn a_mangled_configuration_names_what_is_wrong_with_it() {
@@ -24,11 +25,9 @@ fn a_mangled_configuration_names_what_is_wrong_with_it() {
     let base = Path::new("/");
     // Whole files would take too long, so each part is changed by itself.
     let parts: Vec<&str> = DEFAULT.split("\n\n").collect();
-    let mut number = 0_u32;
     mangled::each_text(&parts, |text| {
-        // A configuration takes longer to read than other input: a quarter of the cases.
-        number += 1;
-        if !number.is_multiple_of(4) {
+        // A configuration takes longer to read than other input: a quarter of the cases, the same for each seed.
+        if !text.len().is_multiple_of(4) {
             return;
         }
         if let Err(problems) = NodeConfig::parse(text, &environment, base) {
@@ -73,4 +72,28 @@ fn a_mangled_package_is_no_evidence() {
     packed.write_all(&[0; 4_096]).unwrap();
     let trust = PackageTrust::default();
     mangled::each(&[packed.finish().unwrap()], |input| assert!(verify(input, &trust).is_err()));
+}
+
+#[test]
+fn the_cost_of_headers_names_and_settings_grows_in_a_line() {
+    // More than the head of a request, a frame or a configuration has.
+    const BYTES: usize = 128 * 1_024;
+    let proxies = Proxies::new(&["10.0.0.0/8".parse().unwrap()]);
+    for part in ["for=10.0.0.1,", "\"", ";"] {
+        let headers = |bytes: usize| -> HeaderMap {
+            [(FORWARDED, HeaderValue::from_str(&part.repeat(bytes / part.len())).unwrap())].into_iter().collect()
+        };
+        growth::assert_linear(part, BYTES, headers, |headers| {
+            assert!(client_address(&proxies, "10.1.1.1:5".parse().unwrap(), headers).is_ok());
+        });
+    }
+    let name = |bytes: usize| "\u{301}".repeat(bytes / 2);
+    growth::assert_linear("name", BYTES, name, |name| assert!(display_name(name, NamedBy::User).is_err()));
+    for (start, part) in [("", "# a comment\n"), ("x = ", "["), ("x = \"", "a")] {
+        let text = |bytes: usize| format!("{start}{}", part.repeat(bytes / part.len()));
+        growth::assert_linear(part, BYTES, text, |text| {
+            let problems = NodeConfig::parse(text, &BTreeMap::new(), Path::new("/")).err();
+            assert!(start.is_empty() || problems.is_some());
+        });
+    }
 }

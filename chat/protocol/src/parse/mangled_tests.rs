@@ -6,7 +6,7 @@ use std::str::FromStr;
 
 use super::{frame_id, parse_frame};
 use crate::ids::ConversationId;
-use crate::{mangled, packed};
+use crate::{growth, limits, mangled, packed};
 
 fn golden() -> Vec<Vec<u8>> {
     let dir = Path::new(env!("CARGO_MANIFEST_DIR")).join("../golden/frames");
@@ -43,4 +43,36 @@ fn a_mangled_name_of_a_conversation_is_refused_or_stands_for_one() {
             assert_eq!(ConversationId::from_str(&conversation.to_string()).as_ref(), Ok(&conversation));
         }
     });
+}
+
+#[test]
+fn the_cost_of_a_frame_grows_in_a_line() {
+    // The beginning of a frame, a part that is repeated, and the end.
+    let shapes = [
+        ("line ends", r#"{"id":1,"type":"ask_contact","user":"bob","text":""#, r"\r\n", r#""}"#),
+        ("lone surrogates", r#"{"id":1,"type":"ask_contact","user":"bob","text":""#, r"\ud800", r#""}"#),
+        ("users", r#"{"id":1,"type":"profiles","users":["#, r#""a","#, r#""a"]}"#),
+        ("one field many times", r#"{"id":1,"#, r#""x":0,"#, r#""type":"ping"}"#),
+        ("nested lists", r#"{"id":1,"type":"ping","x":"#, "[", "}"),
+    ];
+    for (what, start, part, end) in shapes {
+        let frame = |bytes: usize| format!("{start}{}{end}", part.repeat(bytes / part.len()));
+        growth::assert_linear(what, limits::FRAME_BYTES, frame, |frame| drop(parse_frame(frame)));
+    }
+    let fields = |bytes: usize| {
+        let fields: String = (0..bytes / 10).map(|number| format!(r#""f{number:04}":0,"#)).collect();
+        format!(r#"{{"id":1,{fields}"type":"ping"}}"#)
+    };
+    growth::assert_linear("many fields", limits::FRAME_BYTES, fields, |frame| drop(parse_frame(frame)));
+}
+
+#[test]
+fn the_cost_of_a_frame_of_messagepack_grows_in_a_line() {
+    // Lists in lists, and lists that claim to have 2^32 - 1 entries.
+    for part in [&b"\x91"[..], b"\xdd\xff\xff\xff\xff"] {
+        let frame = |bytes: usize| part.repeat(bytes / part.len());
+        growth::assert_linear("lists", limits::FRAME_BYTES, frame, |frame| assert!(packed::unpack(frame).is_err()));
+    }
+    let numbers = |bytes: usize| packed::pack(&format!(r#"{{"x":[{}0]}}"#, "0,".repeat(bytes - 16))).unwrap();
+    growth::assert_linear("numbers", limits::FRAME_BYTES, numbers, |frame| drop(packed::unpack(frame)));
 }

@@ -30,9 +30,18 @@ export async function boxesIn(read, at, end) {
 export class Blanks {
   /** @type {{ at: number, bytes: Uint8Array<ArrayBuffer> }[]} */
   #all = [];
+  #left;
+
+  /** @param {number} size Of the file. */
+  constructor(size) {
+    // Parts hardly overlap, unless the file is damaged: then they can be all of it, thousands of times.
+    this.#left = 2 * size;
+  }
 
   /** @param {number} at @param {Uint8Array<ArrayBuffer>} bytes */
   add(at, bytes) {
+    this.#left -= bytes.length;
+    if (this.#left < 0) throw new RangeError("The parts of the file overlap.");
     if (bytes.length) this.#all.push({ at, bytes });
   }
 

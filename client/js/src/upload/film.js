@@ -12,7 +12,7 @@ const SHOWN = /^(vide|auxv|pict|soun|text|sbtl|subt|clcp|tmcd)$/;
 
 /** Without the place, the camera and the like. @param {Read} read @param {number} size @returns {Promise<Cleaned | undefined>} */
 export async function cleanFilm(read, size) {
-  const blanks = new Blanks();
+  const blanks = new Blanks(size);
   const top = await boxesIn(read, 0, size);
   const film = top.find(({ name }) => name === "moov");
   if (!film) return undefined;

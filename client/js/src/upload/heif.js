@@ -33,7 +33,7 @@ export async function cleanHeif(read, size) {
     const type = lettersOf(entry.subarray(isLong ? 10 : 8).subarray(0, 4));
     if (EXTRA.test(type)) extras.add(isLong ? viewOf(entry).getUint32(4) : viewOf(entry).getUint16(4));
   }
-  const blanks = new Blanks();
+  const blanks = new Blanks(size);
   // A short film with sound, which some phones take beside each picture.
   for (const film of top) if (film.name === "mpvd") blanks.free(film);
   for (const { item, inData, from, length } of extents(await read(places.from, places.end - places.from))) {
@@ -67,7 +67,9 @@ function* extents(places) {
     const inData = version > 0 && (next(2) & 15) === 1;
     next(2);
     const base = next(baseBytes);
-    for (let extent = next(2); extent > 0; extent -= 1) {
+    const count = next(2);
+    // Extents without an offset and a length are all the same.
+    for (let extent = offsetBytes || lengthBytes ? count : Math.min(count, 1); extent > 0; extent -= 1) {
       if (version > 0) next(indexBytes);
       yield { item, inData, from: base + next(offsetBytes), length: next(lengthBytes) };
     }

@@ -7,6 +7,8 @@
 mod fold;
 mod headers;
 mod ids;
+#[cfg(test)]
+mod mangled_tests;
 mod people;
 mod table;
 mod text;

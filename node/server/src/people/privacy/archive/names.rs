@@ -37,6 +37,8 @@ pub(super) struct FileNames {
     paths: HashMap<Uuid, String>,
     /// As systems compare them that do not distinguish capitals.
     taken: HashSet<String>,
+    /// The last number that was given to a name. Without it, many files with one name would each try all numbers.
+    numbers: HashMap<String, u32>,
 }
 
 impl FileNames {
@@ -57,13 +59,18 @@ impl FileNames {
 
     fn unique(&mut self, name: &str) -> String {
         let (stem, extension) = split(name);
-        let mut candidate = name.to_owned();
-        let mut number = 1;
-        while !self.taken.insert(candidate.to_lowercase()) {
-            number += 1;
-            candidate = format!("{} ({number}){extension}", cut(stem, NAME_BYTES - EXTENSION_BYTES - 8));
+        if self.taken.insert(name.to_lowercase()) {
+            return name.to_owned();
         }
-        candidate
+        let stem = cut(stem, NAME_BYTES - EXTENSION_BYTES - 8);
+        let number = self.numbers.entry(format!("{stem}{extension}").to_lowercase()).or_insert(1);
+        loop {
+            *number += 1;
+            let candidate = format!("{stem} ({number}){extension}");
+            if self.taken.insert(candidate.to_lowercase()) {
+                return candidate;
+            }
+        }
     }
 }
 
@@ -161,5 +168,24 @@ mod tests {
         let path = all.add(ArchiveFormat::Tar, Uuid::from_u128(1), "Beach.JPG", "image/jpeg");
         assert_eq!(path, "files/00000000-0000-0000-0000-000000000001.jpg");
         assert_eq!(all.get(Uuid::from_u128(1)), Some(&*path));
+    }
+
+    #[test]
+    fn a_mangled_name_stays_in_its_folder_and_replaces_no_other_file() {
+        crate::mangled::each_text(&["../a/b\\c.txt", "CON.txt", "照片 (2).png", " .Zoe\u{308}. "], |text| {
+            let name = cut(text, chat::limits::FILE_NAME_BYTES);
+            let both = paths(&[(name, "image/png"); 2]);
+            assert_ne!(both[0].to_lowercase(), both[1].to_lowercase());
+            for path in both {
+                assert!(!path.contains(['/', '\\', ':', '\0', '\u{202e}']), "{path:?}");
+                assert!(!path.trim_matches('.').is_empty() && path.len() <= NAME_BYTES + 1, "{path:?}");
+            }
+        });
+    }
+
+    #[test]
+    fn the_cost_of_files_with_one_name_grows_in_a_line() {
+        let names = |bytes: usize| vec![("image.jpg", ""); bytes / 16];
+        crate::growth::assert_linear("files", 128 * 1_024, names, |names| assert_eq!(paths(names).len(), names.len()));
     }
 }

@@ -214,3 +214,75 @@ fn put32(bytes: &mut Vec<u8>, numbers: &[u32]) {
 fn put64(bytes: &mut Vec<u8>, numbers: &[u64]) {
     bytes.extend(numbers.iter().flat_map(|number| number.to_le_bytes()));
 }
+
+#[cfg(test)]
+mod tests {
+    use std::io::{Cursor, Read};
+
+    use super::*;
+    use crate::{growth, mangled};
+
+    /// An archive of these files. Every second one is streamed.
+    fn archive(files: &[&[u8]]) -> Vec<u8> {
+        let time = DosTime { date: 33, time: 0 };
+        let mut directory = ZipDirectory::default();
+        let mut bytes = Vec::new();
+        for (number, content) in files.iter().enumerate() {
+            let path = format!("files/ë{number}");
+            let offset = bytes.len() as u64;
+            let mut checksum = flate2::Crc::new();
+            checksum.update(content);
+            let size = content.len() as u64;
+            let written = Written { checksum: checksum.sum(), size, packed: size };
+            if number.is_multiple_of(2) {
+                bytes.extend(directory.stored(&path, time, offset, written));
+                bytes.extend_from_slice(content);
+            } else {
+                bytes.extend(directory.streamed(&path, time, offset, size));
+                let packed = [blocks(content), last_block()].concat();
+                bytes.extend_from_slice(&packed);
+                bytes.extend(directory.descriptor(Written { packed: packed.len() as u64, ..written }));
+            }
+        }
+        let offset = bytes.len() as u64;
+        bytes.extend(directory.end(offset).flatten());
+        bytes
+    }
+
+    #[test]
+    fn mangled_files_come_out_of_an_archive_as_they_went_in() {
+        // Users also send archives, whose headers must not be taken for ours.
+        let examples = [archive(&[&b"inner"[..], &b"files"[..]]), b"some text".to_vec()];
+        mangled::each(&examples, |input| {
+            // Inflating takes longer than other parsers do. The size picks some cases.
+            if !input.len().is_multiple_of(32) {
+                return;
+            }
+            let files = [input, input, &input[input.len() / 2..]];
+            let mut read = ::zip::ZipArchive::new(Cursor::new(archive(&files))).unwrap();
+            assert_eq!(read.len(), files.len());
+            for (index, file) in files.into_iter().enumerate() {
+                let mut content = Vec::new();
+                read.by_index(index).unwrap().read_to_end(&mut content).unwrap();
+                assert!(content == file, "file {index} differs");
+            }
+        });
+    }
+
+    #[test]
+    fn a_streamed_file_may_have_several_blocks() {
+        let file = vec![7; 2 * BLOCK + 1];
+        let mut read = ::zip::ZipArchive::new(Cursor::new(archive(&[&[], &file]))).unwrap();
+        let mut content = Vec::new();
+        read.by_index(1).unwrap().read_to_end(&mut content).unwrap();
+        assert!(content == file);
+    }
+
+    #[test]
+    fn the_cost_of_an_archive_grows_in_a_line_beyond_65_535_files() {
+        let files = |bytes: usize| vec![&b"sixteen letters."[..]; bytes / 16];
+        let mut last = Vec::new();
+        growth::assert_linear("files", 66_000 * 16, files, |files| last = archive(files));
+        assert_eq!(::zip::ZipArchive::new(Cursor::new(last)).unwrap().len(), 66_000);
+    }
+}
