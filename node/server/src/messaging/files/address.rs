@@ -129,16 +129,16 @@ mod tests {
     #[test]
     fn addresses_of_both_releases_are_read_and_the_longest_fits_a_message() {
         let long = |letter: &str| letter.repeat(ID_BYTES);
-        let user = UserId::new(&long("u")).unwrap();
+        let user = UserId::new(long("u")).unwrap();
         let grant = Grant::Download(DownloadGrant {
             file: Uuid::max(),
-            app: AppId::new(&long("a")).unwrap(),
-            conversation: ConversationId::private(user.clone(), UserId::new(&long("v")).unwrap()),
+            app: AppId::new(long("a")).unwrap(),
+            conversation: ConversationId::private(user.clone(), UserId::new(long("v")).unwrap()),
             user,
             seq: u64::MAX,
             until_ms: u64::MAX,
         });
-        let holder = AddressHolder::Login { device: DeviceId::new(&long("d")).unwrap(), revoked_ms: u64::MAX };
+        let holder = AddressHolder::Login { device: DeviceId::new(long("d")).unwrap(), revoked_ms: u64::MAX };
         let old = OpenedAddress::decode(&codec::encode(Kind::Peer, &grant).unwrap()).unwrap();
         assert!(old.grant == grant && old.holder.is_none());
         let plain = codec::encode(Kind::Peer, &(&grant, &holder)).unwrap();
