@@ -18,4 +18,4 @@ pub(crate) use keep::KeepRule;
 pub(crate) use nightly::{NightlyBackup, NightlyError, NightlyOptions, back_up};
 pub(crate) use restore::{BackupRestoreError, Gaps, RestoreOptions, RestoredCluster, restore};
 pub(crate) use settings::{OUTSIDE, RestoredSettings, move_config};
-pub(crate) use whole::BackupParts;
+pub(crate) use whole::{BackupParts, newest_of_each_cluster};

@@ -8,14 +8,15 @@
 //! ```
 //!
 //! Only the newest backup of a cluster has the user keys, so that a key that was destroyed does not come back from an
-//! older one.
+//! older one. After a change of the backup key, the backups of the old one keep a copy that it opens.
 
+use std::collections::BTreeSet;
 use std::ffi::OsStr;
 use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
 
-use storage::backup::{Backup, BackupError, MESSAGES};
+use storage::backup::{Backup, BackupError, BackupManifest, MESSAGES};
 use time::{Date, Month, OffsetDateTime, Time};
 
 const FILES: &str = "files";
@@ -23,6 +24,8 @@ const SETTINGS: &str = "settings";
 const PEOPLE: &str = "people.keys";
 /// The messages that no node had any more when the backup was made.
 const MISSING: &str = "missing";
+/// The end of the names of unfinished directories.
+pub(super) const UNFINISHED: &str = "partial";
 
 /// A directory with all parts.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -30,6 +33,8 @@ pub(super) struct WholeBackup {
     /// The name says it.
     pub(super) made: OffsetDateTime,
     pub(super) dir: PathBuf,
+    /// The same for all backups that one backup key opens.
+    pub(super) key_check: String,
 }
 
 impl WholeBackup {
@@ -39,17 +44,18 @@ impl WholeBackup {
         for entry in fs::read_dir(dir)? {
             let entry = entry?;
             let Some(made) = entry.file_name().to_str().and_then(time_in) else { continue };
-            let backup = Self { made, dir: entry.path() };
-            let manifest = Backup::describe(&backup.dir.join(MESSAGES));
-            all.extend(manifest.is_ok_and(|manifest| manifest.cluster == cluster).then_some(backup));
+            let Ok(manifest) = Backup::describe(&entry.path().join(MESSAGES)) else { continue };
+            if manifest.cluster == cluster {
+                all.push(Self { made, dir: entry.path(), key_check: manifest.key_check });
+            }
         }
         all.sort_by_key(|backup| std::cmp::Reverse(backup.made));
         Ok(all)
     }
 
     /// The directory for a new backup.
-    pub(super) fn new(dir: &Path, made: OffsetDateTime) -> Self {
-        Self { made, dir: dir.join(name(made)) }
+    pub(super) fn new_dir(dir: &Path, made: OffsetDateTime) -> PathBuf {
+        dir.join(name(made))
     }
 
     /// True for names of such directories.
@@ -114,12 +120,31 @@ impl BackupParts {
         let Some(whole) = whole else { return Ok(Self::bare(&messages)) };
         let part = |name: &str| Some(whole.join(name)).filter(|part| part.exists());
         let (files, settings) = (part(FILES), part(SETTINGS));
-        let cluster = Backup::describe(&messages)?.cluster;
-        // The newest keys are right for all backups. A copy of the directory may still have older ones.
+        let BackupManifest { cluster, key_check, .. } = Backup::describe(&messages)?;
+        // The newest keys that the backup's key opens are right for it. A copy of the directory may still have older ones.
         let beside = whole.canonicalize().ok().and_then(|whole| WholeBackup::all(whole.parent()?, &cluster).ok());
-        let newest = beside.into_iter().flatten().map(|backup| backup.people()).find(|people| people.exists());
+        let of_same_key = beside.into_iter().flatten().filter(|backup| backup.key_check == key_check);
+        let newest = of_same_key.map(|backup| backup.people()).find(|people| people.exists());
         Ok(Self { people: newest.or_else(|| part(PEOPLE)), messages, files, settings })
     }
+}
+
+/// The newest backup of each cluster in a directory of backups, newest first. Each path is that of the messages.
+pub(crate) fn newest_of_each_cluster(dir: &Path) -> io::Result<Vec<(PathBuf, BackupManifest)>> {
+    let mut found = Vec::new();
+    for entry in fs::read_dir(dir)? {
+        let path = entry?.path();
+        if path.extension().is_some_and(|end| end == UNFINISHED) {
+            continue;
+        }
+        let describe = |messages: PathBuf| Backup::describe(&messages).ok().map(|manifest| (messages, manifest));
+        found.extend(describe(path.join(MESSAGES)).or_else(|| describe(path)));
+    }
+    // The ids of backups begin with their time.
+    found.sort_by_key(|(_, manifest)| std::cmp::Reverse(manifest.backup));
+    let mut clusters = BTreeSet::new();
+    found.retain(|(_, manifest)| clusters.insert(manifest.cluster.clone()));
+    Ok(found)
 }
 
 /// `2026-12-24T020000Z`: in the order of time, and possible on every file system.
@@ -171,26 +196,66 @@ mod tests {
         }
     }
 
+    fn add(dir: &Path, cluster: &str, key: &BackupKey) {
+        let about = About {
+            backup: Uuid::now_v7(),
+            cluster: cluster.into(),
+            campanile: String::new(),
+            created: String::new(),
+            node: 1,
+            shards: 0,
+        };
+        let mut writer = BackupWriter::begin(dir, key, &ClusterKey::generate(), about).unwrap();
+        let applied =
+            AppliedPosition { position: Some(LogPosition { term: 1, node: 1, index: 1 }), ..Default::default() };
+        let cut = ShardCut { shard: ShardId::META, applied, digest: EMPTY, records: 0 };
+        writer.shard(&cut).unwrap().finish().unwrap();
+        writer.finish().unwrap();
+    }
+
+    fn add_whole(dir: &Path, cluster: &str, key: &BackupKey) {
+        fs::create_dir(dir).unwrap();
+        add(&dir.join(MESSAGES), cluster, key);
+        fs::write(dir.join(PEOPLE), "").unwrap();
+    }
+
+    #[test]
+    fn a_backup_gets_the_newest_keys_that_its_backup_key_opens() {
+        let temp = tempfile::tempdir().unwrap();
+        let dir = temp.path().canonicalize().unwrap();
+        let old_key = BackupKey::generate();
+        add_whole(&dir.join("2026-01-01T000000Z"), "a", &old_key);
+        add_whole(&dir.join("2026-01-02T000000Z"), "a", &old_key);
+        add_whole(&dir.join("2026-01-03T000000Z"), "a", &BackupKey::generate());
+        let people = |path: &Path| BackupParts::find(path).unwrap().people.unwrap();
+        assert_eq!(people(&dir.join("2026-01-01T000000Z")), dir.join("2026-01-02T000000Z/people.keys"));
+        assert_eq!(people(&dir), dir.join("2026-01-03T000000Z/people.keys"));
+    }
+
+    #[test]
+    fn each_cluster_in_a_directory_is_found_with_its_newest_backup() {
+        let temp = tempfile::tempdir().unwrap();
+        let dir = temp.path();
+        let key = BackupKey::generate();
+        add_whole(&dir.join("2026-01-01T000000Z"), "a", &key);
+        add_whole(&dir.join("2026-01-02T000000Z"), "a", &key);
+        add_whole(&dir.join("2026-01-03T000000Z.partial"), "unfinished", &key);
+        fs::write(dir.join("lock"), "").unwrap();
+        let newest = |dir: &Path| -> Vec<PathBuf> {
+            newest_of_each_cluster(dir).unwrap().into_iter().map(|(messages, _)| messages).collect()
+        };
+        assert_eq!(newest(dir), [dir.join("2026-01-02T000000Z/messages")]);
+        add(&dir.join("bare"), "b", &key);
+        assert_eq!(newest(dir), [dir.join("bare"), dir.join("2026-01-02T000000Z/messages")]);
+        assert_eq!(newest(&dir.join("2026-01-01T000000Z")).len(), 1, "a named backup leaves no choice");
+    }
+
     #[test]
     fn the_newest_keys_of_its_cluster_belong_to_every_backup() {
         let temp = tempfile::tempdir().unwrap();
         let key = BackupKey::generate();
-        let add = |dir: &Path, cluster: &str| {
-            let (campanile, created) = (String::new(), String::new());
-            let about =
-                About { backup: Uuid::now_v7(), cluster: cluster.into(), campanile, created, node: 1, shards: 0 };
-            let mut writer = BackupWriter::begin(dir, &key, &ClusterKey::generate(), about).unwrap();
-            let applied =
-                AppliedPosition { position: Some(LogPosition { term: 1, node: 1, index: 1 }), ..Default::default() };
-            let cut = ShardCut { shard: ShardId::META, applied, digest: EMPTY, records: 0 };
-            writer.shard(&cut).unwrap().finish().unwrap();
-            writer.finish().unwrap();
-        };
         for (name, cluster) in [("2026-01-01T000000Z", "a"), ("2026-01-02T000000Z", "a"), ("2026-01-03T000000Z", "b")] {
-            let dir = temp.path().join(name);
-            fs::create_dir(&dir).unwrap();
-            add(&dir.join(MESSAGES), cluster);
-            fs::write(dir.join(PEOPLE), "").unwrap();
+            add_whole(&temp.path().join(name), cluster, &key);
         }
         let found = BackupParts::find(&temp.path().join("2026-01-01T000000Z")).unwrap();
         assert_eq!(found.people.unwrap(), temp.path().canonicalize().unwrap().join("2026-01-02T000000Z/people.keys"));
@@ -198,7 +263,7 @@ mod tests {
         let newest = BackupParts::find(temp.path()).unwrap();
         assert_eq!(newest.messages, temp.path().join("2026-01-03T000000Z/messages"));
         let bare = temp.path().join("bare");
-        add(&bare, "a");
+        add(&bare, "a", &key);
         assert_eq!(BackupParts::find(&bare).unwrap(), BackupParts::bare(&bare));
     }
 }

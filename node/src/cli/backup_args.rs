@@ -204,7 +204,7 @@ pub(crate) struct BackupVerifyArgs {
 
 #[derive(Debug, Args)]
 pub(crate) struct RestoreArgs {
-    /// A backup, or a directory of backups: the newest is restored
+    /// A backup, or a directory with the backups of one cluster: the newest is restored
     pub(crate) backup: PathBuf,
     /// The backup key
     #[arg(long, value_name = "FILE")]

@@ -45,7 +45,7 @@ fn new_key(file: &Path) -> Result<(), CommandFailure> {
     BackupKey::generate().save(file).map_err(|error| CommandFailure::unwritable(file, &error))?;
     print(format_args!(
         "the backup key is in {}\nstore it in two places, apart from the backups: without it a backup cannot be read\n\
-         next: campanile backup create --config FILE --key {} --to DIR",
+         next: campanile backup run --config FILE --key {} --to DIR",
         file.display(),
         shell_quoted(file.display())
     ));

@@ -5,12 +5,15 @@ use chat::state::outside::{OutsideKind, OutsideLink};
 use super::backup_args::RestoreArgs;
 use super::backup_lacks::message_count;
 use crate::backup::{OUTSIDE, RestoredCluster, RestoredSettings};
+use node::config::SavedSettings;
 use node::init::ClusterLayout;
 use node::quoting::shell_quoted;
 
 /// Each entry is one thing to do, the most urgent first.
 pub(super) fn left_to_do(restored: &RestoredCluster, args: &RestoreArgs, without_files: u64) -> Vec<String> {
     let layout = &restored.created.layout;
+    // Only root and the node can read the files of the package's node.
+    let needs_sudo = args.to.is_none();
     let mut left = Vec::new();
     if !args.old_is_gone {
         left.push(
@@ -22,20 +25,27 @@ pub(super) fn left_to_do(restored: &RestoredCluster, args: &RestoreArgs, without
     }
     left.extend(clients(restored));
     match &restored.settings {
-        Some(settings) => left.extend(settings_left(settings, restored)),
+        Some(settings) => left.extend(settings_left(settings, restored, needs_sudo)),
         None => left.push(
             "this backup has no settings: copy yours from the old campanile.toml, with the key files that it names"
                 .to_owned(),
         ),
     }
     if !restored.disabled_links.is_empty() {
-        let commands: Vec<_> = restored.disabled_links.iter().map(|link| switch_on_command(link, layout)).collect();
+        let sudo = if needs_sudo { "sudo " } else { "" };
+        let command = |link| format!("{sudo}{}", switch_on_command(link, layout));
+        let commands: Vec<_> = restored.disabled_links.iter().map(command).collect();
         left.push(format!(
             "webhooks, filter hooks and notifications are off, because the old cluster may still run. To switch them on:\n{}",
             commands.join("\n")
         ));
     }
     left.push("back this cluster up, too: campanile backup run --help".to_owned());
+    left.push(
+        "then delete the old cluster's backups, within [retention] keep_copies: no command removes them, and they keep the \
+         keys of users who are erased from now on"
+            .to_owned(),
+    );
     left
 }
 
@@ -68,11 +78,19 @@ fn clients(restored: &RestoredCluster) -> Vec<String> {
     }
 }
 
-fn settings_left(settings: &RestoredSettings, restored: &RestoredCluster) -> Vec<String> {
+fn settings_left(settings: &RestoredSettings, restored: &RestoredCluster, needs_sudo: bool) -> Vec<String> {
     let layout = &restored.created.layout;
     let mut left = Vec::new();
-    if !settings.refused.is_empty() {
-        left.push(format!("the old settings do not fit, and the defaults are used: {}", settings.refused.join("; ")));
+    if settings.had_unlock {
+        left.push(
+            "set [keys] unlock in campanile.toml again: its secret is in no backup, and until then the disk alone reveals the \
+             user keys"
+                .to_owned(),
+        );
+    }
+    let old_config = layout.config(1).with_file_name(SavedSettings::OLD_CONFIG);
+    for (what, reason) in &settings.left_out {
+        left.push(format!("set {what} in campanile.toml again, as in {}. Left out: {reason}", old_config.display()));
     }
     if let Some(old) = settings.old_address {
         left.push(format!(
@@ -86,7 +104,14 @@ fn settings_left(settings: &RestoredSettings, restored: &RestoredCluster) -> Vec
         let append = |node| {
             let config = layout.config(node);
             let outside = config.with_file_name(OUTSIDE);
-            format!("cat {} >> {}", shell_quoted(outside.display()), shell_quoted(config.display()))
+            let from = shell_quoted(outside.display());
+            let to = shell_quoted(config.display());
+            // A redirection is made by the operator's own shell, without sudo.
+            if needs_sudo {
+                format!("sudo cat {from} | sudo tee -a {to} >/dev/null")
+            } else {
+                format!("cat {from} >> {to}")
+            }
         };
         let commands: Vec<_> = (1..=restored.created.addresses.len() as u64).map(append).collect();
         left.push(format!(
@@ -156,6 +181,7 @@ mod tests {
         for expected in [
             "1. stop the old cluster for good",
             "the files of 3 messages are missing",
+            "delete the old cluster's backups",
             "let wss://chat.example.org lead to the new machine",
             "\n       campanile hooks on --config chat2/node-1/campanile.toml shop orders",
             "\n       cat chat2/node-1/settings/outside.toml >> chat2/node-1/campanile.toml",
@@ -163,12 +189,27 @@ mod tests {
             assert!(left.contains(expected), "{expected} is not in\n{left}");
         }
         let gone = RestoredSettings { is_quiet: false, ..settings };
-        assert_eq!(left_to_do(&restored(Some(gone), Vec::new()), &args(" --old-is-gone"), 0).len(), 3);
+        assert_eq!(left_to_do(&restored(Some(gone), Vec::new()), &args(" --old-is-gone"), 0).len(), 4);
     }
 
     #[test]
     fn an_older_backup_leaves_the_settings_to_the_operator() {
         let left = numbered(&left_to_do(&restored(None, Vec::new()), &args(""), 0));
         assert!(left.contains("copy yours from the old campanile.toml") && left.contains("127.0.0.1:7411"), "{left}");
+    }
+
+    #[test]
+    fn the_list_has_what_the_settings_lost_and_commands_for_the_package() {
+        let left_out = vec![("[bucket]".to_owned(), "it needs a key".to_owned())];
+        let settings = RestoredSettings { is_quiet: true, had_unlock: true, left_out, ..RestoredSettings::default() };
+        let packaged = RestoreArgs { to: None, ..args("") };
+        let left = numbered(&left_to_do(&restored(Some(settings), Vec::new()), &packaged, 0));
+        for expected in [
+            "set [keys] unlock",
+            "set [bucket] in campanile.toml again, as in chat2/node-1/settings/campanile.toml.old. Left out: it needs a key",
+            "sudo cat chat2/node-1/settings/outside.toml | sudo tee -a chat2/node-1/campanile.toml",
+        ] {
+            assert!(left.contains(expected), "{expected} is not in\n{left}");
+        }
     }
 }

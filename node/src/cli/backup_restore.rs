@@ -24,6 +24,9 @@ use node::quoting::shell_quoted;
 pub(super) async fn run(args: RestoreArgs) -> Result<(), CommandFailure> {
     let key = load_key(&args.key)?;
     let parts = BackupParts::find(&args.backup).map_err(|error| backup_failure(&error))?;
+    let named = args.backup.clone();
+    let backup_key = key.clone();
+    run_blocking(move || refuse_several_clusters(&named, &backup_key)).await?;
     let dir = parts.messages.clone();
     let backup_key = key.clone();
     // Nothing is written yet, so a signal may end the process at once.
@@ -51,6 +54,26 @@ pub(super) async fn run(args: RestoreArgs) -> Result<(), CommandFailure> {
         _ => {}
     }
     restoring.map(drop)
+}
+
+/// The newest backup of a directory may be of the wrong cluster: the timer of a new machine backs up its empty one.
+fn refuse_several_clusters(dir: &Path, key: &BackupKey) -> Result<(), CommandFailure> {
+    let newest = backup::newest_of_each_cluster(dir).map_err(|error| CommandFailure::unreadable(dir, &error))?;
+    if newest.len() < 2 {
+        return Ok(());
+    }
+    let describe = |(messages, manifest): &(PathBuf, BackupManifest)| {
+        let content = match Backup::open(messages, key).and_then(|backup| backup.verify()) {
+            Ok(verified) if verified.damages.is_empty() => backup_lacks::message_count(verified.messages),
+            Ok(_) => "damaged".to_owned(),
+            Err(error) => error.to_string(),
+        };
+        let named = messages.parent().filter(|whole| *whole != dir).unwrap_or(messages);
+        format!("{}: cluster {}, made {}, {content}", named.display(), manifest.cluster, manifest.created)
+    };
+    let message = format!("{} has backups of {} clusters; these are the newest of each", dir.display(), newest.len());
+    let failure = CommandFailure::new(Code::Argument, Exit::Usage, message);
+    Err(newest.iter().map(describe).fold(failure, CommandFailure::detail).next("name the backup to restore"))
 }
 
 /// Handles signals from now on, so that an interruption leaves no files.

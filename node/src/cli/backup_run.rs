@@ -2,6 +2,7 @@
 
 use std::error::Error;
 use std::io::{self, IsTerminal};
+use std::path::Path;
 
 use serde_json::json;
 
@@ -53,6 +54,9 @@ pub(super) async fn run(args: RunArgs) -> Result<(), CommandFailure> {
     report(&made, &args);
     if let Some(missing) = backup_lacks::failure_of_new(&made.verified.gaps) {
         return Err(missing);
+    }
+    if let Some(error) = &made.removal_error {
+        return Err(removal_failure(error, &made.dir));
     }
     if made.files.incomplete {
         let message = "the backup was made, but not all nodes were reached, so it may lack files";
@@ -108,6 +112,13 @@ fn report(made: &NightlyBackup, args: &RunArgs) {
     }
 }
 
+fn removal_failure(error: &NightlyError, made: &Path) -> CommandFailure {
+    let message = format!("the backup {} was made, but older ones could not be removed", made.display());
+    CommandFailure::new(Code::Backup, Exit::Failed, message)
+        .because(error)
+        .next("make them removable: they may have the keys of erased users. The next backup tries again")
+}
+
 fn failure(error: &NightlyError, args: &RunArgs) -> CommandFailure {
     let message = error.to_string();
     let to = shell_quoted(args.to.display());
@@ -136,10 +147,22 @@ fn failure(error: &NightlyError, args: &RunArgs) -> CommandFailure {
     }
 }
 
-fn is_disk_full(error: &dyn Error) -> bool {
-    let mut causes = std::iter::successors(Some(error), |error| error.source());
+fn is_disk_full(error: &(dyn Error + 'static)) -> bool {
+    let mut causes = std::iter::successors(Some(error), |&error| error.source());
     causes.any(|cause| {
         let kind = cause.downcast_ref::<io::Error>().map(io::Error::kind);
         matches!(kind, Some(io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded))
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_removal_that_failed_does_not_deny_the_backup() {
+        let error = NightlyError::Disk { path: "old".into(), source: io::ErrorKind::PermissionDenied.into() };
+        let text = removal_failure(&error, Path::new("new")).to_string();
+        assert!(text.contains("the backup new was made") && text.contains("cannot write old"), "{text}");
+    }
 }

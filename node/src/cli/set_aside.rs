@@ -15,8 +15,8 @@ use super::{Code, CommandFailure, Exit, load_config};
 pub(super) struct EarlierNode {
     config: PathBuf,
     aside: PathBuf,
-    /// Its keys and data.
-    pub(super) dir: PathBuf,
+    /// `None` if the configuration cannot be read.
+    data_dir: Option<PathBuf>,
 }
 
 #[derive(Deserialize)]
@@ -35,11 +35,10 @@ impl EarlierNode {
                 .detail("nothing was changed")
                 .next("--replace puts it aside: its data stays on the disk, but nobody reaches it any more"));
         }
-        let data = load_config(config).map(|config| config.node.data_dir).unwrap_or_default();
-        let dir = data.parent().unwrap_or(&data).to_owned();
+        let data_dir = load_config(config).ok().map(|config| config.node.data_dir);
         let aside = free_name(config, "earlier");
         std::fs::rename(config, &aside).map_err(|error| CommandFailure::unwritable(&aside, &error))?;
-        Ok(Some(Self { config: config.to_owned(), aside, dir }))
+        Ok(Some(Self { config: config.to_owned(), aside, data_dir }))
     }
 
     /// The machine did not join: it keeps its node.
@@ -49,11 +48,13 @@ impl EarlierNode {
         }
     }
 
+    /// Advises no deletion: people may have used the node, and the directories around its data may hold anything.
     pub(super) fn report(&self) -> String {
+        let data = self.data_dir.as_ref().map(|dir| format!(", and its data in {}", dir.display()));
         format!(
-            "this machine's earlier node is not used any more: {} and {} can be deleted",
+            "this machine's earlier node is not used any more: its configuration is kept in {}{}",
             self.aside.display(),
-            self.dir.display()
+            data.unwrap_or_default()
         )
     }
 }
@@ -121,5 +122,22 @@ mod tests {
         assert!(!config.exists() && dir.path().join("campanile.toml.earlier-2").exists());
         earlier.bring_back();
         assert!(config.exists() && !dir.path().join("campanile.toml.earlier-2").exists());
+    }
+
+    #[tokio::test]
+    async fn the_report_names_only_what_is_the_nodes_own() {
+        let dir = tempfile::tempdir().unwrap();
+        let config = dir.path().join("campanile.toml");
+        let report = async |text: &str| {
+            std::fs::write(&config, text).unwrap();
+            EarlierNode::set_aside(&config, true).await.unwrap().unwrap().report()
+        };
+        let known = report("[node]\ndata_dir = \"/mnt/chat\"\n").await;
+        assert!(
+            known.ends_with(&format!("kept in {}.earlier, and its data in /mnt/chat", config.display())),
+            "{known}"
+        );
+        let unknown = report("[").await;
+        assert!(unknown.ends_with("campanile.toml.earlier-2"), "{unknown}");
     }
 }

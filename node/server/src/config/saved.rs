@@ -31,7 +31,7 @@ const OWN: [&str; 11] = [
 /// Sections that reach people and systems outside the cluster.
 const OUTSIDE: [&str; 3] = ["bucket", "notify", "security.syslog"];
 /// Keys that name files, besides those in [`OWN`].
-const FILES: [&str; 15] = [
+const FILES: [&str; 17] = [
     "client.certificate",
     "client.private_key",
     "bucket.access_key_file",
@@ -47,6 +47,8 @@ const FILES: [&str; 15] = [
     "security.deadlines",
     "security.playbooks",
     "security.syslog.ca",
+    "security.syslog.certificate",
+    "security.syslog.private_key",
 ];
 /// Keys in [`OWN`] that name files and directories.
 const OWN_FILES: [&str; 9] = [
@@ -62,8 +64,18 @@ const OWN_FILES: [&str; 9] = [
 ];
 /// Larger files are not saved: databases of addresses, which anybody can get anew.
 const FILE_BYTES_MAX: u64 = 1 << 20;
-/// Every machine has its own authorities here, which are the default.
-const SYSTEM_CERTIFICATES: &str = "/etc/ssl";
+/// Keys that name certificate authorities.
+const AUTHORITIES: [&str; 2] = ["notify.ca", "security.syslog.ca"];
+/// The places of the system's own authorities. Every machine has them, and keeps them up to date.
+const SYSTEM_BUNDLES: [&str; 5] = [
+    "/etc/ssl/certs/ca-certificates.crt",
+    "/etc/ssl/certs/ca-bundle.crt",
+    "/etc/ssl/ca-bundle.pem",
+    "/etc/ssl/cert.pem",
+    "/etc/pki/tls/certs/ca-bundle.crt",
+];
+/// A node does not start with a certificate and a key that do not belong together.
+const CLIENT_PAIR: [&str; 2] = ["client.certificate", "client.private_key"];
 /// The directory of the saved files, beside the configuration that names them.
 const DIR: &str = "settings";
 
@@ -75,6 +87,9 @@ pub struct SavedSettings {
     files: Vec<SavedFile>,
     /// Keys whose files could not be saved, with the paths.
     missing: Vec<(String, PathBuf)>,
+    /// The node needed `[keys] unlock`. That secret is in no backup.
+    #[serde(default)]
+    had_unlock: bool,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -95,9 +110,14 @@ pub struct CarriedSettings {
     pub files: Vec<(PathBuf, String)>,
     /// Keys that are not set, because their files were not saved.
     pub missing: Vec<(String, PathBuf)>,
+    /// Settings that the node could not use, each with the reason.
+    pub left_out: Vec<(String, String)>,
 }
 
 impl SavedSettings {
+    /// Beside the new configuration: the old one as the operator wrote it.
+    pub const OLD_CONFIG: &str = "settings/campanile.toml.old";
+
     /// Reads a configuration and the files that it names. Values from the environment are not in it.
     pub fn read(path: &Path) -> Result<Self, ConfigError> {
         let unreadable = |source| ConfigError::Read { path: path.to_owned(), source };
@@ -110,10 +130,12 @@ impl SavedSettings {
         };
         // If clients get the certificate of the cluster, the new cluster has its own one for them.
         let is_shared = named("client.certificate") == named("peer.certificate");
-        let mut saved = Self { config: text, files: Vec::new(), missing: Vec::new() };
+        // The environment counts here: it names the secret in containers.
+        let had_unlock = NodeConfig::read(&text, path).is_ok_and(|config| config.keys.unlock.is_some());
+        let mut saved = Self { config: text, files: Vec::new(), missing: Vec::new(), had_unlock };
         for key in FILES {
             let Some(file) = named(key) else { continue };
-            let is_own = key.starts_with("client.") && is_shared || file.starts_with(SYSTEM_CERTIFICATES);
+            let is_own = CLIENT_PAIR.contains(&key) && is_shared || names_system_bundle(&document, key);
             if !is_own && saved.add(key, &file).is_err() {
                 saved.files.retain(|saved| saved.key != key);
                 saved.missing.push((key.to_owned(), file));
@@ -145,6 +167,11 @@ impl SavedSettings {
         value(&document, "client.listen")?.as_str()?.parse().ok()
     }
 
+    /// True if the node needed a secret besides its disk to read the user keys.
+    pub fn had_unlock(&self) -> bool {
+        self.had_unlock
+    }
+
     pub fn to_bytes(&self) -> Zeroizing<Vec<u8>> {
         Zeroizing::new(serde_json::to_vec(self).expect("settings are text"))
     }
@@ -154,7 +181,7 @@ impl SavedSettings {
     }
 
     /// Completes `new`, the configuration of a new node at `path`. Sections that reach others only take effect with
-    /// `reaches_others`. Fails if the node could not use the result.
+    /// `reaches_others`. Sections that the node could not use are left out.
     pub fn carry_over(&self, new: &str, path: &Path, reaches_others: bool) -> Result<CarriedSettings, ConfigError> {
         let fresh = NodeConfig::read(new, path)?;
         let unusable =
@@ -167,31 +194,89 @@ impl SavedSettings {
             remove(&mut old, "client.tls");
             remove(&mut old, "client.local_pages");
         }
-        for key in FILES {
-            match self.files.iter().find(|file| file.key == key).and_then(|file| file.path.iter().next()) {
-                Some(name) => replace(&mut old, key, Path::new(DIR).join(name).display().to_string()),
-                None => drop(remove(&mut old, key)),
+        let mut left_out = Vec::from_iter(self.name_saved_files(&mut old));
+        let mut taken = Table::new();
+        for (name, section) in sections(old) {
+            let mut tried = taken.clone();
+            insert(&mut tried, &name, section);
+            let (config, outside) = compose(new, tried.clone(), reaches_others).map_err(unusable)?;
+            // The operator may append the rest later.
+            match NodeConfig::read(&(config + "\n" + outside.as_deref().unwrap_or_default()), path) {
+                Ok(_) => taken = tried,
+                Err(ConfigError::Invalid { problems, .. }) => {
+                    let reasons: Vec<_> = problems.into_iter().map(|problem| problem.message).collect();
+                    left_out.push((format!("[{name}]"), reasons.join("; ")));
+                }
+                Err(error) => return Err(error),
             }
         }
-        let mut outside = Table::new();
-        for key in OUTSIDE.iter().filter(|_| !reaches_others) {
-            if let Some(section) = remove(&mut old, key) {
-                insert(&mut outside, key, section);
-            }
-        }
-        let config = merge(new, old).map_err(unusable)?;
-        let outside = Some(outside).filter(|outside| !outside.is_empty()).map(|outside| outside.to_string());
-        // The operator may append the rest later.
-        NodeConfig::read(&(config.clone() + "\n" + outside.as_deref().unwrap_or_default()), path)?;
+        let (config, outside) = compose(new, taken, reaches_others).map_err(unusable)?;
         let files = self.files.iter().map(|file| (Path::new(DIR).join(&file.path), file.text.clone()));
-        let with_comments = (Path::new(DIR).join("campanile.toml.old"), self.config.clone());
+        let with_comments = (PathBuf::from(Self::OLD_CONFIG), self.config.clone());
         Ok(CarriedSettings {
             config,
             outside,
             files: files.chain([with_comments]).collect(),
             missing: self.missing.clone(),
+            left_out,
         })
     }
+
+    /// Lets keys name the saved copies of their files, and removes keys without one. Returns what else it removed, and why.
+    fn name_saved_files(&self, old: &mut Table) -> Option<(String, String)> {
+        let name_of =
+            |key: &str| self.files.iter().find(|file| file.key == key).and_then(|file| file.path.iter().next());
+        for key in FILES {
+            match name_of(key) {
+                Some(name) => replace(old, key, Path::new(DIR).join(name).display().to_string()),
+                None if names_system_bundle(old, key) => {}
+                None => drop(remove(old, key)),
+            }
+        }
+        if CLIENT_PAIR.iter().filter(|key| name_of(key).is_some()).count() != 1 {
+            return None;
+        }
+        for key in CLIENT_PAIR {
+            remove(old, key);
+        }
+        let reason = "only one of the two files is in the backup, so clients get the new cluster's certificate";
+        Some((CLIENT_PAIR.join(" and "), reason.to_owned()))
+    }
+}
+
+fn names_system_bundle(document: &Table, key: &str) -> bool {
+    let path = value(document, key).and_then(Value::as_str);
+    AUTHORITIES.contains(&key) && path.is_some_and(|path| SYSTEM_BUNDLES.contains(&path))
+}
+
+/// Splits a configuration into sections with their names. One such as `[notify.mail]` is its own, after `[notify]`.
+fn sections(config: Table) -> Vec<(String, Value)> {
+    let is_section =
+        |value: &Value| value.is_table() || value.as_array().is_some_and(|list| list.iter().any(Value::is_table));
+    let mut sections = Vec::new();
+    for (name, value) in config {
+        let Value::Table(table) = value else {
+            sections.push((name, value));
+            continue;
+        };
+        let (inner, keys): (Table, Table) = table.into_iter().partition(|(_, value)| is_section(value));
+        if !keys.is_empty() {
+            sections.push((name.clone(), keys.into()));
+        }
+        sections.extend(inner.into_iter().map(|(key, section)| (format!("{name}.{key}"), section)));
+    }
+    sections
+}
+
+/// Returns the complete configuration, and the sections that reach others unless they are in it.
+fn compose(new: &str, mut old: Table, reaches_others: bool) -> Result<(String, Option<String>), toml::de::Error> {
+    let mut outside = Table::new();
+    for key in OUTSIDE.iter().filter(|_| !reaches_others) {
+        if let Some(section) = remove(&mut old, key) {
+            insert(&mut outside, key, section);
+        }
+    }
+    Ok((merge(new, old)?, (!outside.is_empty()).then(|| outside.to_string())))
 }
 
 /// Makes a configuration independent of its place. Relative paths in it start at `base`.
@@ -341,6 +426,78 @@ mail = ["oncall@example.org"]
         assert_eq!(config.notify.mail.as_ref().unwrap().password_file, Some(settings.join("smtp.secret")));
         let moved = with_absolute_paths(&whole.config, path.parent().unwrap()).unwrap();
         assert_eq!(NodeConfig::read(&moved, Path::new("/etc/campanile/campanile.toml")).unwrap(), config);
+    }
+
+    /// Saves a configuration, which may name the file `there`, and carries it over to a new node.
+    fn carried_over(old: &str) -> (SavedSettings, CarriedSettings, NodeConfig) {
+        let dir = tempfile::tempdir().unwrap();
+        let old_path = dir.path().join("campanile.toml");
+        fs::write(&old_path, old).unwrap();
+        fs::write(dir.path().join("there"), "text").unwrap();
+        let saved = SavedSettings::from_bytes(&SavedSettings::read(&old_path).unwrap().to_bytes()).unwrap();
+        let path = Path::new("/new/campanile.toml");
+        let carried = saved.carry_over("[client]\ncertificate = \"new.pem\"\nprivate_key = \"new.key\"\n", path, true);
+        let carried = carried.unwrap();
+        let config = NodeConfig::read(&carried.config, path).unwrap();
+        (saved, carried, config)
+    }
+
+    #[test]
+    fn only_the_systems_authorities_are_left_to_the_new_machine() {
+        let (_, carried, config) = carried_over(
+            r#"
+[client]
+certificate = "/etc/ssl/no-such-chat.pem"
+private_key = "there"
+[notify]
+ca = "/etc/pki/tls/certs/ca-bundle.crt"
+[security.syslog]
+address = "logs.example.org:6514"
+ca = "/etc/ssl/certs/ca-certificates.crt"
+"#,
+        );
+        assert_eq!(config.notify.ca, Path::new("/etc/pki/tls/certs/ca-bundle.crt"));
+        assert_eq!(config.security.syslog.unwrap().ca, Path::new("/etc/ssl/certs/ca-certificates.crt"));
+        assert_eq!(carried.missing, [("client.certificate".to_owned(), PathBuf::from("/etc/ssl/no-such-chat.pem"))]);
+        assert_eq!(config.client.certificate, Path::new("/new/new.pem"));
+        assert_eq!(config.client.private_key, Path::new("/new/new.key"), "half of a pair is not used");
+        let left_out: Vec<_> = carried.left_out.iter().map(|(what, _)| what.as_str()).collect();
+        assert_eq!(left_out, ["client.certificate and client.private_key"]);
+    }
+
+    #[test]
+    fn a_secret_that_was_not_saved_costs_only_its_section() {
+        let (saved, carried, config) = carried_over(
+            r#"
+[rates]
+logins_per_ip = 7
+[notify]
+operator = "Example"
+webhook_key = "there"
+[notify.mail]
+server = "smtp.example.org:465"
+from = "Chat <chat@example.org>"
+user = "chat"
+password_file = "gone"
+[[notify.apps]]
+id = "main"
+webhooks = ["https://backend.example.org/campanile"]
+"#,
+        );
+        assert!(config.rates.logins_per_ip == 7 && config.notify.operator == "Example");
+        assert!(config.notify.mail.is_none() && config.notify.apps.len() == 1);
+        let reason = "notify.mail.user: `user` and `password_file` belong together";
+        assert_eq!(carried.left_out, [("[notify.mail]".to_owned(), reason.to_owned())]);
+        let files: Vec<_> = carried.files.iter().map(|(path, _)| path.to_str().unwrap()).collect();
+        assert_eq!(files, ["settings/there", SavedSettings::OLD_CONFIG]);
+        assert!(!saved.had_unlock());
+    }
+
+    #[test]
+    fn the_secret_that_unlocks_the_keys_is_remembered_but_not_saved() {
+        let (saved, carried, config) = carried_over("[keys]\nunlock = \"there\"\n");
+        assert!(saved.had_unlock() && config.keys.unlock.is_none());
+        assert_eq!(carried.files.len(), 1, "only the old text");
     }
 
     #[test]

@@ -155,15 +155,14 @@ export function upgrade(status, redraw) {
 
 export function backUp() {
   const about = t(
-    "A backup is made where a node's keys are, from a terminal. It is sealed, and disturbs nobody. People's keys are copied apart from it:",
+    "A backup is made where a node's keys are, from a terminal. It is sealed, and has messages, files, user keys and settings. Run this every night:",
   );
   return fold(
     t("Back up"),
     make("p", null, about),
-    command("campanile backup create --config campanile.toml --key backup.key --to backups/today"),
-    command("campanile keys copy --config campanile.toml --to people.keys"),
+    command("campanile backup run --config campanile.toml --key backup.key --to backups"),
     make("p", null, t("This restores it for a moment beside the running cluster, and compares every message:")),
-    command("campanile backup drill backups --key backup.key --people people.keys"),
+    command("campanile backup drill backups --key backup.key"),
   );
 }
 
@@ -174,9 +173,7 @@ export function restore() {
   return fold(
     t("Restore"),
     make("p", null, about),
-    command(
-      "campanile backup restore backups/today --key backup.key --people people.keys --to restored --nodes 3 --dry-run",
-    ),
+    command("campanile backup restore backups --key backup.key --to restored --nodes 3 --dry-run"),
   );
 }
 
