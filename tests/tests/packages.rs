@@ -191,6 +191,8 @@ async fn two_people_chat_on_what_a_package_installs_while_it_is_upgraded() -> Re
     let mut tail = machine.command(&follow).stdout(File::create(&heard)?).stderr(File::create(&said)?).spawn()?;
     until("bob follows", async || Ok(fs::read_to_string(&said)?.contains("following"))).await?;
 
+    machine.shell("campanile backup key new /etc/campanile/backup.key; touch /etc/campanile/copied.secret")?;
+
     // She writes all the time while the node is exchanged.
     let before = machine.shell(PROCESS)?;
     let upgraded = AtomicBool::new(false);
@@ -210,6 +212,8 @@ async fn two_people_chat_on_what_a_package_installs_while_it_is_upgraded() -> Re
         done.map(|_| sent)
     })?;
     ensure!(machine.shell(PROCESS)? != before, "the old program still runs");
+    let owners = machine.shell("cd /etc/campanile; stat --format %U backup.key copied.secret")?;
+    ensure!(owners == "root\ncampanile\n", "the node gets what root copied, but not the backup key: {owners}");
     until("bob has heard everything", async || Ok(texts(&heard)?.len() >= sent.len())).await?;
     assert_eq!(texts(&heard)?, sent);
     tail.kill()?;
@@ -231,7 +235,14 @@ fn leaves_at_purge(machine: &Machine) -> Result<()> {
         "dpkg --remove campanile && test -s /etc/campanile/campanile.toml && test -d /var/lib/campanile/cluster",
     )?;
     machine.shell("! systemctl is-active campanile")?;
-    machine.shell("dpkg --purge campanile && ! test -e /etc/campanile && ! test -e /var/lib/campanile").map(drop)
+    // The backup key stays. Without one, nothing does.
+    let purge = r#"postrm=$(cat /var/lib/dpkg/info/campanile.postrm)
+        dpkg --purge campanile
+        test "$(ls -A /etc/campanile)" = backup.key
+        rm /etc/campanile/backup.key
+        sh -c "$postrm" postrm purge
+        ! test -e /etc/campanile && ! test -e /var/lib/campanile"#;
+    machine.shell(purge).map(drop)
 }
 
 /// As in a container, or where an image of a machine is made.
