@@ -10,12 +10,17 @@ use chat::ids::AppId;
 use chat::limits;
 use chat::privacy::Right;
 use chat::proof::Challenge;
-use chat::wire::Credentials;
+use chat::wire::{Body, Credentials, Target};
+use futures_util::StreamExt;
 use futures_util::future::try_join_all;
+use futures_util::stream::FuturesUnordered;
 use node::admin::{AddApiKey, AdminClient, NewContainment, Release};
 use serde_json::{Value, json};
 use tests::http::{HalfSent, HttpBackend};
 use tests::{TestStage, app, until, user};
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::net::TcpStream;
+use tokio::time::timeout;
 use uuid::Uuid;
 
 const PASSWORD: &str = "correct horse";
@@ -141,6 +146,59 @@ async fn one_apps_backend_takes_no_other_apps_place() -> Result<()> {
         held.extend(try_join_all((0..64).map(|_| greedy.half_send("/v1/users/import", 1_000))).await?);
         own.get("/v1/users").await.context("the other app has its own places")?;
     }
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn requests_that_wait_for_events_keep_no_others_out_and_end_with_their_key() -> Result<()> {
+    let stage = TestStage::start(1, 1).await?;
+    let admin = stage.cluster.admin(1)?;
+    let backend = HttpBackend::of(&stage, 1).await?;
+    let (alice, _events) = stage.connect("alice", &[1]).await?;
+    drop(stage.logged_in("bob", "phone", 1).await?);
+    let wanted = AddApiKey { name: "poller".into(), scopes: Scope::ALL.to_vec(), lifetime_ms: None, reads_all: None };
+    let key = admin.make_api_key(&app(), &wanted).await?.key;
+    let poller = backend.with_key(&key);
+    let wait = async || {
+        loop {
+            let answer = poller.ask("GET", "/v1/events?wait=60", None).await?;
+            // Before they wait, the requests count against the other limits.
+            if answer.status != 429 || answer.body.to_string().contains("wait for events") {
+                return anyhow::Ok(answer);
+            }
+        }
+    };
+    let mut waiting: FuturesUnordered<_> = (0..=limits::API_WAITING_PER_APP).map(|_| wait()).collect();
+    let too_many = waiting.next().await.context("an answer")??;
+    ensure!(too_many.name() == "overloaded", "all others wait: {too_many:?}");
+    backend.get("/v1/app").await?;
+
+    let id = key.split('_').nth(1).context("the key's id")?;
+    let _: Value = admin.delete(&format!("/v1/apps/main/api-keys/{id}")).await?;
+    alice.send(Target::User(user("bob")), Body::Text { text: "not for the old key".to_owned() }).await?;
+    while let Some(answer) = waiting.next().await {
+        let answer = answer?;
+        ensure!(answer.name() == "bad_api_key", "{answer:?}");
+    }
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_slow_phone_connects_and_only_an_apps_own_pages_may_frame_its_users() -> Result<()> {
+    let stage = TestStage::start(1, 1).await?;
+    let admin = stage.cluster.admin(1)?;
+    // The first byte of a TLS handshake, whose rest is late.
+    let mut phone = TcpStream::connect(stage.cluster.config(1)?.client.listen).await?;
+    phone.write_all(&[0x16]).await?;
+    let closed = tokio::spawn(timeout(Duration::from_millis(3_500), async move { phone.read_u8().await }));
+
+    let _: Value = admin.post("/v1/apps", &json!({"app": "shop", "name": "Shop"})).await?;
+    let _: Value = admin.post("/v1/apps/shop/clients", &json!({"client": "https://shop.example"})).await?;
+    let browser = HttpBackend::new(&stage.cluster.client_url(1)?, stage.cluster.ca_pem(), "")?;
+    let notice = async |app: &str| browser.get(&format!("/my-data/app?app={app}&from=https://shop.example")).await;
+    ensure!(notice("shop").await?["may_frame"] == true);
+    ensure!(notice("main").await?["may_frame"].is_null());
+    ensure!(closed.await?.is_err(), "the node did not wait for the rest of the handshake");
     Ok(())
 }
 

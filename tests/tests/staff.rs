@@ -349,5 +349,25 @@ async fn what_staff_does_is_on_record_under_their_names_and_root_makes_them() ->
     let [asked, done, looked] =
         [r#"security.block "asked""#, r#"security.block "done""#, r#"security.read_blocks "done""#];
     assert_eq!(by_ann, [asked, done, looked, r#"node.scrub "asked""#, refused]);
+
+    // The server API serves these requests, and records them, too.
+    drop(stage.logged_in("bob", "phone", 1).await?);
+    ann.done("POST", "/v1/apps/main/users/bob/deactivate", None).await?;
+    let auditor = at(&stage, 1, &hire(&stage, "ben", &[StaffRole::Auditor], HOUR_MS).await?.token)?;
+    ensure!(auditor.ask("GET", "/v1/apps/main/users/bob/profile", None).await?.status == 403);
+    let forged = at(&stage, 1, &format!("cst_ann_{}", "0".repeat(64)))?;
+    for _ in 0..2 {
+        ensure!(forged.ask("GET", "/v1/me", None).await?.status == 401);
+    }
+    let log: Vec<Value> = stage.cluster.admin(1)?.get("/v1/security/log?limit=100&reason=tests").await?;
+    let act = |verb: &str| {
+        let mut acts = log.iter().map(|entry| &entry["event"]["administration"]);
+        acts.find(|act| act["verb"] == verb).with_context(|| format!("no record of {verb}"))
+    };
+    assert_eq!(act("api.user.deactivate")?["by"], "staff ann");
+    let look = act("user.read")?;
+    ensure!(look["by"] == "staff ben" && look["result"]["refused"]["name"] == "forbidden", "{look}");
+    let reasons = log.iter().filter_map(|entry| entry["event"]["login"]["result"]["refused"]["reason"].as_str());
+    assert_eq!(reasons.collect::<Vec<_>>(), ["wrong staff token", "the same wrong staff token again"]);
     Ok(())
 }

@@ -15,6 +15,10 @@ use crate::record::{AlertRecord, EndReason, LoginResult, Method, SecurityEvent, 
 use crate::texts::NotableMessage;
 use crate::usage::RecordedOperation;
 
+/// The recorded reasons for a token that the admin listener refuses: the first time from an address, and after that.
+pub const STAFF_TOKEN_WRONG: &str = "wrong staff token";
+pub const STAFF_TOKEN_REPEATED: &str = "the same wrong staff token again";
+
 /// A problem with a certificate in use.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum CertificateFault {
@@ -132,7 +136,9 @@ static REFUSALS: LazyLock<Vec<(String, Kind, &'static str)>> = LazyLock::new(|| 
     let errors = password.into_iter().chain(token).chain(others);
     // The credentials were right, but the login was refused: the record has the code alone.
     let client = (ErrorCode::ClientNotRegistered.name().to_owned(), Kind::AppNotAuthorised, "not_registered");
-    errors.map(|(error, kind, why)| (error.to_string(), kind, why)).chain([client]).collect()
+    let staff = [(STAFF_TOKEN_WRONG, "unknown_kid"), (STAFF_TOKEN_REPEATED, "expired")];
+    let staff = staff.map(|(text, why)| (text.to_owned(), Kind::TokenProblem, why));
+    errors.map(|(error, kind, why)| (error.to_string(), kind, why)).chain([client]).chain(staff).collect()
 });
 
 /// The installed app that a device reports, in the form that `campanile security block --client` accepts.
@@ -241,4 +247,20 @@ pub fn of_certificate(node: u64, file: &str, trouble: CertificateFault) -> Signa
     };
     let signal = of_node(Kind::CertificateProblem, node, Some(reason), Some(format!("node {node}: {file}")));
     Signal { facts: SignalFacts { amount: days, ..signal.facts }, ..signal }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_wrong_staff_token_counts_as_a_guess_once() {
+        for (reason, expected) in [(STAFF_TOKEN_WRONG, "unknown_kid"), (STAFF_TOKEN_REPEATED, "expired")] {
+            let result = LoginResult::Refused { code: ErrorCode::BadCredentials.number(), reason: reason.to_owned() };
+            let event = SecurityEvent::Login { visit: Visit::empty(), method: Method::Token, result, tag: None };
+            let record = SecurityRecord { time_ms: 1, node: 1, event };
+            let (_, signal) = of_record(&record).unwrap();
+            assert_eq!((signal.kind, signal.facts.reason.as_deref()), (Kind::TokenProblem, Some(expected)));
+        }
+    }
 }

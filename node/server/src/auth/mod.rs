@@ -6,7 +6,7 @@
 //! - [`accounts`]: the accounts and apps of the cluster, behind a trait. [`app_key`]: checks new keys of apps.
 //! - `registration`: creates accounts. `new_password`: changes and resets passwords. `kept`: devices that stay logged
 //!   in.
-//! - `devices`: lists a user's devices.
+//! - `devices`: lists a user's devices. `unknown_keys`: refuses made-up API keys and staff tokens cheaply.
 //!
 //! **Invariant:** a client learns `bad_credentials` whether the user, the password or the token is wrong, in the same
 //! time whether or not the user exists. The reason is for the audit log, and for `campanile dev`.
@@ -25,6 +25,7 @@ pub mod password;
 pub(crate) mod registration;
 pub mod signer;
 pub mod token;
+mod unknown_keys;
 
 use std::sync::Arc;
 
@@ -38,6 +39,7 @@ pub use caller::Caller;
 pub(crate) use caller::Tenant;
 use core::{LoginFacts, LoginVerdict};
 pub(crate) use explanation::{LoginExplanation, explain};
+pub(crate) use unknown_keys::UnknownKeys;
 pub use new_password::generate_password;
 pub use password::{PasswordError, Passwords};
 use token::VerifiedToken;

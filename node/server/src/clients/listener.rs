@@ -15,7 +15,7 @@ use std::time::Duration;
 use actix_codec::Framed;
 use actix_http::{Extensions, HttpService, Protocol, Request, h1};
 use actix_service::{Service, ServiceFactoryExt, apply_fn_factory, fn_service, map_config};
-use actix_tls::accept::rustls_0_23::{Acceptor, TlsStream};
+use actix_tls::accept::rustls_0_23::TlsStream;
 use actix_web::dev::{AppConfig, Server};
 use actix_web::error::InternalError;
 use actix_web::http::StatusCode;
@@ -38,7 +38,7 @@ use crate::clients::session::WorkerContext;
 use crate::clients::transfers;
 use crate::config::NodeConfig;
 use crate::messaging::rates::RateLimits;
-use crate::net::connection::AcceptedStream;
+use crate::net::connection::{AcceptedStream, tls_acceptor};
 use crate::net::http::{AddressLimits, limit_requests, read_dot_names};
 use crate::refusal_log;
 use crate::tls;
@@ -146,7 +146,7 @@ pub(crate) fn serve_clients(
         server.bind("clients", listen, move || {
             accepted()
                 .and_then(fn_service(AcceptedStream::require_tls).map_err(drop))
-                .and_then(Acceptor::new(tls.clone()).map_err(drop))
+                .and_then(tls_acceptor(tls.clone()).map_err(drop))
                 .map(|io: TlsStream<AcceptedStream>| {
                     let client_address = io.get_ref().0.client_address;
                     (io, Protocol::Http1, Some(client_address))

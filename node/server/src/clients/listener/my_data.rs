@@ -1,8 +1,10 @@
 //! `/my-data`: the page where users manage their account and their data. An app may show it in a frame. `?from=` names
-//! the origin of the app's page, which must be registered.
+//! the origin of the app's page, which must be registered. The server does not see whose login follows `#`, so the page
+//! asks whether that origin belongs to the user's app before it logs in.
 
 use actix_web::http::header::CACHE_CONTROL;
 use actix_web::{HttpRequest, HttpResponse, web};
+use chat::app_client::AppClient;
 use chat::ids::{AppId, ShardId};
 use chat::state::query;
 use cluster::ShardView;
@@ -20,6 +22,8 @@ struct Framed {
 #[derive(Deserialize)]
 struct Asked {
     app: AppId,
+    /// The origin of the page that shows the frame.
+    from: Option<String>,
 }
 
 /// What the pages show about an app before anybody has logged in.
@@ -30,6 +34,9 @@ struct AppNotice {
     policy: Option<String>,
     /// How long users can take back the deletion of their account. 0: it is final.
     cooling_off_ms: u64,
+    /// The origin in the request is one of this app's clients.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    may_frame: bool,
 }
 
 pub(super) fn routes(config: &mut web::ServiceConfig) {
@@ -43,15 +50,18 @@ async fn page(origins: web::Data<Origins>, request: HttpRequest, framed: web::Qu
 
 /// An app that does not exist looks like one without a policy, so that nobody learns the names of apps here.
 async fn app_notice(origins: web::Data<Origins>, asked: web::Query<Asked>) -> HttpResponse {
-    let read = |meta: &ShardView| read_notice(meta, &asked.app);
+    let read = |meta: &ShardView| read_notice(meta, &asked);
     match origins.services.cluster.reading(ShardId::META, read).await {
         Some(Ok(notice)) => HttpResponse::Ok().insert_header((CACHE_CONTROL, "no-store")).json(notice),
         _ => HttpResponse::ServiceUnavailable().finish(),
     }
 }
 
-fn read_notice(meta: &ShardView, app: &AppId) -> Result<AppNotice, StorageError> {
-    let settings = query::app(meta, app)?.map(|app| app.settings).unwrap_or_default();
+fn read_notice(meta: &ShardView, Asked { app, from }: &Asked) -> Result<AppNotice, StorageError> {
+    let record = query::app(meta, app)?;
+    let origin = from.as_deref().and_then(|from| from.parse::<AppClient>().ok());
+    let may_frame = record.as_ref().zip(origin).is_some_and(|(record, origin)| record.clients.contains(&origin));
+    let settings = record.map(|record| record.settings).unwrap_or_default();
     let policy = query::policies(meta, app)?.newest().map(|policy| policy.url.clone());
-    Ok(AppNotice { policy, cooling_off_ms: settings.cooling_off_ms })
+    Ok(AppNotice { policy, cooling_off_ms: settings.cooling_off_ms, may_frame })
 }

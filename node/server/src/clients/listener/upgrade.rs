@@ -88,7 +88,7 @@ impl WebSocketEndpoint {
                 || self.page.is_page_of_host(origin, host)
                 || self.services.has_origin(origin)
         };
-        let format = admit(request.headers(), is_proxied, is_known)?;
+        let format = admit(request.headers(), is_proxied, is_known, |host| self.page.is_own_host(host))?;
         let invalid = |error: ws::HandshakeError| {
             ConnectionRefusal::new(
                 StatusCode::BAD_REQUEST,
@@ -166,11 +166,12 @@ struct AdmittedUpgrade {
 
 /// The first offered subprotocol that the server knows.
 fn offered_format(headers: &HeaderMap) -> Option<MessageFormat> {
-    let offered = header(headers, &SEC_WEBSOCKET_PROTOCOL).unwrap_or_default();
+    // The list may be spread over several lines (RFC 6455, section 11.3.4).
+    let lines = headers.get_all(SEC_WEBSOCKET_PROTOCOL).filter_map(|line| line.to_str().ok());
     let known = |one: &str| {
         [MessageFormat::Json, MessageFormat::MessagePack].into_iter().find(|speech| speech.subprotocol() == one.trim())
     };
-    offered.split(',').find_map(known)
+    lines.flat_map(|line| line.split(',')).find_map(known)
 }
 
 /// Checks the subprotocol and the origin. A browser's page must come from this host, from the chat page of another node
@@ -180,6 +181,7 @@ fn admit(
     headers: &HeaderMap,
     is_proxied: bool,
     is_known: impl Fn(&str) -> bool,
+    is_own_host: impl Fn(&str) -> bool,
 ) -> Result<MessageFormat, ConnectionRefusal> {
     let Some(format) = offered_format(headers) else {
         let message = format!("offer the WebSocket subprotocol {SUBPROTOCOL} or {SUBPROTOCOL_PACKED}");
@@ -188,7 +190,8 @@ fn admit(
     let Some(origin) = header(headers, &ORIGIN) else { return Ok(format) };
     let page = origin.split_once("://").map(|(_, host)| host);
     let forwarded = header(headers, &X_FORWARDED_HOST).filter(|_| is_proxied);
-    let own = page.is_some() && (page == header(headers, &HOST) || page == forwarded);
+    let host = header(headers, &HOST).filter(|host| is_own_host(host));
+    let own = page.is_some() && (page == host || page == forwarded);
     if own || is_known(origin) {
         return Ok(format);
     }
@@ -230,26 +233,34 @@ mod tests {
     use actix_http::header::HeaderValue;
 
     use super::*;
+    use crate::config::NodeConfig;
 
     fn headers(pairs: &[(HeaderName, &str)]) -> HeaderMap {
-        pairs.iter().map(|(name, value)| (name.clone(), HeaderValue::from_str(value).unwrap())).collect()
+        let mut headers = HeaderMap::new();
+        pairs.iter().for_each(|(name, value)| headers.append(name.clone(), HeaderValue::from_str(value).unwrap()));
+        headers
     }
 
     #[test]
     fn the_subprotocol_is_required() {
-        let offered =
-            |text| admit(&headers(&[(SEC_WEBSOCKET_PROTOCOL, text)]), false, |_| false).map_err(|refused| refused.code);
+        let offered = |text| {
+            admit(&headers(&[(SEC_WEBSOCKET_PROTOCOL, text)]), false, |_| false, |_| true)
+                .map_err(|refused| refused.code)
+        };
         assert_eq!(offered("campanile.v1.json"), Ok(MessageFormat::Json));
         assert_eq!(offered("mqtt, campanile.v1.json"), Ok(MessageFormat::Json));
         assert_eq!(offered("campanile.v1.msgpack, campanile.v1.json"), Ok(MessageFormat::MessagePack));
         assert_eq!(offered("campanile.v2.json"), Err(ErrorCode::InvalidField));
-        assert!(admit(&HeaderMap::new(), false, |_| true).is_err());
+        assert!(admit(&HeaderMap::new(), false, |_| true, |_| true).is_err());
+        let lines = ["mqtt", SUBPROTOCOL_PACKED, SUBPROTOCOL].map(|line| (SEC_WEBSOCKET_PROTOCOL, line));
+        assert_eq!(offered_format(&headers(&lines)), Some(MessageFormat::MessagePack));
     }
 
     #[test]
     fn a_page_of_another_host_is_refused() {
         let lines = |origin| [(SEC_WEBSOCKET_PROTOCOL, SUBPROTOCOL), (HOST, "chat.example:7411"), (ORIGIN, origin)];
-        let from = |origin| admit(&headers(&lines(origin)), false, |origin| origin == "https://app.example").is_ok();
+        let from =
+            |origin| admit(&headers(&lines(origin)), false, |origin| origin == "https://app.example", |_| true).is_ok();
         assert!(from("https://chat.example:7411") && from("https://app.example"));
         for bad in ["https://evil.example", "https://chat.example:7411.evil.example", "https://chat.example", "null"] {
             assert!(!from(bad), "{bad}");
@@ -257,8 +268,32 @@ mod tests {
         // A proxy that uses another name for this host also sends the name that the page uses.
         let is_accepted = |brought| {
             let [subprotocol, host, origin] = lines("https://www.example");
-            admit(&headers(&[subprotocol, host, origin, (X_FORWARDED_HOST, "www.example")]), brought, |_| false).is_ok()
+            admit(
+                &headers(&[subprotocol, host, origin, (X_FORWARDED_HOST, "www.example")]),
+                brought,
+                |_| false,
+                |_| true,
+            )
+            .is_ok()
         };
         assert!(is_accepted(true) && !is_accepted(false));
+    }
+
+    #[test]
+    fn a_developers_node_refuses_a_page_whose_name_was_turned_to_it() {
+        let is_accepted = |local_pages, host: &str| {
+            let mut config = NodeConfig::default();
+            config.client.local_pages = local_pages;
+            let page = ChatPage::new(&config);
+            let origin = format!("http://{host}");
+            let lines = [(SEC_WEBSOCKET_PROTOCOL, SUBPROTOCOL), (HOST, host), (ORIGIN, origin.as_str())];
+            admit(&headers(&lines), false, |_| false, |host| page.is_own_host(host)).is_ok()
+        };
+        for host in ["localhost:7411", "shop.localhost:7411", "127.0.0.1:7411", "[::1]:7411", "192.168.1.5:7411"] {
+            assert!(is_accepted(true, host), "{host}");
+        }
+        for host in ["evil.example:7411", "localhost.evil.example:7411", "127.0.0.1.evil.example"] {
+            assert!(!is_accepted(true, host) && is_accepted(false, host), "{host}");
+        }
     }
 }

@@ -223,6 +223,14 @@ impl ChatPage {
             && (self.nodes.iter().any(is_node_origin) || self.allow_local_pages && is_local(origin))
     }
 
+    /// Returns true if a page from `host`, the request's `Host`, is this node's own. On a developer's node no public name
+    /// counts: its owner can let it lead to this machine, and the passwords of the example users are public.
+    pub(crate) fn is_own_host(&self, host: &str) -> bool {
+        let name = host_name(host);
+        let is_address = name.trim_matches(['[', ']']).parse::<IpAddr>().is_ok();
+        !self.allow_local_pages || is_address || name == "localhost" || name.ends_with(".localhost")
+    }
+
     /// Returns true if a developer's page comes from the IP address at which its browser reaches this node, as
     /// `campanile dev --host` allows it. `host` is the request's `Host`. A name is not enough: its owner can let it lead
     /// anywhere.

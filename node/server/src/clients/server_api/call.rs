@@ -3,8 +3,8 @@
 
 use std::future::{Ready, ready};
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
-use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use actix_web::body::{BoxBody, MessageBody};
@@ -19,12 +19,13 @@ use chat::command::{Command, ConversationAction, Outcome, UserCommand};
 use chat::errors::ErrorCode;
 use chat::ids::{AppId, ConversationId, KeyId, ShardId, UserId};
 use chat::limits;
-use chat::state::record::{Account, App};
+use chat::state::record::{Account, ApiKey, App};
 use chat::state::{apps, query};
 use cluster::{Cluster, Proposed, ShardView};
 use futures_util::future::try_join_all;
 use governor::clock::{Clock, DefaultClock};
 use governor::{DefaultKeyedRateLimiter, Quota, RateLimiter};
+use parking_lot::Mutex;
 use security::detect::{Kind, Signal, SignalFacts};
 use security::record::{Administration, AdministrationResult, bounded};
 use security::watch::signals;
@@ -34,12 +35,13 @@ use uuid::Uuid;
 
 use super::endpoint::Endpoints;
 use super::events;
+use super::for_staff::StaffName;
 use super::problem::ApiProblem;
 use super::users::missing_user;
 use super::uses::{self, KeyUsages};
 use super::wrong_keys::WrongKeys;
 use crate::apps::secret::ApiSecret;
-use crate::auth::{AccountStatus, Tenant, account_status};
+use crate::auth::{AccountStatus, Tenant, UnknownKeys, account_status};
 use crate::clients::services::Services;
 use crate::clients::waits;
 use crate::clock::unix_ms;
@@ -47,7 +49,7 @@ use crate::messaging::conversation::{ActionDone, ActionFailure, RequestOrder, ne
 use crate::messaging::router::ConversationRequest;
 use crate::net::http::{bearer, replayed, user_in_path};
 use crate::people::privacy::readers::PeopleRead;
-use crate::places::FairLimit;
+use crate::places::{FairLimit, FairSlot};
 
 /// Number of sessions in the [`RequestOrder`]s of a node's backends. A conversation actor remembers a limited number of
 /// sessions, so backends share a few rather than displace those of clients.
@@ -60,7 +62,10 @@ pub(crate) struct Api {
     request_slots: FairLimit<AppId>,
     /// Requests whose bodies are being read.
     body_slots: FairLimit<AppId>,
+    /// Requests that wait for events.
+    waiting_slots: FairLimit<AppId>,
     pub(super) key_usages: KeyUsages,
+    unknown_keys: UnknownKeys,
     wrong_keys: WrongKeys,
     endpoints: Endpoints,
     /// The first of this node's session ids for backends.
@@ -75,6 +80,10 @@ pub(crate) struct ApiCall {
     pub(super) app: Tenant,
     pub(super) app_record: Arc<App>,
     pub(super) key: KeyId,
+    /// The caller's name in the audit log, if it is a member of staff.
+    staff: Option<Arc<str>>,
+    /// The request's slot, which [`admit`] holds.
+    slot: Weak<Mutex<FairSlot<AppId>>>,
     scopes: Arc<[Scope]>,
     deadline: Instant,
     pub(super) from: (IpAddr, u16),
@@ -85,6 +94,15 @@ pub(crate) struct ApiCall {
     people: PeopleRead,
     /// The reason why the key may copy all data of the app.
     pub(super) reads_all: Option<Arc<str>>,
+}
+
+/// An API key that is valid now, with its app.
+struct ValidKey {
+    id: KeyId,
+    key: ApiKey,
+    app: Tenant,
+    app_record: App,
+    reads_all: Option<Arc<str>>,
 }
 
 impl Api {
@@ -101,7 +119,9 @@ impl Api {
             limiter,
             request_slots,
             body_slots,
+            waiting_slots: FairLimit::new(limits::API_WAITING, limits::API_WAITING_PER_APP),
             key_usages,
+            unknown_keys: UnknownKeys::default(),
             wrong_keys: WrongKeys::default(),
             endpoints,
             session_base: new_backend_session(),
@@ -119,6 +139,22 @@ impl Api {
 
     /// Authenticates the caller. The error is the same for every problem with the key.
     pub(super) async fn authenticate(self: &Arc<Self>, request: &HttpRequest) -> Result<ApiCall, ApiProblem> {
+        // The box keeps the futures of all requests small.
+        let valid = Box::pin(self.check_key(request)).await?;
+        self.check_rate(&valid.id)?;
+        self.check_not_frozen(&valid)?;
+        let ValidKey { id, key, app, app_record, reads_all } = valid;
+        Ok(ApiCall { reads_all, ..self.new_call(request, app, app_record, id, key.scopes) })
+    }
+
+    fn check_not_frozen(&self, valid: &ValidKey) -> Result<(), ApiProblem> {
+        if valid.app_record.frozen || self.services.containments.freezes(&valid.app) {
+            return Err(ErrorCode::AppFrozen.into());
+        }
+        Ok(())
+    }
+
+    async fn check_key(&self, request: &HttpRequest) -> Result<ValidKey, ApiProblem> {
         let containments = &self.services.containments;
         if let Some(from) = request.peer_addr().filter(|from| containments.blocks(from.ip(), true)) {
             let blocked = ApiProblem::from(ErrorCode::AddressBlocked);
@@ -131,6 +167,9 @@ impl Api {
         let bad_key = || ApiProblem::from(ErrorCode::BadApiKey);
         let secret = bearer(request.headers()).and_then(ApiSecret::parse).ok_or_else(bad_key)?;
         let cluster = &self.services.cluster;
+        if self.unknown_keys.is_unknown(cluster, |meta| Ok(Tenant::of_key(meta, &secret)?.is_some())).await? {
+            return Err(bad_key());
+        }
         // Another node may have revoked the key a moment ago.
         cluster.access_barrier(ShardId::META).await?;
         let meta = cluster.view(ShardId::META).ok_or(ErrorCode::Internal)?;
@@ -139,26 +178,24 @@ impl Api {
         if self.services.containments.disables(&app, &secret.id) {
             return Err(bad_key());
         }
-        self.check_rate(&secret.id)?;
-        if record.frozen || self.services.containments.freezes(&app) {
-            return Err(ErrorCode::AppFrozen.into());
-        }
         let reads_all = apps::reads_all(&meta, &secret.id).map_err(storage_problem)?.map(Into::into);
-        Ok(ApiCall { reads_all, ..self.new_call(request, app, record, secret.id, key.scopes) })
+        Ok(ValidKey { id: secret.id, key, app, app_record: record, reads_all })
     }
 
     /// Creates the call for a member of staff, whose permission is already checked.
     pub(super) async fn staff_call(
         self: &Arc<Self>,
         app: AppId,
-        staff: KeyId,
+        staff: StaffName<'_>,
         request: &HttpRequest,
     ) -> Result<ApiCall, ApiProblem> {
         let cluster = &self.services.cluster;
         cluster.access_barrier(ShardId::META).await?;
         let meta = cluster.view(ShardId::META).ok_or(ErrorCode::Internal)?;
         let record = query::app(&meta, &app).map_err(storage_problem)?.ok_or(ErrorCode::AppNotFound)?;
-        Ok(self.new_call(request, Tenant::of_staff(app), record, staff, Vec::new()))
+        let account = KeyId::new(staff.account).map_err(|_| ErrorCode::Forbidden)?;
+        let call = self.new_call(request, Tenant::of_staff(app), record, account, Vec::new());
+        Ok(ApiCall { staff: Some(staff.in_audit_log.into()), ..call })
     }
 
     fn new_call(
@@ -176,6 +213,8 @@ impl Api {
             app,
             app_record: Arc::new(record),
             key,
+            staff: None,
+            slot: Weak::new(),
             scopes: scopes.into(),
             deadline: Instant::now() + Duration::from_millis(limits::REQUEST_TIMEOUT_MS),
             from: from.map_or((Ipv4Addr::UNSPECIFIED.into(), 0), |from| (from.ip(), from.port())),
@@ -227,7 +266,7 @@ pub(super) async fn admit(
     };
     let deadline = Instant::now() + Duration::from_millis(timeout_ms);
     let handling = async {
-        let call = api
+        let mut call = api
             .authenticate(request.request())
             .await
             .inspect_err(|problem| api.report_bad_key(request.request(), problem))?;
@@ -244,8 +283,10 @@ pub(super) async fn admit(
             request.extract::<web::Bytes>().await.map_err(|error| body_problem(&error))?
         };
         request.set_payload(replayed(body));
-        let _request_slot =
+        let request_slot =
             api.request_slots.acquire_spare(&call.app).ok_or_else(|| ApiProblem::from(ErrorCode::Overloaded))?;
+        let request_slot = Arc::new(Mutex::new(request_slot));
+        call.slot = Arc::downgrade(&request_slot);
         request.extensions_mut().insert(call.clone());
         let response = next.call(request).await;
         if let Some(response) = response.as_ref().ok().filter(|response| is_read && response.status().is_success())
@@ -334,6 +375,22 @@ impl ApiCall {
 
     pub(super) fn services(&self) -> &Services {
         &self.api.services
+    }
+
+    /// Exchanges the request's slot for one of the requests that wait, so that waiting keeps no other request out.
+    pub(super) fn start_waiting(&self) -> Result<(), ApiProblem> {
+        let too_many = || ApiProblem::new(ErrorCode::Overloaded, "too many requests wait for events on this node");
+        let waiting_slot = self.api.waiting_slots.acquire(&self.app).ok_or_else(too_many)?;
+        if let Some(slot) = self.slot.upgrade() {
+            *slot.lock() = waiting_slot;
+        }
+        Ok(())
+    }
+
+    /// Checks the request's key again. It may have been revoked, or its app frozen, while the request waited.
+    pub(super) async fn check_key_again(&self, request: &HttpRequest) -> Result<(), ApiProblem> {
+        let valid = Box::pin(self.api.check_key(request)).await?;
+        self.api.check_not_frozen(&valid)
     }
 
     /// Names users whose data the response shows, for the audit log: each of them can ask who looked at it.
@@ -497,7 +554,7 @@ impl ApiCall {
     pub(super) async fn write_audit_record(&self, verb: &str, subject: &str) -> Result<(), ApiProblem> {
         let administration = Administration {
             act: Uuid::now_v7(),
-            by: uses::actor_name(&self.key, &self.app),
+            by: self.staff.as_deref().map_or_else(|| uses::actor_name(&self.key, &self.app), str::to_owned),
             ip: self.from.0,
             port: self.from.1,
             user_agent: self.user_agent.clone(),

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use actix_web::{get, web};
+use actix_web::{HttpRequest, get, web};
 use chat::errors::ErrorCode;
 use chat::ids::AppId;
 use chat::limits;
@@ -49,7 +49,11 @@ pub(crate) struct Events {
 /// Returns the next events of the app, and waits for them.
 #[utoipa::path(tag = "events", params(EventsQuery), responses((status = 200, description = "The events. There may be none", body = Events), Refusals), security(("api_key" = ["messages:read"])))]
 #[get("/events")]
-pub(super) async fn events(call: ApiCall, query: Parameters<EventsQuery>) -> Result<web::Json<Events>, ApiProblem> {
+pub(super) async fn events(
+    call: ApiCall,
+    request: HttpRequest,
+    query: Parameters<EventsQuery>,
+) -> Result<web::Json<Events>, ApiProblem> {
     let EventsQuery { after, wait, limit, types } = query.into_inner();
     let types: Vec<String> = types.iter().flat_map(|types| types.split(',')).map(str::to_owned).collect();
     let kinds = KindFilter::parse(&types).map_err(|why| ApiProblem::new(ErrorCode::InvalidField, why))?;
@@ -69,6 +73,7 @@ pub(super) async fn events(call: ApiCall, query: Parameters<EventsQuery>) -> Res
         None => reader.latest_cursor(app).await.map_err(history_problem)?,
     };
     let mut shards = feed.first_shards(&cursor).await;
+    let mut has_waited = false;
     loop {
         feed.catch_up(&shards).await;
         let from = cursor.clone();
@@ -76,11 +81,20 @@ pub(super) async fn events(call: ApiCall, query: Parameters<EventsQuery>) -> Res
         let next = match page.events.is_empty() && !page.has_gap {
             // There may be more behind events that are not wanted, or are deleted.
             true if page.cursor != from && Instant::now() < deadline => Some(shards),
-            true => timeout_at(deadline, feed.next_shards(&page.cursor)).await.ok(),
+            true => {
+                if !has_waited && Instant::now() < deadline {
+                    call.start_waiting()?;
+                    has_waited = true;
+                }
+                timeout_at(deadline, feed.next_shards(&page.cursor)).await.ok()
+            }
             false => None,
         };
         cursor = page.cursor;
         let Some(next) = next else {
+            if has_waited && !page.events.is_empty() {
+                call.check_key_again(&request).await?;
+            }
             match polling_backends.has_read_before(app, &call.key, &from, &cursor) {
                 true => call.count_rows(page.events.len()),
                 false => call.record_rows(page.events.len()),

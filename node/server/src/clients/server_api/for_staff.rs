@@ -4,7 +4,7 @@ use std::sync::{Arc, OnceLock};
 
 use actix_web::{HttpMessage, HttpRequest, Scope};
 use chat::errors::ErrorCode;
-use chat::ids::{AppId, KeyId};
+use chat::ids::AppId;
 use chat::staff::StaffRole::{self, AppAdmin, Auditor, Privacy, Security};
 
 use super::call::{Api, ApiCall};
@@ -50,6 +50,13 @@ pub(crate) const STAFF_RESOURCES: &[StaffResource] = &[
     ("DELETE", "/reviews/{review}", OF_APP),
 ];
 
+/// The names of a member of staff.
+#[derive(Clone, Copy)]
+pub(crate) struct StaffName<'a> {
+    pub(crate) account: &'a str,
+    pub(crate) in_audit_log: &'a str,
+}
+
 /// Access to the server API for the admin listener. It opens with the client listener. Clones share their state.
 #[derive(Clone, Default)]
 pub struct StaffApi(Arc<OnceLock<Arc<Api>>>);
@@ -60,15 +67,24 @@ impl StaffApi {
     }
 
     /// Admits a request of staff, whose permission is already checked.
-    pub(crate) async fn admit(&self, app: AppId, staff: &str, request: &HttpRequest) -> Result<(), ApiProblem> {
+    pub(crate) async fn admit(
+        &self,
+        app: AppId,
+        staff: StaffName<'_>,
+        request: &HttpRequest,
+    ) -> Result<(), ApiProblem> {
         let call = self.call(app, staff, request).await?;
         request.extensions_mut().insert(call);
         Ok(())
     }
 
-    pub(super) async fn call(&self, app: AppId, staff: &str, request: &HttpRequest) -> Result<ApiCall, ApiProblem> {
+    pub(super) async fn call(
+        &self,
+        app: AppId,
+        staff: StaffName<'_>,
+        request: &HttpRequest,
+    ) -> Result<ApiCall, ApiProblem> {
         let api = self.0.get().ok_or(ErrorCode::Unavailable)?;
-        let staff = KeyId::new(staff).map_err(|_| ErrorCode::Forbidden)?;
         api.staff_call(app, staff, request).await
     }
 }

@@ -49,11 +49,12 @@ pub(crate) use call::{Api, app_of};
 pub(crate) use endpoint::Endpoints;
 pub(crate) use files::authenticate_upload;
 pub(crate) use for_staff::StaffApi;
-pub(crate) use for_staff::{STAFF_RESOURCES, serve_staff};
+pub(crate) use for_staff::{STAFF_RESOURCES, StaffName, serve_staff};
 use problem::ApiProblem;
 pub(crate) use problem::status_of;
 pub use user_lists::{ListedAccount, ListedUser};
 pub(crate) use uses::record_key_usage;
+pub(crate) use wrong_keys::WrongKeys;
 
 use crate::messaging::conversation::ActionDone;
 use crate::people::privacy::{archive, erasure};
@@ -96,7 +97,7 @@ macro_rules! endpoints {
     ($($endpoint:path),* $(,)?) => {
         #[derive(OpenApi)]
         #[openapi(
-            info(title = "Campanile server API", description = "For the backends of apps. docs/build/backend-api.md begins with how to get a key.", license(name = "Apache-2.0", identifier = "Apache-2.0")),
+            info(title = "Campanile server API", description = "For the backends of apps. docs/build/backend-api.md begins with how to get a key. Every `maxLength` counts bytes of UTF-8, so fewer characters fit if they are not ASCII.", license(name = "Apache-2.0", identifier = "Apache-2.0")),
             servers((url = "/v1")),
             paths($($endpoint),*),
             modifiers(&ApiKeys),
@@ -258,21 +259,10 @@ mod tests {
     /// Counts the attributes in the sources, so that an endpoint that is missing in `endpoints!` is noticed.
     #[test]
     fn every_endpoint_that_is_written_is_described_and_served() {
-        let sources = [
-            include_str!("users.rs"),
-            include_str!("passwords.rs"),
-            include_str!("devices.rs"),
-            include_str!("profiles.rs"),
-            include_str!("messages.rs"),
-            include_str!("memberships.rs"),
-            include_str!("moderation.rs"),
-            include_str!("events.rs"),
-            include_str!("reviews.rs"),
-            include_str!("files.rs"),
-            include_str!("groups.rs"),
-            include_str!("settings.rs"),
-            include_str!("privacy.rs"),
-        ];
+        let dir = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("src/clients/server_api");
+        let files = std::fs::read_dir(dir).unwrap().map(|entry| entry.unwrap().path());
+        let files = files.filter(|path| path.is_file() && !path.ends_with("mod.rs"));
+        let sources: Vec<String> = files.map(|path| std::fs::read_to_string(path).unwrap()).collect();
         let count = |pattern: &str| sources.iter().map(|source| source.matches(pattern).count()).sum::<usize>();
         let document = serde_json::to_value(document()).unwrap();
         let paths = document["paths"].as_object().unwrap();
@@ -295,6 +285,19 @@ mod tests {
         assert_eq!(password.1.scope, Some(Scope::UsersWrite));
         let used: BTreeSet<Scope> = endpoints.named().filter_map(|(_, endpoint)| endpoint.scope).collect();
         assert_eq!(used, BTreeSet::from(Scope::ALL));
+    }
+
+    /// JSON Schema counts characters, and the server counts bytes.
+    #[test]
+    fn the_description_refuses_no_password_that_the_server_accepts() {
+        let document = serde_json::to_value(document()).unwrap();
+        let fewest_characters = limits::PASSWORD_BYTES_MIN.div_ceil('😀'.len_utf8());
+        for name in ["NewPassword", "ImportedUser"] {
+            let password = &document["components"]["schemas"][name]["properties"]["password"];
+            assert_eq!(password["minLength"], fewest_characters, "{name}");
+            assert_eq!(password["maxLength"], limits::PASSWORD_BYTES_MAX, "{name}");
+            assert!(password["description"].as_str().unwrap().contains("bytes"), "{name}");
+        }
     }
 
     #[test]

@@ -22,8 +22,8 @@ use crate::clock::unix_ms;
 #[derive(Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct NewPassword {
-    /// Without a password, the user logs in with the app's tokens only.
-    #[schema(min_length = 8, max_length = 256)]
+    /// 8 to 256 bytes of UTF-8. Without a password, the user logs in with the app's tokens only.
+    #[schema(min_length = 2, max_length = 256)]
     password: Option<String>,
 }
 

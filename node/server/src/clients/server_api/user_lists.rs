@@ -15,7 +15,7 @@ use serde::{Deserialize, Serialize};
 use storage::{StorageError, TextKind};
 
 use super::call::{ApiCall, storage_problem};
-use super::for_staff::StaffApi;
+use super::for_staff::{StaffApi, StaffName};
 use super::passwords::seal_password;
 use super::problem::ApiProblem;
 use super::users::{self, Imported, ImportedUser};
@@ -65,7 +65,7 @@ impl StaffApi {
     pub(crate) async fn compare_users(
         &self,
         app: AppId,
-        staff: &str,
+        staff: StaffName<'_>,
         request: &HttpRequest,
         list: Vec<ListedUser>,
     ) -> Result<Vec<ListedAccount>, ApiProblem> {
@@ -85,7 +85,7 @@ impl StaffApi {
     pub(crate) async fn import_users(
         &self,
         app: AppId,
-        staff: &str,
+        staff: StaffName<'_>,
         request: &HttpRequest,
         mut list: Vec<ListedUser>,
     ) -> Result<Imported, ApiProblem> {

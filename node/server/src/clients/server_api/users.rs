@@ -42,8 +42,8 @@ pub(crate) struct ImportedUser {
     // Read as text, so that an id that is not valid concerns this user alone.
     #[schema(value_type = UserName)]
     pub(super) user: String,
-    /// Without a password, the user logs in with the app's tokens only.
-    #[schema(min_length = 8, max_length = 256)]
+    /// 8 to 256 bytes of UTF-8. Without a password, the user logs in with the app's tokens only.
+    #[schema(min_length = 2, max_length = 256)]
     pub(super) password: Option<String>,
     /// The hash of the password from another service, instead of the password: argon2 or scrypt in PHC form, or bcrypt.
     #[schema(max_length = 256, example = "$2b$12$ZVTj4PSADtQ1dW4HUzjxG.4Elxe7EngifEdcEI0ObqKzdAptOpK2K")]

@@ -1,4 +1,4 @@
-//! Tells guesses of API keys from a program that goes on with an old key. Detection must not block the address of a
+//! Tells guesses of API keys and staff tokens from a program that goes on with an old key. Detection must not block the address of a
 //! backend whose key was replaced.
 
 use std::collections::HashSet;
@@ -11,11 +11,11 @@ const MAX_KEYS: usize = 1_024;
 
 /// Digests of wrong keys, each with the address that sent it.
 #[derive(Default)]
-pub(super) struct WrongKeys(Mutex<HashSet<blake3::Hash>>);
+pub(crate) struct WrongKeys(Mutex<HashSet<blake3::Hash>>);
 
 impl WrongKeys {
     /// Returns true if this may be a guess: the address has not sent the same key before, or it sent none.
-    pub(super) fn is_guess(&self, from: IpAddr, key: Option<&str>) -> bool {
+    pub(crate) fn is_guess(&self, from: IpAddr, key: Option<&str>) -> bool {
         let Some(key) = key else { return true };
         let digest = blake3::hash(format!("{} {key}", from.to_canonical()).as_bytes());
         let mut known = self.0.lock();

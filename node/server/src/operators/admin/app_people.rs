@@ -26,7 +26,7 @@ async fn admit(
     let (Some(api), Some(caller), Some(app)) = (api, caller, app) else {
         return Ok(request.into_response(unauthorized()));
     };
-    if let Err(problem) = api.admit(app, caller.name(), request.request()).await {
+    if let Err(problem) = api.admit(app, caller.staff_name(), request.request()).await {
         return Ok(request.into_response(problem.error_response()));
     }
     // The server API gets the app from the API key, so its paths do not contain it.

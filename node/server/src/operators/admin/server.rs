@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use actix_http::{Extensions, HttpService, Protocol, Request};
 use actix_service::{Service, ServiceFactoryExt, apply_fn_factory, fn_service, map_config};
-use actix_tls::accept::rustls_0_23::{Acceptor, TlsStream};
+use actix_tls::accept::rustls_0_23::TlsStream;
 use actix_web::dev::{AppConfig, Server};
 use actix_web::error::InternalError;
 use actix_web::http::StatusCode;
@@ -26,11 +26,11 @@ use uuid::Uuid;
 
 use crate::backends::push::PushNotifier;
 use crate::backends::webhooks::WebhookService;
-use crate::clients::server_api::{self, StaffApi};
+use crate::clients::server_api::{self, StaffApi, WrongKeys};
 use crate::config::ProxyProtocol;
 use crate::messaging::files::{CopiedParts, FileFailure};
 use crate::messaging::filters::MessageFilters;
-use crate::net::connection::AcceptedStream;
+use crate::net::connection::{AcceptedStream, tls_acceptor};
 use crate::net::http::{AddressLimits, CHALLENGE, get_or_head, limit_requests, read_dot_names};
 use crate::operators::backup_times::BackupDone;
 use crate::operators::node_looks::NodeReports;
@@ -78,6 +78,7 @@ pub(super) struct AdminShared {
     pub(super) metrics_token_hash: blake3::Hash,
     pub(super) opened_records: OpenedRecords,
     pub(super) sessions: ConsoleSessions,
+    pub(super) wrong_tokens: WrongKeys,
 }
 
 impl AdminShared {
@@ -89,6 +90,7 @@ impl AdminShared {
             metrics_token_hash: blake3::hash(metrics_token(token).as_bytes()),
             opened_records: OpenedRecords::default(),
             sessions: ConsoleSessions::default(),
+            wrong_tokens: WrongKeys::default(),
         }
     }
 }
@@ -162,7 +164,7 @@ pub fn serve(
         fn_service(move |stream: TcpStream| AcceptedStream::new(stream, no_proxies.clone(), address_limits.clone()))
             .map_err(drop)
             .and_then(fn_service(AcceptedStream::require_tls).map_err(drop))
-            .and_then(Acceptor::new(tls.clone()).map_err(drop))
+            .and_then(tls_acceptor(tls.clone()).map_err(drop))
             .map(|io: TlsStream<AcceptedStream>| {
                 let client_address = io.get_ref().0.client_address;
                 (io, Protocol::Http1, Some(client_address))

@@ -54,7 +54,7 @@ async fn compare(
     list: web::Json<UserList>,
     request: HttpRequest,
 ) -> HttpResponse {
-    match api.compare_users(app.into_inner(), caller.name(), &request, list.into_inner().users).await {
+    match api.compare_users(app.into_inner(), caller.staff_name(), &request, list.into_inner().users).await {
         Ok(accounts) => HttpResponse::Ok().json(accounts),
         Err(problem) => problem.error_response(),
     }
@@ -67,7 +67,7 @@ async fn import(
     list: web::Json<UserList>,
     request: HttpRequest,
 ) -> HttpResponse {
-    match api.import_users(app.into_inner(), caller.name(), &request, list.into_inner().users).await {
+    match api.import_users(app.into_inner(), caller.staff_name(), &request, list.into_inner().users).await {
         Ok(imported) => HttpResponse::Ok().json(imported),
         Err(problem) => problem.error_response(),
     }

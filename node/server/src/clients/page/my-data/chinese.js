@@ -5,6 +5,7 @@ export const chinese = {
   "To the chat": "进入聊天",
   "Log in to see and change what is kept about you.": "登录后即可查看和更改有关您的数据。",
   "Show my data": "查看我的数据",
+  "This site may not show accounts of this app.": "此网站无权显示该应用的账号。",
   "One moment…": "请稍候…",
   "Is it you?": "是您本人吗？",
   "Enter your password once more. So nobody can do this on a phone that you left lying about.":

@@ -27,11 +27,25 @@ function askForLogin(problem = "") {
   (user.value ? password : user).focus();
 }
 
+/** The server lets the pages of every app frame this one. Each may show only its own users. @param {string} app */
+async function frameRefusal(app) {
+  const from = new URLSearchParams(location.search).get("from") ?? "";
+  try {
+    const answer = await fetch(`/my-data/app?${new URLSearchParams({ app, from })}`);
+    if (!answer.ok) return t("There is no connection.");
+    return (await answer.json()).may_frame ? "" : t("This site may not show accounts of this app.");
+  } catch {
+    return t("There is no connection.");
+  }
+}
+
 /** Shares the connection of the chat if that is open in another tab. @param {Login} login */
-function open(login) {
+async function open(login) {
   const { user, app, password, token } = login;
   at("enter").hidden = true;
   at("state").textContent = t("One moment…");
+  const problem = window.top === window ? "" : await frameRefusal(app);
+  if (problem) return askForLogin(problem);
   const client = createClient({
     url: `${location.protocol === "http:" ? "ws" : "wss"}://${location.host}/v1/connect`,
     user,

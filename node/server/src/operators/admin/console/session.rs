@@ -17,8 +17,8 @@ use zeroize::Zeroizing;
 
 use crate::operator_error::OperatorRefusal;
 use crate::operators::admin::acts::record_read;
-use crate::operators::admin::server::{AdminShared, refusal_response, unauthorized};
-use crate::operators::admin::staff::{StaffService, identify_caller};
+use crate::operators::admin::server::{AdminShared, refusal_response};
+use crate::operators::admin::staff::{StaffService, identify_caller, refuse_token};
 
 /// Browsers send the cookie only to this node, over TLS, and hide it from scripts.
 const COOKIE_NAME: &str = "__Host-campanile";
@@ -128,7 +128,7 @@ pub(super) async fn begin(
     let staff = request.app_data::<web::Data<StaffService>>();
     let caller = match identify_caller(token, &shared, staff.map(|staff| staff.get_ref())).await {
         Ok(Some(caller)) => caller,
-        Ok(None) => return unauthorized(),
+        Ok(None) => return refuse_token(&request, &shared, token).await,
         Err(refused) => return refusal_response(&refused),
     };
     let name = caller.name().to_owned();

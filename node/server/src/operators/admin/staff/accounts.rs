@@ -20,6 +20,7 @@ use zeroize::Zeroizing;
 use super::AdminCaller;
 use super::routes::{ROOT, RouteInfo, RouteList, Routes};
 use super::secret::StaffToken;
+use crate::auth::UnknownKeys;
 use crate::clock::unix_ms;
 use crate::metadata;
 use crate::operator_error::OperatorRefusal;
@@ -82,6 +83,7 @@ pub struct StaffService {
     cluster: Cluster,
     /// The times when this node last reported the use of an account.
     last_reported: Arc<Mutex<HashMap<KeyId, u64>>>,
+    unknown_keys: UnknownKeys,
 }
 
 /// An account. `recently_seen` is true if its last use need not be recorded again.
@@ -92,19 +94,21 @@ pub(in crate::operators::admin) struct StaffLookup {
 
 impl StaffService {
     pub fn new(cluster: Cluster) -> Self {
-        Self { cluster, last_reported: Arc::default() }
+        Self { cluster, last_reported: Arc::default(), unknown_keys: UnknownKeys::default() }
     }
 
     /// The metadata shard, read linearizably: an account that was revoked on another node a moment ago is revoked here.
     async fn metadata(&self) -> Result<ShardView, OperatorRefusal> {
-        self.cluster.access_barrier(ShardId::META).await.map_err(|error| {
-            let why = "without a majority of nodes, accounts of staff cannot be checked; the root account still works";
-            OperatorRefusal::new(ErrorCode::Unavailable, format!("{error}: {why}"))
-        })?;
+        self.cluster.access_barrier(ShardId::META).await.map_err(no_majority)?;
         self.cluster.view(ShardId::META).ok_or_else(|| OperatorRefusal::internal("this node does not have the shard"))
     }
 
-    pub(super) async fn look_up(&self, name: &KeyId) -> Result<StaffLookup, OperatorRefusal> {
+    pub(super) async fn look_up(&self, token: &StaffToken) -> Result<StaffLookup, OperatorRefusal> {
+        let name = &token.name;
+        let is_known = |meta: &ShardView| Ok(staff::get(meta, name)?.is_some_and(|found| token.matches(&found.hash)));
+        if self.unknown_keys.is_unknown(&self.cluster, is_known).await.map_err(|code| no_majority(code.name()))? {
+            return Ok(StaffLookup { account: None, recently_seen: true });
+        }
         let meta = self.metadata().await?;
         let suspended = Contained::StaffSuspended { name: name.clone() };
         let suspended = containment::get(&meta, &suspended)?;
@@ -161,6 +165,11 @@ impl StaffService {
         let applied = metadata::submit(&self.cluster, staff_command(command), explain).await?;
         Ok(ContainmentChanged { changed: !applied.duplicate })
     }
+}
+
+fn no_majority(error: impl std::fmt::Display) -> OperatorRefusal {
+    let why = "without a majority of nodes, accounts of staff cannot be checked; the root account still works";
+    OperatorRefusal::new(ErrorCode::Unavailable, format!("{error}: {why}"))
 }
 
 fn refusal_message(code: ErrorCode, name: &KeyId) -> String {

@@ -1,0 +1,38 @@
+//! Records refused tokens as refused logins. So the same limit for their records applies, and detection counts them.
+
+use actix_web::http::header::USER_AGENT;
+use actix_web::{HttpRequest, HttpResponse};
+use chat::errors::ErrorCode;
+use chat::limits;
+use security::record::bounded;
+use security::watch::signals::{STAFF_TOKEN_REPEATED, STAFF_TOKEN_WRONG};
+use security::{LoginOutcome, Method, Visitor};
+
+use crate::operators::admin::server::{AdminShared, unauthorized};
+
+/// Records that the token was refused, and returns the response.
+pub(in crate::operators::admin) async fn refuse_token(
+    request: &HttpRequest,
+    shared: &AdminShared,
+    token: &str,
+) -> HttpResponse {
+    let Some(from) = request.peer_addr() else { return unauthorized() };
+    let agent = request.headers().get(USER_AGENT).and_then(|value| value.to_str().ok()).unwrap_or_default();
+    let visitor = Visitor {
+        ip: from.ip(),
+        port: from.port(),
+        user_agent: bounded(agent, limits::USER_AGENT_BYTES),
+        tls: None,
+        page: None,
+        device: None,
+        new_device: None,
+        tag: None,
+    };
+    // A script that goes on with an expired token must not get the address of its office blocked.
+    let is_guess = shared.wrong_tokens.is_guess(from.ip(), Some(token));
+    let reason = if is_guess { STAFF_TOKEN_WRONG } else { STAFF_TOKEN_REPEATED };
+    let outcome = LoginOutcome::Refused { claimed: None, code: ErrorCode::BadCredentials, reason: reason.to_owned() };
+    // The request is refused without a record, too.
+    let _ = shared.security.login(&visitor, Method::Token, outcome).await;
+    unauthorized()
+}
