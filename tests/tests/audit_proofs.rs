@@ -327,11 +327,16 @@ async fn a_collector_gets_every_record_over_tls() -> Result<()> {
     let address = listener.local_addr()?;
     // The cluster's authority signs for 127.0.0.1; the collector uses node 1's certificate.
     let more = format!("\n[security.syslog]\naddress = \"{address}\"\nca = \"ca.pem\"\n");
+    let more = more + "certificate = \"node.pem\"\nprivate_key = \"node.key\"\n";
     let stage = TestStage::configured(1, 2, &more).await?;
     let settings = stage.cluster.config(1)?;
     let chain: Vec<_> = CertificateDer::pem_file_iter(&settings.client.certificate)?.collect::<Result<_, _>>()?;
     let key = PrivateKeyDer::from_pem_file(&settings.client.private_key)?;
-    let tls = rustls::ServerConfig::builder().with_no_client_auth().with_single_cert(chain, key)?;
+    // It accepts only clients with a certificate of the same authority.
+    let mut roots = rustls::RootCertStore::empty();
+    roots.add(CertificateDer::from_pem_file(&settings.peer.ca)?)?;
+    let clients = rustls::server::WebPkiClientVerifier::builder(Arc::new(roots)).build()?;
+    let tls = rustls::ServerConfig::builder().with_client_cert_verifier(clients).with_single_cert(chain, key)?;
     let (sender, mut messages) = mpsc::channel(HELD);
     let collector = tokio::spawn(collect(listener, tokio_rustls::TlsAcceptor::from(Arc::new(tls)), sender));
 

@@ -1,6 +1,7 @@
 //! Records as RFC 5424 messages in RFC 5425 frames. Pure.
 
-use serde_json::Value;
+use chat::limits;
+use serde_json::{Value, json};
 use storage::audit::Day;
 
 /// Facility 13, log audit; severities warning and informational (RFC 5424, section 6.2.1).
@@ -10,6 +11,8 @@ const INFORMATIONAL: u8 = 6;
 /// Bytes of a host name and of a message's id (RFC 5424, section 6).
 const HOST_BYTES: usize = 255;
 const ID_BYTES: usize = 32;
+/// Characters of a parameter's value. Even with escapes, the parameters leave room for a shortened event.
+const VALUE_CHARS: usize = 200;
 /// The enterprise number that RFC 5612 keeps for documentation: Campanile has none of its own.
 const ENTERPRISE: &str = "32473";
 
@@ -23,7 +26,7 @@ fn name(text: &str, max_bytes: usize) -> String {
 /// Escapes a parameter's value: the characters that would end it, and control characters as text.
 fn value(text: &str) -> String {
     let mut escaped = String::with_capacity(text.len());
-    for c in text.chars() {
+    for c in text.chars().take(VALUE_CHARS) {
         match c {
             '"' | '\\' | ']' => escaped.extend(['\\', c]),
             c if c.is_control() => escaped.extend(c.escape_unicode().flat_map(|c| match c {
@@ -76,15 +79,26 @@ pub(super) fn frame(host: &str, node: u64, event: &Value) -> String {
         ("origin", text(&metadata["log_provider"])),
     ];
     let data: String = parameters.iter().map(|(name, text)| format!(" {name}=\"{}\"", value(text))).collect();
-    let message =
-        format!("<{priority}>1 {time} {host} campanile {node} {id} [campanile@{ENTERPRISE}{data}] {}", ascii(event));
-    format!("{} {message}", message.len())
+    let header = format!("<{priority}>1 {time} {host} campanile {node} {id} [campanile@{ENTERPRISE}{data}] ");
+    let mut body = ascii(event);
+    if header.len() + body.len() > limits::SYSLOG_MESSAGE_BYTES {
+        body = ascii(&shortened(event));
+    }
+    format!("{} {header}{body}", header.len() + body.len())
+}
+
+/// The numbers of an event that is too long. A collector would cut it in the middle of its JSON, or close the connection
+/// each time that it comes. The header says where the whole record is.
+fn shortened(event: &Value) -> Value {
+    let mut short = json!({ "metadata": { "is_truncated": true, "sequence": event["metadata"]["sequence"].as_u64() } });
+    for (name, value) in event.as_object().into_iter().flatten().filter(|(_, value)| value.is_number()) {
+        short[name] = value.clone();
+    }
+    short
 }
 
 #[cfg(test)]
 mod tests {
-    use serde_json::json;
-
     use super::*;
 
     fn event(tenant: &str, detail: &str) -> Value {
@@ -122,5 +136,17 @@ mod tests {
     fn headers_are_never_empty_or_too_long() {
         assert_eq!(name("", 5), "-");
         assert_eq!(name("a b\u{0}cdef", 5), "a_b_c");
+    }
+
+    #[test]
+    fn an_event_that_is_too_long_is_shortened_and_stays_json() {
+        let long = "\u{9f}".repeat(limits::SYSLOG_MESSAGE_BYTES);
+        let frame = frame(&long, 1, &event(&long, &long));
+        let (len, message) = frame.split_once(' ').unwrap();
+        assert_eq!(len.parse::<usize>().unwrap(), message.len());
+        assert!(message.len() <= limits::SYSLOG_MESSAGE_BYTES, "{len}");
+        let read: Value = serde_json::from_str(&message[message.rfind("] {").unwrap() + 2..]).unwrap();
+        let metadata = json!({ "is_truncated": true, "sequence": 7 });
+        assert_eq!(read, json!({ "time": 1_795_392_000_123u64, "status_id": 2, "metadata": metadata }));
     }
 }

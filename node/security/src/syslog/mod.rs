@@ -6,7 +6,7 @@
 
 mod frame;
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 use std::{fs, io};
@@ -15,8 +15,8 @@ use chat::ids::NodeId;
 use chat::limits;
 use rustls::pki_types::ServerName;
 use rustls::{ClientConfig, RootCertStore};
-use rustls_pki_types::CertificateDer;
-use rustls_pki_types::pem::PemObject;
+use rustls_pki_types::pem::{self, PemObject};
+use rustls_pki_types::{CertificateDer, PrivateKeyDer};
 use serde::Deserialize;
 use storage::audit::{self, AuditRecord, LogDirectory, LogName, Segment};
 use tokio::io::{AsyncReadExt, AsyncWriteExt, ReadHalf, WriteHalf};
@@ -27,6 +27,7 @@ use tokio_rustls::TlsConnector;
 use tokio_rustls::client::TlsStream;
 
 use super::ocsf;
+use super::text_files::read_pem;
 
 /// A sequence for each log: the first record that is not sent, or not signed.
 pub type LogSizes = [u64; LogName::ALL.len()];
@@ -43,6 +44,9 @@ pub struct SyslogSection {
     /// CA certificates that sign the collector's certificate, PEM.
     #[serde(default)]
     pub ca: PathBuf,
+    /// The node's certificate chain and its key, PEM, for a collector that asks for them.
+    pub certificate: Option<PathBuf>,
+    pub private_key: Option<PathBuf>,
 }
 
 /// The node whose logs are sent.
@@ -58,7 +62,11 @@ pub struct Sender {
 #[derive(Debug, thiserror::Error)]
 pub enum SyslogError {
     #[error("cannot read the collector's CA certificates from {}", path.display())]
-    Authority { path: PathBuf, source: rustls_pki_types::pem::Error },
+    Authority { path: PathBuf, source: pem::Error },
+    #[error("cannot read the certificate or key for the collector from {}", path.display())]
+    ClientFile { path: PathBuf, source: pem::Error },
+    #[error("the certificate and the key for the collector cannot be used together")]
+    ClientCertificate(#[source] rustls::Error),
     #[error("invalid CA certificate for the collector")]
     Certificate(#[from] rustls::Error),
     #[error("{address:?} has no valid host name")]
@@ -68,7 +76,7 @@ pub enum SyslogError {
 pub struct Sink {
     address: String,
     host: ServerName<'static>,
-    tls: TlsConnector,
+    section: SyslogSection,
     audit: PathBuf,
     origins: [String; LogName::ALL.len()],
     name: String,
@@ -84,12 +92,7 @@ struct SyslogPosition {
 
 impl Sink {
     pub fn new(sender: Sender, section: &SyslogSection) -> Result<Self, SyslogError> {
-        let authority = |source| SyslogError::Authority { path: section.ca.clone(), source };
-        let mut roots = RootCertStore::empty();
-        for certificate in CertificateDer::pem_file_iter(&section.ca).map_err(authority)? {
-            roots.add(certificate.map_err(authority)?)?;
-        }
-        let tls = ClientConfig::builder().with_root_certificates(roots).with_no_client_auth();
+        tls_config(section)?;
         let address = section.address.clone();
         let host = address.rsplit_once(':').map(|(host, _)| host.trim_matches(['[', ']']).to_owned());
         let host = host.and_then(|host| ServerName::try_from(host).ok());
@@ -97,7 +100,7 @@ impl Sink {
         Ok(Self {
             host: host.ok_or_else(|| SyslogError::Address { address: address.clone() })?,
             address,
-            tls: TlsConnector::from(Arc::new(tls)),
+            section: section.clone(),
             audit: audit_dir,
             origins: LogName::ALL.map(|log| audit::origin(&cluster, node, log)),
             name,
@@ -167,9 +170,11 @@ impl Sink {
     }
 
     async fn connect(&self) -> Result<(ReadHalf<TlsStream<TcpStream>>, WriteHalf<TlsStream<TcpStream>>), String> {
+        // The files are read for each connection, so that a renewed certificate needs no restart.
+        let tls = TlsConnector::from(Arc::new(tls_config(&self.section).map_err(|error| error.to_string())?));
         let connected = async {
             let stream = TcpStream::connect(&self.address).await?;
-            self.tls.connect(self.host.clone(), stream).await
+            tls.connect(self.host.clone(), stream).await
         };
         let stream = timeout(DEADLINE, connected).await.map_err(|_| "connecting timed out")?;
         stream.map(tokio::io::split).map_err(|error| error.to_string())
@@ -266,6 +271,26 @@ impl Sink {
         fs::File::open(&next)?.sync_all()?;
         fs::rename(next, self.cursor_path())
     }
+}
+
+fn tls_config(section: &SyslogSection) -> Result<ClientConfig, SyslogError> {
+    let authority = |source| SyslogError::Authority { path: section.ca.clone(), source };
+    let mut roots = RootCertStore::empty();
+    for certificate in CertificateDer::pem_file_iter(&section.ca).map_err(authority)? {
+        roots.add(certificate.map_err(authority)?)?;
+    }
+    let builder = ClientConfig::builder().with_root_certificates(roots);
+    let (Some(certificate), Some(private_key)) = (&section.certificate, &section.private_key) else {
+        return Ok(builder.with_no_client_auth());
+    };
+    let chain = read_client_file(certificate, |text| CertificateDer::pem_slice_iter(text).collect())?;
+    let key = read_client_file(private_key, PrivateKeyDer::from_pem_slice)?;
+    builder.with_client_auth_cert(chain, key).map_err(SyslogError::ClientCertificate)
+}
+
+fn read_client_file<T>(path: &Path, parse: impl FnOnce(&[u8]) -> Result<T, pem::Error>) -> Result<T, SyslogError> {
+    let parsed = read_pem(path).map_err(pem::Error::Io).and_then(|text| parse(text.as_bytes()));
+    parsed.map_err(|source| SyslogError::ClientFile { path: path.to_owned(), source })
 }
 
 /// The start of a segment.

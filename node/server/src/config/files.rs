@@ -48,6 +48,9 @@ pub(super) fn check(config: &NodeConfig) -> Vec<ConfigProblem> {
         problems.secret("bucket.access_key_file", read_secret_text(&bucket.access_key_file).map(drop));
         problems.secret("bucket.secret_key_file", read_secret_text(&bucket.secret_key_file).map(drop));
     }
+    if let Some(private_key) = config.security.syslog.as_ref().and_then(|syslog| syslog.private_key.as_ref()) {
+        problems.secret("security.syslog.private_key", read_secret_text(private_key).map(drop));
+    }
     if let Err(error) = Tables::open(&config.security.tables(), config.security.situation()) {
         problems.add("security", with_source(&error), None);
     }

@@ -125,6 +125,9 @@ fn check_people(config: &NodeConfig, report: &mut Report<'_>) {
         let fits = syslog.address.is_empty() || split_port(&syslog.address).is_some();
         let message = format!("{:?} is not a collector such as \"logs.example.org:6514\"", syslog.address);
         report.value("security.syslog.address", fits, message);
+        let is_set = |path: &Option<PathBuf>| path.as_ref().is_some_and(|path| !path.as_os_str().is_empty());
+        let is_pair = is_set(&syslog.certificate) == is_set(&syslog.private_key);
+        report.rule("security.syslog.certificate", is_pair, "set both `certificate` and `private_key`, or none", None);
     }
     let apps: BTreeSet<_> = config.apps.iter().map(|app| &app.id).collect();
     report.rule("apps", apps.len() == config.apps.len(), "two [[apps]] have the same id", None);
@@ -199,6 +202,7 @@ fn resolve_paths(config: &mut NodeConfig, base: &Path, report: &mut Report<'_>) 
         &mut outbound.password_file,
     ];
     optional.extend(notify.mail.as_mut().map(|mail| &mut mail.password_file));
+    optional.extend(security.syslog.iter_mut().flat_map(|syslog| [&mut syslog.certificate, &mut syslog.private_key]));
     for path in optional {
         *path = path.take().filter(|path| !path.as_os_str().is_empty()).map(|path| base.join(path));
     }

@@ -27,11 +27,18 @@ pub(super) struct InitSettings<'a> {
     pub(super) node_dir: Option<&'a Path>,
 }
 
+/// A text as a TOML string. Other nodes chose some of the texts, and must not be able to add settings.
+fn quoted(text: &str) -> toml::Value {
+    text.into()
+}
+
 pub(super) fn render(settings: &InitSettings<'_>) -> String {
     let InitSettings { cluster, shards, node, addresses, .. } = settings;
     let member = |(id, peer, client): &(NodeId, String, String)| {
-        format!("    {{ id = {id}, peer = \"{peer}\", client = \"{client}\" }},\n")
+        format!("    {{ id = {id}, peer = {}, client = {} }},\n", quoted(peer), quoted(client))
     };
+    let cluster_id = quoted(cluster);
+    let cluster_name = cluster.escape_debug();
     let members: String = settings.members.iter().map(member).collect();
     let path = |name: &str| {
         toml::Value::from(settings.node_dir.map_or(name.into(), |dir| dir.join(name).display().to_string()))
@@ -49,13 +56,13 @@ pub(super) fn render(settings: &InitSettings<'_>) -> String {
         REPLICAS_DEFAULT => String::new(),
         copies => format!("copies = {copies}\n"),
     };
-    let zone = if settings.zone.is_empty() { String::new() } else { format!("zone = {:?}\n", settings.zone) };
+    let zone = if settings.zone.is_empty() { String::new() } else { format!("zone = {}\n", quoted(settings.zone)) };
     let [data, certificate, private_key, ca] = ["data", "node.pem", "node.key", "ca.pem"].map(path);
     let [admin_token, node_key, cluster_key, vault, ca_key] =
         ["admin.token", "node.secret", "cluster.secret", "vault", "ca.secret"]
             .map(|name| path(&format!("keys/{name}")));
     format!(
-        r#"# Node {node} of cluster {cluster}, made by `campanile {made_by}`.
+        r#"# Node {node} of cluster {cluster_name}, made by `campanile {made_by}`.
 # Keys that are missing here have their defaults. `campanile config default` prints and explains every key.
 
 [node]
@@ -64,7 +71,7 @@ name = "node-{node}"
 data_dir = {data}
 {zone}
 [cluster]
-id = "{cluster}"
+id = {cluster_id}
 shards = {shards}
 members = [
 {members}]
@@ -91,4 +98,35 @@ vault = {vault}
 ca_key = {ca_key}
 {apps}"#
     )
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn texts_of_other_nodes_add_no_settings() {
+        let text = "a\" }]\n[notify]\nservice = '\\\u{7f}";
+        let addresses = Addresses::from([127, 0, 0, 1].into(), 7410).unwrap();
+        let settings = InitSettings {
+            cluster: text,
+            shards: 1,
+            node: 1,
+            addresses: &addresses,
+            members: vec![(1, text.to_owned(), text.to_owned())],
+            client_tls: true,
+            level: None,
+            copies: REPLICAS_DEFAULT,
+            zone: text,
+            joined: true,
+            apps: &[],
+            node_dir: None,
+        };
+        let read: toml::Table = toml::from_str(&render(&settings)).unwrap();
+        let member = &read["cluster"]["members"][0];
+        for value in [&member["peer"], &member["client"], &read["cluster"]["id"], &read["node"]["zone"]] {
+            assert_eq!(value.as_str(), Some(text));
+        }
+        assert!(!read.contains_key("notify"));
+    }
 }
