@@ -12,6 +12,7 @@ pub mod outside;
 pub mod person;
 pub mod places;
 pub mod raw;
+pub mod slow_mail;
 pub mod volume;
 mod waiting;
 pub mod written;

@@ -1,5 +1,6 @@
-//! What nodes tell from outside: a real mail server, and a receiver of webhooks.
+//! What nodes tell from outside: a real mail server, a receiver of webhooks, a pager and a browser.
 
+use std::collections::{BTreeMap, HashSet};
 use std::net::TcpListener;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
@@ -272,6 +273,39 @@ impl HookReceiver {
     /// Calls that it did not take.
     pub fn turned_away(&self) -> usize {
         self.taking().map(|taking| taking.turned_away).unwrap_or_default()
+    }
+}
+
+/// The answers of a pager that is being deployed: the first call with each id finds no route.
+pub fn pager_in_deployment() -> impl Fn(&HookCall) -> (&'static str, &'static str) + Send + Sync {
+    let seen: Mutex<HashSet<String>> = Mutex::default();
+    move |call| match seen.lock().is_ok_and(|mut seen| seen.insert(call.id.clone())) {
+        true => ("404 Not Found", ""),
+        false => ("200 OK", ""),
+    }
+}
+
+/// Safari's notifications for one site. Safari withdraws the permission from a site whose pushes show nothing.
+#[derive(Debug, Default)]
+pub struct Safari {
+    /// The texts, by their tag.
+    pub shown: BTreeMap<String, String>,
+    silent_pushes: usize,
+}
+
+impl Safari {
+    /// Takes a push, with the tag and the text of the notification that the site's worker shows for it.
+    pub fn push(&mut self, notification: Option<(String, String)>) {
+        match notification {
+            Some((tag, text)) => drop(self.shown.insert(tag, text)),
+            None => self.silent_pushes += 1,
+        }
+    }
+
+    /// Fails after the first silent push: Apple does not say how many Safari forgives.
+    pub fn check_permission(&self) -> Result<()> {
+        ensure!(self.silent_pushes == 0, "Safari withdraws the permission: {} pushes were silent", self.silent_pushes);
+        Ok(())
     }
 }
 

@@ -2,6 +2,7 @@
 //! those who are named for drills.
 
 use std::path::PathBuf;
+use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 use base64::Engine;
@@ -22,7 +23,8 @@ use serde_json::{Value, json};
 use sha2::{Digest, Sha256};
 use tests::cli::{campanile, done};
 use tests::http::HttpBackend;
-use tests::outside::{HookReceiver, MailServer, free_port, only};
+use tests::outside::{HookReceiver, MailServer, free_port, only, pager_in_deployment};
+use tests::slow_mail::{SLOW_RECIPIENT, SlowMailServer};
 use tests::{DEADLINE, TestStage, app, secret, until, user};
 use uuid::Uuid;
 
@@ -192,6 +194,55 @@ async fn people_are_told_once_by_mail_webhook_and_in_the_app_whichever_node_is_a
     );
     only(&town.mails_to("oncall@bell.example")?)?;
     assert_eq!(town.mail.as_ref().map(MailServer::mails).transpose()?.map(|mails| mails.len()), Some(2));
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_page_reaches_a_pager_that_answers_404_first_and_a_slow_mail_server() -> Result<()> {
+    const INTERNATIONAL: &str = "张三@例子.cn";
+    let dir = tempfile::tempdir()?;
+    let cluster = LocalCluster::init(&dir.path().join("cluster"), 1, 1, 0)?;
+    let node = cluster.dir().join("node-1");
+    // Longer than the ten seconds that other calls get.
+    let mail = SlowMailServer::start(Duration::from_millis(10_500)).await?;
+    let pager = HookReceiver::start(&node.join("node.pem"), &node.join("node.key"), 0).await?;
+    pager.answer_with(pager_in_deployment())?;
+    secret(&node.join("webhook.secret"), KEY)?;
+    let config = format!(
+        r#"
+[notify]
+ca = "ca.pem"
+webhook_key = "webhook.secret"
+private = ["127.0.0.0/8"]
+[notify.mail]
+server = "127.0.0.1:{}"
+from = "Bell Security <security@bell.example>"
+tls = false
+[notify.page]
+webhooks = ["https://127.0.0.1:{}/page"]
+mail = ["{SLOW_RECIPIENT}", "{INTERNATIONAL}"]
+"#,
+        mail.port, pager.port
+    );
+    let file = node.join("campanile.toml");
+    std::fs::write(&file, std::fs::read_to_string(&file)? + &config)?;
+    let town = Town { stage: TestStage::of(cluster, dir).await?, mail: None, webhook: pager };
+    let incident = town.incident(false).await?;
+    let admin = town.stage.cluster.admin(1)?;
+    let paging =
+        tokio::spawn(async move { admin.notify(incident, &ask(Verb::Page, &[], &["webhook", "email"])).await });
+
+    until("the pager is called again with the same id", async || {
+        let calls = town.webhook.calls();
+        Ok(calls.iter().skip(1).any(|call| call.id == calls[0].id))
+    })
+    .await?;
+    ensure!(mail.recipients().is_empty(), "the pager did not wait for the mail server");
+    paging.await??;
+    let recipients = mail.recipients();
+    for address in [SLOW_RECIPIENT, INTERNATIONAL] {
+        ensure!(recipients.iter().any(|recipient| recipient == address), "{address}: {recipients:?}");
+    }
     Ok(())
 }
 

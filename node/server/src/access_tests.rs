@@ -1,6 +1,9 @@
 //! Generates `docs/reference/access.md` from the code: the rights for each request, its cost before authentication, and
 //! its audit records. `GOLDEN=write cargo test -p node --lib access` updates the page.
 
+mod calls_and_files;
+mod sources;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
 use std::fs;
@@ -28,9 +31,10 @@ const OPEN: &[(&str, &str, [&str; 3])] = &[
         ["whether a load balancer should send clients to the node", "nothing but memory", "nothing"],
     ),
     ("clients", "GET /my-data", ["the page for one's own account and data", "nothing but memory", "nothing"]),
+    ("clients", "GET /mail/{code}", ["a page that asks before it ends mails", "nothing but memory", "nothing"]),
     (
         "clients",
-        "GET, POST /mail/{code}",
+        "POST /mail/{code}",
         ["ends mails about missed messages, for anyone with the link in one", "a write to the user's data", "nothing"],
     ),
     (
@@ -74,6 +78,24 @@ const OPEN: &[(&str, &str, [&str; 3])] = &[
         "GET, PATCH /v1/files/{address}",
         ["a download or an upload, for anyone with its address", "a read of the message", "nothing"],
     ),
+    ("clients", "any other request", ["404", "nothing but memory", "nothing"]),
+    ("operators", "GET /", ["the console's page", "nothing but memory", "nothing"]),
+    ("operators", "GET /console/{file}", ["its scripts and styles", "nothing but memory", "nothing"]),
+    (
+        "operators",
+        "POST /v1/session",
+        [
+            "a session of the console, with a token of staff",
+            "a read of the metadata shard",
+            "`console.sign_in`, or a refused login",
+        ],
+    ),
+    ("operators", "DELETE /v1/session", ["ends the caller's session of the console", "nothing but memory", "nothing"]),
+    (
+        "operators",
+        "any other request",
+        ["404, or 401 below `/v1`", "nothing but memory", "a wrong token as a refused login"],
+    ),
     ("operators", "GET /healthz", ["whether the process answers", "nothing but memory", "nothing"]),
     (
         "operators",
@@ -91,16 +113,19 @@ const OPEN: &[(&str, &str, [&str; 3])] = &[
     ),
 ];
 
-/// The files that add these routes, with their numbers.
-const ADDED: &[(&str, &str, usize)] = &[
-    ("clients/page/mod.rs", ".route(", 3),
-    ("clients/server_api/mod.rs", ".route(", 5),
-    ("clients/listener.rs", ".route(", 1),
-    ("clients/listener/health.rs", ".route(", 1),
-    ("clients/listener/my_data.rs", ".route(", 2),
-    ("clients/transfers/mod.rs", ".route(", 2),
-    ("operators/admin/server.rs", ".route(", 2),
-    ("operators/admin/nodes.rs", "web::resource(", 1),
+/// Every file that adds handlers to a listener: the number of those in [`OPEN`], and of those behind a key or a token.
+const HANDLERS: &[(&str, usize, usize)] = &[
+    ("clients/listener.rs", 1, 0),
+    ("clients/listener/health.rs", 1, 0),
+    ("clients/listener/my_data.rs", 2, 0),
+    ("clients/listener/unsubscribe.rs", 2, 0),
+    ("clients/page/mod.rs", 3, 0),
+    ("clients/server_api/mod.rs", 6, 1),
+    ("clients/transfers/mod.rs", 2, 0),
+    ("operators/admin/console/mod.rs", 4, 0),
+    ("operators/admin/nodes.rs", 1, 0),
+    ("operators/admin/server.rs", 3, 0),
+    ("operators/admin/staff/routes.rs", 0, 6),
 ];
 
 fn named(value: impl Serialize) -> String {
@@ -190,6 +215,7 @@ fn document() -> String {
         vec![format!("`{} {}`", route.method, route.path), roles, verb]
     });
     table(&mut text, &["request", "roles", "recorded as"], routes);
+    calls_and_files::describe(&mut text);
     text.trim_end().to_owned() + "\n"
 }
 
@@ -199,14 +225,19 @@ fn the_table_of_access_is_what_the_code_does() {
 }
 
 #[test]
-fn every_route_that_asks_nobody_who_comes_has_its_row() {
-    let source = Path::new(env!("CARGO_MANIFEST_DIR")).join("src");
-    let mut added = 0;
-    for (file, call, times) in ADDED {
-        let text = fs::read_to_string(source.join(file)).unwrap();
-        let found = text.split("#[cfg(test)]").next().unwrap_or_default().matches(call).count();
-        assert_eq!(found, *times, "{file}: a route without a login is a row in OPEN");
-        added += times;
+fn every_route_without_a_login_has_its_row() {
+    let attributes = ["#[get(", "#[post(", "#[put(", "#[patch(", "#[delete(", "#[head(", "#[route(", "#[routes]"];
+    let code = sources::code();
+    let mut found = BTreeMap::new();
+    for (file, code) in code.iter().filter(|(_, code)| code.contains("actix_web")) {
+        // The server API has its own test: each of its endpoints has a description with a scope.
+        let by_attribute = if file.starts_with("clients/server_api/") { 0 } else { sources::count(code, &attributes) };
+        let handlers = by_attribute + sources::count(code, &[".to(", "web::to("]);
+        if handlers > 0 {
+            found.insert(file.as_str(), handlers);
+        }
     }
-    assert_eq!(added, OPEN.len());
+    let listed: BTreeMap<&str, usize> = HANDLERS.iter().map(|(file, open, others)| (*file, open + others)).collect();
+    assert_eq!(found, listed, "a route without a login needs a row in OPEN, and its number in HANDLERS");
+    assert_eq!(HANDLERS.iter().map(|(_, open, _)| open).sum::<usize>(), OPEN.len());
 }

@@ -9,7 +9,7 @@ use aws_lc_rs::{aead, hmac};
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use serde_json::Value;
-use tests::outside::HookCall;
+use tests::outside::{HookCall, Safari};
 
 /// RFC 8291, section 5.
 pub(super) const PUBLIC_KEY: &str =
@@ -20,7 +20,7 @@ const PRIVATE_KEY: &str = "q1dXpw3UpT5VOmu_cf_v6ih07Aems3njxI-JWgLcM94";
 /// The texts on the lock screen of each device, by conversation.
 #[derive(Debug, Default)]
 pub(super) struct Screens {
-    browser: BTreeMap<String, String>,
+    browser: Safari,
     phone: BTreeMap<String, String>,
     watch: BTreeMap<String, String>,
 }
@@ -36,23 +36,23 @@ impl Screens {
                 path => return Err(anyhow!("a call of {path}")),
             }
         }
+        screens.browser.check_permission()?;
         Ok(screens)
     }
 
     pub(super) fn texts(&self) -> [Vec<String>; 3] {
-        [&self.browser, &self.phone, &self.watch].map(|shown| shown.values().cloned().collect())
+        [&self.browser.shown, &self.phone, &self.watch].map(|shown| shown.values().cloned().collect())
     }
 
     /// As client/js/src/worker.js does it.
     fn browse(&mut self, call: &HookCall) -> Result<()> {
         let content = decrypt(&call.text)?;
-        let text = text_of(&content)?;
-        ensure!(content["type"] != "read" && !text.is_empty(), "Safari withdraws the permission: {content}");
+        let text = text_of(&content).ok().filter(|text| content["type"] != "read" && !text.is_empty());
         let conversation = content["conversation"].as_str().context("a conversation")?;
         if let Some(unread) = content["unread"].as_array() {
-            self.browser.retain(|shown, _| unread.iter().any(|unread| unread == shown));
+            self.browser.shown.retain(|shown, _| unread.iter().any(|unread| unread == shown));
         }
-        self.browser.insert(conversation.to_owned(), text);
+        self.browser.push(text.map(|text| (conversation.to_owned(), text)));
         Ok(())
     }
 
