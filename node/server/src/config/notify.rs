@@ -1,14 +1,14 @@
 //! `[notify]`: the operator of the service, and the recipients of notices about incidents.
 
 use std::fmt;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use chat::ids::AppId;
 use ipnet::IpNet;
 use serde::Deserialize;
 
-use super::values;
+use super::{NodeConfig, values};
 
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -153,6 +153,11 @@ fn yes() -> bool {
 }
 
 impl NotifySection {
+    /// `ca`, unless it is the default: the system's authorities.
+    pub(crate) fn own_ca(&self) -> Option<&Path> {
+        (self.ca != NodeConfig::default().notify.ca).then_some(&self.ca)
+    }
+
     /// All webhooks in this section.
     pub(crate) fn webhooks(&self) -> impl Iterator<Item = &String> {
         let apps = self.apps.iter().flat_map(|app| &app.to.webhooks);

@@ -1,11 +1,12 @@
 //! Tests with a SeaweedFS store, which `tests/scripts/s3-server` starts.
 
-use std::io::{BufRead, BufReader};
+use std::io::{BufRead, BufReader, Write};
 use std::process::{Child, Command, Stdio};
 
 use tempfile::TempDir;
 
 use super::*;
+use crate::config::NodeConfig;
 use crate::run::init::private_file;
 use crate::run::local::LocalCluster;
 
@@ -53,7 +54,7 @@ impl Store {
     }
 
     fn open(&self) -> anyhow::Result<Bucket> {
-        Bucket::open(&self.section(), &OutboundProxy::default())
+        Bucket::open(&self.section(), &OutboundProxy::default(), None)
     }
 
     /// Creates a file whose MiB all differ.
@@ -70,6 +71,36 @@ impl Drop for Store {
         drop(self.process.stdin.take());
         let _ = self.process.wait();
     }
+}
+
+#[tokio::test]
+async fn a_store_may_have_a_certificate_of_the_operators_authority() {
+    let dir = tempfile::tempdir().unwrap();
+    let made = rcgen::generate_simple_self_signed(["127.0.0.1".to_owned()]).unwrap();
+    let mut notify = NodeConfig::default().notify;
+    assert_eq!(notify.own_ca(), None);
+    notify.ca = dir.path().join("ca.pem");
+    std::fs::write(&notify.ca, made.cert.pem()).unwrap();
+
+    let key = rustls_pki_types::PrivatePkcs8KeyDer::from(made.signing_key.serialize_der());
+    let tls = rustls::ServerConfig::builder_with_provider(rustls::crypto::aws_lc_rs::default_provider().into());
+    let tls = tls.with_safe_default_protocol_versions().unwrap().with_no_client_auth();
+    let tls = tls.with_single_cert(vec![made.cert.der().clone()], key.into()).unwrap();
+    let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+    let endpoint = format!("https://{}", listener.local_addr().unwrap());
+    std::thread::spawn(move || {
+        let connection = rustls::ServerConnection::new(tls.into()).unwrap();
+        let mut stream = rustls::StreamOwned::new(connection, listener.accept().unwrap().0);
+        BufReader::new(&mut stream).lines().find(|line| line.as_ref().unwrap().is_empty());
+        stream.write_all(b"HTTP/1.1 204 No Content\r\n\r\n").unwrap();
+        stream.flush().unwrap();
+    });
+
+    let secret = dir.path().join("secret");
+    private_file(&secret, "key").unwrap();
+    let section = BucketSection { access_key_file: secret.clone(), secret_key_file: secret, ..section(&endpoint) };
+    let bucket = Bucket::open(&section, &OutboundProxy::default(), notify.own_ca()).unwrap();
+    bucket.delete(Uuid::new_v4()).await.unwrap();
 }
 
 #[tokio::test]
@@ -122,7 +153,7 @@ async fn what_is_wrong_with_a_bucket_is_said_and_no_file_seems_gone() {
     store.open().unwrap().put(file, &path).await.unwrap();
 
     let missing =
-        Bucket::open(&BucketSection { name: "another".to_owned(), ..store.section() }, &OutboundProxy::default())
+        Bucket::open(&BucketSection { name: "another".to_owned(), ..store.section() }, &OutboundProxy::default(), None)
             .unwrap();
     for error in [
         missing.read(file, 0, 1).await.map(drop).unwrap_err(),
@@ -135,7 +166,7 @@ async fn what_is_wrong_with_a_bucket_is_said_and_no_file_seems_gone() {
     let secret_key_file = store.dir.path().join("wrong-key");
     private_file(&secret_key_file, "not the secret key").unwrap();
     let stranger =
-        Bucket::open(&BucketSection { secret_key_file, ..store.section() }, &OutboundProxy::default()).unwrap();
+        Bucket::open(&BucketSection { secret_key_file, ..store.section() }, &OutboundProxy::default(), None).unwrap();
     let error = stranger.put(file, &path).await.unwrap_err();
     assert_eq!(error.to_string(), "the bucket: 403 Forbidden, SignatureDoesNotMatch");
 

@@ -46,8 +46,9 @@ impl OutboundProxy {
             Some(proxy) => {
                 let mut url = Url::parse(proxy).expect("the configuration was checked");
                 if let Some(file) = &section.password_file {
-                    let password = read_secret_text(file)?;
-                    url.set_username(&section.user)
+                    // `Url` encodes all other characters, but takes `%` for the start of an encoded one.
+                    let password = read_secret_text(file)?.replace('%', "%25");
+                    url.set_username(&section.user.replace('%', "%25"))
                         .and_then(|()| url.set_password(Some(&password)))
                         .expect("it has a host");
                 }
@@ -88,13 +89,16 @@ impl OutboundProxy {
         })
     }
 
-    /// The address with user and password, and the hosts that are called without it, as `NO_PROXY` has them.
-    pub(crate) fn settings(&self) -> Option<(&str, &str)> {
-        self.0.as_ref().map(|inner| (inner.url.as_str(), inner.no_proxy.as_str()))
+    /// For clients of libraries: the address with user and password, and the hosts that are called without it, as
+    /// `NO_PROXY` has them. Such a client asks the environment unless it gets a proxy, so "none" is one that no host uses.
+    pub(crate) fn settings(&self) -> (&str, &str) {
+        let unused = ("http://unused.invalid", "*,0.0.0.0/0,::/0");
+        self.0.as_ref().map_or(unused, |inner| (inner.url.as_str(), inner.no_proxy.as_str()))
     }
 
-    /// The host and port, to show.
-    pub(crate) fn shown(&self) -> Option<String> {
+    /// The host and port.
+    #[cfg(test)]
+    fn shown(&self) -> Option<String> {
         let url = &self.0.as_ref()?.url;
         Some(format!("{}:{}", url.host_str()?, url.port_or_known_default()?))
     }
@@ -130,8 +134,12 @@ impl ProxyServer {
 
 #[cfg(test)]
 mod tests {
+    use base64::Engine as _;
+    use base64::engine::general_purpose::STANDARD;
+
     use super::*;
     use crate::config::NodeConfig;
+    use crate::run::init::private_file;
 
     fn proxy(section: &OutboundSection, environment: &[(&str, &str)]) -> OutboundProxy {
         let variable = |name: &str| Some(environment.iter().find(|(known, _)| *known == name)?.1.to_owned());
@@ -156,5 +164,31 @@ mod tests {
         assert!(found.shown().as_deref() == Some("gate:443") && found.server_for("b.example.org").is_some());
         let none = OutboundSection { proxy: Some(String::new()), ..section };
         assert!(proxy(&none, &environment).shown().is_none());
+    }
+
+    #[test]
+    fn the_proxy_gets_user_and_password_as_they_were_written() {
+        let dir = tempfile::tempdir().unwrap();
+        let file = dir.path().join("proxy.secret");
+        private_file(&file, "a%41:@/ 100%").unwrap();
+        let section = OutboundSection {
+            proxy: Some("http://proxy:3128".to_owned()),
+            user: "ann%42".to_owned(),
+            password_file: Some(file),
+            ..NodeConfig::default().outbound
+        };
+        let credentials = proxy(&section, &[]).server_for("a.example").unwrap().credentials.unwrap();
+        assert_eq!(credentials.to_str().unwrap(), format!("Basic {}", STANDARD.encode("ann%42:a%41:@/ 100%")));
+    }
+
+    #[test]
+    fn without_a_proxy_libraries_get_one_that_no_host_uses() {
+        let section = OutboundSection { proxy: Some(String::new()), ..NodeConfig::default().outbound };
+        let none = proxy(&section, &[("HTTPS_PROXY", "http://proxy:3128")]);
+        let (url, no_proxy) = none.settings();
+        let matcher = Matcher::builder().all(url).no(no_proxy).build();
+        for store in ["https://s3.example.org/", "http://127.0.0.1:9000/", "https://[2001:db8::1]/"] {
+            assert!(matcher.intercept(&store.parse().unwrap()).is_none(), "{store}");
+        }
     }
 }

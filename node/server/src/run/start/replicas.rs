@@ -121,7 +121,7 @@ pub(super) async fn start(config: &NodeConfig, stored: &Stored) -> anyhow::Resul
     let bucket = config
         .bucket
         .as_ref()
-        .map(|section| Bucket::open(section, outbound.proxy()))
+        .map(|section| Bucket::open(section, outbound.proxy(), config.notify.own_ca()))
         .transpose()
         .context("[bucket] cannot be used")?;
     let disk = stored.disk_space.clone();
