@@ -4,8 +4,8 @@
 export const ofPages = {
   " and {n} more": " 等，另有 {n} 项",
   "99 % acknowledged": "99% 的确认时间",
-  "A backup is made where a node's keys are, from a terminal. It is sealed, and disturbs nobody. People's keys are copied apart from it:":
-    "备份在存有节点密钥的机器上用终端完成。备份经过加密，不影响任何人。用户密钥要单独复制：",
+  "A backup is made where a node's keys are, from a terminal. It is sealed, and has messages, files, user keys and settings. Run this every night:":
+    "备份在存有节点密钥的机器上用终端完成。备份经过加密，包含消息、文件、用户密钥和设置。请每晚运行：",
   "A certificate ends in {span}": "有证书将在 {span} 后到期",
   "A file at most, in MiB": "单个文件上限（MiB）",
   "A lower one takes two people": "降低级别需要两个人",
