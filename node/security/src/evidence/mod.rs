@@ -14,6 +14,6 @@ pub mod verify;
 
 pub use archivist::{AuditReader, EvidenceQuery};
 pub use inquiry::Inquiries;
-pub use package::{PackageError, PackageRequest, PackedEvidence, Packer, PackerParts, Period, PeriodRequest};
 pub use package::{PackageContent, PackagePieces, append, gzip};
+pub use package::{PackageError, PackageRequest, PackedEvidence, Packer, PackerParts, Period, PeriodRequest};
 pub use pivot::{Clue, Pivot};

@@ -39,10 +39,10 @@ pub use caller::Caller;
 pub(crate) use caller::Tenant;
 use core::{LoginFacts, LoginVerdict};
 pub(crate) use explanation::{LoginExplanation, explain};
-pub(crate) use unknown_keys::UnknownKeys;
 pub use new_password::generate_password;
 pub use password::{PasswordError, Passwords};
 use token::VerifiedToken;
+pub(crate) use unknown_keys::UnknownKeys;
 
 use crate::clock::unix_ms;
 pub use security::identity::{AuthError, Identity, Refusal, SignedToken, TokenFault};

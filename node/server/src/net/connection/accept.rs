@@ -66,7 +66,14 @@ impl AcceptedStream {
         if let Some(delay) = address_slot.as_ref().map(|slot| slot.delay).filter(|wait| !wait.is_zero()) {
             sleep(delay).await;
         }
-        Ok(Self { stream, buffered, client_address, address_slot, read_ahead: Rc::default(), write_deadline: Rc::default() })
+        Ok(Self {
+            stream,
+            buffered,
+            client_address,
+            address_slot,
+            read_ahead: Rc::default(),
+            write_deadline: Rc::default(),
+        })
     }
 
     /// Waits for the first byte and leaves it in place. `None` if the client has closed the connection.

@@ -31,10 +31,10 @@ use bytestring::ByteString;
 use security::record::Tls;
 
 pub(crate) use accept::AcceptedStream;
-pub(crate) use tls_handshake::tls_acceptor;
 pub(crate) use carry::serve_websocket;
 pub(crate) use pipe::{InputEnd, OutgoingQueue};
 pub(crate) use read_ahead::{OnDemandConnection, ReadAhead};
+pub(crate) use tls_handshake::tls_acceptor;
 pub(crate) use write_deadline::WriteDeadline;
 
 /// Messages from the pump to its session. If the session's mailbox is full, the pump answers a text with `overloaded`.
