@@ -463,7 +463,7 @@ mod tests {
     }
 
     #[test]
-    fn nobody_can_pass_for_the_app_itself() {
+    fn no_user_can_pass_for_the_app_itself() {
         let user = |id: &str| UserId::new(id).unwrap();
         assert!(["SYSTEM", "System", "Deleted-User"].iter().all(|id| imitates_reserved(&user(id))));
         assert!(!["system", "systems", "alice"].iter().any(|id| imitates_reserved(&user(id))));

@@ -51,12 +51,8 @@ mod tests {
         for stored in state() {
             let Use { purpose, retention, subject, .. } = stored.used;
             assert!(!purpose.is_empty() && !retention.is_empty(), "{}", stored.name);
-            let names_somebody = !subject.is_empty() || stored.used == uses::APP;
-            assert!(
-                stored.grade() == Grade::G1 || names_somebody,
-                "{} has personal data without a subject",
-                stored.name
-            );
+            let has_subject = !subject.is_empty() || stored.used == uses::APP;
+            assert!(stored.grade() == Grade::G1 || has_subject, "{} has personal data without a subject", stored.name);
             let weighed = !stored.used.impact.harm.is_empty() || subject.is_empty() || stored.used == uses::LEDGER;
             assert!(weighed, "{} has no impact assessment", stored.name);
         }

@@ -79,8 +79,8 @@ pub enum AccountEvent {
 /// an id that no account can have, so that consumers treat both in the same way. The seq of an account event is the number
 /// of its item.
 pub fn account_place(user: &UserId) -> ConversationId {
-    let nobody = UserId::new(DELETED_USER).expect("it is a valid id");
-    ConversationId::private(user.clone(), nobody)
+    let deleted = UserId::new(DELETED_USER).expect("it is a valid id");
+    ConversationId::private(user.clone(), deleted)
 }
 
 /// The user whose account events have this place. None for conversations.

@@ -47,7 +47,7 @@ pub enum LoginCommand {
         place: SealedText,
     },
     /// The user's answer to a question: true for an act of the user. A "no" is final, because the "yes" may be from
-    /// somebody else who uses the account.
+    /// another person who uses the account.
     Answer {
         id: Uuid,
         mine: bool,

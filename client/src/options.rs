@@ -49,7 +49,7 @@ impl Tls {
         if roots.is_empty() { Err(TlsError::Empty) } else { Self::with_roots(roots) }
     }
 
-    /// Trusts nobody: for services without TLS on this machine (`ws://`).
+    /// Trusts no certificate: for services without TLS on this machine (`ws://`).
     pub fn unused() -> Result<Self, TlsError> {
         Self::with_roots(rustls::RootCertStore::empty())
     }

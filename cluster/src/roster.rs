@@ -177,7 +177,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_record_from_before_this_node_joined_hides_nobody_that_it_was_told_of() {
+    fn a_record_from_before_this_node_joined_hides_no_peer_that_it_was_told_of() {
         let mut state = MemoryState::default();
         let nodes = vec![(1, "one:1".to_owned())];
         let found = ClusterCommand::FoundAt {

@@ -52,7 +52,7 @@ async fn every_kind_of_record_is_repaired_from_the_other_members() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn what_a_node_promised_and_nobody_can_give_back_is_refused_by_name() {
+async fn what_a_node_promised_and_no_peer_can_give_back_is_refused_by_name() {
     let mut stage = Stage::start().await;
     stage.send(5).await;
     until("all is applied", || stage.status().applied >= 5).await;
@@ -158,7 +158,7 @@ async fn a_state_that_differs_is_quarantined_and_rebuilt_from_one_that_most_have
 /// Retention deleted the messages in these records, and the others have removed theirs. No node can restore them, and
 /// none needs to.
 #[tokio::test(flavor = "multi_thread")]
-async fn a_damaged_record_that_nobody_needs_any_more_is_removed() {
+async fn a_damaged_record_that_no_node_needs_any_more_is_removed() {
     let often = Duration::from_millis(100);
     let housekeeping =
         Housekeeping { sweep_every: often, purge_every: NEVER, collect_every: often, ..Housekeeping::default() };

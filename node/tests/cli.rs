@@ -150,7 +150,7 @@ fn suggested_commands_name_the_files_that_are_meant_whatever_they_are_called() {
 }
 
 #[test]
-fn nobody_there_is_said_with_its_own_exit_code() {
+fn an_unreachable_node_has_its_own_exit_code() {
     let temp = tempfile::tempdir().unwrap();
     let dir = temp.path().join("chat");
     assert!(campanile(&["cluster", "init", "--dir", text(&dir), "--nodes", "1", "--port", "0"]).status.success());

@@ -130,7 +130,7 @@ pub fn written(dir: &Path) -> u64 {
         .sum()
 }
 
-/// Pieces of the sealed parts below a directory: whoever finds one elsewhere has found the file.
+/// Pieces of the sealed parts below a directory: finding one elsewhere means that the file is there.
 pub fn pieces(dir: &Path) -> Result<Vec<Vec<u8>>> {
     let parts = all_files(dir)?.into_iter().filter(|path| path.extension().is_some_and(|end| end == "parts"));
     parts.map(|path| Ok(std::fs::read(path)?.get(1_000..1_032).context("a part")?.to_vec())).collect()

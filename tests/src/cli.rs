@@ -40,7 +40,7 @@ pub async fn refused(arguments: &[&str], code: i32, why: &str) -> Result<()> {
     Ok(())
 }
 
-/// Somebody at a node, with an account: the arguments that say so.
+/// The arguments with which a staff account runs commands at a node.
 pub struct Operator {
     at: Vec<String>,
 }

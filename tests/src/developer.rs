@@ -129,7 +129,7 @@ impl Project {
     }
 }
 
-/// Somebody's programs that talk to a node, and what all of them are started with.
+/// A developer's programs that talk to a node, and what all of them are started with.
 pub struct Backend {
     pub project: Project,
     /// Where the receiver of a webhook listens.

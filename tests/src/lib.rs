@@ -154,7 +154,7 @@ impl TestStage {
         Client::connect(self.options(name, nodes)?).await.with_context(|| format!("{name} connects"))
     }
 
-    /// Waits until each shard is led by whom it prefers. Whoever leads the metadata adds up what all nodes count, and begins at nothing.
+    /// Waits until each shard has its preferred leader. The metadata leader adds up all nodes' counts, from zero.
     pub async fn settled(&self) -> Result<()> {
         until("who leads is who is to lead", async || {
             let shards = self.cluster.admin(1)?.status().await?.cluster.shards;
@@ -189,7 +189,7 @@ pub async fn has_incident(stage: &TestStage, rule: &str) -> Result<bool> {
     Ok(stage.incidents(1).await?.iter().any(|incident| incident.rule == rule))
 }
 
-/// Between two steps of what goes on for as long as a test lasts, such as somebody who writes: without it that takes the whole machine.
+/// The pause between steps of a test's background load, such as a writer. Without it, that takes the whole machine.
 pub async fn breath() {
     tokio::time::sleep(Duration::from_millis(30)).await;
 }

@@ -88,7 +88,7 @@ impl Drop for MailServer {
     }
 }
 
-/// A call of a webhook, or of whoever carries notifications.
+/// A call of a webhook, or of a push carrier.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct HookCall {
     /// The request's first line, and its headers.
@@ -152,7 +152,7 @@ impl HookReceiver {
         Self::listen(Some(TlsAcceptor::from(Arc::new(config))), refusals).await
     }
 
-    /// Without TLS: for whoever is allowed to call it so.
+    /// Without TLS: for nodes that are allowed to call it so.
     pub async fn plain(refusals: usize) -> Result<Self> {
         Self::listen(None, refusals).await
     }
@@ -170,7 +170,7 @@ impl HookReceiver {
                 let acceptor = acceptor.clone();
                 let this = this.clone();
                 tokio::spawn(async move {
-                    // Whoever called may be gone before the end.
+                    // The caller may be gone before the end.
                     let _ = match acceptor {
                         Some(acceptor) => match acceptor.accept(stream).await {
                             Ok(stream) => this.take_all(stream, connection).await,

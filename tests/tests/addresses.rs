@@ -33,8 +33,8 @@ async fn a_node_comes_back_at_another_address_and_at_a_name() -> Result<()> {
     let mut stage = TestStage::start(3, 2).await?;
     let shards = stage.cluster.admin(1)?.status().await?.cluster.shards;
     let meta = shards.into_iter().find(|shard| shard.shard == ShardId::META).and_then(|shard| shard.leader);
-    // What is on record about nodes is decided there: nobody else hears of it if this one cannot be reached.
-    let node = meta.context("somebody leads")?;
+    // Records about nodes are decided there: no other node learns of them if this one cannot be reached.
+    let node = meta.context("a node leads")?;
     let other = node % 3 + 1;
     let before = stage.cluster.config(node)?.peer.listen;
     let first = free()?;

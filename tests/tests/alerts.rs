@@ -204,7 +204,7 @@ async fn stage() -> Result<(TestStage, Result<Volume>)> {
     Ok((TestStage::of(cluster, dir).await?, volume))
 }
 
-/// Every panel has data once somebody has written, or says why it may have none.
+/// Every panel has data once a user has written, or says why it may have none.
 async fn every_panel_shows_something(prometheus: &Prometheus, alice: &Client) -> Result<()> {
     // A rate is there once Prometheus has seen a counter move. More messages than that would be an incident.
     for text in ["first", "second", "third"] {

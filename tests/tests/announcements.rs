@@ -135,7 +135,7 @@ async fn message(events: &mut Events) -> Result<String> {
             }
         }
     };
-    timeout(DEADLINE, found).await.context("nobody is told")?
+    timeout(DEADLINE, found).await.context("no notice arrives")?
 }
 
 /// A notice as a message in the app.
@@ -165,7 +165,7 @@ async fn every_inbox_has_exactly_the_text_that_was_approved_in_its_language() ->
     });
     ensure!(office.officers[0].ask("POST", "/v1/incidents", Some(leak)).await?.status == 200);
 
-    // The draft says what is known, and cannot be sent, because nobody has said what data it was.
+    // The draft says what is known, and cannot be sent, because no officer has said what data it was.
     let draft = office.waiting("tell").await?;
     let text = draft["texts"][0]["body"].as_str().context("a text")?;
     ensure!(text.contains("A laptop with an export of 1,200 profiles was stolen."), "{text}");
@@ -181,7 +181,7 @@ async fn every_inbox_has_exactly_the_text_that_was_approved_in_its_language() ->
     let refused = office.approve(1, "tell", &draft).await?;
     ensure!(refused.status != 200 && refused.body.to_string().contains("has changed since you read it"), "{refused:?}");
 
-    // One of two has approved the announcement, then somebody changes it: both are asked again, also by a node that was
+    // One of two has approved the announcement, then it is edited: both are asked again, also by a node that was
     // restarted in between.
     let first = office.waiting("announce").await?;
     ensure!(office.approve(1, "announce", &first).await?.status == 200);

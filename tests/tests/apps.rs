@@ -187,7 +187,7 @@ async fn the_newest_session_stays_and_of_two_at_once_one() -> Result<()> {
     for round in 0..ROUNDS {
         let logins = [on(&stage, "a", "ios", 1), on(&stage, "b", "web", 2), on(&stage, "c", "web", 3)];
         let logins = join_all(logins).await;
-        // Whoever was replaced before it heard a word has not connected.
+        // A session that was replaced before its first frame has not connected.
         let mut there: Vec<(Client, Events)> = logins.into_iter().filter_map(Result::ok).collect();
         let one_is_left = async || {
             let mut rest = Vec::new();
@@ -249,7 +249,7 @@ async fn what_an_app_is_set_to_holds() -> Result<()> {
     ensure!(matches!(&edited, Err(SendError::Rejected { error }) if error.code == too_late), "{edited:?}");
     let recalled = alice.recall(talk, sent.seq).await.err().context("it is too late")?;
     ensure!(recalled.to_string().contains("too_late"), "{recalled}");
-    // Whoever has no account gets none.
+    // A user who has no account gets none.
     assert_eq!(refusal(Client::connect(stage.options("eve", &[3])?).await)?, ErrorCode::BadCredentials.number());
     let group = |n| GroupId(Uuid::from_u128(n));
     let full = |error: String| error.contains(ErrorCode::LimitReached.name());
@@ -269,7 +269,7 @@ async fn what_an_app_is_set_to_holds() -> Result<()> {
     assert_eq!(refusal(Client::connect(stage.options("dave", &[1])?).await)?, ErrorCode::LimitReached.number());
     assert_eq!(stage.cluster.admin(2)?.app(&app()).await?.users, 3);
 
-    // Frozen, nobody is there and nobody comes in; thawed, everything is as it was.
+    // A frozen app has no sessions and refuses logins. After the thaw, everything is as it was.
     let admin = stage.cluster.admin(3)?;
     admin.post::<AppInfo>("/v1/apps/main/freeze", &()).await?;
     for events in [&mut alices, &mut bobs] {
@@ -349,7 +349,7 @@ async fn an_app_lets_in_the_clients_that_it_is_made_for() -> Result<()> {
     ensure!(refused_as(&stage, None, Some("com.example.chat")).await?.is_none(), "so is the installed app");
     let other = refused_as(&stage, None, Some("com.example.other")).await?;
     ensure!(other.as_deref() == Some("client_not_registered"), "{other:?}");
-    until("an app that nobody authorised is found", async || has_incident(&stage, "P01").await).await?;
+    until("an unauthorised app is found", async || has_incident(&stage, "P01").await).await?;
     let evil = refused_as(&stage, Some("https://evil.example"), None).await?;
     ensure!(evil.as_deref() == Some("forbidden"), "no other page is: {evil:?}");
 

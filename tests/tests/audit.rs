@@ -46,7 +46,7 @@ async fn what_operators_change_is_in_the_security_log() -> Result<()> {
     let newcomer = stage.cluster.join("", None).await?;
     stage.cluster.start(newcomer)?;
     stage.cluster.wait_ready(newcomer, DEADLINE).await?;
-    admin.call(&NewJoinToken { uses: 0, lifetime_ms: 1 }).await.err().context("nobody may join with it")?;
+    admin.call(&NewJoinToken { uses: 0, lifetime_ms: 1 }).await.err().context("no node may join with it")?;
     done(&["cluster", "join-token", "--withdraw", "--dir", &home]).await?;
     until("both vote", async || Ok(admin.status().await?.cluster.shards.iter().all(|shard| shard.voters == [1, 2])))
         .await?;

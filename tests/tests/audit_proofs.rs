@@ -53,7 +53,7 @@ fn config(stage: &TestStage, node: u64) -> PathBuf {
     stage.cluster.dir().join(format!("node-{node}/campanile.toml"))
 }
 
-/// Somebody who comes with a device that says what it is.
+/// A user whose device describes itself.
 async fn alice_comes(stage: &TestStage, node: u64) -> Result<Client> {
     let mut options = stage.options("alice", &[node])?;
     let said =
@@ -291,7 +291,7 @@ fn copy_all(from: &Path, to: &Path) -> Result<()> {
     Ok(())
 }
 
-/// A collector: gives every message that it reads from whoever connects.
+/// A collector: gives every message that it reads from any connection.
 async fn collect(listener: TcpListener, tls: tokio_rustls::TlsAcceptor, messages: mpsc::Sender<String>) -> Result<()> {
     loop {
         let (stream, _) = listener.accept().await?;

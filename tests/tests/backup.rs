@@ -97,7 +97,7 @@ struct Load {
     acked: AtomicUsize,
 }
 
-/// Groups with the name of somebody who is in each.
+/// Groups with the name of one member of each.
 type Groups = Vec<(GroupId, UserId)>;
 
 struct Channels {
@@ -273,7 +273,7 @@ async fn a_backup_under_load_becomes_clusters_of_other_sizes() -> Result<()> {
     let made = done(&restore).await?;
     refused(&restore, "not empty").await?;
 
-    // Somebody who was online when the old cluster went away, and knows both.
+    // A user who was online when the old cluster went away, and knows both.
     let (_, watcher) = &groups[0];
     let single = LocalCluster::open(Path::new(&one))?;
     let app_key = stage.cluster.app_key_pem().to_owned();
@@ -306,7 +306,7 @@ async fn a_backup_under_load_becomes_clusters_of_other_sizes() -> Result<()> {
 /// Alice talks to bob: these are messages and edits alone, so that the nth of them has seq n.
 async fn talk(stage: &TestStage) -> Result<ConversationId> {
     let (alice, _events) = stage.connect("alice", &[1]).await?;
-    // Whoever is written to must exist.
+    // The recipient must exist.
     drop(stage.connect("bob", &[1]).await?);
     let (bob, talk) = (Target::User(user("bob")), ConversationId::private(user("alice"), user("bob")));
     let text = |text: &str| Body::Text { text: text.to_owned() };
@@ -415,7 +415,7 @@ async fn a_backup_that_lacks_messages_says_which_and_is_restored_around_them() -
     ensure!(std::fs::read_dir(&scratch)?.next().is_none(), "a drill leaves nothing");
     interrupted(&drill, Path::new(&scratch)).await?;
 
-    // Somebody's first words, an edit, and a message of which nothing else is known.
+    // A user's first message, an edit, and a message of which nothing else is known.
     let from = whole.clone();
     let to = holed.clone();
     let keys = key.clone();

@@ -89,7 +89,7 @@ async fn health(stage: &TestStage, node: NodeId, method: &str) -> Result<u16> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn nobody_notices_that_a_node_is_drained_and_another_one_dies() -> Result<()> {
+async fn no_client_notices_that_a_node_is_drained_and_another_one_dies() -> Result<()> {
     let mut stage = TestStage::behind_a_proxy(3, 2).await?;
     let Some(balancer) = Balancer::start(&stage).await? else {
         println!("SKIPPED: there is no `haproxy` here");

@@ -59,8 +59,7 @@ async fn no_secret_and_no_word_is_in_a_log_or_legible_in_a_file() -> Result<()> 
     admin.call(&NewUser { app: app(), user: user("alice"), password: Some(password.clone()) }).await?;
     let token = stage.token("bob")?;
     canaries.0.push(("a token", token.clone()));
-    let features =
-        json!({"model": canaries.add("a device's model"), "unheard_of": canaries.add("a field that nobody knows")});
+    let features = json!({"model": canaries.add("a device's model"), "unheard_of": canaries.add("an unknown field")});
     let device =
         json!({"id": "desk", "platform": "test", "name": canaries.add("a device's name"), "features": features});
 

@@ -69,7 +69,7 @@ async fn a_node_takes_another_certificate_without_a_restart_and_keeps_the_old_on
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn with_a_renewal_the_key_from_before_lets_nobody_in() -> Result<()> {
+async fn with_a_renewal_the_key_from_before_is_refused() -> Result<()> {
     let mut stage = TestStage::start(3, 2).await?;
     let file = |name: &str| stage.cluster.dir().join("node-3").join(name);
     let stolen: Vec<_> = ["node.pem", "node.key"].map(|name| (file(name), std::fs::read(file(name)))).into();
@@ -85,7 +85,7 @@ async fn with_a_renewal_the_key_from_before_lets_nobody_in() -> Result<()> {
         std::fs::write(path, content?)?;
     }
     stage.cluster.start(3)?;
-    until("whoever comes with it is refused", async || {
+    until("a peer that comes with it is refused", async || {
         Ok(std::fs::read_to_string(stage.cluster.log(1))?.contains("its certificate was followed by a newer one"))
     })
     .await?;
@@ -129,7 +129,7 @@ async fn an_authority_is_followed_by_another_while_people_talk_and_its_nodes_are
     let dir = at("");
     let authority = at("ca.next.pem");
     let key = at("ca.next.key");
-    // Whoever has the old authority's key makes certificates as it likes.
+    // A holder of the old authority's key makes certificates as it likes.
     let stolen: Vec<_> = ["node-3/node.pem", "node-3/node.key"].map(|name| (at(name), std::fs::read(at(name)))).into();
     done(&["cluster", "authority", "--config", &stage.config_file(1), "--to", &dir]).await?;
     for node in 1..=3 {
@@ -171,7 +171,7 @@ async fn an_authority_is_followed_by_another_while_people_talk_and_its_nodes_are
         std::fs::write(path, content?)?;
     }
     stage.cluster.start(3)?;
-    until("whoever comes with a certificate of the old one is a stranger", async || {
+    until("a peer with a certificate of the old one is a stranger", async || {
         Ok(std::fs::read_to_string(stage.cluster.log(1))?.contains("UnknownIssuer"))
     })
     .await?;

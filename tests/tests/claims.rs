@@ -28,7 +28,7 @@ fn every_sentence_of_the_policy_names_its_promise_and_every_promise_is_made() {
     let policy = read("docs/PRIVACY_POLICY.md");
     let (text, promises) = policy.split_once("\n## The promises\n").expect("the policy lists its promises");
     let mut made = BTreeSet::new();
-    // Behind the introduction, which is for whoever adapts it.
+    // Behind the introduction, which is for the operator who adapts it.
     let body = text.split_once("\n## ").expect("the policy has sections").1;
     for sentence in body.lines().skip(1).filter(|line| !line.is_empty() && !line.starts_with('#')) {
         let link = sentence.rsplit_once("](#").and_then(|(_, link)| link.strip_suffix(')'));

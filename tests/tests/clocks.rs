@@ -1,5 +1,5 @@
 //! A node alone whose machine shows a time 400 days ahead for a moment, with `faketime` around the real binary: nothing is deleted,
-//! until somebody says that the time is right. Needs `faketime`; without it it says that it was skipped.
+//! until an operator says that the time is right. Needs `faketime`; without it it says that it was skipped.
 
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
@@ -68,7 +68,7 @@ async fn oldest(stage: &TestStage, conversation: &ConversationId) -> Result<u64>
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_moment_400_days_ahead_deletes_nothing_until_somebody_confirms_the_time() -> Result<()> {
+async fn a_moment_400_days_ahead_deletes_nothing_until_an_operator_confirms_the_time() -> Result<()> {
     let Some(library) = library() else {
         println!("SKIPPED clocks: there is no faketime here");
         return Ok(());
@@ -105,7 +105,7 @@ async fn a_moment_400_days_ahead_deletes_nothing_until_somebody_confirms_the_tim
     assert_eq!(alice.history(bob.clone(), Range::After(0)).await?.events.len() as u64, MESSAGES);
     ensure!(admin.ready().await?.warnings.is_empty());
 
-    // It was no mistake, somebody says.
+    // An operator confirms the time.
     restart(&mut stage, &ahead).await?;
     done(&["node", "confirm-time", "--config", &stage.config_file(1), "--yes"]).await?;
     until("what is 400 days old goes", async || Ok(oldest(&stage, &bob).await? == MESSAGES + 1)).await

@@ -39,7 +39,7 @@ async fn stage(nodes: u16) -> Result<TestStage> {
     TestStage::configured(nodes, SHARDS, HURRIED).await
 }
 
-/// Somebody says much until every database is large; then nearly nothing of it is kept any more, and most of each is dead.
+/// A user writes until every database is large. Then nearly all of it is deleted, and most of each database is dead.
 async fn fill(stage: &TestStage) -> Result<()> {
     let (talker, _) = stage.connect("talker", &[1]).await?;
     let (_listener, _) = stage.connect("listener", &[1]).await?;

@@ -1,5 +1,5 @@
 //! Consent on three real nodes: what was not agreed to is not kept, a withdrawal counts everywhere at once, a policy that asks for
-//! more waits for a new yes, and nobody is sent away for saying no.
+//! more waits for a new yes, and no user is sent away for saying no.
 
 use anyhow::{Context, Result, ensure};
 use campanile_client::RequestError;
@@ -36,7 +36,7 @@ async fn only_what_was_agreed_to_is_kept_and_a_no_is_a_no_on_every_node() -> Res
     let stage = TestStage::start(3, 4).await?;
     let app = HttpBackend::of(&stage, 1).await?;
 
-    // Nobody has agreed to anything: the service is there all the same, and what was not granted is dropped and counted.
+    // Without any consent the service still works, and data that was not granted is dropped and counted.
     let alice = comes(&stage, "alice", "phone", 1).await?;
     ensure!(kept(&stage, "alice", 1).await?.0 == ["app_version"]);
     ensure!(refused_fields(&stage, 1).await? == 5);

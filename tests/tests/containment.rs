@@ -16,7 +16,7 @@ use tests::{DEADLINE, TestStage, app, closed, until, user};
 use uuid::Uuid;
 
 const HOUR_MS: u64 = 3_600_000;
-/// Sessions of somebody who is locked are to be over by then (F8), on a machine that does little else.
+/// Sessions of a locked user are to be over by then (F8), on a machine that does little else.
 const CUT_WITHIN: Duration = Duration::from_secs(1);
 
 async fn contain(stage: &TestStage, node: NodeId, what: Contained, for_ms: u64) -> Result<()> {
@@ -34,7 +34,7 @@ fn locked(name: &str) -> Contained {
     Contained::AccountLocked { app: app(), user: user(name) }
 }
 
-/// Why somebody is not let in.
+/// The reason why a login is refused.
 async fn refusal(stage: &TestStage, name: &str, node: NodeId) -> Result<String> {
     match Client::connect(stage.options(name, &[node])?).await {
         Err(ConnectError::Refused(error)) => Ok(error.name),
@@ -94,7 +94,7 @@ async fn who_is_locked_is_cut_on_every_node_and_let_in_again_when_the_time_is_ov
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn who_is_muted_reads_on_and_in_a_group_under_quarantine_nobody_speaks() -> Result<()> {
+async fn who_is_muted_reads_on_and_in_a_group_under_quarantine_no_member_speaks() -> Result<()> {
     let stage = TestStage::start(3, 4).await?;
     let (ann, _a) = stage.connect("ann", &[1]).await?;
     let (eve, _e) = stage.connect("eve", &[2]).await?;
@@ -118,7 +118,7 @@ async fn who_is_muted_reads_on_and_in_a_group_under_quarantine_nobody_speaks() -
     let quarantined = Contained::GroupQuarantined { app: app(), conversation: group.into() };
     contain(&stage, 3, quarantined.clone(), HOUR_MS).await?;
     for client in [&ann, &eve] {
-        until("nobody speaks", async || Ok(say(client, Target::Group(group)).await? == "group_quarantined")).await?;
+        until("no member speaks", async || Ok(say(client, Target::Group(group)).await? == "group_quarantined")).await?;
     }
     assert_eq!(say(&eve, Target::User(user("ann"))).await?, "sent", "elsewhere all is well");
     release(&stage, 1, quarantined).await?;
@@ -137,7 +137,7 @@ async fn who_is_muted_reads_on_and_in_a_group_under_quarantine_nobody_speaks() -
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn nobody_is_let_in_from_a_blocked_net_nor_into_a_frozen_app() -> Result<()> {
+async fn no_client_is_let_in_from_a_blocked_net_nor_into_a_frozen_app() -> Result<()> {
     let stage = TestStage::start(3, 4).await?;
     let (_ann, mut events) = stage.connect("ann", &[2]).await?;
     // Operators are let in all the same: theirs is another listener.

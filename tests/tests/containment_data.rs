@@ -1,4 +1,4 @@
-//! Links that nobody is sent to, copies of data that wait, staff that is let in nowhere: said to one of three real nodes, enforced by
+//! Blocked links, paused data exports and suspended staff accounts: set on one of three real nodes, enforced by
 //! another, and over with their time.
 
 use anyhow::{Context, Result, ensure};
@@ -10,7 +10,7 @@ use tests::http::HttpBackend;
 use tests::{TestStage, until, user};
 use uuid::Uuid;
 
-/// What somebody at node 1 types.
+/// Runs an operator's command at node 1.
 async fn security(stage: &TestStage, words: &[&str]) -> Result<String> {
     let config = stage.config_file(1);
     done(&[&["security"], words, &["--config", &config]].concat()).await
@@ -32,7 +32,7 @@ async fn a_message_with_a_blocked_link_is_refused_and_others_are_not() -> Result
     let phishing = "your parcel: https://www.evil.example/track?id=7";
     assert_eq!(says(&ann, phishing).await?, "sent");
     let for_a_while = ["block", "--link", "Evil.example", "--for", "1h", "--reason", "phishing"];
-    ensure!(security(&stage, &for_a_while).await?.contains("nobody of app main names"));
+    ensure!(security(&stage, &for_a_while).await?.contains("no user of app main names"));
     until("the link is refused", async || Ok(says(&ann, phishing).await? == "link_blocked")).await?;
     assert_eq!(says(&ann, "is evil.example.org the same?").await?, "sent");
     security(&stage, &["unblock", "--link", "evil.example"]).await?;
@@ -42,7 +42,7 @@ async fn a_message_with_a_blocked_link_is_refused_and_others_are_not() -> Result
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn nobody_gets_a_copy_of_data_that_is_held_back() -> Result<()> {
+async fn no_user_gets_a_copy_of_data_that_is_held_back() -> Result<()> {
     let stage = TestStage::start(3, 4).await?;
     let (alice, _events) = stage.connect("alice", &[2]).await?;
     let node = HttpBackend::of(&stage, 3).await?;

@@ -32,7 +32,7 @@ async fn release(stage: &TestStage, node: NodeId, what: &Contained) -> Result<()
     Ok(())
 }
 
-/// Why somebody is not let in.
+/// The reason why a login is refused.
 async fn refusal(options: campanile_client::ClientOptions) -> Result<String> {
     match Client::connect(options).await {
         Err(ConnectError::Refused(error)) => Ok(error.name),
@@ -78,7 +78,7 @@ async fn a_login_that_is_challenged_brings_a_proof_of_work_and_our_client_does_s
         raw.text(login(&stage, 1, name, None)?).await?;
         Ok(raw.frame().await?["type"] == "error")
     };
-    until("eve is asked, and nobody else", async || Ok(asked("eve").await? && !asked("ann").await?)).await
+    until("eve is asked, but no other user", async || Ok(asked("eve").await? && !asked("ann").await?)).await
 }
 
 /// How many of so many requests at once are answered, the others being limited.
@@ -143,7 +143,7 @@ async fn users_nets_and_groups_are_slowed_down() -> Result<()> {
     })
     .await?;
     release(&stage, 1, &group_slowed).await?;
-    until("nobody has to wait any more", async || {
+    until("no user has to wait any more", async || {
         id += 1;
         Ok(say(id, &mut dan).await?["type"] == "ack")
     })
@@ -217,10 +217,10 @@ async fn an_app_its_backend_and_the_nodes_own_logs_are_held_back_or_raised() -> 
     };
     let read_only = Contained::AppReadOnly { app: app() };
     contain(&stage, 3, &read_only).await?;
-    until("nobody writes", async || Ok(say().await? == "app_read_only")).await?;
+    until("no user writes", async || Ok(say().await? == "app_read_only")).await?;
     release(&stage, 1, &read_only).await?;
     contain(&stage, 3, &Contained::AppClosed { app: app() }).await?;
-    until("nobody is let in", async || Ok(refusal(stage.options("ann", &[1])?).await? == "app_frozen")).await?;
+    until("no user is let in", async || Ok(refusal(stage.options("ann", &[1])?).await? == "app_frozen")).await?;
     assert_eq!(say().await?, "sent", "who is there stays");
 
     let part = ["security", "block", "--config", &config, "--log", "clients", "--for", "1h", "--reason", "case-17"];
@@ -251,7 +251,7 @@ async fn deciding(stage: &TestStage, node: NodeId) -> Result<BTreeSet<NodeId>> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn an_isolated_node_decides_nothing_and_serves_nobody_until_a_person_lets_it() -> Result<()> {
+async fn an_isolated_node_decides_nothing_and_serves_no_client_until_a_person_lets_it() -> Result<()> {
     let stage = TestStage::start(3, 4).await?;
     let one = stage.config_file(1);
     stage.connect("ben", &[2]).await?;
@@ -265,7 +265,7 @@ async fn an_isolated_node_decides_nothing_and_serves_nobody_until_a_person_lets_
     .await?;
     let mut options = stage.options("ben", &[3])?;
     options.connect_timeout = Duration::from_secs(1);
-    ensure!(matches!(Client::connect(options).await, Err(ConnectError::Unreachable { .. })), "it lets nobody in");
+    ensure!(matches!(Client::connect(options).await, Err(ConnectError::Unreachable { .. })), "it lets no client in");
     // Two of three are a majority, one is none.
     let other = ["security", "block", "--config", &one, "--node", "2", "--reason", "x"];
     refused(&other, 5, "majority").await?;
@@ -306,8 +306,8 @@ async fn what_is_kept_for_a_court_outlives_retention() -> Result<()> {
         let conversation = Some(ConversationId::private(user("ann"), user(with)));
         Ok(stage.cluster.admin(3)?.retention(&RetentionTarget { app: app(), conversation }).await?.oldest_seq)
     };
-    until("what nobody keeps is trimmed", async || Ok(oldest("ben").await? == Some(16))).await?;
+    until("what no hold keeps is trimmed", async || Ok(oldest("ben").await? == Some(16))).await?;
     assert_eq!(oldest("eve").await?, Some(1));
     release(&stage, 1, &kept).await?;
-    until("what nobody keeps any more, too", async || Ok(oldest("eve").await? == Some(16))).await
+    until("what no hold keeps any more, too", async || Ok(oldest("eve").await? == Some(16))).await
 }

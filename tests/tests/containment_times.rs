@@ -1,4 +1,4 @@
-//! How soon what is held back holds on every node, and sessions of somebody who is locked are over: measured over many rounds.
+//! Measures over many rounds how soon a containment holds on every node, and a locked user's sessions end.
 //! docs/internals/security-figures.md has the figures.
 
 use std::time::{Duration, Instant};

@@ -68,7 +68,7 @@ impl<'p> Play<'p> {
         let proxy = Proxy::start(listen, cut).await?;
         // They have accounts before they are named.
         for other in part.names("carol").then_some(&mut carol).into_iter().chain([&mut bob]) {
-            ensure!(matches!(other.connect(&urls[(node + 2) % urls.len()]).await?, Turn::Done), "nobody cuts this");
+            ensure!(matches!(other.connect(&urls[(node + 2) % urls.len()]).await?, Turn::Done), "this is not cut");
         }
         let is_to_be_cut = cut.is_some();
         Ok(Self { part, urls, names, node, alice, bob, proxy, is_to_be_cut, absences: 0, before: [0; 2], after: 0 })
@@ -81,7 +81,7 @@ impl<'p> Play<'p> {
     async fn exchange(&mut self, who: &str, asks: Vec<Ask>) -> Result<()> {
         self.person(who).say(asks).await?;
         while let Turn::Lost = self.person(who).settled().await? {
-            ensure!(who == "alice", "nobody cuts {who}");
+            ensure!(who == "alice", "{who} is not cut");
             self.come_back().await?;
         }
         Ok(())
@@ -112,7 +112,7 @@ impl<'p> Play<'p> {
         };
         let asks = (0..).zip(to).map(ask).collect();
         self.bob.say(asks).await?;
-        ensure!(matches!(self.bob.settled().await?, Turn::Done), "nobody cuts bob");
+        ensure!(matches!(self.bob.settled().await?, Turn::Done), "bob is not cut");
         Ok(())
     }
 
@@ -232,7 +232,7 @@ impl<'p> Play<'p> {
         self.after = self.alice.asked().saturating_sub(asked) + 1;
         let left = self.alice.leave().await;
         self.proxy.ended().await?;
-        ensure!(left || self.proxy.has_cut(), "nobody cuts this");
+        ensure!(left || self.proxy.has_cut(), "this is not cut");
         Ok(outcome)
     }
 }

@@ -26,7 +26,7 @@ const PEOPLE: usize = 4;
 /// What was acked, by conversation: seq → id and text.
 type Acked = BTreeMap<ConversationId, BTreeMap<u64, (ClientMsgId, String)>>;
 
-/// Somebody who sends without end, and reads everything back again and again.
+/// A client that sends without end, and reads everything back again and again.
 async fn write(client: Client, to: Target, name: String, stop: Arc<AtomicBool>, count: Arc<AtomicUsize>) -> Acked {
     let mut acked = Acked::new();
     let mut number = 0;

@@ -22,7 +22,7 @@ async fn guess(stage: &TestStage, name: &str) -> Result<()> {
             Ok(())
         }
         Err(error) => Err(error.into()),
-        Ok(_) => bail!("nobody has that name"),
+        Ok(_) => bail!("no user has that name"),
     }
 }
 

@@ -1,4 +1,4 @@
-//! The node for developing an app, as somebody uses it who writes one; completions and pages of the manual.
+//! The node for developing an app, as a developer uses it; completions and pages of the manual.
 
 use std::io::{BufRead, BufReader, Read};
 use std::path::Path;

@@ -88,7 +88,7 @@ async fn a_node_whose_disk_fills_up_steps_back_and_returns_by_itself() -> Result
     ensure!(taken < 20 * MIB, "it went on taking {taken} bytes");
     ensure!(stage.cluster.is_running(1), "it is still there");
 
-    // No byte left, by somebody else's doing: whatever it does, nothing is lost.
+    // No byte left, because of another program: whatever it does, nothing is lost.
     volume.fill(0)?;
     writers.more(200).await?;
     let survived = stage.cluster.is_running(1);

@@ -14,7 +14,7 @@ use tests::{TestStage, until, user};
 
 /// What may be wrong with the machine that runs the tests.
 const MACHINE: [&str; 5] = ["clock", "disk speed", "disk space", "memory", "open files"];
-/// Nobody else here is called so.
+/// No other user here has this name.
 const PEOPLE: [&str; 2] = ["quetzalina", "wolframius"];
 const WORDS: &str = "the heron stands in the reeds";
 
@@ -92,7 +92,7 @@ fn unpacked(archive: &Path) -> Result<Vec<(String, String)>> {
     Ok(files)
 }
 
-async fn the_bundle_names_nobody(stage: &TestStage) -> Result<()> {
+async fn the_bundle_names_no_user(stage: &TestStage) -> Result<()> {
     let config = stage.config_file(1);
     let to = stage.cluster.dir().join("bundle.tar.gz");
     let to_text = to.display().to_string();
@@ -122,7 +122,7 @@ async fn the_bundle_names_nobody(stage: &TestStage) -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn an_operator_sees_what_is_wrong_and_a_helper_sees_nobody() -> Result<()> {
+async fn an_operator_sees_what_is_wrong_and_a_helper_sees_no_user() -> Result<()> {
     let stage = TestStage::start(3, 2).await?;
     let [one, other] = PEOPLE;
     let (client, _events) = stage.connect(one, &[1]).await?;
@@ -135,7 +135,7 @@ async fn an_operator_sees_what_is_wrong_and_a_helper_sees_nobody() -> Result<()>
         Ok(found.iter().all(|problem| MACHINE.iter().any(|check| problem.starts_with(check))))
     })
     .await?;
-    the_bundle_names_nobody(&stage).await?;
+    the_bundle_names_no_user(&stage).await?;
 
     let dir = stage.cluster.dir().display().to_string();
     for whom in [["--dir", &dir], ["--config", &stage.config_file(2)]] {

@@ -1,4 +1,4 @@
-//! A drill plays an attack for each playbook, with the times that are allowed, and reaches nobody.
+//! A drill plays an attack for each playbook, with the times that are allowed, and reaches no real user.
 
 use std::time::{Duration, Instant};
 
@@ -29,14 +29,14 @@ async fn only_messages(events: &mut Events, last: &str) -> Result<Vec<String>> {
             ClientEvent::ReadMoved { .. }
             | ClientEvent::DeliveredMoved { .. }
             | ClientEvent::ConversationAdded { .. } => {}
-            other => bail!("a drill reached somebody: {other:?}"),
+            other => bail!("a drill reached a real recipient: {other:?}"),
         }
     }
     Ok(heard)
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_drill_plays_every_playbook_and_reaches_nobody() -> Result<()> {
+async fn a_drill_plays_every_playbook_and_reaches_no_real_user() -> Result<()> {
     let _alone = crate::alone().await;
     let stage = TestStage::guarded(3, 2).await?;
     let ann = Operator::hired(&stage, "ann", "security", 1).await?;

@@ -91,7 +91,7 @@ async fn received(device: &mut Raw, last: u64) -> Result<BTreeMap<u64, Value>> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_recall_reaches_a_node_without_the_shard_and_keeps_nobody_waiting_there() -> Result<()> {
+async fn a_recall_reaches_a_node_without_the_shard_and_keeps_no_client_waiting_there() -> Result<()> {
     const SHARDS: u16 = 4;
     const AT_ONCE: usize = 20;
     const MESSAGES: usize = 5;
@@ -137,7 +137,7 @@ async fn write_to_bob(backends: &[HttpBackend], names: &[String]) -> Result<()> 
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_message_to_somebody_with_many_chats_costs_few_questions_and_holds_up_no_webhook() -> Result<()> {
+async fn a_message_to_a_user_with_many_chats_costs_few_questions_and_holds_up_no_webhook() -> Result<()> {
     const CHATS: usize = 200;
     const QUESTIONS: u64 = 50;
     let stage = stage(8).await?;

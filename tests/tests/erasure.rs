@@ -1,4 +1,4 @@
-//! Erasing people, on three real processes: nobody is let in as them at once; later nothing of them is legible in any file of any
+//! Erasing users, on three real processes: their logins fail at once; later none of their data is legible on any
 //! node, with every key that there is, nor in a backup from before; everybody else's data is; and a node that dies on the way loses
 //! and doubles nothing.
 
@@ -176,7 +176,7 @@ fn files(dir: &Path, found: &mut Vec<PathBuf>) -> Result<()> {
     Ok(())
 }
 
-/// Somebody who has all the keys of `node`.
+/// An attacker who has all the keys of `node`.
 fn thief(stage: &TestStage, node: NodeId) -> Result<Thief> {
     let config = NodeConfig::load(&stage.cluster.dir().join(format!("node-{node}/campanile.toml")))?;
     let keys = config.load_keys()?;
@@ -200,7 +200,7 @@ async fn search(stage: &TestStage, node: NodeId) -> Result<()> {
     done(&["audit", "verify", &audit]).await.map(drop)
 }
 
-/// What of a canary is legible in a backup to somebody who has its key and those of node 1.
+/// What of a canary is legible in a backup to an attacker who has its key and those of node 1.
 fn heard_in_backup(stage: &TestStage, dir: &str, key: &str) -> Result<Option<String>> {
     let thief = thief(stage, 1)?;
     let key = BackupKey::load(Path::new(key))?;
@@ -229,7 +229,7 @@ fn heard_in_backup(stage: &TestStage, dir: &str, key: &str) -> Result<Option<Str
 }
 
 /// Neither by logging in, nor by making the account anew.
-async fn nobody_is_wren(stage: &TestStage, backend: &HttpBackend) -> Result<()> {
+async fn wren_is_gone(stage: &TestStage, backend: &HttpBackend) -> Result<()> {
     for node in 1..=3 {
         let refused = login(stage, "wren", node).await?;
         ensure!(refused == ErrorCode::UserErased.number(), "node {node} says {refused}");
@@ -304,7 +304,7 @@ async fn nothing_of_an_erased_person_is_legible_anywhere_and_everything_else_is(
     let dir = stage.cluster.dir().to_string_lossy().into_owned();
     done(&["backup", "key", "new", &key]).await?;
     done(&["backup", "create", "--dir", &dir, "--key", &key, "--to", &backup]).await?;
-    // Nobody else opens a running node's keys.
+    // No other process opens a running node's keys.
     stage.cluster.kill(1)?;
     ensure!(heard_in_backup(&stage, &backup, &key)?.is_some(), "a backup is legible while the key is there");
     stage.cluster.start(1)?;
@@ -315,9 +315,9 @@ async fn nothing_of_an_erased_person_is_legible_anywhere_and_everything_else_is(
     ensure!(claims.nodes.len() == 3 && claims.left.is_empty() && claims.ledger == 1, "{claims:?}");
     ensure!(claims.removed.messages == 8 && claims.removed.conversations == 2, "{claims:?}");
     ensure!(claims.removed.records > 10 && !text.contains("wren"), "{claims:?}");
-    nobody_is_wren(&stage, &backend).await?;
+    wren_is_gone(&stage, &backend).await?;
 
-    // Whoever stays reads what was said, but for wren's part of it.
+    // The remaining members read what was said, but for wren's part of it.
     let after = heard(&bob, group).await?;
     let of_others = |heard: &[(UserId, Option<String>)]| -> Vec<String> {
         heard.iter().filter(|(from, _)| from.as_str() != "wren").filter_map(|(_, text)| text.clone()).collect()
@@ -328,7 +328,7 @@ async fn nothing_of_an_erased_person_is_legible_anywhere_and_everything_else_is(
     let kept = format!("{:?}", bob.sync(0).await?);
     ensure!(!kept.contains("zq-"), "{kept}");
     let answer = bob.send_text(Target::User(user("wren")), "are you there?").await;
-    ensure!(answer.is_err_and(|error| error.to_string().contains("not_accepted")), "nobody is there");
+    ensure!(answer.is_err_and(|error| error.to_string().contains("not_accepted")), "the user is gone");
 
     verify_offline(&backend, temp.path(), &text, &claims.commitment).await?;
     let people = path("people");
@@ -353,7 +353,7 @@ async fn nothing_of_an_erased_person_is_legible_anywhere_and_everything_else_is(
     ensure!(heard(&alice, group).await? == after, "the same after a restart");
     stage.equal_digests().await?;
 
-    // The backup has an account of wren, whom nobody can come as all the same.
+    // The backup has an account of wren, but logins to it still fail.
     std::fs::write(temp.path().join("restored/apps/main.key"), stage.cluster.app_key_pem())?;
     let restored = TestStage::of(LocalCluster::open(&temp.path().join("restored"))?, temp).await?;
     let refused = login(&restored, "wren", 1).await?;
@@ -366,7 +366,7 @@ async fn nothing_of_an_erased_person_is_legible_anywhere_and_everything_else_is(
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn an_account_can_be_kept_in_time_and_a_court_keeps_data_but_lets_nobody_in() -> Result<()> {
+async fn an_account_can_be_kept_in_time_and_a_court_keeps_data_but_allows_no_login() -> Result<()> {
     let stage = TestStage::start(3, 4).await?;
     let backend = HttpBackend::of(&stage, 1).await?;
     let (wren, _events) = stage.connect("wren", &[3]).await?;
@@ -375,7 +375,7 @@ async fn an_account_can_be_kept_in_time_and_a_court_keeps_data_but_lets_nobody_i
     ensure!(bob.profiles(vec![user("wren")]).await?.len() == 1);
     wren.ask_right(Uuid::now_v7(), Right::Deletion, stage.credentials("wren")?).await?;
     let erasing = ErrorCode::AccountErasing.number();
-    until("nobody is let in on any node", async || {
+    until("every node refuses the login", async || {
         let mut refused = BTreeSet::new();
         for node in 1..=3 {
             refused.insert(login(&stage, "wren", node).await?);
@@ -383,7 +383,7 @@ async fn an_account_can_be_kept_in_time_and_a_court_keeps_data_but_lets_nobody_i
         Ok(refused == BTreeSet::from([erasing]))
     })
     .await?;
-    ensure!(bob.profiles(vec![user("wren")]).await?.is_empty(), "nobody finds wren");
+    ensure!(bob.profiles(vec![user("wren")]).await?.is_empty(), "wren is not found");
     let invited = bob.create_group(GroupId(Uuid::now_v7()), "Team", vec![user("wren")]).await;
     ensure!(invited.is_err_and(|error| error.to_string().contains("user_not_found")));
 
@@ -394,7 +394,7 @@ async fn an_account_can_be_kept_in_time_and_a_court_keeps_data_but_lets_nobody_i
     ensure!(keep(&stage.credentials("wren")?).await?.status == 200);
     ensure!(login(&stage, "wren", 2).await? == 0 && bob.profiles(vec![user("wren")]).await?.len() == 1);
 
-    // Operators do the same. What a court wants stays, and nobody is let in.
+    // Operators do the same. What a court wants stays, and logins are refused.
     let config = stage.config_file(1);
     let kept = ["security", "block", "--config", &config, "--user", "wren", "--how", "kept", "--reason", "case-17"];
     done(&kept).await?;
@@ -432,7 +432,7 @@ async fn nodes_that_die_on_the_way_lose_and_double_nothing() -> Result<()> {
         let filed = backend.done("POST", &at, Some(filed)).await?;
         let request = filed["request"].as_str().context("a request")?;
         backend.done("PUT", &format!("{at}/{request}"), Some(json!({ "state": "verified" }))).await?;
-        // Each node that may lead dies while somebody's erasure is under way.
+        // Each node that may lead dies while a user's erasure is under way.
         if number % 4 == 3 {
             let node = if number % 8 == 3 { 2 } else { 3 };
             stage.cluster.kill(node)?;
@@ -474,7 +474,7 @@ async fn an_app_that_leaves_is_illegible_on_every_node_and_gets_a_certificate() 
     })
     .await?;
     for node in [1, 2] {
-        ensure!(stage.connect("alice", &[node]).await.is_err(), "node {node} lets somebody in");
+        ensure!(stage.connect("alice", &[node]).await.is_err(), "node {node} accepts the login");
     }
     stage.cluster.start(3)?;
     let (_, claims) = certificate(&backend, &path).await?;

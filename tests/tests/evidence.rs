@@ -40,7 +40,7 @@ fn pack(files: &Files) -> Result<Vec<u8>> {
     Ok(tar.into_inner()?.finish()?)
 }
 
-/// Somebody tries passwords of alice on every node, so that every node's logs have records of it.
+/// Tries passwords of alice on every node, so that every node's logs have records of it.
 async fn attack(stage: &TestStage) -> Result<()> {
     for node in 1..=3 {
         let mut options = stage.options("alice", &[node])?;
@@ -48,7 +48,7 @@ async fn attack(stage: &TestStage) -> Result<()> {
         let user = tests::user("alice");
         let password = "wrong password".to_owned();
         options.auth = Credentials::Password { app, user, password }.into();
-        let refused = Client::connect(options).await.err().context("a wrong password lets nobody in")?;
+        let refused = Client::connect(options).await.err().context("a wrong password is refused")?;
         ensure!(matches!(refused, ConnectError::Refused(_)), "{refused}");
     }
     Ok(())

@@ -1,4 +1,4 @@
-//! A message that is for a while is shown to nobody once that is over, and then taken away on every node.
+//! An expired message is shown to no user, and is then deleted on every node.
 
 use anyhow::{Result, bail};
 use campanile_client::{ClientEvent, Range};

@@ -47,8 +47,8 @@ async fn say(alice: &mut Raw, id: u64) -> Result<()> {
     Ok(())
 }
 
-/// A restored cluster calls nobody until somebody says so, since the old one may still run.
-async fn calls_nobody_until_it_is_switched_on(restored: &TestStage, backend: &HookReceiver) -> Result<()> {
+/// A restored cluster calls no backend until an operator says so, since the old one may still run.
+async fn calls_no_backend_until_it_is_switched_on(restored: &TestStage, backend: &HookReceiver) -> Result<()> {
     let admin = restored.cluster.admin(1)?;
     let before = backend.calls().len();
     let push = admin.push(&app()).await?;
@@ -95,7 +95,7 @@ async fn a_backup_with_its_files_becomes_a_cluster_that_has_them() -> Result<()>
     let first: Value =
         serde_json::from_str(&done(&["backup", "files", "--config", &config, "--to", &copy, "--json"]).await?)?;
     ensure!(first["copied"] == 1 && first["complete"] == true, "{first}");
-    // Somebody else gets the same picture: a copy that did not know that would lose it with the first message.
+    // Another user gets the same picture: a copy that did not know that would lose it with the first message.
     send(&mut alice, &json!({ "user": "alice" }), &url, json!({})).await?;
     let again: Value =
         serde_json::from_str(&done(&["backup", "files", "--config", &config, "--to", &copy, "--json"]).await?)?;
@@ -133,7 +133,7 @@ async fn a_backup_with_its_files_becomes_a_cluster_that_has_them() -> Result<()>
     let address = address(&mut bob, "p:alice:bob", seq, &file).await?;
     ensure!(fetched(&restored, 1, &address).await?.body == picture);
     drop(bob);
-    calls_nobody_until_it_is_switched_on(&restored, &backend).await
+    calls_no_backend_until_it_is_switched_on(&restored, &backend).await
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -1,4 +1,4 @@
-//! Files of messages, on real nodes: brought over bad lines, had by whoever may read their messages, and gone with those.
+//! Files of messages, on real nodes: uploaded over bad lines, readable like their messages, and deleted with them.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -71,7 +71,7 @@ async fn a_file_arrives_once_over_a_line_that_is_cut_while_nodes_die() -> Result
     let seq = send(&mut alice, &json!({ "user": "bob" }), &url, json!({})).await?;
     let mut bob = stage.logged_in("bob", "desk", 3).await?;
     let file = file_of(&mut bob, "p:alice:bob", seq).await?;
-    // First of all: whoever says nothing while much is fetched is sent away.
+    // First of all: a silent client is disconnected while much is fetched.
     let mut addresses = Vec::new();
     for node in 1..=3 {
         addresses.push((node, address(&mut bob, "p:alice:bob", seq, &file).await?));
@@ -87,7 +87,7 @@ async fn a_file_arrives_once_over_a_line_that_is_cut_while_nodes_die() -> Result
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn whoever_may_not_read_a_message_has_no_file() -> Result<()> {
+async fn a_user_who_may_not_read_a_message_has_no_file() -> Result<()> {
     let stage = TestStage::start(2, 2).await?;
     let files = client(&stage, 1)?;
     let mut alice = stage.logged_in("alice", "phone", 1).await?;
@@ -117,7 +117,7 @@ async fn whoever_may_not_read_a_message_has_no_file() -> Result<()> {
     let none = address(&mut eve, &talk, seq, &Uuid::now_v7().to_string()).await?;
     let hers = address(&mut eve, &talk, seq, &file).await?;
     ensure!(hers["name"] == "file_not_found" && hers["message"] == none["message"], "{hers}");
-    // What bob was given is not hers to send, and an address is nobody's who makes one up.
+    // What bob was given is not hers to send, and a made-up address gives no file.
     for stolen in [his["url"].as_str().context("a url")?, &url, "/v1/files/AbC"] {
         let sent = send(&mut eve, &json!({ "user": "eve" }), stolen, json!({})).await;
         ensure!(sent.is_err_and(|error| error.to_string().contains("file_not_found")));

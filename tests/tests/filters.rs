@@ -73,7 +73,7 @@ async fn words_are_masked_links_held_and_moderators_have_a_list() -> Result<()> 
     ensure!(answer["name"] == "held_for_review", "{answer}");
     ensure!(say(&mut alice, held, "look: evil.example/x").await?["name"] == "held_for_review", "again the same");
     ensure!(say(&mut alice, Uuid::now_v7(), "still there?").await?["type"] == "ack", "what comes after is sent");
-    ensure!(texts(&mut bob).await?.len() == before + 1, "nobody sees it");
+    ensure!(texts(&mut bob).await?.len() == before + 1, "no user sees it");
     let report = json!({ "id": 3, "type": "report", "conversation": "p:alice:bob", "seq": 1, "text": "rude" });
     ensure!(ask(&mut bob, report).await?["type"] == "ack");
 

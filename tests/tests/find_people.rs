@@ -63,7 +63,7 @@ async fn a_colleague_is_found_by_name_until_he_is_erased() -> Result<()> {
 
     admin.set_app(&app(), vec![AppChange::CoolingOffMs(0)]).await?;
     done(&["user", "erase", "--config", &config, "u-7f3a91", "--yes"]).await?;
-    until("nobody finds him", async || {
+    until("he is not found", async || {
         Ok(finds(&anna, "weiss").await?.is_empty() && office_finds(&office, "weiss").await?.is_empty())
     })
     .await

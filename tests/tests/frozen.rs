@@ -26,7 +26,7 @@ async fn leader(stage: &TestStage, asked: NodeId, shard: ShardId) -> Result<Opti
 /// The same once there is one.
 async fn led_by(stage: &TestStage, asked: NodeId, shard: ShardId) -> Result<NodeId> {
     let mut led = None;
-    until("somebody leads the shard", async || {
+    until("a node leads the shard", async || {
         led = leader(stage, asked, shard).await?;
         Ok(led.is_some())
     })

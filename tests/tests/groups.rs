@@ -119,7 +119,7 @@ async fn speaking(owner: &Client, bob: &Client, eve: &Client) -> Result<()> {
     assert_eq!((info.slow_mode_ms, info.admins, info.members), (3_600_000, vec![user("bob"), user("olga")], 3));
     // What is over is not shown.
     bob.mute(g, user("eve"), Some(1)).await?;
-    bob.ban(g, user("stranger"), Some(1)).await.err().context("nobody of that name")?;
+    bob.ban(g, user("stranger"), Some(1)).await.err().context("no user of that name")?;
     owner.ban(g, user("eve"), Some(1)).await?;
     until("the ban is over", async || Ok(owner.bans(g, None).await?.0.is_empty())).await?;
     eve.join(g).await?;

@@ -1,4 +1,4 @@
-//! Every way in has the guards of the first one, and nobody who is not known takes what others need.
+//! Every way in has the guards of the first one, and no unknown client takes what others need.
 
 use std::net::Ipv4Addr;
 use std::time::{Duration, Instant};
@@ -19,7 +19,7 @@ use tests::{TestStage, app, until, user};
 use uuid::Uuid;
 
 const PASSWORD: &str = "correct horse";
-/// Somebody else's address, who means no good.
+/// An attacker's address.
 const ELSEWHERE: Ipv4Addr = Ipv4Addr::new(127, 0, 0, 2);
 
 async fn contain(admin: &AdminClient, what: &Contained) -> Result<()> {
@@ -58,7 +58,7 @@ async fn who_is_held_back_at_the_login_is_held_back_wherever_a_password_is_taken
     ensure!(reasons.iter().any(|entry| entry.contains("account_locked")), "{reasons:?}");
     ensure!(reasons.iter().any(|entry| entry.contains("wrong password")), "{reasons:?}");
 
-    // Somebody guesses bob's password: whoever shows one as bob has to work for it, also with a session.
+    // An attacker guesses bob's password: every attempt as bob then needs a proof of work, also with a session.
     let mut options = stage.options("bob", &[1])?;
     options.auth = auth("bob", PASSWORD).into();
     let (bob, _events) = campanile_client::Client::connect(options).await?;
@@ -82,14 +82,14 @@ async fn who_is_held_back_at_the_login_is_held_back_wherever_a_password_is_taken
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn what_is_sent_for_nothing_costs_little_and_keeps_nobody_out() -> Result<()> {
+async fn what_is_sent_for_nothing_costs_little_and_keeps_no_client_out() -> Result<()> {
     const TRIES: usize = 300;
     let stage = TestStage::start(1, 2).await?;
     let admin = stage.cluster.admin(1)?;
     let backend = HttpBackend::of(&stage, 1).await?;
-    let nobody = backend.with_key("").from(ELSEWHERE);
+    let anonymous = backend.with_key("").from(ELSEWHERE);
     for _ in 0..TRIES {
-        let answer = nobody.ask("POST", "/v1/account/keep", Some(json!({"auth": {"token": "x"}}))).await?;
+        let answer = anonymous.ask("POST", "/v1/account/keep", Some(json!({"auth": {"token": "x"}}))).await?;
         ensure!(answer.name() == "bad_credentials", "{answer:?}");
     }
     let is_try = |entry: &&Value| entry["event"]["login"]["visit"]["ip"] == ELSEWHERE.to_string();
@@ -97,10 +97,10 @@ async fn what_is_sent_for_nothing_costs_little_and_keeps_nobody_out() -> Result<
     // They may fall into two minutes.
     ensure!((1..=2 * limits::REFUSALS_PER_MINUTE as usize + 1).contains(&records), "{records}");
 
-    let large = nobody.half_send("/v1/account/keep", 2_097_000).await?.answer().await;
+    let large = anonymous.half_send("/v1/account/keep", 2_097_000).await?.answer().await;
     ensure!(large.starts_with("HTTP/1.1 413"), "at once: {large}");
     let begun = Instant::now();
-    let slow = nobody.half_send("/v1/account/keep", 1_000).await?.answer().await;
+    let slow = anonymous.half_send("/v1/account/keep", 1_000).await?.answer().await;
     ensure!(slow.starts_with("HTTP/1.1 400"), "{slow}");
     ensure!(begun.elapsed() < Duration::from_millis(3 * limits::BODY_TIMEOUT_MS), "{:?}", begun.elapsed());
 

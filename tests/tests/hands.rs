@@ -120,7 +120,7 @@ async fn stuff(stage: &TestStage, node: NodeId) -> Result<()> {
             Ok(Client::connect(options))
         });
         let guessed = join_all(guesses.collect::<Result<Vec<_>>>()?).await;
-        ensure!(guessed.iter().all(Result::is_err), "nobody has such a name");
+        ensure!(guessed.iter().all(Result::is_err), "no user has such a name");
     }
     Ok(())
 }

@@ -85,7 +85,7 @@ async fn an_incident_goes_from_its_declaration_to_its_end_by_what_the_screen_say
     ann.is_refused(&["incident", "export", "1", "--to", &package], 3, "cannot write").await?;
     ensure!(ann.does(&["incident", "show", "1"]).await?.contains("staff ann"), "who has a copy is in its history");
 
-    // For somebody who alone can open it.
+    // Only the recipient can open it.
     let sealed = format!("{package}.age");
     let reader = "age1ql3z7hjy54pw3hyww5ayyfg7zqgvc7w3j2elw8zmrj2kg5sfn9aqmcac8p";
     let exported = ann.does(&["incident", "export", "1", "--to", &sealed, "--for", reader]).await?;
@@ -116,7 +116,7 @@ async fn a_level_falls_by_two_people_and_two_incidents_become_one_by_people_with
     ben.is_refused(&agree, 2, "no such thing waits").await?;
     ann.does(&lower).await?;
     let shown = ben.does(&["incident", "show", "2"]).await?;
-    ensure!(shown.contains("ann wants level IV: somebody else agrees"), "{shown}");
+    ensure!(shown.contains("ann wants level IV: another officer agrees"), "{shown}");
     let graded = ben.does(&agree).await?;
     ensure!(graded.contains("level IV (blue)"), "{graded}");
     let history = ben.does(&["incident", "show", "2"]).await?;
@@ -138,21 +138,21 @@ async fn a_step_that_waits_is_approved_by_two_people_and_not_by_root() -> Result
     let stage = TestStage::guarded(1, 1).await?;
     let ann = Operator::hired(&stage, "ann", "security", 1).await?;
     let ben = Operator::hired(&stage, "ben", "security", 1).await?;
-    // Plays an attack on nobody whose playbook asks people.
+    // Plays a drill whose playbook asks for approvals.
     let drill = ["incident", "drill", "--playbook", "pb.tenant_breach", "--keep", "--wait", "30s"];
     let ended = campanile(&ann.with(&drill)).await?;
     ensure!(ended.out.contains("pb.tenant_breach  found"), "{ended:?}");
     let waits = async || Ok(ann.does(&["incident", "show", "1"]).await?.contains("WAITS FOR APPROVAL"));
     until("a step waits for people", waits).await?;
     let shown = ann.does(&["incident", "show", "1"]).await?;
-    ensure!(shown.contains("DRILL: nobody real") && shown.contains("0 of 2 approve"), "{shown}");
+    ensure!(shown.contains("DRILL: no real user") && shown.contains("0 of 2 approve"), "{shown}");
     let approve = ["incident", "approve", "1", "--reason", "seen the log"];
     let config = stage.config_file(1);
     let root = [&approve[..], &["--config", &config]].concat();
     refused(&root, 5, "needs a personal account").await?;
     obeys(&shown, "incident approve").await?;
     let again = ann.does(&approve).await?;
-    ensure!(again.contains("as it was"), "nobody approves twice: {again}");
+    ensure!(again.contains("as it was"), "no officer approves twice: {again}");
     ensure!(ann.does(&["incident", "show", "1"]).await?.contains("1 of 2 approve (ann)"));
     ben.does(&approve).await?;
     let goes_on = async || Ok(!ben.does(&["incident", "show", "1"]).await?.contains("WAITS FOR APPROVAL"));

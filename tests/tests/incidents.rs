@@ -100,7 +100,7 @@ fn unix_ms() -> Result<u64> {
 }
 
 impl Town {
-    /// One guess: false if nobody is let in from here any more.
+    /// One guess: false if logins from this address are refused by now.
     async fn guess(&self, name: &str, node: NodeId) -> Result<bool> {
         let mut options = self.stage.options("mallory", &[node])?;
         options.connect_timeout = Duration::from_secs(10);
@@ -114,7 +114,7 @@ impl Town {
             }
             Err(ConnectError::Closed { code, .. }) if code == REVOKED => Ok(false),
             Err(error) => Err(error.into()),
-            Ok(_) => bail!("nobody has that name"),
+            Ok(_) => bail!("no user has that name"),
         }
     }
 
@@ -167,7 +167,7 @@ impl Town {
                 return Ok(leader);
             }
         }
-        bail!("nobody leads the metadata group")
+        bail!("no node leads the metadata group")
     }
 }
 
@@ -282,7 +282,7 @@ async fn killed_after(place: usize) -> Result<(usize, Duration)> {
     town.stuff(&[1, 2, 3]).await?;
     // So the steps before are on record. A call that was taken and is not may be made again, under its id (docs/adr/0060).
     until("the next step has begun", async || Ok(town.webhook.turned_away() > 0)).await?;
-    // Asked while there is somebody who knows.
+    // Asked while a node still knows.
     let id = town.incident(other, "A03.ip").await?.context("there is an incident")?.id;
     let out = town.webhook.calls().len();
     let begun = Instant::now();

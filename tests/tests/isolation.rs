@@ -1,4 +1,4 @@
-//! What is somebody else's is as if it were not there: every frame that a client can send, asked by a stranger and by everybody's
+//! Other users' data looks as if it did not exist: every frame that a client can send, from a stranger and from each
 //! namesake of another app, about conversations that are there and about some that are not. The answers are the same, none has a
 //! word of what was said, and nothing has changed afterwards. Endpoints of backends are in `server_api.rs`, of staff in `staff.rs`.
 
@@ -17,7 +17,7 @@ const GROUP: &str = "01936f3e-7c00-7000-8000-00000000000a";
 const NO_GROUP: &str = "01936f3e-7c00-7000-8000-0000000000ff";
 const WORDS: &str = "the bells ring at noon";
 
-/// What is there, and in its place what is not: in alice's app, and in the other one, where nobody but her namesake is.
+/// What is there, and in its place what is not: in alice's app, and in the other one, where only her namesake is.
 const HERE: Names = Names(&[(GROUP, NO_GROUP), ("p:alice:bob", "p:alice:carol")]);
 const ELSEWHERE: Names = Names(&[(GROUP, NO_GROUP), ("bob", "zoe"), ("carol", "zed")]);
 
@@ -55,7 +55,7 @@ fn frames() -> Result<BTreeMap<String, Value>> {
     Ok(frames)
 }
 
-/// Somebody who asks, one thing after the other.
+/// A client that sends one request after the other.
 struct Asker {
     raw: Raw,
     asked: u64,

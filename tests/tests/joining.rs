@@ -61,7 +61,7 @@ async fn a_token_lets_one_node_in_and_refuses_say_why() -> Result<()> {
     let unknown = unknown.encode();
     ensure!(refusal(joins(&unknown, &stage.cluster.dir().join("node-4"), port + 20).await)?.contains("is unknown"));
 
-    // It serves nobody before it has everything, and then votes.
+    // It serves no client before it has everything, and then votes.
     stage.cluster.adopt(2)?;
     stage.cluster.start(2)?;
     stage.cluster.wait_ready(2, DEADLINE).await?;

@@ -1,4 +1,4 @@
-//! People's keys on real nodes: a new generation under load loses no message; whoever was away while keys were destroyed and
+//! User keys on real nodes: a renewal under load loses no message; a node that was away while keys were destroyed and
 //! renewed shows nothing of what is illegible, from the first answer on; and no backup brings it back.
 
 use std::sync::Arc;

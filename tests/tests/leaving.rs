@@ -58,7 +58,7 @@ async fn a_new_node_gets_everything_and_the_old_one_takes_nothing_along() -> Res
     let token = token.display().to_string();
     let to = dir.display().to_string();
 
-    // The command waits for a node that somebody else starts.
+    // The command waits for a node that another process starts.
     let join = ["node", "join", "--dir", &to, "--port", &port, "--token-file", &token, "--wait"];
     let start = async {
         until("the node has its directory", async || Ok(dir.join("campanile.toml").exists())).await?;
@@ -106,7 +106,7 @@ async fn what_only_a_lost_node_may_have_is_not_given_up_unasked() -> Result<()> 
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_drained_node_leads_nothing_and_serves_nobody_until_it_resumes() -> Result<()> {
+async fn a_drained_node_leads_nothing_and_serves_no_client_until_it_resumes() -> Result<()> {
     let _place = crate::with_another().await;
     let stage = TestStage::start(3, 6).await?;
     let (alice, _events) = stage.connect("alice", &[1, 2]).await?;
@@ -130,7 +130,7 @@ async fn a_drained_node_leads_nothing_and_serves_nobody_until_it_resumes() -> Re
     })
     .await?;
 
-    // Whoever was there has connected elsewhere by itself.
+    // Its clients have connected elsewhere by themselves.
     let sent = alice.send_text(Target::User(user("bob")), "still here").await?;
     assert_eq!(sent.seq, 1);
 

@@ -1,4 +1,4 @@
-//! A support desk: whoever has more conversations than a list keeps hears of everybody who says something.
+//! A support desk: a user with more conversations than a list keeps still gets every new message.
 
 use std::collections::BTreeSet;
 
@@ -60,7 +60,7 @@ async fn listed(desk: &Client) -> Result<BTreeSet<ConversationId>> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_full_list_forgets_nobody_who_says_something() -> Result<()> {
+async fn a_full_list_forgets_no_user_who_says_something() -> Result<()> {
     let stage = TestStage::start(1, 4).await?;
     let (desk, _desks) = stage.connect("desk", &[1]).await?;
     let (first, _firsts) = stage.connect("first", &[1]).await?;
@@ -68,7 +68,7 @@ async fn a_full_list_forgets_nobody_who_says_something() -> Result<()> {
     let to_desk = || Target::User(user("desk"));
     let with_first = first.send_text(to_desk(), "hello?").await?.conversation;
     let with_second = second.send_text(to_desk(), "hello?").await?.conversation;
-    // Whoever came first and says more is not the quietest one any more.
+    // A user who came first and says more is not the quietest one any more.
     first.send_text(to_desk(), "anybody there?").await?;
     let (owner, _owners) = stage.connect("owner", &[1]).await?;
     make_groups(&owner, USER_CONVERSATIONS - 1).await?;
@@ -82,7 +82,7 @@ async fn a_full_list_forgets_nobody_who_says_something() -> Result<()> {
     full_without(&with_second).await?;
     ensure!(listed(&desk).await?.contains(&with_first), "more was said there");
 
-    // Whoever names it goes on with it; whoever does not hears of it when something happens.
+    // A client that names it resumes it; any other learns of it when something happens.
     let (mut knows, conversations) = resume(&stage, "knows", json!([{"conversation": with_second, "seq": 1}])).await?;
     let found = conversations.iter().find(|resumed| resumed["conversation"] == with_second.to_string());
     let found = found.context("it was named")?;

@@ -1,5 +1,5 @@
-//! Lock screens follow conversations: edited, recalled and expired texts leave them. Whoever hides what they have read
-//! tells nobody.
+//! Lock screens follow conversations: edited, recalled and expired texts leave them. Hidden read receipts
+//! reach no other user.
 
 #[path = "lock_screens/screens.rs"]
 mod screens;
@@ -210,7 +210,7 @@ async fn next_read(events: &mut Events) -> Result<(String, u64)> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn who_hides_what_they_read_tells_nobody_on_any_node() -> Result<()> {
+async fn hidden_read_receipts_reach_no_user_on_any_node() -> Result<()> {
     let stage = TestStage::start(3, 4).await?;
     let (alice, mut alices_events) = stage.connect("alice", &[2]).await?;
     let (bob, mut bobs_events) = stage.connect("bob", &[3]).await?;
@@ -247,7 +247,7 @@ async fn who_hides_what_they_read_tells_nobody_on_any_node() -> Result<()> {
     ensure!(next_read(&mut alices_events).await? == ("bob".to_owned(), 4), "alice learned nothing in between");
     drop(bob);
 
-    // The app shows nobody what others have read.
+    // The app shows no user what others have read.
     done(&["app", "set", "--config", &stage.config_file(1), "main", "--read-receipts", "off"]).await?;
     let last = say(&alice, "five", None).await?;
     until("the setting is everywhere", async || {

@@ -46,12 +46,12 @@ async fn sessions_end_on_every_node_and_older_tokens_are_good_for_nothing() -> R
     assert_eq!(closed(&mut tabs).await?, CloseCode::Revoked as u16);
     phone.revoke_logins(Revoked::Others(DeviceId::new("phone")?)).await?;
     assert_eq!(closed(&mut desks).await?, CloseCode::Revoked as u16);
-    // The phone goes on; the token that it came with lets nobody in, on any node, itself included.
+    // The phone goes on; the token that it came with is refused on every node, itself included.
     phone.ping().await?;
     for node in 1..=3 {
         let mut options = old.clone();
         options.urls = vec![stage.cluster.client_url(node)?];
-        let refused = Client::connect(options).await.err().context("an old token let somebody in")?;
+        let refused = Client::connect(options).await.err().context("an old token was accepted")?;
         assert!(refused.to_string().contains(ErrorCode::LoginRevoked.name()), "{refused}");
     }
     let mut raw = Raw::connect(&stage.cluster.client_url(1)?, stage.cluster.ca_pem()).await?;
@@ -65,7 +65,7 @@ async fn sessions_end_on_every_node_and_older_tokens_are_good_for_nothing() -> R
     };
     until("a new token is good", good).await?;
     let (bob, _) = stage.connect("bob", &[2]).await?;
-    let foreign = bob.refresh(stage.token("alice")?).await.err().context("a token of somebody else")?;
+    let foreign = bob.refresh(stage.token("alice")?).await.err().context("a token of another user")?;
     assert!(
         matches!(foreign, RequestError::Rejected { ref error, .. } if error.code == ErrorCode::BadCredentials.number())
     );

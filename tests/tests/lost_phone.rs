@@ -82,7 +82,7 @@ async fn a_lost_phone_stays_out_and_its_owner_loses_nothing() -> Result<()> {
     let changed = [Value::from("user.password_changed"), Value::Null];
     assert_eq!(told, [&expected[0], &expected[1], &changed].map(|event| [&event[0], &event[1]]));
     let others = backend.done("GET", &format!("/v1/events?after={cursor}"), None).await?;
-    assert_eq!(others["events"], json!([]), "nobody who has not asked gets these events");
+    assert_eq!(others["events"], json!([]), "only a backend that asks gets these events");
     Ok(())
 }
 

@@ -71,7 +71,7 @@ async fn edits_and_recalls_outlive_leaders_and_restarts() -> Result<()> {
     assert_eq!(alice.edit(conversation.clone(), 2, text("two, better")).await?.seq, 4);
     assert_eq!(alice.edit(conversation.clone(), 1, text("still secret")).await?.seq, 5);
 
-    // Whoever led before: what was asked before and is asked again behind a new leader has one effect.
+    // A request that is repeated to a new leader has one effect, whichever node led before.
     stage.cluster.kill(1)?;
     assert_eq!(bob.react(conversation.clone(), 2, "+1", true).await?.seq, Some(6));
     assert_eq!(bob.pin(conversation.clone(), 2, true).await?.seq, Some(7));

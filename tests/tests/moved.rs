@@ -1,4 +1,4 @@
-//! Somebody who can write a node's state puts sealed texts of people where they do not belong, with the outer seals right: another
+//! An attacker who can write a node's state moves users' sealed texts elsewhere, with valid outer seals: another
 //! user's, another app's, another field's, one with a bit flipped. None is shown, each is counted, and there is an incident.
 
 use anyhow::{Context, Result, ensure};

@@ -1,4 +1,4 @@
-//! A client that never reads hurts nobody but itself: it is cut, its end is on record, and it resumes without a gap.
+//! A client that never reads hurts only itself: it is cut, its end is on record, and it resumes without a gap.
 
 use anyhow::{Context, Result};
 use campanile_client::ClientEvent;
@@ -50,7 +50,7 @@ async fn a_client_that_never_reads_is_cut_and_hurts_only_itself() -> Result<()> 
     let admin = stage.cluster.admin(1)?;
     assert_eq!(admin.status().await?.sessions, 3);
 
-    // More is said than its buffers hold. Whoever reads hears everything, in order.
+    // More is said than its buffers hold. A client that reads gets everything, in order.
     let text = "x".repeat(limits::TEXT_BYTES);
     for _ in 0..MESSAGES / limits::SESSION_IN_FLIGHT {
         let sends = (0..limits::SESSION_IN_FLIGHT).map(|_| speaker.send_text(Target::Group(group), &text));

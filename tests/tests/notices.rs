@@ -1,4 +1,4 @@
-//! People are told of an incident: by a real mail server, by webhooks, in the app on another node; each once, and in a drill nobody but
+//! Notices of an incident: by a real mail server, by webhooks, in the app on another node; each once. Drills reach only
 //! those who are named for drills.
 
 use std::path::PathBuf;
@@ -211,7 +211,7 @@ fn signature(id: &str, timestamp: &str, body: &[u8]) -> String {
 const MANY: usize = 40;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn nobody_gets_a_mail_twice_though_the_node_that_sends_them_is_killed() -> Result<()> {
+async fn no_user_gets_a_mail_twice_though_the_node_that_sends_them_is_killed() -> Result<()> {
     let mut town = town(0).await?;
     if town.mail.is_none() {
         println!("SKIPPED: this machine has no aiosmtpd");
@@ -247,7 +247,7 @@ async fn nobody_gets_a_mail_twice_though_the_node_that_sends_them_is_killed() ->
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_drill_reaches_nobody_but_those_named_for_drills() -> Result<()> {
+async fn a_drill_reaches_only_those_named_for_drills() -> Result<()> {
     let town = town(0).await?;
     let (_alice, mut events) = town.stage.connect("alice", &[1]).await?;
     let incident = town.incident(true).await?;
@@ -302,7 +302,7 @@ async fn reports_are_drafted_in_both_languages_and_wait_in_the_cluster() -> Resu
     let chinese = draft("cac_initial.zh").await?;
     ensure!(chinese["subject"].as_str().is_some_and(|subject| subject.contains("首次报告")), "{chinese}");
     ensure!(draft("other").await.is_err(), "there is no such draft");
-    ensure!(town.webhook.calls().is_empty(), "nobody is told of a draft");
+    ensure!(town.webhook.calls().is_empty(), "a draft is not sent");
 
     // The running node tries what it calls.
     let tried = done(&["doctor", "--outbound", "--config", &town.stage.config_file(2)]).await?;
@@ -341,7 +341,7 @@ async fn who_is_away_gets_one_mail_of_what_they_missed() -> Result<()> {
         alice.send(Target::User(user("bob")), Body::Text { text: text.to_owned() }).await?;
     }
     until("bob gets mail", async || Ok(!mail.mails()?.is_empty())).await?;
-    // Whoever leads bob's shard looks again meanwhile.
+    // The leader of bob's shard checks again meanwhile.
     drop(town.stage.logged_in("carol", "phone", 3).await?);
     backend.done("PUT", "/v1/users/carol/mail-address", Some(json!({ "address": "carol@example.org" }))).await?;
     alice.send(Target::User(user("carol")), Body::Text { text: "hello".to_owned() }).await?;

@@ -51,7 +51,7 @@ async fn an_officer_blocks_an_address_sees_it_and_ends_it() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_group_of_somebody_who_leaves_gets_another_owner_and_then_ends() -> Result<()> {
+async fn a_group_of_a_user_who_leaves_gets_another_owner_and_then_ends() -> Result<()> {
     let stage = TestStage::start(1, 1).await?;
     let ann = Officer::hired(&stage, "ann").await?;
     for name in ["gina", "jan"] {

@@ -12,7 +12,7 @@ use tokio::time::timeout;
 use uuid::Uuid;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn whoever_opens_records_of_people_is_on_record_with_a_reason() -> Result<()> {
+async fn an_officer_who_opens_records_of_people_is_on_record_with_a_reason() -> Result<()> {
     let stage = TestStage::start(1, 1).await?;
     let (ann, ben) =
         (Operator::hired(&stage, "ann", "auditor", 1).await?, Operator::hired(&stage, "ben", "security", 1).await?);
@@ -49,11 +49,11 @@ async fn told(events: &mut Events) -> Result<String> {
             }
         }
     };
-    timeout(DEADLINE, found).await.context("nobody is told")?
+    timeout(DEADLINE, found).await.context("no notice arrives")?
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_leak_that_somebody_declares_has_a_plan_and_people_are_told_what_was_written() -> Result<()> {
+async fn a_leak_that_an_officer_declares_has_a_plan_and_people_are_told_what_was_written() -> Result<()> {
     let stage = TestStage::guarded(1, 1).await?;
     let ann = Operator::hired(&stage, "ann", "security", 1).await?;
     let ben = Operator::hired(&stage, "ben", "security", 1).await?;
@@ -86,10 +86,10 @@ async fn a_leak_that_somebody_declares_has_a_plan_and_people_are_told_what_was_w
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn what_somebody_asks_about_their_data_is_answered_by_those_who_look_after_it() -> Result<()> {
+async fn what_a_user_asks_about_their_data_is_answered_by_those_who_look_after_it() -> Result<()> {
     let stage = TestStage::start(1, 2).await?;
     let pia = Operator::hired(&stage, "pia", "privacy", 1).await?;
-    ensure!(pia.does(&["privacy", "requests"]).await?.contains("nobody waits"));
+    ensure!(pia.does(&["privacy", "requests"]).await?.contains("no request waits"));
     let (alice, _) = stage.connect("alice", &[1]).await?;
     let id = Uuid::now_v7();
     let wish = Right::Correction("my name is spelt wrong".to_owned());
@@ -103,7 +103,7 @@ async fn what_somebody_asks_about_their_data_is_answered_by_those_who_look_after
     for state in ["running", "delivered"] {
         pia.does(&[&answer[..], &[&id, state, "--reason", "it is right now"]].concat()).await?;
     }
-    ensure!(pia.does(&["privacy", "requests"]).await?.contains("nobody waits"));
+    ensure!(pia.does(&["privacy", "requests"]).await?.contains("no request waits"));
     let rights = alice.rights().await?;
     ensure!(rights[0].steps.iter().any(|step| step.reason == "it is right now"), "{rights:?}");
     Ok(())

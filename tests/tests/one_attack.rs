@@ -122,7 +122,7 @@ async fn an_attack_from_eight_addresses_is_one_incident_with_one_page_and_one_de
         Ok(office.incidents().await?.iter().any(|incident| incident["address_count"] == 8))
     })
     .await?;
-    until("somebody has to decide about clara", async || {
+    until("an officer has to decide about clara", async || {
         Ok(office.incidents().await?.iter().any(|incident| incident["asking"] == 1))
     })
     .await?;
@@ -217,7 +217,7 @@ async fn who_logs_out_a_lost_phone_keeps_all_rights_and_a_stranger_who_does_so_i
     ensure!(copy["archive"].is_string(), "she gets her copy at once: {copy}");
     ensure!(ask(&mut laptop, answer(&asked[0], true)).await?["type"] == "done");
     ensure!(questions(&mut laptop).await?.is_empty(), "it is settled");
-    ensure!(office.incidents().await?.is_empty() && office.pages.calls().is_empty(), "nobody else is concerned");
+    ensure!(office.incidents().await?.is_empty() && office.pages.calls().is_empty(), "no other user is concerned");
 
     // Bob's tablet is asked as well. It was not Bob.
     let (mut tablet, _) = login(&office.stage, 1, "tablet", password("bob", PASSWORD)).await?;

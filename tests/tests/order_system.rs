@@ -310,7 +310,7 @@ async fn week(shop: &mut Shop) -> Result<()> {
     ensure!(incidents.is_empty(), "{incidents:?}");
     let log = shop.backend.log();
     let strange: Vec<&str> = log.lines().filter(|line| !FINE.iter().any(|end| line.ends_with(end))).collect();
-    ensure!(strange.is_empty(), "nobody knows what to do with this: {strange:#?}");
+    ensure!(strange.is_empty(), "unexpected output: {strange:#?}");
     Ok(())
 }
 

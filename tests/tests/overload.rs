@@ -1,5 +1,5 @@
 //! Several times more messages than three real nodes can take: what is taken is done in time, what is not is refused, nothing
-//! is lost, and whoever logs in, resumes or administers is still answered.
+//! is lost, and logins, resumes and admin requests are still answered.
 //!
 //! `campanile-bench group --spawn 3 --groups 200 --members 4 --senders 4 --rate 50000` is the same, larger.
 

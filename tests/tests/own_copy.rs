@@ -18,7 +18,7 @@ use uuid::Uuid;
 
 type Files = BTreeMap<String, Vec<u8>>;
 
-/// What a browser sends when somebody clicks on a link.
+/// What a browser sends when a user clicks on a link.
 const BROWSER: [(&str, &str); 2] =
     [("accept", "text/html,application/xhtml+xml,*/*;q=0.8"), ("accept-language", "en-GB,en;q=0.9")];
 
@@ -91,7 +91,7 @@ async fn a_user_opens_the_copy_of_her_data_and_finds_who_looked_at_it() -> Resul
     // A copy that waits for her is no duty of the office, and it is still there after a restart.
     let request = Uuid::now_v7();
     alice.ask_right(request, Right::Access, stage.credentials("alice")?).await?;
-    ensure!(pia.does(&["privacy", "requests"]).await?.contains("nobody waits"));
+    ensure!(pia.does(&["privacy", "requests"]).await?.contains("no request waits"));
     drop((alice, phone));
     stage.cluster.stop(1, Duration::from_secs(30)).await?;
     stage.cluster.start(1)?;
@@ -110,13 +110,13 @@ async fn a_user_opens_the_copy_of_her_data_and_finds_who_looked_at_it() -> Resul
     }
     ensure!(text(&files, "files/beach.jpg")? == "Holidays <2026>" && text(&files, "files/Flüge_ 1.pdf")? == "a ticket");
     ensure!(files.keys().filter(|path| path.starts_with("files/")).count() == 3, "{:?}", files.keys());
-    ensure!(index.contains("Who looked at the data</span><span>0 records"), "nobody has looked yet: {index}");
+    ensure!(index.contains("Who looked at the data</span><span>0 records"), "no read yet: {index}");
 
-    // Somebody looks at her logins, and the next copy says so. What staff wrote about it is only for staff.
+    // An officer reads her logins, and the next copy says so. What staff wrote about it is only for staff.
     sam.does(&["audit", "read", "--reason", "ticket 77"]).await?;
     let asked = pia.does(&["privacy", "readers", "alice"]).await?;
     ensure!(asked.contains("sam") && asked.contains("ticket 77"), "{asked}");
-    ensure!(pia.does(&["privacy", "readers", "carl"]).await?.contains("nobody has looked"));
+    ensure!(pia.does(&["privacy", "readers", "carl"]).await?.contains("no staff member has looked"));
     let next = Uuid::now_v7();
     alice.ask_right(next, Right::Access, stage.credentials("alice")?).await?;
     let files = fetched(&backend, &alice, next).await?;
@@ -128,7 +128,7 @@ async fn a_user_opens_the_copy_of_her_data_and_finds_who_looked_at_it() -> Resul
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn somebody_who_writes_a_letter_gets_the_same_copy_from_the_office() -> Result<()> {
+async fn a_user_who_writes_a_letter_gets_the_same_copy_from_the_office() -> Result<()> {
     let stage = TestStage::start(1, 2).await?;
     let pia = Operator::hired(&stage, "pia", "privacy", 1).await?;
     let ben = Operator::hired(&stage, "ben", "privacy", 1).await?;

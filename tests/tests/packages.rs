@@ -32,7 +32,7 @@ group=groups/machine-$$
 mkdir "$group"
 ip link set lo up
 sh -c 'echo $$ >"$1/cgroup.procs"; exec unshare --mount --pid --cgroup --fork --kill-child sh -ec "$2"' - "$group" "$3" </dev/null &
-# Whoever started it says when it has to go, or is gone.
+# The test that started it says when it has to go, or is gone.
 exec >/dev/null
 read -r _ || true
 exec 2>&1
@@ -225,7 +225,7 @@ fn texts(heard: &Path) -> Result<Vec<String>> {
     Ok(events.iter().filter_map(|event| event["body"]["text"].as_str().map(str::to_owned)).collect())
 }
 
-/// What people wrote goes when somebody says so, and not before.
+/// What people wrote goes when an operator says so, and not before.
 fn leaves_at_purge(machine: &Machine) -> Result<()> {
     machine.shell(
         "dpkg --remove campanile && test -s /etc/campanile/campanile.toml && test -d /var/lib/campanile/cluster",

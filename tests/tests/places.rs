@@ -14,7 +14,7 @@ use tokio::net::TcpSocket;
 const SHANGHAI: Ipv4Addr = Ipv4Addr::new(127, 0, 0, 1);
 const LONDON: Ipv4Addr = Ipv4Addr::new(127, 0, 0, 2);
 const NEW_YORK: Ipv4Addr = Ipv4Addr::new(127, 0, 0, 3);
-/// Logins after which the rule knows somebody.
+/// Logins after which the rule knows a user.
 const KNOWN: usize = 11;
 
 fn city(name: &'static str, country: &'static str, latitude: f64, longitude: f64, accuracy_km: u16) -> PlaceValue {

@@ -44,7 +44,7 @@ impl Watcher {
         self.sees.get(&user(name)).map(|seen| seen.state)
     }
 
-    /// The states that somebody was said to have, one after the other.
+    /// The states that were reported for a user, in order.
     fn states(&self, name: &str) -> Vec<PresenceState> {
         let mut states: Vec<_> =
             self.heard.iter().filter(|(heard, _)| *heard == user(name)).map(|(_, state)| *state).collect();
@@ -83,7 +83,7 @@ fn rejected(result: Result<impl std::fmt::Debug, RequestError>) -> Option<u16> {
 async fn home_of(admin: &AdminClient, name: &str) -> Result<NodeId> {
     let home = ShardId::of_user(&app(), &user(name), SHARDS);
     let mut leader = None;
-    until("somebody leads the shard", async || {
+    until("a node leads the shard", async || {
         let shards = admin.status().await?.cluster.shards;
         leader = shards.iter().find(|shard| shard.shard == home).and_then(|shard| shard.leader);
         Ok(leader.is_some())
@@ -151,7 +151,7 @@ async fn who_is_there_is_told_on_all_nodes_and_who_hides_is_not() -> Result<()> 
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_leader_dies_and_nobody_is_offline_for_it() -> Result<()> {
+async fn a_leader_dies_and_no_user_is_offline_for_it() -> Result<()> {
     let mut stage = TestStage::start(3, SHARDS).await?;
     let admin = stage.cluster.admin(2)?;
     until("every node leads something", async || {
@@ -179,7 +179,7 @@ async fn a_leader_dies_and_nobody_is_offline_for_it() -> Result<()> {
     watcher.sees(&far, PresenceState::Away).await?;
     near_client.set_presence(Appearance::Away).await?;
     watcher.sees(&near, PresenceState::Away).await?;
-    // Longer than the dead node is waited for: still nobody is taken to be gone with it.
+    // Longer than the dead node is waited for: still no user is taken to be gone with it.
     let (later, mut later_events) = stage.connect("later", &[3]).await?;
     let answered = later.subscribe_presence(vec![user(&near), user(&far), user("nobody")]).await?;
     let mut known = answered.len();
@@ -273,7 +273,7 @@ async fn next_said(events: &mut Events) -> Result<ClientEvent> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn typing_and_signals_reach_who_follows_on_all_nodes_and_nobody_else() -> Result<()> {
+async fn typing_and_signals_reach_only_followers_on_all_nodes() -> Result<()> {
     let stage = TestStage::start(3, SHARDS).await?;
     let (alice, mut alices) = stage.connect("alice", &[1]).await?;
     let (bob, mut bobs) = stage.connect("bob", &[2]).await?;

@@ -1,4 +1,4 @@
-//! What the service answers to clients that misuse the protocol. Every answer is typed, and nobody else is disturbed.
+//! Responses to clients that misuse the protocol. Every response is typed, and no other client is disturbed.
 
 use anyhow::Result;
 use chat::limits;
@@ -167,7 +167,7 @@ async fn refused_at_the_door(scene: &Scene) -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn misuse_is_answered_and_disturbs_nobody() -> Result<()> {
+async fn misuse_is_answered_and_disturbs_no_other_client() -> Result<()> {
     let stage = TestStage::start(1, 4).await?;
     let url = stage.cluster.client_url(1)?;
     // A well-behaved pair chats all along.

@@ -12,12 +12,12 @@ use uuid::Uuid;
 
 /// At once: the node hashes one password per core, and refuses what waits for too long.
 const ROW: usize = 4;
-/// Of documentation (RFC 5737): nobody's.
+/// Reserved for documentation (RFC 5737).
 const OFFICE: &str = "198.51.100.20";
 const ATTACKER: &str = "203.0.113.9";
 const PEOPLE: usize = 500;
 
-/// The proxy brings somebody from this address. None: nobody is let in from there.
+/// Connects a client from this address through the proxy. None if the address is refused.
 async fn bring(stage: &TestStage, from: &str) -> Result<Option<Raw>> {
     let url = stage.cluster.client_url(1)?;
     let ca = stage.cluster.ca_pem();
@@ -41,7 +41,7 @@ fn password(name: &str, password: &str) -> Credentials {
     Credentials::Password { app: app(), user: user(name), password: password.to_owned() }
 }
 
-/// They all log in and greet whoever came before them, one after the other, and stay for the day.
+/// They all log in and greet those who came before them, one after the other, and stay for the day.
 async fn day(stage: &TestStage) -> Result<()> {
     let mut office = Vec::new();
     for n in 0..PEOPLE {
@@ -141,6 +141,6 @@ async fn a_proxy_says_whom_it_brings_in_each_of_the_usual_ways() -> Result<()> {
         assert_eq!(status(&[], &binary(last)).await?, expected);
     }
     let both = [("forwarded", "for=192.0.2.1"), ("x-forwarded-for", "192.0.2.2")];
-    assert_eq!(status(&both, b"").await?, 400, "one of them is somebody's invention");
+    assert_eq!(status(&both, b"").await?, 400, "one of them is forged");
     Ok(())
 }

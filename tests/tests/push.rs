@@ -1,4 +1,4 @@
-//! Somebody whose app is closed is told of messages: once a conversation, until they are read.
+//! A user whose app is closed is told of messages: once a conversation, until they are read.
 
 use anyhow::{Context, Result, ensure};
 use aws_lc_rs::encoding::{AsDer, Pkcs8V1Der};
@@ -86,7 +86,7 @@ async fn who_is_away_is_told_once_a_conversation_until_it_is_read() -> Result<()
     // The browser is not told: each push has to show something.
     let topic = told.header("topic");
 
-    // What is read on another device at once is not told at all: what somebody else says later is.
+    // What is read on another device at once is not told at all: what another user says later is.
     let seq = say(&alice, "bob", "look at this").await?;
     let read = json!({ "id": 3, "type": "read", "conversation": "p:alice:bob", "seq": seq });
     ensure!(ask(&mut laptop, read).await?["type"] == "ack");

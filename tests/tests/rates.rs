@@ -55,7 +55,7 @@ async fn users_and_conversations_have_their_rates() -> Result<()> {
     ensure!(taken(&mut ben, 30, ping).await? == 30);
     until("ann may ask again", async || Ok(taken(&mut ann, 1, ping).await? == 1)).await?;
 
-    // Messages of one conversation, whoever says them; a message that was refused was not said.
+    // Messages of one conversation, from any sender; a message that was refused was not said.
     let notes = |_| {
         let body = json!({"kind": "text", "text": "milk"});
         json!({"type": "send", "to": {"user": "cleo"}, "client_msg_id": Uuid::now_v7(), "body": body})
@@ -80,7 +80,7 @@ async fn users_and_conversations_have_their_rates() -> Result<()> {
     until("the app's rate holds", async || Ok(taken(&mut ben, 20, others).await? < 5)).await
 }
 
-/// What somebody writes to a notebook, in this order.
+/// What a user writes to a notebook, in this order.
 struct Notes {
     raw: Raw,
     user: &'static str,

@@ -73,7 +73,7 @@ async fn write(alice: &Client, round: &mut usize) -> Result<()> {
     Ok(())
 }
 
-/// The answer to a call that comes from somebody else.
+/// The answer to a call that comes from another sender.
 fn forged_call(backend: &Backend) -> Result<String> {
     let mut stream = TcpStream::connect(("127.0.0.1", backend.port))?;
     let head = "POST /chat-events HTTP/1.1\r\nhost: 127.0.0.1\r\nconnection: close\r\ncontent-type: application/json";

@@ -54,7 +54,7 @@ async fn a_line_says_who_wrote_what_and_how_much_is_unread() -> Result<()> {
     alice.read(with_bob.clone(), at_noon.seq).await?;
     ensure!(alice.unread_total().await?.unread == 0);
 
-    // People come into a group, and then somebody says something.
+    // People come into a group, and then a member sends a message.
     let group = GroupId(Uuid::now_v7());
     alice.create_group(group, "Lunch", vec![user("bob")]).await?;
     let avatar = GroupChange::Attribute { key: "avatar".into(), value: Some("soup.png".into()) };

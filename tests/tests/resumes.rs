@@ -1,5 +1,5 @@
-//! More nodes than replicas: whoever logs in on a node that holds few of the user's shards has everything soon, however many conversations
-//! there are, and keeps nobody else on that node waiting.
+//! More nodes than replicas: a login on a node with few of the user's shards resumes soon, however many conversations
+//! there are, and keeps no other client on that node waiting.
 
 use std::time::Instant;
 

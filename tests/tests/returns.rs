@@ -64,7 +64,7 @@ fn name_member(config: &Path, node: NodeId, address: &str) -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_node_returns_to_a_cluster_in_which_it_knows_nobody() -> Result<()> {
+async fn a_node_returns_to_a_cluster_in_which_it_knows_no_peer() -> Result<()> {
     let mut stage = TestStage::start(3, 2).await?;
     stage.connect("bob", &[1]).await?;
     say(&stage, 1).await?;

@@ -110,7 +110,7 @@ async fn a_user_gets_a_copy_of_everything_once_and_only_the_user_does() -> Resul
     ensure!(logins.contains(r#""node":1"#) && logins.contains(r#""node":2"#) && logins.contains("Pixel 9"), "{logins}");
     ensure!(!logins.contains("bob"));
 
-    // It may not have arrived whole: whoever comes back goes on where it broke off.
+    // It may not have arrived whole: a client that comes back goes on where it broke off.
     let (status, headers, _) = other.fetch_as("HEAD", &path, &[]).await?;
     let size: usize = headers["content-length"].to_str()?.parse()?;
     let (again, whole) = other.fetch(&path).await?;

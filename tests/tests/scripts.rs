@@ -9,7 +9,7 @@
 //! - `# …`: for people.
 //!
 //! `"*"` stands for any value, and the field `"*"` for any others. `"$name"` is any value the first time and the same
-//! one from then on, in what is sent, too. A frame goes on over the following lines if they are indented. At the end nobody
+//! one from then on, in what is sent, too. A frame goes on over the following lines if they are indented. No client
 //! may have heard anything that is not in the script.
 
 use std::collections::{BTreeMap, VecDeque};

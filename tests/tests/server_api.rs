@@ -347,7 +347,7 @@ async fn the_document_is_what_is_served() -> Result<()> {
         assert_eq!((answer.status, answer.name()), (400, "invalid_field"), "{body}");
     }
     let often = select_all((0..16).map(|_| Box::pin(backend.until_refused("/v1/app"))));
-    let (limited, ..) = tokio::time::timeout(DEADLINE, often).await.context("nobody asks too often")?;
+    let (limited, ..) = tokio::time::timeout(DEADLINE, often).await.context("the rate limit is never reached")?;
     let limited = limited?;
     assert_eq!((limited.status, limited.name()), (429, "rate_limited"));
     ensure!(limited.retry_after.is_some() && limited.body["retry_after_ms"].is_u64(), "{limited:?}");

@@ -1,5 +1,5 @@
 //! What detection is told beside the audit logs, on real nodes: who writes the same to many, who reads strangers' profiles, who uses
-//! somebody else's token, who knocks at the port between the nodes; and that a rule on trial is so on every node.
+//! another user's token, who knocks at the port between the nodes; and that a rule on trial is so on every node.
 
 use anyhow::{Context, Result, ensure};
 use chat::ids::NodeId;
@@ -182,7 +182,7 @@ async fn a_token_of_two_devices_and_knocks_at_the_port_of_the_nodes_are_found() 
     know_the_same(&stage).await?;
 
     let port = stage.cluster.config(1)?.peer.listen;
-    // Whoever looks whether the port is open does no harm.
+    // A check whether the port is open does no harm.
     for _ in 0..5 {
         drop(TcpStream::connect(port).await?);
     }

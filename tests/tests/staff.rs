@@ -1,4 +1,4 @@
-//! Accounts of staff on real nodes: who may ask for what, by the whole table; and nobody who was revoked, on any node.
+//! Accounts of staff on real nodes: who may ask for what, by the whole table. Every node refuses revoked ones.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -12,7 +12,7 @@ use tests::{TestStage, app, until};
 
 const HOUR_MS: u64 = 3_600_000;
 
-/// Everything that wants a token, and who may ask, besides root. What is not here is not asked for: whoever adds a resource
+/// Every route that needs a token, and the roles besides root that may call it. Only these are tested: a new resource
 /// says here once more who may.
 const MATRIX: &str = "
 GET    /v1/me                          operator security privacy auditor app_admin
@@ -239,7 +239,7 @@ async fn who_may_not_ask_gets_403_and_nothing_happens() -> Result<()> {
     };
     until("the last use of every account is on record", seen).await?;
 
-    // What is written from now on, somebody has changed.
+    // Everything written from now on is a change by staff.
     let state = async || -> Result<String> {
         let digests = root.digests().await?;
         Ok(digests.into_iter().find(|digest| digest.shard == ShardId::META).context("the metadata group")?.digest)

@@ -1,4 +1,4 @@
-//! Somebody without a login asks for everything that may be asked without one, all at once; then one app's backend does the same with
+//! An anonymous client asks for all that needs no login, all at once; then one app's backend does the same with
 //! its key. The node's memory and disk hardly grow, people go on talking, and operators get in.
 //!
 //! `CAMPANILE_UNINVITED_S=600 cargo test -p tests --test alone uninvited -- --nocapture` takes ten minutes for each, and prints the
@@ -36,7 +36,7 @@ fn seconds() -> Result<Duration> {
     Ok(Duration::from_secs(said.context("CAMPANILE_UNINVITED_S is a number")?))
 }
 
-/// Whoever means no good has a machine of their own: here their threads come last.
+/// An attacker has a separate machine: here their threads come last.
 fn outside() -> Result<Runtime> {
     // If it may not, its figures are worse.
     let last = || rustix::process::setpriority_process(None, 19).unwrap_or_default();
@@ -109,7 +109,7 @@ async fn never_end(backend: HttpBackend, path: &'static str) {
     }
 }
 
-/// WebSockets on which nobody logs in.
+/// WebSockets on which no client logs in.
 async fn never_log_in(url: String, ca_pem: Vec<u8>) -> Result<()> {
     loop {
         let socket = TcpSocket::new_v4()?;
@@ -134,7 +134,7 @@ async fn say_nothing(address: String) -> Result<()> {
     }
 }
 
-/// All that `docs/reference/access.md` has for those whom nobody knows.
+/// All that `docs/reference/access.md` has for anonymous callers.
 fn everything(stage: &TestStage, outside: &Runtime) -> Result<()> {
     let url = stage.cluster.client_url(1)?;
     let ca = stage.cluster.ca_pem().to_vec();

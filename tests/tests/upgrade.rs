@@ -75,7 +75,7 @@ async fn a_level_is_switched_on_by_an_operator_once_every_node_supports_it() -> 
     refused(&on(&["cluster", "upgrade", "--to", "1", "--yes"]), 5, "cannot be lowered").await?;
     ensure!(done(&on(&["cluster", "upgrade"])).await?.contains("nothing to switch on"));
 
-    // Now it works; a token that was out there lets nobody in any more.
+    // Now it works; a token that was out there is refused from now on.
     done(&on(&["cluster", "join-token", "--withdraw"])).await?;
     let late = format!("{home}/late");
     refused(&["node", "join", "--dir", &late, "--token", &old], 5, "the join token is unknown").await?;

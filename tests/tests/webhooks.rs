@@ -51,7 +51,7 @@ fn heard(calls: &[HookCall]) -> Result<BTreeMap<String, Vec<u64>>> {
     Ok(heard)
 }
 
-/// `bob`, and whom else somebody writes to.
+/// `bob`, and the other recipients.
 async fn add_users(stage: &TestStage) -> Result<()> {
     for name in ["bob", "peer-0", "peer-1", "peer-2", "peer-3", "peer-4", "peer-5"] {
         stage.cluster.admin(1)?.call(&NewUser { app: app(), user: user(name), password: None }).await?;
@@ -169,7 +169,7 @@ async fn a_webhook_gets_what_it_wants_again_until_it_is_gone() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn nobody_is_called_whom_the_operator_has_not_named() -> Result<()> {
+async fn no_host_is_called_that_the_operator_has_not_named() -> Result<()> {
     let stage = TestStage::start(1, 1).await?;
     let receiver = HookReceiver::plain(0).await?;
     let admin = stage.cluster.admin(1)?;

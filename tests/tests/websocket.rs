@@ -84,7 +84,7 @@ fn pings() -> Vec<Case> {
         ping(&[0, 255, 254, 253, 0]),
         ping(&[254; 125]),
         refused("a ping that is too long", vec![whole(PING, [254; 126])], 1002),
-        echoed("a pong that nobody asked for", vec![whole(PONG, "x"), whole(PING, "y")], vec![whole(PONG, "y")]),
+        echoed("an unsolicited pong", vec![whole(PONG, "x"), whole(PING, "y")], vec![whole(PONG, "y")]),
         echoed("ten pings", ten(PING), ten(PONG)),
     ]
 }

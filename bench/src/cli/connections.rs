@@ -220,7 +220,7 @@ mod tests {
             let mut members = group.members.clone();
             members.sort_unstable();
             members.dedup();
-            assert_eq!(members.len(), group.members.len(), "nobody twice");
+            assert_eq!(members.len(), group.members.len(), "no member is listed twice");
             assert!(group.members.iter().all(|member| *member < 200));
         }
     }

@@ -32,7 +32,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_rate_is_kept_without_drift_though_nobody_looked_for_a_while() {
+    fn a_rate_is_kept_without_drift_though_it_was_not_polled_for_a_while() {
         let mut pacing = Pacing::new(1_000_000, 3_000.0);
         assert_eq!(pacing.due(999_999), None);
         assert_eq!(pacing.due(1_000_000), Some((0, 1_000_000)));

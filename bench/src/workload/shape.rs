@@ -135,7 +135,7 @@ mod tests {
     }
 
     #[test]
-    fn whoever_shares_a_group_shares_a_worker() {
+    fn members_of_a_group_share_a_worker() {
         let mut shape = Shape::groups(4, 5, 1);
         shape.groups.push(GroupShape { members: vec![0, 19], senders: vec![0], private: true });
         let workers = shape.split(2);

@@ -93,7 +93,7 @@ pub const FIND_TEXT_BYTES: usize = 256;
 pub const FIND_PEOPLE: usize = 50;
 /// Users whose names a node keeps in memory for searches, about 200 bytes each. Larger apps find users by id alone.
 pub const FIND_USERS: u64 = 1_000_000;
-/// Users whom somebody knows from contacts and conversations, in apps without a directory. Only they are found by name.
+/// Users that a user knows from contacts and conversations. In apps without a directory, search finds only these.
 pub const FIND_KNOWN: usize = 5_000;
 /// Bytes of an app-signed token.
 pub const TOKEN_BYTES: usize = 4 * 1024;

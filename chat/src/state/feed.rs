@@ -210,7 +210,7 @@ mod tests {
     }
 
     #[test]
-    fn an_app_that_somebody_follows_has_a_feed_of_where_its_events_are() {
+    fn an_app_that_a_consumer_follows_has_a_feed_of_where_its_events_are() {
         let mut shard = Shard::default();
         let g = group(1);
         let talk = private("alice", "bob");
@@ -238,7 +238,7 @@ mod tests {
     }
 
     #[test]
-    fn a_consumer_moves_unless_somebody_else_has_moved_it() {
+    fn a_consumer_moves_unless_another_node_has_moved_it() {
         let mut shard = Shard::default();
         act(&mut shard, follow());
         for n in 0..3 {

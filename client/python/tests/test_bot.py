@@ -116,7 +116,7 @@ class Bots(unittest.TestCase):
             until(lambda: len(handled) == 2, "the same message again")
         self.assertEqual((handled, self.texts("bob", "crashing")), (["hello"] * 2, ["hello", "first words"]))
 
-    def test_a_handler_that_fails_is_tried_again_and_blocks_nobody_else(self) -> None:
+    def test_a_handler_that_fails_is_tried_again_and_blocks_no_other_user(self) -> None:
         handled: list[str] = []
         failed = threading.Event()
 

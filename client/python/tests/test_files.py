@@ -164,7 +164,7 @@ print(resource.getrusage(resource.RUSAGE_SELF).ru_maxrss - before)
             ({"file": b"a"}, "name: "),
             ({"file": 7}, "file: expected"),
             ({"file": io.StringIO("a"), "name": "a"}, "open for bytes"),
-            # Whoever passes on what a user wrote does not send the backend's own files with it.
+            # A bot that passes on what a user wrote does not send the backend's own files with it.
             ({"content": {"file": str(path)}}, "an argument of its own"),
         ]
         for arguments, told in wrong:
@@ -279,7 +279,7 @@ class Names(unittest.TestCase):
         long = fitting_name("猫" * 200 + ".jpg")
         self.assertTrue(long.endswith("猫….jpg") and len(long.encode()) <= 255, long)
 
-    def test_what_somebody_named_stays_in_its_directory(self) -> None:
+    def test_what_a_user_named_stays_in_its_directory(self) -> None:
         names = {
             "../../etc/passwd": "passwd",
             "..\\..\\boot.ini": "boot.ini",

@@ -162,12 +162,12 @@ class Servers(unittest.TestCase):
         service = Service(self, {"users": []})
         with socket.socket() as closed:
             closed.bind(("127.0.0.1", 0))
-            nobody = f"http://127.0.0.1:{closed.getsockname()[1]}"
-        server = Server([f"{nobody}/v1/", f"{service.url}/v1"], "cak_1")
+            unreachable = f"http://127.0.0.1:{closed.getsockname()[1]}"
+        server = Server([f"{unreachable}/v1/", f"{service.url}/v1"], "cak_1")
         self.assertEqual(server.list_users(limit=3), {"users": []})
         self.assertEqual(service.asked, [("GET /v1/users?limit=3", None)])
         with self.assertRaises(ServiceError) as raised:
-            Server(nobody, "cak_1", give_up_after_seconds=0).list_users()
+            Server(unreachable, "cak_1", give_up_after_seconds=0).list_users()
         self.assertEqual((raised.exception.name, raised.exception.effect), ("connection_failed", "none"))
 
     def test_a_wrong_address_or_key_is_told_at_once(self) -> None:

@@ -197,7 +197,7 @@ fn a_cluster_that_was_off_for_long_is_sure_once_one_of_its_nodes_is() {
 }
 
 #[test]
-fn who_hears_nobody_though_there_are_others_goes_by_its_clock_after_a_moment() {
+fn a_node_that_reaches_no_peer_though_there_are_others_goes_by_its_clock_after_a_moment() {
     let mut node = Node::new(Some(BEGAN - 30 * DAY), 0, &[2, 3]);
     assert_eq!(node.after(0).now_ms, node.truth() - 30 * DAY);
     assert_eq!(node.after(CLOCK_HEAR_MS).now_ms, node.truth());

@@ -214,16 +214,16 @@ mod tests {
     fn what_was_sure_is_remembered_and_what_was_not_is_not() {
         let dir = tempfile::tempdir().unwrap();
         let file = dir.path().join("clock");
-        let nobody = BTreeSet::new();
-        let began = Clock::open(machine_ms, file.clone(), &nobody);
+        let no_peers = BTreeSet::new();
+        let began = Clock::open(machine_ms, file.clone(), &no_peers);
         assert_eq!(began.sure_ms(), None, "before the first evaluation");
-        began.evaluate(&nobody);
+        began.evaluate(&no_peers);
         began.save().unwrap();
-        let wrong = Clock::open(ahead_of_time, file.clone(), &nobody);
+        let wrong = Clock::open(ahead_of_time, file.clone(), &no_peers);
         assert_eq!((wrong.status().state, wrong.judges()), (ClockState::Jumped, false));
         assert!(wrong.now_ms() > machine_ms() + 399 * DAY && wrong.sure_ms().unwrap() <= machine_ms());
         wrong.save().unwrap();
-        let again = Clock::open(machine_ms, file, &nobody);
+        let again = Clock::open(machine_ms, file, &no_peers);
         assert_eq!(again.status().state, ClockState::Right);
         // This time was stored while the clock was wrong. It was before the current start.
         let revoked_ms = again.past_ms(wrong.now_ms());
@@ -235,12 +235,12 @@ mod tests {
     fn an_operator_ends_the_doubt() {
         let dir = tempfile::tempdir().unwrap();
         let file = dir.path().join("clock");
-        let nobody = BTreeSet::new();
+        let no_peers = BTreeSet::new();
         fs::write(&file, format!("{VERSION} {}\n", machine_ms() - 400 * DAY)).unwrap();
-        let clock = Clock::open(machine_ms, file, &nobody);
+        let clock = Clock::open(machine_ms, file, &no_peers);
         assert!(clock.sure_ms().unwrap() < machine_ms() - 399 * DAY);
         clock.confirm();
-        assert_eq!(clock.evaluate(&nobody).state, ClockState::Right);
+        assert_eq!(clock.evaluate(&no_peers).state, ClockState::Right);
         assert!(clock.sure_ms().unwrap() > machine_ms() - DAY);
     }
 }

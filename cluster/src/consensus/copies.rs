@@ -133,7 +133,7 @@ mod tests {
     }
 
     #[test]
-    fn one_copy_comes_in_at_a_time_and_one_that_stops_is_in_nobodys_way() {
+    fn one_copy_comes_in_at_a_time_and_one_that_stops_blocks_no_other() {
         let mut incoming = IncomingCopy::default();
         let second = Duration::from_secs(1);
         assert!(incoming.admit(ShardId(4), second) && incoming.admit(ShardId(4), 4 * second));

@@ -22,13 +22,13 @@ fn known() -> KnownRecord {
 }
 
 #[test]
-fn what_nobody_needs_is_counted_apart() {
+fn what_no_node_needs_is_counted_apart() {
     let mut book = DamageRegistry::default();
     for damage in [Damage::Log { index: 3 }, Damage::Log { index: 30 }, Damage::State] {
         assert!(book.report(damage, String::new()));
     }
     assert_eq!((book.records(29), book.records(30)), (BTreeSet::from([3]), BTreeSet::from([3, 30])));
-    book.failed("nobody has it");
+    book.failed("no node has it");
     assert!(book.dropped(Damage::Log { index: 3 }));
     assert!(!book.dropped(Damage::Log { index: 3 }) && !book.repaired(Damage::Log { index: 3 }));
     assert_eq!((book.found, book.repaired, book.dropped, book.pending(), book.last_failure), (3, 0, 1, 2, None));
@@ -43,7 +43,7 @@ fn one_member_that_knows_the_entry_committed_is_enough() {
 }
 
 #[test]
-fn what_was_applied_here_is_taken_from_whoever_has_exactly_that() {
+fn what_was_applied_here_is_taken_from_a_peer_that_has_exactly_that() {
     let known = KnownRecord { exact: Some(position(3, 9)), ..known() };
     assert_eq!(decide(&known, &[held(Some(4), 0), held(None, 0)], 3), RepairVerdict::Wait);
     assert_eq!(decide(&known, &[held(Some(4), 0), held(Some(3), 0)], 3), RepairVerdict::Take(record(3, 9)));
@@ -64,7 +64,7 @@ fn above_what_is_committed_the_newest_of_all_others_counts() {
 }
 
 #[test]
-fn what_nobody_else_has_never_counted_and_is_let_go_of_at_the_end_of_the_log() {
+fn what_no_peer_has_never_counted_and_is_let_go_of_at_the_end_of_the_log() {
     let last = KnownRecord { ends_log: true, ..known() };
     assert_eq!(decide(&last, &[held(None, 8)], 3), RepairVerdict::Wait);
     assert_eq!(decide(&last, &[held(None, 8), held(None, 8)], 3), RepairVerdict::Drop);
@@ -86,7 +86,7 @@ fn a_record_that_does_not_fit_between_its_neighbours_is_refused() {
 }
 
 #[test]
-fn a_state_is_trusted_if_most_have_it_or_nobody_has_another() {
+fn a_state_is_trusted_if_most_have_it_or_no_node_has_another() {
     let [a, b] = [[1; 32], [2; 32]];
     assert!(is_trusted(a, &[a, a], 3) && is_trusted(a, &[a], 3) && is_trusted(a, &[a, a, a, b], 5));
     assert!(!is_trusted(a, &[a, b], 3) && !is_trusted(a, &[], 3) && !is_trusted(b, &[a, b, a], 5));

@@ -99,7 +99,7 @@ mod tests {
     }
 
     #[test]
-    fn nobody_stands_inside_a_lease_that_it_may_have_granted_before_it_restarted() {
+    fn no_node_stands_inside_a_lease_that_it_may_have_granted_before_it_restarted() {
         let begun = Instant::now();
         let ms = Duration::from_millis;
         assert_eq!(first_attempt(begun, None, ms(600)), (begun, ms(600)));

@@ -16,7 +16,7 @@ pub struct Housekeeping {
     /// Number of log entries that a shard keeps for a member that is away. A member that lacks more gets a copy of the
     /// state.
     pub log_keep_entries: u64,
-    /// A node that nobody has reached for this long gives its votes to other nodes.
+    /// A node that no peer has reached for this long gives its votes to other nodes.
     pub replace_after: Duration,
 }
 

@@ -168,14 +168,14 @@ mod tests {
     }
 
     #[test]
-    fn a_turn_that_a_wrong_clock_gave_holds_nobody_up() {
+    fn a_turn_that_a_wrong_clock_gave_holds_up_no_node() {
         let turn = |until_ms| Turn { node: 2, since_ms: 0, until_ms };
         let latest = 1_000 + TURN_MS_MAX + CLOCK_APART_MS;
         assert!(!is_endless(&turn(latest), 1_000) && is_endless(&turn(latest + 1), 1_000));
     }
 
     #[test]
-    fn nobody_goes_while_who_votes_is_being_changed() {
+    fn no_node_goes_while_the_voters_are_being_changed() {
         let yes = |_| true;
         let no = |_| false;
         let peer_view = PeerView { own: 1, connected: &yes, leaving: &no };

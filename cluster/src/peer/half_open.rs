@@ -61,7 +61,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn who_says_nothing_keeps_nobody_out() {
+    fn a_silent_connection_keeps_no_peer_out() {
         let all = Arc::new(HalfOpen::default());
         let silent = IpAddr::from([203, 0, 113, 9]);
         let node = IpAddr::from([10, 0, 0, 2]);

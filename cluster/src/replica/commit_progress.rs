@@ -35,7 +35,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn entries_that_nobody_confirms_are_noticed_and_a_slow_disk_is_not() {
+    fn entries_that_no_follower_confirms_are_noticed_and_a_slow_disk_is_not() {
         let progress = CommitProgress::default();
         let begun = Instant::now();
         assert!(!progress.is_stalled(begun, 5, 6));

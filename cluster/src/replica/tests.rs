@@ -62,7 +62,7 @@ async fn votes_for(replica: &Replica, term: u64, last: LogPosition) -> bool {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_replica_that_begins_anew_votes_for_nobody_who_lacks_what_the_old_one_had() {
+async fn a_replica_that_begins_anew_votes_for_no_node_that_lacks_what_the_old_one_had() {
     let dir = tempfile::tempdir().unwrap();
     let options = EngineOptions {
         dir: dir.path().join("data"),

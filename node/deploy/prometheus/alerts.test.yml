@@ -5,7 +5,7 @@ rule_files: [alerts.yml]
 evaluation_interval: 1m
 
 tests:
-  - name: a rolling restart, a drain of some minutes and usual values alert nobody
+  - name: a rolling restart, a drain of some minutes and usual values raise no alert
     interval: 1m
     input_series:
       - { series: 'up{job="campanile", instance="a"}', values: '1x9 0x1 1x20' }

@@ -1,7 +1,7 @@
 # Alerts for Campanile. Prometheus loads this file by `rule_files`; the job that reads the nodes is named `campanile`, or `campanile-…`.
 #
-# critical: people cannot use the service, or the next fault loses something. Wake somebody.
-# warning: somebody should look at it today.
+# critical: people cannot use the service, or the next fault loses something. Page the operator on call.
+# warning: an operator should look at it today.
 #
 # `runbook` leads to the alert's section in the manual.
 groups:
@@ -276,7 +276,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: The certificate for {{ $labels.certificate }} of node {{ $labels.instance }} ends soon
-          description: 'Time left: {{ $value | humanizeDuration }}. After that nobody can connect.'
+          description: 'Time left: {{ $value | humanizeDuration }}. After that no client can connect.'
           runbook: docs/operate/alerts.md#campanilecertificateends
       - alert: CampanileAuditLogFailed
         expr: campanile_audit_failed == 1
@@ -284,7 +284,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: Node {{ $labels.instance }} cannot write its audit logs
-          description: Nobody can log in on this node, and nobody can administer it.
+          description: No user can log in on this node, and no operator can administer it.
           runbook: docs/operate/alerts.md#campanileauditlogfailed
       - alert: CampanileAuditRecordsMissed
         expr: increase(campanile_audit_missed_total[15m]) > 0

@@ -270,7 +270,7 @@ async fn a_full_mailbox_refuses_logins_and_counts_session_ends() {
 }
 
 #[actix::test]
-async fn a_broken_disk_lets_nobody_in_again() {
+async fn a_broken_disk_lets_no_user_in_again() {
     let (log, disk) = log(64);
     login(&log).await.unwrap();
     disk.state.lock().broken = true;

@@ -61,7 +61,7 @@ impl Proxies {
         self.unless_proxy(ip).filter(|ip| !self.0.observed.read().is_shared(ip.to_canonical()))
     }
 
-    /// Somebody tried to log in.
+    /// Records a login attempt.
     pub fn observe_login(&self, ip: IpAddr, user: impl Hash, accepted: bool) {
         if !self.contains(ip) {
             self.0.observed.write().on_login(ip.to_canonical(), user, accepted, Instant::now());

@@ -56,7 +56,7 @@ mod tests {
     }
 
     #[test]
-    fn two_histories_of_one_log_are_found_by_whoever_saw_the_other() {
+    fn two_histories_of_one_log_are_found_by_a_witness_that_saw_the_other() {
         let shown_here = history(b"nothing");
         let shown_there = history(b"something");
         let mut seen = CheckpointHistory::default();

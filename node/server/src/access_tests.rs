@@ -199,7 +199,7 @@ fn the_table_of_access_is_what_the_code_does() {
 }
 
 #[test]
-fn every_route_that_asks_nobody_who_comes_has_its_row() {
+fn every_route_without_authentication_has_its_row() {
     let source = Path::new(env!("CARGO_MANIFEST_DIR")).join("src");
     let mut added = 0;
     for (file, call, times) in ADDED {

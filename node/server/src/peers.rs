@@ -142,7 +142,7 @@ mod tests {
         }
         peers.on_message(2, Topic::Feeds.encode(&"new"));
         peers.on_message(3, Topic::Files.encode(&"a file"));
-        // Nobody handles these.
+        // These have no handler.
         peers.on_message(3, Topic::Push.encode(&"lost"));
         peers.on_message(3, Bytes::from_static(&[1]));
         peers.on_message(3, Topic::Files.encode(&7u64));

@@ -92,7 +92,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn nobody_has_them_all() {
+    fn no_holder_has_all_slots() {
         let limit = FairLimit::in_quarters(8);
         let taken: Vec<_> = (0..9).map_while(|_| limit.acquire_spare(&"one")).collect();
         assert_eq!((taken.len(), limit.in_use()), (6, 6), "a quarter stays");

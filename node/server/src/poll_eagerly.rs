@@ -32,7 +32,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_started_first_queues_first_whoever_is_polled_first() {
+    fn what_is_started_first_queues_first_whichever_is_polled_first() {
         let (queue, mut waiting) = mpsc::channel(4);
         let (done, mut answer) = oneshot::channel::<()>();
         let first_queue = queue.clone();

@@ -37,8 +37,9 @@ pub(crate) struct JoinTokenArgs {
 #[derive(Debug, Args)]
 #[command(group(clap::ArgGroup::new("by").required(true).args(["token", "token_file"])), after_help = "\
 Creates the node's directory with its own keys, a certificate that the cluster signs, its configuration and empty data. It does not
-start the node. Without --dir, the node of this machine's package joins. If nobody uses its own cluster yet, that is put aside. Once started, the node catches up before it serves clients and votes. If the command is repeated after a failure,
-the node gets the same id.
+start the node. Without --dir, the node of this machine's package joins. If its own cluster is still unused,
+that is put aside. Once started, the node catches up before it serves clients and votes. If the command is repeated
+after a failure, the node gets the same id.
 
 With --wait, the command waits until you or a service manager have started the node, it is active, and every shard and file has all
 its copies. Exit code 4 if there is no progress for five minutes.

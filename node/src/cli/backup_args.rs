@@ -62,8 +62,8 @@ is the backup's. Apps keep their signing keys. Clients of the old cluster read e
 BACKUP is a backup, or a directory of backups, of which the newest is restored. A backup by `campanile backup run` has everything that is
 needed, also the settings. For one by `campanile backup create`, name the copies of user keys and files with --people and --files.
 
-Nobody outside is called or notified by the new cluster until you switch that on, because the old one may still run. If it does not,
---old-is-gone switches everything on as it was. At the end, a list says what is left to do by hand.
+The new cluster calls no outside service and sends no notices until you switch that on: the old one may still run.
+If it does not, --old-is-gone switches everything on as it was. At the end, a list says what is left to do by hand.
 
 On a machine with the package, leave out --to: the restored node takes the place of the package's own, empty one.
 

@@ -123,7 +123,7 @@ mod tests {
         let failed = failed.map(str::to_owned);
         let scrub =
             ScrubProgress { shards_done: 5, records: 70, bytes: 9_000, damaged, failed, ..ScrubProgress::default() };
-        let stuck = if pending > 0 { vec!["shard 2: nobody answers".to_owned()] } else { Vec::new() };
+        let stuck = if pending > 0 { vec!["shard 2: no peer answers".to_owned()] } else { Vec::new() };
         NodeScrub { node: 2, scrub, found: damaged, repaired, pending, stuck }
     }
 
@@ -141,7 +141,7 @@ mod tests {
         let expected = "\
 node  shards  records  bytes  damaged  repaired  left
 2     5       70       9000   3        2         1
-node 2, shard 2: nobody answers";
+node 2, shard 2: no peer answers";
         assert_eq!(report(&[scrubbed(3, 2, 1, None)]), expected);
     }
 }

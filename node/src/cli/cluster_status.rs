@@ -284,7 +284,7 @@ fn damage(answered: &[(&NodeAnswer, &NodeStatus)]) -> Option<String> {
             };
             let removed = match dropped {
                 0 => String::new(),
-                dropped => format!(", {dropped} removed that nobody needed"),
+                dropped => format!(", {dropped} removed that no node needed"),
             };
             let last = last.as_ref().map_or_else(String::new, |last| format!("; last: {last}"));
             let stuck = stuck.as_ref().map_or_else(String::new, |why| format!("; not repaired yet: {why}"));

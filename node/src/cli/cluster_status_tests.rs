@@ -149,7 +149,7 @@ fn damage_and_scrubs_are_shown_once_there_are_any() {
         pending: 1,
         quarantined: false,
         last: Some("corrupt log record 4 of shard 1".to_owned()),
-        stuck: Some("nobody answers".to_owned()),
+        stuck: Some("no peer answers".to_owned()),
     };
     status.cluster.scrub = ScrubProgress {
         at: Some(ShardId(1)),
@@ -162,7 +162,7 @@ fn damage_and_scrubs_are_shown_once_there_are_any() {
     let status = answer.status.clone().unwrap();
     let expected = "\
 DAMAGE on node 2, shard 1: 3 found, 2 repaired, 1 being repaired; last: corrupt log record 4 of shard 1; \
-not repaired yet: nobody answers
+not repaired yet: no peer answers
 scrub on node 2: at shard 1, 50 records (2.0 KiB), 3 damaged";
     assert_eq!(damage(&[(&answer, &status)]).as_deref(), Some(expected));
     let whole = node(1, 10);

@@ -129,7 +129,7 @@ level 2 brings: ";
     }
 
     #[test]
-    fn whoever_holds_it_up_is_named() {
+    fn the_node_that_holds_it_up_is_named() {
         let status = status(1, 1, vec![peer(1, Some(2)), peer(2, Some(1)), peer(3, None)]);
         let failure = not_supported(&status, 2).to_string();
         assert!(failure.contains("node 2 supports 1") && failure.contains("node 3 has not reported"), "{failure}");

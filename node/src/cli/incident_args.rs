@@ -221,8 +221,8 @@ Examples:
     },
     /// Simulate attacks, and measure how long detection and response take
     #[command(after_help = "\
-The people, networks and machines of a drill do not exist, and nobody outside is notified. Everything else is real: rules, incidents,
-playbooks, approvals. The incidents are closed afterwards, unless --keep is given.
+The people, networks and machines of a drill do not exist, and no outsider is notified. Everything else is real:
+rules, incidents, playbooks, approvals. The incidents are closed afterwards, unless --keep is given.
 
 Examples:
   campanile incident drill --config chat/node-1/campanile.toml

@@ -86,7 +86,7 @@ fn section(text: &mut String, title: &str, body: &str) {
 }
 
 fn head(incident: &IncidentInfo, now_ms: u64) -> String {
-    let drill = if incident.drill { "DRILL: nobody real is concerned\n" } else { "" };
+    let drill = if incident.drill { "DRILL: no real user is concerned\n" } else { "" };
     let grave = level(incident).to_uppercase();
     let law = incident.statutory.map_or(String::new(), |level: Level| format!(", level {level} by law"));
     let people = match incident.subjects {
@@ -142,7 +142,7 @@ fn asking(info: &IncidentInfo, runs: &[RunInfo], now_ms: u64, at: &AdminTarget) 
     let lower = info.lowering.as_ref().map(|lowering| {
         let approve = command("approve", LEVEL);
         let refuse = command("refuse", LEVEL);
-        format!("  {}: somebody else agrees\n{approve}\n{refuse}", describe_lowering(lowering))
+        format!("  {}: another officer agrees\n{approve}\n{refuse}", describe_lowering(lowering))
     });
     let waits = steps(runs).filter(|(_, step)| step.status == StepStatus::Asking);
     let one = |(run, step): (&RunInfo, &StepInfo)| {

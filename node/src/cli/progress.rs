@@ -107,7 +107,7 @@ mod tests {
         // One file is copied every four minutes, for two hours.
         assert!((0..30).all(|step| !timer.is_expired(files(100 - step), at(4 * step))));
         assert!(!timer.is_expired(files(71), at(120)));
-        assert!(!timer.is_expired(None, at(120)), "nobody answers for a moment");
+        assert!(!timer.is_expired(None, at(120)), "no node answers for a moment");
         assert!(timer.is_expired(files(71), at(121)));
     }
 

@@ -23,7 +23,7 @@ pub(super) async fn list(RequestsArgs { at, app }: RequestsArgs) -> Result<(), C
 }
 
 fn overview(open: &[OpenRequest], options: &str) -> String {
-    let Some(first) = open.first() else { return "nobody waits for an answer".to_owned() };
+    let Some(first) = open.first() else { return "no request waits for an answer".to_owned() };
     let now_ms = unix_ms();
     let mut rows = vec![["APP", "USER", "WANTS", "STATE", "DUE", "REQUEST"].map(str::to_owned).to_vec()];
     rows.extend(open.iter().map(|OpenRequest { app, user, item }| {
@@ -90,7 +90,7 @@ pub(super) async fn readers(ReadersArgs { at, app, user, since }: ReadersArgs) -
             false => format!("\n\nno answer from {}", numbers(&all.missing)),
         };
         match all.reads.is_empty() {
-            true => format!("nobody has looked at the data of {user}{missing}"),
+            true => format!("no staff member has looked at the data of {user}{missing}"),
             false => look_table(&all.reads) + &missing,
         }
     })

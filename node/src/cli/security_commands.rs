@@ -102,19 +102,19 @@ fn describe(what: &Contained) -> String {
         Contained::ApiKeyDisabled { app, key } => format!("API key {key} of {app} is good for nothing"),
         Contained::LoginsEnded { app, whose } => format!("{} of {app} from before are over", describe_logins(whose)),
         Contained::AppFrozen { app } => format!("app {app} is frozen"),
-        Contained::AppReadOnly { app } => format!("nobody of app {app} changes anything"),
-        Contained::AppClosed { app } => format!("app {app} lets nobody in"),
-        Contained::NodeIsolated { node } => format!("node {node} leads nothing, votes nowhere, serves nobody"),
+        Contained::AppReadOnly { app } => format!("no user of app {app} changes anything"),
+        Contained::AppClosed { app } => format!("app {app} lets no user in"),
+        Contained::NodeIsolated { node } => format!("node {node} leads nothing, votes nowhere, serves no client"),
         Contained::NodeResting { node } => format!("node {node} leads nothing"),
         Contained::LogRaised { part } => format!("nodes log more about {}", json!(part).as_str().unwrap_or_default()),
         Contained::UserKept { app, user } => format!("what user {user} of {app} is in is kept"),
         Contained::ConversationKept { app, conversation } => format!("conversation {conversation} of {app} is kept"),
-        Contained::LinkBlocked { app, host } => format!("nobody of app {app} names {host}"),
-        Contained::ExportsPaused { app, user: None } => format!("nobody of app {app} gets a copy of any data"),
+        Contained::LinkBlocked { app, host } => format!("no user of app {app} names {host}"),
+        Contained::ExportsPaused { app, user: None } => format!("no user of app {app} gets a copy of any data"),
         Contained::ExportsPaused { app, user: Some(user) } => {
-            format!("nobody gets a copy of the data of {user} of {app}")
+            format!("no copy is made of the data of {user} of {app}")
         }
-        Contained::StaffSuspended { name } => format!("the account {name} of staff lets nobody in"),
+        Contained::StaffSuspended { name } => format!("the account {name} of staff cannot log in"),
     }
 }
 

@@ -25,7 +25,7 @@ struct Users {
 }
 
 impl EarlierNode {
-    /// Fails if somebody may need the node, unless `replace` is set. `None` if there is none.
+    /// Fails if the node may still be needed, unless `replace` is set. `None` if there is none.
     pub(super) async fn set_aside(config: &Path, replace: bool) -> Result<Option<Self>, CommandFailure> {
         if config.symlink_metadata().is_err() {
             return Ok(None);
@@ -33,7 +33,7 @@ impl EarlierNode {
         if !replace && let Some(reason) = reason_to_stay(config).await? {
             return Err(CommandFailure::new(Code::DirectoryExists, Exit::Failed, reason)
                 .detail("nothing was changed")
-                .next("--replace puts it aside: its data stays on the disk, but nobody reaches it any more"));
+                .next("--replace puts it aside: its data stays on the disk, but no client reaches it any more"));
         }
         let data = load_config(config).map(|config| config.node.data_dir).unwrap_or_default();
         let dir = data.parent().unwrap_or(&data).to_owned();
@@ -68,7 +68,7 @@ pub(super) fn free_name(path: &Path, word: &str) -> PathBuf {
     (1..).map(named).find(|path| path.symlink_metadata().is_err()).expect("a file system has fewer names")
 }
 
-/// The reason why somebody may need the node.
+/// The reason why the node may still be needed.
 async fn reason_to_stay(path: &Path) -> Result<Option<String>, CommandFailure> {
     let config = load_config(path)?;
     let node = config.node.id;

@@ -329,7 +329,7 @@ mod tests {
     }
 
     #[test]
-    fn nobody_signs_for_another() {
+    fn no_node_signs_for_another() {
         let key = signer(1);
         let other = signer(2);
         let note = key.sign("origin", "origin\n5\n");

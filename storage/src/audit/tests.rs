@@ -201,7 +201,7 @@ fn a_clock_that_is_set_back_keeps_the_order_and_is_told() {
 }
 
 #[test]
-fn a_clock_that_was_far_ahead_keeps_nobody_from_signing() {
+fn a_clock_that_was_far_ahead_keeps_no_node_from_signing() {
     let dir = tempfile::tempdir().unwrap();
     let mut logs = open(dir.path());
     logs.checkpoint(START + 400 * DAY).unwrap();

@@ -209,7 +209,7 @@ fn a_chunk_is_bound_to_its_backup_shard_and_number() {
 }
 
 #[test]
-fn a_stream_is_read_by_whoever_has_the_clusters_key() {
+fn a_stream_is_read_by_any_holder_of_the_clusters_key() {
     let frame = StreamFrame::Chunk(content(1, 1, 1).remove(0));
     let backup = Uuid::from_u128(1);
     let shard = ShardId(3);

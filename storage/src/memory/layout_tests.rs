@@ -131,7 +131,7 @@ fn buckets_are_neither_crowded_nor_left_behind() {
 }
 
 #[test]
-fn nobody_is_named_in_any_file() {
+fn no_user_is_named_in_any_file() {
     let dir = tempfile::tempdir().unwrap();
     Engine::create(&options(dir.path())).unwrap();
     let engine = Engine::open(options(dir.path())).unwrap();

@@ -198,7 +198,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_said_of_somebody_goes_with_either() {
+    fn what_is_said_of_a_user_goes_with_either() {
         for gone in ["alice", "bob"] {
             let temp = tempfile::tempdir().unwrap();
             let vault = Vault::of_a_test(temp.path(), &TEST_KEYS);

@@ -92,7 +92,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn bytes_are_read_from_any_place_and_nobody_else_reads_them() {
+    fn bytes_are_read_from_any_place_and_no_other_process_reads_them() {
         let dir = tempfile::tempdir().unwrap();
         let mut writer = Spools::in_dir(dir.path()).unwrap().scratch().unwrap();
         for number in 0..10u8 {

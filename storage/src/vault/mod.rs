@@ -230,7 +230,7 @@ mod tests {
     }
 
     #[test]
-    fn what_was_sealed_for_somebody_is_illegible_once_their_key_is_destroyed() {
+    fn what_was_sealed_for_a_user_is_illegible_once_their_key_is_destroyed() {
         let temp = tempfile::tempdir().unwrap();
         let dir = temp.path();
         let key = NodeKey::generate();

@@ -34,7 +34,7 @@ impl Part {
         self.steps.iter().flatten()
     }
 
-    /// Whether somebody says something of `who`.
+    /// True if a step says something of `who`.
     pub(crate) fn names(&self, who: &str) -> bool {
         self.lines().any(|line| line.request.contains(&format!("${who}")))
     }

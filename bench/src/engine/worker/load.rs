@@ -180,7 +180,7 @@ impl<P: Protocol> LoadWorker<P> {
                 return;
             }
         }
-        self.traffic.error("nobody to ask".to_owned());
+        self.traffic.error("no client to ask".to_owned());
     }
 
     /// The next login that is due, with its due time.

@@ -177,7 +177,7 @@ mod tests {
     }
 
     #[test]
-    fn a_cluster_begins_at_the_level_of_whoever_founds_it_and_keeps_it_when_it_is_restored() {
+    fn a_cluster_begins_at_the_level_of_its_first_node_and_keeps_it_when_it_is_restored() {
         let mut meta = Shard::default();
         let nodes = || vec![(1, "one:1".to_owned())];
         let at = |level| ClusterCommand::FoundAt {

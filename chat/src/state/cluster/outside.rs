@@ -113,7 +113,7 @@ mod tests {
     }
 
     #[test]
-    fn a_restored_cluster_reaches_nobody_and_all_of_it_can_be_switched_on_again() {
+    fn a_restored_cluster_reaches_no_outside_service_and_all_of_it_can_be_switched_on_again() {
         let mut meta = busy();
         let before = apps::push(&meta.state, &app()).unwrap();
         let links = switch_off(&meta.state, locked).unwrap();
@@ -134,7 +134,7 @@ mod tests {
         assert_eq!((web_key, mail.unwrap().switched_on()), (before.web_key, before.mail));
         let filters = query::filters(&meta.state, &app()).unwrap();
         let FilterRule::Hook { url, .. } = &filters[0].1.rule else { panic!("it is a hook") };
-        assert!(!url.starts_with("http"), "nobody can call {url}");
+        assert!(!url.starts_with("http"), "{url} cannot be called");
         let FilterRule::Hook { url, .. } = filters[0].1.rule.with_hook(true).unwrap() else { panic!("it is a hook") };
         assert_eq!(url, "https://a.example");
         assert_eq!(switch_off(&meta.state, locked).unwrap(), [], "a copy of the copy has nothing to switch off");

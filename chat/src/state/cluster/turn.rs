@@ -71,7 +71,7 @@ mod tests {
     }
 
     #[test]
-    fn a_node_that_dies_in_its_turn_holds_nobody_up_for_ever() {
+    fn a_node_that_dies_in_its_turn_holds_up_no_other_for_ever() {
         let mut meta = founded();
         // Each entry is one second later than the previous one.
         assert_eq!(take(&mut meta, 1, 2_000), ok(0));

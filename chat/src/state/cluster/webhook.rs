@@ -174,7 +174,7 @@ mod tests {
     }
 
     #[test]
-    fn nobody_is_called_from_a_restored_cluster() {
+    fn no_webhook_is_called_from_a_restored_cluster() {
         let mut meta = Shard::founded();
         let token_public_key_pem = "key".to_owned();
         meta.one(Command::Cluster(ClusterCommand::RegisterApp { app: app(), token_public_key_pem }));

@@ -184,7 +184,7 @@ mod tests {
     }
 
     #[test]
-    fn a_full_group_takes_nobody_and_members_come_in_pages() {
+    fn a_full_group_takes_no_new_member_and_members_come_in_pages() {
         let mut shard = Shard::default();
         let g = group(1);
         shard.act("owner", &g, create("Crowd", &[]));

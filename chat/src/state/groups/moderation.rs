@@ -340,7 +340,7 @@ mod tests {
     }
 
     #[test]
-    fn whoever_may_not_speak_is_not_heard_beside_the_log_either() {
+    fn a_member_who_may_not_speak_is_not_heard_beside_the_log_either() {
         let (mut shard, g) = team();
         let heard = |shard: &Shard, name: &str, says| {
             let now_ms = shard.index * 1_000;

@@ -107,7 +107,7 @@ mod tests {
     }
 
     #[test]
-    fn a_rule_is_on_trial_or_not_until_somebody_says_otherwise() {
+    fn a_rule_is_on_trial_or_not_until_an_officer_says_otherwise() {
         let mut meta = Shard::founded();
         let owner = "ann".to_owned();
         let words = Bytes::from_static(b"sealed");

@@ -70,7 +70,7 @@ fn what_was_done_is_taken_back_once() {
 }
 
 #[test]
-fn who_started_it_does_not_approve_and_nobody_approves_twice() {
+fn who_started_it_does_not_approve_and_no_officer_approves_twice() {
     let mut meta = started();
     let until_ms = (meta.index + 20) * 1_000;
     let ask = RunCommand::Ask { step: 0, approvers: 2, targets: 70, until_ms };

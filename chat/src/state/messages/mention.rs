@@ -69,7 +69,7 @@ mod tests {
     }
 
     #[test]
-    fn a_role_stands_for_whoever_has_it() {
+    fn a_role_stands_for_the_members_who_have_it() {
         let mut shard = Shard::default();
         shard.act("owner", &group(1), create("g", &["ann", "ben", "eve"]));
         shard.act("owner", &group(1), ConversationCommand::SetRole { user: user("ann"), role: Role::Admin });

@@ -93,7 +93,7 @@ pub(crate) fn mark_delivered<V: View>(
 ) -> ApplyResult<Outcome, V> {
     let (conversation, mut member) = sequence::require_member(overlay, scope)?;
     require(seq <= conversation.head, ErrorCode::SeqBeyondHead)?;
-    // Whoever hides that they have read still shows that the message has arrived.
+    // A user who hides read receipts still shows that the message has arrived.
     let hidden = if seq <= member.read { hidden_read(overlay, scope)? } else { None };
     let position = member.delivered.max(hidden.map_or(member.read, |hidden| hidden.shown));
     if seq <= position {
@@ -153,7 +153,7 @@ mod tests {
     }
 
     #[test]
-    fn what_somebody_says_marks_nothing_as_read_but_what_it_answers() {
+    fn what_a_user_says_marks_nothing_as_read_but_what_it_answers() {
         let mut shard = Shard::upgraded();
         let talk = private("alice", "bob");
         let unread = |shard: &Shard, name| query::unread(&shard.state, &app(), &talk, &user(name)).unwrap();

@@ -127,7 +127,7 @@ mod tests {
     }
 
     #[test]
-    fn copies_are_made_for_a_while_once_somebody_else_has_agreed() {
+    fn copies_are_made_for_a_while_once_a_second_officer_has_agreed() {
         let mut meta = Shard::founded();
         assert_eq!((asked(&mut meta, "ann", 3_000), asked(&mut meta, "ben", 3_000)), (ok(1), ok(2)));
         assert_eq!(given(&mut meta, 1), rejected(ErrorCode::Forbidden), "not approved yet");

@@ -117,7 +117,7 @@ fn everything_under_the_users_id_goes_piece_by_piece_and_nothing_comes_back() {
 }
 
 #[test]
-fn whoever_a_backup_brought_back_goes_again() {
+fn a_user_that_a_backup_brought_back_goes_again() {
     let mut home = home();
     assert_eq!(home.one(step(Again)), ok(0));
     assert_eq!((home.one(step(Again)), home.one(step(Keep))), (duplicate(0), rejected(ErrorCode::ErasureBegun)));
@@ -157,7 +157,7 @@ fn a_group_goes_on_without_its_owner_and_forgets_what_it_noted() {
 }
 
 #[test]
-fn in_private_the_other_side_keeps_what_it_said_and_talks_to_nobody() {
+fn in_private_the_other_side_keeps_what_it_said_and_talks_to_a_deleted_user() {
     let mut shard = Shard::default();
     let talk = private("alice", "bob");
     shard.act("alice", &talk, ConversationCommand::AskContact { text: SealedText::new("it is me") });

@@ -119,7 +119,7 @@ fn a_material_version_parks_what_was_granted_and_another_does_not() {
 }
 
 #[test]
-fn of_children_nothing_is_collected_but_the_kind_of_device_whoever_says_so() {
+fn of_children_nothing_is_collected_but_the_kind_of_device_despite_consent() {
     let mut shard = home();
     shard.one(publish(document(1, true)));
     shard.one(agree(1, &[G::C2, G::C3, G::C8], true));
@@ -224,7 +224,7 @@ fn a_copy_that_was_handed_over_can_be_fetched_again_for_a_while() {
 }
 
 #[test]
-fn a_copy_that_nobody_fetched_makes_room_for_the_next() {
+fn a_copy_that_was_not_fetched_makes_room_for_the_next() {
     let mut shard = home_at(6);
     let ask = |id: u128| right(RightCommand::Ask { id: Uuid::from_u128(id), right: Right::Access, verified: true });
     for id in 1..=limits::REQUESTS_OPEN as u128 + 2 {

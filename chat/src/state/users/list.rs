@@ -261,7 +261,7 @@ mod tests {
     }
 
     #[test]
-    fn whoever_leaves_a_group_is_not_brought_back_by_what_is_said_there() {
+    fn a_user_who_leaves_a_group_is_not_brought_back_by_what_is_said_there() {
         let mut shard = Shard::upgraded();
         shard.act("owner", &group(1), create("g", &["bob", "eve"]));
         deliver(&mut shard);

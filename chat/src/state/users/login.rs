@@ -135,7 +135,7 @@ pub(crate) fn end_kept_logins<V: View>(
     Ok(())
 }
 
-/// Another password was set without [`LoginCommand`]: nobody has to replace it, and no device stays logged in.
+/// A password was set without [`LoginCommand`]: the user need not replace it, and no device stays logged in.
 pub(crate) fn password_was_set<V: View>(
     overlay: &mut Overlay<'_, V>,
     app: &AppId,

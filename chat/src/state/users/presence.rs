@@ -70,7 +70,7 @@ mod tests {
     }
 
     #[test]
-    fn the_last_time_somebody_was_seen_only_moves_forward() {
+    fn the_last_time_a_user_was_seen_only_moves_forward() {
         let mut home = home();
         let see = |at_ms| alice(UserCommand::SeeUser { at_ms });
         assert_eq!(home.one(see(500)), ok(0));

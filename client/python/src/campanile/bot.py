@@ -83,7 +83,7 @@ class Bot:
         self._state: dict[str, Any] = {}
 
     def on_message(self, handler: Handler) -> Handler:
-        """A decorator: the function gets each :class:`Message` of somebody else, once."""
+        """A decorator: the function gets each :class:`Message` of another user, once."""
         if not inspect.iscoroutinefunction(handler):
             raise TypeError("on_message: expected an `async def`")
         self._handler = handler

@@ -116,7 +116,7 @@ class Connections:
             )
             raise ServiceError({"name": "connection_failed", "message": message, "effect": "none"}) from error
         except OSError as error:
-            # What never reached a node did nothing. A name that nobody knows will not be known in a moment either.
+            # What never reached a node did nothing. A name that does not resolve will not resolve in a moment either.
             unknown = isinstance(error, socket.gaierror) and error.errno != socket.EAI_AGAIN
             message = f"no node could be reached at {url}: {error}"
             refusal = {"name": "connection_failed", "message": message, "effect": "none", "retryable": not unknown}

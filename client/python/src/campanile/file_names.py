@@ -67,9 +67,9 @@ def _length(text: str) -> int:
 
 
 def safe_name(name: str) -> str:
-    """The name that somebody gave a file, as one that stays in its directory and is good on any system."""
+    """The name that a user gave a file, as one that stays in its directory and is good on any system."""
     last = re.split(r"[/\\]", name.rstrip("/\\"))[-1]
-    # Characters that Windows refuses or nobody sees, such as those that turn the direction of a text.
+    # Characters that Windows refuses or that are invisible, such as those that turn the direction of a text.
     hidden = ("Cc", "Cf", "Cs")
     plain = "".join("_" if one in '<>:"|?*' or unicodedata.category(one) in hidden else one for one in last).strip(". ")
     is_device = re.match(r"(con|prn|aux|nul|com\d|lpt\d)(\.|$)", plain, re.IGNORECASE)

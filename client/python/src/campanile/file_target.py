@@ -39,7 +39,7 @@ def save(pieces: Iterable[bytes], name: str, to: Target) -> Downloaded:
 
 
 def _write(pieces: Iterable[bytes], path: Path) -> Path:
-    """Nobody finds half of a file there."""
+    """A partial file never appears there."""
     part = path.with_name(f".{new_id()}.part")
     try:
         with part.open("xb") as file:

@@ -20,7 +20,7 @@ Download = Callable[[Mapping[str, Any], Target, Progress], Awaitable[Downloaded]
 
 @dataclass(frozen=True)
 class Message:
-    """A message of somebody else. ``event`` is all of it, as docs/reference/events.md has it."""
+    """A message of another user. ``event`` is all of it, as docs/reference/events.md has it."""
 
     conversation: str
     seq: int

@@ -64,7 +64,7 @@ class _Review(TypedDict):
 
 
 class Review(_Review, total=False):
-    """A message that somebody is to look at."""
+    """A message that a moderator is to review."""
 
     author: str
     body: Any
@@ -150,7 +150,7 @@ class UserPage(TypedDict):
 
 
 class UserProfile(TypedDict):
-    """What others see of a user. Texts that nobody has set are empty."""
+    """What others see of a user. Texts that are not set are empty."""
 
     avatar: str
     fields: dict[str, str]

@@ -1,4 +1,4 @@
-//! Nodes that nobody reaches. After some minutes their votes go to other nodes, so that the next failure stops nothing. A
+//! Nodes that no peer reaches. After some minutes others get their votes, so that the next failure stops nothing. A
 //! restart or an upgrade takes less time, and moves nothing.
 
 use std::collections::{BTreeMap, BTreeSet};

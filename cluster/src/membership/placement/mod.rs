@@ -72,11 +72,11 @@ struct PlacementState {
     /// balancing with changing weights might never end.
     weights: Option<Weights>,
     absences: Absences,
-    /// Nodes whose votes go to others, because nobody has reached them for long.
+    /// Nodes whose votes go to others, because no peer has reached them for long.
     away: BTreeSet<NodeId>,
 }
 
-/// Finds nodes that nobody has reached for `replace_after`.
+/// Finds nodes that no peer has reached for `replace_after`.
 fn update_absences(inner: &ClusterInner, state: &mut PlacementState, replace_after: Duration) {
     let active = inner.member_table().in_state(NodeState::Active);
     let is_missing = |node: &NodeId| !inner.connected(*node) && !inner.peer_reach.contains(*node);
@@ -93,7 +93,7 @@ fn update_absences(inner: &ClusterInner, state: &mut PlacementState, replace_aft
         tracing::warn!(
             event = "node_away",
             node,
-            "nobody reaches the node: its votes go to other nodes, if there are enough"
+            "no peer reaches the node: its votes go to other nodes, if there are enough"
         );
     }
     state.away = away;

@@ -19,7 +19,7 @@ pub(crate) struct Candidate {
     pub(crate) zone: String,
     /// A new voter has to be connected, because it gets a copy first. A voter that is down stays one at first.
     pub(crate) is_connected: bool,
-    /// Nobody has reached the node for minutes ([`super::absence`]). It votes only where no other node can.
+    /// No peer has reached the node for minutes ([`super::absence`]). It votes only where no other node can.
     pub(crate) is_away: bool,
 }
 
@@ -358,9 +358,9 @@ mod tests {
             assert!(four[shard].len() == 3 && !four[shard].contains(&5), "{shard}: {:?}", four[shard]);
             assert_eq!(BTreeSet::from_iter(voters), BTreeSet::from([&1, &3, &4]), "{shard}");
         }
-        assert_eq!(three[&ShardId::META].len(), 5, "there is nobody else");
+        assert_eq!(three[&ShardId::META].len(), 5, "there is no other node");
         lose(&mut five, 1);
-        assert_eq!(plan(&five, 3, &three, true), three, "and nobody is left for the third one's votes");
+        assert_eq!(plan(&five, 3, &three, true), three, "and no node is left for the third one's votes");
         five.iter_mut().for_each(|node| *node = candidate(node.id, ""));
         let back = plan(&five, 3, &three, true);
         assert!((1..=5).all(|node| back.values().filter(|voters| voters.contains(&node)).count() > 10), "{back:?}");
@@ -549,7 +549,7 @@ mod tests {
         }
 
         #[test]
-        fn in_one_zone_nobody_votes_two_more_times_than_another((mut nodes, replicas, current) in cluster()) {
+        fn in_one_zone_no_node_votes_two_more_times_than_another((mut nodes, replicas, current) in cluster()) {
             nodes.iter_mut().for_each(|node| *node = candidate(node.id, ""));
             let planned = plan(&nodes, replicas, &current, true);
             let alike = Weights::default();

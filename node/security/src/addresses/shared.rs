@@ -1,5 +1,5 @@
 //! Finds addresses that stand for many clients although `[client] proxies` does not name them: a forgotten proxy, or a
-//! gateway that puts its own address in place of the clients', as networks of containers do. Whoever blocked such an
+//! gateway that puts its own address in place of the clients', as networks of containers do. Blocking such an
 //! address as one attacker would lock everybody out.
 
 use std::collections::HashMap;
@@ -189,7 +189,7 @@ mod tests {
     }
 
     #[test]
-    fn the_gateway_of_a_container_is_no_attacker_even_if_nobody_gets_in() {
+    fn the_gateway_of_a_container_is_no_attacker_even_if_no_login_succeeds() {
         let (mut seen, now) = observed(&[GATEWAY]);
         (0..20).for_each(|user| seen.on_login(GATEWAY.into(), user, false, now));
         assert!(seen.is_shared(GATEWAY.into()) && !seen.is_shared([172, 17, 0, 2].into()));
@@ -222,6 +222,6 @@ mod tests {
         (0..10).for_each(|_| seen.on_request(proxy, true, now));
         let found = seen.most_shared().unwrap();
         assert_eq!((found.address, found.names_clients), (proxy, true));
-        assert!(!seen.is_shared(proxy), "whoever writes a header is judged all the same");
+        assert!(!seen.is_shared(proxy), "a client that writes a header is judged all the same");
     }
 }

@@ -121,7 +121,7 @@ impl Alert {
 pub(crate) mod tests {
     use super::*;
 
-    /// An alert of the rule, about nobody yet.
+    /// An alert of the rule, without a subject yet.
     pub(crate) fn alert(rule: &str) -> Alert {
         Alert {
             rule: rule.to_owned(),

@@ -92,7 +92,7 @@ mod tests {
     use crate::playbook::shipped;
 
     #[test]
-    fn what_is_played_makes_its_rule_fire_and_is_about_nobody_who_exists() {
+    fn what_is_played_makes_its_rule_fire_and_is_about_no_real_user() {
         let rules = Arc::new(Ruleset::shipped());
         let now_ms = 1_900_000_000_000;
         let namespace = DrillNamespace { name: "00c0ffee".to_owned() };

@@ -79,7 +79,7 @@ named! {
         Egress = "egress",
         /// Another rule gave an alert. `reason`: that rule's id; the other facts are those of the alert.
         Alert = "alert",
-        /// A user says that somebody else did something in the user's name. `device`: the one that did it.
+        /// A user says that another person did something in the user's name. `device`: the one that did it.
         LoginDenied = "login_denied",
     }
 }

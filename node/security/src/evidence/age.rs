@@ -295,7 +295,7 @@ mod tests {
 
     /// Opens the files with the tool that recipients use.
     #[test]
-    fn each_recipient_opens_it_and_nobody_else() {
+    fn each_recipient_opens_it_and_no_other_key() {
         let dir = tempfile::tempdir().unwrap();
         let made = |name: &str| {
             let path = dir.path().join(name);

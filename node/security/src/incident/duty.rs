@@ -39,7 +39,7 @@ impl Situation {
         self.chinese_users.unwrap_or(!self.european_users) || self.critical_infrastructure || self.state_organ
     }
 
-    /// Adds the facts about an incident. They change with its category. `strangers`: somebody got into accounts, as a
+    /// Adds the facts of an incident. They change with its category. `strangers`: an attacker got into accounts, as a
     /// search has found.
     #[must_use]
     pub fn about(self, incident: &Incident, strangers: bool) -> Self {
@@ -281,7 +281,7 @@ mod tests {
             owed(&leak, situation.about(&leak, false)).into_iter().map(|(id, _)| id).collect::<Vec<_>>()
         };
         let of_china = |ids: &[String]| ids.iter().any(|id| id.starts_with("cac") || id == "summary");
-        assert!(of_china(&ids(Situation::default())), "as before, for whoever has set nothing");
+        assert!(of_china(&ids(Situation::default())), "as before, for an operator who has set nothing");
         assert!(!of_china(&ids(europe)) && ids(europe).contains(&"gdpr33".to_owned()));
         let both = ids(Situation { chinese_users: Some(true), ..europe });
         assert!(of_china(&both) && both.contains(&"gdpr33".to_owned()));
@@ -297,7 +297,7 @@ mod tests {
         let has_clock = |incident: &Incident, strangers| {
             owed(incident, europe.about(incident, strangers)).contains(&("gdpr33".to_owned(), 72 * HOUR_MS))
         };
-        assert!(!has_clock(&attack, false), "nobody got in");
+        assert!(!has_clock(&attack, false), "no attacker got in");
         assert!(has_clock(&attack, true));
         assert!(has_clock(&Incident { rule: "A08.tls".to_owned(), ..attack.clone() }, false));
         assert!(has_clock(&Incident { category: Category::DataSecurity, ..attack }, false));

@@ -33,7 +33,7 @@ pub struct StrangerLogin {
 /// Who reads the text before it is sent.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum TextPurpose {
-    /// Nobody: what is unknown is left out.
+    /// No person reads the text before it is sent: unknown values are left out.
     Automatic,
     /// A person, who adds what is unknown. It is marked.
     Reviewed,
@@ -137,7 +137,7 @@ impl IncidentFacts<'_> {
         variables.map(|(name, value)| (name.to_owned(), value)).into()
     }
 
-    /// The words of a person are said to people in the language in which they were written. In the other one somebody
+    /// Text that a person wrote is sent only in the language in which it was written. In the other one, a person
     /// has to say it.
     fn cause(&self, case: &CaseText, language: &str) -> String {
         let sentence = self.sentence.map(str::trim).filter(|text| is_chinese(text) == (language == "zh"));

@@ -81,7 +81,7 @@ pub fn is_chinese(text: &str) -> bool {
     text.chars().any(|c| matches!(c, '\u{3400}'..='\u{4dbf}' | '\u{4e00}'..='\u{9fff}'))
 }
 
-/// In brackets, these stand for words that somebody has to add. The first ones are those of the templates.
+/// In brackets, these stand for words that a person has to add. The first ones are those of the templates.
 const MISSING: [&str; 11] = [
     "not known yet",
     "尚未查明",
@@ -144,7 +144,7 @@ pub struct Candidate {
 }
 
 /// Chooses the texts of a notice. Those in the `required` languages always belong to it. Once a person has written one,
-/// others only belong to it if a person has written them too: nobody gets a template instead of what was written.
+/// others only belong to it if a person has written them too: a template never replaces a written text.
 pub fn choose(candidates: Vec<Candidate>, required: &[&str]) -> NoticeTexts {
     let has_edited = candidates.iter().any(|one| one.is_edited);
     let belongs = |one: &Candidate| {
@@ -261,7 +261,7 @@ mod tests {
     }
 
     #[test]
-    fn nobody_gets_a_template_instead_of_what_a_person_has_written() {
+    fn no_recipient_gets_a_template_instead_of_what_a_person_has_written() {
         let candidate = |language, body, is_edited| Candidate { text: text(language, body), is_edited };
         let languages = |candidates: Vec<Candidate>, required: &[&str]| {
             choose(candidates, required).0.into_iter().map(|text| text.language).collect::<Vec<_>>()

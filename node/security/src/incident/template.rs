@@ -63,8 +63,8 @@ pub enum TemplateError {
 pub enum Variable {
     Text(String),
     List(Vec<String>),
-    /// Nobody knows the value. Conditions take it as false, so that a notice can leave out its sentence. Where it is
-    /// printed, it is this mark, which stands for words that somebody has to add.
+    /// The value is unknown. Conditions take it as false, so that a notice can leave out its sentence. Where it is
+    /// printed, it is this mark, which stands for words that a person has to add.
     Unknown(String),
 }
 
@@ -287,7 +287,7 @@ mod tests {
     }
 
     #[test]
-    fn a_notice_leaves_out_what_nobody_knows_and_a_report_marks_it() {
+    fn a_notice_leaves_out_what_is_unknown_and_a_report_marks_it() {
         let templates = Templates::shipped();
         let mut some = variables();
         for name in ["contact", "cause", "kinds", "login_time", "login_place"] {

@@ -263,7 +263,7 @@ impl<'a> RunStep<'a> {
         }
     }
 
-    /// True if later alerts name targets on which the step has not acted, or about which nobody was asked.
+    /// True if later alerts name targets on which the step has not acted, or about which no officer was asked.
     fn has_more_targets(&self) -> bool {
         let state = self.state();
         let Some(pause_ms) = self.context.widen_after_ms.filter(|_| !self.context.false_alarm) else { return false };

@@ -277,7 +277,7 @@ fn more_than_the_limit_waits_for_people_and_goes_no_further_than_they_saw() {
 }
 
 #[test]
-fn people_are_asked_again_if_the_step_would_act_on_somebody_whom_they_have_not_read() {
+fn people_are_asked_again_if_the_step_would_act_on_a_target_that_they_have_not_read() {
     let three: Vec<_> = ["bob", "carol", "dave"].map(str::to_owned).into();
     let mut crowd = Context { widen_after_ms: Some(0), ..context() };
     crowd.values.insert("alert.subjects".to_owned(), three);

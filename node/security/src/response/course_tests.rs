@@ -187,7 +187,7 @@ impl World {
 }
 
 #[test]
-fn what_a_rule_finds_is_declared_answered_and_contained_whoever_coordinates() {
+fn what_a_rule_finds_is_declared_answered_and_contained_under_any_coordinator() {
     let mut calm = World::new();
     calm.raise(1, alert("A03.ip", Level::III));
     calm.settle();
@@ -339,7 +339,7 @@ fn an_attack_over_many_addresses_is_blocked_everywhere_with_one_page() {
     let runs = query::incident_runs(&world.state, 1).unwrap();
     assert_eq!(runs.len(), 1, "it is one response");
 
-    // What came of it has another playbook, and still nobody is woken again.
+    // The resulting incident has another playbook, but staff are not paged again.
     world.now_ms += 5_000;
     world.raise(1, alert("A05.ip", Level::III));
     world.settle();

@@ -106,7 +106,7 @@ pub(super) fn plan(
     steps
 }
 
-/// Adds the targets on which other playbooks have acted in the same way. Nobody is asked about them again.
+/// Adds the targets on which other playbooks have acted in the same way. Staff are not asked about them again.
 fn add_covered_by_others(context: &mut Context, case: &IncidentCase, tables: &Tables, own: (&str, &Playbook)) {
     let (own_name, playbook) = own;
     // A later run of the same playbook answers a new attack.

@@ -94,7 +94,7 @@ fn the_same_password_has_the_same_name_under_the_same_key_only() {
 }
 
 #[test]
-fn a_trial_holds_on_a_node_and_for_whoever_coordinates_later() {
+fn a_trial_holds_on_a_node_and_for_a_later_coordinator() {
     let detector = new_detector();
     let mut hook = detector.hook();
     let mut tried = |time_ms| {

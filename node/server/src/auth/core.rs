@@ -102,7 +102,7 @@ fn refusal(frozen: bool, account: Option<&LoginAccount>) -> Option<AuthError> {
     }
 }
 
-/// Returns the reason why the right password, which the office has set, lets nobody in.
+/// Returns the reason why the right password, which the office has set, is refused.
 fn first_password_refusal(account: &LoginAccount, is_replaced: bool, now_ms: u64) -> Option<AuthError> {
     match account.first_password_until_ms? {
         until_ms if until_ms <= now_ms => Some(AuthError::FirstPasswordExpired),

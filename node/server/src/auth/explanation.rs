@@ -70,7 +70,7 @@ fn password_reason(user: &UserId, error: AuthError) -> Option<String> {
     })
 }
 
-/// A token's content. Nobody has checked it.
+/// A token's unverified content.
 struct TokenParts {
     header: Map<String, Value>,
     claims: Map<String, Value>,

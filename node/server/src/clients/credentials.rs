@@ -185,12 +185,10 @@ pub(crate) fn refusal_message(error: AuthError) -> &'static str {
         AuthError::Contained(ErrorCode::ClientNotRegistered) => "this client is not registered for the app",
         AuthError::Contained(code) => held_back(code).unwrap_or("the app accepts no logins now"),
         AuthError::DeviceLoggedOut => {
-            "this device was logged out: allow it on another device of yours, or ask whoever runs the app"
+            "this device was logged out: allow it on another device of yours, or ask the app's operator"
         }
         AuthError::PasswordChangeRequired => "replace the first password: log in with new_password",
-        AuthError::FirstPasswordExpired => {
-            "the first password has expired: whoever runs the app can give you a new one"
-        }
+        AuthError::FirstPasswordExpired => "the first password has expired: the app's operator can give you a new one",
     }
 }
 

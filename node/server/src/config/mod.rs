@@ -97,7 +97,7 @@ pub struct ClusterSection {
     pub election_min: Duration,
     #[serde(deserialize_with = "values::duration")]
     pub election_max: Duration,
-    /// A node that nobody has reached for this long gives its votes to others.
+    /// A node that no peer has reached for this long gives its votes to others.
     #[serde(deserialize_with = "values::duration")]
     pub replace_after: Duration,
     /// All nodes of the cluster, this one included. Empty if this node is alone.

@@ -330,7 +330,7 @@ mail = ["oncall@example.org"]
         fresh.client.certificate = settings.join("public.pem");
         fresh.client.private_key = settings.join("public.key");
         fresh.cluster.heartbeat = std::time::Duration::from_millis(150);
-        assert_eq!(config, fresh, "nobody is notified by a copy");
+        assert_eq!(config, fresh, "a copy sends no notices");
 
         let appended = format!("{}\n{}", carried.config, carried.outside.unwrap());
         let whole = saved.carry_over(&new, &path, true).unwrap();

@@ -142,7 +142,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_token_from_an_example_lets_nobody_administer() {
+    fn a_token_from_an_example_lets_no_caller_administer() {
         for known in ["admin", "changeme-changeme-changeme", "aaaaaaaaaaaaaaaaaaaaaaaa", "My-Password-2026-Campanile"] {
             assert!(is_guessable(known), "{known}");
         }
@@ -171,7 +171,7 @@ mod tests {
     }
 
     #[test]
-    fn a_group_may_read_what_root_keeps_for_it_and_nobody_else_anything() {
+    fn a_group_may_read_what_root_keeps_for_it_and_others_nothing() {
         assert!(is_private(1000, 0o600) && is_private(0, 0o400) && is_private(0, 0o640) && is_private(0, 0o440));
         assert!(!is_private(1000, 0o640) && !is_private(0, 0o660) && !is_private(0, 0o644) && !is_private(0, 0o750));
     }

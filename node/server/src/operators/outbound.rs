@@ -108,7 +108,7 @@ fn settings_attempts<'a>(config: &'a NodeConfig, outbound: &Outbound) -> Vec<Att
         attempts.push(Attempt { purpose: "mail".to_owned(), service: mail.server.clone(), settings, attempt });
     }
     let notices = outbound.for_purpose(CallPurpose::Notices);
-    // An address appears once, whoever is notified there.
+    // An address appears once, however many recipients it has.
     for url in config.notify.webhooks().collect::<BTreeSet<_>>() {
         let purpose = "incident notices".to_owned();
         attempts.push(server_attempt(notices.clone(), purpose, url.clone(), "[notify]".to_owned()));

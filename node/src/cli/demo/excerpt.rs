@@ -33,7 +33,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_line_of_the_excerpt_is_somebodys_and_the_attribution_is_not() {
+    fn every_line_of_the_excerpt_has_an_author_and_the_attribution_is_not() {
         let written = TEXT.lines().filter(|line| !line.starts_with('#')).count();
         assert_eq!(lines().len(), written);
         assert!(written > 40);

@@ -64,7 +64,7 @@ impl Refusals {
     }
 }
 
-/// Returns false if standard error is a pipe that nobody empties: a test runner may keep it open without reading it.
+/// Returns false if standard error is a pipe that is not drained: a test runner may keep it open without reading it.
 /// Writing would wait for ever.
 fn is_read() -> bool {
     let error = io::stderr();

@@ -88,7 +88,7 @@ fn judge_end(ends_ms: i64, now_ms: i64, next: &str) -> Finding {
     }
 }
 
-/// Browsers ask nobody who signed the cluster's authority, but they look at its end.
+/// Browsers do not check who signed the cluster's authority, but they check its expiry.
 fn judge_authority(facts: &CertificateFacts, now_ms: i64) -> Option<Finding> {
     let left_ms = facts.ends_s.saturating_mul(1_000).saturating_sub(now_ms);
     let date = day(u64::try_from(facts.ends_s).unwrap_or(0).saturating_mul(1_000));

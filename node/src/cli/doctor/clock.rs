@@ -85,7 +85,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_clock_that_nobody_keeps_is_a_warning_and_a_wrong_one_a_problem() {
+    fn an_unsynchronized_clock_is_a_warning_and_a_wrong_one_a_problem() {
         let severities = |keeper, clock: Option<&ClockStatus>| {
             judge(keeper, clock).iter().map(|finding| finding.severity).collect::<Vec<_>>()
         };

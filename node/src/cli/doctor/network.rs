@@ -175,7 +175,7 @@ mod tests {
     }
 
     #[test]
-    fn a_port_that_somebody_has_is_a_problem_unless_it_is_the_node() {
+    fn a_port_in_use_is_a_problem_unless_it_is_the_node() {
         let config = NodeConfig::default();
         let facts = |node_runs, taken: &str, low_ports_end| PortFacts {
             node_runs: Some(node_runs),

@@ -33,7 +33,7 @@ pub(super) fn judge(config: &NodeConfig, shared: Option<&SharedAddress>) -> Opti
     Some(finding.about(address.to_string()))
 }
 
-/// The defaults only stop a client that is out of control. Nobody on the Internet should try so many passwords.
+/// The defaults only stop a client that is out of control. On the Internet they allow too many password attempts.
 pub(super) fn judge_rates(config: &NodeConfig) -> Option<Finding> {
     let logins = config.rates.logins_per_ip;
     let is_wide = logins == 0 || logins > LOGINS_MAX;

@@ -63,8 +63,8 @@ fn a_node_that_is_silent_and_one_that_is_not_ready_stand_out() {
     let alarms: Vec<&str> = lines.iter().filter(|line| line.tone == Tone::Alarm).map(|line| line.text.trim()).collect();
     assert_eq!(alarms.len(), 4, "{alarms:?}");
     assert_eq!(alarms[2..], ["node 3 does not answer", "node 2 is not ready: shard 2 has no leader"]);
-    let nobody = snapshot(Instant::now(), Vec::new());
-    assert!(text(&Change { before: Some(&now), now: &nobody, now_s: 0 }.lines(80)).starts_with("0 of 3 nodes answer"));
+    let empty = snapshot(Instant::now(), Vec::new());
+    assert!(text(&Change { before: Some(&now), now: &empty, now_s: 0 }.lines(80)).starts_with("0 of 3 nodes answer"));
 }
 
 #[test]

@@ -159,7 +159,7 @@ fn verified_with(trusted: &Files, files: &Files) -> Result<AuditReport, Finding>
 }
 
 #[test]
-fn a_log_cut_off_at_a_checkpoint_is_found_by_its_number_or_by_whoever_saw_it() {
+fn a_log_cut_off_at_a_checkpoint_is_found_by_its_number_or_by_a_witness_that_saw_it() {
     let files = log();
     let notes: Vec<String> = files.keys().filter(|name| name.ends_with(".notes")).cloned().collect();
     let text = String::from_utf8(files[&notes[0]].clone()).unwrap();

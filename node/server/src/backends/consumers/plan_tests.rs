@@ -128,7 +128,7 @@ fn a_successful_test_of_the_receiver_ends_the_pause() {
 }
 
 #[test]
-fn whoever_leads_next_goes_on_where_the_position_is() {
+fn the_next_leader_goes_on_where_the_position_is() {
     let mut plan = led();
     plan.add_events(SHARD, vec![(0, item(talk(1), 1, 5)), (1, item(talk(2), 1, 1))], 0);
     let job = plan.start_job(0).unwrap();

@@ -338,7 +338,7 @@ mod tests {
         for filter in [muted, in_large_group] {
             let chatter = [message(4), mention(5), message(6)];
             assert_eq!(shown(MessageChange::Edited, false, &chatter, &filter), Some(Ok(5)));
-            assert_eq!(shown(MessageChange::Edited, true, &chatter, &filter), Some(Ok(5)), "6 notified nobody");
+            assert_eq!(shown(MessageChange::Edited, true, &chatter, &filter), Some(Ok(5)), "6 notified no user");
             let recalled = [mention(3), message(4), message(6)];
             assert_eq!(shown(MessageChange::Recalled, false, &recalled, &filter), Some(Ok(3)));
             let gone = Some(Err(NotificationKind::Recalled));

@@ -27,7 +27,7 @@ struct QueueInner {
     length: usize,
     places: Arc<Semaphore>,
     turns: Semaphore,
-    /// No place became free in time. Until half of them are, nobody waits for one.
+    /// No slot became free in time. Until half of them are free, callers do not wait for one.
     is_blocked: AtomicBool,
 }
 
@@ -92,7 +92,7 @@ mod tests {
     const LONG: Duration = Duration::from_secs(3_600);
 
     fn enter_now(queue: &CarrierQueue) -> Option<QueuePlace> {
-        queue.enter(LONG).now_or_never().expect("nobody waits")
+        queue.enter(LONG).now_or_never().expect("the caller does not wait")
     }
 
     #[tokio::test]

@@ -41,7 +41,7 @@ async fn page(origins: web::Data<Origins>, request: HttpRequest, framed: web::Qu
     origins.page.my_data(&request, from.as_deref())
 }
 
-/// An app that does not exist looks like one without a policy, so that nobody learns the names of apps here.
+/// An app that does not exist looks like one without a policy, so that callers cannot learn the names of apps.
 async fn app_notice(origins: web::Data<Origins>, asked: web::Query<Asked>) -> HttpResponse {
     let read = |meta: &ShardView| read_notice(meta, &asked.app);
     match origins.services.cluster.reading(ShardId::META, read).await {

@@ -355,7 +355,7 @@ mod tests {
     }
 
     #[actix_web::test]
-    async fn nobody_is_sent_to_what_only_the_node_itself_reaches() {
+    async fn no_client_is_sent_to_what_only_the_node_itself_reaches() {
         let mut config = NodeConfig::default();
         let nodes_for = async |config: &NodeConfig, host: &'static str| {
             let app = test::init_service(App::new().configure(ChatPage::new(config).routes())).await;

@@ -15,7 +15,7 @@ use crate::clients::services::Services;
 /// An endpoint for staff: its method, its path below an app, and the roles that may use it.
 pub(crate) type StaffResource = (&'static str, &'static str, &'static [StaffRole]);
 
-/// Finding a person or a group. Whoever searches the audit logs has to find the person first.
+/// Finding a person or a group. A search of the audit logs needs the person's id.
 const FINDS: &[StaffRole] = &[Security, Privacy, Auditor, AppAdmin];
 /// Reading the details of a person or a group.
 const READS: &[StaffRole] = &[Security, Privacy, AppAdmin];

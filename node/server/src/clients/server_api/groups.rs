@@ -307,7 +307,7 @@ pub(super) async fn run_as_app(
 ) -> Result<web::Json<Done>, ApiProblem> {
     match call.run_action(group.into(), system(), action).await {
         Ok(done) => Ok(web::Json(done.into())),
-        // The app has the rights of an owner, and nobody moderates an owner.
+        // The app has the rights of an owner, and an owner cannot be moderated.
         Err(problem) if problem.is(ErrorCode::Forbidden) => {
             let message = "this user owns the group: make another member the owner first";
             Err(ApiProblem::new(ErrorCode::Forbidden, message))

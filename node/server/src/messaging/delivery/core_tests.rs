@@ -113,7 +113,7 @@ impl Fixture {
 }
 
 #[test]
-fn an_event_is_encoded_once_for_all_who_follow_and_not_at_all_for_nobody() {
+fn an_event_is_encoded_once_for_all_who_follow_and_not_at_all_without_followers() {
     let mut stage = Fixture::new();
     let heard = stage.deliver([left(1, 5, "x"), left(2, 1, "x"), left(1, 6, "alice"), left(3, 9, "x")]);
     assert_eq!(heard, ["5 6, 1", "5 6", "5 6"]);

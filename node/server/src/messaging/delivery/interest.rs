@@ -108,7 +108,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_workers_that_somebody_listens_on_are_named() {
+    fn only_workers_that_a_session_listens_on_are_named() {
         let interest = Interest::default();
         let app = AppId::new("main").unwrap();
         let alice = UserId::new("alice").unwrap();

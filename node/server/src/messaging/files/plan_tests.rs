@@ -47,7 +47,7 @@ fn a_node_of_an_earlier_release_is_helped() {
     let remove = Step::Remove { node: 9, uninformed: Vec::new() };
     assert_eq!(steps(&[(1, WHOLE)], &[], &[2]).0, [(1, copy)]);
     assert_eq!(steps(&[(1, WHOLE), (2, WHOLE), (9, WHOLE)], &[], &[1, 9]).0, [(2, remove)]);
-    assert_eq!(steps(&[(1, WHOLE)], &[], &[1, 2, 3]).0, [], "nobody is there to help");
+    assert_eq!(steps(&[(1, WHOLE)], &[], &[1, 2, 3]).0, [], "no node is there to help");
 }
 
 #[test]

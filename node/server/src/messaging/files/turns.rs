@@ -57,7 +57,7 @@ mod tests {
     async fn who_asks_waits_for_the_one_before() {
         let turns = ActiveUploads::default();
         let file = Uuid::from_u128(1);
-        assert!(turns.stop(file).now_or_never().is_some(), "nobody brings it");
+        assert!(turns.stop(file).now_or_never().is_some(), "no upload is running");
         let mut turn = turns.begin(file);
         let mut other = turns.begin(Uuid::from_u128(2));
         assert!(turn.stopped().now_or_never().is_none());

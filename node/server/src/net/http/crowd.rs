@@ -133,7 +133,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_address_has_so_many_until_somebody_is_known() {
+    fn an_address_has_so_many_until_a_client_is_known() {
         let limits = AddressLimits::new(4);
         let ip = IpAddr::from([203, 0, 113, 9]);
         let mut slots: Vec<_> = (0..9).map_while(|_| limits.acquire(ip)).collect();

@@ -86,7 +86,7 @@ mod tests {
     }
 
     #[test]
-    fn a_named_proxy_says_who_is_behind_it_and_nobody_else_does() {
+    fn a_named_proxy_says_who_is_behind_it_and_no_other_sender_does() {
         let xff = "x-forwarded-for";
         assert_eq!(client_address("10.1.1.1:5", &[(xff, "198.51.100.7")]), Ok("198.51.100.7:0".to_owned()));
         assert_eq!(client_address("203.0.113.5:5", &[(xff, "198.51.100.7")]), Ok("203.0.113.5:5".to_owned()));

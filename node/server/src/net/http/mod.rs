@@ -76,7 +76,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn whoever_is_called_like_a_step_of_a_path_has_another_name_there() {
+    fn an_id_that_is_called_like_a_step_of_a_path_has_another_name_there() {
         assert_eq!(escape_dot_names("/v1/users/:../devices").as_deref(), Some("/v1/users/%2E%2E/devices"));
         assert_eq!(escape_dot_names("/v1/users/:.").as_deref(), Some("/v1/users/%2E"));
         assert_eq!((escape_dot_names("/v1/users/alice"), escape_dot_names("/v1/users/..")), (None, None));

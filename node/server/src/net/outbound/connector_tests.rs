@@ -48,7 +48,7 @@ impl Proxy {
     }
 }
 
-/// Knows one name. 192.0.2.0/24 is never in use, so a call that went there directly would reach nobody.
+/// Knows one name. 192.0.2.0/24 is never in use, so a call that went there directly would reach no host.
 fn connector(proxy: &Proxy, no_proxy: &str) -> Connector {
     let mut config = NodeConfig::default();
     config.notify.private = vec!["192.0.2.0/24".parse().unwrap()];

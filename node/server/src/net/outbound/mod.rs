@@ -259,7 +259,7 @@ mod tests {
     }
 
     #[test]
-    fn an_address_names_a_server_and_nobody_who_calls() {
+    fn an_address_names_a_server_and_no_credentials() {
         let scheme = |url| parse(url).map(|url| url.scheme().to_owned());
         assert_eq!(
             (scheme("HTTPS://a.example/x?y"), scheme("http://10.1.2.3")),

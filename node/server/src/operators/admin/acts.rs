@@ -58,7 +58,7 @@ fn read_action(path: &str) -> Option<AuditedAction> {
         ["privacy", "requests", app, user] | ["privacy", "requests", app, user, _, "person"] => {
             ("request.read", format!("app={app} user={user}"))
         }
-        // Whoever asks who looked at somebody's data has looked, too, but only at what staff did.
+        // Asking who read a user's data is a read too, but only of what staff did.
         ["privacy", "readers", app, user] => ("readers.read", format!("app={app} user={user}")),
         ["privacy", "erasures", app, user] => ("erasure.read", format!("app={app} user={user}")),
         _ => return None,

@@ -104,7 +104,7 @@ async fn records(
             .map_err(|code| OperatorRefusal::new(code, "cannot read the audit logs yet"))?;
         if let Some(reason) = reason {
             let mut people: BTreeSet<String> = found.iter().filter_map(|found| found.person.clone()).collect();
-            // Somebody who looks for a user's records and finds none has looked, too.
+            // A search for a user's records counts as a read even if it finds none.
             people.extend(query.user.as_ref().map(|(app, user)| format!("{app}/{user}")));
             record_opened(&request, &shared, caller.name(), (found.len(), people, &reason)).await?;
         }

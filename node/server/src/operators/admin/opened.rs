@@ -131,7 +131,7 @@ pub(super) async fn security_log(
     respond(opened.await)
 }
 
-/// Records that somebody opens records of these users (`app/user`), if that is within the limit.
+/// Records that a staff member opens records of these users (`app/user`), if that is within the limit.
 pub(super) async fn record_opened(
     request: &HttpRequest,
     shared: &AdminShared,
@@ -223,7 +223,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn one_person_opens_records_of_a_hundred_people_an_hour_and_more_with_somebody_else() {
+    fn one_person_opens_records_of_a_hundred_people_an_hour_and_more_with_an_approval() {
         let opened = OpenedRecords::default();
         let now = Instant::now();
         let people = |from: usize, to: usize| (from..to).map(|n| format!("main/{n}")).collect::<BTreeSet<_>>();

@@ -2,7 +2,7 @@
 //!
 //! A node counts as ready there unless another one is a better choice. So what all nodes have in common is no reason: a
 //! shard that has lost its majority, or disks that fill up everywhere. If every node answered 503 then, a load balancer
-//! would serve nobody, although most conversations work.
+//! would serve no client, although most conversations work.
 
 use std::sync::atomic::Ordering;
 

@@ -205,8 +205,8 @@ mod tests {
     #[test]
     fn a_login_far_away_is_asked_about_and_what_names_no_user_is_not() {
         assert_eq!(UnusualAct::of(&alert(None), |_| None).unwrap().question.kind, LoginQuestionKind::Login);
-        let mut nobody = alert(None);
-        nobody.facts.subject = None;
-        assert!(UnusualAct::of(&nobody, |_| None).is_none());
+        let mut anonymous = alert(None);
+        anonymous.facts.subject = None;
+        assert!(UnusualAct::of(&anonymous, |_| None).is_none());
     }
 }

@@ -124,7 +124,7 @@ fn of_two_devices_that_use_one_token_none_is_believed() {
 }
 
 #[test]
-fn what_cannot_be_read_is_done_for_nobody() {
+fn what_cannot_be_read_is_done_for_no_user() {
     let context = context();
     let refused = |verb, targets: &[&str], args: &[(&str, &str)]| {
         plan_step(&effect(verb, targets, args), &context).unwrap_err().0

@@ -332,7 +332,7 @@ mod tests {
     }
 
     #[test]
-    fn who_is_locked_is_kept_out_and_a_password_that_must_be_set_anew_lets_nobody_in() {
+    fn who_is_locked_is_kept_out_and_a_password_that_must_be_set_anew_is_refused() {
         let mut contained = ContainedSet::default();
         contained.insert(Contained::AccountLocked { app: app(), user: user("eve") }, until(10));
         contained.insert(Contained::PasswordReset { app: app(), user: user("ann") }, until(10));

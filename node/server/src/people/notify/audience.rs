@@ -138,7 +138,7 @@ mod tests {
     }
 
     #[test]
-    fn a_drill_reaches_those_named_for_drills_whatever_the_step_wants_and_whoever_says_that_it_is_one() {
+    fn a_drill_reaches_those_named_for_drills_whatever_the_step_wants_and_however_it_is_marked() {
         let config = config();
         for (verb, targets) in [
             (Verb::Page, &[][..]),
@@ -150,9 +150,9 @@ mod tests {
                 let result = audience(&config, &effect(verb, targets, step), &context(is_drill), incident);
                 assert_eq!(result, Ok(NoticeAudience::Named(config.drill.clone())), "{verb:?}");
             }
-            let nobody = NotifySection { drill: Recipients::default(), ..config.clone() };
+            let no_recipients = NotifySection { drill: Recipients::default(), ..config.clone() };
             assert!(
-                audience(&nobody, &effect(verb, targets, true), &context(true), true).is_err(),
+                audience(&no_recipients, &effect(verb, targets, true), &context(true), true).is_err(),
                 "a drill never reaches other recipients"
             );
         }

@@ -132,7 +132,7 @@ impl NotifierInner {
         languages.extend(LANGUAGES.iter().filter(|language| !self.required_languages().contains(language)));
         let candidate = |language: &str| {
             let own = format!("{template}.{language}");
-            // What nobody reads before it is sent is no draft of another form, and no unfinished one.
+            // A text that is sent without review must be neither a draft of another form nor unfinished.
             let is_automatic = purpose == TextPurpose::Automatic;
             let forms = PEOPLE_FORMS.iter().filter(|_| !is_automatic && PEOPLE_FORMS.contains(&template));
             let names = [own.clone()].into_iter().chain(forms.map(|form| format!("{form}.{language}")));
@@ -142,7 +142,7 @@ impl NotifierInner {
             let (text, draft) = match edited {
                 Some((text, name)) => (text, name),
                 None => {
-                    // Whoever approves a text sees the same one as those who did before.
+                    // Every approver sees the same text.
                     let before = approved.iter().find(|text| text.language == language).cloned().map(draft_text);
                     let new = || self.render_text((effect, context), state, (template, language), purpose, None);
                     let text = match (purpose, before) {

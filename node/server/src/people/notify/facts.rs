@@ -91,7 +91,7 @@ impl NotifierInner {
     }
 
     /// The number of affected users, as far as it is known: at least those whose accounts were restricted, or into whose
-    /// accounts somebody got.
+    /// accounts an attacker got.
     fn affected_users(&self, state: &IncidentState) -> u64 {
         let mut people = state.record.subjects.max(state.logins.len() as u64);
         for (id, run) in &state.runs {

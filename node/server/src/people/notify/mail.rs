@@ -180,7 +180,7 @@ impl Mailer {
             Some(connection.can_starttls())
         };
         match self.encryption {
-            // Whoever speaks TLS, but has no valid certificate, would not greet.
+            // A server that speaks TLS without a valid certificate would not greet.
             MailEncryption::Tls if !error.as_ref().is_some_and(is_without_tls) => {}
             MailEncryption::Tls => match speaks(MailEncryption::None).await {
                 Some(true) => {

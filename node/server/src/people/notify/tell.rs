@@ -292,7 +292,7 @@ impl NotifierInner {
         }
     }
 
-    /// Starts an attempt that nobody interrupts: a mail server may take minutes to accept a mail.
+    /// Starts an attempt that is never interrupted: a mail server may take minutes to accept a mail.
     fn start_attempt(self: &Arc<Self>, queued: &Arc<QueuedNotice>) -> NoticeAttempt {
         let inner = self.clone();
         let queued = queued.clone();

@@ -75,7 +75,7 @@ pub(crate) fn describe_people(people: &[(AppId, UserId)]) -> String {
     format!("people={} of={names}", people.len())
 }
 
-/// Somebody looked at a user's data.
+/// A read of a user's data.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DataLook {
     pub time_ms: u64,
@@ -127,7 +127,7 @@ impl DataLook {
     }
 }
 
-/// Returns what somebody did, as a phrase.
+/// Returns the reader's action, as a phrase.
 pub fn look_phrase(verb: &str) -> &str {
     match verb {
         "user.read" => "the account was opened",
@@ -231,7 +231,7 @@ mod tests {
         let shown = shown.take();
         assert_eq!(by_record(&shown).map(<[_]>::len).collect::<Vec<_>>(), [PEOPLE, PEOPLE, 1]);
         assert_eq!(by_record(&shown).flatten().count(), shown.len());
-        assert_eq!(by_record(&[]).count(), 1, "a read that showed nobody is recorded, too");
+        assert_eq!(by_record(&[]).count(), 1, "a read that showed no user is recorded, too");
         assert_eq!(counted.take().len(), PEOPLE);
     }
 

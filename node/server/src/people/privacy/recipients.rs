@@ -124,7 +124,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn whoever_the_configuration_names_is_listed_without_secrets() {
+    fn each_recipient_that_the_configuration_names_is_listed_without_secrets() {
         let mut config = NodeConfig::default();
         assert!(all(&config).iter().all(|recipient| recipient.here.is_empty()));
         let to = Recipients {

@@ -227,7 +227,7 @@ impl PrivacyService {
         Ok(apps.into_iter().map(|(app, _)| app).collect())
     }
 
-    /// Returns requests of the app's users that somebody has to answer, the most urgent first. A copy that waits for its
+    /// Returns requests of the app's users that staff have to answer, the most urgent first. A copy that waits for its
     /// user is not among them, unless an incident holds it back.
     pub(crate) async fn due(&self, app: &AppId) -> Result<Vec<(UserId, RightItem)>, ErrorCode> {
         let due = |view: &ShardView| {

@@ -284,13 +284,13 @@ impl SessionCore {
                     }
                     ErrorCode::PolicyOutdated => "the policy has another version: see get_consent",
                     ErrorCode::BadCredentials => "the password or token does not belong to your user",
-                    ErrorCode::Forbidden => "the app does not allow this: ask whoever runs it",
+                    ErrorCode::Forbidden => "the app does not allow this: ask its operator",
                     ErrorCode::InvalidField => "this is not a valid address",
                     ErrorCode::WeakPassword => {
                         "choose another password: 8 to 256 bytes, not a common one and not the old one"
                     }
                     ErrorCode::PasswordResetRequired => {
-                        "the password is no longer accepted: whoever runs the app can reset it"
+                        "the password is no longer accepted: the app's operator can reset it"
                     }
                     ErrorCode::TokenExpired => "use a token that was issued in the last five minutes",
                     ErrorCode::LimitReached => "the group is too large for typing notices",

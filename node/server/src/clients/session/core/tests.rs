@@ -129,7 +129,7 @@ fn nothing_is_answered_before_a_login_and_the_login_has_five_seconds() {
 }
 
 #[test]
-fn whoever_looks_for_a_proof_of_work_has_the_time_for_it() {
+fn a_client_that_looks_for_a_proof_of_work_has_the_time_for_it() {
     let mut core = connected();
     core.on_text(0, &login_frame(1));
     core.effects();

@@ -372,7 +372,7 @@ fn who_comes_back_elsewhere_was_never_gone_and_the_late_goodbye_of_the_old_sessi
 }
 
 #[test]
-fn a_new_leader_pulls_and_nobody_is_offline_meanwhile() {
+fn a_new_leader_pulls_and_no_user_is_offline_meanwhile() {
     let (mut world, bob) = watched();
     let alice = world.come(3, "alice", "ios");
     world.run(300);
@@ -499,7 +499,7 @@ fn more_users_than_a_page_holds_are_pulled_page_by_page() {
 }
 
 #[test]
-fn who_hides_appears_as_somebody_who_never_was_there() {
+fn a_hidden_user_appears_as_one_who_never_was_there() {
     let (mut world, bob) = watched();
     let alice = world.come(2, "alice", "ios");
     world.run(1_000);
@@ -516,7 +516,7 @@ fn who_hides_appears_as_somebody_who_never_was_there() {
 }
 
 #[test]
-fn somebody_who_comes_and_goes_is_written_down_once_a_minute() {
+fn a_user_who_comes_and_goes_is_written_down_once_a_minute() {
     let mut world = World::new();
     for _ in 0..10 {
         let alice = world.come(2, "alice", "ios");

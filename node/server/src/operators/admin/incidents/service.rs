@@ -115,7 +115,7 @@ impl IncidentService {
     ) -> Result<IncidentInfo, OperatorRefusal> {
         let runs = query::incident_runs(meta, id)?;
         let steps = runs.iter().flat_map(|(_, run)| &run.steps);
-        // Nobody has to decide about an incident that is over, or part of another one.
+        // An incident that is over, or part of another one, needs no decision.
         let steps = steps.filter(|step| step.status == StepStatus::Asking && !incident.stage.is_over());
         let decisions_ms: Vec<u64> = steps.map(|step| step.until_ms).collect();
         let lowering = query::lowering(meta, id, &incident)?.map(LoweringInfo::from);

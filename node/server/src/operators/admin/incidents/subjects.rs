@@ -86,7 +86,7 @@ impl IncidentService {
         Ok(done)
     }
 
-    /// Reopens the incident. If it was held to be a false alarm, nobody is believed any more because of it.
+    /// Reopens the incident. If it was held to be a false alarm, no subject is trusted any more because of it.
     pub(super) async fn reopen(
         &self,
         incident: u64,
@@ -220,7 +220,7 @@ fn held_subject(what: &Contained) -> Option<String> {
         Contained::NetBlocked { net } | Contained::NetChallenged { net } | Contained::NetThrottled { net } => {
             Some(address_text(&net.to_string()))
         }
-        // A legal hold restricts nobody.
+        // A legal hold restricts no user.
         Contained::UserKept { .. } => None,
         _ => what.user().map(ToString::to_string),
     }

@@ -112,7 +112,7 @@ fn nothing_is_said_of_copies_that_are_not_known() {
 }
 
 #[test]
-fn whoever_asks_for_the_newer_format_gets_it() {
+fn a_scraper_that_asks_for_the_newer_format_gets_it() {
     let wanted = |accept: &str| {
         let mut headers = HeaderMap::new();
         headers.insert(ACCEPT, HeaderValue::from_str(accept).unwrap());

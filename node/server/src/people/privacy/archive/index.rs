@@ -107,7 +107,7 @@ fn entry(title: &str, pages: &[String], count: &str) -> String {
     format!("<li><span>{links}</span><span>{count}</span>\n")
 }
 
-/// Says whose data this is and who gets it, so that nobody takes a part for everything.
+/// Says whose data this is and who gets it, so that no reader takes a part for everything.
 fn introduction(order: &CopyOrder) -> String {
     let CopyOrder { identity, parts, recipient, language, .. } = order;
     let fill = |phrase: &str| phrase.replace("{app}", identity.app.as_str()).replace("{user}", identity.user.as_str());

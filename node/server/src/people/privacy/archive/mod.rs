@@ -237,7 +237,7 @@ pub(crate) fn refusal(code: ErrorCode) -> HttpResponse {
     }
 }
 
-/// Writes a copy for somebody else than the user who is logged in. Returns true if it is complete, except for logs of
+/// Writes a copy for a recipient other than the logged-in user. Returns true if it is complete, except for logs of
 /// nodes that do not respond. The manifest names these.
 pub(super) async fn write_copy(
     archives: &Arc<Archives>,

@@ -108,7 +108,7 @@ mod tests {
             assert_eq!(ids.len(), standard.control.len(), "{file}");
             for [id, about, does, proofs, adds] in &standard.control {
                 assert!(!about.is_empty() && !adds.is_empty(), "{file} {id}");
-                assert!(!does.is_empty() || proofs.is_empty(), "{file} {id}: what nobody does is shown by nothing");
+                assert!(!does.is_empty() || proofs.is_empty(), "{file} {id}: a control without a measure has no proof");
                 for word in proofs.split_whitespace() {
                     let known =
                         word == ALL || FILES.contains(&word) || claims::shipped().iter().any(|it| it.id == word);

@@ -28,7 +28,7 @@ pub const STORED_ELSEWHERE: [StoredElsewhere; 4] = [
             purpose: "network logs that the law asks for, and finding attacks",
             impact: Impact {
                 basis: "legal duty: network logs are kept",
-                harm: "where somebody was, and when, gets out",
+                harm: "where a user was, and when, gets out",
                 guard: "sealed for each person, every look recorded, gone when their days are over",
             },
             retention: "login_days, usage_days, admin_days of [security]",

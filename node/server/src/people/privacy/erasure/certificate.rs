@@ -194,7 +194,7 @@ mod tests {
     }
 
     #[test]
-    fn a_certificate_is_verified_with_the_services_key_alone_and_names_nobody() {
+    fn a_certificate_is_verified_with_the_services_key_alone_and_names_no_user() {
         let receipts = Receipts::new("c", &ClusterKey::from_bytes([3; 32]));
         let signed = receipts.sign(&claims());
         let said = verify(&format!("{signed}\n"), &receipts.public_key()).unwrap();

@@ -117,7 +117,7 @@ fn a_doubt_stays_and_what_cannot_be_repeated_is_not() {
 }
 
 #[test]
-fn what_nobody_answers_is_asked_again_or_said_to_be_unknown() {
+fn an_unanswered_request_is_asked_again_or_said_to_be_unknown() {
     let mut pending = PendingRequests::default();
     let mut effects = Vec::new();
     let attempt_ms = ATTEMPT_TIMEOUT.as_millis() as u64;
