@@ -1,7 +1,11 @@
-//! What apps' backends and users' devices receive without a session: webhooks, event feeds and push notifications.
+//! Events for receivers without a session: webhooks and event feeds for apps' backends, push notifications for devices.
 //!
-//! Imports: `people`, `messaging`, `net`, and the modules at the crate's root. Start with `consumers`, which delivers the
-//! events of a feed in order, then `webhooks` or `push`.
+//! `app_events` turns the items of an app's feed into events. `consumers` keeps a position in each shard's feed for
+//! every reader. `webhooks` and `push` send from the node that leads the conversation.
+//!
+//! Imports: `people`, `messaging`, `net`, and the modules at the crate's root. Never `clients`, `operators` or `run`.
+//!
+//! Start with `consumers`, which delivers the events of a feed in order, then `webhooks` or `push`.
 
 pub(crate) mod app_events;
 pub(crate) mod consumers;

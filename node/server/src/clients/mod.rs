@@ -1,7 +1,12 @@
 //! The listener for clients: sessions, the server API, file transfers and the chat page.
 //!
-//! Imports: all rooms but `operators` and `run`. Start with `listener` for the routes, `session` for WebSocket clients,
-//! `server_api` for backends. `services` has what all of them need of the node.
+//! Each WebSocket connection has a `session` actor. Backends call `server_api` over HTTP on the same listener.
+//! `credentials` checks logins, `transfers` serves uploads and downloads, and `page` serves the chat page.
+//!
+//! Imports: `backends`, `people`, `messaging`, `net`, and the modules at the crate's root. Never `operators` or `run`.
+//!
+//! Start with `listener` for the routes, then `session` for WebSocket clients or `server_api` for backends. `services`
+//! holds the parts of the node that both use.
 
 pub(crate) mod client_metrics;
 pub(crate) mod credentials;

@@ -1,7 +1,12 @@
 //! Conversations: their actors, the delivery of events, history, presence and files.
 //!
-//! Imports: `net`, and the modules at the crate's root. Start with `router`, which sends a request to the conversation's
-//! actor, then `conversation`, which decides, and `delivery`, which passes committed events to sessions.
+//! Each active conversation has an actor on the node that leads its shard; `directory` finds it. `rates` limits
+//! requests, `filters` checks messages before they are stored, and `history` reads committed events.
+//!
+//! Imports: `net`, and the modules at the crate's root. No other room.
+//!
+//! Start with `router`, which sends a request to the conversation's actor, then `conversation`, which decides, and
+//! `delivery`, which passes committed events to sessions. `docs/internals/data-flow.md` follows one message.
 
 pub(crate) mod conversation;
 pub mod delivery;

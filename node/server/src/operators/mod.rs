@@ -1,6 +1,12 @@
 //! The listener for operators and staff, and the upkeep of a node: membership, certificates, compaction and disk space.
 //!
-//! Imports: all rooms but `run`. Start with `admin` for the admin API and the console, `nodes` for joining and leaving.
+//! `admin` serves requests. `compaction`, `disk_space` and `renewal` act without one: they compact the database, hand
+//! over leaderships when a disk fills up, and decide when the node renews its certificate. `backup_source` streams
+//! shards to a backup.
+//!
+//! Imports: all rooms but `run`, and the modules at the crate's root.
+//!
+//! Start with `admin` for the admin API and the console, `nodes` for joining and leaving.
 
 pub mod admin;
 pub(crate) mod backup_source;

@@ -1,7 +1,12 @@
 //! Rights of users and protection of accounts: personal data, keys, containments, response actions and notices.
 //!
-//! Imports: `messaging`, `net`, and the modules at the crate's root. Start with `privacy` for requests about personal data,
-//! `containment` for what incident response withholds, `notify` for notices, `search` for finding users by name.
+//! The `security` crate detects attacks and plans the response. Here `actions` carries out the steps of its playbooks,
+//! and `containment` enforces the restrictions on this node. `vault` keeps the users' keys in step with the cluster.
+//!
+//! Imports: `messaging`, `net`, and the modules at the crate's root. No other room.
+//!
+//! Start with `privacy` for requests about personal data, `containment` for what incident response withholds, `notify`
+//! for notices, `search` for finding users by name.
 
 pub mod actions;
 pub mod containment;
