@@ -85,7 +85,7 @@ pub(crate) struct MuteArgs {
     pub(crate) at: AdminTarget,
     /// A rule (A01.burst), or a family of rules (A01)
     pub(crate) rule: String,
-    /// Only findings about this user, address or group
+    /// Only findings about this user, address, group or API key
     #[arg(long)]
     pub(crate) value: Option<String>,
     /// Duration: 90s, 12h, 30d; at most 90d
