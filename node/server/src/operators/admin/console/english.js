@@ -133,6 +133,7 @@ export const english = {
   "incident.edit_draft": "rewrote a draft",
   "incident.fulfil": "did what was owed",
   "incident.declare": "declared an incident",
+  "incident.vulnerability": "reported a vulnerability",
   "security.read_blocks": "read what is held back",
   "security.block": "held something back",
   "security.unblock": "let go of something",

@@ -5,7 +5,7 @@ import { badge, make, section, table } from "./dom.js";
 import { concerned, decisions, duties, heldBack, moves, notes, tellPeople } from "./incident/actions.js";
 import { history, words } from "./incident/history.js";
 import { evidence, reports } from "./incident/reports.js";
-import { about, level } from "./incidents.js";
+import { about, level, titled } from "./incidents.js";
 import { ago, counted, t, time } from "./words.js";
 
 export const title = () => t("Incident");
@@ -42,7 +42,7 @@ function head(view) {
       view.statutory && badge(t("by the law level {level}", { level: view.statutory })),
       view.drill && badge(t("drill")),
     ),
-    make("h2", null, t(view.title)),
+    make("h2", null, titled(view)),
     about(view) && make("p", null, about(view)),
     alarms(view),
     make("p", { className: "faint" }, `${since} · ${people} · ${counted(view.alarms, "{n} alarm", "{n} alarms")}`),

@@ -1,8 +1,9 @@
-// All incidents, and a way to declare one.
+// All incidents, and ways to declare one and to report a vulnerability.
 
 import { ask, get, may, scoped } from "./api.js";
 import { badge, make, section, table } from "./dom.js";
 import { deed, field, fold, oneEffect, quoted, reason } from "./forms.js";
+import { reportVulnerability } from "./vulnerability.js";
 import { ago, counted, number, span, t } from "./words.js";
 
 export const title = () => t("Incidents");
@@ -30,6 +31,9 @@ const CATEGORIES = [
 ];
 
 export const categories = () => CATEGORIES.map(([id, name]) => [id, t(name)]);
+
+/** Its title, with the name of the vulnerability if it is about one. @param {any} incident */
+export const titled = ({ title, advisory }) => (advisory ? `${t(title)} (${advisory})` : t(title));
 
 /** What is due first: a duty or a decision. @param {any} incident */
 function due(incident) {
@@ -60,7 +64,7 @@ export const byUrgency = (one, other) =>
 function merge(open, redraw) {
   const boxes = open.map((incident) =>
     field(
-      `${incident.id}: ${t(incident.title)}`,
+      `${incident.id}: ${titled(incident)}`,
       { name: `incident-${incident.id}`, type: "checkbox" },
       about(incident),
     ),
@@ -137,7 +141,7 @@ export async function draw(_rest, redraw) {
         make(
           "a",
           { href: may("GET", "/incidents/{id}") && `#/incidents/${incident.id}` },
-          `${incident.id}: ${t(incident.title)}`,
+          `${incident.id}: ${titled(incident)}`,
           incident.drill && ` (${t("drill")})`,
         ),
         about(incident) && make("small", null, about(incident)),
@@ -157,10 +161,11 @@ export async function draw(_rest, redraw) {
   const real = open.filter((/** @type {any} */ one) => !one.drill);
   if (real.length > 1 && may("POST", "/incidents/{id}/take"))
     nodes.push(section(t("Are some of them the same attack?"), fold(t("Make them one incident"), merge(real, redraw))));
-  if (may("POST", "/incidents"))
-    nodes.push(
-      section(t("Something happened that no rule has seen?"), fold(t("Declare an incident"), declare(redraw))),
-    );
+  const reports = [
+    may("POST", "/incidents") && fold(t("Declare an incident"), declare(redraw)),
+    may("POST", "/incidents/vulnerabilities") && fold(t("Report a vulnerability"), reportVulnerability(redraw)),
+  ];
+  if (reports.some(Boolean)) nodes.push(section(t("Something happened that no rule has seen?"), reports));
   if (over.length) nodes.push(section(t("Over"), rows(over)));
   return nodes;
 }

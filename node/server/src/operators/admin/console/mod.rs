@@ -61,6 +61,7 @@ const FILES: Assets = texts![
     "sign-in.js",
     "staff.js",
     "style.css",
+    "vulnerability.js",
     "words.js",
 ];
 

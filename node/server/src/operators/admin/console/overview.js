@@ -4,7 +4,7 @@ import { get, may, scoped, text } from "./api.js";
 import { curve } from "./charts.js";
 import { badge, make, section, table } from "./dom.js";
 import { mayRead, minutes } from "./history.js";
-import { byUrgency } from "./incidents.js";
+import { byUrgency, titled } from "./incidents.js";
 import { buckets, of, quantile, read, sum } from "./metrics.js";
 import { ago, counted, number, size, span, t } from "./words.js";
 
@@ -123,7 +123,7 @@ function ofIncidents(open) {
   }
   return [...groups.values()].map((all) => {
     const [{ id, title, asking, level }] = all;
-    const name = `${t("Incident {id}", { id })}: ${t(title)}`;
+    const name = `${t("Incident {id}", { id })}: ${titled(all[0])}`;
     const several = { n: number(all.length), title: t(title) };
     const one = asking ? t("{name} waits for a decision", { name }) : name;
     const many = asking

@@ -31,4 +31,17 @@ export const ofIncidents = {
   "Saved. Everybody has to approve the new text.": "已保存。新文本须重新批准。",
   "They are one incident now.": "已合并为一起事件。",
   "What is owed follows the kind.": "应尽义务随类别变化。",
+  // Vulnerabilities
+  "Attacks with it are known": "已知存在利用该漏洞的攻击",
+  "CVSS score, 0 to 10": "CVSS 评分（0 至 10）",
+  "incident.vulnerability": "报告了漏洞",
+  "It has to be repaired within 2 days.": "须在 2 天内修复。",
+  "It has to be repaired within {days} days.": "须在 {days} 天内修复。",
+  "It is being exploited": "已被利用",
+  "Name of the advisory": "漏洞编号",
+  "Report a vulnerability": "报告漏洞",
+  "Report it": "提交报告",
+  "Reported. It appears among the open incidents in a moment.": "已报告，稍后将出现在未结事件中。",
+  "The report becomes an incident with a deadline for the repair. The log has it with your name.":
+    "报告将成为一起带有修复期限的事件，并连同您的姓名记入日志。",
 };
