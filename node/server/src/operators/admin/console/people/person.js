@@ -6,7 +6,7 @@ import { badge, make, section, table } from "../dom.js";
 import { command, deed, field, fold, quoted } from "../forms.js";
 import { ago, t, time } from "../words.js";
 import { erasure } from "./erasure.js";
-import { named } from "./requests.js";
+import { isWaitingCopy, named, standing } from "./requests.js";
 
 /** @typedef {() => Promise<void>} Redraw */
 /** @typedef {{ app: string, user: string, at: string }} Whose */
@@ -209,11 +209,14 @@ function readers({ reads, missing }) {
   );
 }
 
-/** @param {any} state @param {any[]} asked @param {Whose} whose */
-function data(state, asked, { app, user }) {
+/** @param {any} state @param {any[]} asked @param {any[]} open Of all users. @param {Whose} whose */
+function data(state, asked, open, { app, user }) {
   const rows = asked.map((/** @type {any} */ one) => [
     named(one.right),
-    t(one.state),
+    standing(
+      one,
+      open.some((due) => due.user === user && due.request === one.request),
+    ),
     time(one.steps[0]?.time_ms ?? one.due_ms),
   ]);
   return section(
@@ -238,6 +241,8 @@ export async function person(app, user, redraw) {
     optional(may("GET", "/privacy/erasures/{app}/{user}"), `/privacy/erasures/${of}`),
     optional(may("GET", "/privacy/requests/{app}/{user}"), `/privacy/requests/${of}`),
   ]);
+  // A copy that waits is among the open requests only while it is paused.
+  const open = asked?.some(isWaitingCopy) ? await get(`/privacy/requests?app=${part(app)}`) : [];
   const title = make(
     "div",
     { className: "title" },
@@ -258,6 +263,6 @@ export async function person(app, user, redraw) {
     account && details(whose, account, profile, redraw),
     joined && groups(whose, joined.groups),
     looked && readers(looked),
-    (state || asked) && data(state, asked ?? [], whose),
+    (state || asked) && data(state, asked ?? [], open, whose),
   ].filter((one) => one instanceof Node);
 }

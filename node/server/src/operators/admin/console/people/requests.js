@@ -9,6 +9,18 @@ import { personLink } from "./find.js";
 /** What somebody asks for. @param {any} right */
 export const named = (right) => t(typeof right === "string" ? right : Object.keys(right)[0]);
 
+/** A copy for the user that is granted and not fetched yet. @param {any} request */
+export const isWaitingCopy = ({ right, state }) => right === "access" && ["verified", "running"].includes(state);
+
+/**
+ * The state of a request. A copy that waits needs nothing from staff, unless copies are paused.
+ * @param {any} request @param {boolean} isPaused
+ */
+export function standing(request, isPaused) {
+  if (!isWaitingCopy(request)) return t(request.state);
+  return isPaused ? t("waits until copies are no longer paused") : t("waits for the user to fetch it");
+}
+
 /** In the words of whoever asks, if there are some. @param {any} right */
 const said = (right) =>
   typeof right === "object"
@@ -78,7 +90,7 @@ function correct({ app, user, request }, redraw) {
   return shown;
 }
 
-/** @param {any[]} open @param {() => Promise<void>} redraw */
+/** The requests that staff has to answer. Nodes list a copy that waits only while it is paused. @param {any[]} open @param {() => Promise<void>} redraw */
 export function requests(open, redraw) {
   if (!open.length) return make("p", { className: "faint" }, t("Nobody waits for an answer."));
   const rows = open.map((one) => {
@@ -89,7 +101,7 @@ export function requests(open, redraw) {
       badge(left < 0 ? t("late by {span}", { span: span(-left) }) : t("{span} left", { span: span(left) }), kind),
       [personLink(one.app, one), make("small", null, ` ${one.app}`)],
       [named(one.right), said(one.right) && make("p", { className: "faint" }, said(one.right))],
-      t(one.state),
+      standing(one, true),
       [
         isCorrection && may("POST", "/privacy/requests/{app}/{user}/{request}/correct") && correct(one, redraw),
         may("PUT", "/privacy/requests/{app}/{user}/{request}") && fold(t("Answer"), answer(one, redraw)),
