@@ -97,7 +97,7 @@ export async function startCluster(binary, count) {
 }
 
 /**
- * Somebody at `from` tries a password. What the service says comes back.
+ * A client at `from` tries a password. What the service says comes back.
  * @param {string} url @param {string} from @param {string} user @param {string} password
  */
 export async function tryPassword(url, from, user, password) {

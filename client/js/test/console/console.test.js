@@ -96,7 +96,7 @@ test("an attack is noticed, decided, told, proven and closed without a terminal"
 }, async () => {
   const root = await signIn(cluster.token);
   await root.page.getByRole("link", { name: "Staff" }).click();
-  await root.page.getByText("Add somebody").click();
+  await root.page.getByText("Add a staff member").click();
   await root.page.getByLabel("Name").fill("ann");
   for (const role of ["security", "privacy"])
     await root.page.getByRole("checkbox", { name: new RegExp(`^${role}`) }).check();
@@ -104,7 +104,7 @@ test("an attack is noticed, decided, told, proven and closed without a terminal"
   const token = await root.page.locator(".secret code").textContent();
   await root.page.getByRole("button", { name: "Sign out root" }).click();
 
-  // Whoever tries stolen passwords has bob's.
+  // One of the attacker's stolen passwords is bob's.
   assert.equal(await tryPassword(cluster.clients, "127.0.0.9", "bob", PASSWORD), "hello");
   for (let number = 0; number < 40; number++)
     await tryPassword(cluster.clients, "127.0.0.9", `somebody-${number}`, `guess ${number}`);

@@ -71,7 +71,7 @@ test("people are found by name, and nobody is offered who does not exist", { ski
   await page.getByRole("button", { name: "New conversation", exact: true }).first().click();
   const field = page.getByLabel("With whom?");
   await field.fill("Nobody");
-  await page.getByText("Nobody of this name is here.").waitFor();
+  await page.getByText("No user has this name.").waitFor();
   await page.keyboard.press("Enter");
   // Two of one name: the id says which one.
   await field.fill("jurgen");
@@ -83,7 +83,7 @@ test("people are found by name, and nobody is offered who does not exist", { ski
   await page.keyboard.type("muller");
   await page.getByRole("option", { name: /u-8b2c04/ }).waitFor();
   await page.locator("#search").fill("Nobody");
-  await page.getByText("Nobody and nothing found.").waitFor();
+  await page.getByText("No people or conversations found.").waitFor();
   assert.deepEqual(problems, []);
 });
 
@@ -101,7 +101,7 @@ test("somebody else was in the account: a no leads to a new password", { skip },
   const ask = page.getByRole("region", { name: "A question for you" });
   assert.equal(await ask.getByRole("link", { name: "Look at it" }).getAttribute("href"), "/my-data#user=alice");
   await page.goto(`${server.url}/my-data?questions`);
-  await page.getByText("Somebody logged in with your account.").waitFor();
+  await page.getByText("A device logged in with your account.").waitFor();
   await page.getByRole("button", { name: "No, it was not" }).click();
   await page.getByText("Now set a new password").waitFor();
   await page.keyboard.type("any");

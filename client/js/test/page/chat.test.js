@@ -169,7 +169,7 @@ test("a wrong password and a wrong name are sentences", { skip }, async () => {
   await page.getByRole("button", { name: "Log in" }).click();
   await page.getByRole("button", { name: "New conversation", exact: true }).first().click();
   await page.getByLabel("With whom?").fill("nobody");
-  await page.getByText("Nobody of this name is here.").waitFor();
+  await page.getByText("No user has this name.").waitFor();
   await page.getByLabel("As a group").check();
   await page.getByLabel("With whom?").fill("Bob");
   await page.keyboard.press("Enter");

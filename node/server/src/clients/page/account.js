@@ -10,7 +10,7 @@ export function staying() {
   try {
     return JSON.parse(localStorage.getItem(KEY) ?? "[]");
   } catch {
-    // Some private windows have no storage: there nobody stays.
+    // Some private windows have no storage: there no login is kept.
     return [];
   }
 }

@@ -162,18 +162,18 @@ function chat(client, account) {
         loading || list.isSearching()
           ? "Loading…"
           : isSearch
-            ? "Nobody and nothing found."
+            ? "No people or conversations found."
             : "Your conversations will stand here.",
       ),
     );
     const [head, text] = at("begin").querySelectorAll("h2, p");
-    set(head, "textContent", t(empty ? "Nobody to chat with yet?" : "Choose a conversation"));
+    set(head, "textContent", t(empty ? "No conversations yet?" : "Choose a conversation"));
     set(
       text,
       "textContent",
       empty
         ? t(
-            "Begin a conversation with somebody who has an account here. Others find you by your name, or as “{user}”.",
+            "Begin a conversation with a person who has an account here. Others find you by your name, or as “{user}”.",
             client,
           )
         : t("Or begin a new one. Ctrl+K finds people, groups and messages."),
@@ -225,7 +225,7 @@ function chat(client, account) {
   });
   on(window, "focus", draw);
   on(document, "visibilitychange", () => {
-    // After a sleep nobody waits for the heartbeat: the client finds out now whether the connection lives.
+    // After a sleep the client does not wait for the heartbeat: it finds out now whether the connection lives.
     if (!document.hidden) client.connect();
     draw();
   });

@@ -48,7 +48,7 @@ export function makeCompose(client, { form, about, memory, members, wrote }) {
 
   const desk = () => desks.get(id) ?? {};
 
-  /** On a phone the keyboard would come, though nobody wants to write. */
+  /** On a phone the keyboard would come, though the user does not want to write. */
   function focusUnlessPhone() {
     if (!isPhone) field.focus();
   }

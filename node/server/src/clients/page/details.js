@@ -10,7 +10,7 @@ import { face, isolated, nameOf } from "./people.js";
 import { refusal } from "./words.js";
 
 const MEMBERS_SHOWN = 200;
-/** Until somebody unmutes it: the year 2100. */
+/** Until the user unmutes it: the year 2100. */
 const FOREVER_MS = 4_102_444_800_000;
 
 /** `left` is called once the user is out of the group, `jumpTo` with the seq of a pinned message. */
@@ -48,7 +48,7 @@ export async function details(client, dialog, id, { left, jumpTo }) {
       tell(refusal(error));
     }
   };
-  const invite = peopleField(client, { label: t("Add somebody"), choose: add, atFirst: false });
+  const invite = peopleField(client, { label: t("Add a member"), choose: add, atFirst: false });
   const leave = make("button", { className: "danger", type: "button" }, t("Leave the group"));
   leave.addEventListener("click", async () => {
     if (!leave.classList.contains("sure")) {

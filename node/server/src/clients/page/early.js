@@ -4,5 +4,5 @@ try {
   const hasStaying = localStorage.getItem("campanile/staying")?.startsWith("[{");
   document.documentElement.classList.toggle("stays", Boolean(hasStaying));
 } catch {
-  // Some private windows have no storage: there nobody stays.
+  // Some private windows have no storage: there no login is kept.
 }

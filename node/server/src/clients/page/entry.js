@@ -1,4 +1,4 @@
-// From what somebody enters to a session: what the page does about each answer of the service.
+// From what the user enters to a session: what the page does about each answer of the service.
 
 import { deviceName, setStaying } from "./account.js";
 import { ending, makeConnectionLine } from "./connection.js";
@@ -21,7 +21,7 @@ async function addresses() {
   }
 }
 
-/** `chat(client, {app, hasPassword})` is called once somebody is in. */
+/** `chat(client, {app, hasPassword})` is called once the user is in. */
 export function enterWith(chat) {
   return function start(login) {
     begin(login, chat, start).catch((error) => refuse(error.message));

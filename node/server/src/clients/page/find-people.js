@@ -53,7 +53,7 @@ export function makeFinder(client, found) {
 
 /**
  * A field, and below it the people that it finds: at first those whom one has talked with. `choose(person)` gets the one that is pressed.
- * `isChosen(user)` marks those who are chosen already. Without `atFirst` the list is empty until somebody types.
+ * `isChosen(user)` marks those who are chosen already. Without `atFirst` the list is empty until the user types.
  */
 export function peopleField(client, { label, choose, isChosen = () => false, atFirst = true }) {
   const field = make("input", {
@@ -92,14 +92,14 @@ export function peopleField(client, { label, choose, isChosen = () => false, atF
 
   const find = makeFinder(client, (people, text, error) => {
     shown = text ? people : known().slice(0, MOST);
-    const none = error ? refusal(error) : t("Nobody of this name is here.");
+    const none = error ? refusal(error) : t("No user has this name.");
     state.textContent = !text ? "" : people.length ? counted(people.length, "1 person", "{count} people") : none;
     state.classList.toggle("unseen", people.length > 0);
     draw();
     if (entered) enter();
   });
 
-  /** The only one, or the one whose id it is: nobody is chosen by chance. */
+  /** The only one, or the one whose id it is: no user is chosen by chance. */
   function enter() {
     const text = field.value.trim();
     const exact = shown.find(({ user }) => user.toLowerCase() === text.replace(/^@/, "").toLowerCase());

@@ -1,4 +1,4 @@
-// Sends a message once more, to somebody else.
+// Sends a message once more, to another conversation.
 
 import { show } from "./dialogs.js";
 import { make, tell } from "./dom.js";
@@ -36,7 +36,7 @@ export function forward(client, dialog, message) {
       button.append(face(peer ?? id, title, avatar), isolated(title));
       return make("li", {}, button);
     });
-    list.replaceChildren(...(rows.length ? rows : [make("li", { className: "hint" }, t("Nobody found."))]));
+    list.replaceChildren(...(rows.length ? rows : [make("li", { className: "hint" }, t("No person or group found."))]));
   }
 
   search.addEventListener("input", draw);

@@ -35,7 +35,7 @@ export function makeList(client, { box, search, open, drawn }) {
   const find = makeFinder(client, (found, text) => {
     isSearching = false;
     people = found.map((person) => ({ id: `person ${person.user}`, ...person }));
-    // Without a text nobody is looked for, and the list is being drawn.
+    // Without a text there is no search for users, and the list is being drawn.
     if (text) draw();
   });
 

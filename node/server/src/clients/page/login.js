@@ -21,7 +21,7 @@ const screens = {
   choose: others.querySelector("#choose"),
   waiting: others.querySelector("#waiting"),
 };
-/** The demo runs on the machine of whoever tries it. */
+/** The demo runs on the visitor's own machine. */
 const isDemo = /^(localhost|127\..*|\[::1\])$/.test(location.hostname);
 
 /** Of what an earlier page left for this one: it is good for one time. */
@@ -57,7 +57,7 @@ export function askForLogin(begin) {
   const mustAsk = taken("paused");
   say(screens.login, reason);
 
-  // Nobody shall find them in the address or in the browser's history.
+  // They must not stay in the address or in the browser's history.
   if (link.password || link.token) history.replaceState(history.state, "", location.pathname + location.search);
   const wait = (login) => {
     waitFor(account, t("Logging in as {user}…", account));
@@ -86,7 +86,7 @@ const say = (screen, sentence) => {
 function prepareForm(begin, account, isBack) {
   const form = screens.login;
   const { user, password, app, stay } = form.elements;
-  // Somebody may have been quicker than this script.
+  // The user may have been quicker than this script.
   user.value ||= account?.user ?? "";
   app.value = account?.app ?? "main";
   form.querySelector("details").open = app.value !== "main";
@@ -108,7 +108,7 @@ function showForm() {
   (user.value ? password : user).focus();
 }
 
-/** For somebody who need not enter anything. With `again` it goes on by a press. */
+/** For a user who need not enter anything. With `again` it goes on by a press. */
 function waitFor({ user }, sentence, again) {
   turnTo(screens.waiting);
   screens.waiting.querySelector("[role=status]").textContent = sentence;
@@ -153,7 +153,7 @@ export function refuse(reason, isNew = false) {
 /** Whom a reload of this tab is for. */
 export const remember = ({ user, app, token }) => tab.set("login", { user, app, byApp: Boolean(token) });
 
-/** The first screen once more, with a reason if there is one. `paused`: somebody whose login lasts is asked first. */
+/** The first screen once more, with a reason if there is one. `paused`: a user whose login lasts is asked first. */
 export function beginAnew(reason, paused = false) {
   tab.set("reason", reason);
   tab.set("paused", paused);

@@ -97,7 +97,7 @@ export function makeMenu(client, { menu, dialog, compose }) {
       message.from !== client.user &&
         item("failed", t("Report"), () => {
           close();
-          run(client.report(conversation, seq).then(() => tell(t("Reported. Somebody looks at it."))));
+          run(client.report(conversation, seq).then(() => tell(t("Reported. A moderator will look at it."))));
         }),
       (message.from === client.user || (kind === "group" && role !== "member")) && remove(conversation, seq),
     ].filter(Boolean);

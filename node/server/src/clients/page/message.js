@@ -157,7 +157,7 @@ function reactions(client, message) {
   return make("div", { className: "chips" }, chips);
 }
 
-/** What a bot offers. Whoever presses one says so. */
+/** What a bot offers. A press sends it as the user's answer. */
 function buttons({ seq, body }) {
   if (body?.kind !== "buttons" || !seq) return undefined;
   const all = body.buttons.map(({ id, text }) =>

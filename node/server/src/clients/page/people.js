@@ -14,7 +14,7 @@ function ownPicture(address) {
   }
 }
 
-/** A picture or coloured initials, with a dot for somebody who is there. Names stand beside it, so it says nothing itself. */
+/** A picture or coloured initials, with a dot for a user who is there. Names stand beside it, so it says nothing itself. */
 export function face(id, name, picture, presence) {
   const address = ownPicture(picture);
   const inner = address ? make("img", { src: address, alt: "", loading: "lazy" }) : initials(name);
@@ -22,7 +22,7 @@ export function face(id, name, picture, presence) {
   return make("span", { className: `face tone-${toneOf(id)}`, "aria-hidden": "true" }, inner, dot);
 }
 
-/** How somebody is called: by the profile, else by the id. */
+/** How a user is called: by the profile, else by the id. */
 export const nameOf = (client, user) => client.getProfile(user)?.name || user;
 
 /** A name that does not turn the text around it, whatever way it is written. */

@@ -10,7 +10,7 @@ const EMOJI =
 /** One to three emoji and nothing else. */
 export const isBigEmoji = (text) => text.length < 60 && EMOJI.test(text);
 
-/** The nodes of a text. `isPerson` tells which words after an @ are somebody. */
+/** The nodes of a text. `isPerson` tells which words after an @ are users. */
 export function textNodes(text, isPerson = () => false) {
   const nodes = [];
   let from = 0;

@@ -9,7 +9,7 @@ const REFUSALS = {
   not_a_member: "You are not a member of this conversation.",
   forbidden: "Your role does not allow this.",
   already_member: "They are members already.",
-  owner_must_stay: "Make somebody else owner before you leave.",
+  owner_must_stay: "Make another member the owner before you leave.",
   limit_reached: "That is more than the service allows.",
   muted: "You may not write here now.",
   banned: "This person is banned from the group.",

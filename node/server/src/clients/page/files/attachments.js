@@ -72,7 +72,7 @@ export function makeAttachments(client, { scroller, messages }) {
     if (kind === "audio") return whole("sound", ...soundParts(current));
     if (kind === "file") return whole("document", documentParts(current));
     const frame = picture(current, () => {
-      // This browser cannot draw it, but somebody may want to have it.
+      // This browser cannot draw it, but the user may want to have it.
       made.node.className = "file document";
       frame.replaceWith(...documentParts(current));
     });

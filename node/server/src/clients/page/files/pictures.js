@@ -5,7 +5,7 @@ import { t } from "../language.js";
 import { previewPixels } from "../sdk/preview.js";
 import { frameOf, lengthText } from "./about.js";
 
-/** Larger pictures without a thumbnail are loaded when somebody opens them. */
+/** Larger pictures without a thumbnail are loaded when the user opens them. */
 const BYTES_UNASKED = 4_000_000;
 const TRIES = 2;
 

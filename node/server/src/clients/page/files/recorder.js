@@ -1,4 +1,4 @@
-// Records a voice message: one press begins, the next one sends. What is recorded when somebody goes to another conversation waits in
+// Records a voice message: one press begins, the next one sends. What is recorded when the user goes to another conversation waits in
 // the tray of the first.
 
 import { icon, make, set, tell } from "../dom.js";
@@ -14,7 +14,7 @@ const BARS = 48;
 /** Twice as fine as the box in files.css, for fine screens. */
 const BAR_PX = 8;
 const BAR_MS = 80;
-/** Shorter than this nobody said anything: it was a slip. */
+/** A shorter recording has no words: it was a slip. */
 const LEAST_MS = 500;
 
 export const canRecord = () => Boolean(globalThis.MediaRecorder && navigator.mediaDevices?.getUserMedia);

@@ -7,19 +7,19 @@ export const chinese = {
   "Show my data": "查看我的数据",
   "One moment…": "请稍候…",
   "Is it you?": "是您本人吗？",
-  "Enter your password once more. So nobody can do this on a phone that you left lying about.":
+  "Enter your password once more. So a stranger cannot do this on a phone that you left lying about.":
     "请再次输入密码，以免他人在您的手机上进行此操作。",
 
   // Questions
   "Was it you?": "是您本人操作的吗？",
-  "Somebody logged in with your account.": "有人登录了您的账号。",
-  "Somebody logged out other devices of yours.": "有人将您的其他设备登出。",
-  "Somebody changed your password.": "有人修改了您的密码。",
+  "A device logged in with your account.": "有一台设备登录了您的账号。",
+  "A device logged out other devices of yours.": "有一台设备将您的其他设备登出。",
+  "Your password was changed.": "您的密码已被修改。",
   "Somebody asked for a copy of your data, or for another change of it.": "有人申请了您的数据副本或其他数据操作。",
   "Yes, it was me": "是我",
   "No, it was not": "不是我",
   "Good. Nothing else is to be done.": "好的，无需其他操作。",
-  "That device is logged out. Now set a new password, so that nobody gets in with the old one.":
+  "That device is logged out. Now set a new password, so that the old one stops working.":
     "该设备已登出。请立即设置新密码，以免他人用旧密码登录。",
 
   // The user

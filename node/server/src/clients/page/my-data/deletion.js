@@ -79,7 +79,7 @@ export function leaving(login, open) {
       open(proved);
     },
     t("Keep my account after all"),
-    // Somebody who stayed logged in here has not typed it yet.
+    // A user who stayed logged in here has not typed it yet.
     !login.password &&
       !login.token &&
       passwordField(t("Password"), { name: "password", autocomplete: "current-password" }),

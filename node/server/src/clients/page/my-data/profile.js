@@ -25,7 +25,7 @@ export function profile(visit) {
     t("Save"),
     make("label", {}, t("My name"), name),
   );
-  /** The client learns it after it is online. What somebody types meanwhile stays. */
+  /** The client learns it after it is online. What the user types meanwhile stays. */
   const fill = () => {
     const known = client.getProfile(client.user)?.name;
     if (known === undefined) return;

@@ -11,9 +11,9 @@ import { nameOfDevice } from "./devices.js";
 
 /** @type {Record<string, string>} */
 const ACTS = {
-  login: "Somebody logged in with your account.",
-  devices_logged_out: "Somebody logged out other devices of yours.",
-  password_changed: "Somebody changed your password.",
+  login: "A device logged in with your account.",
+  devices_logged_out: "A device logged out other devices of yours.",
+  password_changed: "Your password was changed.",
   data_requested: "Somebody asked for a copy of your data, or for another change of it.",
 };
 
@@ -43,7 +43,7 @@ export function questions(visit, password) {
           if (mine) return t("Good. Nothing else is to be done.");
           password?.scrollIntoView({ block: "center" });
           password?.querySelector("input:not([hidden])").focus({ preventScroll: true });
-          return t("That device is logged out. Now set a new password, so that nobody gets in with the old one.");
+          return t("That device is logged out. Now set a new password, so that the old one stops working.");
         });
       return button;
     };

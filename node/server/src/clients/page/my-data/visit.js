@@ -1,4 +1,4 @@
-// Somebody who looks at their data: the connection, and the proof that it is really them where that is needed.
+// A user who looks at their data: the connection, and the proof that it is really them where that is needed.
 
 import { at, make } from "../dom.js";
 import { answerLine, form, passwordField } from "../forms.js";
@@ -76,7 +76,11 @@ export class Visit {
       element.append(cancel);
       dialog.replaceChildren(
         make("h2", { id: "sure-title" }, t("Is it you?")),
-        make("p", {}, t("Enter your password once more. So nobody can do this on a phone that you left lying about.")),
+        make(
+          "p",
+          {},
+          t("Enter your password once more. So a stranger cannot do this on a phone that you left lying about."),
+        ),
         element,
       );
       dialog.onclose = () => resolve(result);

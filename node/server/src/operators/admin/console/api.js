@@ -1,4 +1,4 @@
-// The admin API, with the rights of whoever signed in. The same requests as the command line's.
+// The admin API, with the rights of the account that signed in. The same requests as the command line's.
 
 /** @typedef {{ method: string, path: string, roles: string[] }} RouteInfo */
 /** @typedef {{ name: string, roles: string[], app?: string, expires_ms: number, created_ms: number, seen_ms?: number, by: string }} Account */
@@ -90,7 +90,7 @@ export function may(method, path) {
 /** Whether it is a person: the root account is none, and approves nothing. */
 export const isPerson = () => Boolean(me.account);
 
-/** Whoever looks after one app asks for what is of that app. @param {string} path */
+/** The admin of one app asks for what is of that app. @param {string} path */
 export function scoped(path) {
   const app = me.account?.app;
   return app ? `${path}${path.includes("?") ? "&" : "?"}app=${part(app)}` : path;

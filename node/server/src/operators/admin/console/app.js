@@ -22,7 +22,7 @@ import { choose, language, t } from "./words.js";
  * @property {() => string} title
  * @property {[string, string]} needs
  * @property {(rest: string[], redraw: () => Promise<void>) => Promise<Node[]>} draw
- * @property {number} [every] Drawn anew after so many milliseconds, while nobody writes in it.
+ * @property {number} [every] Drawn anew after so many milliseconds, while the reader does not write in it.
  */
 
 /** @type {Record<string, Page>} */
@@ -33,12 +33,12 @@ const allowed = () => Object.entries(PAGES).filter(([, page]) => may(...page.nee
 let drawn = 0;
 let timer = 0;
 
-/** Somebody writes, or has opened something: what stands there must not go away. */
+/** The reader writes, or has opened something: what stands there must not go away. */
 function isInUse() {
   return Boolean(at("main").querySelector(":is(a, button, input, select, summary, textarea):focus, details[open]"));
 }
 
-/** Because somebody went there, because something was done there, or because time has passed. @param {"new" | "done" | "later"} why */
+/** Because the reader went there, because something was done there, or because time has passed. @param {"new" | "done" | "later"} why */
 async function draw(why = "new") {
   const isNew = why === "new";
   const [name, ...rest] = location.hash.replace(/^#\/?/, "").split("/").map(decodeURIComponent);
@@ -68,7 +68,7 @@ async function draw(why = "new") {
     else draw("later");
   };
   if (page.every) timer = window.setTimeout(again, page.every);
-  // Meanwhile somebody may have begun to write.
+  // Meanwhile the reader may have begun to write.
   if (why === "later" && isInUse()) return;
   // Keyboards and screen readers go on where they are.
   const isThere = isNew || at("main").contains(document.activeElement);
@@ -111,7 +111,7 @@ async function begin() {
     await look();
   } catch (error) {
     if (error instanceof Refusal && error.status === 401) return;
-    // The node is busy or away: whoever looks at the page sees why it waits.
+    // The node is busy or away: the page says why it waits.
     const words = error instanceof Error ? error.message : String(error);
     at("main").replaceChildren(make("p", { className: "problem", role: "alert" }, words));
     timer = window.setTimeout(begin, 2_000);

@@ -56,7 +56,7 @@ async function all(redraw) {
 function lock(app, redraw) {
   const words = app.frozen
     ? t("People are let in again at once.")
-    : t("Nobody is let in any more, and everybody is logged out. Nothing is deleted.");
+    : t("All users are logged out and cannot log in any more. Nothing is deleted.");
   const verb = app.frozen ? t("Unlock the app") : t("Lock the app");
   const run = () => ask(app.frozen ? "DELETE" : "POST", `/apps/${part(app.app)}/freeze`);
   const command = () => `campanile app ${app.frozen ? "thaw" : "freeze"} ${app.app}`;

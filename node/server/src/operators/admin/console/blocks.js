@@ -27,8 +27,8 @@ const KINDS = [
   ["group_quarantined", "Quarantine a group", "group"],
   ["group_slowed", "Slow a group down", "group"],
   ["link_blocked", "Block links to a site", "link"],
-  ["app_closed", "Let nobody log in to an app", "app"],
-  ["app_read_only", "Let nobody change anything in an app", "app"],
+  ["app_closed", "Refuse all logins to an app", "app"],
+  ["app_read_only", "Make an app read-only", "app"],
 ];
 
 /** @type {Record<Target, [string, string]>} */
@@ -167,7 +167,7 @@ export function blocks(all, redraw) {
       make("span", { title: time(since) }, ago(since)),
       // Blocks that only a person ends have a time that is far away.
       until - Date.now() > 89 * 24 * HOUR_MS
-        ? t("until somebody ends it")
+        ? t("until staff ends it")
         : make("span", { title: time(until) }, t("in {span}", { span: span(Math.max(0, until - Date.now())) })),
       may("POST", "/containments/release") && fold(t("End now"), deed(end, [], redraw)),
     ];
@@ -206,7 +206,7 @@ function believed(mutes, redraw) {
   });
   return section(
     t("Believed"),
-    make("p", null, t("Rules raise no alarm about these, because somebody said that an alarm was false.")),
+    make("p", null, t("Rules raise no alarm about these, because staff said that an alarm was false.")),
     table(t("Believed"), [t("Whom"), t("Rule"), t("Why"), t("Who"), t("Until"), ""], rows),
   );
 }

@@ -112,7 +112,7 @@ export function deed({ verb, run, command: write, done, danger }, fields, then) 
 }
 
 /**
- * Folded away until somebody wants it.
+ * Folded away until the reader opens it.
  * @param {string} title @param {...Child} children
  */
 export const fold = (title, ...children) => make("details", null, make("summary", null, title), ...children);

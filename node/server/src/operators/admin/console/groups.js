@@ -25,7 +25,7 @@ function list(app, { groups, more }) {
   if (!groups.length) return [make("p", { className: "faint" }, t("No group was found."))];
   const rows = groups.map((group) => [
     make("a", { href: may("GET", "/apps/{app}/groups/{group}") && `#/groups/${part(app)}/${group.group}` }, group.name),
-    group.owner ? personLink(app, { user: group.owner, name: group.owner_name }) : t("nobody"),
+    group.owner ? personLink(app, { user: group.owner, name: group.owner_name }) : t("no owner"),
     number(group.members),
     state(group),
   ]);
@@ -61,7 +61,7 @@ function passOn(at, group, members, redraw) {
     [field(t("New owner"), { name: "user", options: others.map((one) => [one.user, called(one)]) })],
     redraw,
   );
-  return fold(t("Give the group to somebody else"), form);
+  return fold(t("Give the group to another member"), form);
 }
 
 /** @param {string} at @param {any} group @param {Redraw} redraw */
@@ -77,7 +77,7 @@ function dissolve(at, group, redraw) {
       command: () => `DELETE /v1${at}`,
     },
     [
-      make("p", null, t("Nobody can write in it any more. Its members keep what they may read.")),
+      make("p", null, t("Its members cannot write in it any more. They keep what they may read.")),
       field(t("Write {name} to be sure", { name: group.name }), { name: "sure", required: true }),
     ],
     redraw,
@@ -109,7 +109,7 @@ async function one(app, id, redraw) {
       make(
         "p",
         null,
-        owner ? personLink(app, owner) : group.owner ? personLink(app, { user: group.owner }) : t("nobody"),
+        owner ? personLink(app, owner) : group.owner ? personLink(app, { user: group.owner }) : t("no owner"),
       ),
       isOpen && may("PUT", "/apps/{app}/groups/{group}/members/{user}/role") && passOn(at, group, members, redraw),
     ),

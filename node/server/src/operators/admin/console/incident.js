@@ -28,7 +28,7 @@ function head(view) {
   const known = Math.max(view.subjects, concerned(view).users.length);
   const people = known
     ? counted(known, "{n} person is concerned", "{n} people are concerned")
-    : t("nobody is known to be concerned");
+    : t("no user is known to be concerned");
   const since = t("Noticed {ago} ({time})", { ago: ago(view.opened_ms), time: time(view.opened_ms) });
   return make(
     "section",

@@ -92,7 +92,7 @@ function list({ records, missing }, search) {
   return nodes;
 }
 
-/** Somebody who has no account any more, or never had one, is searched for by the id. @param {string} app @param {string} text */
+/** A person who has no account any more, or never had one, is searched for by the id. @param {string} app @param {string} text */
 async function idOf(app, text) {
   try {
     return (await onePerson(app, text)).user;
@@ -166,7 +166,7 @@ async function refusals() {
   return [section(t("Failed logins"), make("dl", { className: "figures wide" }, figure))];
 }
 
-/** @param {string[]} rest `user`, an app and a user, if a link names somebody. */
+/** @param {string[]} rest `user`, an app and a user, if a link names one. */
 export async function draw([, app, user]) {
   const [all, newest, refused] = await Promise.all([apps(), get("/security/records?limit=50"), refusals()]);
   const found = make("div", { "aria-live": "polite" });
@@ -184,7 +184,7 @@ export async function draw([, app, user]) {
     },
     fields(all, { ...(app ? { app } : {}), ...(user ? { user } : {}) }),
   );
-  /** What somebody clicked on is searched for, if there is a reason. @param {Filter} filter */
+  /** What the reader clicked on is searched for, if there is a reason. @param {Filter} filter */
   function search(filter) {
     for (const [name, value] of Object.entries(filter)) {
       const input = form.elements.namedItem(name);
@@ -200,7 +200,7 @@ export async function draw([, app, user]) {
   const nodes = [make("h1", null, t("Logs")), ...refused, section(t("Search"), form), section(t("Records"), found)];
   if (may("POST", "/security/log/agree")) {
     const about = t(
-      "One person opens records of at most 100 people an hour. For more, somebody else agrees on the node:",
+      "One person opens records of at most 100 people an hour. For more, a second person agrees on the node:",
     );
     nodes.push(
       section(

@@ -66,7 +66,7 @@ function ofCluster(status, nodes) {
       if (seen.storage.room !== "ample") say("bad", t("The disk of node {node} is nearly full", { node }));
       if (seen.clock?.state && seen.clock.state !== "right")
         say("warn", t("The clock of node {node} may be wrong", { node }));
-      if (seen.draining) say("warn", t("Node {node} is drained: it serves nobody", { node }));
+      if (seen.draining) say("warn", t("Node {node} is drained: it serves no clients", { node }));
       const broken = seen.shards.filter(
         (/** @type {any} */ one) => one.failed || one.diverged || one.integrity.quarantined,
       );
@@ -137,7 +137,7 @@ function ofIncidents(open) {
   });
 }
 
-/** What somebody has to do by a time. */
+/** What staff has to do by a time. */
 async function due() {
   /** @type {{ at: number, what: string, href: string }[]} */
   const all = [];
@@ -244,11 +244,7 @@ export function survives(status, nodes) {
   if (status.peers.length === 1) return t("There is one node. With three, any one of them may fail.");
   if (left < 0) return t("Some people cannot write: more nodes are needed.");
   if (left === 0 || lacking(nodes) > 0) return t("No further node may fail now.");
-  return counted(
-    left,
-    "Any {n} node may fail, and nobody loses anything.",
-    "Any {n} nodes may fail, and nobody loses anything.",
-  );
+  return counted(left, "Any {n} node may fail, and no data is lost.", "Any {n} nodes may fail, and no data is lost.");
 }
 
 /** @param {Complaint[]} complaints @param {any} status @param {SeenNode[]} nodes */
@@ -311,7 +307,7 @@ export async function draw() {
   });
   const owed = soonest.length
     ? table(t("Due"), [t("When"), t("What")], soonest)
-    : make("p", { className: "faint" }, t("Nobody waits for anything."));
+    : make("p", { className: "faint" }, t("Nothing is due."));
   return [
     make("h1", null, t("Overview")),
     verdict(complaints, status, nodes),

@@ -1,4 +1,4 @@
-// People: finding somebody, what people asked for about their data, and copies for staff and authorities.
+// People: finding a user, what people asked for about their data, and copies for staff and authorities.
 
 import { get, may, scoped } from "./api.js";
 import { badge, make, section, table } from "./dom.js";
@@ -15,7 +15,7 @@ export const needs = ["GET", "/apps/{app}/users"];
 
 /** @param {string} app @param {{ users: import("./people/find.js").Found[], more: boolean }} found */
 function list(app, { users, more }) {
-  if (!users.length) return [make("p", { className: "faint" }, t("Nobody was found."))];
+  if (!users.length) return [make("p", { className: "faint" }, t("No user was found."))];
   const rows = users.map((one) => [
     personLink(app, one),
     one.active ? badge(t("active"), "good") : badge(t("deactivated"), "warn"),
@@ -60,7 +60,7 @@ export async function draw([app, user], redraw) {
   ]);
   return [
     make("h1", null, t("People")),
-    section(t("Find somebody"), ...search(all)),
+    section(t("Find a user"), ...search(all)),
     open && section(t("Requests"), requests(open, redraw)),
     disclosures &&
       section(

@@ -63,7 +63,7 @@ function evidence() {
       "p",
       null,
       t(
-        "One signed file: the promises, the controls of ISO/IEC 27001 and GB/T 22239 with their proofs, the incidents of the period, what staff did, and the signed logs of all nodes. Whoever gets it verifies it without this service.",
+        "One signed file: the promises, the controls of ISO/IEC 27001 and GB/T 22239 with their proofs, the incidents of the period, what staff did, and the signed logs of all nodes. The recipient verifies it without this service.",
       ),
     ),
     form,

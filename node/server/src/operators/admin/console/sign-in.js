@@ -1,4 +1,4 @@
-// Whoever has a staff token signs in with it, for a while.
+// A staff member signs in with a token, for a while.
 
 import { begin } from "./api.js";
 import { make } from "./dom.js";
@@ -29,7 +29,7 @@ export function signIn(then) {
     form,
     fold(
       t("No token yet?"),
-      make("p", null, t("Whoever has the root account makes one for you:")),
+      make("p", null, t("The holder of the root account makes one for you:")),
       command("campanile staff add YOUR-NAME --role security"),
       make("p", null, t("The root account's own token is in the file that [admin] token_file names.")),
     ),

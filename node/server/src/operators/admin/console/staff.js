@@ -96,7 +96,7 @@ export async function draw(_rest, redraw) {
     section(
       t("One account for each person"),
       make("p", null, t("So logs name who did something, and two can approve what takes two.")),
-      may("POST", "/staff") ? fold(t("Add somebody"), add) : make("p", null, t("The root account adds people.")),
+      may("POST", "/staff") ? fold(t("Add a staff member"), add) : make("p", null, t("The root account adds people.")),
     ),
   );
   return nodes;

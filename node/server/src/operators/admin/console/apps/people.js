@@ -1,4 +1,4 @@
-// An app's users, and messages that somebody has to look at.
+// An app's users, and messages that staff has to look at.
 
 import { ask, get, part } from "../api.js";
 import { badge, make, section, table } from "../dom.js";

@@ -15,7 +15,7 @@ const MIB = 1_048_576;
 const SETTINGS = [
   [
     "login_policy",
-    "On how many devices may somebody be?",
+    "On how many devices may a user be?",
     [
       ["several", "On several"],
       ["one_per_platform", "On one of each kind"],
@@ -34,7 +34,7 @@ const SETTINGS = [
   ],
   [
     "strangers",
-    "Who may write to somebody first?",
+    "Who may write to a user first?",
     [
       ["welcome", "Everybody"],
       ["may_ask", "Contacts; others may ask"],
@@ -53,7 +53,7 @@ const SETTINGS = [
   ],
   [
     "group_messages",
-    "What stays in groups of somebody who is erased?",
+    "What stays in groups of a user who is erased?",
     [
       ["erased", "Nothing"],
       ["unattributed", "The texts, without a name"],

@@ -15,14 +15,14 @@ export const ofOfficers = {
   "It is held back.": "已限制。",
   "It is over.": "已解除。",
   "Let a person read, but not write": "允许阅读，禁止发言",
-  "Let nobody change anything in an app": "禁止更改应用中的任何内容",
-  "Let nobody log in to an app": "禁止登录应用",
+  "Make an app read-only": "禁止更改应用中的任何内容",
+  "Refuse all logins to an app": "禁止登录应用",
   "Lock an account": "锁定账号",
   "Make logins from an address slow": "减慢该地址的登录",
   "Nothing is held back.": "没有任何限制。",
   "Quarantine a group": "隔离群组",
   Rule: "规则",
-  "Rules raise no alarm about these, because somebody said that an alarm was false.":
+  "Rules raise no alarm about these, because staff said that an alarm was false.":
     "有人确认过是误报，规则不再对以下对象报警。",
   "Slow a group down": "限制群组发言速度",
   "Slow a person down": "限制用户速度",
@@ -37,7 +37,7 @@ export const ofOfficers = {
   "Dissolve the group": "解散群组",
   End: "解散",
   "Find a group": "查找群组",
-  "Give the group to somebody else": "转让群组",
+  "Give the group to another member": "转让群组",
   Group: "群组",
   "Make this person the owner": "设为群主",
   Members: "成员",
@@ -46,7 +46,7 @@ export const ofOfficers = {
   "New owner": "新群主",
   "No group was found.": "没有找到群组。",
   "No group was found: {name}": "没有找到群组：{name}",
-  "Nobody can write in it any more. Its members keep what they may read.": "群内不能再发言。成员仍可阅读已有内容。",
+  "Its members cannot write in it any more. They keep what they may read.": "群内不能再发言。成员仍可阅读已有内容。",
   Owner: "群主",
   Role: "角色",
   "That is another name.": "名称不一致。",
@@ -59,7 +59,7 @@ export const ofOfficers = {
   member: "成员",
   muted: "已禁言",
   "muted until {time}": "禁言至 {time}",
-  nobody: "无",
+  "no owner": "无群主",
   owner: "群主",
   // People
   "A lost device stays out until it is let in again.": "丢失的设备在重新允许之前无法登录。",
@@ -75,7 +75,7 @@ export const ofOfficers = {
   "Every session ends. The person gets a first password, and has to choose a new one with it.":
     "所有会话都会结束。此人会得到一个初始密码，并须用它设置新密码。",
   Find: "查找",
-  "Find somebody": "查找人员",
+  "Find a user": "查找人员",
   "Last login": "最近登录",
   "Let it in again": "重新允许登录",
   "Log out": "登出",
@@ -84,9 +84,9 @@ export const ofOfficers = {
   "Name and mail address": "姓名和邮箱",
   "Name, mail address or id": "姓名、邮箱或标识",
   "No device has logged in yet.": "还没有设备登录过。",
-  "Nobody has.": "没有人查看过。",
-  "Nobody was found.": "没有找到。",
-  "Nobody was found: {name}": "没有找到：{name}",
+  "No staff member has.": "没有人查看过。",
+  "No user was found.": "没有找到。",
+  "No user was found: {name}": "没有找到：{name}",
   "Or this link, with which the person chooses a password at once:": "或者使用此链接，直接设置新密码：",
   Person: "人员",
   "Requests and erasure": "请求和删除",
@@ -101,10 +101,10 @@ export const ofOfficers = {
   "There are more. Enter more of the name.": "还有更多，请输入更完整的名称。",
   "There is no such account.": "没有这个账号。",
   "There is none yet.": "还没有。",
-  "There is one, which nobody is shown. A new one replaces it, and an empty one deletes it.":
+  "There is one, which the console does not show. A new one replaces it, and an empty one deletes it.":
     "已有邮箱，不向任何人显示。输入新的会替换，留空会删除。",
   "What the logs have": "日志中的记录",
-  "When somebody leaves, give the groups they own to somebody else.": "有人离开时，请转让其名下的群组。",
+  "When a user leaves, give the groups they own to other members.": "有人离开时，请转让其名下的群组。",
   "Who has looked": "查看者",
   "Who has looked at this person's data": "谁查看过此人的数据",
   connected: "在线",
@@ -132,7 +132,7 @@ export const ofOfficers = {
     "{n} 项暂无可核实的内容：相关情况尚未发生，或尚未设置。",
   "Of {n} there is nothing to see yet: what they are about has not happened, or is not set up.":
     "{n} 项暂无可核实的内容：相关情况尚未发生，或尚未设置。",
-  "One signed file: the promises, the controls of ISO/IEC 27001 and GB/T 22239 with their proofs, the incidents of the period, what staff did, and the signed logs of all nodes. Whoever gets it verifies it without this service.":
+  "One signed file: the promises, the controls of ISO/IEC 27001 and GB/T 22239 with their proofs, the incidents of the period, what staff did, and the signed logs of all nodes. The recipient verifies it without this service.":
     "一个经过签名的文件：各项承诺、ISO/IEC 27001 和 GB/T 22239 的控制项及其证明、该时段的事件、员工操作，以及所有节点的签名日志。收到的人无需本服务即可验证。",
   "Until and with": "到（含）",
   "nothing to see yet": "暂无可核实内容",

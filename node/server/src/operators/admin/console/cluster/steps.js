@@ -33,7 +33,7 @@ export function addNode() {
     steps(
       t("Install Campanile on the new machine."),
       t("A token lets one node join, for an hour."),
-      t("The new node copies every shard. Only then it serves people and decides. Nobody notices anything."),
+      t("The new node copies every shard. Only then it serves people and decides. Users notice nothing."),
     ),
     token,
     shown,
@@ -155,7 +155,7 @@ export function upgrade(status, redraw) {
 
 export function backUp() {
   const about = t(
-    "A backup is made where a node's keys are, from a terminal. It is sealed, and disturbs nobody. People's keys are copied apart from it:",
+    "A backup is made where a node's keys are, from a terminal. It is sealed, and does not disturb users. People's keys are copied apart from it:",
   );
   return fold(
     t("Back up"),
@@ -169,7 +169,7 @@ export function backUp() {
 
 export function restore() {
   const about = t(
-    "A restored cluster is a new one, of any size. Whoever was erased since stays erased. With --dry-run it only says what it would do:",
+    "A restored cluster is a new one, of any size. Users who were erased since stay erased. With --dry-run it only says what it would do:",
   );
   return fold(
     t("Restore"),

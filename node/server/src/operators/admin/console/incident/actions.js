@@ -1,4 +1,4 @@
-// What somebody decides and does about an incident. Below each thing is the command that does the same.
+// What an officer decides and does about an incident. Below each thing is the command that does the same.
 
 import { ask, get, isPerson, may } from "../api.js";
 import { badge, make, section, table } from "../dom.js";
@@ -15,7 +15,7 @@ const WHY = "WHY";
 function effects(step) {
   const people =
     step.people === undefined
-      ? t("Nobody can say how many people notice.")
+      ? t("It is not known how many people notice.")
       : counted(step.people, "{n} person notices it today.", "{n} people notice it today.");
   const on = (step.acts_on ?? []).join(", ") || t("nothing by name");
   return make(
@@ -67,7 +67,7 @@ export function decisions(view, redraw) {
   );
   if (!asking.length && !view.lowering) return null;
   if (!may("POST", "/incidents/{id}/answer"))
-    return section(t("To decide"), make("p", null, t("Somebody of security decides.")));
+    return section(t("To decide"), make("p", null, t("A security officer decides.")));
   if (!isPerson()) {
     const next = make("a", { href: "#/staff" }, t("Make an account for yourself"));
     return section(
@@ -141,7 +141,7 @@ function lowering(view, redraw) {
       [reason()],
       redraw,
     );
-  const words = t("{name} wants level {level}: somebody else agrees, or not.", {
+  const words = t("{name} wants level {level}: a second officer agrees, or not.", {
     name: String(Object.values(by)[0]),
     level,
   });
@@ -250,7 +250,7 @@ export function heldBack(view, all, redraw) {
           redraw,
         ),
       );
-    const end_time = until >= Number.MAX_SAFE_INTEGER ? t("until somebody ends it") : time(until);
+    const end_time = until >= Number.MAX_SAFE_INTEGER ? t("until staff ends it") : time(until);
     return [whom, how.join(", "), end_time, end];
   });
   return section(t("Held back"), table(t("Held back"), [t("Whom"), t("How"), t("Until"), ""], rows));
@@ -363,7 +363,7 @@ export function tellPeople(view, _drafts, redraw) {
   });
   const who = users.length
     ? t("Known to be concerned: {users}", { users: users.join(", ") })
-    : t("Nobody is known to be concerned. You can name people.");
+    : t("No user is known to be concerned. You can name people.");
   return section(t("Tell the people concerned"), make("p", null, who), part);
 }
 

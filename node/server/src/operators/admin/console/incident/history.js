@@ -48,7 +48,7 @@ function sentence(view, line) {
     case "Classified":
       return t("Kind {from} became {to}", { from: category(it.from), to: category(it.to) });
     case "LoweringAsked":
-      return t("Level {level} was asked for: somebody else has to agree", { level: it.internal });
+      return t("Level {level} was asked for: a second officer has to agree", { level: it.internal });
     case "LoweringRefused":
       return t("The level was not lowered");
     case "Took":

@@ -1,11 +1,11 @@
-// Reports that somebody hands in, and what proves an incident.
+// Reports that an officer hands in, and what proves an incident.
 
 import { ask, get, save } from "../api.js";
 import { make, section } from "../dom.js";
 import { deed, field, fold, oneEffect } from "../forms.js";
 import { t, time } from "../words.js";
 
-/** Lines where somebody has to add words. @param {string[] | undefined} gaps */
+/** Lines where an officer has to add words. @param {string[] | undefined} gaps */
 export function missing(gaps) {
   if (!gaps?.length) return make("p", null);
   const lines = gaps.map((gap) => make("li", null, gap));
@@ -94,7 +94,7 @@ export function evidence(view) {
     ],
   );
   const verify = t(
-    "It holds what happened, the records of all nodes, and proofs. Whoever gets it verifies it without this service:",
+    "It holds what happened, the records of all nodes, and proofs. The recipient verifies it without this service:",
   );
   return section(
     t("Evidence"),

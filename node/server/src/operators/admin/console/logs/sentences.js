@@ -4,12 +4,12 @@ import { number, span, t } from "../words.js";
 
 /** @param {any} visit */
 function who(visit) {
-  if (!visit) return t("Somebody");
+  if (!visit) return t("An unknown user");
   const name = visit.user
     ? `${visit.user} (${visit.app})`
     : visit.app
-      ? t("Somebody of {app}", { app: visit.app })
-      : t("Somebody");
+      ? t("A user of {app}", { app: visit.app })
+      : t("An unknown user");
   return name;
 }
 

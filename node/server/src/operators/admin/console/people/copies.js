@@ -75,7 +75,7 @@ function request(apps, redraw) {
         return ask("POST", "/disclosures", { wanted: { ...wanted(values), user }, for_ms: HOUR_MS });
       },
       command,
-      done: t("Somebody else has to agree."),
+      done: t("A second person has to agree."),
     },
     [
       field(t("For"), {
@@ -134,7 +134,7 @@ export function copies(all, apps, redraw) {
     ]);
   const list = rows.length
     ? table(t("Copies"), ["№", t("What"), t("For"), t("Why"), t("Who"), t("State"), ""], rows)
-    : make("p", { className: "faint" }, t("Nobody has asked for a copy."));
+    : make("p", { className: "faint" }, t("No copy has been asked for."));
   if (!may("POST", "/disclosures")) return [list];
   if (!isPerson()) return [list, make("p", null, t("The root account cannot ask for copies: it is no person."))];
   return [list, fold(t("Ask for a copy"), request(apps, redraw))];

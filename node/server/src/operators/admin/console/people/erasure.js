@@ -8,12 +8,12 @@ import { t, time } from "../words.js";
 /** @param {any} state @param {string} app @param {string} user @returns {HTMLElement} */
 export function erasure(state, app, user) {
   const words = {
-    none: t("Nobody asked to erase {user}.", { user }),
+    none: t("There is no request to erase {user}.", { user }),
     waiting: t("{user} is to be erased. Until {time} that can be taken back.", {
       user,
       time: time(state.keep_until_ms ?? 0),
     }),
-    held: t("{user} is to be erased, and somebody holds the data for a court.", { user }),
+    held: t("{user} is to be erased, but the data is held for a court.", { user }),
     begun: t("{user} is being erased.", { user }),
     erased: t("{user} is erased.", { user }),
   };

@@ -34,7 +34,7 @@ export const called = ({ user, name }) => (name ? `${name} (${user})` : user);
 export const isSame = (one, other) => one?.localeCompare(other, undefined, { sensitivity: "accent" }) === 0;
 
 /**
- * The one person who is meant by a whole id, name or mail address. Who only begins so is somebody else: the error names them.
+ * The one person who is meant by a whole id, name or mail address. Users whose names only begin so are not meant: the error names them.
  * @param {string} app @param {string} text
  */
 export async function onePerson(app, text) {
@@ -44,7 +44,7 @@ export async function onePerson(app, text) {
   if (exact) return exact;
   const whole = users.filter((one) => one.whole);
   if (whole.length === 1) return whole[0];
-  if (!users.length) throw new Error(t("Nobody was found: {name}", { name: wanted }));
+  if (!users.length) throw new Error(t("No user was found: {name}", { name: wanted }));
   throw new Error(t("Whom do you mean? Enter the id: {people}", { people: users.map(called).join(", ") }));
 }
 

@@ -158,7 +158,7 @@ function details({ at }, account, profile, redraw) {
         t("Mail address"),
         { name: "address", type: "email", maxLength: 254 },
         account.has_mail_address
-          ? t("There is one, which nobody is shown. A new one replaces it, and an empty one deletes it.")
+          ? t("There is one, which the console does not show. A new one replaces it, and an empty one deletes it.")
           : t("There is none yet."),
       ),
     ],
@@ -183,7 +183,7 @@ function groups({ app }, all) {
   ]);
   return section(
     t("Groups"),
-    owned.length > 0 && make("p", null, t("When somebody leaves, give the groups they own to somebody else.")),
+    owned.length > 0 && make("p", null, t("When a user leaves, give the groups they own to other members.")),
     table(t("Groups"), [t("Group"), t("Role"), t("Members")], rows),
   );
 }
@@ -204,7 +204,7 @@ function readers({ reads, missing }) {
       make("p", { className: "problem" }, t("Nodes that did not answer: {nodes}", { nodes: missing.join(", ") })),
     rows.length
       ? table(t("Who has looked"), [t("When"), t("Who"), t("What"), t("Why")], rows)
-      : make("p", { className: "faint" }, t("Nobody has.")),
+      : make("p", { className: "faint" }, t("No staff member has.")),
     reads.length > READS_SHOWN && make("p", { className: "faint" }, t("There are more.")),
   );
 }

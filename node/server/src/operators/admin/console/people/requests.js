@@ -6,7 +6,7 @@ import { deed, field, fold, quoted } from "../forms.js";
 import { span, t } from "../words.js";
 import { personLink } from "./find.js";
 
-/** What somebody asks for. @param {any} right */
+/** What a user asks for. @param {any} right */
 export const named = (right) => t(typeof right === "string" ? right : Object.keys(right)[0]);
 
 /** A copy for the user that is granted and not fetched yet. @param {any} request */
@@ -21,7 +21,7 @@ export function standing(request, isPaused) {
   return isPaused ? t("waits until copies are no longer paused") : t("waits for the user to fetch it");
 }
 
-/** In the words of whoever asks, if there are some. @param {any} right */
+/** In the user's own words, if there are some. @param {any} right */
 const said = (right) =>
   typeof right === "object"
     ? Object.values(right)
@@ -55,7 +55,7 @@ function answer({ app, user, request, state }, redraw) {
   );
 }
 
-/** Makes what somebody asked to correct, and answers. @param {any} request @param {() => Promise<void>} redraw */
+/** Makes what a user asked to correct, and answers. @param {any} request @param {() => Promise<void>} redraw */
 function correct({ app, user, request }, redraw) {
   const at = `/privacy/requests/${part(app)}/${part(user)}/${request}`;
   const name = field(t("Name"), { name: "name", maxLength: 128 });
@@ -92,7 +92,7 @@ function correct({ app, user, request }, redraw) {
 
 /** The requests that staff has to answer. Nodes list a copy that waits only while it is paused. @param {any[]} open @param {() => Promise<void>} redraw */
 export function requests(open, redraw) {
-  if (!open.length) return make("p", { className: "faint" }, t("Nobody waits for an answer."));
+  if (!open.length) return make("p", { className: "faint" }, t("No request waits for an answer."));
   const rows = open.map((one) => {
     const left = one.due_ms - Date.now();
     const kind = left < 0 ? "bad" : left < 3 * 86_400_000 ? "warn" : "";
