@@ -31,6 +31,7 @@ export const ofIncidents = {
   "Saved. Everybody has to approve the new text.": "已保存。新文本须重新批准。",
   "They are one incident now.": "已合并为一起事件。",
   "What is owed follows the kind.": "应尽义务随类别变化。",
+  "You have approved. Another officer has to approve, too.": "您已批准，还需另一位安全人员批准。",
   // Vulnerabilities
   "Attacks with it are known": "已知存在利用该漏洞的攻击",
   "CVSS score, 0 to 10": "CVSS 评分（0 至 10）",

@@ -1,6 +1,6 @@
 // What an officer decides and does about an incident. Below each thing is the command that does the same.
 
-import { ask, get, isPerson, may } from "../api.js";
+import { ask, get, isPerson, may, who } from "../api.js";
 import { badge, make, section, table } from "../dom.js";
 import { deed, field, fold, oneEffect, quoted, reason } from "../forms.js";
 import { categories } from "../incidents.js";
@@ -102,6 +102,13 @@ export function decisions(view, redraw) {
       ],
       redraw,
     );
+  const approval = (/** @type {string} */ run, /** @type {any} */ step) => {
+    if (step.notice?.texts.some((/** @type {any} */ { gaps }) => gaps.length))
+      return make("p", null, t("It can be approved once the text has no gaps."));
+    if (step.approved.includes(who().name) && step.approved.length < step.approvers)
+      return make("p", null, t("You have approved. Another officer has to approve, too."));
+    return form(run, step, true);
+  };
   const cards = asking.map((/** @type {{ run: string, step: any }} */ { run, step }) =>
     make(
       "section",
@@ -118,9 +125,7 @@ export function decisions(view, redraw) {
           span: span(Math.max(0, step.until_ms - Date.now())),
         }),
       ),
-      step.notice?.texts.some((/** @type {any} */ { gaps }) => gaps.length)
-        ? make("p", null, t("It can be approved once the text has no gaps."))
-        : form(run, step, true),
+      approval(run, step),
       fold(t("Refuse"), form(run, step, false)),
     ),
   );
@@ -361,10 +366,10 @@ export function tellPeople(view, _drafts, redraw) {
     isLoaded = true;
     load();
   });
-  const who = users.length
+  const known = users.length
     ? t("Known to be concerned: {users}", { users: users.join(", ") })
     : t("No user is known to be concerned. You can name people.");
-  return section(t("Tell the people concerned"), make("p", null, who), part);
+  return section(t("Tell the people concerned"), make("p", null, known), part);
 }
 
 /** @param {any} view @param {Redraw} redraw */
