@@ -33,7 +33,7 @@ export function addNode() {
     steps(
       t("Install Campanile on the new machine."),
       t("A token lets one node join, for an hour."),
-      t("The new node copies every shard. Only then it serves people and decides. Nobody notices anything."),
+      t("The new node copies every shard. Only then it serves people and decides. Users notice nothing."),
     ),
     token,
     shown,
@@ -168,7 +168,7 @@ export function backUp() {
 
 export function restore() {
   const about = t(
-    "A restored cluster is a new one, of any size. Whoever was erased since stays erased. With --dry-run it only says what it would do:",
+    "A restored cluster is a new one, of any size. Users who were erased since stay erased. With --dry-run it only says what it would do:",
   );
   return fold(
     t("Restore"),

@@ -6,7 +6,7 @@ import { badge, make, section, table } from "../dom.js";
 import { command, deed, field, fold, quoted } from "../forms.js";
 import { ago, t, time } from "../words.js";
 import { erasure } from "./erasure.js";
-import { named } from "./requests.js";
+import { isWaitingCopy, named, standing } from "./requests.js";
 
 /** @typedef {() => Promise<void>} Redraw */
 /** @typedef {{ app: string, user: string, at: string }} Whose */
@@ -158,7 +158,7 @@ function details({ at }, account, profile, redraw) {
         t("Mail address"),
         { name: "address", type: "email", maxLength: 254 },
         account.has_mail_address
-          ? t("There is one, which nobody is shown. A new one replaces it, and an empty one deletes it.")
+          ? t("There is one, which the console does not show. A new one replaces it, and an empty one deletes it.")
           : t("There is none yet."),
       ),
     ],
@@ -183,7 +183,7 @@ function groups({ app }, all) {
   ]);
   return section(
     t("Groups"),
-    owned.length > 0 && make("p", null, t("When somebody leaves, give the groups they own to somebody else.")),
+    owned.length > 0 && make("p", null, t("When a user leaves, give the groups they own to other members.")),
     table(t("Groups"), [t("Group"), t("Role"), t("Members")], rows),
   );
 }
@@ -204,16 +204,19 @@ function readers({ reads, missing }) {
       make("p", { className: "problem" }, t("Nodes that did not answer: {nodes}", { nodes: missing.join(", ") })),
     rows.length
       ? table(t("Who has looked"), [t("When"), t("Who"), t("What"), t("Why")], rows)
-      : make("p", { className: "faint" }, t("Nobody has.")),
+      : make("p", { className: "faint" }, t("No staff member has.")),
     reads.length > READS_SHOWN && make("p", { className: "faint" }, t("There are more.")),
   );
 }
 
-/** @param {any} state @param {any[]} asked @param {Whose} whose */
-function data(state, asked, { app, user }) {
+/** @param {any} state @param {any[]} asked @param {any[]} open Of all users. @param {Whose} whose */
+function data(state, asked, open, { app, user }) {
   const rows = asked.map((/** @type {any} */ one) => [
     named(one.right),
-    t(one.state),
+    standing(
+      one,
+      open.some((due) => due.user === user && due.request === one.request),
+    ),
     time(one.steps[0]?.time_ms ?? one.due_ms),
   ]);
   return section(
@@ -238,6 +241,8 @@ export async function person(app, user, redraw) {
     optional(may("GET", "/privacy/erasures/{app}/{user}"), `/privacy/erasures/${of}`),
     optional(may("GET", "/privacy/requests/{app}/{user}"), `/privacy/requests/${of}`),
   ]);
+  // A copy that waits is among the open requests only while it is paused.
+  const open = asked?.some(isWaitingCopy) ? await get(`/privacy/requests?app=${part(app)}`) : [];
   const title = make(
     "div",
     { className: "title" },
@@ -258,6 +263,6 @@ export async function person(app, user, redraw) {
     account && details(whose, account, profile, redraw),
     joined && groups(whose, joined.groups),
     looked && readers(looked),
-    (state || asked) && data(state, asked ?? [], whose),
+    (state || asked) && data(state, asked ?? [], open, whose),
   ].filter((one) => one instanceof Node);
 }
