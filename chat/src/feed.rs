@@ -75,17 +75,17 @@ pub enum AccountEvent {
     Erased,
 }
 
-/// The place of a user's account events in a feed, next to conversations. It has the form of a private conversation with
+/// The key of a user's account events in a feed, next to conversations. It has the form of a private conversation with
 /// an id that no account can have, so that consumers treat both in the same way. The seq of an account event is the number
 /// of its item.
-pub fn account_place(user: &UserId) -> ConversationId {
+pub fn account_feed_key(user: &UserId) -> ConversationId {
     let deleted = UserId::new(DELETED_USER).expect("it is a valid id");
     ConversationId::private(user.clone(), deleted)
 }
 
-/// The user whose account events have this place. None for conversations.
-pub fn account_at(place: &ConversationId) -> Option<&UserId> {
-    match place {
+/// The user whose account events have this key. None for conversations.
+pub fn account_at(feed_key: &ConversationId) -> Option<&UserId> {
+    match feed_key {
         ConversationId::Private(first, second) if first.as_str() == DELETED_USER => Some(second),
         ConversationId::Private(first, second) if second.as_str() == DELETED_USER => Some(first),
         _ => None,

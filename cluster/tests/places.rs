@@ -44,7 +44,7 @@ async fn listen(cluster: &Cluster, conversations: &[ConversationId]) -> Vec<List
         .map(|conversation| cluster.listen_for_conversation(&app(), conversation, &user("alice")))
         .collect();
     for shard in shards() {
-        cluster.heard_of(shard).await.unwrap();
+        cluster.wait_subscribed(shard).await.unwrap();
     }
     listening
 }
@@ -98,12 +98,12 @@ async fn reads_never_go_back(node: &Node, nodes: &[Node], shard: ShardId) {
     let writer = &nodes[0].cluster;
     let mut guests = at_home_in(&node.cluster, shard);
     let _first = node.cluster.listen_for_user(&app(), &guests.next().unwrap());
-    node.cluster.heard_of(shard).await.unwrap();
+    node.cluster.wait_subscribed(shard).await.unwrap();
     let written = create_account(writer, shard, &guests.next().unwrap()).await;
     let holders = || nodes.iter().filter(|node| node.cluster.holds(shard));
     until("all replicas have it", || holders().all(|holder| shown(holder, shard) >= written)).await;
     let _second = node.cluster.listen_for_user(&app(), &guests.next().unwrap());
-    node.cluster.heard_of(shard).await.unwrap();
+    node.cluster.wait_subscribed(shard).await.unwrap();
     assert!(shown(node, shard) >= written, "reads show what was written before the subscription: {written}");
 
     let guest = guests.next().unwrap();

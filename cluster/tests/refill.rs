@@ -113,7 +113,7 @@ async fn a_node_whose_disk_went_back_in_time_gets_again_what_it_had_acknowledged
     stage.stop_damaged().await;
     let home = stage.data_dir(DAMAGED);
     let image = stage.data_dir(DAMAGED).with_extension("image");
-    stage.let_go(DAMAGED).await;
+    stage.wait_released(DAMAGED).await;
     copy(&home, &image);
     stage.start_damaged().await;
     until("the node is connected", || connected(&stage.nodes[0], DAMAGED) && connected(&stage.nodes[1], DAMAGED)).await;
@@ -124,7 +124,7 @@ async fn a_node_whose_disk_went_back_in_time_gets_again_what_it_had_acknowledged
         stage.equal(OTHER, "before").await;
     }
     stage.stop_damaged().await;
-    stage.let_go(DAMAGED).await;
+    stage.wait_released(DAMAGED).await;
     std::fs::remove_dir_all(&home).unwrap();
     std::fs::rename(&image, &home).unwrap();
     stage.start_damaged().await;

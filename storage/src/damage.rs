@@ -27,7 +27,7 @@ pub struct Database(sled::Db);
 
 /// True if the database below `dir` is closed. In a process that continues, sled's threads hold the file a little
 /// longer than the engine that closed the database.
-pub fn is_let_go(dir: &Path) -> bool {
+pub fn is_released(dir: &Path) -> bool {
     // sled locks this file. The lock that is taken here is released at once.
     File::open(dir.join("db").join("db")).is_ok_and(|file| file.try_lock().is_ok())
 }

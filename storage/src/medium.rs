@@ -39,7 +39,7 @@ mod real {
         }
 
         /// Returns the result, or none while the work is running.
-        pub(crate) fn look(&self) -> io::Result<Option<T>> {
+        pub(crate) fn try_wait(&self) -> io::Result<Option<T>> {
             match self.0.try_recv() {
                 Ok(result) => Ok(Some(result)),
                 Err(TryRecvError::Empty) => Ok(None),
@@ -76,7 +76,7 @@ mod simulated {
     /// Has no thread to suspend: a wait with a deadline times out at once, and the caller checks again.
     #[derive(Default)]
     pub(crate) struct Condvar {
-        told: Notify,
+        notify: Notify,
     }
 
     pub(crate) struct TimedOut;
@@ -89,11 +89,11 @@ mod simulated {
 
     impl Condvar {
         pub(crate) fn notify_one(&self) {
-            self.told.notify_one();
+            self.notify.notify_one();
         }
 
         pub(crate) fn notify_all(&self) {
-            self.told.notify_one();
+            self.notify.notify_one();
         }
 
         pub(crate) fn wait<T>(&self, _: &mut MutexGuard<'_, T>) {
@@ -105,8 +105,8 @@ mod simulated {
         }
 
         /// Waits for a notification. For the task that stands for the storage thread.
-        pub(crate) async fn told(&self) {
-            self.told.notified().await;
+        pub(crate) async fn notified(&self) {
+            self.notify.notified().await;
         }
     }
 
@@ -118,7 +118,7 @@ mod simulated {
             Ok(Self(Mutex::new(Some(Box::new(work)))))
         }
 
-        pub(crate) fn look(&self) -> io::Result<Option<T>> {
+        pub(crate) fn try_wait(&self) -> io::Result<Option<T>> {
             if world::chance::percent(20) { self.wait().map(Some) } else { Ok(None) }
         }
 

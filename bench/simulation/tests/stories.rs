@@ -15,7 +15,7 @@ const PATIENCE: u64 = 3;
 const RARE_SEEDS: u64 = 400;
 
 /// Runs the simulations of `seeds` on two threads, until `enough` returns true.
-fn tell_all(seeds: std::ops::Range<u64>, options: Options, enough: impl Fn(u64, &SimulationResult) -> bool + Sync) {
+fn run_seeds(seeds: std::ops::Range<u64>, options: Options, enough: impl Fn(u64, &SimulationResult) -> bool + Sync) {
     let next = AtomicU64::new(seeds.start);
     std::thread::scope(|scope| {
         for _ in 0..2 {
@@ -36,7 +36,7 @@ fn tell_all(seeds: std::ops::Range<u64>, options: Options, enough: impl Fn(u64, 
 
 #[test]
 fn whatever_happens_nothing_acknowledged_is_lost_doubled_or_moved() {
-    tell_all(0..SEEDS, Options::default(), |seed, story| {
+    run_seeds(0..SEEDS, Options::default(), |seed, story| {
         assert!(story.broken.total() == 0, "campanile-bench simulate --seed {seed}: {:#?}", story.wrong);
         false
     });
@@ -46,7 +46,7 @@ fn whatever_happens_nothing_acknowledged_is_lost_doubled_or_moved() {
 fn clusters_grow_and_shrink_and_everybody_sees_everything_once() {
     let sharded = Options { kind: ClusterKind::Sharded, ..Options::default() };
     let backups = AtomicU64::new(0);
-    tell_all(0..SHARDED_SEEDS, sharded, |seed, story| {
+    run_seeds(0..SHARDED_SEEDS, sharded, |seed, story| {
         assert!(story.broken.total() == 0, "campanile-bench simulate --sharded --seed {seed}: {:#?}", story.wrong);
         backups.fetch_add(story.backups, Ordering::Relaxed);
         false
@@ -105,7 +105,7 @@ fn planted_mistakes_are_found() {
     ];
     for bug in soon {
         let found = AtomicU64::new(0);
-        tell_all(0..PATIENCE, Options { planted: Some(bug), ..Options::default() }, |seed, story| {
+        run_seeds(0..PATIENCE, Options { planted: Some(bug), ..Options::default() }, |seed, story| {
             let is_found = story.broken.total() > 0;
             if is_found {
                 println!("{bug:?}: seed {seed}: {}", story.wrong.first().map_or("", String::as_str));
@@ -124,7 +124,7 @@ fn planted_mistakes_with_files_are_found() {
     for (bug, first) in [(Bug::FilesLeftBehind, 150), (Bug::FileNamesDropped, 16), (Bug::FileNamedOnce, 21)] {
         let found = AtomicU64::new(0);
         let options = Options { kind: ClusterKind::Sharded, planted: Some(bug), ..Options::default() };
-        tell_all(first..first + RARE_SEEDS, options, |seed, story| {
+        run_seeds(first..first + RARE_SEEDS, options, |seed, story| {
             let is_found = story.broken.total() > 0;
             if is_found {
                 println!("{bug:?}: seed {seed}");

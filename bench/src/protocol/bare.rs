@@ -37,9 +37,9 @@ impl Protocol for Bare {
         BareSession(user)
     }
 
-    /// There is no login. The response to a join of [`NOBODY`] shows that the connection works.
+    /// There is no login. The response to a join of [`NO_GROUP`] shows that the connection works.
     fn opened(&self, _session: &mut BareSession, _have: &[(u32, u64)], out: &mut Outbox<'_>) {
-        out.binary(|out| push(out, JOIN, NOBODY));
+        out.binary(|out| push(out, JOIN, NO_GROUP));
     }
 
     fn join(&self, _session: &mut BareSession, group: u32, out: &mut Outbox<'_>) {
@@ -64,7 +64,7 @@ impl Protocol for Bare {
         let broken = || DriverEvent::Broken("a malformed frame".to_owned());
         let Some((kind, group)) = kind_and_group(message) else { return events(broken()) };
         match kind {
-            JOIN if group == NOBODY => events(DriverEvent::Ready),
+            JOIN if group == NO_GROUP => events(DriverEvent::Ready),
             JOIN => events(DriverEvent::Joined { group, after: None }),
             MESSAGE => {
                 let sender = message.get(5..TEXT_AT);
@@ -83,7 +83,7 @@ impl Protocol for Bare {
 }
 
 /// A group without members.
-pub(crate) const NOBODY: u32 = u32::MAX;
+pub(crate) const NO_GROUP: u32 = u32::MAX;
 
 fn push(out: &mut Vec<u8>, kind: u8, group: u32) {
     out.push(kind);

@@ -11,7 +11,7 @@ use mio::net::{TcpListener, TcpStream};
 use mio::{Events, Interest, Poll, Registry, Token};
 use wire::UnsupportedFrame;
 
-use crate::protocol::bare::{JOIN, MESSAGE, NOBODY, kind_and_group};
+use crate::protocol::bare::{JOIN, MESSAGE, NO_GROUP, kind_and_group};
 
 const LISTENER: Token = Token(usize::MAX);
 const READ_BYTES: usize = 256 * 1024;
@@ -170,7 +170,7 @@ impl BareServer {
         match kind_and_group(payload).ok_or(UnsupportedFrame)? {
             (MESSAGE, group) => self.broadcast(group, payload),
             (JOIN, group) => {
-                if group != NOBODY {
+                if group != NO_GROUP {
                     self.groups.entry(group).or_default().push(place);
                     if let Some(connection) = self.connection(place) {
                         connection.groups.push(group);

@@ -4,7 +4,7 @@
 use crate::command::Outcome;
 use crate::errors::ErrorCode;
 use crate::event::Committed;
-use crate::feed::{AccountEvent, FeedCommand, FeedItem, FeedPosition, account_at, account_place};
+use crate::feed::{AccountEvent, FeedCommand, FeedItem, FeedPosition, account_at, account_feed_key};
 use crate::ids::{AppId, KeyId, UserId};
 use crate::limits;
 use crate::state::key;
@@ -68,7 +68,11 @@ fn record_account_event<V: View>(
     };
     let time_ms = overlay.time_ms;
     overlay.store(key::account_event(app, &user, head.next), &StoredAccountEvent { time_ms, event });
-    add_items(overlay, app, vec![FeedItem { conversation: account_place(&user), first: head.next, last: head.next }])?;
+    add_items(
+        overlay,
+        app,
+        vec![FeedItem { conversation: account_feed_key(&user), first: head.next, last: head.next }],
+    )?;
     // Wakes the nodes that wait for the app's events.
     overlay.emit(Committed::AccountChanged { app: app.clone(), user });
     Ok(())
@@ -290,7 +294,7 @@ mod tests {
             (2, AccountEvent::PasswordChanged),
         ];
         assert_eq!((events(&shard, 0), events(&shard, 2)), (expected.to_vec(), expected[2..].to_vec()));
-        let place = account_place(&user("alice"));
+        let place = account_feed_key(&user("alice"));
         assert_eq!(feed(&shard, 0), [0, 1, 2].map(|number| (number, place.clone(), number, number)));
 
         let ask = RightCommand::Ask { id: Uuid::from_u128(1), right: Right::Deletion, verified: true };

@@ -175,7 +175,7 @@ impl<'v, V: View> Overlay<'v, V> {
     }
 
     /// Records something that happened to the account, for the app's backend.
-    pub(crate) fn tell_backend(&mut self, app: &AppId, user: &UserId, event: AccountEvent) {
+    pub(crate) fn queue_account_event(&mut self, app: &AppId, user: &UserId, event: AccountEvent) {
         if self.level >= crate::level::ACCOUNT_EVENTS {
             self.account_events.push((app.clone(), user.clone(), event));
         }

@@ -114,7 +114,7 @@ impl Cluster {
 
 /// Compares the states of all messages, and the pins.
 fn standings_agree(cluster: &Cluster, twin: &Twin, conversation: &ConversationId) -> Result<(), TestCaseError> {
-    let Some(talk) = twin.look(conversation) else { return Ok(()) };
+    let Some(talk) = twin.find_talk(conversation) else { return Ok(()) };
     prop_assert_eq!(query::pins(&cluster.shard, &app(), conversation).unwrap(), talk.pins());
     for seq in 1..=talk.head() {
         let annotation = query::annotation(&cluster.shard, &app(), conversation, seq).unwrap();

@@ -192,7 +192,7 @@ impl Twin {
         self.talks.entry(id.clone()).or_default()
     }
 
-    pub(crate) fn look(&self, id: &ConversationId) -> Option<&Talk> {
+    pub(crate) fn find_talk(&self, id: &ConversationId) -> Option<&Talk> {
         self.talks.get(id)
     }
 

@@ -37,7 +37,7 @@ impl Cluster {
 
     /// Returns once no event of the shard's subscriptions can be missed any more: everything committed later is
     /// delivered, and everything before that is visible to reads.
-    pub async fn heard_of(&self, shard: ShardId) -> Result<(), ProposeError> {
+    pub async fn wait_subscribed(&self, shard: ShardId) -> Result<(), ProposeError> {
         self.inner.wait_subscribed(shard).await
     }
 }

@@ -73,7 +73,7 @@ impl Cluster {
     }
 
     /// Returns whether another connected node can lead: one that does not leave or rest.
-    pub fn somebody_else_leads(&self) -> bool {
+    pub fn another_node_leads(&self) -> bool {
         let inner = &self.inner;
         let table = inner.member_table();
         let mut others = table.ids().filter(|node| *node != inner.node);

@@ -16,7 +16,7 @@ use cluster::{
 };
 use parking_lot::Mutex;
 use rcgen::{BasicConstraints, CertificateParams, CertifiedIssuer, IsCa, KeyPair};
-use storage::damage::{Database, StoredRecord, is_let_go};
+use storage::damage::{Database, StoredRecord, is_released};
 use storage::{DirectoryIdentity, Engine, EngineOptions, LogPayload, LogPosition, LogRecord, NodeKey};
 use uuid::Uuid;
 
@@ -114,7 +114,7 @@ impl Stage {
 
     /// Starts a node. `prepare` runs before the node connects to the others.
     pub(crate) async fn open_with(&self, node: NodeId, prepare: impl FnOnce(&Engine)) -> Result<Node, String> {
-        self.let_go(node).await;
+        self.wait_released(node).await;
         let key = KeyPair::generate().unwrap();
         let params = CertificateParams::new(vec![peer_name(CLUSTER, node)]).unwrap();
         let certificate = params.signed_by(&key, &self.issuer).unwrap();
@@ -162,11 +162,11 @@ impl Stage {
 
     /// Waits until the node has released its directory and then its database. Requests that are still running keep them
     /// for a moment after the node has stopped.
-    pub(crate) async fn let_go(&self, node: NodeId) {
+    pub(crate) async fn wait_released(&self, node: NodeId) {
         let dir = self.data_dir(node);
         let lock = dir.join("lock");
         until("the directory is free", || std::fs::File::open(&lock).unwrap().try_lock().is_ok()).await;
-        until("the database is released", || is_let_go(&dir)).await;
+        until("the database is released", || is_released(&dir)).await;
     }
 
     pub(crate) fn damaged(&self) -> &Cluster {
@@ -185,7 +185,7 @@ impl Stage {
         let Node { cluster, engine, .. } = self.nodes.pop().unwrap();
         cluster.shutdown().await;
         close(engine).await;
-        self.let_go(DAMAGED).await;
+        self.wait_released(DAMAGED).await;
     }
 
     pub(crate) async fn start_damaged(&mut self) {
@@ -198,7 +198,7 @@ impl Stage {
         let Node { cluster, engine, .. } = self.nodes.remove(at);
         cluster.shutdown().await;
         close(engine).await;
-        self.let_go(node).await;
+        self.wait_released(node).await;
         let node = self.open(node).await.unwrap();
         self.nodes.insert(at, node);
     }
@@ -219,7 +219,7 @@ impl Stage {
     }
 
     pub(crate) async fn flip_of(&self, node: NodeId, pick: impl Fn(&StoredRecord) -> bool) -> Vec<StoredRecord> {
-        self.let_go(node).await;
+        self.wait_released(node).await;
         let database = Database::open(&self.data_dir(node)).unwrap();
         let picked: Vec<_> = database.records().unwrap().into_iter().filter(|record| pick(record)).collect();
         database.flip(&picked).unwrap();

@@ -134,7 +134,7 @@ impl LogJournal for AuditJournal {
         proposal: &CheckpointProposal,
         now_ms: u64,
     ) -> Result<Cosignature, CosignRefusal> {
-        self.logs.look(&audit::origin(&self.cluster, node, log), proposal, now_ms)
+        self.logs.cosign(&audit::origin(&self.cluster, node, log), proposal, now_ms)
     }
 
     fn verify_cosignature(&self, node: NodeId, log: LogName, note: &SignedNote, line: &str, key: PublicKey) -> bool {

@@ -66,7 +66,7 @@ pub struct RecentTexts {
 impl RecentTexts {
     /// A user wrote to this one in private. What this one writes there is an answer, and a support desk gives the same answer
     /// to many.
-    pub fn heard_from(&mut self, user: &UserId) {
+    pub fn record_sender(&mut self, user: &UserId) {
         let user = self.hashes.hash_one(user.as_str());
         if self.heard.contains(&user) {
             return;
@@ -244,7 +244,7 @@ mod tests {
         let greeting = "Hello, my name is Ann. How can I help you today?";
         let customer = |number: usize| UserId::new(format!("customer-{number}")).unwrap();
         for number in 0..600 {
-            texts.heard_from(&customer(number));
+            texts.record_sender(&customer(number));
             assert_eq!(send(&mut texts, &Target::User(customer(number)), greeting), []);
         }
         assert_eq!(texts.heard.len(), HEARD_USERS);

@@ -180,8 +180,8 @@ pub struct SessionUsage {
 
 impl SessionUsage {
     /// The session got a private message of another user.
-    pub fn heard_from(&mut self, user: &UserId) {
-        self.texts.heard_from(user);
+    pub fn record_sender(&mut self, user: &UserId) {
+        self.texts.record_sender(user);
     }
 
     pub fn count(&mut self, now_ms: u64, request: &Request) {

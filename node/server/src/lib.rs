@@ -8,6 +8,7 @@ mod backends;
 mod clients;
 pub mod clock;
 pub mod config;
+mod fair_limit;
 #[cfg(test)]
 mod golden;
 #[cfg(test)]
@@ -27,7 +28,6 @@ mod operator_error;
 mod operators;
 pub mod peers;
 mod people;
-mod places;
 mod poll_eagerly;
 pub mod quoting;
 mod refusal_log;

@@ -12,7 +12,7 @@ use super::{Code, CommandFailure, Exit, when};
 use node::admin::{OpenRequest, RequestUpdate, url_encode};
 use node::clock::unix_ms;
 use node::privacy::correction::Correction;
-use node::privacy::readers::{DataLook, DataLooks, look_phrase};
+use node::privacy::readers::{DataRead, DataReads, read_phrase};
 use node::privacy::{Instruction, Instructions};
 use node::quoting::shell_quoted;
 
@@ -75,11 +75,11 @@ pub(super) async fn readers(ReadersArgs { at, app, user, since }: ReadersArgs) -
     };
     let since_ms = since.map(first).transpose()?.unwrap_or(0);
     let admin = at.client()?;
-    let mut all = DataLooks { reads: Vec::new(), missing: Vec::new(), more_until_ms: Some(u64::MAX) };
+    let mut all = DataReads { reads: Vec::new(), missing: Vec::new(), more_until_ms: Some(u64::MAX) };
     while let Some(until_ms) = all.more_until_ms {
         let user = url_encode(user.as_str());
         let path = format!("/v1/privacy/readers/{app}/{user}?since_ms={since_ms}&until_ms={until_ms}");
-        let page: DataLooks = admin.get(&path).await?;
+        let page: DataReads = admin.get(&path).await?;
         all.reads.extend(page.reads);
         all.missing = page.missing;
         all.more_until_ms = page.more_until_ms;
@@ -91,15 +91,15 @@ pub(super) async fn readers(ReadersArgs { at, app, user, since }: ReadersArgs) -
         };
         match all.reads.is_empty() {
             true => format!("no staff member has looked at the data of {user}{missing}"),
-            false => look_table(&all.reads) + &missing,
+            false => read_table(&all.reads) + &missing,
         }
     })
 }
 
-fn look_table(looks: &[DataLook]) -> String {
+fn read_table(reads: &[DataRead]) -> String {
     let mut rows = vec![["TIME", "BY", "WHAT", "REASON"].map(str::to_owned).to_vec()];
-    rows.extend(looks.iter().map(|DataLook { time_ms, by, verb, reason, .. }| {
-        vec![when::time(*time_ms), by.clone(), look_phrase(verb).to_owned(), reason.clone()]
+    rows.extend(reads.iter().map(|DataRead { time_ms, by, verb, reason, .. }| {
+        vec![when::time(*time_ms), by.clone(), read_phrase(verb).to_owned(), reason.clone()]
     }));
     table(&rows)
 }

@@ -327,7 +327,7 @@ impl AuditLogs {
 
     /// Cosigns another node's checkpoint if it extends the last one that was seen. Returns the signature line, the
     /// log's size and the key.
-    pub fn look(
+    pub fn cosign(
         &mut self,
         origin: &str,
         proposal: &CheckpointProposal,

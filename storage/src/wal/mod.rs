@@ -171,7 +171,7 @@ impl Wal {
     /// Checks if the other file is free, or waits for it.
     fn finish_flush(&mut self, wait: bool) -> Result<(), WriterError> {
         let Some(flushing) = &self.flushing else { return Ok(()) };
-        let result = if wait { flushing.wait().map(Some) } else { flushing.look() };
+        let result = if wait { flushing.wait().map(Some) } else { flushing.try_wait() };
         let result = result.map_err(WriterError::file("settling", &self.paths[1 - self.active]))?;
         let Some(result) = result else { return Ok(()) };
         self.flushing = None;

@@ -109,7 +109,7 @@ impl Queue {
     /// Returns once there may be a job.
     #[cfg(feature = "simulation")]
     pub(crate) async fn wait_for_job(&self) {
-        self.not_empty.told().await;
+        self.not_empty.notified().await;
     }
 
     /// Fails if new requests are rejected.

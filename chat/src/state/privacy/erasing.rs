@@ -25,7 +25,7 @@ pub(crate) fn request_erasure<V: View>(overlay: &mut Overlay<'_, V>, app: &AppId
     overlay.emit(Committed::LoginsRevoked { app: app.clone(), user: user.clone(), which: Revoked::All });
     // The user's presence is hidden from now on.
     overlay.emit(Committed::PrivacySet { app: app.clone(), user: user.clone() });
-    overlay.tell_backend(app, user, AccountEvent::DeletionRequested);
+    overlay.queue_account_event(app, user, AccountEvent::DeletionRequested);
     Ok(())
 }
 

@@ -39,7 +39,7 @@ pub(crate) fn apply<V: View>(
             require(erasure.begun_ms.is_none(), ErrorCode::ErasureBegun)?;
             requests::close_deletion(overlay, app, user)?;
             overlay.emit(Committed::PrivacySet { app: app.clone(), user: user.clone() });
-            overlay.tell_backend(app, user, AccountEvent::DeletionCancelled);
+            overlay.queue_account_event(app, user, AccountEvent::DeletionCancelled);
         }
         ErasureStep::Begin | ErasureStep::Again => {
             let begun_ms = erasure.begun_ms.or(Some(overlay.time_ms));
@@ -62,7 +62,7 @@ pub(crate) fn apply<V: View>(
         ErasureStep::End => {
             require(erasure.gone.is_some() && !has_records(overlay, app, user)?, ErrorCode::OutOfOrder)?;
             // This event remains as long as the feed has the user's id, so that a backend that is away gets it.
-            overlay.tell_backend(app, user, AccountEvent::Erased);
+            overlay.queue_account_event(app, user, AccountEvent::Erased);
         }
     }
     overlay.remove(key::erasure_due(erasure.asked_ms, app, user));

@@ -121,7 +121,7 @@ fn set_password<V: View>(
     }
     work.store(key, &updated);
     login::password_was_set(work, app, user)?;
-    work.tell_backend(app, user, AccountEvent::PasswordChanged);
+    work.queue_account_event(app, user, AccountEvent::PasswordChanged);
     Ok(done(false))
 }
 
@@ -250,7 +250,7 @@ pub(crate) fn set_active<V: View>(
     }
     if was_active != active {
         announce_change(work, app, user);
-        work.tell_backend(app, user, if active { AccountEvent::Activated } else { AccountEvent::Deactivated });
+        work.queue_account_event(app, user, if active { AccountEvent::Activated } else { AccountEvent::Deactivated });
     }
     Ok(done(was_active == active))
 }

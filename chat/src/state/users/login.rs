@@ -46,7 +46,7 @@ pub(crate) fn apply<V: View>(
         LoginCommand::AllowDevice { device } => {
             let outcome = remove(overlay, key::logged_out_device(app, user, device))?;
             if outcome == done(false) {
-                overlay.tell_backend(app, user, AccountEvent::DeviceAllowed { device: device.clone() });
+                overlay.queue_account_event(app, user, AccountEvent::DeviceAllowed { device: device.clone() });
             }
             Ok(outcome)
         }
@@ -104,7 +104,7 @@ fn set_password<V: View>(
     }
     end_logins(overlay, app, user, &which)?;
     overlay.emit(Committed::LoginsRevoked { app: app.clone(), user: user.clone(), which });
-    overlay.tell_backend(app, user, AccountEvent::PasswordChanged);
+    overlay.queue_account_event(app, user, AccountEvent::PasswordChanged);
     Ok(done(false))
 }
 
@@ -202,7 +202,7 @@ fn log_out_device<V: View>(
         let all = overlay.scan(&key::logged_out_devices(app, user), limits::LOGGED_OUT_DEVICES)?;
         remove_oldest(overlay, all, limits::LOGGED_OUT_DEVICES, |bytes| LoggedOutDevice::from_bytes(bytes).since_ms);
         overlay.store(key, &LoggedOutDevice { since_ms: overlay.time_ms });
-        overlay.tell_backend(app, user, AccountEvent::DeviceLoggedOut { device: device.clone() });
+        overlay.queue_account_event(app, user, AccountEvent::DeviceLoggedOut { device: device.clone() });
     }
     let which = Revoked::Device(device.clone());
     end_logins(overlay, app, user, &which)?;

@@ -17,7 +17,7 @@ use tokio::time::timeout;
 use zeroize::Zeroizing;
 
 use super::foreign;
-use crate::places::FairLimit;
+use crate::fair_limit::FairLimit;
 
 const MEMORY_KIB: u32 = 19_456;
 const PASSES: u32 = 2;

@@ -8,7 +8,7 @@ use chat::ids::AppId;
 use chat::limits::{PAGES_AT_ONCE, PAGES_AT_ONCE_PRESSED, PAGES_WAITING};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
-use crate::places::{FairLimit, FairSlot};
+use crate::fair_limit::{FairLimit, FairSlot};
 
 /// Clones share the limit.
 #[derive(Clone)]

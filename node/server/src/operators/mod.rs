@@ -14,7 +14,7 @@ pub(crate) mod backup_times;
 pub(crate) mod certificates;
 pub mod compaction;
 pub mod disk_space;
-pub(crate) mod node_looks;
+pub(crate) mod node_reports;
 pub mod nodes;
 pub mod outbound;
 pub(crate) mod renewal;

@@ -27,7 +27,7 @@ impl Connection {
         time::sleep(chance::micros(1_000..150_000)).await;
         self.sessions.of(self.number, |session| session.user = Some(user.clone()))?;
         self.listening.lock().push(cluster.listen_for_user(&app(), user));
-        cluster.heard_of(home).await.ok()?;
+        cluster.wait_subscribed(home).await.ok()?;
         let now_ms = revoked_ms(cluster, user).await?;
         if now_ms < judged_ms {
             self.sessions.report(format!("node {} read an older account of {user} than before", cluster.node()));

@@ -1,7 +1,7 @@
 //! Events of accounts, such as a changed password. They have a place in the feed next to conversations, and backends get
 //! them in the same way.
 
-use chat::feed::{AccountEvent, FeedItem, account_place};
+use chat::feed::{AccountEvent, FeedItem, account_feed_key};
 use chat::ids::{AppId, ConversationId, DeviceId, UserId};
 use chat::state::query;
 use chat::state::record::StoredAccountEvent;
@@ -19,7 +19,7 @@ pub(crate) struct AccountData {
     device: Option<DeviceId>,
     pub(super) time_ms: u64,
     #[serde(skip)]
-    pub(super) place: ConversationId,
+    pub(super) feed_key: ConversationId,
     #[serde(skip)]
     pub(super) seq: u64,
 }
@@ -53,14 +53,14 @@ pub(super) fn to_app_event(
     seq: u64,
     StoredAccountEvent { time_ms, event }: StoredAccountEvent,
 ) -> AppEvent {
-    let place = account_place(user);
-    let id = event_id(epoch, app, &place, seq);
+    let feed_key = account_feed_key(user);
+    let id = event_id(epoch, app, &feed_key, seq);
     let kind = kind::of_account(&event);
     let device = match event {
         AccountEvent::DeviceLoggedOut { device } | AccountEvent::DeviceAllowed { device } => Some(device),
         _ => None,
     };
-    let data = EventData::Account(AccountData { user: user.clone(), device, time_ms, place, seq });
+    let data = EventData::Account(AccountData { user: user.clone(), device, time_ms, feed_key, seq });
     AppEvent { id, kind, timestamp: rfc3339(time_ms), from_backend: false, data }
 }
 

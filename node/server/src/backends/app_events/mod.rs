@@ -79,11 +79,11 @@ impl AppEvent {
         }
     }
 
-    /// The conversation, or the place of the account in the feed.
+    /// The conversation, or the account's key in the feed.
     pub(crate) fn conversation(&self) -> &ConversationId {
         match &self.data {
             EventData::Conversation(event) => &event.conversation,
-            EventData::Account(account) => &account.place,
+            EventData::Account(account) => &account.feed_key,
         }
     }
 

@@ -45,11 +45,11 @@ use crate::auth::{AccountStatus, Tenant, UnknownKeys, account_status};
 use crate::clients::services::Services;
 use crate::clients::waits;
 use crate::clock::unix_ms;
+use crate::fair_limit::{FairLimit, FairSlot};
 use crate::messaging::conversation::{ActionDone, ActionFailure, RequestOrder, new_backend_session};
 use crate::messaging::router::ConversationRequest;
 use crate::net::http::{bearer, replayed, user_in_path};
 use crate::people::privacy::readers::PeopleRead;
-use crate::places::{FairLimit, FairSlot};
 
 /// Number of sessions in the [`RequestOrder`]s of a node's backends. A conversation actor remembers a limited number of
 /// sessions, so backends share a few rather than displace those of clients.

@@ -141,7 +141,7 @@ async fn admitted_settings(
     let home = services.cluster.home_shard(app, user);
     slot.set_listening(services.cluster.listen_for_user(app, user));
     // From here on, the account is read at least as it was when this node subscribed to the user's shard.
-    services.cluster.heard_of(home).await.map_err(|_| AuthError::Unavailable)?;
+    services.cluster.wait_subscribed(home).await.map_err(|_| AuthError::Unavailable)?;
     let denied = visitor.device.as_ref().is_some_and(|device| services.containments.denies(device));
     let refusal = match denied {
         true => Some(ErrorCode::ClientDenied),

@@ -15,10 +15,10 @@ use tokio::time::timeout;
 use super::MessageDraft;
 use super::undecided::UndecidedMessages;
 use crate::clock::{rfc3339, unix_ms};
+use crate::fair_limit::FairLimit;
 use crate::messaging::sent_texts::SentTexts;
 use crate::net::outbound::signing::{SigningKey, signed_headers};
 use crate::net::outbound::{CallResponse, Outbound};
-use crate::places::FairLimit;
 
 /// What all hooks of a node use for their calls.
 pub(super) struct HookCalls {

@@ -22,7 +22,7 @@ use super::staff::routes::{Roles, Routes};
 use super::staff::{AdminCaller, StaffService};
 use crate::clock::{display_utc, unix_ms};
 use crate::operator_error::OperatorRefusal;
-use crate::operators::node_looks::{NodeReports, ReportKind};
+use crate::operators::node_reports::{NodeReports, ReportKind};
 use crate::people::html::{escaped, head};
 use crate::people::privacy::PrivacyService;
 use crate::people::privacy::claims::ClaimVerdict;

@@ -56,7 +56,7 @@ async fn readers(
     period: web::Query<Period>,
 ) -> HttpResponse {
     let Period { since_ms, until_ms } = period.into_inner();
-    let found = service.records().looks(&identity(of), since_ms, until_ms.unwrap_or(u64::MAX)).await;
+    let found = service.records().data_reads(&identity(of), since_ms, until_ms.unwrap_or(u64::MAX)).await;
     respond(found.map_err(|code| OperatorRefusal::new(code, "cannot read the admin logs yet")))
 }
 

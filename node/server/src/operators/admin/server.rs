@@ -33,7 +33,7 @@ use crate::messaging::filters::MessageFilters;
 use crate::net::connection::{AcceptedStream, tls_acceptor};
 use crate::net::http::{AddressLimits, CHALLENGE, get_or_head, limit_requests, read_dot_names};
 use crate::operators::backup_times::BackupDone;
-use crate::operators::node_looks::NodeReports;
+use crate::operators::node_reports::NodeReports;
 use crate::operators::nodes::NodesService;
 use crate::operators::outbound;
 use crate::people::privacy::{DisclosureService, ErasureService, PrivacyService};
@@ -53,8 +53,8 @@ use super::retention;
 use super::staff::routes::Routes;
 use super::staff::{StaffService, account_routes, authenticate};
 use super::{
-    app_people, case_files, console, disclosures, evidence, filters, keys, looks, nodes, privacy, push, requests,
-    rules, user_lists, webhooks,
+    app_people, case_files, console, disclosures, evidence, filters, keys, node_queries, nodes, privacy, push,
+    requests, rules, user_lists, webhooks,
 };
 use crate::operator_error::OperatorRefusal;
 
@@ -130,13 +130,13 @@ impl AdminServices {
         // Any node returns the reports of all others.
         let history = FigureHistory::default();
         actix_web::rt::spawn(history.clone().run(node.clone()));
-        self.node_reports.set_local_report(looks::answer_peers(node.clone(), history));
-        let looks = web::Data::new(self.node_reports);
+        self.node_reports.set_local_report(node_queries::answer_peers(node.clone(), history));
+        let node_reports = web::Data::new(self.node_reports);
         let staff_api = web::Data::new(self.staff_api);
         move |config| {
             config.app_data(nodes).app_data(staff).app_data(incidents).app_data(erasures).app_data(keys);
             config.app_data(privacy).app_data(disclosures).app_data(webhooks).app_data(push).app_data(filters);
-            config.app_data(looks).app_data(staff_api).app_data(node);
+            config.app_data(node_reports).app_data(staff_api).app_data(node);
         }
     }
 }
@@ -259,7 +259,7 @@ fn add_routes(routes: &mut Routes<'_>) {
     push::routes(routes);
     filters::routes(routes);
     containments::routes(routes);
-    looks::routes(routes);
+    node_queries::routes(routes);
     nodes::routes(routes);
     account_routes(routes);
     case_files::routes(routes);

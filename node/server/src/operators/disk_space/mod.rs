@@ -94,7 +94,7 @@ impl DiskSpaceWatch {
             }
             // Clients of a node that accepts no entries miss new events. If all nodes are full, other nodes are no
             // better.
-            let elsewhere = !core.space().may_follow() && drain_control.cluster.somebody_else_leads();
+            let elsewhere = !core.space().may_follow() && drain_control.cluster.another_node_leads();
             drain_control.set_behind(elsewhere, RECONNECT_SPREAD);
         }
     }

@@ -77,7 +77,7 @@ pub(crate) fn describe_people(people: &[(AppId, UserId)]) -> String {
 
 /// A read of a user's data.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct DataLook {
+pub struct DataRead {
     pub time_ms: u64,
     /// The node that has the record.
     pub node: NodeId,
@@ -96,7 +96,7 @@ pub struct DataLook {
     pub for_authority: bool,
 }
 
-impl DataLook {
+impl DataRead {
     fn parse(found: &FoundRecord) -> Option<Self> {
         let record: Value = serde_json::from_str(&found.line).ok()?;
         let act = record["event"].get("administration")?;
@@ -128,7 +128,7 @@ impl DataLook {
 }
 
 /// Returns the reader's action, as a phrase.
-pub fn look_phrase(verb: &str) -> &str {
+pub fn read_phrase(verb: &str) -> &str {
     match verb {
         "user.read" => "the account was opened",
         "user.list" => "the account was in a list",
@@ -146,8 +146,8 @@ pub fn look_phrase(verb: &str) -> &str {
 
 /// Who looked at a user's data, the newest first.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct DataLooks {
-    pub reads: Vec<DataLook>,
+pub struct DataReads {
+    pub reads: Vec<DataRead>,
     /// Nodes that did not respond.
     pub missing: Vec<NodeId>,
     /// There is more up to this time.
@@ -157,12 +157,12 @@ pub struct DataLooks {
 
 impl RecordsService {
     /// Returns who looked at the user's data, from the admin logs of all nodes.
-    pub(crate) async fn looks(
+    pub(crate) async fn data_reads(
         &self,
         Identity { app, user }: &Identity,
         since_ms: u64,
         until_ms: u64,
-    ) -> Result<DataLooks, ErrorCode> {
+    ) -> Result<DataReads, ErrorCode> {
         let query = RecordsQuery {
             user: Some((app.clone(), user.clone())),
             ip: None,
@@ -175,7 +175,7 @@ impl RecordsService {
         };
         let (mut found, missing) = self.find(&query).await?;
         let more_until_ms = next_page(&mut found, RECORDS_FOUND);
-        Ok(DataLooks { reads: found.iter().filter_map(DataLook::parse).collect(), missing, more_until_ms })
+        Ok(DataReads { reads: found.iter().filter_map(DataRead::parse).collect(), missing, more_until_ms })
     }
 }
 
@@ -205,18 +205,18 @@ mod tests {
 
     #[test]
     fn a_look_says_who_and_why() {
-        let look = DataLook::parse(&record(7, "records=9 people=3 of=main/bob reason=ticket 77", "done")).unwrap();
-        assert_eq!((&*look.by, &*look.reason, look.people, look.node), ("staff ann", "ticket 77", Some(3), 2));
-        assert_eq!(DataLook::parse(&record(7, "", "asked")), None, "nothing was read yet");
+        let read = DataRead::parse(&record(7, "records=9 people=3 of=main/bob reason=ticket 77", "done")).unwrap();
+        assert_eq!((&*read.by, &*read.reason, read.people, read.node), ("staff ann", "ticket 77", Some(3), 2));
+        assert_eq!(DataRead::parse(&record(7, "", "asked")), None, "nothing was read yet");
     }
 
     #[test]
     fn the_user_learns_who_looked_and_not_what_staff_wrote_about_it() {
-        let look = |subject: &str| DataLook::parse(&record(7, subject, "done")).unwrap();
-        let told = look("records=9 people=3 of=main/bob reason=Complaint by Bob for=authority").for_the_user().unwrap();
+        let read = |subject: &str| DataRead::parse(&record(7, subject, "done")).unwrap();
+        let told = read("records=9 people=3 of=main/bob reason=Complaint by Bob for=authority").for_the_user().unwrap();
         let expected = json!({ "time_ms": 7, "node": 2, "by": "staff ann", "verb": "log.read", "people": 3 });
         assert_eq!(json!(told), expected);
-        assert_eq!(look("disclosure=1 for=authority reason=court order 12").for_the_user(), None);
+        assert_eq!(read("disclosure=1 for=authority reason=court order 12").for_the_user(), None);
     }
 
     #[test]

@@ -11,7 +11,7 @@ use crate::backends::push::ConnectedDevices;
 use crate::messaging::files::FileService;
 use crate::messaging::presence::PresenceHandle;
 use crate::messaging::presence::message::PresenceInput;
-use crate::operators::node_looks::NodeReports;
+use crate::operators::node_reports::NodeReports;
 use crate::peers::{PeerMessages, Topic};
 use crate::people::actions::RemoteActions;
 use crate::people::privacy::RecordsService;

@@ -38,7 +38,7 @@ use crate::messaging::rates::RateLimits;
 use crate::messaging::router::RequestForwarding;
 use crate::net::outbound::Outbound;
 use crate::operators::disk_space::DiskSpace;
-use crate::operators::node_looks::NodeReports;
+use crate::operators::node_reports::NodeReports;
 use crate::peers::{PeerMessages, Topic};
 use crate::people::actions::RemoteActions;
 use crate::people::containment::Containments;

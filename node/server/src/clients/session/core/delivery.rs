@@ -232,7 +232,7 @@ impl SessionCore {
         if let (ConversationId::Private(..), Some((author, _))) = (conversation, &event.sent)
             && self.user.as_ref() != Some(author)
         {
-            self.usage.heard_from(author);
+            self.usage.record_sender(author);
         }
         if self.pending.has_missing()
             && let Some((author, id)) = &event.sent

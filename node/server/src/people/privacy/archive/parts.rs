@@ -27,7 +27,7 @@ use super::{Archives, CopyOrder};
 use crate::auth::Identity;
 use crate::clock::unix_ms;
 use crate::messaging::history::{HistoryError, HistoryReader, ShownEvent, Viewer, nickname};
-use crate::people::privacy::readers::{DataLook, DataLooks};
+use crate::people::privacy::readers::{DataRead, DataReads};
 use crate::people::privacy::records::RecordCursor;
 
 /// Kinds of data. Any new data about users must be added to one of these, or to a new one: docs/operate/data-map.md.
@@ -472,11 +472,11 @@ async fn readers(
     let mut pages = TablePages::new(part.name(), part.title(), order.language);
     let mut until_ms = Some(u64::MAX);
     while let Some(last_ms) = until_ms {
-        let found = archives.records.looks(&order.identity, 0, last_ms).await;
-        let DataLooks { reads, missing, more_until_ms } = found.map_err(|_| ArchiveAborted)?;
+        let found = archives.records.data_reads(&order.identity, 0, last_ms).await;
+        let DataReads { reads, missing, more_until_ms } = found.map_err(|_| ArchiveAborted)?;
         until_ms = more_until_ms;
         summary.missing.extend(missing);
-        let told: Vec<Value> = reads.into_iter().filter_map(DataLook::for_the_user).map(|look| json!(look)).collect();
+        let told: Vec<Value> = reads.into_iter().filter_map(DataRead::for_the_user).map(|read| json!(read)).collect();
         file.add(archive, to_json_lines(&told)).await?;
         pages.add(archive, &told).await?;
     }

@@ -7,7 +7,7 @@ use super::words::Language;
 use super::writer::{ArchiveAborted, ArchiveWriter, NumberedFile};
 use crate::clock::display_utc;
 use crate::people::html::escaped;
-use crate::people::privacy::readers::look_phrase;
+use crate::people::privacy::readers::read_phrase;
 
 /// Names of fields in words, in the order in which tables have them. Other fields come last, named as in the JSON. A path
 /// comes before its last part.
@@ -254,7 +254,7 @@ fn readable(record: &Value, language: Language) -> Vec<Cell> {
     }
     if let Some(verb) = record["verb"].as_str() {
         let who = record["by"].as_str().unwrap_or_default().to_owned();
-        let what = language.text(look_phrase(verb)).to_owned();
+        let what = language.text(read_phrase(verb)).to_owned();
         return vec![when(), named("Who", who), named("What", what)];
     }
     cells(record, language)

@@ -19,7 +19,7 @@ use super::server::{AdminShared, refusal_response, respond};
 use super::staff::AdminCaller;
 use super::staff::routes::Routes;
 use crate::operator_error::OperatorRefusal;
-use crate::operators::node_looks::{LocalReport, NodeReports, ReportKind};
+use crate::operators::node_reports::{LocalReport, NodeReports, ReportKind};
 use crate::people::privacy::PrivacyService;
 use crate::people::privacy::record_search::RecordsQuery;
 use crate::people::privacy::records::RECORDS_FOUND;
@@ -37,8 +37,8 @@ pub(super) fn routes(routes: &mut Routes<'_>) {
         .get("/security/records", &[Security, Auditor], records);
 }
 
-async fn respond_with(looks: &NodeReports, node: NodeId, look: ReportKind, content_type: &str) -> HttpResponse {
-    match looks.read(node, look).await {
+async fn respond_with(reports: &NodeReports, node: NodeId, kind: ReportKind, content_type: &str) -> HttpResponse {
+    match reports.read(node, kind).await {
         Some(text) => HttpResponse::Ok().content_type(content_type).body(text),
         None => {
             refusal_response(&OperatorRefusal::new(ErrorCode::Unavailable, format!("node {node} does not respond")))
@@ -46,20 +46,20 @@ async fn respond_with(looks: &NodeReports, node: NodeId, look: ReportKind, conte
     }
 }
 
-async fn status(looks: web::Data<NodeReports>, node: web::Path<NodeId>) -> HttpResponse {
-    respond_with(&looks, *node, ReportKind::Status, "application/json").await
+async fn status(reports: web::Data<NodeReports>, node: web::Path<NodeId>) -> HttpResponse {
+    respond_with(&reports, *node, ReportKind::Status, "application/json").await
 }
 
-async fn metrics(looks: web::Data<NodeReports>, node: web::Path<NodeId>) -> HttpResponse {
-    respond_with(&looks, *node, ReportKind::Metrics, "text/plain; charset=utf-8").await
+async fn metrics(reports: web::Data<NodeReports>, node: web::Path<NodeId>) -> HttpResponse {
+    respond_with(&reports, *node, ReportKind::Metrics, "text/plain; charset=utf-8").await
 }
 
-async fn history(looks: web::Data<NodeReports>, node: web::Path<NodeId>) -> HttpResponse {
-    respond_with(&looks, *node, ReportKind::History, "application/json").await
+async fn history(reports: web::Data<NodeReports>, node: web::Path<NodeId>) -> HttpResponse {
+    respond_with(&reports, *node, ReportKind::History, "application/json").await
 }
 
-async fn claims(looks: web::Data<NodeReports>, node: web::Path<NodeId>) -> HttpResponse {
-    respond_with(&looks, *node, ReportKind::Claims, "application/json").await
+async fn claims(reports: web::Data<NodeReports>, node: web::Path<NodeId>) -> HttpResponse {
+    respond_with(&reports, *node, ReportKind::Claims, "application/json").await
 }
 
 /// `GET /v1/security/records`.
@@ -136,11 +136,11 @@ fn query(filter: RecordsFilter, root: &str) -> Result<(RecordsQuery, Option<Stri
 
 /// Responds to requests of other nodes for the status of this one.
 pub(super) fn answer_peers(node: web::Data<NodeParts>, history: FigureHistory) -> LocalReport {
-    Box::new(move |look| {
+    Box::new(move |kind| {
         let node = node.clone();
         let history = history.clone();
         Box::pin(async move {
-            match look {
+            match kind {
                 ReportKind::History => history.report(&node),
                 ReportKind::Status => serde_json::to_string(&node.status()).ok(),
                 ReportKind::Claims => serde_json::to_string(&node.claims.verify().await).ok(),
