@@ -116,6 +116,7 @@ pub const LEVELS: [FeatureLevel; NEWEST as usize] = [
                  addresses of files end with their login or API key, and users have at most 100 unsent uploads; \
                  users and apps decide who sees read receipts; \
                  users find each other by name; \
+                 nodes sign and share certificates; \
                  a limit for the open reports of each user; \
                  one attack is one incident, whose containment covers addresses that join it later",
     },

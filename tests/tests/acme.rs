@@ -8,6 +8,8 @@ use std::process::{Child, Command, Stdio};
 
 use anyhow::{Context, Result, ensure};
 use chat::ids::NodeId;
+use node::acme::AcmeFiles;
+use node::config::NodeConfig;
 use node::local::LocalCluster;
 use serde_json::json;
 use tests::cli::campanile;
@@ -42,7 +44,7 @@ impl Pebble {
         let mut authority = Command::new("pebble");
         authority.args(["-config", "pebble.json", "-dnsserver", &dns]).current_dir(dir);
         authority.envs([("PEBBLE_VA_NOSLEEP", "1"), ("PEBBLE_WFE_NONCEREJECT", "0")]);
-        let processes = [names, authority.stdout(File::create(dir.join("pebble.log"))?).spawn()?];
+        let processes = [names, authority.stdout(File::create(dir.join("pebble.log"))?).stderr(Stdio::null()).spawn()?];
         let directory = format!("https://{listen}/dir");
         let pebble = Self { processes, directory, root: format!("https://{management}/roots/0") };
         for address in [listen, management, dns_management] {
@@ -103,12 +105,12 @@ async fn nodes_share_one_certificate_of_a_public_authority_and_say_why_they_get_
 
     // The operator begins with a node that the name does not lead to.
     restart(&mut stage, 1, &settings).await?;
-    until("doctor says why", async || {
-        let found = doctor(&stage, 1).await?;
-        Ok(found.contains("the node gets no public certificate")
-            && found.contains("could not confirm chat.example.org"))
-    })
-    .await?;
+    let config = NodeConfig::load(stage.config_file(1).as_ref())?;
+    let files = AcmeFiles::new(&config.node.data_dir, config.acme.as_ref().context("it has a name")?);
+    until("the attempt has failed", async || Ok(files.last_failure().is_some())).await?;
+    let found = doctor(&stage, 1).await?;
+    let reason = "the node gets no public certificate: chat.example.org: the authority could not confirm";
+    ensure!(found.contains(reason), "{found}");
     restart(&mut stage, 3, &settings).await?;
     restart(&mut stage, 1, "").await?;
     for node in [1, 3] {
@@ -116,6 +118,7 @@ async fn nodes_share_one_certificate_of_a_public_authority_and_say_why_they_get_
     }
     let issued = fs::read_to_string(home.join("pebble.log"))?.matches("Issued certificate").count();
     ensure!(issued == 1, "{issued} certificates were issued");
+    until("the failure is forgotten", async || Ok(files.last_failure().is_none())).await?;
     let found = doctor(&stage, 1).await?;
     ensure!(found.contains("the public certificate ends on") && !found.contains("renewal fails"), "{found}");
 

@@ -10,6 +10,7 @@ use super::{sources, table};
 /// Code that calls another program.
 const CALLS: &[&str] = &[
     "outbound.head(",
+    "outbound.exchange(",
     "TcpStream::connect(",
     "TcpSocket::",
     "UdpSocket::",
@@ -82,6 +83,10 @@ fn outgoing_calls() -> Vec<OutgoingCall> {
             &[("people/notify/mail.rs", 1)],
             ["the mail server", "`[notify.mail]`", &mail, "notices in the incident; failures in the node's log"],
         ),
+        call(
+            &[("run/acme/order.rs", 2)],
+            ["a certificate authority", "`[acme]`", &http, "new certificates and failures in the node's log"],
+        ),
         call(&[("operators/outbound.rs", 1)], ["a test of these servers", "an operator", &http, "`node.try_outbound`"]),
         call(
             &[("net/outbound/mod.rs", 1), ("net/outbound/connector.rs", 1)],
@@ -123,7 +128,7 @@ const FILES: &[(&[&str], [&str; 4])] = &[
         ["secrets and certificates for outgoing calls", "an operator", "read whole", "faults in the node's log"],
     ),
     (
-        &["tls.rs", "operators/certificates.rs"],
+        &["tls/", "run/acme/store.rs", "operators/certificates.rs"],
         [
             "certificates of the listeners",
             "an operator, or their renewal",

@@ -98,9 +98,16 @@ impl OpenOrder {
 
     /// Returns a new private key and its chain, PEM.
     pub(super) async fn finish(mut self) -> anyhow::Result<Zeroizing<String>> {
-        if self.order.poll_ready(&POLLING).await.map_err(reason)? != OrderStatus::Ready {
-            let refusal = self.refusal().await.unwrap_or_else(|| "it gives no reason".to_owned());
-            bail!("the authority could not confirm {} on port 443: {refusal}", self.name);
+        // Some authorities give the reason with the order, others with its challenge.
+        let refusal = match self.order.poll_ready(&POLLING).await {
+            Ok(OrderStatus::Ready) => None,
+            Ok(_) => Some(self.refusal().await),
+            Err(Error::Api(problem)) => Some(problem.detail),
+            Err(error) => return Err(reason(error)),
+        };
+        if let Some(refusal) = refusal {
+            let refusal = refusal.as_deref().unwrap_or("it gives no reason");
+            bail!("the authority could not confirm {}: {refusal}", self.name);
         }
         let key = KeyPair::generate()?;
         let mut params = CertificateParams::new([self.name.clone()])?;
@@ -110,7 +117,7 @@ impl OpenOrder {
         Ok(Zeroizing::new(key.serialize_pem() + &chain))
     }
 
-    /// The reason why the check of the name failed. The order itself has none.
+    /// The reason why the check of the name failed.
     async fn refusal(&mut self) -> Option<String> {
         let mut authorizations = self.order.authorizations();
         let mut authorization = authorizations.next().await?.ok()?;
