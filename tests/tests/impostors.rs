@@ -81,12 +81,8 @@ async fn names(alice: &mut Raw, backend: &HttpBackend, group: Uuid) -> Result<()
     ensure!(backend.get("/v1/users/alice/profile").await?["name"] == "Alice");
     let path = format!("/v1/groups/{group}");
     ensure!(backend.get(&path).await?["name"] == "Team");
-    for (method, path, body) in [
-        ("PUT", "/v1/users/bob/profile", json!({ "name": LOOK_ALIKE })),
-        ("POST", "/v1/groups", json!({ "owner": "bob", "name": LOOK_ALIKE })),
-        ("PATCH", path.as_str(), json!({ "change": { "name": LOOK_ALIKE } })),
-    ] {
-        backend.refused(method, path, Some(body), 400, "invalid_field").await?;
-    }
+    // The backend may give any name, and its user can still change the rest of the profile.
+    backend.done("PUT", "/v1/users/alice/profile", Some(json!({ "name": LOOK_ALIKE }))).await?;
+    accepted(alice, json!({ "type": "set_profile", "profile": { "name": LOOK_ALIKE, "avatar": "a.png" } })).await?;
     Ok(())
 }

@@ -1,7 +1,9 @@
 //! One rule for the names that people see: those of users, groups and apps, and nicknames.
 //!
 //! Invisible characters are removed, because people paste them without knowing it. Letters that imitate another script
-//! are refused (UTS #39). Names are not unique: only its id identifies a user.
+//! are refused (UTS #39) if a user gives the name.
+//!
+//! Names are not unique: only its id identifies a user.
 //!
 //! The rule applies before a command is proposed. The state machine cannot apply it: names of users are sealed there,
 //! and the tables of Unicode differ between releases.
@@ -9,6 +11,7 @@
 use chat::app::{DELETED_USER, SYSTEM};
 use chat::text::{self, TextError, is_emoji};
 use unicode_normalization::UnicodeNormalization;
+use unicode_normalization::char::is_combining_mark;
 use unicode_security::mixed_script::AugmentedScriptSet;
 use unicode_security::skeleton;
 
@@ -22,8 +25,9 @@ const TAGGED_FLAGS: [&str; 3] = [
     "\u{1f3f4}\u{e0067}\u{e0062}\u{e0073}\u{e0063}\u{e0074}\u{e007f}",
     "\u{1f3f4}\u{e0067}\u{e0062}\u{e0077}\u{e006c}\u{e0073}\u{e007f}",
 ];
-/// Latin letters that look like Cyrillic ones. `i` and `I` are missing on purpose: Ukrainian and Chechen are often
-/// typed with them.
+/// Ukrainian, Chechen and Ossetian are often typed with these Latin letters.
+const TYPED_IN_CYRILLIC: &str = "iIæÆ";
+/// Other Latin letters that look like Cyrillic ones.
 const LIKE_CYRILLIC: &str = "aceopxyABCEHKMOPTX";
 /// Latin letters that look like Greek ones.
 const LIKE_GREEK: &str = "oABEHKMNOPTXYZ";
@@ -34,7 +38,7 @@ const GREEK_SYMBOLS: &str = "αγρσ";
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum NamedBy {
     User,
-    /// The app's backend, or staff. They speak for the system, so they may use its name.
+    /// The app's backend, or staff. They speak for the system, so their names are only cleaned.
     App,
 }
 
@@ -54,7 +58,7 @@ pub fn display_name(name: &str, by: NamedBy) -> Result<String, DisplayNameError>
     text::check_name(name)?;
     let name = visible(name);
     text::check_name(&name)?;
-    if name.split(|c: char| !c.is_alphabetic()).any(has_look_alikes) {
+    if by == NamedBy::User && has_look_alike_word(&name) {
         return Err(DisplayNameError::LookAlike);
     }
     if by == NamedBy::User && [SYSTEM, DELETED_USER].map(appearance).contains(&appearance(&name)) {
@@ -121,15 +125,41 @@ fn shapes(before: char, sign: char, after: Option<char>) -> bool {
     }
 }
 
+fn has_look_alike_word(name: &str) -> bool {
+    let is_in_word = |c: char| c.is_lowercase() || c.is_uppercase() || is_of_alphabet(c) || is_combining_mark(c);
+    let is_cyrillic = |c: char| is_in_script_of(c, 'я');
+    let shows_cyrillic = name.chars().any(|c| is_cyrillic(c) && !seems_latin(&c));
+    // Russian adds its endings to Latin words, such as the names of products.
+    let is_inflected = |word: &str| shows_cyrillic && word.trim_end_matches(is_cyrillic).is_ascii();
+    let runs = name.split(|c: char| !is_in_word(c) && !c.is_ascii_digit()).map(without_code);
+    let mut words = runs.flat_map(|run| run.split(|c: char| c.is_ascii_digit()));
+    words.any(|word| has_look_alikes(word) && !(is_inflected(word) && has_latin_stem(word)))
+}
+
+/// One or two Latin letters before Cyrillic ones are no word of their own.
+fn has_latin_stem(word: &str) -> bool {
+    word.chars().take_while(char::is_ascii_alphabetic).count() > 2
+}
+
+/// Removes a code such as `1C` or `3D` from the start of a word.
+fn without_code(word: &str) -> &str {
+    if word.starts_with(|c: char| c.is_ascii_digit()) {
+        word.trim_start_matches(|c: char| c.is_ascii_digit() || c.is_ascii_uppercase())
+    } else {
+        word
+    }
+}
+
 /// Returns true if the word seems to be of one alphabet, but is not. A mix that readers can see is harmless.
 fn has_look_alikes(word: &str) -> bool {
     let letters = word.chars().filter(|letter| is_of_alphabet(*letter));
     let (latin, others): (Vec<char>, Vec<char>) = letters.partition(|letter| is_in_script_of(*letter, 'a'));
-    if latin.is_empty() || others.is_empty() {
+    if others.is_empty() || latin.iter().all(|letter| TYPED_IN_CYRILLIC.contains(*letter)) {
         return false;
     }
     let seems_like = |example: char, look_alikes: &str| {
-        others.iter().all(|letter| is_in_script_of(*letter, example))
+        others.len() >= 2
+            && others.iter().all(|letter| is_in_script_of(*letter, example))
             && latin.iter().all(|letter| look_alikes.contains(*letter))
     };
     let are_symbols = others.iter().all(|letter| GREEK_SYMBOLS.contains(*letter));
@@ -170,7 +200,7 @@ mod tests {
     use super::*;
     use crate::mangled;
 
-    const REAL: [&str; 24] = [
+    const REAL: [&str; 31] = [
         "Zoë O'Brien-Łukasz",
         "Nguye\u{302}\u{303}n Văn An",
         "علی\u{200c}رضا حسن\u{200c}زاده",
@@ -186,6 +216,13 @@ mod tests {
         "Марiя",
         "Ivan Петров",
         "ITотдел",
+        "Iгор",
+        "Iра",
+        "Æхсар",
+        "чат в Zoomе",
+        "Aチームβ版",
+        "山田(TдT)",
+        "1Cбухгалтерия",
         "Νίκος Παππάς",
         "TNFα lab",
         "Mum \u{1f469}\u{1f3fd}\u{200d}\u{1f4bb}",
@@ -231,8 +268,9 @@ mod tests {
     #[test]
     fn letters_that_imitate_another_alphabet_are_refused() {
         let names = ["\u{410}lice", "B\u{3bf}b Ray", "Ив\u{61}н", "Νίκ\u{6f}ς", "\u{a4ee}nna", "\u{1d5a0}nna"];
-        for name in names.into_iter().chain(["Al\u{200b}\u{456}\u{200b}ce"]) {
-            assert_eq!(display_name(name, NamedBy::App), Err(DisplayNameError::LookAlike), "{name:?}");
+        for name in names.into_iter().chain(["Al\u{200b}\u{456}\u{200b}ce", "Ali\u{307}се", "Alic\u{435}"]) {
+            assert_eq!(of_user(name), Err(DisplayNameError::LookAlike), "{name:?}");
+            assert!(display_name(name, NamedBy::App).is_ok(), "{name:?}");
         }
     }
 

@@ -151,8 +151,10 @@ impl WebhookService {
                 let feeds = cleanup_commands(view, &app)?
                     .into_iter()
                     .map(|command| Command::Feed { app: app.clone(), command });
-                let expired =
-                    sure_ms().map_or(Ok(Vec::new()), |now_ms| waiting::expired_review_commands(view, &app, now_ms))?;
+                let expired = match sure_ms() {
+                    Some(now_ms) => waiting::expired_review_commands(cluster, *shard, app.clone(), now_ms).await?,
+                    None => Vec::new(),
+                };
                 for command in feeds.chain(expired) {
                     if let Err(error) = cluster.propose(*shard, command).await {
                         tracing::debug!(%shard, %error, "cleanup of an event feed failed, will retry");

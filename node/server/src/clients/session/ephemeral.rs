@@ -22,6 +22,7 @@ use super::reads::{SessionReader, await_barriers, internal};
 use crate::auth::Identity;
 use crate::clock::unix_ms;
 use crate::messaging::filters::AppFilters;
+use crate::names::{NamedBy, profile_name};
 use crate::net::frames::encode;
 
 /// Time limit until a new conversation is in its members' lists. Normally it takes moments.
@@ -56,7 +57,7 @@ pub(super) async fn run(reader: SessionReader, request: EphemeralRequest) -> Res
                 if apps::profiles_by(&meta, &app).map_err(internal)? == ProfilesBy::App {
                     return Err(ErrorCode::Forbidden);
                 }
-                Box::pin(filter_profile(&reader, profile)).await?;
+                Box::pin(check_profile_changes(&reader, profile)).await?;
             }
             let marked_conversation = match &*update {
                 UserDataUpdate::Mark { conversation, .. } => Some(conversation.clone()),
@@ -97,11 +98,26 @@ async fn stream(
     Ok(EphemeralDone::Sent)
 }
 
-/// The picture is left out: it is an address, which users do not read.
-async fn filter_profile(reader: &SessionReader, profile: &mut Profile) -> Result<(), ErrorCode> {
+/// Applies the rule for names and the filters to the values that differ from the stored profile. The picture is left
+/// out: it is an address, which users do not read.
+async fn check_profile_changes(reader: &SessionReader, profile: &mut Profile) -> Result<(), ErrorCode> {
+    let stored = reader.gather(|reader: &SessionReader| reader.profile(&reader.caller.user)).await?;
+    let stored = stored.map(|stored| stored.profile);
+    let stored_name = stored.as_ref().and_then(|stored| profile_name(&stored.name, NamedBy::App).ok());
+    let is_name_new = stored_name.as_ref() != Some(&profile.name);
+    if is_name_new && profile_name(&profile.name, NamedBy::User).is_err() {
+        return Err(ErrorCode::InvalidField);
+    }
     let Some(filters) = filters(reader).await? else { return Ok(()) };
-    let mut texts = std::iter::once(&mut profile.name).chain(profile.fields.values_mut());
-    texts.try_for_each(|text| filters.check_text(text)).map_err(|_| ErrorCode::MessageRefused)
+    if is_name_new {
+        filters.check_text(&mut profile.name).map_err(|_| ErrorCode::MessageRefused)?;
+    }
+    for (key, value) in &mut profile.fields {
+        if stored.as_ref().and_then(|stored| stored.fields.get(key)) != Some(&*value) {
+            filters.check_data(value).map_err(|_| ErrorCode::MessageRefused)?;
+        }
+    }
+    Ok(())
 }
 
 async fn filters(reader: &SessionReader) -> Result<Option<Arc<AppFilters>>, ErrorCode> {

@@ -158,6 +158,8 @@ pub(super) struct RequestRefusal(pub(super) ErrorCode, pub(super) String);
 
 /// Applies the rule for names, if the request has one. `chat::parse` has refused empty ones, except in a profile.
 fn clean_name(request: &mut Request) -> Result<(), RequestRefusal> {
+    // Clients send the old name with each change of a profile, so it is judged where the stored one can be read.
+    let by = if matches!(request, Request::SetProfile { .. }) { NamedBy::App } else { NamedBy::User };
     let (field, name) = match request {
         Request::SetProfile { profile } => ("profile", &mut profile.name),
         Request::SetNickname { nickname: Some(nickname), .. } => ("nickname", nickname),
@@ -165,7 +167,7 @@ fn clean_name(request: &mut Request) -> Result<(), RequestRefusal> {
         Request::ChangeGroup { change: GroupChange::Name(name), .. } => ("change", name),
         _ => return Ok(()),
     };
-    let cleaned = profile_name(name, NamedBy::User);
+    let cleaned = profile_name(name, by);
     *name = cleaned.map_err(|error| RequestRefusal(ErrorCode::InvalidField, format!("{field}: {error}")))?;
     Ok(())
 }

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use chat::app::is_system;
-use chat::command::{Command, ConversationCommand, Original};
+use chat::command::{Command, ConversationAction, ConversationCommand, Original};
 use chat::errors::ErrorCode;
 use chat::event::{BodyKind, Event, SequencedEvent};
 use chat::ids::{AppId, ClientMsgId, ConversationId, ShardId, UserId};
@@ -19,9 +19,10 @@ use super::message::ActionFailure;
 use crate::apps;
 use crate::clock::unix_ms;
 use crate::messaging::history::HistoryReader;
+use crate::names::{NamedBy, display_name};
 
 /// Waits until this node shows everything committed in the shard before now.
-async fn barrier(cluster: &Cluster, shard: ShardId) -> Result<(), ActionFailure> {
+pub(super) async fn barrier(cluster: &Cluster, shard: ShardId) -> Result<(), ActionFailure> {
     match cluster.read_barrier(shard).await {
         Ok(_) => Ok(()),
         Err(ProposeError::Overloaded) => Err(ActionFailure::Overloaded { retry_after_ms: limits::FULL_RETRY_MS }),
@@ -273,6 +274,18 @@ pub(super) async fn submit_missing_unlists(cluster: Cluster, key: ConversationKe
         if let Err(error) = cluster.submit(shard, command).await {
             tracing::debug!(%shard, %error, "cannot record yet that a conversation has left a list");
         }
+    }
+}
+
+/// The log recognizes a repeated creation by its exact name, and earlier releases stored names without cleaning them.
+/// So a creation gets the stored name if that is the same after cleaning.
+pub(super) fn keep_stored_name(view: &ShardView, key: &ConversationKey, action: &mut ConversationAction) {
+    if let ConversationAction::CreateGroup { name, .. } = action
+        && let Ok(Some(group)) = query::conversation(view, &key.app, &key.conversation)
+        && let Some(stored) = group.name
+        && display_name(&stored, NamedBy::App).is_ok_and(|cleaned| cleaned == *name)
+    {
+        *name = stored;
     }
 }
 

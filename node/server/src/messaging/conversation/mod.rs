@@ -356,7 +356,7 @@ impl Handler<ActorRequest> for ConversationActor {
 impl ConversationActor {
     fn accept(&mut self, request: ActorRequest, rate: MessageRate, context: &mut Context<Self>) {
         self.last_request_ms = now_ms();
-        let ActorRequest { actor, action, order, reply } = request;
+        let ActorRequest { actor, mut action, order, reply } = request;
         // Messages that the session sends after a rejected one lack their predecessor, and are rejected as well.
         if let (
             ConversationAction::Send { .. }
@@ -377,6 +377,9 @@ impl ConversationActor {
         }
         let Some(fence) = self.cluster.fence(self.shard) else { return reply.send(Err(ActionFailure::Unavailable)) };
         let view = self.cluster.view_here(self.shard);
+        if let Some(view) = &view {
+            checks::keep_stored_name(view, &self.key, &mut action);
+        }
         let quota = view.map(|view| quota::check_group_quota(&self.cluster, &view, &self.key, &action));
         if let Some(Err(exceeded)) = quota {
             return reply.send(Err(exceeded));

@@ -118,7 +118,7 @@ impl MessagePreparer {
         let ActorRequest { actor, mut action, order, mut reply } = request;
         let id = action.client_msg_id();
         if let Some(target) = TargetEvent::of(&self.key.conversation, &actor, &action)
-            && let Err(failure) = target.check(self.history.clone(), self.key.clone(), actor.clone()).await
+            && let Err(failure) = Box::pin(target.check(&self.cluster, &self.history, &self.key, &actor, order)).await
         {
             return PreparedRequest::Answer(reply, self.find_sent(&actor, id).ok_or(failure));
         }
@@ -260,13 +260,13 @@ fn has_other_text(action: &ConversationAction) -> bool {
 fn filter_other_text(filters: &AppFilters, action: &mut ConversationAction) -> Result<(), TextRefused> {
     match action {
         ConversationAction::CreateGroup { name: text, .. }
-        | ConversationAction::ChangeGroup {
-            change:
-                GroupChange::Name(text) | GroupChange::Announcement(text) | GroupChange::Attribute { value: Some(text), .. },
-        }
+        | ConversationAction::ChangeGroup { change: GroupChange::Name(text) | GroupChange::Announcement(text) }
         | ConversationAction::SetNickname { nickname: Some(text) }
         | ConversationAction::Join { text, .. }
         | ConversationAction::AskContact { text } => filters.check_text(text),
+        ConversationAction::ChangeGroup { change: GroupChange::Attribute { value: Some(text), .. } } => {
+            filters.check_data(text)
+        }
         // A masked reaction could not be removed with the text that set it.
         ConversationAction::React { reaction, on: true, .. } => {
             let mut masked = reaction.clone();

@@ -7,9 +7,10 @@ use chat::errors::ErrorCode;
 use chat::event::Event;
 use chat::ids::{ConversationId, UserId};
 use chat::state::query;
+use cluster::Cluster;
 
-use super::ConversationKey;
 use super::message::ActionFailure;
+use super::{ConversationKey, RequestOrder, checks};
 use crate::messaging::history::{HistoryError, HistoryReader};
 
 /// An event that has to be read before an action is admitted.
@@ -17,37 +18,70 @@ use crate::messaging::history::{HistoryError, HistoryReader};
 pub(super) struct TargetEvent {
     seq: u64,
     is_reported: bool,
+    is_replied_to: bool,
 }
 
 impl TargetEvent {
     /// Only groups have messages for some of their members. The app itself sees all of them.
     pub(super) fn of(conversation: &ConversationId, actor: &UserId, action: &ConversationAction) -> Option<Self> {
+        let is_replied_to = matches!(action, ConversationAction::Send { .. });
         let seq = match action {
-            ConversationAction::Report { seq, .. } => return Some(Self { seq: *seq, is_reported: true }),
+            ConversationAction::Report { seq, .. } => {
+                return Some(Self { seq: *seq, is_reported: true, is_replied_to });
+            }
             ConversationAction::React { seq, on: true, .. } | ConversationAction::Pin { seq, on: true } => *seq,
             ConversationAction::Send { relations: Some(relations), .. } => relations.reply_to?,
             _ => return None,
         };
         let may_be_hidden = matches!(conversation, ConversationId::Group(_)) && !is_system(actor);
-        may_be_hidden.then_some(Self { seq, is_reported: false })
+        may_be_hidden.then_some(Self { seq, is_reported: false, is_replied_to })
     }
 
+    /// Strangers and missing events pass: the state machine has the answers for those.
     pub(super) async fn check(
+        self,
+        cluster: &Cluster,
+        history: &HistoryReader,
+        key: &ConversationKey,
+        actor: &UserId,
+        order: RequestOrder,
+    ) -> Result<(), ActionFailure> {
+        let shard = cluster.conversation_shard(&key.app, &key.conversation);
+        if let Some(retry_after_ms) = cluster.refuses(shard) {
+            return Err(ActionFailure::Overloaded { retry_after_ms });
+        }
+        let mut refusal = self.read(history.clone(), key.clone(), actor.clone()).await?;
+        if refusal == Some(ErrorCode::NotAMember) {
+            // The request before this one may be a `join`. The session repeats this one after it.
+            if order.after.is_some() {
+                return Err(ActionFailure::OutOfTurn);
+            }
+            checks::barrier(cluster, shard).await?;
+            refusal = self.read(history.clone(), key.clone(), actor.clone()).await?;
+        }
+        match refusal {
+            None | Some(ErrorCode::NotAMember) => Ok(()),
+            Some(code) => Err(ActionFailure::Rejected(code)),
+        }
+    }
+
+    async fn read(
         self,
         history: HistoryReader,
         key: ConversationKey,
         actor: UserId,
-    ) -> Result<(), ActionFailure> {
+    ) -> Result<Option<ErrorCode>, ActionFailure> {
         let read = tokio::task::spawn_blocking(move || self.read_refusal(&history, &key, &actor));
         match read.await.map_err(|_| ActionFailure::Internal)? {
-            Ok(None) => Ok(()),
-            Ok(Some(code)) => Err(ActionFailure::Rejected(code)),
+            Ok(refusal) => Ok(refusal),
             Err(error) if error.is_repairable() || error.is_elsewhere() => Err(ActionFailure::Unavailable),
+            // A damaged old message must not prevent a new one.
+            Err(_) if self.is_replied_to => Ok(None),
             Err(_) => Err(ActionFailure::Internal),
         }
     }
 
-    /// Blocks on storage. Strangers and missing events pass: the state machine has the answers for those.
+    /// Blocks on storage.
     fn read_refusal(
         self,
         history: &HistoryReader,
@@ -57,7 +91,7 @@ impl TargetEvent {
         let cluster = history.cluster();
         let view = cluster.view(cluster.conversation_shard(app, conversation)).ok_or(HistoryError::NoShard)?;
         if query::member(&view, app, conversation, actor)?.is_none() {
-            return Ok(None);
+            return Ok(Some(ErrorCode::NotAMember));
         }
         let span = history.events(app, conversation, self.seq, 1, usize::MAX)?;
         let found = span.events.first().filter(|shown| shown.seq() == self.seq);

@@ -31,7 +31,7 @@ pub(super) struct MessageHook {
     url: String,
     key: SigningKey,
     timeout: Duration,
-    /// Limits the calls at once. The wait for a permit is part of `timeout`.
+    /// Limits the calls at once. The wait for a permit has a `timeout` of its own: it is not the backend's silence.
     permits: Semaphore,
     /// Limits the messages of each author that wait or are asked about, so that one cannot take all permits.
     authors: FairLimit<UserId>,
@@ -46,7 +46,7 @@ pub(super) enum HookFailure {
         /// The backend decides other messages, but not this one.
         is_due_to_message: bool,
     },
-    /// The backend was not asked, because too many messages of the author wait for it.
+    /// The backend was not asked, because too many messages wait for it: of the author, or of all users.
     AuthorIsBusy,
 }
 
@@ -83,6 +83,8 @@ impl MessageHook {
         body: &Body,
     ) -> Result<HookVerdict, HookFailure> {
         let _slot = self.authors.acquire(&draft.author).ok_or(HookFailure::AuthorIsBusy)?;
+        let permit = timeout(self.timeout, self.permits.acquire()).await.map_err(|_| HookFailure::AuthorIsBusy)?;
+        let _permit = permit.expect("the semaphore is never closed");
         let verdict = self.ask(calls, draft, body).await;
         let mut undecided = self.undecided.lock();
         verdict.inspect(|_| undecided.on_decided(draft.id)).map_err(|reason| {
@@ -107,7 +109,6 @@ impl MessageHook {
         let event = serde_json::to_vec(&event).map_err(|error| error.to_string())?;
         let headers = signed_headers(std::slice::from_ref(&self.key), &id, unix_ms(), &event);
         let call = async {
-            let _permit = self.permits.acquire().await.expect("the semaphore is never closed");
             calls.sent_texts.count(&draft.app, &self.id);
             calls.outbound.for_app(&draft.app).post(&self.url, headers, event.into()).await
         };

@@ -38,6 +38,13 @@ pub(super) fn find(text: &str, allowed: &AllowedHosts) -> Vec<Range<usize>> {
     foreign.map(|word| start(word)..start(word) + word.len()).collect()
 }
 
+/// The same for data of programs, in which only links with a scheme count: `order.info` is a name there.
+pub(super) fn find_in_data(text: &str, allowed: &AllowedHosts) -> Vec<Range<usize>> {
+    let mut found = find(text, allowed);
+    found.retain(|range| text[range.clone()].contains("://"));
+    found
+}
+
 /// Returns the host of a word that is a link.
 fn host(word: &str) -> Option<String> {
     let (scheme, rest) = word.split_once("://").map_or((None, word), |(scheme, rest)| (Some(scheme), rest));

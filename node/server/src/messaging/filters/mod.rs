@@ -43,7 +43,7 @@ use crate::net::outbound::signing::SigningKey;
 use crate::started_cluster::StartedCluster;
 use hook::{HookCalls, HookFailure, HookVerdict, MessageHook};
 use links::AllowedHosts;
-use texts::{MASK, mask};
+use texts::{MASK, TextUse, mask};
 use words::WordSearch;
 
 /// Interval at which filters are reloaded.
@@ -273,7 +273,13 @@ impl AppFilters {
 
     /// Applies words and links to a text that is no message, such as a name. It cannot be held, and is refused instead.
     pub(crate) fn check_text(&self, text: &mut String) -> Result<(), TextRefused> {
-        *text = mask(text, &self.find_masked(text, 0)?);
+        *text = mask(text, &self.find_masked(text, 0, TextUse::Prose)?);
+        Ok(())
+    }
+
+    /// The same for a value that programs read, such as an attribute. Its links are refused instead of masked.
+    pub(crate) fn check_data(&self, text: &mut String) -> Result<(), TextRefused> {
+        *text = mask(text, &self.find_masked(text, 0, TextUse::Data)?);
         Ok(())
     }
 
@@ -281,7 +287,7 @@ impl AppFilters {
     /// the offset of the next one depends on it.
     pub(crate) fn check_part(&self, before: &str, part: &mut String) -> Result<(), TextRefused> {
         let whole = [before, part.as_str()].concat();
-        for found in self.find_masked(&whole, before.len())? {
+        for found in self.find_masked(&whole, before.len(), TextUse::Prose)? {
             let within = found.start.saturating_sub(before.len())..found.end - before.len();
             part.replace_range(within.clone(), &MASK.to_string().repeat(within.len()));
         }
@@ -289,11 +295,17 @@ impl AppFilters {
     }
 
     /// Returns the matches to mask, in order. Matches within the first `checked_bytes` do not count.
-    fn find_masked(&self, text: &str, checked_bytes: usize) -> Result<Vec<Range<usize>>, TextRefused> {
+    fn find_masked(&self, text: &str, checked_bytes: usize, used: TextUse) -> Result<Vec<Range<usize>>, TextRefused> {
         let mut masked = Vec::new();
         for (_, action, rule) in &self.ready {
             let mut found = match rule {
                 ReadyRule::Words(search) => search.find(text),
+                ReadyRule::Links(allowed) if used == TextUse::Data => {
+                    if *action != FilterAction::Allow && !links::find_in_data(text, allowed).is_empty() {
+                        return Err(TextRefused);
+                    }
+                    continue;
+                }
                 ReadyRule::Links(allowed) => links::find(text, allowed),
                 ReadyRule::Hook(_) | ReadyRule::Unusable(_) => continue,
             };
@@ -314,7 +326,7 @@ impl AppFilters {
         for (id, action, rule) in &self.ready {
             let decided = match rule {
                 ReadyRule::Words(search) => Ok(apply_action(&mut body, *action, |text| search.find(text))),
-                ReadyRule::Links(allowed) => Ok(apply_action(&mut body, *action, |text| links::find(text, allowed))),
+                ReadyRule::Links(allowed) => Ok(apply_link_action(&mut body, *action, allowed)),
                 ReadyRule::Unusable(why) => Err((*why).to_owned()),
                 ReadyRule::Hook(hook) => match hook.check(calls, draft, &body).await {
                     Ok(HookVerdict::Allow) => Ok(FilterAction::Allow),
@@ -357,7 +369,7 @@ impl AppFilters {
 /// Searches a message, and masks matches if the action requires it. Returns the action to take.
 fn apply_action(body: &mut Body, action: FilterAction, find: impl Fn(&str) -> Vec<Range<usize>>) -> FilterAction {
     let mut is_found = false;
-    texts::in_body(body, &mut |text| {
+    texts::in_body(body, &mut |text: &mut String, _: TextUse| {
         let ranges = find(text);
         is_found |= !ranges.is_empty();
         if action == FilterAction::Mask && !ranges.is_empty() {
@@ -365,6 +377,28 @@ fn apply_action(body: &mut Body, action: FilterAction, find: impl Fn(&str) -> Ve
         }
     });
     if is_found { action } else { FilterAction::Allow }
+}
+
+/// The same for links. In data of programs they are refused instead of masked.
+fn apply_link_action(body: &mut Body, action: FilterAction, allowed: &AllowedHosts) -> FilterAction {
+    let mut is_in_prose = false;
+    let mut is_in_data = false;
+    texts::in_body(body, &mut |text: &mut String, used: TextUse| {
+        if used == TextUse::Data {
+            is_in_data |= !links::find_in_data(text, allowed).is_empty();
+            return;
+        }
+        let ranges = links::find(text, allowed);
+        is_in_prose |= !ranges.is_empty();
+        if action == FilterAction::Mask && !ranges.is_empty() {
+            *text = mask(text, &ranges);
+        }
+    });
+    match action {
+        FilterAction::Mask if is_in_data => FilterAction::Refuse,
+        _ if is_in_data || is_in_prose => action,
+        _ => FilterAction::Allow,
+    }
 }
 
 #[cfg(test)]
@@ -411,6 +445,20 @@ mod tests {
         let mut body = Body::Custom { data: json!({ "spam": 1, "cards": [{ "title": "spam!" }] }) };
         assert_eq!(apply_action(&mut body, FilterAction::Mask, |text| search.find(text)), FilterAction::Mask);
         assert_eq!(body, Body::Custom { data: json!({ "spam": 1, "cards": [{ "title": "****!" }] }) });
+    }
+
+    #[test]
+    fn links_in_data_need_a_scheme_and_are_never_masked() {
+        let masking = filters(FilterRule::Links { allowed: Vec::new() }, FilterAction::Mask);
+        for (value, action) in [("order.info", FilterAction::Allow), ("https://cdn.example/a", FilterAction::Refuse)] {
+            let sent = Body::Custom { data: json!({ "value": value }) };
+            let mut body = sent.clone();
+            assert_eq!(apply_link_action(&mut body, FilterAction::Mask, &AllowedHosts::new(&[])), action);
+            assert_eq!(body, sent);
+            let mut text = value.to_owned();
+            assert_eq!(masking.check_data(&mut text).is_ok(), action == FilterAction::Allow);
+            assert_eq!(text, value);
+        }
     }
 
     #[tokio::test]

@@ -1,21 +1,28 @@
 //! Ends reviews that have waited for too long.
 
 use chat::command::{Command, ConversationCommand};
-use chat::ids::AppId;
+use chat::ids::{AppId, ShardId};
 use chat::limits;
 use chat::state::query::{self, StoredReview};
-use cluster::ShardView;
+use cluster::{Cluster, ShardView};
 use storage::StorageError;
 
 /// Reviews that are ended in one run.
 const BATCH: usize = 1_000;
 
-/// Returns the commands that end expired reviews: of held messages and of reports.
-pub(crate) fn expired_review_commands(
-    view: &ShardView,
-    app: &AppId,
+/// Returns the commands that end expired reviews: of held messages and of reports. It reads on the blocking pool,
+/// because the query decodes all reviews of the app.
+pub(crate) async fn expired_review_commands(
+    cluster: &Cluster,
+    shard: ShardId,
+    app: AppId,
     now_ms: u64,
 ) -> Result<Vec<Command>, StorageError> {
+    let read = move |cluster: &Cluster| cluster.view(shard).map(|view| read_expired(&view, &app, now_ms));
+    cluster.reading_all(read).await.flatten().unwrap_or(Ok(Vec::new()))
+}
+
+fn read_expired(view: &ShardView, app: &AppId, now_ms: u64) -> Result<Vec<Command>, StorageError> {
     let is_over = |time_ms: u64| time_ms.saturating_add(limits::REVIEW_KEPT_MS) <= now_ms;
     let oldest = query::reviews(view, app, None, BATCH)?.into_iter().map(|(_, review)| review);
     let end = |review: StoredReview| {

@@ -49,6 +49,10 @@ impl EphemeralRequest {
         }
     }
 
+    fn sets_profile(&self) -> bool {
+        matches!(self, Self::UpdateUserData(update) if matches!(**update, UserDataUpdate::Profile(_)))
+    }
+
     /// Returns the error code if containment forbids the request.
     pub(super) fn forbidden_by(&self, restraint: &Restraint) -> Option<ErrorCode> {
         let links = restraint.blocked_hosts();
@@ -171,13 +175,17 @@ impl EphemeralRequests {
         if unsent.offset + unsent.text.len() as u64 == chunk.offset {
             unsent.text.push_str(&chunk.text);
         } else {
-            // The client started again from another offset.
-            *unsent = chunk;
+            // The client started again from another offset. Readers still see what was sent before.
+            let before = std::mem::take(&mut unsent.before);
+            *unsent = StreamedText { before, ..chunk };
         }
         if now_ms < stream.sent_ms + limits::STREAM_EVERY_MS && unsent.text.len() < limits::STREAM_BYTES {
             return Ok(None);
         }
         stream.sent_ms = now_ms;
+        if unsent.offset == 0 {
+            unsent.before.clear();
+        }
         let rest = unsent.next_part();
         Ok(Some(std::mem::replace(unsent, rest)))
     }
@@ -293,6 +301,9 @@ impl SessionCore {
                     ErrorCode::PolicyOutdated => "the policy has another version: see get_consent",
                     ErrorCode::BadCredentials => "the password or token does not belong to your user",
                     ErrorCode::Forbidden => "the app does not allow this: ask its operator",
+                    ErrorCode::InvalidField if request.sets_profile() => {
+                        "profile: the name has look-alike letters of another alphabet, or is reserved for the system"
+                    }
                     ErrorCode::InvalidField => "this is not a valid address",
                     ErrorCode::WeakPassword => {
                         "choose another password: 8 to 256 bytes, not a common one and not the old one"
@@ -409,6 +420,20 @@ mod tests {
         let long = "x".repeat(limits::FILTER_STREAM_CONTEXT_BYTES);
         assert_eq!([before(0, "sp"), before(2, "a"), before(3, &long)], ["", "sp", "spa"]);
         assert_eq!(before(3 + long.len(), "m"), long);
+    }
+
+    #[test]
+    fn only_a_part_that_is_sent_starts_a_stream_again() {
+        let mut requests = super::EphemeralRequests::default();
+        let mut before = |now_ms: u64, offset: u64, text: &str| {
+            let id = chat::ids::ClientMsgId(uuid::Uuid::nil());
+            let part = super::StreamedText { id, offset, text: text.to_owned(), before: String::new() };
+            requests.add_stream_text(now_ms, part).unwrap().map(|sent| sent.before)
+        };
+        assert_eq!(before(0, 0, "sp").as_deref(), Some(""));
+        assert_eq!(before(1, 999, "x"), None);
+        assert_eq!(before(limits::STREAM_EVERY_MS, 2, "am").as_deref(), Some("sp"));
+        assert_eq!(before(2 * limits::STREAM_EVERY_MS, 0, "new").as_deref(), Some(""));
     }
 
     #[test]
