@@ -106,6 +106,7 @@ async function requested(engine, frame) {
     if (!error.challenge) throw error;
     return (await import("./proof.js")).prove(ask, error);
   });
+  if (frame.type === "change_password") engine.renewAddresses();
   // The next login reports what the user agrees to now.
   if (answer.type === "consent") void engine.kept.keepAgreed(answer.collected);
   return answer;

@@ -148,9 +148,13 @@ export class Engine {
     });
   }
 
-  /** If there are any. @param {"wake" | "end" | "dropped" | "upload" | "stop" | "abandon"} what @param {any} [value] */
+  /** If there are any. @param {"wake" | "renew" | "end" | "dropped" | "upload" | "stop" | "abandon"} what @param {any} [value] */
   #tellFiles(what, value) {
     this.#files?.then((files) => files[what](value));
+  }
+
+  renewAddresses() {
+    this.#tellFiles("renew");
   }
 
   files() {

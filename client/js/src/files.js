@@ -106,8 +106,14 @@ export class Files {
     });
   }
 
-  /** The service can be reached again. */
+  /** The service ends addresses when logins are revoked, as a new password does. */
+  renew() {
+    this.#addresses.clear();
+  }
+
+  /** The service can be reached again, with a new login. */
   wake() {
+    this.renew();
     for (const end of this.#pauses) end();
   }
 

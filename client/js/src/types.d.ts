@@ -6,8 +6,8 @@ export type { AskFrame, Body, TellFrame, WireEvent } from "./protocol.js";
 /** Where the connection stands. `retryAt` is in milliseconds, as `Date.now()` has them. */
 export type Connection =
   | { status: "connecting" }
-  /** `epoch` changes when the service was restored from a backup. */
-  | { status: "online"; node: number; epoch: number }
+  /** `app` is that of the login. `epoch` changes when the service was restored from a backup. */
+  | { status: "online"; app?: string; node: number; epoch: number }
   /** It was lost and comes back by itself. */
   | { status: "recovering"; reason: string; retryAt?: number }
   /** By `close()`, or because another attempt would fail the same way. */

@@ -305,8 +305,8 @@ export class Link {
     this.#enter("online", now + this.#heartbeatMs());
     this.#onlineAt = now;
     this.#live.follow(resumed);
-    const { node, epoch } = this.#session;
-    this.#effects.push({ state: { status: "online", node, epoch } });
+    const { app, node, epoch } = this.#session;
+    this.#effects.push({ state: { status: "online", app, node, epoch } });
     this.#effects.push({ up: this.#session, resumed, clockOffsetMs: this.#clockOffsetMs, url: this.#url() });
     for (const frame of this.#early.splice(0)) this.#push(frame);
     this.#pump();

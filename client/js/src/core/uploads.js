@@ -10,8 +10,8 @@ import { attachmentOf } from "./message.js";
  */
 /**
  * What is known of a message's file until its message is sent. `from` is another message that has it, `address` is where it goes to or
- * lies, `isReduced` says that there is a thumbnail, and `again` that the file was lost once.
- * @typedef {{ size: number, address?: string, paused?: boolean, done?: boolean, isReduced?: boolean, again?: boolean, from?: Place }} Upload
+ * lies, `isReduced` says that there is a thumbnail, `thumbnail` is its address, and `again` that the file was lost once.
+ * @typedef {{ size: number, address?: string, thumbnail?: string, paused?: boolean, done?: boolean, isReduced?: boolean, again?: boolean, from?: Place }} Upload
  */
 
 /** Browsers have six connections to a host, and pictures to show need some. */
@@ -110,7 +110,9 @@ export class Uploads {
     const { out, outbox } = this.#store;
     if (!upload) return;
     this.#stop(id);
-    if (upload.address) out.push({ files: "abandon", value: upload.address });
+    for (const address of [upload.address, upload.thumbnail]) {
+      if (address) out.push({ files: "abandon", value: address });
+    }
     const value = { status: "refused", error: serviceError({ name: "discarded", message: "discarded" }), id };
     if (!error) out.push({ settle: id, value });
     outbox.next(this.#store.conversation(conversation));

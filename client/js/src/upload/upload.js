@@ -72,6 +72,8 @@ async function begin(blob, way) {
 /** @param {Blob} thumbnail @param {Way} way */
 async function sendThumbnail(thumbnail, way) {
   const address = await begin(thumbnail, way);
+  // The message may be discarded before the thumbnail has arrived.
+  way.tell({ upload: { thumbnail: address } });
   return (await bring(thumbnail, address, { ...way, ...HOW, offset: 0, progress() {} })) ? address : undefined;
 }
 

@@ -90,10 +90,10 @@ test("a message whose file is on its way can be taken back", () => {
   const talk = online();
   const id = talk.store.send(BOB, picture("oops.jpg"));
   const next = talk.store.send(BOB, picture("right.jpg"));
-  talk.store.uploads.moved(id, { upload: { address: "/v1/files/oops" } });
+  talk.store.uploads.moved(id, { upload: { address: "/v1/files/oops", thumbnail: "/v1/files/small" } });
   arrived(talk, next);
   talk.store.discard(id);
-  assert.deepEqual([effects(talk, "stop"), effects(talk, "abandon")], [[id], ["/v1/files/oops"]]);
+  assert.deepEqual([effects(talk, "stop"), effects(talk, "abandon")], [[id], ["/v1/files/oops", "/v1/files/small"]]);
   const [{ value }] = talk.take("settle");
   assert.deepEqual([value.status, value.error.name], ["refused", "discarded"]);
   const [sent] = talk.asked("send");

@@ -9,16 +9,17 @@ use chat::state::query;
 
 use crate::auth::{AccountStatus, Identity, account_status};
 use crate::clients::services::Services;
-use crate::messaging::files::{AddressHolder, OpenedAddress};
+use crate::messaging::files::{AddressHolder, HolderToken, OpenedAddress};
 
 /// Returns the holder of the addresses that a logged-in device gets now.
 pub(crate) async fn of_login(
     services: &Services,
     identity: &Identity,
     device: &DeviceId,
+    token: Option<HolderToken>,
 ) -> Result<AddressHolder, ErrorCode> {
     let revoked_ms = last_revoked_ms(services, identity, device).await?;
-    Ok(AddressHolder::Login { device: device.clone(), revoked_ms })
+    Ok(AddressHolder::Login { device: device.clone(), revoked_ms, token })
 }
 
 async fn last_revoked_ms(services: &Services, identity: &Identity, device: &DeviceId) -> Result<u64, ErrorCode> {
@@ -46,8 +47,11 @@ pub(crate) async fn check(services: &Services, address: &OpenedAddress, ip: Opti
         return Err(ErrorCode::FileNotFound);
     }
     let is_valid = match &address.holder {
-        Some(AddressHolder::Login { device, revoked_ms }) => {
-            last_revoked_ms(services, &identity, device).await? <= *revoked_ms
+        Some(AddressHolder::Login { device, revoked_ms, token }) => {
+            let is_token_revoked = token.is_some_and(|token| {
+                services.containments.revokes_tokens(&identity.app, token.issued_ms, |key| token.is_signed_by(key))
+            });
+            !is_token_revoked && last_revoked_ms(services, &identity, device).await? <= *revoked_ms
         }
         Some(AddressHolder::ApiKey(key)) => {
             !services.containments.disables(&identity.app, key) && services.files.is_key_valid(key).await?

@@ -21,7 +21,7 @@ use super::system;
 use crate::auth::{Identity, LoginPurpose};
 use crate::clients::credentials::{self, AttemptRefusal, LoginRefusal};
 use crate::clients::file_holders;
-use crate::messaging::files::{AddressHolder, FileAddress};
+use crate::messaging::files::{AddressHolder, FileAddress, HolderToken};
 use crate::net::http::bearer;
 
 #[derive(Deserialize, ToSchema)]
@@ -121,6 +121,7 @@ pub(crate) async fn authenticate_upload(
         .map_err(error_response)?;
     let outcome = LoginOutcome::Accepted { identity: &login.identity, session: &Uuid::now_v7().simple().to_string() };
     credentials::record_login(services, &visitor, &auth, outcome).await.map_err(error_response)?;
-    let holder = file_holders::of_login(services, &login.identity, &device).await;
+    let token = login.token.as_ref().map(HolderToken::of);
+    let holder = file_holders::of_login(services, &login.identity, &device, token).await;
     Ok((login.identity.into(), holder.map_err(|code| refused(code.into()))?))
 }

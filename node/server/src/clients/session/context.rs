@@ -32,6 +32,7 @@ use crate::messaging::conversation::RequestOrder;
 use crate::messaging::delivery::live::LiveDelivery;
 use crate::messaging::delivery::{Listener, LocalDelivery};
 use crate::messaging::directory::{ConnectionSlot, UserSlot};
+use crate::messaging::files::HolderToken;
 use crate::messaging::presence::message::PresenceInput;
 use crate::messaging::rates::{OneRate, RateExceeded};
 use crate::messaging::router::ConversationRequest;
@@ -54,6 +55,8 @@ struct LoggedInUser {
     is_new_device: bool,
     /// Detection uses them: rules about spam ignore staff and bots.
     flags: Flags,
+    /// Addresses of files end with this token.
+    token: Cell<Option<HolderToken>>,
     slot: UserSlot,
 }
 
@@ -422,6 +425,7 @@ impl SessionContext {
     /// Replaces the token that the session depends on.
     fn set_token(&self, token: SignedToken) {
         if let Some(user) = &*self.user.borrow() {
+            user.token.set(Some(HolderToken::of(&token)));
             user.slot.set_token(token);
         }
     }
@@ -450,7 +454,7 @@ impl SessionContext {
 
     fn reader(&self) -> Option<SessionReader> {
         let user = self.user.borrow();
-        let LoggedInUser { identity, is_new_device, device, .. } = user.as_ref()?;
+        let LoggedInUser { identity, is_new_device, device, token, .. } = user.as_ref()?;
         let services = self.services.clone();
         Some(SessionReader {
             cluster: services.cluster.clone(),
@@ -459,6 +463,7 @@ impl SessionContext {
             caller: identity.clone(),
             ip: self.connection.client.ip,
             device: device.clone(),
+            token: token.get(),
             is_new_device: *is_new_device,
             with_items: self.with_items.get(),
         })

@@ -53,6 +53,9 @@ pub(super) async fn change(reader: &SessionReader, old: String, new: &str, visit
         }
         Err(code) => return Err(code),
     }
+    // The client asks for new addresses of files next, and they must come from a replica that has the change. The
+    // password is changed even if this fails.
+    let _ = reader.cluster.read_barrier(reader.cluster.home_shard(&app, &user)).await;
     reader.services.containments.lift_password_reset(&reader.cluster, &reader.caller).await
 }
 

@@ -23,7 +23,7 @@ use crate::clients::file_holders;
 use crate::clients::services::Services;
 use crate::clock::unix_ms;
 use crate::messaging::delivery::live::LiveEvent;
-use crate::messaging::files::FileAddress;
+use crate::messaging::files::{FileAddress, HolderToken};
 use crate::messaging::history::{EventSpan, HistoryError, HistoryReader, ShownEvent, Viewer, nickname};
 use crate::net::frames::encode;
 
@@ -48,6 +48,8 @@ pub(super) struct SessionReader {
     pub(super) caller: Caller,
     pub(super) ip: IpAddr,
     pub(super) device: Arc<DeviceId>,
+    /// The session's current token, for addresses of files.
+    pub(super) token: Option<HolderToken>,
     /// The user has not used this device before, so it fetches what another device has.
     pub(super) is_new_device: bool,
     /// The status of a conversation is read with its chat list item.
@@ -188,14 +190,14 @@ impl SessionReader {
             }
             PageRequest::UnreadTotal => self.unread_total(re).await.map(|frame| vec![frame]),
             PageRequest::Upload { size } => {
-                let holder = file_holders::of_login(&self.services, &self.caller, &self.device).await?;
+                let holder = file_holders::of_login(&self.services, &self.caller, &self.device, self.token).await?;
                 let address = self.services.files.begin_upload(&self.caller, &holder, size).await?;
                 Ok(vec![file_address(re, address)])
             }
             PageRequest::Download { conversation, seq, file } => {
                 self.await_shards(std::slice::from_ref(&conversation), ReadMode::Local).await?;
                 let SessionReader { services, caller, .. } = &self;
-                let holder = file_holders::of_login(services, caller, &self.device).await?;
+                let holder = file_holders::of_login(services, caller, &self.device, self.token).await?;
                 let message = (conversation, seq);
                 let address = services.files.address_of(&services.history, caller, &holder, message, file).await?;
                 self.report_reads(1);

@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use super::{FileAddress, FileService};
-use crate::auth::Identity;
+use crate::auth::{Identity, SignedToken};
 use crate::clock::unix_ms;
 
 const PURPOSE: &str = "file address v1";
@@ -70,8 +70,32 @@ pub(crate) enum AddressHolder {
     Login {
         device: DeviceId,
         revoked_ms: u64,
+        /// `None` after a login without a token.
+        token: Option<HolderToken>,
     },
     ApiKey(KeyId),
+}
+
+/// What an address records of a login's token, so that it ends when the token is revoked.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct HolderToken {
+    /// The whole id of the signing key would make the address too long for a message.
+    key_hash: [u8; 8],
+    pub(crate) issued_ms: u64,
+}
+
+impl HolderToken {
+    pub(crate) fn of(token: &SignedToken) -> Self {
+        Self { key_hash: short_hash(&token.key), issued_ms: token.issued_ms }
+    }
+
+    pub(crate) fn is_signed_by(&self, key: &KeyId) -> bool {
+        self.key_hash == short_hash(key)
+    }
+}
+
+fn short_hash(key: &KeyId) -> [u8; 8] {
+    *blake3::hash(key.as_str().as_bytes()).as_bytes().first_chunk().expect("BLAKE3 has 32 bytes")
 }
 
 /// The content of an address. Those from before [`level::FILE_HOLDERS`] have no holder.
@@ -138,7 +162,11 @@ mod tests {
             seq: u64::MAX,
             until_ms: u64::MAX,
         });
-        let holder = AddressHolder::Login { device: DeviceId::new(long("d")).unwrap(), revoked_ms: u64::MAX };
+        let key = KeyId::new("k1").unwrap();
+        let token = HolderToken::of(&SignedToken { key: key.clone(), issued_ms: u64::MAX, expires_ms: 0, id: None });
+        assert!(token.is_signed_by(&key) && !token.is_signed_by(&KeyId::new("k2").unwrap()));
+        let device = DeviceId::new(long("d")).unwrap();
+        let holder = AddressHolder::Login { device, revoked_ms: u64::MAX, token: Some(token) };
         let old = OpenedAddress::decode(&codec::encode(Kind::Peer, &grant).unwrap()).unwrap();
         assert!(old.grant == grant && old.holder.is_none());
         let plain = codec::encode(Kind::Peer, &(&grant, &holder)).unwrap();

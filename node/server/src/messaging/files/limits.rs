@@ -1,6 +1,7 @@
 //! Checks the limits for a new file, before its upload starts and while it arrives.
 
 use std::collections::BTreeSet;
+use std::time::Duration;
 
 use chat::errors::ErrorCode;
 use chat::ids::ShardId;
@@ -12,7 +13,7 @@ use uuid::Uuid;
 
 use super::address::{AddressHolder, Grant, UploadGrant};
 use super::peers::{FileRequest, FileResponse};
-use super::{FileAddress, FileFailure, FileService};
+use super::{FileAddress, FileFailure, FileService, RESPONSE_TIMEOUT};
 use crate::auth::Identity;
 use crate::clock::unix_ms;
 
@@ -33,7 +34,7 @@ impl FileService {
         if size > limits.file_bytes || limits.file_bytes == 0 {
             return Err(ErrorCode::FileTooLarge);
         }
-        let used = self.used_space(identity).await;
+        let used = self.used_space(identity, RESPONSE_TIMEOUT).await;
         let counted = counted_bytes(size);
         if limits.app_bytes > 0 && used.app + counted > limits.app_bytes {
             return Err(ErrorCode::FilesFull);
@@ -76,14 +77,19 @@ impl FileService {
     }
 
     /// Checks that the rest of a file still fits into the app's limit. A declared size reserves nothing of it.
-    pub(super) async fn check_app_space(&self, grant: &UploadGrant, written: u64) -> Result<(), FileFailure> {
+    pub(super) async fn check_app_space(
+        &self,
+        grant: &UploadGrant,
+        written: u64,
+        within: Duration,
+    ) -> Result<(), FileFailure> {
         let meta = self.cluster()?.view(ShardId::META).ok_or(FileFailure::Unavailable)?;
         let limit = apps::file_limits(&meta, &grant.app).map_err(|_| FileFailure::Unavailable)?.app_bytes;
         let rest = counted_bytes(grant.size).saturating_sub(counted_bytes(written));
         if limit == 0 || rest == 0 {
             return Ok(());
         }
-        let used = self.used_space(&Identity { app: grant.app.clone(), user: grant.user.clone() }).await;
+        let used = self.used_space(&Identity { app: grant.app.clone(), user: grant.user.clone() }, within).await;
         if used.app + rest > limit { Err(FileFailure::Full) } else { Ok(()) }
     }
 
@@ -104,11 +110,11 @@ impl FileService {
     }
 
     /// Returns the space that the user's and the app's files take. Adds up all copies and divides by their number.
-    /// Nodes that are not reachable are missing in the sum.
-    async fn used_space(&self, identity: &Identity) -> UsedSpace {
+    /// Nodes that do not respond `within` this time are missing in the sum.
+    async fn used_space(&self, identity: &Identity, within: Duration) -> UsedSpace {
         let request = FileRequest::Used { app: identity.app.clone(), owner: identity.user.clone() };
         let mut sum = UsedSpace::default();
-        for (_, answer) in self.request_all(request).await {
+        for (_, answer) in self.request_all_within(request, within).await {
             if let FileResponse::Used(used) = answer {
                 sum.owner += used.owner;
                 sum.app += used.app;

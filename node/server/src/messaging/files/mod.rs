@@ -52,9 +52,10 @@ use storage::{ClusterKey, WordSealer};
 use tokio::sync::Semaphore;
 use uuid::Uuid;
 
+use crate::auth::UnknownKeys;
 use crate::peers::Topic;
 use crate::started_cluster::StartedCluster;
-pub(crate) use address::{AddressHolder, DownloadGrant, Grant, OpenedAddress, UploadGrant};
+pub(crate) use address::{AddressHolder, DownloadGrant, Grant, HolderToken, OpenedAddress, UploadGrant};
 pub(crate) use bucket::Bucket;
 pub(crate) use buffers::BufferPermit;
 use buffers::UploadBuffers;
@@ -123,6 +124,7 @@ struct ServiceInner {
     figures: ComparedFigures,
     pending: PendingBatches,
     away: Mutex<BTreeSet<NodeId>>,
+    unknown_keys: UnknownKeys,
 }
 
 impl FileService {
@@ -148,6 +150,7 @@ impl FileService {
             figures: ComparedFigures::default(),
             pending: PendingBatches::default(),
             away: Mutex::default(),
+            unknown_keys: UnknownKeys::default(),
         })))
     }
 
@@ -157,22 +160,32 @@ impl FileService {
 
     /// Sends a request to a node, which may be this one. `None` if it does not respond.
     async fn request(&self, node: NodeId, request: FileRequest) -> Option<FileResponse> {
+        self.request_within(node, request, RESPONSE_TIMEOUT).await
+    }
+
+    /// Like [`Self::request`], but another node has only `within` to respond.
+    async fn request_within(&self, node: NodeId, request: FileRequest, within: Duration) -> Option<FileResponse> {
         let cluster = self.0.cluster.get()?;
         if node == cluster.node() {
             return Some(self.handle_request(node, request).await);
         }
         let send =
             |number| cluster.send_message(node, Topic::Files.encode(&FilesMessage::Ask { number, question: request }));
-        self.0.pending_calls.ask(node, RESPONSE_TIMEOUT, send).await.ok()
+        self.0.pending_calls.ask(node, within, send).await.ok()
     }
 
     /// Sends a request to all reachable nodes, including this one. Returns the responses that arrived.
     async fn request_all(&self, request: FileRequest) -> Vec<(NodeId, FileResponse)> {
+        self.request_all_within(request, RESPONSE_TIMEOUT).await
+    }
+
+    /// Like [`Self::request_all`], but other nodes have only `within` to respond.
+    async fn request_all_within(&self, request: FileRequest, within: Duration) -> Vec<(NodeId, FileResponse)> {
         let Some(cluster) = self.0.cluster.get() else { return Vec::new() };
         let reached = cluster.reached().into_iter().filter(|(_, reached)| *reached);
         let responses = reached.map(|(node, _)| {
             let request = request.clone();
-            async move { Some((node, self.request(node, request).await?)) }
+            async move { Some((node, self.request_within(node, request, within).await?)) }
         });
         join_all(responses).await.into_iter().flatten().collect()
     }

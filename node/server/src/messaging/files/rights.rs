@@ -105,17 +105,13 @@ impl FileService {
     /// True if the API key that got an address has neither been revoked nor expired.
     pub(crate) async fn is_key_valid(&self, key: &KeyId) -> Result<bool, ErrorCode> {
         let cluster = self.cluster()?;
-        let is_valid = || -> Result<bool, ErrorCode> {
-            let meta = cluster.view(ShardId::META).ok_or(ErrorCode::Internal)?;
-            let key = apps::api_key(&meta, key).map_err(|_| ErrorCode::Internal)?;
-            Ok(key.is_some_and(|key| key.expires_ms.is_none_or(|at_ms| at_ms > unix_ms())))
-        };
-        if is_valid()? {
-            return Ok(true);
+        // A missing key may be newer than this node's replica. A known key needs no request to the leader.
+        if self.0.unknown_keys.is_unknown(cluster, |meta| Ok(apps::api_key(meta, key)?.is_some())).await? {
+            return Ok(false);
         }
-        // The key may be newer than this node's replica.
-        cluster.read_barrier(ShardId::META).await.map_err(|_| ErrorCode::Unavailable)?;
-        is_valid()
+        let meta = cluster.view(ShardId::META).ok_or(ErrorCode::Internal)?;
+        let key = apps::api_key(&meta, key).map_err(|_| ErrorCode::Internal)?;
+        Ok(key.is_some_and(|key| key.expires_ms.is_none_or(|at_ms| at_ms > unix_ms())))
     }
 }
 

@@ -4,6 +4,8 @@
 //! An incomplete part is written when the sender stops, and written again when more of it arrives. So the sender never
 //! repeats any bytes.
 
+use std::time::Duration;
+
 use chat::ids::NodeId;
 use chat::limits::{FILE_COPIES, FILE_PART_BYTES};
 use futures_util::future::join_all;
@@ -13,11 +15,13 @@ use super::address::UploadGrant;
 use super::buffers::BufferPermit;
 use super::peers::{FileRequest, FileResponse, FileStatus};
 use super::turns::UploadTurn;
-use super::{FileFailure, FileService};
+use super::{FileFailure, FileService, RESPONSE_TIMEOUT};
 
 const PART: u64 = FILE_PART_BYTES as u64;
 /// The app's limit is checked again after so many parts, because other uploads arrive at the same time.
 const PARTS_BETWEEN_CHECKS: u64 = 16;
+/// The time that other nodes have for such a check. It is short, because the upload holds a buffer meanwhile.
+const RECHECK_TIMEOUT: Duration = Duration::from_millis(100);
 
 /// Receives the bytes of one file, in order.
 pub(crate) struct Upload {
@@ -125,7 +129,7 @@ impl Upload {
 
     /// Checks that the rest of the file fits into the app's limit.
     pub(crate) async fn check_space(&self) -> Result<(), FileFailure> {
-        self.files.check_app_space(&self.grant, self.written).await
+        self.files.check_app_space(&self.grant, self.written, RESPONSE_TIMEOUT).await
     }
 
     /// Writes the incomplete part and frees its memory. It is read again when more bytes arrive.
@@ -158,7 +162,7 @@ impl Upload {
                 self.tail = Vec::new();
                 is_stored = true;
                 if self.written.is_multiple_of(PARTS_BETWEEN_CHECKS * PART) {
-                    self.check_space().await?;
+                    self.files.check_app_space(&self.grant, self.written, RECHECK_TIMEOUT).await?;
                 }
             }
         }

@@ -171,29 +171,29 @@ impl ContainedSet {
         by_user.into_iter().filter_map(since).any(|since_ms| at_ms <= since_ms)
     }
 
-    /// The last time up to which logins of the user's device, or tokens of the app, were ended. 0 if there is none.
+    /// The last time up to which logins of the user's device were ended. 0 if there is none.
     pub(super) fn logins_ended_ms(&self, Identity { app, user }: &Identity, device: &DeviceId) -> u64 {
         let since = |whose| self.all.get(&Contained::LoginsEnded { app: app.clone(), whose }).map(|span| span.since_ms);
         let by_user =
             [LoginScope::Everybody, LoginScope::User(user.clone()), LoginScope::Device(user.clone(), device.clone())];
-        let of_tokens = self.tokens.get(app).into_iter().flatten().map(|(_, by_ms)| *by_ms);
-        by_user.into_iter().filter_map(since).chain(of_tokens).max().unwrap_or(0)
+        by_user.into_iter().filter_map(since).max().unwrap_or(0)
     }
 
-    /// True if the user cannot log in with any credentials.
+    /// True if even the user's existing sessions have no access. A closed app only refuses new logins.
     pub(super) fn keeps_out(&self, Identity { app, user }: &Identity) -> bool {
-        self.freezes(app)
-            || self.contains(&Contained::AppClosed { app: app.clone() })
-            || self.contains(&Contained::AccountLocked { app: app.clone(), user: user.clone() })
+        self.freezes(app) || self.contains(&Contained::AccountLocked { app: app.clone(), user: user.clone() })
     }
 
     /// True if the token was revoked.
     pub(super) fn revokes(&self, identity: &Identity, device: &DeviceId, token: &SignedToken) -> bool {
-        let revoked = self.tokens.get(&identity.app).into_iter().flatten();
         self.ends_login_of(identity, device, token.issued_ms)
-            || revoked
-                .into_iter()
-                .any(|(key, by_ms)| token.issued_ms <= *by_ms && key.as_ref().is_none_or(|key| *key == token.key))
+            || self.revokes_tokens(&identity.app, token.issued_ms, |key| *key == token.key)
+    }
+
+    /// True if the app's tokens from `issued_ms` were revoked: those of all keys, or of a key that `is_signer` accepts.
+    pub(super) fn revokes_tokens(&self, app: &AppId, issued_ms: u64, is_signer: impl Fn(&KeyId) -> bool) -> bool {
+        let mut revoked = self.tokens.get(app).into_iter().flatten();
+        revoked.any(|(key, by_ms)| issued_ms <= *by_ms && key.as_ref().is_none_or(&is_signer))
     }
 
     /// The reason to refuse this login now, if there is one.
@@ -421,6 +421,20 @@ mod tests {
         assert!(!enters(&contained, "ann", Some(3)) && enters(&contained, "ann", Some(4)));
         contained.remove(&signed);
         assert!(enters(&contained, "ann", Some(3)));
+    }
+
+    #[test]
+    fn a_closed_app_and_a_revoked_key_leave_the_files_of_other_logins_alone() {
+        let mut contained = ContainedSet::default();
+        let leaked = KeyId::new("k1").unwrap();
+        let whose = LoginScope::Tokens { key: Some(leaked.clone()), before_ms: None };
+        contained.insert(Contained::LoginsEnded { app: app(), whose }, until(100));
+        contained.insert(Contained::AppClosed { app: app() }, until(100));
+        assert!(!contained.keeps_out(&identity("ann")));
+        assert_eq!(contained.logins_ended_ms(&identity("ann"), &phone()), 0);
+        assert!(contained.revokes_tokens(&app(), 5, |key| *key == leaked));
+        assert!(!contained.revokes_tokens(&app(), 6, |key| *key == leaked));
+        assert!(!contained.revokes_tokens(&app(), 5, |key| *key != leaked));
     }
 
     #[test]

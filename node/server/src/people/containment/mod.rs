@@ -252,7 +252,12 @@ impl Containments {
         self.0.contained.read().logins_ended_ms(identity, device)
     }
 
-    /// True if the user cannot log in with any credentials.
+    /// True if the app's tokens from `issued_ms` were revoked: those of all keys, or of a key that `is_signer` accepts.
+    pub(crate) fn revokes_tokens(&self, app: &AppId, issued_ms: u64, is_signer: impl Fn(&KeyId) -> bool) -> bool {
+        self.0.contained.read().revokes_tokens(app, issued_ms, is_signer)
+    }
+
+    /// True if even the user's existing sessions have no access.
     pub(crate) fn keeps_out(&self, identity: &Identity) -> bool {
         self.0.contained.read().keeps_out(identity)
     }

@@ -29,6 +29,7 @@ function askForLogin(problem = "") {
 
 /** The server lets the pages of every app frame this one. Each may show only its own users. @param {string} app */
 async function frameRefusal(app) {
+  if (window.top === window) return "";
   const from = new URLSearchParams(location.search).get("from") ?? "";
   try {
     const answer = await fetch(`/my-data/app?${new URLSearchParams({ app, from })}`);
@@ -44,7 +45,8 @@ async function open(login) {
   const { user, app, password, token } = login;
   at("enter").hidden = true;
   at("state").textContent = t("One moment…");
-  const problem = window.top === window ? "" : await frameRefusal(app);
+  // The app of a token is known only after the login.
+  const problem = token ? "" : await frameRefusal(app);
   if (problem) return askForLogin(problem);
   const client = createClient({
     url: `${location.protocol === "http:" ? "ws" : "wss"}://${location.host}/v1/connect`,
@@ -58,12 +60,24 @@ async function open(login) {
     const connection = client.getConnection();
     if (connection.status === "online" && !isShown) {
       isShown = true;
-      show(new Visit(client, login));
+      admit(client, login, connection.app);
     } else if (connection.status === "closed") ended(login, connection);
     else if (connection.status === "recovering") at("state").textContent = t("There is no connection.");
     else at("state").textContent = "";
   });
   client.connect();
+}
+
+/**
+ * @param {import("../sdk/types.js").ChatClient} client
+ * @param {Login} login
+ * @param {string} [app] The app that the server named in its answer to the login.
+ */
+async function admit(client, login, app = login.app) {
+  const problem = login.token ? await frameRefusal(app) : "";
+  if (!problem) return show(new Visit(client, { ...login, app }));
+  client.close();
+  askForLogin(problem);
 }
 
 /** @param {Login} login @param {any} connection */

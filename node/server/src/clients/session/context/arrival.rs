@@ -1,5 +1,6 @@
 //! Login on a session: the checks before it, and the steps after it.
 
+use std::cell::Cell;
 use std::future::ready;
 use std::rc::{Rc, Weak};
 use std::sync::Arc;
@@ -21,6 +22,7 @@ use crate::auth::{Authenticator, Login};
 use crate::clients::credentials::{self, AttemptRefusal};
 use crate::clock::{now_ms, unix_ms};
 use crate::messaging::directory::SessionInfo;
+use crate::messaging::files::HolderToken;
 use crate::messaging::presence::message::{PresenceInput, UserKey};
 use crate::net::connection::Inbound;
 use crate::poll_eagerly::poll_eagerly;
@@ -120,7 +122,8 @@ impl SessionContext {
         let CompletedLogin { login, slot, limits, kind, is_new_device: first_sync, stay } = completed;
         let Login { identity, token, .. } = login;
         let flags = if kind.works_for_app() { Flags::default().with(Flag::Exempt) } else { Flags::default() };
-        let expires_ms = token.map(|token| token.expires_ms);
+        let expires_ms = token.as_ref().map(|token| token.expires_ms);
+        let token = Cell::new(token.as_ref().map(HolderToken::of));
         let limits = Limits { dedupe_window_ms: login::id_window_ms(&self.services, &identity), ..limits };
         let push_key = apps::push_key(&self.services.cluster, &identity.app);
         let login_info =
@@ -138,8 +141,9 @@ impl SessionContext {
         let facts = SignalFacts { amount: open_sessions as u64, flags, ..opened.facts };
         self.services.detector.observe(Signal { facts, ..opened });
         self.slot.mark_authenticated();
+        let since_ms = now_ms();
         *self.user.borrow_mut() =
-            Some(LoggedInUser { identity, since_ms: now_ms(), device: id, is_new_device: first_sync, flags, slot });
+            Some(LoggedInUser { identity, since_ms, device: id, is_new_device: first_sync, flags, token, slot });
         self.step(|core, now| core.logged_in(now, re, login_info, unix_ms()));
     }
 }
