@@ -254,6 +254,10 @@ fn back_up_nightly(machine: &Machine, door: Door<'_>, office: &mut Office) -> Re
     let settings = manual_block(BACKUP, "CAMPANILE_BACKUP_DIR")?;
     machine.shell(&format!("echo '{settings}' > /etc/default/campanile-backup"))?;
     machine.follow(BACKUP, "systemctl start campanile-backup")?;
+    let owners = machine.shell(
+        "cd /etc/campanile; touch copied.secret; systemctl restart campanile; stat -c %U backup.key copied.secret",
+    )?;
+    ensure!(owners == "root\ncampanile\n", "the node gets what root copied, but not the backup key: {owners}");
     machine.shell("cp /etc/campanile/backup.key .; systemctl is-active campanile-backup.timer")?;
     office.chat(door, some())?;
     machine.shell("systemctl start campanile-backup; systemctl start campanile-backup-drill")?;
@@ -269,7 +273,7 @@ async fn let_a_year_pass(proxy: &mut Machine, mut nodes: [&mut Machine; 3]) -> R
         [&format!("LD_PRELOAD={library}"), "FAKETIME=+380d", "FAKETIME_DONT_FAKE_MONOTONIC=1"].map(str::to_owned);
     stop_proxy(proxy, "nginx -s stop").await?;
     proxy.set_environment(&clock)?;
-    proxy.shell("nginx")?;
+    proxy.shell("nginx -g 'env FAKETIME; env FAKETIME_DONT_FAKE_MONOTONIC;'")?;
     for node in &mut nodes {
         node.shell("systemctl stop campanile")?;
         node.set_environment(&clock)?;
@@ -279,6 +283,8 @@ async fn let_a_year_pass(proxy: &mut Machine, mut nodes: [&mut Machine; 3]) -> R
     for node in &nodes {
         node.shell("systemctl start --no-block campanile")?;
     }
+    // No node knows yet whether a year has passed or its clock is wrong.
+    until("the operator confirms the time", async || Ok(nodes[0].shell("campanile node confirm-time").is_ok())).await?;
     for number in 1..=3 {
         let lasts = format!("openssl s_client -connect 10.0.0.{number}:7411 | openssl x509 -checkend 30000000");
         until("each node has renewed its certificate", async || Ok(proxy.shell(&lasts).is_ok())).await?;
@@ -306,7 +312,10 @@ fn restore(machine: &Machine, office: &mut Office) -> Result<()> {
 fn remove(machine: &Machine) -> Result<()> {
     machine.shell(&format!("dpkg --remove campanile; test -s {CONFIG}; test -d {CLUSTER}"))?;
     machine.shell("! systemctl is-active campanile")?;
-    machine.shell("dpkg --purge campanile; ! test -e /etc/campanile && test -z \"$(ls -A /var/lib/campanile)\"")?;
+    let left = machine.shell(
+        "cp backup.key /etc/campanile; dpkg --purge campanile >&2; find /etc/campanile /var/lib/campanile -mindepth 1",
+    )?;
+    ensure!(left == "/etc/campanile/backup.key\n", "only the key of the backups stays: {left}");
     let install = format!("unshare --mount sh -ec 'mount -t tmpfs none /run && dpkg --install {LATER}'");
     ensure!(machine.shell(&install)?.contains("campanile node start"));
     machine.shell("systemctl start campanile").map(drop)

@@ -21,7 +21,7 @@ const AUTHORITY_LIFETIME: Duration = Duration::days(3_650);
 /// for more than [`crate::tls::LONGEST_DAYS`], and other browsers may follow with less.
 const NODE_LIFETIME: Duration = Duration::days(396);
 /// Allowed difference between the clocks of the nodes and of the machine that made the certificates.
-const CLOCK_SLACK: Duration = Duration::days(1);
+pub(crate) const CLOCK_SLACK: Duration = Duration::days(1);
 
 /// A certificate authority that signs the nodes of one cluster and nothing else.
 pub(crate) struct CertificateAuthority {

@@ -16,11 +16,22 @@ const URGENT_DAYS: i64 = 30;
 /// A certificate that ended longer ago than this has not ended: the clock is wrong.
 const IMPLAUSIBLE_DAYS: i64 = 3_650;
 
+/// A certificate that begins more than this many days from now was made while a clock was wrong.
+const EARLY_DAYS: i64 = 30;
+
+/// True if a certificate that is valid from `since_s` on was made while a clock was far ahead. The next one does not have
+/// to be newer than such a one: other nodes have never accepted it.
+pub(crate) fn is_early(since_s: i64, now_s: i64) -> bool {
+    since_s - now_s > EARLY_DAYS * DAY_S
+}
+
 /// Why a certificate should be renewed.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum RenewalReason {
     /// Days until the end, negative after it.
     Ends { days: i64 },
+    /// Days until it begins.
+    Early { days: i64 },
     /// Apple's devices refuse it.
     TooLong { days: i64 },
     /// Clients look for this host in it.
@@ -33,6 +44,9 @@ impl RenewalReason {
     pub(crate) fn of(facts: &CertificateFacts, node: NodeId, hosts: &[String], now_s: i64) -> Option<Self> {
         if facts.subject != node_subject(node) {
             return None;
+        }
+        if is_early(facts.since_s, now_s) {
+            return Some(Self::Early { days: (facts.since_s - now_s) / DAY_S });
         }
         let lifetime_s = facts.ends_s - facts.since_s;
         let left_s = facts.ends_s - now_s;
@@ -48,11 +62,7 @@ impl RenewalReason {
 
     /// True if peers and clients will soon refuse the certificate.
     pub(crate) fn is_urgent(&self) -> bool {
-        matches!(self, Self::Ends { days } if *days < URGENT_DAYS)
-    }
-
-    pub(crate) fn has_ended(&self) -> bool {
-        matches!(self, Self::Ends { days } if *days < 0)
+        matches!(self, Self::Early { .. }) || matches!(self, Self::Ends { days } if *days < URGENT_DAYS)
     }
 }
 
@@ -61,6 +71,7 @@ impl fmt::Display for RenewalReason {
         match self {
             Self::Ends { days } if *days < 0 => write!(formatter, "it has ended"),
             Self::Ends { days } => write!(formatter, "it ends in {days} days"),
+            Self::Early { days } => write!(formatter, "it begins in {days} days: a clock was wrong"),
             Self::TooLong { days } => {
                 write!(formatter, "it is valid for {days} days, and Apple's devices take at most {LONGEST_DAYS}")
             }
@@ -90,7 +101,8 @@ mod tests {
         assert_eq!((reason(397, 200), reason(397, 264)), (None, None));
         assert_eq!(reason(397, 266), Some(RenewalReason::Ends { days: 131 }));
         assert!(!reason(397, 266).unwrap().is_urgent() && reason(397, 380).unwrap().is_urgent());
-        assert!(!reason(397, 397).unwrap().has_ended() && reason(397, 398).unwrap().has_ended());
+        assert_eq!(reason(397, 398), Some(RenewalReason::Ends { days: -1 }));
+        assert_eq!((reason(397, -3), reason(397, -400)), (None, Some(RenewalReason::Early { days: 400 })));
         assert_eq!(reason(3_651, 1), Some(RenewalReason::TooLong { days: 3_651 }), "of an earlier release");
         assert_eq!(reason(397, 30_000), None, "the clock is wrong");
     }

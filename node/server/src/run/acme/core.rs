@@ -4,12 +4,12 @@ use std::time::Duration;
 
 use cluster::CertificateFacts;
 
-/// The longest pause between two attempts, and the interval of the checks while all is well.
-pub(super) const LONGEST_PAUSE: Duration = Duration::from_secs(3_600);
+/// The longest pause between two attempts.
+const LONGEST_PAUSE: Duration = Duration::from_secs(3_600);
 /// Let's Encrypt allows five failed checks of a name in an hour: these pauses make four.
 const FIRST_PAUSE: Duration = Duration::from_secs(60);
 const PAUSE_GROWTH: u32 = 4;
-/// A node waits this long for one with a lower number. That one may be unable to reach the authority.
+/// A node waits this long for each one with a lower number, which may be unable to reach the authority.
 const PATIENCE: Duration = Duration::from_secs(1_800);
 
 /// True if there is no certificate, or the last third of its lifetime has begun.
@@ -18,8 +18,8 @@ pub(super) fn is_due(facts: Option<&CertificateFacts>, now_s: i64) -> bool {
 }
 
 /// Of nodes with the same name one orders, and the others take its certificate: authorities limit equal certificates.
-pub(super) fn is_own_turn(has_lower_node: bool, waited: Duration) -> bool {
-    !has_lower_node || waited >= PATIENCE
+pub(super) fn is_own_turn(lower_nodes: u32, waited: Duration) -> bool {
+    waited >= PATIENCE * lower_nodes
 }
 
 /// The pause after so many failed attempts in a row, from 1.
@@ -43,8 +43,8 @@ mod tests {
 
     #[test]
     fn a_node_orders_itself_if_the_first_one_gets_nothing() {
-        assert!(is_own_turn(false, Duration::ZERO) && !is_own_turn(true, Duration::from_secs(600)));
-        assert!(is_own_turn(true, PATIENCE));
+        assert!(is_own_turn(0, Duration::ZERO) && !is_own_turn(1, Duration::from_secs(600)));
+        assert!(is_own_turn(1, PATIENCE) && !is_own_turn(2, PATIENCE), "two nodes do not order at once");
     }
 
     #[test]

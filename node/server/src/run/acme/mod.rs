@@ -29,6 +29,8 @@ pub use store::AcmeFiles;
 use store::parse_certificate;
 
 const PEER_TIMEOUT: Duration = Duration::from_millis(limits::PEER_TIMEOUT_MS);
+/// Interval of the checks while the certificate is valid.
+const CHECK_INTERVAL: Duration = Duration::from_secs(60);
 /// Interval at which a node asks for the certificate that another one orders.
 const FETCH_INTERVAL: Duration = Duration::from_secs(2);
 
@@ -116,7 +118,7 @@ impl AcmeService {
                 Ok(Progress::Valid) => {
                     failures = 0;
                     waiting_since = None;
-                    core::LONGEST_PAUSE
+                    CHECK_INTERVAL
                 }
                 Ok(Progress::Waiting) => {
                     waiting_since.get_or_insert_with(Instant::now);
@@ -147,17 +149,21 @@ impl AcmeService {
             return Ok(Progress::Valid);
         }
         let own = self.cluster.get().map_or(0, |cluster| cluster.node());
-        let mut has_lower_node = false;
+        let mut lower_nodes = 0;
         for (node, response) in self.ask_peers(None).await {
-            has_lower_node |= node < own && !matches!(response, PeerCertificate::OtherName);
+            lower_nodes += u32::from(node < own && !matches!(response, PeerCertificate::OtherName));
             let PeerCertificate::Stored(pem) = response else { continue };
             let facts = parse_certificate(&pem).ok().and_then(|certificate| certificate.facts());
-            if !core::is_due(facts.as_ref(), now_s) {
+            // Also one that is due: clients accept it while its renewal fails.
+            let own_ends_s = self.certificate.facts().map_or(now_s, |own| own.ends_s.max(now_s));
+            if facts.is_some_and(|facts| facts.ends_s > own_ends_s) {
                 self.install(&pem).await?;
-                return Ok(Progress::Valid);
             }
         }
-        if !core::is_own_turn(has_lower_node, waited) {
+        if !core::is_due(self.certificate.facts().as_ref(), now_s) {
+            return Ok(Progress::Valid);
+        }
+        if !core::is_own_turn(lower_nodes, waited) {
             return Ok(Progress::Waiting);
         }
         let mut order = OpenOrder::open(&self.settings, &self.files, &self.outbound).await?;

@@ -10,6 +10,7 @@ use time::OffsetDateTime;
 use super::files::{InitWriteError, private_file, public_file, replace};
 use crate::config::{NodeConfig, NodeKeys};
 use crate::operators::certificates::{AuthorityError, CertificateAuthority};
+use crate::operators::renewal::is_early;
 use crate::tls::CertificateFiles;
 
 #[derive(Debug, thiserror::Error)]
@@ -49,11 +50,12 @@ pub(crate) fn renew_for_hosts(config: &NodeConfig, keys: &NodeKeys, hosts: &[Str
     install(config, &pair.private_key, &pair.certificate)
 }
 
-/// The time from which the node's certificate is valid, in Unix seconds. A certificate that cannot be read is replaced,
-/// too.
+/// The time from which the node's certificate is valid, in Unix seconds. 0 for one that cannot be read, or that
+/// was made while a clock was far ahead.
 pub(crate) fn current_since_s(config: &NodeConfig) -> u64 {
     let current = CertificateFiles::open(&config.peer.certificate, &config.peer.private_key);
-    current.map_or(0, |files| files.live().since_s())
+    let since_s = current.map_or(0, |files| files.live().since_s());
+    if is_early(since_s.cast_signed(), OffsetDateTime::now_utc().unix_timestamp()) { 0 } else { since_s }
 }
 
 pub(crate) fn from_unix(seconds: u64) -> OffsetDateTime {

@@ -124,12 +124,6 @@ fn start_background_tasks(config: &NodeConfig, RunningNode { replicas, parts, ..
     let rates = replicas.rate_limits.clone();
     tokio::spawn(async move { rates.run_cleanup().await });
     tokio::spawn(nodes::publish_certificate(cluster.clone(), replicas.peer_certificate.clone()));
-    tokio::spawn(renewing::keep_renewed(
-        config.clone(),
-        replicas.peer_certificate.clone(),
-        replicas.authorities.clone(),
-        replicas.remote_actions.clone(),
-    ));
     if let Some(acme) = &replicas.acme {
         tokio::spawn(acme.clone().run());
     }

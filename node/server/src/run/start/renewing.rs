@@ -7,23 +7,24 @@ use std::time::Duration;
 use anyhow::{Context, anyhow};
 use chat::ids::NodeId;
 use cluster::{LiveAuthorities, LiveCertificate};
+use time::OffsetDateTime;
 use zeroize::Zeroizing;
 
-use crate::clock::unix_ms;
+use crate::clock::sure_ms;
 use crate::config::NodeConfig;
 use crate::operators::certificates::{self, CertificateAuthority};
 use crate::operators::renewal::RenewalReason;
 use crate::people::actions::RemoteActions;
 use crate::people::actions::remote::{CertificateActions, CertificateRequest};
 use crate::run::init::renew::{self, RenewError};
-use crate::tls::CertificateFiles;
 
-/// Interval of the checks.
-const CHECK_INTERVAL: Duration = Duration::from_secs(3_600);
-/// Pause after a failed attempt. It doubles up to the interval of the checks.
-const FIRST_PAUSE: Duration = Duration::from_secs(2);
-/// Checks between two warnings: a day.
-const CHECKS_PER_WARNING: u32 = 24;
+/// Interval of the checks. After a failed attempt the pause doubles.
+const CHECK_INTERVAL: Duration = Duration::from_secs(1);
+const LONGEST_PAUSE: Duration = Duration::from_secs(3_600);
+/// Failures with shorter pauses are not logged: at a start, the node that signs may not be connected yet.
+const QUIET_PAUSE: Duration = Duration::from_secs(30);
+/// The node loads the new files within this time.
+const PAUSE_AFTER_RENEWAL: Duration = Duration::from_secs(60);
 
 /// What other nodes and playbooks ask this node to do with certificates.
 pub(super) fn certificate_actions(config: &NodeConfig) -> CertificateActions {
@@ -44,59 +45,46 @@ fn sign(config: &NodeConfig, node: NodeId, wanted: &CertificateRequest) -> anyho
     Ok(signed)
 }
 
-/// Renews a certificate that has ended before the node starts: with the old one it would reach no other node.
-pub(super) fn renew_if_ended(config: &NodeConfig) {
-    let Ok(files) = CertificateFiles::open(&config.peer.certificate, &config.peer.private_key) else { return };
-    let Some(reason) = reason(config, &files.live()).filter(RenewalReason::has_ended) else { return };
-    match renew::renew_running(config) {
-        Ok(()) => tracing::info!(event = "certificate_renewed", %reason, "the node has a new certificate"),
-        Err(error) => tracing::error!(
-            event = "certificate_not_renewed",
-            %reason,
-            error = format!("{error:#}"),
-            "other nodes and clients will refuse this node: see campanile doctor"
-        ),
-    }
+/// The time in Unix seconds, unless the machine's clock is in doubt. A certificate has the times of that clock, so a
+/// wrong one would make a certificate that all other nodes refuse.
+fn trusted_time_s() -> Option<i64> {
+    let machine = OffsetDateTime::now_utc();
+    let sure = renew::from_unix(sure_ms()? / 1_000);
+    ((machine - sure).abs() < certificates::CLOCK_SLACK).then_some(machine.unix_timestamp())
 }
 
-fn reason(config: &NodeConfig, certificate: &LiveCertificate) -> Option<RenewalReason> {
-    let now_s = i64::try_from(unix_ms() / 1_000).unwrap_or(i64::MAX);
-    RenewalReason::of(&certificate.facts()?, config.node.id, &renew::hosts(config), now_s)
-}
-
-/// Renews the certificate whenever there is a reason.
+/// Renews the certificate whenever there is a reason. It starts before the node has reached others, because they refuse a
+/// certificate that has ended.
 pub(super) async fn keep_renewed(
     config: NodeConfig,
     certificate: Arc<LiveCertificate>,
     authorities: Arc<LiveAuthorities>,
     actions: RemoteActions,
 ) {
-    let mut pause = FIRST_PAUSE;
-    let mut checks_since_warning = CHECKS_PER_WARNING;
+    let hosts = renew::hosts(&config);
+    let reason = || RenewalReason::of(&certificate.facts()?, config.node.id, &hosts, trusted_time_s()?);
+    // While the authority is replaced, the other nodes may not trust the new one yet. The operator says when they do.
+    let is_possible = |reason: &RenewalReason| authorities.count() == 1 || reason.is_urgent();
+    let mut pause = CHECK_INTERVAL;
     loop {
-        // While the authority is replaced, the other nodes may not trust the new one yet. The operator says when they do.
-        let is_possible = |reason: &RenewalReason| authorities.count() == 1 || reason.is_urgent();
-        let Some(reason) = reason(&config, &certificate).filter(is_possible) else {
-            tokio::time::sleep(CHECK_INTERVAL).await;
+        tokio::time::sleep(pause).await;
+        let Some(reason) = reason().filter(is_possible) else {
+            pause = CHECK_INTERVAL;
             continue;
         };
         match renew(&config, &certificate, &actions).await {
             Ok(()) => {
                 tracing::info!(event = "certificate_renewed", %reason, "the node has a new certificate");
-                // The new files are loaded by the next check.
-                pause = CHECK_INTERVAL;
+                pause = PAUSE_AFTER_RENEWAL;
             }
             Err(error) => {
-                if checks_since_warning >= CHECKS_PER_WARNING && pause >= CHECK_INTERVAL {
-                    checks_since_warning = 0;
+                pause = (pause * 2).min(LONGEST_PAUSE);
+                if pause >= QUIET_PAUSE {
                     let error = format!("{error:#}");
-                    tracing::warn!(event = "certificate_not_renewed", %reason, %error, "cannot renew the node's certificate");
+                    tracing::warn!(event = "certificate_not_renewed", %reason, %error, "cannot renew the node's certificate, will retry");
                 }
-                pause = (pause * 2).min(CHECK_INTERVAL);
             }
         }
-        checks_since_warning += 1;
-        tokio::time::sleep(pause).await;
     }
 }
 
@@ -119,7 +107,7 @@ async fn renew(config: &NodeConfig, certificate: &LiveCertificate, actions: &Rem
     }
     let private_key = Zeroizing::new(certificates::node_key()?);
     let request = certificates::request(&private_key)?;
-    let wanted = CertificateRequest { request, hosts, after_s: certificate.since_s() };
+    let wanted = CertificateRequest { request, hosts, after_s: renew::current_since_s(config) };
     let signed = actions.sign_elsewhere(wanted).await.map_err(|reason| anyhow!(reason));
     let signed = signed.context("this node has no key of the cluster's authority, and no other node has signed")?;
     let config = config.clone();

@@ -184,7 +184,6 @@ pub(super) async fn start(config: &NodeConfig, stored: &Stored) -> anyhow::Resul
     };
     services.register(&mut peers, &started_cluster);
     let acme = AcmeService::open(config, &outbound, &started_cluster, &mut peers).await;
-    renewing::renew_if_ended(config);
     let certificates = Certificates::open(config).context("a certificate cannot be used")?;
     let authorities = certificates.authorities.live();
     let client_certificate = certificates.client.live();
@@ -197,6 +196,9 @@ pub(super) async fn start(config: &NodeConfig, stored: &Stored) -> anyhow::Resul
     let health_check = tokio::spawn(checks).abort_handle();
     watching::watch_certificates([certificates.client, certificates.peer], &detector, config.node.id);
     tokio::spawn(certificates.authorities.watch());
+    let renewal =
+        renewing::keep_renewed(config.clone(), peer_certificate.clone(), authorities.clone(), remote_actions.clone());
+    tokio::spawn(renewal);
     let replicas = Replicas {
         cluster,
         tables: Arc::new(tables),

@@ -161,6 +161,7 @@ pub(super) fn start(
         vault: vault.clone(),
         texts: texts.clone(),
         next: Default::default(),
+        encrypted_listeners: Default::default(),
     });
     let drain_control = DrainControl::new(cluster.clone(), replicas.delivery.clone(), replicas.sessions.clone());
     actix::spawn(stored.disk_space.clone().run(drain_control.clone()));

@@ -1,5 +1,7 @@
 //! Checks the promises of the privacy policy on a running node.
 
+use std::collections::BTreeSet;
+use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -109,6 +111,8 @@ pub struct ProbeParts {
     pub texts: Texts,
     /// The position in the logs at which the search for the next test login begins.
     pub(crate) next: Mutex<RecordCursor>,
+    /// Listeners that have refused a request without TLS. Each is tried once, because it logs the attempt as a stranger's.
+    pub(crate) encrypted_listeners: Mutex<BTreeSet<SocketAddr>>,
 }
 
 /// The identity of test logins. It belongs to no app.
@@ -160,7 +164,7 @@ impl ProbeParts {
 
     pub(super) async fn run(&self, probe: ClaimProbe, test_login: &TestLogin) -> Evidence {
         match probe {
-            ClaimProbe::Listeners => listeners().await,
+            ClaimProbe::Listeners => listeners(&self.encrypted_listeners).await,
             ClaimProbe::Recorded => recorded(test_login),
             ClaimProbe::Sealed => {
                 let dir = self.audit_dir.clone();
@@ -249,7 +253,7 @@ impl ProbeParts {
     }
 }
 
-async fn listeners() -> Evidence {
+async fn listeners(encrypted: &Mutex<BTreeSet<SocketAddr>>) -> Evidence {
     let listening = match sockets::listening_addresses() {
         Ok(listening) if !listening.is_empty() => listening,
         Ok(_) => return evidence(false, "no listener was found"),
@@ -257,9 +261,11 @@ async fn listeners() -> Evidence {
     };
     let outside: Vec<_> = listening.iter().filter(|address| !address.ip().is_loopback()).collect();
     for address in &outside {
-        if sockets::answers_without_tls(**address).await {
+        let is_known = encrypted.lock().contains(*address);
+        if !is_known && sockets::answers_without_tls(**address).await {
             return evidence(false, format!("{address} answers without TLS"));
         }
+        encrypted.lock().insert(**address);
     }
     let all = listening.len();
     let outside = outside.len();
