@@ -115,7 +115,7 @@ export const ofPages = {
     "包含事件经过、所有节点的记录和证明。收到的人无需本服务即可验证：",
   "It is a drill": "这是演练",
   "It is an incident now.": "已确认为事件。",
-  "It is done": "已完成",
+  "It is done": "标记为已完成",
   "It is over": "已结束",
   "It is part of incident {id}": "属于事件 {id}",
   "It is settled": "已处理",

@@ -264,6 +264,7 @@ export function heldBack(view, all, redraw) {
 /** @param {any} view @param {Redraw} redraw */
 export function duties(view, redraw) {
   const open = view.duties.filter((/** @type {any} */ duty) => !duty.done_ms);
+  open.sort((/** @type {any} */ one, /** @type {any} */ other) => one.due_ms - other.due_ms);
   if (!open.length) return null;
   const rows = open.map((/** @type {any} */ duty) => {
     const left = duty.due_ms - Date.now();
