@@ -100,11 +100,11 @@ export async function startCluster(binary, count) {
  * A client at `from` tries a password. What the service says comes back.
  * @param {string} url @param {string} from @param {string} user @param {string} password
  */
-export async function tryPassword(url, from, user, password) {
+export async function tryPassword(url, from, user, password, device = "laptop") {
   const socket = new WebSocket(url, ["campanile.v1.json"], { rejectUnauthorized: false, localAddress: from });
   const auth = { password: { app: "main", user, password } };
   socket.on("open", () =>
-    socket.send(JSON.stringify({ id: 1, type: "login", auth, device: { id: "laptop", platform: "web" } })),
+    socket.send(JSON.stringify({ id: 1, type: "login", auth, device: { id: device, platform: "web" } })),
   );
   const answer = await new Promise((resolve) => {
     socket.on("message", (data) => resolve(JSON.parse(String(data)).type));
@@ -113,4 +113,36 @@ export async function tryPassword(url, from, user, password) {
   });
   socket.terminate();
   return answer;
+}
+
+/**
+ * A user who stays logged in.
+ * @param {string} url @param {string} user @param {string} password
+ */
+export async function logIn(url, user, password) {
+  const socket = new WebSocket(url, ["campanile.v1.json"], { rejectUnauthorized: false });
+  /** @type {any[]} */
+  const frames = [];
+  socket.on("message", (data) => frames.push(JSON.parse(String(data))));
+  await once(socket, "open");
+  // The nodes may end before the socket.
+  socket.on("error", () => {});
+  /** The first frame that fits, once it is there. @param {(frame: any) => unknown} fits */
+  async function frame(fits) {
+    while (!frames.some(fits)) await once(socket, "message");
+    return frames.find(fits);
+  }
+  let last = 0;
+  /** @param {object} request */
+  async function ask(request) {
+    const id = ++last;
+    socket.send(JSON.stringify({ id, ...request }));
+    const answer = await frame(({ re }) => re === id);
+    if (answer.type === "error") throw new Error(JSON.stringify(answer));
+    return answer;
+  }
+  const auth = { password: { app: "main", user, password } };
+  await ask({ type: "login", auth, device: { id: "laptop", platform: "web" } });
+  await ask({ type: "resume", have: [] });
+  return { auth, ask, frame, close: () => socket.terminate() };
 }

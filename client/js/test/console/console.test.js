@@ -7,7 +7,8 @@ import { createRequire } from "node:module";
 import { join } from "node:path";
 import { after, afterEach, before, test } from "node:test";
 import { launch, noBrowser } from "../chromium.js";
-import { startCluster, tryPassword } from "./cluster.js";
+import { logIn, startCluster, tryPassword } from "./cluster.js";
+import { DESKS } from "./officer.js";
 
 const binary = process.env.CAMPANILE_BIN;
 const skip = binary ? noBrowser : "CAMPANILE_BIN names no campanile";
@@ -20,10 +21,14 @@ let browser;
 /** @type {Awaited<ReturnType<typeof startCluster>>} */
 let cluster;
 
+async function newCluster() {
+  cluster = await startCluster(/** @type {string} */ (binary), 3);
+  for (const name of ["bob", "carol", "dora"]) cluster.run(["user", "add", name], `${PASSWORD}\n`);
+}
+
 before(async () => {
-  if (skip || !binary) return;
-  [cluster, browser] = await Promise.all([startCluster(binary, 3), launch()]);
-  for (const name of ["bob", "carol"]) cluster.run(["user", "add", name], `${PASSWORD}\n`);
+  if (skip) return;
+  [browser] = await Promise.all([launch(), newCluster()]);
 });
 // A page that is left open goes on asking for news.
 afterEach(async () => {
@@ -90,92 +95,75 @@ test("a console that did not load completely is loaded again", { skip }, async (
   await context.close();
 });
 
-test("an attack is noticed, decided, told, proven and closed without a terminal", {
-  skip,
-  timeout: 600_000,
-}, async () => {
-  const root = await signIn(cluster.token);
-  await root.page.getByRole("link", { name: "Staff" }).click();
-  await root.page.getByText("Add a staff member").click();
-  await root.page.getByLabel("Name").fill("ann");
+/** The officer's day, in its order. @type {{ name: string, run: (desk: import("./officer.js").Desk) => Promise<void> }[]} */
+const DAY = [];
+/** @param {string} name @param {(typeof DAY)[0]["run"]} run */
+const task = (name, run) => DAY.push({ name, run });
+
+task("an attack is noticed, decided, told, proven and closed without a terminal", async (desk) => {
+  const { options, say, button, go, part, unfold, submit } = desk;
+  const root = await signIn(cluster.token, options);
+  await go(root.page, "Staff");
+  await unfold(root.page, "Add a staff member");
   for (const role of ["security", "privacy"])
-    await root.page.getByRole("checkbox", { name: new RegExp(`^${role}`) }).check();
-  await root.page.getByRole("button", { name: "Make the account" }).click();
+    await root.page.getByRole("checkbox", { name: new RegExp(`^${say(role)}`) }).check();
+  await submit(root.page, { Name: "ann" }, "Make the account");
   const token = await root.page.locator(".secret code").textContent();
-  await root.page.getByRole("button", { name: "Sign out root" }).click();
+  await root.page.getByRole("button", { name: say("Sign out {name}", { name: "root" }) }).click();
 
   // One of the attacker's stolen passwords is bob's.
   assert.equal(await tryPassword(cluster.clients, "127.0.0.9", "bob", PASSWORD), "hello");
   for (let number = 0; number < 40; number++)
-    await tryPassword(cluster.clients, "127.0.0.9", `somebody-${number}`, `guess ${number}`);
+    await tryPassword(cluster.clients, "127.0.0.9", `stranger-${number}`, `guess ${number}`);
 
-  const { page, problems } = await signIn(token ?? "");
-  const waits = page.getByRole("link", { name: /waits for a decision/ });
-  await waits.click();
-  await page
-    .getByRole("heading", { name: /Credential stuffing|login that succeeded/i })
-    .first()
-    .waitFor();
+  const { page, problems } = await signIn(token ?? "", options);
+  await page.getByRole("link", { name: say("{name} waits for a decision", { name: "" }).trim() }).click();
+  await page.getByRole("heading", { name: say("Credential stuffing from one address") }).waitFor();
   await page.getByText("127.0.0.9").first().waitFor();
-  await page
-    .getByText(/It acts on .*bob/)
-    .first()
-    .waitFor();
-  const decision = page.locator("section section").filter({ hasText: "It acts on" }).first();
-  await decision.getByLabel("Reason").first().fill("bob's password is known to others");
-  const step = (await decision.locator("h3").textContent()) ?? "";
-  await decision.getByRole("button", { name: "Approve" }).click();
-  const same = page.locator("section section", { has: page.getByRole("heading", { name: step, exact: true }) });
-  await same.waitFor({ state: "detached" });
+  const decision = part(page, "password.force_reset");
+  await decision.locator(".effects", { hasText: "bob" }).waitFor();
+  await submit(decision, { Reason: "bob's password is known to others" }, "Approve");
+  await decision.waitFor({ state: "detached" });
 
-  await page.getByText("Write to them").click();
-  assert.match(await page.getByLabel("Users").inputValue(), /bob/);
-  // The text of the notice that waits for approval stands on the page, too.
-  const notice = page.locator("form", { has: page.getByRole("button", { name: "Tell them" }) });
+  const notice = await unfold(page, "Write to them");
+  assert.match(await notice.getByLabel(say("Users")).inputValue(), /bob/);
   const text = await notice.locator("textarea[name=body_en]").elementHandle();
   await page.waitForFunction((area) => area && "value" in area && area.value, text);
-  for (const way of ["Mail", "Notification"]) await notice.getByRole("checkbox", { name: way }).uncheck();
+  for (const way of ["Mail", "Notification"]) await notice.getByRole("checkbox", { name: say(way) }).uncheck();
   await notice.locator("input[name=subject_en]").fill("Your password is known to others");
-  await page.getByRole("button", { name: "Tell them" }).click();
-  await page.getByText("They are told.").waitFor();
+  await submit(notice, {}, "Tell them");
+  await page.getByText(say("They are told.")).waitFor();
+  await page.locator("details[open]").waitFor({ state: "detached" });
 
-  await page.getByRole("button", { name: "Draft all reports" }).click();
-  await page.getByText("Report to the authority (GDPR 33) (en)").click();
+  await submit(page, {}, "Draft all reports");
+  await page.getByText(`${say("gdpr33")} (en)`).click();
   await page.waitForFunction(() =>
     [...document.querySelectorAll("textarea")].some((one) => one.value.includes("DRAFT")),
   );
 
-  const [download] = await Promise.all([
-    page.waitForEvent("download"),
-    page.getByRole("button", { name: "Download the evidence" }).click(),
-  ]);
+  const [download] = await Promise.all([page.waitForEvent("download"), submit(page, {}, "Download the evidence")]);
   const file = join(cluster.dir, download.suggestedFilename());
   await download.saveAs(file);
   execFileSync(/** @type {string} */ (binary), ["evidence", "verify", file]);
 
   await page.reload();
-  const button = page.getByRole("button", { name: "Go on" });
-  for (const stage of ["eradicated", "recovered", "reviewed"]) {
-    await page.getByLabel("Next stage").selectOption(stage);
-    await page.locator("form", { has: button }).getByLabel("Reason").fill("done");
-    await button.click();
-    await page.locator(".title .badge", { hasText: stage }).waitFor();
-  }
-  const owed = page.locator("section", { has: page.getByRole("heading", { name: "Owed", exact: true }) });
+  const moveTo = async (/** @type {string} */ stage) => {
+    await page.getByLabel(say("Next stage")).selectOption(stage);
+    await submit(page, { Reason: "done" }, "Go on");
+    await page.locator(".title .badge", { hasText: say(stage) }).waitFor();
+  };
+  for (const stage of ["eradicated", "recovered", "reviewed"]) await moveTo(stage);
+  const owed = part(page, "Owed");
   for (let left = await owed.locator("tbody tr").count(); left > 0; left--) {
-    await owed.locator("summary").first().click();
-    await owed.getByLabel("What proves it").first().fill("letter of today");
-    await owed.getByRole("button", { name: "It is done" }).first().click();
+    await submit(await unfold(owed, "It is done"), { "What proves it": "letter of today" }, "It is done");
     await page.waitForFunction((count) => document.querySelectorAll('input[name="reference"]').length < count, left);
   }
-  await page.getByLabel("Next stage").selectOption("closed");
-  await page.locator("form", { has: button }).getByLabel("Reason").fill("over");
-  await button.click();
-  await page.locator(".title .badge", { hasText: "closed" }).waitFor();
+  await moveTo("closed");
+  await button(page, "Go on").waitFor({ state: "detached" });
   assert.deepEqual(problems, []);
 });
 
-test("who logged in is found, and a correction is answered", { skip }, async () => {
+task("who logged in is found, and a correction is answered", async ({ options, say, go, unfold, submit }) => {
   const person = await browser.newPage({ ignoreHTTPSErrors: true, locale: "en" });
   person.setDefaultTimeout(PATIENCE_MS);
   const enter = async () => {
@@ -192,23 +180,17 @@ test("who logged in is found, and a correction is answered", { skip }, async () 
     .getByText(/correction/i)
     .waitFor();
 
-  const { page, problems } = await signIn(hire("pia", "privacy", "security"));
-  await page.getByRole("link", { name: "Logs" }).click();
-  await page.getByLabel("Person").fill("carol");
-  await page.getByLabel("Reason").fill("she asked who was here");
-  await page.getByRole("button", { name: "Search" }).click();
-  await page
-    .getByText(/carol \(main\) logged in from 127\.0\.0\.1/)
-    .first()
-    .waitFor();
+  const { page, problems } = await signIn(hire("pia", "privacy", "security"), options);
+  await go(page, "Logs");
+  await submit(page, { Person: "carol", Reason: "she asked who was here" }, "Search");
+  const login = `${say("{who} logged in", { who: "carol (main)" })} ${say("from {place}", { place: "127.0.0.1" })}`;
+  await page.getByText(login).first().waitFor();
 
-  await page.getByRole("link", { name: "People" }).click();
+  await go(page, "People");
   const request = page.locator("tr", { hasText: "I am called Carola" });
-  await request.getByText("Correct it", { exact: true }).click();
-  const correction = request.locator("form", { has: page.getByRole("button", { name: "Correct it and answer" }) });
-  await correction.getByLabel("Name").fill("Carola Ñuñez");
-  await correction.getByLabel("What carol reads").fill("It is Carola now");
-  await correction.getByRole("button", { name: "Correct it and answer" }).click();
+  const correction = await unfold(request, "Correct it");
+  await correction.getByLabel(say("What {user} reads", { user: "carol" })).fill("It is Carola now");
+  await submit(correction, { Name: "Carola Ñuñez" }, "Correct it and answer");
   await request.waitFor({ state: "detached" });
   await person.reload();
   await enter();
@@ -216,54 +198,154 @@ test("who logged in is found, and a correction is answered", { skip }, async () 
   assert.deepEqual(problems, []);
 });
 
-test("an officer finds a person by name, holds an address back, answers a court and an auditor", { skip }, async () => {
-  const { page, problems } = await signIn(hire("olga", "security", "privacy"));
-  await page.getByRole("link", { name: "People" }).click();
-  await page.getByLabel("Name, mail address or id").first().fill("nuñez");
-  await page.getByRole("button", { name: "Find" }).click();
+task("an officer finds a person by name, holds an address back, answers a court and an auditor", async (desk) => {
+  const { options, say, go, unfold, submit } = desk;
+  const { page, problems } = await signIn(hire("olga", "security", "privacy"), options);
+  await go(page, "People");
+  await submit(page, { "Name, mail address or id": "nuñez" }, "Find");
   await page.getByRole("link", { name: /Carola Ñuñez/ }).click();
   await page.getByRole("heading", { name: "Carola Ñuñez" }).waitFor();
-  await page.getByText("Reset the password", { exact: true }).first().click();
-  await page.getByRole("button", { name: "Reset the password" }).click();
+  await submit(await unfold(page, "Reset the password"), {}, "Reset the password");
   const first = await page.locator(".secret code").first().textContent();
   assert.notEqual(await tryPassword(cluster.clients, "127.0.0.1", "carol", PASSWORD), "hello");
   assert.ok(first && first.length >= 8);
 
-  await page.getByRole("link", { name: "Held back" }).click();
-  await page.getByText("Hold something back").click();
-  await page.getByLabel("Address or net").fill("203.0.113.7");
-  await page.getByLabel("Reason").fill("guesses passwords");
-  await page.getByRole("button", { name: "Hold back" }).click();
+  await go(page, "Held back");
+  const block = { "Address or net": "203.0.113.7", Reason: "guesses passwords" };
+  await submit(await unfold(page, "Hold something back"), block, "Hold back");
   const row = page.locator("tr", { hasText: "203.0.113.7" });
   await row.getByText("guesses passwords").waitFor();
-  await row.getByText("End now").first().click();
-  await row.getByRole("button", { name: "End now" }).click();
+  await submit(await unfold(row, "End now"), {}, "End now");
   await row.waitFor({ state: "detached" });
 
-  await page.getByRole("link", { name: "People" }).click();
-  await page.getByText("Ask for a copy").first().click();
-  const copy = page.locator("form", { has: page.getByRole("button", { name: "Ask for a copy" }) });
+  await go(page, "People");
+  const copy = await unfold(page, "Ask for a copy");
   await copy.locator("select[name=to]").selectOption("authority");
-  await page.getByRole("textbox", { name: "Authority", exact: true }).fill("District Court");
-  await page.getByLabel("Law that entitles it").fill("StPO 100j");
-  await page.getByLabel("Whose data").fill("carola ñuñez");
-  await page.getByLabel("Case").fill("12 Js 34/26");
-  await page.getByRole("checkbox", { name: "messages" }).check();
-  await page.getByLabel("Reason").fill("a court order");
-  await page.getByLabel("Who is to open it").fill("age1ql3z7hjy54pw3hyww5ayyfg7zqgvc7w3j2elw8zmrj2kg5sfn9aqmcac8p");
-  await page.getByRole("button", { name: "Ask for a copy" }).click();
-  await page.getByText("District Court, by StPO 100j").waitFor();
+  await copy.getByRole("textbox", { name: say("Authority"), exact: true }).fill("District Court");
+  await copy.getByRole("checkbox", { name: say("messages") }).check();
+  const order = {
+    "Law that entitles it": "StPO 100j",
+    "Whose data": "carola ñuñez",
+    Case: "12 Js 34/26",
+    Reason: "a court order",
+    "Who is to open it": "age1ql3z7hjy54pw3hyww5ayyfg7zqgvc7w3j2elw8zmrj2kg5sfn9aqmcac8p",
+  };
+  await submit(copy, order, "Ask for a copy");
+  await page.getByRole("cell", { name: /District Court.+StPO 100j/ }).waitFor();
 
-  await page.getByRole("link", { name: "Promises" }).click();
-  const [download] = await Promise.all([
-    page.waitForEvent("download"),
-    page.getByRole("button", { name: "Download the evidence" }).click(),
-  ]);
+  await go(page, "Promises");
+  const [download] = await Promise.all([page.waitForEvent("download"), submit(page, {}, "Download the evidence")]);
   const file = join(cluster.dir, download.suggestedFilename());
   await download.saveAs(file);
   assert.match(String(execFileSync(/** @type {string} */ (binary), ["evidence", "verify", file])), /records hold/);
   assert.deepEqual(problems, []);
 });
+
+task("a vulnerability is reported, a false alarm ends a block, and a group is handed over", async (desk) => {
+  const { options, say, go, part, unfold, submit } = desk;
+  const dora = await logIn(cluster.clients, "dora", PASSWORD);
+  await dora.ask({ type: "create_group", group: crypto.randomUUID(), name: "Night shift", members: ["bob"] });
+  dora.close();
+  // Old passwords of an office. They are too short to be hashed, which saves time.
+  const office = "127.0.0.40";
+  for (let number = 0; number < 25; number++) await tryPassword(cluster.clients, office, `clerk-${number}`, "old");
+
+  const { page, problems } = await signIn(hire("vera", "security", "privacy"), options);
+  await go(page, "Incidents");
+  const report = await unfold(page, "Report a vulnerability");
+  await report.getByLabel(say("CVSS score, 0 to 10")).fill("9.8");
+  await report.getByText(say("It has to be repaired within {days} days.", { days: 7 })).waitFor();
+  await submit(report, { "Name of the advisory": "CVE-2026-1234" }, "Report it");
+  await page.getByText(say("Reported. It appears among the open incidents in a moment.")).waitFor();
+
+  await go(page, "Groups");
+  await page.getByRole("link", { name: "Night shift" }).click();
+  const handOver = await unfold(page, "Give the group to another member");
+  await handOver.getByLabel(say("New owner")).selectOption("bob");
+  await submit(handOver, {}, "Make this person the owner");
+  await part(page, "Owner").getByRole("link", { name: "bob" }).waitFor();
+
+  await go(page, "Incidents");
+  await page.getByRole("link", { name: "CVE-2026-1234" }).click();
+  await page.getByRole("heading", { name: "CVE-2026-1234" }).waitFor();
+  await page
+    .locator(".title")
+    .getByText(say("Level {level}", { level: "III" }), { exact: true })
+    .waitFor();
+
+  await go(page, "Incidents");
+  await page.locator("tr", { hasText: office }).getByRole("link").click();
+  const held = part(page, "Held back").locator("tr", { hasText: office });
+  await held.getByText(say("net_blocked")).waitFor();
+  assert.notEqual(await tryPassword(cluster.clients, office, "dora", PASSWORD, "new-pc"), "hello");
+  await submit(await unfold(page, "False alarm"), { Reason: "old passwords of our office" }, "It was a false alarm");
+  await page.locator(".title .badge", { hasText: say("false_positive") }).waitFor();
+  await held.waitFor({ state: "detached" });
+  await go(page, "Held back");
+  await part(page, "Believed").getByText(office).first().waitFor();
+  assert.equal(await part(page, "Now").getByText(office).count(), 0);
+  assert.equal(await tryPassword(cluster.clients, office, "dora", PASSWORD, "new-pc"), "hello");
+  assert.deepEqual(problems, []);
+});
+
+task("a leak pauses a copy that waited, and users get the notice that two officers approved", async (desk) => {
+  const { options, say, button, go, part, unfold, submit } = desk;
+  const dora = await logIn(cluster.clients, "dora", PASSWORD);
+  await dora.ask({ type: "ask_right", request: crypto.randomUUID(), right: "access", auth: dora.auth });
+  const { page, problems } = await signIn(hire("nina", "security", "privacy"), options);
+  await go(page, "People");
+  await page.getByText(say("No request waits for an answer.")).waitFor();
+  await submit(page, { "Name, mail address or id": "dora" }, "Find");
+  await page.getByRole("link", { name: "dora" }).click();
+  await page.getByText(say("waits for the user to fetch it")).waitFor();
+
+  await go(page, "Incidents");
+  const leak = { "App, if one is concerned": "main", "What happened": "A laptop with profiles was stolen" };
+  await submit(await unfold(page, "Declare an incident"), leak, "Declare");
+  const notice = part(page, "notify.announce");
+  await notice.getByText(say("It can be approved once the text has no gaps.")).waitFor();
+  // All users read English, so there is one text.
+  const text = {
+    Subject: "A laptop was stolen",
+    Text: "It held your name.\n\nBe careful with calls about your account.",
+  };
+  await submit(await unfold(notice, "Edit"), text, "Save");
+  await notice.getByRole("heading", { name: text.Subject }).waitFor();
+  await submit(notice, { Reason: "I wrote it" }, "Approve");
+  await notice.getByText(say("You have approved. Another officer has to approve, too.")).waitFor();
+  assert.equal(await button(notice, "Approve").count(), 0);
+
+  const second = await signIn(hire("sam", "security"), options);
+  await second.page.getByRole("link", { name: leak["What happened"] }).click();
+  const read = part(second.page, "notify.announce");
+  await read.getByRole("paragraph").getByText(text.Text).waitFor();
+  await submit(read, { Reason: "it is true" }, "Approve");
+  const { body } = await dora.frame((frame) => frame.event === "message");
+  dora.close();
+  assert.equal(body.text, `${text.Subject}\n\n${text.Text}`);
+
+  await go(page, "People");
+  const paused = page.getByText(say("waits until copies are no longer paused"));
+  await page.locator("tr", { has: paused }).getByRole("link", { name: "dora" }).click();
+  await page.getByRole("heading", { name: "dora" }).waitFor();
+  await paused.waitFor();
+  assert.deepEqual([...problems, ...second.problems], []);
+});
+
+// Usually each task is done at one desk. With JOURNEY_SCALE=10 the day is repeated on new nodes until each was done at all.
+const days = Number(process.env.JOURNEY_SCALE) >= 10 ? DESKS.length : 1;
+for (let day = 0; day < days; day++) {
+  for (const [place, { name, run }] of DAY.entries()) {
+    const desk = DESKS[(day + place) % DESKS.length];
+    test(`${name}: ${desk.name}`, { skip, timeout: 600_000 }, async () => {
+      if (day > 0 && place === 0) {
+        await cluster.stop();
+        await newCluster();
+      }
+      await run(desk);
+    });
+  }
+}
 
 const PAGES = {
   operator: ["Overview", "Incidents", "Promises", "Apps", "Cluster"],

@@ -1,0 +1,53 @@
+// An officer at the console: the width of the screen, the language, and the controls by the words on them.
+
+import assert from "node:assert/strict";
+
+/** @typedef {import("playwright-core").Page} Page */
+/** @typedef {Page | import("playwright-core").Locator} Scope */
+
+const sources = new URL("../../../../node/server/src/operators/admin/console/", import.meta.url);
+const { chinese } = await import(new URL("chinese.js", sources).href);
+const { english } = await import(new URL("english.js", sources).href);
+
+/** @param {number} width @param {"en" | "zh-CN"} locale */
+function desk(width, locale) {
+  /** What the console shows for one of its texts. @param {string} text @param {Record<string, string | number>} [values] */
+  function say(text, values = {}) {
+    /** @type {string | undefined} */
+    const words = locale === "en" ? (english[text] ?? text) : chinese[text];
+    assert.ok(words, `there is no Chinese for "${text}"`);
+    return words.replace(/\{(\w+)\}/g, (_, name) => String(values[name]));
+  }
+  const exactly = (/** @type {string} */ text) => ({ name: say(text), exact: true });
+  const button = (/** @type {Scope} */ scope, /** @type {string} */ text) => scope.getByRole("button", exactly(text));
+
+  return {
+    name: `${width} px, ${locale}`,
+    options: { locale, viewport: { width, height: 844 } },
+    say,
+    button,
+    /** Goes to a page by the bar. @param {Page} page @param {string} title */
+    async go(page, title) {
+      await page.getByRole("navigation").getByRole("link", exactly(title)).click();
+      await page.getByRole("heading", { level: 1, ...exactly(title) }).waitFor();
+    },
+    /** The innermost part with this heading. @param {Page} page @param {string} title */
+    part: (page, title) => page.getByRole("heading", exactly(title)).locator("xpath=parent::section"),
+    /** Opens the first fold of this title, and returns it. @param {Scope} scope @param {string} title */
+    async unfold(scope, title) {
+      const summary = scope.getByText(say(title), { exact: true }).and(scope.locator("summary")).first();
+      await summary.click();
+      return summary.locator("..");
+    },
+    /** Fills fields by their labels, and presses a button. @param {Scope} scope @param {Record<string, string>} fields @param {string} verb */
+    async submit(scope, fields, verb) {
+      const form = button(scope, verb).first().locator("xpath=ancestor::form");
+      for (const [label, value] of Object.entries(fields)) await form.getByLabel(say(label)).first().fill(value);
+      assert.ok(await form.evaluate(() => document.documentElement.scrollWidth <= innerWidth), `too wide at "${verb}"`);
+      await button(form, verb).click();
+    },
+  };
+}
+
+export const DESKS = [desk(1280, "en"), desk(390, "zh-CN"), desk(390, "en"), desk(1280, "zh-CN")];
+/** @typedef {ReturnType<typeof desk>} Desk */
