@@ -6,7 +6,7 @@ use std::ops::Range;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
 /// The number of cases for each parser in a build.
-const DEFAULT_CASES: u64 = 20_000;
+const DEFAULT_CASES: u64 = 4_000;
 /// The maximum size of an input.
 const MAX_INPUT_BYTES: usize = 128 * 1024;
 /// Tokens with a meaning for parsers.

@@ -46,7 +46,8 @@ impl Balancer {
             let listen = stage.cluster.config(node)?.client.listen;
             config = config.replace(&format!("10.0.0.{node}:7411"), &listen.to_string());
         }
-        ensure!(!config.contains("10.0.0.") && !config.contains("/etc/"), "the sample has more to replace: {config}");
+        let is_left = |line: &str| !line.starts_with('#') && (line.contains("10.0.0.") || line.contains("/etc/"));
+        ensure!(!config.lines().any(is_left), "the sample has more to replace: {config}");
         fs::write(dir.path().join("haproxy.cfg"), config)?;
         let mut command = Command::new("haproxy");
         command.args(["-db", "-f", &at("haproxy.cfg")]).stdout(Stdio::null()).stderr(fs::File::create(at("log"))?);

@@ -1,6 +1,7 @@
 //! Certificates of running nodes are exchanged: no restart, no connection cut, and what does not fit is not used.
 
 use std::ops::Range;
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use anyhow::{Result, ensure};
 use chat::ids::{NodeId, peer_name};
@@ -39,7 +40,7 @@ async fn a_node_takes_another_certificate_without_a_restart_and_keeps_the_old_on
     }
     assert!(stage.cluster.stop(2, DEADLINE).await?);
     // As an earlier release made it, on a node whose operator keeps the authority's key elsewhere.
-    certify(&stage, 2, 2020..2036)?;
+    certify(&stage, 2, 0..3_650)?;
     std::fs::remove_file(stage.cluster.dir().join("node-2/keys/ca.secret"))?;
     stage.cluster.start(2)?;
     stage.cluster.wait_ready(2, DEADLINE).await?;
@@ -103,22 +104,25 @@ async fn with_a_renewal_the_key_from_before_is_refused() -> Result<()> {
 
     // A node that was off for years.
     assert!(stage.cluster.stop(3, DEADLINE).await?);
-    certify(&stage, 3, 2024..2025)?;
+    certify(&stage, 3, -1_000..-600)?;
     stage.cluster.start(3)?;
     stage.cluster.wait_ready(3, DEADLINE).await?;
     stage.equal_digests().await
 }
 
-/// Gives a node that does not run a certificate of the cluster's authority, valid in these years.
-fn certify(stage: &TestStage, node: NodeId, years: Range<i32>) -> Result<()> {
+/// Gives a node that does not run a certificate of the cluster's authority, valid between these days from now.
+fn certify(stage: &TestStage, node: NodeId, days: Range<i64>) -> Result<()> {
     let cluster = stage.cluster.dir();
     let signs = KeyPair::from_pem(&std::fs::read_to_string(cluster.join("ca.key"))?)?;
     let authority = Issuer::from_ca_cert_pem(std::str::from_utf8(stage.cluster.ca_pem())?, signs)?;
     let known_as = peer_name(&stage.cluster.config(node)?.cluster.id, node);
     let mut params = CertificateParams::new(vec![known_as, "localhost".to_owned(), "127.0.0.1".to_owned()])?;
     params.distinguished_name.push(DnType::CommonName, format!("Campanile node {node}"));
-    params.not_before = rcgen::date_time_ymd(years.start, 1, 1);
-    params.not_after = rcgen::date_time_ymd(years.end, 1, 1);
+    let now_s = SystemTime::now().duration_since(UNIX_EPOCH)?.as_secs();
+    let at =
+        |days: i64| rcgen::date_time_ymd(1970, 1, 1) + Duration::from_secs(now_s.saturating_add_signed(days * 86_400));
+    params.not_before = at(days.start);
+    params.not_after = at(days.end);
     let key = KeyPair::generate()?;
     let dir = cluster.join(format!("node-{node}"));
     std::fs::write(dir.join("node.pem"), params.signed_by(&key, &authority)?.pem())?;

@@ -156,7 +156,8 @@ async fn set_hook_as_staff(stage: &TestStage, url: &str) -> Result<()> {
         ensure!(answer.status == status, "{role}: {answer:?}");
         if role == StaffRole::Operator {
             let webhook = json!({ "id": "copies", "url": url, "texts": true });
-            staff.refused("POST", "/v1/apps/main/webhooks", Some(webhook), 403, "forbidden").await?;
+            let answer = staff.ask("POST", "/v1/apps/main/webhooks", Some(webhook)).await?;
+            ensure!((answer.status, answer.name()) == (403, "forbidden"), "{answer:?}");
         }
     }
     Ok(())

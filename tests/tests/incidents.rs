@@ -23,7 +23,7 @@ use node::local::LocalCluster;
 use security::playbook::sign::signing_input;
 use serde_json::Value;
 use tests::outside::HookReceiver;
-use tests::{TestStage, app, until, user};
+use tests::{TestStage, app, sized, until, user};
 
 /// Names that are tried: the rule wants 20 different ones, and no node sees so many.
 const NAMES: usize = 21;
@@ -266,7 +266,7 @@ const PAGES: usize = 6;
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_coordinator_killed_between_steps_leaves_each_done_once() -> Result<()> {
     let _alone = crate::alone().await;
-    for place in [0, 2, 4] {
+    for place in [2, 0, 4].into_iter().take(sized(1, 3)) {
         let (out, within) = killed_after(place).await.with_context(|| format!("killed after {place} pages"))?;
         println!("killed when {out} of {PAGES} pages were out: each left once, the last {within:?} later");
     }

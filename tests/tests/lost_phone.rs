@@ -82,7 +82,9 @@ async fn a_lost_phone_stays_out_and_its_owner_loses_nothing() -> Result<()> {
     let changed = [Value::from("user.password_changed"), Value::Null];
     assert_eq!(told, [&expected[0], &expected[1], &changed].map(|event| [&event[0], &event[1]]));
     let others = backend.done("GET", &format!("/v1/events?after={cursor}"), None).await?;
-    assert_eq!(others["events"], json!([]), "only a backend that asks gets these events");
+    // The one message is the question "Was it you?".
+    let kinds: Vec<_> = others["events"].as_array().context("events")?.iter().map(|event| &event["type"]).collect();
+    assert!(kinds.iter().all(|kind| *kind == "message.sent"), "only a backend that asks gets these events: {kinds:?}");
     Ok(())
 }
 

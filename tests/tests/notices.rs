@@ -408,7 +408,9 @@ async fn who_is_away_gets_one_mail_of_what_they_missed() -> Result<()> {
     let headers = to_bob.replace("\n ", " ").replace("\r\n ", " ");
     let link =
         headers.split_once("List-Unsubscribe: <").and_then(|(_, rest)| rest.split_once('>')).context("a link")?.0;
-    let path = link.strip_prefix(&page).context("a page of the service")?;
+    // Each node names its own address.
+    let path =
+        &link[link.find("/mail/").filter(|_| link.starts_with("https://")).context("a page of the service")?..];
     let ended = backend.send("POST", path, "List-Unsubscribe=One-Click".to_owned()).await?;
     ensure!(ended.status == 200 && ended.body.to_string().contains("no more mails"), "{ended:?}");
     ensure!(backend.fetch("/mail/x").await?.0 == 404);

@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use tests::cli::done;
 use tests::http::HttpBackend;
 use tests::raw::{Offered, Raw};
-use tests::{TestStage, app, until, user};
+use tests::{TestStage, app, sized, until, user};
 use uuid::Uuid;
 
 /// At once: the node hashes one password per core, and refuses what waits for too long.
@@ -15,7 +15,10 @@ const ROW: usize = 4;
 /// Reserved for documentation (RFC 5737).
 const OFFICE: &str = "198.51.100.20";
 const ATTACKER: &str = "203.0.113.9";
-const PEOPLE: usize = 500;
+
+fn people() -> usize {
+    sized(150, 500)
+}
 
 /// Connects a client from this address through the proxy. None if the address is refused.
 async fn bring(stage: &TestStage, from: &str) -> Result<Option<Raw>> {
@@ -44,7 +47,7 @@ fn password(name: &str, password: &str) -> Credentials {
 /// They all log in and greet those who came before them, one after the other, and stay for the day.
 async fn day(stage: &TestStage) -> Result<()> {
     let mut office = Vec::new();
-    for n in 0..PEOPLE {
+    for n in 0..people() {
         let mut raw = bring(stage, OFFICE).await?.context("the office is let in")?;
         let said = login(&mut raw, &stage.credentials(&format!("person{n}"))?, "desk").await?;
         ensure!(said == "hello", "person {n}: {said}");
@@ -67,8 +70,7 @@ async fn day(stage: &TestStage) -> Result<()> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_office_behind_one_address_works_on_the_first_day_and_on_the_second() -> Result<()> {
-    let people = u32::try_from(PEOPLE)?;
-    bench::files::raise_limit(people).map_err(anyhow::Error::msg)?;
+    bench::files::raise_limit(u32::try_from(people())?).map_err(anyhow::Error::msg)?;
     let stage = TestStage::behind_a_proxy(1, 4).await?;
     for _ in 0..2 {
         day(&stage).await?;

@@ -43,7 +43,7 @@ async fn a_level_is_switched_on_by_an_operator_once_every_node_supports_it() -> 
     let status = done(&on(&["cluster", "status"])).await?;
     let newest = level::NEWEST;
     let available = format!("upgrade available, to feature level {newest}: run campanile cluster upgrade");
-    ensure!(status.contains(&format!("feature level 1\n{available}")), "{status}");
+    ensure!(status.contains(&format!("feature level 1, 3 copies of each shard\n{available}")), "{status}");
     let shown = done(&on(&["cluster", "upgrade", "--dry-run"])).await?;
     let version = env!("CARGO_PKG_VERSION");
     let each = format!("3     {version}    level {newest}");

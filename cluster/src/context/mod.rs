@@ -80,6 +80,12 @@ pub(crate) struct ClusterInner {
 }
 
 impl ClusterInner {
+    /// The holder of the maintenance slot, as far as this node knows. The time may be over.
+    pub(crate) fn maintenance_turn(&self) -> Option<chat::state::record::Turn> {
+        // Damaged data is repaired and read again later.
+        chat::state::query::turn(&self.replica(ShardId::META)?.view()).ok().flatten()
+    }
+
     /// The local replica, if there is one.
     pub(crate) fn replica(&self, shard: ShardId) -> Option<Arc<Replica>> {
         self.held_shards.get(shard)

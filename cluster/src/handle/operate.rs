@@ -98,6 +98,6 @@ impl Cluster {
 
     /// The holder of the maintenance slot, as far as this node knows. The time may be over.
     pub fn turn(&self) -> Option<Turn> {
-        maintenance_slot::holder(&self.inner)
+        self.inner.maintenance_turn()
     }
 }

@@ -8,7 +8,6 @@ use chat::command::{ClusterCommand, Command, Outcome};
 use chat::errors::ErrorCode;
 use chat::ids::{NodeId, ShardId};
 use chat::limits::{CLOCK_APART_MS, TURN_MS_MAX};
-use chat::state::query;
 use chat::state::record::Turn;
 use futures_util::future::join_all;
 
@@ -95,7 +94,7 @@ pub(crate) async fn take(inner: &ClusterInner, for_ms: u64) -> Result<(), NotNow
         Outcome::Applied { .. } => Ok(()),
         Outcome::Rejected(code) => {
             inner.wait_applied(ShardId::META, proposed.index).await.map_err(NotNow::Undecided)?;
-            let turn_holder = holder(inner).filter(|_| code == ErrorCode::LimitReached);
+            let turn_holder = inner.maintenance_turn().filter(|_| code == ErrorCode::LimitReached);
             if let Some(turn) = turn_holder.filter(|turn| is_endless(turn, inner.clock.now_ms())) {
                 let command = Command::Cluster(ClusterCommand::EndTurn { node: turn.node });
                 inner.submit(ShardId::META, command).await.map_err(NotNow::Undecided)?;
@@ -109,12 +108,6 @@ pub(crate) async fn take(inner: &ClusterInner, for_ms: u64) -> Result<(), NotNow
 pub(crate) async fn end(inner: &ClusterInner) -> Result<(), ProposeError> {
     let command = Command::Cluster(ClusterCommand::EndTurn { node: inner.node });
     inner.submit(ShardId::META, command).await.map(drop)
-}
-
-/// The holder of the slot, as far as this node knows. The time may be over.
-pub(crate) fn holder(inner: &ClusterInner) -> Option<Turn> {
-    // Damaged data is repaired and read again later.
-    query::turn(&inner.replica(ShardId::META)?.view()).ok().flatten()
 }
 
 /// Returns whether the slot ends later than is possible, because it was taken with a wrong clock.

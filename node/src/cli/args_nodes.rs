@@ -95,7 +95,7 @@ there. Ports, keys and data stay. The node uses the new address once it is start
 nothing is changed.
 
 Examples:
-  campanile node listen --on 10.0.0.1
+  campanile node listen --on 10.0.0.1 --config chat/node-1/campanile.toml
   campanile node listen --on 10.0.0.1 --bind 0.0.0.0 --config /var/lib/campanile/campanile.toml      in a container")]
 pub(crate) struct NodeListenArgs {
     /// Address at which other machines reach this one

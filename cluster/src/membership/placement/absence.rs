@@ -4,8 +4,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use chat::ids::NodeId;
+use chat::ids::{NodeId, ShardId};
 use tokio::time::Instant;
+
+use super::plan::Voters;
 
 /// A node that returns gets its share again once it has been reachable for this long.
 const SETTLED_AFTER: Duration = Duration::from_secs(10);
@@ -42,6 +44,18 @@ impl Absences {
         away
     }
 
+    /// The leader before this one may have moved votes away from a node that is back now: often that node becomes the
+    /// leader. Nodes with less than half of their share count as returned.
+    pub(super) fn take_over(&mut self, active: &BTreeSet<NodeId>, placed: &Voters) {
+        let votes = || placed.iter().filter(|(shard, _)| **shard != ShardId::META).flat_map(|(_, voters)| voters);
+        let share = votes().count() / active.len().max(1);
+        for node in active {
+            if 2 * votes().filter(|voter| *voter == node).count() < share {
+                self.returned.entry(*node).or_default();
+            }
+        }
+    }
+
     /// Returns whether a node is back that may have lost its votes. Each return is reported once.
     pub(super) fn take_returned(&mut self, now: Instant) -> bool {
         let before = self.returned.len();
@@ -54,6 +68,21 @@ impl Absences {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_new_leader_finds_a_node_that_lost_its_votes() {
+        let active = BTreeSet::from([1, 2, 3, 4]);
+        let has_returned = |voters: &[[NodeId; 3]]| {
+            let mut absences = Absences::default();
+            absences.take_over(&active, &(1..).map(ShardId).zip(voters.iter().map(Vec::from)).collect());
+            let now = Instant::now();
+            absences.update(now, &active, &BTreeSet::new(), Duration::MAX);
+            absences.take_returned(now + SETTLED_AFTER)
+        };
+        assert!(has_returned(&[[2, 3, 4]; 4]));
+        assert!(!has_returned(&[[2, 3, 4], [1, 3, 4], [1, 2, 4], [1, 2, 3]]));
+        assert!(!has_returned(&[[2, 3, 4]]), "one shard has no vote for a fourth node");
+    }
 
     #[test]
     fn a_restart_is_no_absence_and_who_comes_back_from_one_gets_work_again() {

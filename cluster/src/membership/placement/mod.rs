@@ -31,7 +31,6 @@ use self::settle::ShardTarget;
 use self::weight::Weights;
 use crate::context::ClusterInner;
 use crate::load::{ShardLoad, ShardLoads};
-use crate::maintenance::maintenance_slot;
 use crate::peer::PEER_TIMEOUT;
 use crate::peer::message::{PeerRequest, Response};
 use crate::proposal::ProposeError;
@@ -72,6 +71,8 @@ struct PlacementState {
     /// balancing with changing weights might never end.
     weights: Option<Weights>,
     absences: Absences,
+    /// False until this node has checked the placement that it took over.
+    has_taken_over: bool,
     /// Nodes whose votes go to others, because no peer has reached them for long.
     away: BTreeSet<NodeId>,
 }
@@ -83,7 +84,7 @@ fn update_absences(inner: &ClusterInner, state: &mut PlacementState, replace_aft
     let missing = active.iter().copied().filter(is_missing).collect();
     let mut away = state.absences.update(Instant::now(), &active, &missing, replace_after);
     if !away.is_empty()
-        && let Some(turn) = maintenance_slot::holder(inner)
+        && let Some(turn) = inner.maintenance_turn()
         && turn.until_ms > inner.clock.now_ms()
     {
         // It compacts its database, which can take hours.
@@ -154,6 +155,10 @@ async fn begin_moves(
     roster: Roster,
     moving: usize,
 ) -> Result<(), ProposeError> {
+    // A rebalancing that is under way gives every node its share anyway.
+    if !std::mem::replace(&mut state.has_taken_over, true) && !roster.rebalance {
+        state.absences.take_over(&table.in_state(NodeState::Active), &current_voters(inner));
+    }
     if !roster.rebalance && state.absences.take_returned(Instant::now()) {
         tracing::info!(
             event = "node_returned",

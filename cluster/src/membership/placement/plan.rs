@@ -360,7 +360,10 @@ mod tests {
         }
         assert_eq!(three[&ShardId::META].len(), 5, "there is no other node");
         lose(&mut five, 1);
-        assert_eq!(plan(&five, 3, &three, true), three, "and no node is left for the third one's votes");
+        for (shard, voters) in plan(&five, 3, &three, true) {
+            let kept = BTreeSet::from_iter(&three[&shard]);
+            assert_eq!(BTreeSet::from_iter(&voters), kept, "no node is left for the third one's votes");
+        }
         five.iter_mut().for_each(|node| *node = candidate(node.id, ""));
         let back = plan(&five, 3, &three, true);
         assert!((1..=5).all(|node| back.values().filter(|voters| voters.contains(&node)).count() > 10), "{back:?}");

@@ -47,7 +47,7 @@ struct Requests {
 }
 
 #[derive(Debug, Default)]
-struct Period {
+struct PeriodCounts {
     origins: HashMap<Option<IpAddr>, Origin>,
     users: usize,
     accepted: usize,
@@ -55,7 +55,7 @@ struct Period {
     all_requests: u64,
 }
 
-impl Period {
+impl PeriodCounts {
     fn add_login(&mut self, origin: Option<IpAddr>, user: u64, accepted: bool) {
         let is_new = !self.origins.contains_key(&origin);
         if is_new && self.origins.len() >= ADDRESSES_MAX {
@@ -110,14 +110,14 @@ pub(super) struct AddressUse {
     gateways: Vec<IpAddr>,
     hasher: RandomState,
     begun: Instant,
-    now: Period,
-    before: Period,
+    now: PeriodCounts,
+    before: PeriodCounts,
 }
 
 impl AddressUse {
     pub(super) fn new(gateways: Vec<IpAddr>, now: Instant) -> Self {
         let hasher = RandomState::new();
-        Self { gateways, hasher, begun: now, now: Period::default(), before: Period::default() }
+        Self { gateways, hasher, begun: now, now: PeriodCounts::default(), before: PeriodCounts::default() }
     }
 
     pub(super) fn on_login(&mut self, ip: IpAddr, user: impl Hash, accepted: bool, now: Instant) {
@@ -161,7 +161,7 @@ impl AddressUse {
         found.max_by_key(|shared| (shared.users, shared.names_clients, shared.address))
     }
 
-    fn latest(&self) -> &Period {
+    fn latest(&self) -> &PeriodCounts {
         if self.now.users > 0 || self.now.all_requests > 0 { &self.now } else { &self.before }
     }
 }

@@ -206,8 +206,10 @@ proptest! {
 
     #[test]
     fn the_same_signals_give_the_same_alerts(picks in proptest::collection::vec((0_u64..5_000, 0..4_u8, 0..30_u8), 0..300)) {
+        // Reading the rules takes longer than judging the signals.
+        static RULES: std::sync::LazyLock<Arc<Ruleset>> = std::sync::LazyLock::new(shipped);
         let run = || {
-            let mut engine = RuleEngine::new(shipped());
+            let mut engine = RuleEngine::new(RULES.clone());
             let mut at_ms = 0;
             let mut alerts = Vec::new();
             for (step, ip, subject) in &picks {

@@ -364,14 +364,20 @@ mod tests {
         };
         // PKCS#8 wraps the older forms: what follows its header is SEC 1 or PKCS#1.
         for (algorithm, kind, start) in [
-            (&rcgen::PKCS_ECDSA_P256_SHA256, "EC PRIVATE KEY", &[0x30, 0x77, 2, 1, 1][..]),
+            (&rcgen::PKCS_ECDSA_P256_SHA256, "EC PRIVATE KEY", &[0x30, 0x6b, 2, 1, 1][..]),
             (&rcgen::PKCS_RSA_SHA256, "RSA PRIVATE KEY", &[0x30, 0x82][..]),
         ] {
             let key = rcgen::KeyPair::generate_for(algorithm).unwrap();
             let der = key.serialize_der();
             let inner = (4..der.len()).find(|at| der[*at..].starts_with(start)).unwrap();
+            let mut older = der[inner..].to_vec();
+            if kind.starts_with("EC") {
+                // SEC 1 names the curve behind the secret.
+                older.splice(39..39, *b"\xa0\x0a\x06\x08\x2a\x86\x48\xce\x3d\x03\x01\x07");
+                older[1] += 12;
+            }
             std::fs::write(file("own.pem"), made(2030..2031, &key)[0].clone()).unwrap();
-            for pem in [key.serialize_pem(), text(kind, &der[inner..])] {
+            for pem in [key.serialize_pem(), text(kind, &older)] {
                 std::fs::write(file("own.key"), pem).unwrap();
                 CertificateFiles::open(&file("own.pem"), &file("own.key")).unwrap();
             }

@@ -9,7 +9,7 @@ use node::admin::{AdminClient, AdminError};
 use super::answers::NodeAnswers;
 
 /// A node that takes longer is shown as not answering.
-const TIMEOUT: Duration = Duration::from_secs(2);
+const TIMEOUT: Duration = Duration::from_secs(5);
 
 #[derive(Debug, Clone)]
 pub(super) struct TopSnapshot {

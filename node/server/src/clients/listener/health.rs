@@ -11,7 +11,7 @@ use crate::net::http::get_or_head;
 
 /// Strangers learn nothing else.
 #[derive(Serialize)]
-struct Answer {
+struct ClientReadiness {
     ready: bool,
 }
 
@@ -22,7 +22,7 @@ pub(super) fn routes(services: &Arc<Services>) -> impl FnOnce(&mut web::ServiceC
             let ready = (services.serves_clients)();
             async move {
                 let mut response = if ready { HttpResponse::Ok() } else { HttpResponse::ServiceUnavailable() };
-                response.insert_header((CACHE_CONTROL, "no-store")).json(Answer { ready })
+                response.insert_header((CACHE_CONTROL, "no-store")).json(ClientReadiness { ready })
             }
         };
         config.route("/readyz", get_or_head().to(answer));

@@ -28,16 +28,18 @@ pub(super) fn routes(services: &Arc<Services>) -> impl FnOnce(&mut web::ServiceC
         let asking = services.clone();
         let ask = move |request: HttpRequest, code: web::Path<String>| {
             let is_known = asking.notifier.is_mail_link(&code);
-            async move { if is_known { page(&request, Step::Ask) } else { page(&request, Step::Unknown) } }
+            async move {
+                if is_known { page(&request, UnsubscribePage::Ask) } else { page(&request, UnsubscribePage::Unknown) }
+            }
         };
         let change = move |request: HttpRequest, code: web::Path<String>, choice: Option<web::Form<Choice>>| {
             let services = services.clone();
             async move {
                 let on = choice.is_some_and(|choice| choice.again.is_some());
                 match services.notifier.switch_away_mail(&code, on).await {
-                    Ok(()) => page(&request, if on { Step::On } else { Step::Off }),
-                    Err(UnsubscribeError::UnknownLink) => page(&request, Step::Unknown),
-                    Err(UnsubscribeError::Unavailable) => page(&request, Step::Later),
+                    Ok(()) => page(&request, if on { UnsubscribePage::On } else { UnsubscribePage::Off }),
+                    Err(UnsubscribeError::UnknownLink) => page(&request, UnsubscribePage::Unknown),
+                    Err(UnsubscribeError::Unavailable) => page(&request, UnsubscribePage::Later),
                 }
             }
         };
@@ -48,7 +50,7 @@ pub(super) fn routes(services: &Arc<Services>) -> impl FnOnce(&mut web::ServiceC
 
 /// What the page says.
 #[derive(Clone, Copy)]
-enum Step {
+enum UnsubscribePage {
     Ask,
     Off,
     On,
@@ -57,27 +59,34 @@ enum Step {
 }
 
 /// The language is that of the browser.
-fn page(request: &HttpRequest, step: Step) -> HttpResponse {
+fn page(request: &HttpRequest, step: UnsubscribePage) -> HttpResponse {
     let language = request.headers().get(header::ACCEPT_LANGUAGE).and_then(|language| language.to_str().ok());
     let is_chinese = language.is_some_and(|language| language.trim_start().to_ascii_lowercase().starts_with("zh"));
     let [title, text, button] = match (step, is_chinese) {
-        (Step::Ask, false) => ["Mail about missed messages", "Do you want no more of these mails?", "No more mails"],
-        (Step::Off, false) => ["No more mails", "You get no more mails about missed messages.", "Send them again"],
-        (Step::On, false) => ["Mail about missed messages", "You get these mails again.", "No more mails"],
-        (Step::Unknown, false) => ["Unknown link", "This link is not complete. Copy it from the mail again.", ""],
-        (Step::Later, false) => ["Not done", "This does not work at the moment.", "Try again"],
-        (Step::Ask, true) => ["未读消息邮件", "不想再收到此类邮件?", "不再接收"],
-        (Step::Off, true) => ["不再接收", "您不会再收到未读消息邮件。", "重新接收"],
-        (Step::On, true) => ["未读消息邮件", "您会重新收到此类邮件。", "不再接收"],
-        (Step::Unknown, true) => ["链接无效", "链接不完整,请从邮件中重新复制。", ""],
-        (Step::Later, true) => ["未完成", "暂时无法处理。", "重试"],
+        (UnsubscribePage::Ask, false) => {
+            ["Mail about missed messages", "Do you want no more of these mails?", "No more mails"]
+        }
+        (UnsubscribePage::Off, false) => {
+            ["No more mails", "You get no more mails about missed messages.", "Send them again"]
+        }
+        (UnsubscribePage::On, false) => ["Mail about missed messages", "You get these mails again.", "No more mails"],
+        (UnsubscribePage::Unknown, false) => {
+            ["Unknown link", "This link is not complete. Copy it from the mail again.", ""]
+        }
+        (UnsubscribePage::Later, false) => ["Not done", "This does not work at the moment.", "Try again"],
+        (UnsubscribePage::Ask, true) => ["未读消息邮件", "不想再收到此类邮件?", "不再接收"],
+        (UnsubscribePage::Off, true) => ["不再接收", "您不会再收到未读消息邮件。", "重新接收"],
+        (UnsubscribePage::On, true) => ["未读消息邮件", "您会重新收到此类邮件。", "不再接收"],
+        (UnsubscribePage::Unknown, true) => ["链接无效", "链接不完整,请从邮件中重新复制。", ""],
+        (UnsubscribePage::Later, true) => ["未完成", "暂时无法处理。", "重试"],
     };
     let status = match step {
-        Step::Ask | Step::Off | Step::On => StatusCode::OK,
-        Step::Unknown => StatusCode::NOT_FOUND,
-        Step::Later => StatusCode::SERVICE_UNAVAILABLE,
+        UnsubscribePage::Ask | UnsubscribePage::Off | UnsubscribePage::On => StatusCode::OK,
+        UnsubscribePage::Unknown => StatusCode::NOT_FOUND,
+        UnsubscribePage::Later => StatusCode::SERVICE_UNAVAILABLE,
     };
-    let again = if matches!(step, Step::Off) { r#"<input type="hidden" name="again" value="yes">"# } else { "" };
+    let again =
+        if matches!(step, UnsubscribePage::Off) { r#"<input type="hidden" name="again" value="yes">"# } else { "" };
     let form = match button {
         "" => String::new(),
         button => format!(r#"<form method="post">{again}<button>{button}</button></form>"#),

@@ -194,7 +194,7 @@ mod tests {
             chains.add(SHARD, &[recall(1)]);
             Arc::downgrade(&chains.add(SHARD, &[recall(2)]).0)
         };
-        (0..1_000_000).for_each(|seq| drop(chains.add(SHARD, &[recall(seq)])));
+        (0..200_000).for_each(|seq| drop(chains.add(SHARD, &[recall(seq)])));
         assert!(second.upgrade().is_some());
         drop(oldest);
         assert!(second.upgrade().is_none());

@@ -82,7 +82,13 @@ pub fn renew_running(config: &NodeConfig) -> anyhow::Result<()> {
 
 /// The addresses and names at which clients and operators reach the node.
 pub(crate) fn hosts(config: &NodeConfig) -> Vec<String> {
-    [host(config).to_string()].into_iter().chain(client_names(config)).collect()
+    let mut hosts = vec![host(config).to_string()];
+    for name in client_names(config) {
+        if !hosts.contains(&name) {
+            hosts.push(name);
+        }
+    }
+    hosts
 }
 
 /// The names that clients are told: those of `url`, and of the node's own entry in `members`.

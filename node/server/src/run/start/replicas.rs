@@ -192,7 +192,13 @@ pub(super) async fn start(config: &NodeConfig, stored: &Stored) -> anyhow::Resul
     let cluster = Cluster::start(options, listener, Arc::new(peers)).await.context("cannot start the replicas")?;
     started_cluster.set(cluster.clone());
     presence.start(&presence_arbiter, cluster.clone(), delivery.clone());
-    let checks = watching::watch_replicas(cluster.clone(), vault.clone(), security.clone(), detector.clone());
+    let checks = watching::watch_replicas(
+        cluster.clone(),
+        stored.engine.clone(),
+        vault.clone(),
+        security.clone(),
+        detector.clone(),
+    );
     let health_check = tokio::spawn(checks).abort_handle();
     watching::watch_certificates([certificates.client, certificates.peer], &detector, config.node.id);
     tokio::spawn(certificates.authorities.watch());

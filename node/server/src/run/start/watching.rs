@@ -9,6 +9,7 @@ use security::watch::Detector;
 use security::watch::gate::PeerGate;
 use security::watch::node_health::NodeHealth;
 use security::watch::signals::of_certificate;
+use storage::Engine;
 use storage::vault::Vault;
 
 use super::standing::MemberStates;
@@ -23,7 +24,13 @@ const CHECKS_ALONE: u32 = 10;
 
 /// Records nodes that join and leave. The process ends if a replica has failed, since its consensus cannot be revived
 /// inside the process.
-pub(super) async fn watch_replicas(cluster: Cluster, vault: Vault, security: SecurityLog, detector: Detector) {
+pub(super) async fn watch_replicas(
+    cluster: Cluster,
+    engine: Engine,
+    vault: Vault,
+    security: SecurityLog,
+    detector: Detector,
+) {
     let mut member_states = MemberStates::default();
     let mut node_health = NodeHealth::default();
     let mut peer_gate = PeerGate::default();
@@ -42,6 +49,10 @@ pub(super) async fn watch_replicas(cluster: Cluster, vault: Vault, security: Sec
         let signals = node_health.check(cluster.node(), &status, security.has_failed(), vault.unopened());
         let rejected = peer_gate.inspect(cluster.node(), unix_ms(), cluster.take_rejected_peers());
         signals.into_iter().chain(rejected).for_each(|signal| detector.observe(signal));
+        // After a failed write, the storage ends the process itself, with the exit code that names the cause.
+        if engine.failed().is_some() {
+            continue;
+        }
         if let Some(failed) = status.shards.into_iter().find_map(|shard| Some((shard.shard, shard.failed?))) {
             let (shard, reason) = failed;
             tracing::error!(event = "replica_failed", %shard, why = reason, "a replica has failed: ending the process");
