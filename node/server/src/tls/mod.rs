@@ -83,7 +83,7 @@ impl ReadCertificate {
             let path = path.to_owned();
             match source {
                 rustls::Error::InconsistentKeys(_)
-                    if self.chain[1..].iter().any(|one| pair(&[one.clone()]).is_ok()) =>
+                    if self.chain[1..].iter().any(|one| pair(std::slice::from_ref(one)).is_ok()) =>
                 {
                     TlsFileError::Order { path }
                 }

@@ -62,6 +62,10 @@ impl Guard {
         let private = match purpose {
             CallPurpose::Notices => config.notify.private.clone(),
             CallPurpose::Apps => config.outbound.private.clone().unwrap_or_else(|| config.notify.private.clone()),
+            // A developer's browser may have its push service on the same machine.
+            CallPurpose::Devices if config.client.local_pages => {
+                config.notify.private.iter().filter(|network| network.addr().is_loopback()).copied().collect()
+            }
             CallPurpose::Devices => Vec::new(),
         };
         let servers = if purpose == CallPurpose::Devices { config.outbound.push_services.clone() } else { Vec::new() };
