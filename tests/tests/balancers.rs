@@ -108,6 +108,8 @@ async fn no_client_notices_that_a_node_is_drained_and_another_one_dies() -> Resu
     let fetched = files.ask("GET", his["url"].as_str().context("a url")?, &[], b"").await?;
     ensure!(fetched.status == 200 && fetched.body == content, "{}", fetched.status);
 
+    // These two would not answer the request to go to another node.
+    drop((alice, bob));
     ensure!((health(&stage, 1, "GET").await?, health(&stage, 1, "HEAD").await?) == (200, 200));
     done(&["node", "drain", "--config", &stage.config_file(1), "--over", "1"]).await?;
     ensure!((health(&stage, 1, "GET").await?, health(&stage, 1, "HEAD").await?) == (503, 503));
