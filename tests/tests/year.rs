@@ -284,7 +284,8 @@ async fn let_a_year_pass(proxy: &mut Machine, mut nodes: [&mut Machine; 3]) -> R
         node.shell("systemctl start --no-block campanile")?;
     }
     // No node knows yet whether a year has passed or its clock is wrong.
-    until("the operator confirms the time", async || Ok(nodes[0].shell("campanile node confirm-time").is_ok())).await?;
+    until("the operator confirms the time", async || Ok(nodes[0].shell("campanile node confirm-time --yes").is_ok()))
+        .await?;
     for number in 1..=3 {
         let lasts = format!("openssl s_client -connect 10.0.0.{number}:7411 | openssl x509 -checkend 30000000");
         until("each node has renewed its certificate", async || Ok(proxy.shell(&lasts).is_ok())).await?;

@@ -110,7 +110,7 @@ fn outgoing_calls() -> Vec<OutgoingCall> {
         ),
         call(
             &[("people/privacy/claims/sockets.rs", 1)],
-            ["the node's own listeners, to check their TLS", "the node", "2 s, 5 bytes", "claims that are false"],
+            ["the node's own listeners, to check their TLS", "the node", "2 s, 512 bytes", "claims that are false"],
         ),
         call(&[("run/start/supervisor.rs", 1)], ["systemd", "`NOTIFY_SOCKET`", "no answer is read", "nothing"]),
     ]

@@ -68,16 +68,19 @@ fn address(hex: &str) -> Option<IpAddr> {
     }
 }
 
-/// True if the listener answers an HTTP request without TLS.
+/// True if the listener answers an HTTP request without TLS. The hint to use HTTPS is no answer to the request.
 pub(super) async fn answers_without_tls(listener: SocketAddr) -> bool {
+    const ANSWER_BYTES: u64 = 512;
+    let mut answer = Vec::new();
     let request = async {
         let mut stream = TcpStream::connect(local_address(listener)).await?;
         stream.write_all(b"GET / HTTP/1.1\r\nhost: localhost\r\nconnection: close\r\n\r\n").await?;
-        let mut answer = [0; 5];
-        stream.read_exact(&mut answer).await?;
-        io::Result::Ok(&answer == b"HTTP/")
+        stream.take(ANSWER_BYTES).read_to_end(&mut answer).await
     };
-    matches!(timeout(ANSWER_TIMEOUT, request).await, Ok(Ok(true)))
+    // The bytes that have arrived count, however the connection ends.
+    let _: Result<io::Result<usize>, _> = timeout(ANSWER_TIMEOUT, request).await;
+    let answer = String::from_utf8_lossy(&answer);
+    answer.starts_with("HTTP/") && !answer.contains("this port speaks HTTPS")
 }
 
 #[cfg(test)]
@@ -100,6 +103,10 @@ mod tests {
         };
         let (plainly, ()) = tokio::join!(answers_without_tls(own), answer(plain, b"HTTP/1.1 400 Bad Request\r\n\r\n"));
         assert!(plainly);
+        let hinting = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let hint = b"HTTP/1.1 400 Bad Request\r\n\r\nthis port speaks HTTPS: begin the address with https://";
+        let (plainly, ()) = tokio::join!(answers_without_tls(hinting.local_addr().unwrap()), answer(hinting, hint));
+        assert!(!plainly);
         // A TLS alert. Without IPv6 this part of the test is skipped.
         if let Ok(sealed) = sealed {
             let at = sealed.local_addr().unwrap();
