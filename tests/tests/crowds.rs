@@ -7,7 +7,7 @@ use bench::crowds;
 use bench::progress::Progress;
 use bench::spawn::{SpawnOptions, Spawned};
 
-const MEMBERS: [usize; 2] = [10, 500];
+const MEMBERS: [usize; 2] = [10, 2_000];
 const SENDS: u32 = 100;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -121,7 +121,7 @@ fn planted_mistakes_are_found() {
 fn planted_mistakes_with_files_are_found() {
     // Few simulations have nodes that leave at the right moment for these bugs. So each search begins at a seed that found
     // its bug. Later changes may need another seed: the next ones are tried, too.
-    for (bug, first) in [(Bug::FilesLeftBehind, 150), (Bug::FileNamesDropped, 16), (Bug::FileNamedOnce, 21)] {
+    for (bug, first) in [(Bug::FilesLeftBehind, 168), (Bug::FileNamesDropped, 26), (Bug::FileNamedOnce, 22)] {
         let found = AtomicU64::new(0);
         let options = Options { kind: ClusterKind::Sharded, planted: Some(bug), ..Options::default() };
         run_seeds(first..first + RARE_SEEDS, options, |seed, story| {
