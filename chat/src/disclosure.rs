@@ -1,6 +1,6 @@
 //! Disclosures: copies of a user's data for staff or an authority. One person requests a disclosure and another one
 //! approves it. It is limited in time, and a permanent record has the hash of each copy. User data reaches third
-//! parties in no other way. docs/adr/0077.
+//! parties in no other way. ADR 77.
 
 use serde::{Deserialize, Serialize};
 

@@ -1,6 +1,6 @@
 //! Erasure of users. The request ends all access at once. The user can cancel it for a time that each app sets. Then
 //! all records under the user's id are removed in steps, and finally the user's key. Without the key, all remaining
-//! data is unreadable: messages, audit logs, old log entries and backups. docs/adr/0075.
+//! data is unreadable: messages, audit logs, old log entries and backups. ADR 75.
 
 use serde::{Deserialize, Serialize};
 

@@ -1,6 +1,6 @@
 //! Feature levels: the commands that a cluster's log may have. A release adds new commands with a new level. A command
 //! raises the level once every node runs a release that supports it, and the level never goes down. Until then every
-//! node can return to the previous release. docs/adr/0022.
+//! node can return to the previous release. ADR 22.
 
 use crate::app::{AppChange, AppCommand};
 use crate::command::{ClusterCommand, Command, ConversationCommand, RetentionCommand, UserCommand};

@@ -1,6 +1,6 @@
 //! User texts in the log and the state. They are sealed with the user's key before they are proposed, and opened when
 //! they are displayed. Once the key is destroyed, they are unreadable in all entries, records and copies.
-//! docs/adr/0076.
+//! ADR 76.
 
 use serde::{Deserialize, Serialize};
 

@@ -1,4 +1,4 @@
-//! The cluster's feature level, as this node knows it ([`chat::level`], docs/adr/0022). It decides which commands the
+//! The cluster's feature level, as this node knows it ([`chat::level`], ADR 22). It decides which commands the
 //! node proposes, which peers it accepts, and whether its own release is recent enough.
 
 use std::sync::atomic::{AtomicU16, Ordering};

@@ -280,7 +280,7 @@ async fn killed_after(place: usize) -> Result<(usize, Duration)> {
     let other = town.stage.cluster.nodes().into_iter().find(|node| *node != coordinator).context("three nodes")?;
     town.webhook.take_at_most(place + 1)?;
     town.stuff(&[1, 2, 3]).await?;
-    // So the steps before are on record. A call that was taken and is not may be made again, under its id (docs/adr/0060).
+    // So the steps before are on record. A call that was taken and is not may be made again, under its id (ADR 60).
     until("the next step has begun", async || Ok(town.webhook.turned_away() > 0)).await?;
     // Asked while a node still knows.
     let id = town.incident(other, "A03.ip").await?.context("there is an incident")?.id;

@@ -1,5 +1,5 @@
 //! Judges a node's clock by the clocks of the other nodes, by the newest confirmed time, and by the running time of the
-//! process since then. docs/adr/0085.
+//! process since then. ADR 85.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::iter::once;

@@ -1,5 +1,5 @@
 //! The node's clock: the machine's clock, as long as it is plausible. Nodes compare their clocks and store the newest
-//! confirmed time (docs/adr/0085).
+//! confirmed time (ADR 85).
 //!
 //! Decisions that can be undone use [`Clock::now_ms`], all others [`Clock::sure_ms`]. `core` evaluates the clocks,
 //! [`status`] contains the result for operators, [`stamps`] the times of log entries. The background task is

@@ -1,4 +1,4 @@
-//! Detects and repairs damaged data of a replica, and differences from the other replicas (docs/adr/0016).
+//! Detects and repairs damaged data of a replica, and differences from the other replicas (ADR 16).
 //!
 //! A read that finds a damaged record reports it to the replica's [`Health`], and one task per replica repairs it. A
 //! log record is replaced by another member's ([`LogRepair`]), or removed if it is no longer needed. A state is

@@ -1,4 +1,4 @@
-//! Repairs damaged data from the other members while the node serves clients (docs/adr/0016). One task per replica
+//! Repairs damaged data from the other members while the node serves clients (ADR 16). One task per replica
 //! handles the damage that its `Health` reports. A log record is replaced by another member's, a state by a copy from
 //! another replica that agrees with the rest, and metadata is written again from memory.
 

@@ -1,5 +1,5 @@
 //! The handshake between two nodes, in a format that every later version can read: fields in a fixed order, strings
-//! with their length, and additions of a later version at the end, which are skipped. docs/adr/0019.
+//! with their length, and additions of a later version at the end, which are skipped. ADR 19.
 
 use chat::ids::NodeId;
 use chat::level;

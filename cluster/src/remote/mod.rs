@@ -1,4 +1,4 @@
-//! Shards that other nodes hold: this node's subscriptions to them and its reads (docs/adr/0101).
+//! Shards that other nodes hold: this node's subscriptions to them and its reads (ADR 101).
 
 pub(crate) mod answers;
 pub(crate) mod question;

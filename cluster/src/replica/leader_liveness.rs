@@ -3,7 +3,7 @@
 //! openraft's heartbeats serve shards with writes. A shard without writes for a while is **quiet**: the leader's node
 //! sends each peer one message for all its quiet shards (`crate::leadership::heartbeat`), and the election timers of
 //! the peers accept that (`crate::leadership::election`). The cost of an idle cluster therefore grows with its nodes
-//! and not with its shards (docs/adr/0020). openraft's leases expire in a quiet shard. An operation that needs one asks
+//! and not with its shards (ADR 20). openraft's leases expire in a quiet shard. An operation that needs one asks
 //! a majority first (`Replica::renew_lease`), and [`LeaderLiveness::refuses_vote`] protects the leader from other
 //! candidates.
 

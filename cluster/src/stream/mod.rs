@@ -1,4 +1,4 @@
-//! Distributes applied events to the server and to other nodes without a replica (docs/adr/0101).
+//! Distributes applied events to the server and to other nodes without a replica (ADR 101).
 //!
 //! The events of each shard come from exactly one source: the local replica, or a stream from another node's replica.
 //! The source can change at any entry, and no event is lost or repeated.

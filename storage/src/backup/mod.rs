@@ -7,7 +7,7 @@
 //!
 //! [`key`] is the backup key, and [`manifest`] the manifest. `write` and [`read`] handle the directory, [`gaps`]
 //! finds the messages to which the state refers, [`verify`] checks that a backup is complete, [`stream`] is the format
-//! in which a node sends its shards, and [`staging`] makes directories that are complete or absent. docs/adr/0018 has
+//! in which a node sends its shards, and [`staging`] makes directories that are complete or absent. ADR 18 has
 //! the reasons.
 
 mod error;

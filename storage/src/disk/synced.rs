@@ -1,4 +1,4 @@
-//! Makes sled's writes durable before sled relies on them. docs/adr/0086 has the reasons.
+//! Makes sled's writes durable before sled relies on them. ADR 86 has the reasons.
 //!
 //! sled reuses a segment of its file once the records that replaced the old ones are written, and asks the operating
 //! system for that with `sync_file_range`. That call syncs neither the file's length nor the drive's own cache: after a

@@ -8,7 +8,7 @@
 //! ```
 //!
 //! Parts are sealed with the file's key, which is in the messages that refer to the file and nowhere else
-//! ([`FileSealer`]). Damaged parts are detected without it. docs/adr/0097 has the reasons.
+//! ([`FileSealer`]). Damaged parts are detected without it. ADR 97 has the reasons.
 
 mod about;
 mod copying;

@@ -3,7 +3,7 @@
 //! The state machine's keys contain names of users and show their conversations, and sled stores its keys in plain. So
 //! a record is stored under a keyed hash of its key, and the key is sealed together with the value. Neighbours share a
 //! bucket, whose number comes first. The first key of each bucket is sealed in a record of its own, and in memory here.
-//! A range of keys is read bucket by bucket: each is decrypted as a whole and sorted (docs/adr/0093).
+//! A range of keys is read bucket by bucket: each is decrypted as a whole and sorted (ADR 93).
 //!
 //! Older records have plain keys. After [`crate::Engine::encrypt_keys`] they are encrypted in batches, from the first
 //! key on. `plain_from` is the first one that is left.

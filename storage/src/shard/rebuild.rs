@@ -1,5 +1,5 @@
 //! Replaces a damaged state by that of another replica. The new state is staged beside the old one, compared, and
-//! installed with one atomic write. The log and the vote stay as they are (docs/adr/0016).
+//! installed with one atomic write. The log and the vote stay as they are (ADR 16).
 //!
 //! **Invariant:** the old state is complete until that write. No marker refers to a staged generation, so recovery
 //! removes it when the database is opened next.

@@ -1,4 +1,4 @@
-//! The write-ahead log of a node. It makes commits durable before sled has them. docs/adr/0011 has the reasons.
+//! The write-ahead log of a node. It makes commits durable before sled has them. ADR 11 has the reasons.
 //!
 //! A commit writes one frame for all shards and syncs it once. There are two files. While one is written, a thread
 //! syncs sled, which has all writes of the other one. Then that file is free for the next rotation. Opening replays the

@@ -1,4 +1,4 @@
-//! The placement of replicas (docs/adr/0101). Every node has a replica of the metadata shard. Every other shard has
+//! The placement of replicas (ADR 101). Every node has a replica of the metadata shard. Every other shard has
 //! replicas on the nodes that vote in it. The metadata shard stores the voters, and its leader maintains them:
 //!
 //! - [`plan`] calculates the target placement, with the shards' weights from [`weight`],

@@ -1,6 +1,6 @@
 //! Writes files that only their recipients can open: <https://c2sp.org/age>, version 1, for X25519 recipients
 //! (`age1…`). The tools `age` and `rage` open them. This module opens only files that are sealed to the cluster itself,
-//! for lack of other recipients. docs/adr/0065.
+//! for lack of other recipients. ADR 65.
 
 use std::fmt;
 use std::io::{self, BufRead, Read, Write};

@@ -1,5 +1,5 @@
 //! Signatures of playbooks. Shipped playbooks are part of the binary and are known by their digests. An operator's
-//! playbook needs the Ed25519 signature of a signer whom the operator has named (docs/adr/0055).
+//! playbook needs the Ed25519 signature of a signer whom the operator has named (ADR 55).
 
 use std::collections::BTreeMap;
 

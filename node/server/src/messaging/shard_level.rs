@@ -1,5 +1,5 @@
 //! Every shard learns the cluster's feature level from an entry that its leader proposes. From that entry on, its
-//! replicas apply older commands by the rules of the new level (docs/adr/0022).
+//! replicas apply older commands by the rules of the new level (ADR 22).
 
 use std::time::Duration;
 

@@ -9,7 +9,7 @@
 //! - `bucket`, `offload`: the operator's S3 store. `copying`: copies for backups.
 //! - `comparing`, `schedule`, `spreading`, `small_copies`: compare the nodes' files, make and remove copies. `figures`:
 //!   statistics.
-//! - `judging`, `sweeping`: remove files without a message, and repair damaged parts. docs/adr/0097.
+//! - `judging`, `sweeping`: remove files without a message, and repair damaged parts. ADR 97.
 
 mod address;
 mod bucket;

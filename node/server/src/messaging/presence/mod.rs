@@ -1,6 +1,6 @@
 //! The presence actor, one per node. It knows which users are online, and who has subscribed to them. Only the time
 //! when a user was last seen is stored. Presence is best effort, and corrects itself after the failure of a leader or a
-//! node (docs/adr/0021).
+//! node (ADR 21).
 //!
 //! - `core`: the decisions, pure. [`message`]: messages to the actor, and between nodes.
 

@@ -1,5 +1,5 @@
 //! A node whose database is mostly dead data compacts it by itself: it waits until the cluster can do without it, takes
-//! its turn, stops as if an operator had stopped it, and starts again with the compaction (docs/adr/0030). `core`
+//! its turn, stops as if an operator had stopped it, and starts again with the compaction (ADR 30). `core`
 //! decides when.
 
 mod core;

@@ -1,4 +1,4 @@
-//! The cluster's feature level: operators raise it, and nodes report which level they support (docs/adr/0022).
+//! The cluster's feature level: operators raise it, and nodes report which level they support (ADR 22).
 
 use std::time::Duration;
 

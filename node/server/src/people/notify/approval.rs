@@ -2,7 +2,7 @@
 //! these are sent. A changed text has no approvals.
 //!
 //! The approvals of a text are stored with it, sealed, among the incident's drafts. The step's own approvals enter the
-//! log once enough people have approved the same text (docs/adr/0105).
+//! log once enough people have approved the same text (ADR 105).
 
 use aws_lc_rs::digest::{SHA256, digest};
 use chat::command::ClusterCommand;

@@ -1,5 +1,5 @@
 //! Each notice leaves the cluster once, also if the coordinating node fails: a mark in the metadata shard is written
-//! before the notice is sent, and another one afterwards (docs/adr/0060).
+//! before the notice is sent, and another one afterwards (ADR 60).
 
 use std::time::Duration;
 

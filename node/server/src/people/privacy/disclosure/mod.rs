@@ -1,6 +1,6 @@
 //! Copies of a user's data for staff or for an authority. Staff has no other access to users' data. One person requests
 //! a copy and gives a reason, another one approves it, and then it can be downloaded for a while. The ledger of
-//! disclosures keeps all of this permanently, with a hash of each copy. docs/adr/0077.
+//! disclosures keeps all of this permanently, with a hash of each copy. ADR 77.
 //!
 //! `copy`: creates the copies.
 
