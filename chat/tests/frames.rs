@@ -96,6 +96,7 @@ fn request_name(request: &Request) -> &'static str {
         Request::AnswerLoginQuestion { .. } => "answer_login_question",
         Request::GetAccount => "get_account",
         Request::SetMailAddress { .. } => "set_mail_address",
+        Request::LinkPreview { .. } => "link_preview",
     }
 }
 
@@ -176,6 +177,7 @@ const REQUESTS: &[&str] = &[
     "answer_login_question",
     "get_account",
     "set_mail_address",
+    "link_preview",
 ];
 
 fn answer_name(frame: &ServerFrame) -> &'static str {
@@ -232,6 +234,7 @@ fn answer_name(frame: &ServerFrame) -> &'static str {
         ServerFrame::People { .. } => "people",
         ServerFrame::LoginQuestions { .. } => "login_questions",
         ServerFrame::Account { .. } => "account",
+        ServerFrame::LinkPreview { .. } => "link_preview",
         ServerFrame::Typing { .. } => "typing",
         ServerFrame::Signal { .. } => "signal",
         ServerFrame::Synced { .. } => "synced",
@@ -308,6 +311,7 @@ const ANSWERS: &[&str] = &[
     "people",
     "login_questions",
     "account",
+    "link_preview",
     "error",
 ];
 

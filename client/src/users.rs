@@ -3,7 +3,7 @@
 use protocol::ids::{ConversationId, UserId};
 use protocol::user::{Profile, UserSettings};
 use protocol::wire::{
-    Person, PushTarget, ReadMode, Reader, RecentConversation, Request, ServerFrame, UserItem, UserProfile,
+    LinkPreview, Person, PushTarget, ReadMode, Reader, RecentConversation, Request, ServerFrame, UserItem, UserProfile,
 };
 
 use crate::client::Client;
@@ -82,6 +82,15 @@ impl Client {
     ) -> Result<Vec<Person>, RequestError> {
         match *self.ask(&Request::FindPeople { text: text.into(), limit }).await? {
             ServerFrame::People { people, .. } => Ok(people),
+            _ => Err(RequestError::UnexpectedAnswer),
+        }
+    }
+
+    /// Returns what the web page at `url` says about itself. There is nothing if the service makes no previews, or the
+    /// page cannot be fetched.
+    pub async fn link_preview(&self, url: impl Into<String>) -> Result<Option<LinkPreview>, RequestError> {
+        match *self.ask(&Request::LinkPreview { url: url.into() }).await? {
+            ServerFrame::LinkPreview { preview, .. } => Ok(preview.map(|preview| *preview)),
             _ => Err(RequestError::UnexpectedAnswer),
         }
     }

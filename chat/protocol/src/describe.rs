@@ -92,6 +92,7 @@ const ANSWERS: &[(&str, Option<&str>)] = &[
     ("answer_login_question", Some("done")),
     ("get_account", Some("account")),
     ("set_mail_address", Some("done")),
+    ("link_preview", Some("link_preview")),
 ];
 
 /// Frames that are pushed, whether or not they answer requests as well.

@@ -729,6 +729,29 @@ pub const BUTTON_ID_BYTES: usize = 256;
 pub const STAFF: usize = 256;
 pub const STAFF_LIFETIME_MS: u64 = 366 * 24 * 3_600 * 1_000;
 pub const STAFF_SEEN_MS: u64 = 300_000;
+/// Previews of links: bytes of an address, bytes that are read of a page, and bytes of a picture.
+pub const PREVIEW_URL_BYTES: usize = 2 * 1024;
+pub const PREVIEW_PAGE_BYTES: usize = 512 * 1024;
+pub const PREVIEW_IMAGE_BYTES: usize = 128 * 1024;
+/// Pixels of a preview's picture. A small file can describe a picture that fills a client's memory.
+pub const PREVIEW_IMAGE_PIXELS: u64 = 4_000_000;
+/// Characters of a preview's title or site, and of its description.
+pub const PREVIEW_TITLE_CHARS: usize = 200;
+pub const PREVIEW_DESCRIPTION_CHARS: usize = 400;
+/// Time for a page and its picture together, in milliseconds, and the redirects of each.
+pub const PREVIEW_DEADLINE_MS: u64 = 8_000;
+pub const PREVIEW_REDIRECTS: usize = 4;
+/// Pages that a node fetches at once, and that it fetches for one user at once and in a minute.
+pub const PREVIEWS_AT_ONCE: usize = 32;
+pub const PREVIEWS_AT_ONCE_PER_USER: usize = 4;
+pub const PREVIEWS_PER_MINUTE: u32 = 30;
+/// Requests for previews that wait in one session.
+pub const SESSION_PREVIEWS: usize = 32;
+/// Bytes of a node's cache of previews. It keeps a preview for an hour, and a failure for a minute.
+pub const PREVIEW_CACHE_BYTES: usize = 16 * 1024 * 1024;
+pub const PREVIEW_KEPT_MS: u64 = 3_600_000;
+pub const PREVIEW_FAILURE_KEPT_MS: u64 = 60_000;
+
 /// Muted detection rules, and the longest mute, in milliseconds (90 days).
 pub const RULE_MUTES: usize = 200;
 pub const RULE_MUTE_MS_MAX: u64 = 90 * 24 * 3_600 * 1_000;
@@ -764,6 +787,7 @@ const _: () = {
     assert!(UNLISTED * (ID_BYTES + 1) + 16 < VALUE_BYTES);
     assert!((LISTED_AT_ONCE + USER_CONVERSATIONS) * (2 * ID_BYTES + 64) < SERVER_FRAME_BYTES, "one frame names them");
     assert!(TEXT_BYTES * 3 < FRAME_BYTES, "escaped text must fit one frame in ordinary cases");
+    assert!(PREVIEW_IMAGE_BYTES * 4 < SERVER_FRAME_BYTES && PREVIEW_DEADLINE_MS < REQUEST_TIMEOUT_MS);
     assert!(HISTORY_PAGE_BYTES * 2 <= SERVER_FRAME_BYTES);
     assert!(PINS * (BODY_BYTES + 12 * 1024) <= SERVER_FRAME_BYTES, "all pins fit one frame");
     assert!(ENTRY_BYTES < PEER_FRAME_BYTES);

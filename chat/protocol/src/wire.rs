@@ -8,6 +8,7 @@ mod body;
 mod error;
 mod event;
 pub mod group;
+mod link_preview;
 mod login;
 mod presence;
 pub mod privacy;
@@ -22,6 +23,7 @@ pub use body::{
 };
 pub use error::WireError;
 pub use event::{EventContent, WireEvent};
+pub use link_preview::LinkPreview;
 pub use login::{Credentials, Device, DeviceItem, LoginQuestion, LoginQuestionKind, Password, Revoked, Token};
 pub use presence::{Appearance, Audience, PresenceState, ReadAudience, SignalBody, UserPresence};
 pub use push::{PushCarrier, PushKeys, PushTarget, QuietHours};

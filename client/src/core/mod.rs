@@ -246,6 +246,7 @@ impl<T> Core<T> {
             | ServerFrame::People { re, .. }
             | ServerFrame::LoginQuestions { re, .. }
             | ServerFrame::Account { re, .. }
+            | ServerFrame::LinkPreview { re, .. }
             | ServerFrame::Hello { re, .. }
             | ServerFrame::Resumed { re, .. } => {
                 let settled = self.requests.answered(re, frame);

@@ -43,6 +43,7 @@ impl RequestGroup {
             | R::RecentConversations { .. }
             | R::Delivered { .. }
             | R::Download { .. }
+            | R::LinkPreview { .. }
             | R::Mark { .. } => Self::Reads,
             R::CreateGroup { .. } | R::Join { .. } | R::Leave { .. } | R::Invite { .. } | R::Kick { .. } => {
                 Self::Groups

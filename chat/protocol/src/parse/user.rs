@@ -80,6 +80,7 @@ pub(super) fn parse_request(kind: &str, fields: &mut Fields) -> Result<Option<Re
             read: fields.or_default("read")?,
         },
         "unread_total" => Request::UnreadTotal,
+        "link_preview" => Request::LinkPreview { url: fields.required("url")? },
         "signal" => Request::Signal { to: fields.required("to")?, body: fields.required("body")? },
         _ => return Ok(None),
     }))
@@ -94,6 +95,7 @@ pub(super) fn check(request: &Request) -> Result<bool, Problem> {
         Request::AskContact { text, .. } => in_field("text", check_contact_text(text))?,
         Request::DescribeContact { remark, tags, .. } => in_field("remark", check_remark(remark, tags))?,
         Request::Stream { text, .. } => in_field("text", text::check_long(text, limits::STREAM_BYTES))?,
+        Request::LinkPreview { url } => in_field("url", text::check_long(url, limits::PREVIEW_URL_BYTES))?,
         Request::SetPush { push: Some(push) } => match push.problem() {
             Some(message) => return Err(Problem::Field { field: "push", message: message.to_owned() }),
             None => return Ok(true),

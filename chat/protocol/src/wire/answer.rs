@@ -4,6 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use super::error::WireError;
 use super::event::WireEvent;
+use super::link_preview::LinkPreview;
 use super::login::{DeviceItem, LoginQuestion};
 use super::presence::{Audience, ReadAudience, SignalBody, UserPresence};
 use super::recent::RecentConversation;
@@ -251,6 +252,13 @@ pub enum ServerFrame {
         mail_address: Option<String>,
         /// The app allows users to set their own mail address.
         may_change_mail_address: bool,
+    },
+    /// The response to `link_preview`.
+    LinkPreview {
+        re: u64,
+        /// Missing if previews are switched off, or the page cannot be fetched or has no title.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        preview: Option<Box<LinkPreview>>,
     },
     /// A member is typing.
     Typing { conversation: ConversationId, user: UserId },

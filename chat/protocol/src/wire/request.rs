@@ -366,6 +366,9 @@ pub enum Request {
         #[serde(default, skip_serializing_if = "Option::is_none")]
         proof: Option<String>,
     },
+    /// Returns the title, description and picture of the web page at `url`, which begins with `https://` or `http://`.
+    /// The service fetches the page, if its operator has switched that on.
+    LinkPreview { url: String },
 }
 
 pub(super) fn is_default<T: Default + PartialEq>(value: &T) -> bool {

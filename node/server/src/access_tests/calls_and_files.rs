@@ -62,6 +62,13 @@ fn outgoing_calls() -> Vec<OutgoingCall> {
         format!("{}, {} bytes for each message", seconds(limits::SYSLOG_DEADLINE_MS), limits::SYSLOG_MESSAGE_BYTES);
     let hook = seconds(limits::FILTER_HOOK_MS);
     let peer = format!("{} for a request", seconds(limits::PEER_TIMEOUT_MS));
+    let previews = format!(
+        "off without `[outbound] link_previews`; {}, {} KiB of a page, {} KiB of a picture; {} a minute for each user",
+        seconds(limits::PREVIEW_DEADLINE_MS),
+        limits::PREVIEW_PAGE_BYTES >> 10,
+        limits::PREVIEW_IMAGE_BYTES >> 10,
+        limits::PREVIEWS_PER_MINUTE
+    );
     let staff = "staff, by the admin listener";
     vec![
         call(
@@ -77,6 +84,10 @@ fn outgoing_calls() -> Vec<OutgoingCall> {
                 &http,
                 "`push.set`; failures in the node's log",
             ],
+        ),
+        call(
+            &[("clients/link_previews/fetch.rs", 1)],
+            ["web pages, for previews of links", "users", &previews, "counted as reads, without the address"],
         ),
         call(&[("people/notify/webhook.rs", 1)], ["webhooks for notices", "`[notify]`", &http, "in the incident"]),
         call(

@@ -11,6 +11,7 @@
 pub(crate) mod client_metrics;
 pub(crate) mod credentials;
 mod file_holders;
+pub(crate) mod link_previews;
 pub(crate) mod listener;
 pub mod page;
 pub(crate) mod page_reads;

@@ -13,6 +13,7 @@ use crate::backends::app_events::EventNotifier;
 use crate::backends::consumers::PollingBackends;
 use crate::backends::push::ConnectedDevices;
 use crate::clients::client_metrics::ClientMetrics;
+use crate::clients::link_previews::LinkPreviews;
 use crate::clients::page_reads::PageLimiter;
 use crate::messaging::directory::SessionRegistry;
 use crate::messaging::files::FileService;
@@ -62,6 +63,7 @@ pub(crate) struct Services {
     pub(crate) connected_devices: ConnectedDevices,
     /// Finds users by name.
     pub(crate) user_search: UserSearch,
+    pub(crate) link_previews: LinkPreviews,
     /// Sends mail to users.
     pub notifier: Notifier,
     /// The address of the chat page.

@@ -31,6 +31,11 @@ pub struct OutboundSection {
     /// Push services of users' devices that need not be public.
     #[serde(default, deserialize_with = "values::named_servers")]
     pub push_services: Vec<NamedServer>,
+    /// The node fetches web pages for previews of links.
+    pub link_previews: bool,
+    /// Sites for previews that need not be public, encrypted or at the port of HTTPS.
+    #[serde(default, deserialize_with = "values::named_servers")]
+    pub preview_sites: Vec<NamedServer>,
     /// Private networks that servers of apps may be in. `None`: those of `[notify] private`.
     #[serde(default, deserialize_with = "values::some_networks")]
     pub private: Option<Vec<IpNet>>,

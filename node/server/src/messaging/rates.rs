@@ -44,6 +44,11 @@ impl<K: Hash + Eq + Clone> PerKey<K> {
         Self(quota(per_second).map(RateLimiter::keyed))
     }
 
+    /// The bucket holds a minute's worth.
+    fn per_minute(count: u32) -> Self {
+        Self(NonZeroU32::new(count).map(Quota::per_minute).map(RateLimiter::keyed))
+    }
+
     fn check(&self, key: &K) -> Result<(), RateExceeded> {
         match &self.0 {
             Some(limiter) => {
@@ -89,6 +94,8 @@ pub struct RateLimits {
     conversations: PerKey<(AppId, ConversationId)>,
     /// Kibibytes of ephemeral messages that users have sent to others.
     ephemeral_kib: PerKey<(AppId, UserId)>,
+    /// Web pages that are fetched for users' previews of links.
+    previews: PerKey<(AppId, UserId)>,
     apps: AppRates,
     per_device: u32,
     /// Lower rates during an incident.
@@ -159,6 +166,7 @@ impl RateLimits {
             users: PerKey::new(config.requests_per_user),
             conversations: PerKey::new(config.messages_per_conversation),
             ephemeral_kib: PerKey::new(limits::ASIDE_KIB_PER_S),
+            previews: PerKey::per_minute(limits::PREVIEWS_PER_MINUTE),
             apps: AppRates::new(config.messages_per_app),
             per_device: config.requests_per_device,
             throttles: Throttles::default(),
@@ -197,6 +205,10 @@ impl RateLimits {
         self.ephemeral_kib.spend(&(app.clone(), user.clone()), u32::try_from(bytes.div_ceil(1024)).unwrap_or(u32::MAX))
     }
 
+    pub(crate) fn link_preview(&self, app: &AppId, user: &UserId) -> Result<(), RateExceeded> {
+        self.previews.check(&(app.clone(), user.clone()))
+    }
+
     /// `app_per_second` returns the app's own rate. It is called at intervals.
     pub(crate) fn message(
         &self,
@@ -225,6 +237,7 @@ impl RateLimits {
             self.users.remove_unused();
             self.conversations.remove_unused();
             self.ephemeral_kib.remove_unused();
+            self.previews.remove_unused();
         }
     }
 }

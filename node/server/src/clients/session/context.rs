@@ -338,6 +338,10 @@ impl SessionContext {
                 self.spawn_then(read, move |core, now, events| core.backfilled(now, &conversation, events));
             }
             SessionEffect::Ephemeral(re, action) => self.ephemeral(reader, re, action),
+            SessionEffect::FetchPreview { re, url } => {
+                let fetched = async move { reader.services.link_previews.get(&reader.caller, url).await };
+                self.spawn_then(fetched, move |core, _, fetched| core.preview_fetched(re, fetched));
+            }
             SessionEffect::ReadWaitTime(refused) => {
                 let cluster = self.services.cluster.clone();
                 let remaining =

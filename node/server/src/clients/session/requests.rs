@@ -114,6 +114,8 @@ pub(super) enum Route {
     Refresh(Token),
     /// Not stored in the conversation's log.
     Ephemeral(EphemeralRequest),
+    /// The site at this address.
+    LinkPreview(String),
     Ping,
     Logout,
     /// Belongs to an earlier phase.
@@ -239,6 +241,7 @@ pub(super) fn route(user: &UserId, mut request: Request) -> Result<Route, Reques
         Request::Devices => Route::Page(PageRequest::Devices),
         Request::RevokeLogins { which } => Route::Account(UserCommand::RevokeLogins { which }),
         Request::Ping => Route::Ping,
+        Request::LinkPreview { url } => Route::LinkPreview(url),
         Request::Logout => Route::Logout,
         Request::Group { group, read } => Route::Page(PageRequest::Group { group, read }),
         Request::ChangeGroup { group: id, change } => group(id, ConversationAction::ChangeGroup { change }),

@@ -18,6 +18,8 @@ pub(crate) enum CallPurpose {
     Apps,
     /// Push services that users' devices name.
     Devices,
+    /// Web pages that users name, for previews of links.
+    LinkPreviews,
 }
 
 /// An address that must not be called. The staff of an app reads this error, so it never has the address of the host.
@@ -35,6 +37,7 @@ fn advice(purpose: CallPurpose) -> &'static str {
             "an operator can add its network to [outbound] private, or to that of the app in [[outbound.apps]]"
         }
         CallPurpose::Devices => "an operator can add the server to [outbound] push_services",
+        CallPurpose::LinkPreviews => "an operator can add the server to [outbound] preview_sites",
     }
 }
 
@@ -66,9 +69,13 @@ impl Guard {
             CallPurpose::Devices if config.client.local_pages => {
                 config.notify.private.iter().filter(|network| network.addr().is_loopback()).copied().collect()
             }
-            CallPurpose::Devices => Vec::new(),
+            CallPurpose::Devices | CallPurpose::LinkPreviews => Vec::new(),
         };
-        let servers = if purpose == CallPurpose::Devices { config.outbound.push_services.clone() } else { Vec::new() };
+        let servers = match purpose {
+            CallPurpose::Devices => config.outbound.push_services.clone(),
+            CallPurpose::LinkPreviews => config.outbound.preview_sites.clone(),
+            CallPurpose::Notices | CallPurpose::Apps => Vec::new(),
+        };
         Self { purpose, private: private.into(), servers: servers.into(), hosts: config.outbound.hosts.clone().into() }
     }
 
@@ -88,8 +95,15 @@ impl Guard {
         if is_named || target.is_encrypted && is_public {
             return Ok(());
         }
-        tracing::debug!(host = target.host, %ip, purpose = ?self.purpose, "a call to this address is refused");
+        // A link is part of a user's message, so it stays out of the log.
+        if self.purpose != CallPurpose::LinkPreviews {
+            tracing::debug!(host = target.host, %ip, purpose = ?self.purpose, "a call to this address is refused");
+        }
         Err(NotPublic { host: target.host.clone(), purpose: self.purpose })
+    }
+
+    pub(super) fn purpose(&self) -> CallPurpose {
+        self.purpose
     }
 
     /// True if a proxy may look up the host, whose address is then unknown here.
@@ -205,6 +219,19 @@ mod tests {
             let refusal = judged(guard, "10.2.7.7").unwrap_err().to_string();
             assert!(refusal.starts_with("orders.internal is not public") && !refusal.contains("10.2"), "{refusal}");
         }
+    }
+
+    #[test]
+    fn previews_reach_no_private_server_but_their_own_sites() {
+        let mut config = NodeConfig::default();
+        config.client.local_pages = true;
+        config.notify.private = vec!["10.0.0.0/8".parse().unwrap(), "127.0.0.0/8".parse().unwrap()];
+        config.outbound.push_services = vec!["push.internal".parse().unwrap()];
+        config.outbound.preview_sites = vec!["wiki.internal".parse().unwrap()];
+        let guard = Guard::new(&config, CallPurpose::LinkPreviews);
+        let judged = |host, ip: &str| guard.check(&target(host, 443, true), ip.parse().unwrap()).is_ok();
+        assert!(judged("wiki.internal", "10.0.0.9") && judged("example.org", "93.184.216.34"));
+        assert!(!judged("push.internal", "10.0.0.9") && !judged("localhost", "127.0.0.1"));
     }
 
     #[test]

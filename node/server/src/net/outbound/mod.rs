@@ -93,6 +93,8 @@ pub(crate) struct Outbound {
     settings: Arc<OutboundSettings>,
     connector: Connector,
     client: Client<Connector, Full<Bytes>>,
+    /// The reading of a response's body stops once it has more bytes than these.
+    body_bytes: usize,
     /// The clients of apps that have private networks of their own.
     apps: Arc<HashMap<AppId, Outbound>>,
 }
@@ -134,8 +136,12 @@ impl Outbound {
 
     fn with_guard(settings: Arc<OutboundSettings>, guard: Guard, stays_open: bool) -> Self {
         let OutboundSettings { config, proxy } = &*settings;
-        let connector = Connector::new(guard, proxy.clone(), config.notify.ca.clone());
         let mut client = Client::builder(TokioExecutor::new());
+        // Users name any number of sites, and each would keep a connection open.
+        if guard.purpose() == CallPurpose::LinkPreviews {
+            client.pool_max_idle_per_host(0);
+        }
+        let connector = Connector::new(guard, proxy.clone(), config.notify.ca.clone());
         client.timer(TokioTimer::new()).pool_timer(TokioTimer::new());
         match stays_open {
             true => client
@@ -144,7 +150,13 @@ impl Outbound {
                 .http2_keep_alive_while_idle(true),
             false => client.pool_idle_timeout(IDLE_TIMEOUT),
         };
-        Self { client: client.build(connector.clone()), connector, settings, apps: Arc::default() }
+        let body_bytes = limits::WEBHOOK_ANSWER_BYTES;
+        Self { client: client.build(connector.clone()), body_bytes, connector, settings, apps: Arc::default() }
+    }
+
+    /// Returns a clone that reads this much of a response's body. A longer result may be incomplete.
+    pub(crate) fn with_body_bytes(&self, body_bytes: usize) -> Self {
+        Self { body_bytes, ..self.clone() }
     }
 
     /// Returns the client for the servers of one app. Other apps cannot use its connections to its own networks.
@@ -216,7 +228,7 @@ impl Outbound {
         let answered = timeout(TIMEOUT, async {
             let (head, body) = self.client.request(request).await?.into_parts();
             // A connection can be reused if the response was read to its end.
-            Ok(Response::from_parts(head, read_body(body).await.unwrap_or_default()))
+            Ok(Response::from_parts(head, read_body(body, self.body_bytes).await.unwrap_or_default()))
         });
         let answered = answered.await.map_err(|_| CallFailure::retryable(format!("{to} did not respond in time")))?;
         answered.map_err(|error: hyper_util::client::legacy::Error| call_failure(to, &error))
@@ -235,9 +247,9 @@ pub(crate) fn parse(url: &str) -> Result<Url, String> {
     Ok(parsed)
 }
 
-async fn read_body(mut body: Incoming) -> hyper::Result<Bytes> {
+async fn read_body(mut body: Incoming, max_bytes: usize) -> hyper::Result<Bytes> {
     let mut read = BytesMut::new();
-    while read.len() <= limits::WEBHOOK_ANSWER_BYTES
+    while read.len() <= max_bytes
         && let Some(frame) = body.frame().await
     {
         if let Ok(data) = frame?.into_data() {

@@ -14,6 +14,7 @@ use super::threads;
 use crate::apps::clients::AllClients;
 use crate::backends::consumers::PollingBackends;
 use crate::clients::listener;
+use crate::clients::link_previews::LinkPreviews;
 use crate::clients::page_reads::PageLimiter;
 use crate::clients::server_api::StaffApi;
 use crate::clients::services::Services;
@@ -126,6 +127,7 @@ impl NodeListeners {
             epoch,
             connected_devices: replicas.connected_devices.clone(),
             user_search: replicas.user_search.clone(),
+            link_previews: LinkPreviews::new(&replicas.outbound, replicas.rate_limits.clone()),
             notifier: parts.notifier.clone(),
             page_url: config.page_url(),
             serves_clients: Box::new(move || node.serves_clients()),

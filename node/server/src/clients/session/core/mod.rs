@@ -7,6 +7,7 @@ mod login;
 mod missing;
 pub(super) mod pending;
 mod phase;
+mod previews;
 mod recorded;
 mod refused;
 
@@ -25,6 +26,7 @@ use security::{Counters, usage::SessionUsage};
 use self::ephemeral::{EphemeralRequest, EphemeralRequests};
 use self::pending::PendingRequests;
 use self::phase::SessionPhase;
+use self::previews::PreviewRequests;
 pub(super) use self::refused::{SentError, TimedRefusal};
 use super::cursors::Cursors;
 use super::message::SessionState;
@@ -110,6 +112,11 @@ pub(super) enum SessionEffect {
         command: UserCommand,
     },
     Ephemeral(u64, EphemeralRequest),
+    /// The result arrives in `preview_fetched`.
+    FetchPreview {
+        re: u64,
+        url: String,
+    },
     /// Read how long a refusal lasts. The result arrives in `send_timed_refusal`.
     ReadWaitTime(TimedRefusal),
     LoggedOut,
@@ -192,6 +199,7 @@ pub(super) struct SessionCore {
     /// At most [`limits::SESSION_IN_FLIGHT`], together with the pages.
     pending: PendingRequests,
     ephemeral_requests: EphemeralRequests,
+    previews: PreviewRequests,
     /// Refusals that are sent once their duration is known.
     pending_refusals: usize,
     bad_frames: u32,
@@ -230,6 +238,7 @@ impl SessionCore {
             pending_items_version: None,
             pending: PendingRequests::default(),
             ephemeral_requests: EphemeralRequests::default(),
+            previews: PreviewRequests::default(),
             pending_refusals: 0,
             bad_frames: 0,
             queued_bytes: 0,
@@ -249,6 +258,7 @@ impl SessionCore {
         self.flush_receipts();
         self.flush_presence();
         self.start_next_read();
+        self.start_next_previews();
         std::mem::take(&mut self.effects)
     }
 
@@ -270,8 +280,8 @@ impl SessionCore {
 
     /// Returns true if something waits for space in the outgoing queue.
     pub(super) fn waits_for_space(&self) -> bool {
-        let has_pending =
-            self.cursors.lagging() > 0 || !self.pending_pages.is_empty() || !self.pending_receipts.is_empty();
+        let has_requests = !self.pending_pages.is_empty() || self.previews.has_waiting();
+        let has_pending = self.cursors.lagging() > 0 || has_requests || !self.pending_receipts.is_empty();
         (has_pending || self.pending_items_version.is_some() || self.ephemeral_requests.has_pending_presence())
             && !self.read_in_flight
             && !self.has_space()
@@ -339,6 +349,7 @@ impl SessionCore {
             }
             Ok(Route::Refresh(token)) => self.request_login_change(re, SessionEffect::Refresh { re, token }),
             Ok(Route::Account(command)) => self.request_login_change(re, SessionEffect::Account { re, command }),
+            Ok(Route::LinkPreview(url)) => self.request_preview(re, url),
             Ok(route) if self.in_flight() >= limits::SESSION_IN_FLIGHT => {
                 self.pending.mark_missing(route.message());
                 self.send_error(
