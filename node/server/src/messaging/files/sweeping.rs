@@ -86,8 +86,9 @@ impl Sweep {
         while bytes > 0 && batches <= 256 {
             let store = self.files.0.store.clone();
             let (batch, after) = self.scrubbed;
-            let listed = blocking(move || store.batch(batch)).await.unwrap_or_default();
-            let Some(file) = listed.into_iter().find(|file| after.is_none_or(|after| *file > after)) else {
+            // From the index: listing the directory for each file would cost the square of its size.
+            let next = blocking(move || store.entries(batch, after, 1)).await.unwrap_or_default();
+            let Some(&(file, _)) = next.first() else {
                 self.scrubbed = (batch.wrapping_add(1), None);
                 batches += 1;
                 continue;
