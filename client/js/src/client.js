@@ -32,6 +32,7 @@ export function createClient(options) {
     getConversations: () => store().getConversations(),
     getConversation: (target) => store().getConversation(target),
     getMessages: (target) => store().getMessages(target),
+    getMessage: (target, seq) => store().getMessage(target, seq),
     getProfile: (user) => store().getProfile(user),
     getPresence: (user) => store().getPresence(user),
     getUnread: () => store().getUnread(),
@@ -40,8 +41,8 @@ export function createClient(options) {
     conversationId: (target) => store().conversationId(target),
     search: (text, target) => store().search(text, target),
 
-    open(target) {
-      engine.act(() => store().open(target));
+    open(target, options) {
+      engine.act(() => store().open(target, options));
       return once(() => engine.act(() => store().unopen(target)));
     },
     watchPresence(users) {
@@ -50,6 +51,10 @@ export function createClient(options) {
     },
     loadProfiles: (users) => engine.act(() => store().loadProfiles(users)),
     loadEarlier: (target) => engine.settled(() => store().loadEarlier(target)),
+    loadLater: (target) => engine.settled(() => store().loadLater(target)),
+    loadAround: (target, seq) => engine.settled(() => store().loadAround(target, seq)),
+    loadLatest: (target) => engine.settled(() => store().loadAround(target, Infinity)),
+    loadMessage: (target, seq) => engine.settled(() => store().loadMessage(target, seq)),
     loadMoreConversations: () => engine.settled(() => store().loadMoreConversations()),
 
     send: (target, content, more) => engine.settled(() => store().send(target, copied(content), plain(more))),
@@ -61,12 +66,8 @@ export function createClient(options) {
     getFileLimit: () => store().limits.file_bytes,
     getFileUrl: async (message, which) => (await engine.files()).url(message, which),
     async edit(target, seq, content) {
-      const old =
-        typeof content === "string" &&
-        store()
-          .getMessages(target)
-          .items.find((item) => item.seq === seq);
-      const isCaption = old && old.type === "message" && old.attachment;
+      const old = store().getMessage(target, seq);
+      const isCaption = typeof content === "string" && old?.attachment;
       const body = isCaption ? await (await engine.files()).caption(old, content) : plain(content);
       return engine.settled(() => store().edit(target, seq, body));
     },
@@ -78,11 +79,13 @@ export function createClient(options) {
       ),
     pin: (target, seq, on) => engine.settled(() => store().pin(target, seq, on)),
 
-    markRead: (target) => engine.act(() => store().markRead(target)),
+    markRead: (target, seq) => engine.act(() => store().markRead(target, seq)),
     typing: (target) => engine.act(() => store().typing(target)),
     setDraft: (target, text) => engine.act(() => store().setDraft(target, text)),
     mark: (target, marks) => engine.settled(() => store().mark(target, marks)),
     setProfile: (profile) => engine.settled(() => store().setProfile(profile)),
+
+    linkPreview: async (url) => (await import("./link-previews.js")).linkPreview(engine, url),
 
     enablePush: async (options) => (await import("./push.js")).enablePush(engine, options),
     disablePush: async (options) => (await import("./push.js")).disablePush(engine, options),

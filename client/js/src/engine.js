@@ -14,6 +14,10 @@ import { makeId } from "./uuid.js";
 const FRAME_MS = 16;
 /** Between attempts to load code. */
 const LOAD_AGAIN_MS = 5_000;
+/** After so many of them with a connection, the code is probably gone with a new deployment of the app. */
+const LOAD_FAILURES = 3;
+/** After each of these the connection may be back, or gone without a word. */
+const WAKING = ["online", "offline", "pageshow"];
 const LONGEST_TIMER_MS = 2 ** 31 - 1;
 const CLOSED = { name: "closed", message: "The chat was closed." };
 const LOGGED_OUT = { name: "logged_out", code: 4507, message: "You logged out." };
@@ -24,6 +28,15 @@ async function agreedFeatures(groups) {
   if (!/C[25]/.test(groups.join())) return undefined;
   // Without the code, the login succeeds all the same.
   return import("./device.js").then(({ deviceFeatures }) => deviceFeatures(groups)).catch(() => undefined);
+}
+
+/** It names what is stored, so it stays as `URL` has it. Older versions of React Native have no `host`. @param {string} url */
+function hostOf(url) {
+  try {
+    return new URL(url).host;
+  } catch {
+    return url.split(/[/?#]/)[2];
+  }
 }
 
 /** Carries out what the store wants: on the connection, in the storage and towards the app. */
@@ -53,13 +66,14 @@ export class Engine {
   url;
   /** What is needed for files comes with the first one. @type {Promise<import("./files.js").Files> | undefined} */
   #files;
+  #loadFailures = 0;
 
   /** @param {ClientOptions} options */
   constructor(options) {
     this.options = options;
     this.#since = options.since;
     this.url = [options.url].flat()[0];
-    this.account = `campanile/${new URL(this.url).host}/${options.user}`;
+    this.account = `campanile/${hostOf(this.url)}/${options.user}`;
     this.tab = makeId();
     this.kept = new Kept(this.#storage(), this.account, this.tab);
     this.login = new Login(options, this.kept);
@@ -81,8 +95,7 @@ export class Engine {
     if (this.#line) return this.#line.wake();
     this.#line = this.#makeLine();
     this.#line.start();
-    globalThis.addEventListener?.("online", this.#wake);
-    globalThis.addEventListener?.("pageshow", this.#wake);
+    for (const name of WAKING) globalThis.addEventListener?.(name, this.#wake);
     globalThis.document?.addEventListener("visibilitychange", this.#wake);
   }
 
@@ -168,9 +181,16 @@ export class Engine {
       const { Files } = await import("./files.js");
       return new Files(this);
     } catch {
+      this.loadFailed();
       await new Promise((resolve) => setTimeout(resolve, LOAD_AGAIN_MS));
       return this.#loadFiles();
     }
+  }
+
+  /** Code for files did not come. */
+  loadFailed() {
+    this.#loadFailures = this.store.online ? this.#loadFailures + 1 : 0;
+    if (this.#loadFailures >= LOAD_FAILURES) this.act(() => this.store.uploads.stalled());
   }
 
   serviceTime() {
@@ -216,8 +236,7 @@ export class Engine {
     const line = this.#line;
     this.#line = undefined;
     clearTimeout(this.#timer);
-    globalThis.removeEventListener?.("online", this.#wake);
-    globalThis.removeEventListener?.("pageshow", this.#wake);
+    for (const name of WAKING) globalThis.removeEventListener?.(name, this.#wake);
     globalThis.document?.removeEventListener("visibilitychange", this.#wake);
     return line;
   }

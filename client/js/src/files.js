@@ -13,6 +13,15 @@ const LOAD_AGAIN_MS = 5_000;
 /** Files of messages that everybody has are named by an id, those on their way by an address. @param {any} body */
 const isTold = (body) => /^[^/]/.test(body?.file ?? "");
 
+/**
+ * Where the service's paths begin: before `/v1/connect`, else at the host. Without `URL`, of which React Native has only a part.
+ * @param {string} url
+ */
+function baseOf(url) {
+  const [, secure, host, path = ""] = url.match(/^ws(s?):\/\/(?:[^/?#]*@)?([^/?#]*)(?:([^?#]*)\/v1\/connect)?/) ?? [];
+  return `http${secure}://${host}${path}`;
+}
+
 /** Brings files to the service, and knows where those of messages are. */
 export class Files {
   #engine;
@@ -48,7 +57,7 @@ export class Files {
       /** @type {Way} */
       const way = {
         ask: this.#ask,
-        urls: () => this.#origins(),
+        urls: () => this.#bases(),
         pause: (ms) => this.#pause(ms, signal),
         signal,
         tell,
@@ -66,7 +75,10 @@ export class Files {
 
   /** Most people see files more often than they send some. @param {Stored} stored @param {Way} way @returns {Promise<any>} */
   async #send(stored, way) {
-    const code = await import("./upload/upload.js").catch(() => way.pause(LOAD_AGAIN_MS));
+    const code = await import("./upload/upload.js").catch(() => {
+      this.#engine.loadFailed();
+      return way.pause(LOAD_AGAIN_MS);
+    });
     if (way.signal.aborted) return undefined;
     return code ? code.upload(stored, way) : this.#send(stored, way);
   }
@@ -84,11 +96,9 @@ export class Files {
   }
 
   /** Of all nodes, the one that answers now first. */
-  #origins() {
+  #bases() {
     const { url, options } = this.#engine;
-    return [...new Set([url, ...[options.url].flat()])].map(
-      (address) => new URL(address.replace(/^ws/, "http")).origin,
-    );
+    return [...new Set([url, ...[options.url].flat()])].map(baseOf);
   }
 
   /** @param {number} ms @param {AbortSignal} signal @returns {Promise<undefined>} */
@@ -131,7 +141,7 @@ export class Files {
 
   /** Nobody needs what was sent so far; the service would find that out in time. @param {string} path */
   abandon(path) {
-    fetch(this.#origins()[0] + path, { method: "DELETE", headers: { "Tus-Resumable": "1.0.0" } }).catch(() => {});
+    fetch(this.#bases()[0] + path, { method: "DELETE", headers: { "Tus-Resumable": "1.0.0" } }).catch(() => {});
   }
 
   /** The message has left or is gone. What still shows the file has a moment to change its address. @param {string} id */
@@ -159,7 +169,7 @@ export class Files {
     const place = upload?.from ?? { conversation, seq, ...body };
     const file = (thumbnail && place.thumbnail) || place.file;
     if (!file) throw Object.assign(new Error("This message has no file."), { name: "file_not_found" });
-    return this.#origins()[0] + (await this.#address(place, file)) + (download ? "?download" : "");
+    return this.#bases()[0] + (await this.#address(place, file)) + (download ? "?download" : "");
   }
 
   /**

@@ -1,9 +1,12 @@
-import type { ChatClient, ClientOptions } from "./types.js";
+import type { Change, ChatClient, ClientOptions } from "./types.js";
 
 export * from "./types.js";
 
 /** A client that waits for `connect()`. Throws a `TypeError` that names what is wrong with the options. */
 export declare function createClient(options: ClientOptions): ChatClient;
+
+/** An English sentence, such as "Alice added Bob". Users without a name appear by their id. Show it as text. */
+export declare function describeChange(change: Change, nameOf?: (user: string) => string | undefined): string;
 
 // `InstanceType` because the array is generic only since TypeScript 5.7.
 /** The pixels of an attachment's `preview`, as `ImageData` takes them: draw them large and smooth. Undefined if it is none. */

@@ -1,2 +1,3 @@
+export { describeChange } from "./changes.js";
 export { createClient } from "./client.js";
 export { previewPixels } from "./preview.js";

@@ -127,14 +127,14 @@ export interface Message {
   seq?: number;
   from: string;
   time: number;
-  /** What a person reads: the text, or a short description of another body. Empty if there is none. */
+  /** What a person reads: the text, or a short description of another body, such as a file's name. Empty if there is none. */
   text: string;
   /** Of a picture, a film, a voice message or another file. */
   attachment?: Attachment;
   /** Missing if the message was recalled, or its author erased. */
   body?: Body;
   status: "sending" | "sent" | "failed";
-  /** Why it failed. */
+  /** Why it failed. While it is `sending`: `reload_needed`, if the app's code for files cannot be loaded. */
   error?: ServiceError;
   edited: boolean;
   recalledBy?: string;
@@ -150,6 +150,8 @@ export interface Message {
 export interface Attachment {
   kind: "image" | "audio" | "video" | "file";
   name: string;
+  /** What its author wrote with it. */
+  caption?: string;
   /** As MIME has it: `image/jpeg`. */
   type: string;
   /** In bytes. */
@@ -178,7 +180,7 @@ export interface FileContent {
   duration?: number;
 }
 
-/** A change of the group or its members. `event` is as docs/reference/events.md has it. */
+/** A change of the group or its members. `event` is as docs/reference/events.md has it; `describeChange` has words for it. */
 export interface Change {
   type: "change";
   id: string;
@@ -189,10 +191,22 @@ export interface Change {
 }
 
 export interface MessageList {
-  /** Oldest first. At the end are those not sent yet. */
+  /** Oldest first. At the end are those not sent yet, unless `hasLater`. Tell messages from changes by `type`. */
   items: (Message | Change)[];
   hasEarlier: boolean;
+  /** The items end before the newest message. Only after `loadAround`, or `open` with `at`. */
+  hasLater: boolean;
   loading: boolean;
+}
+
+/** What a web page says of itself. All of it is a stranger's text: show it as text. */
+export interface LinkPreview {
+  url: string;
+  title: string;
+  description?: string;
+  site?: string;
+  /** For `<img src>`. */
+  image?: string;
 }
 
 export type SendResult =
@@ -262,15 +276,29 @@ export interface ChatClient {
   /** Also of one that has not begun yet. */
   getConversation(target: Target): Conversation;
   getMessages(target: Target): MessageList;
+  /** One of `getMessages`, or one that `loadMessage` has loaded while the conversation is open. */
+  getMessage(target: Target, seq: number): Message | undefined;
   getProfile(user: string): Profile | undefined;
   getPresence(user: string): Presence | undefined;
   getUnread(): { messages: number; mentions: number; conversations: number };
 
   /** The id of a conversation: `p:alice:bob`, `g:…`. */
   conversationId(target: Target): string;
-  /** Somebody looks at it: its latest messages are loaded, and its people's names. Returns the end of it. */
-  open(target: Target): () => void;
+  /**
+   * The user looks at it: its latest messages are loaded, and its people's names. Returns the end of it. With `at` those around a seq
+   * or around the first unread message are loaded instead, and the place is kept after a long absence: call `loadLater` then.
+   */
+  open(target: Target, options?: { at?: number | "unread" }): () => void;
+  /** These four change `getMessages` of an open conversation. Without a connection they wait. */
   loadEarlier(target: Target): Promise<void>;
+  /** The next page, while `hasLater`. After the last one, new messages appear by themselves again. */
+  loadLater(target: Target): Promise<void>;
+  /** The messages around a seq, in place of the loaded ones if it is far from them. */
+  loadAround(target: Target, seq: number): Promise<void>;
+  /** Back to the newest messages. `send` does that, too. */
+  loadLatest(target: Target): Promise<void>;
+  /** One message, such as the one that `replyTo` names. Undefined if it is gone. `getMessages` stays as it is. */
+  loadMessage(target: Target, seq: number): Promise<Message | undefined>;
   loadMoreConversations(): Promise<void>;
   /** Messages held here that contain the text, newest first. */
   search(text: string, target?: Target): Message[];
@@ -303,11 +331,14 @@ export interface ChatClient {
   /** Somebody of the app is to look at the message. `text`: why. */
   report(target: Target, seq: number, text?: string): Promise<void>;
 
-  /** Everything that is there is read. Told to the service at most once a second. */
-  markRead(target: Target): void;
+  /** Null if the page has none, or the service makes no previews. Each address is asked for once. */
+  linkPreview(url: string): Promise<LinkPreview | null>;
+
+  /** Everything up to `seq` is read; without it, everything. Told to the service at most once a second. */
+  markRead(target: Target, seq?: number): void;
   /** Call it at every key: the service is told now and then. */
   typing(target: Target): void;
-  /** Kept for all devices of the user. */
+  /** Kept for all devices of the user. `send` empties a draft that has the message's text. If it sends another text, empty it first. */
   setDraft(target: Target, text: string): void;
   mark(target: Target, marks: { pinned?: boolean; mutedUntil?: number; unread?: boolean }): Promise<void>;
   setProfile(profile: Partial<Profile>): Promise<void>;

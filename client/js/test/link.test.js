@@ -323,3 +323,28 @@ test("tells a tab that joins what comes next in each conversation", () => {
     { conversation: "g:2", live_after: 1, head: 1 },
   ]);
 });
+
+test("an older node gets one request for a preview, since it ends connections over frames that it does not know", () => {
+  const { link, does, logIn, logInAgain } = scripted();
+  const ask = (id, type) => link.ask("tab", { id, type, url: "https://example.org/" });
+  logIn(0);
+  ask(1, "link_preview");
+  ask(2, "link_preview");
+  ask(3, "devices");
+  assert.deepEqual(
+    does().map(({ type }) => type),
+    ["link_preview", "devices"],
+  );
+  link.received({ type: "error", code: 1001, name: "malformed_frame", retryable: false }, 0);
+  ask(4, "link_preview");
+  assert.deepEqual(
+    does().map(({ answer }) => [answer.re, answer.name]),
+    [1, 2, 4].map((re) => [re, "malformed_frame"]),
+  );
+
+  link.closed(1006, 0);
+  logInAgain(MINUTE_MS);
+  for (const id of [5, 6, 7]) ask(id, "link_preview");
+  link.received({ type: "link_preview", re: sent(does(), "link_preview").id }, MINUTE_MS);
+  assert.equal(does().filter(({ type }) => type === "link_preview").length, 2, "the next node knows them");
+});

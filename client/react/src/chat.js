@@ -1,12 +1,13 @@
 "use client";
 
-import { useCallback, useEffect, useMemo } from "react";
+import { useCallback, useEffect, useMemo, useState } from "react";
 import { hold } from "./hold.js";
 import { CONNECTING, emptyConversation, NO_CONVERSATIONS, NO_MESSAGES, NOTHING_UNREAD } from "./initial.js";
 import { useChat, useClientValue } from "./provider.js";
+import { onVisibility, readWhileVisible, screenWatcher } from "./reading.js";
 
 /** @import { Body, ChatClient, Connection, Conversation, ConversationList, FileContent, MessageList } from "@campanile/client" */
-/** @import { SendOptions, SendResult, Target } from "@campanile/client" */
+/** @import { Message, SendOptions, SendResult, Target } from "@campanile/client" */
 
 /** @returns {Connection} */
 export function useConnection() {
@@ -37,19 +38,93 @@ export function useConversation(target) {
 }
 
 /**
- * The messages of a conversation, which is open as long as the component is there. What a visible page shows is read,
- * unless `markRead` is false.
+ * @typedef {object} Reading
+ * @property {number | undefined} firstUnread The seq of the first message that was unread when the conversation was opened.
+ * @property {(element: HTMLElement | null) => void} readRef For `<p ref={readRef} data-seq={item.seq}>`: it is read once it is on the screen.
+ * @property {() => Promise<void>} loadEarlier
+ * @property {() => Promise<void>} loadLater
+ * @property {() => Promise<void>} loadLatest
+ * @property {(seq: number) => Promise<void>} loadAround
+ */
+
+/**
+ * The messages of a conversation, which is open as long as the component is there.
+ *
+ * Without `at`, unread messages are loaded and count as read while the page is visible, unless `markRead` is false.
+ * With `at` it begins at a seq or at the first unread message, and only what `readRef` finds on the screen is read.
  *
  * @param {Target} target
- * @param {{ markRead?: boolean }} [options]
- * @returns {MessageList & { loadEarlier: () => Promise<void> }}
+ * @param {{ at?: number | "unread", markRead?: boolean }} [options]
+ * @returns {MessageList & Reading}
  */
-export function useMessages(target, { markRead = true } = {}) {
+export function useMessages(target, { at, markRead = !at } = {}) {
   const [client, id] = useTarget(target);
-  useEffect(() => hold(client, `open ${id}`, () => client.open(id)), [client, id]);
-  useEffect(() => (markRead ? readWhileVisible(client, id) : undefined), [client, id, markRead]);
+  useEffect(() => hold(client, `open ${id} ${at}`, () => client.open(id, at ? { at } : {})), [client, id, at]);
   const list = useClientValue((client) => client.getMessages(id), NO_MESSAGES);
-  return useMemo(() => ({ ...list, loadEarlier: () => client.loadEarlier(id) }), [client, id, list]);
+  const firstUnread = useFirstUnread(client, id);
+  useEffect(() => (markRead ? readWhileVisible(client, id) : undefined), [client, id, markRead]);
+  const screen = useMemo(() => screenWatcher(client, id), [client, id]);
+  useEffect(() => onVisibility(screen.look), [screen]);
+  const actions = useMemo(
+    () => ({
+      readRef: screen.watch,
+      loadEarlier: () => client.loadEarlier(id),
+      loadLater: () => client.loadLater(id),
+      loadLatest: () => client.loadLatest(id),
+      loadAround: (/** @type {number} */ seq) => client.loadAround(id, seq),
+    }),
+    [client, id, screen],
+  );
+  return useMemo(() => ({ ...list, ...actions, firstUnread: firstUnread(list) }), [list, actions, firstUnread]);
+}
+
+/**
+ * Remembers how far the user had read when the conversation was first loaded: reading moves that place.
+ *
+ * @param {ChatClient} client
+ * @param {string} id
+ * @returns {(list: MessageList) => number | undefined}
+ */
+function useFirstUnread(client, id) {
+  const [opened, setOpened] = useState({ id: "", read: Infinity });
+  useEffect(() => {
+    let isKnown = false;
+    const look = () => {
+      const { head, read, unread } = client.getConversation(id);
+      if (isKnown || (!head && client.getMessages(id).loading)) return;
+      isKnown = true;
+      setOpened({ id, read: unread && read < head ? read : Infinity });
+    };
+    look();
+    return client.subscribe(look);
+  }, [client, id]);
+  const read = opened.id === id ? opened.read : Infinity;
+  return useCallback(
+    ({ items, hasEarlier }) => {
+      if (hasEarlier && (items[0]?.seq ?? 0) > read + 1) return undefined;
+      return items.find((item) => item.type === "message" && item.from !== client.user && (item.seq ?? 0) > read)?.seq;
+    },
+    [client, read],
+  );
+}
+
+/**
+ * One message of an open conversation, loaded if need be: `useMessage(item.conversation, item.replyTo)`. Undefined until it is
+ * there, and if it is gone.
+ *
+ * @param {Target} target
+ * @param {number | undefined} seq
+ * @returns {Message | undefined}
+ */
+export function useMessage(target, seq) {
+  const [client, id] = useTarget(target);
+  const message = useClientValue((client) => (seq ? client.getMessage(id, seq) : undefined), undefined);
+  const isOpen = useClientValue((client) => !client.getMessages(id).loading, false);
+  const isMissing = isOpen && !message;
+  useEffect(() => {
+    if (seq && isMissing) client.loadMessage(id, seq).catch(() => {});
+  }, [client, id, seq, isMissing]);
+  return message;
 }
 
 /**
@@ -90,27 +165,4 @@ export function useUnread() {
 function useTarget(target) {
   const client = useChat();
   return [client, client.conversationId(target)];
-}
-
-/**
- * @param {ChatClient} client
- * @param {string} id
- */
-function readWhileVisible(client, id) {
-  // React Native has no document: there, what is drawn is seen.
-  const page = globalThis.document;
-  let readUpTo = 0;
-  const look = () => {
-    const { head, unread } = client.getConversation(id);
-    if (unread === 0 || head === readUpTo || page?.visibilityState === "hidden") return;
-    readUpTo = head;
-    client.markRead(id);
-  };
-  const unsubscribe = client.subscribe(look);
-  page?.addEventListener("visibilitychange", look);
-  look();
-  return () => {
-    unsubscribe();
-    page?.removeEventListener("visibilitychange", look);
-  };
 }

@@ -4,6 +4,7 @@ export {
   useConnection,
   useConversation,
   useConversations,
+  useMessage,
   useMessages,
   useSend,
   useTyping,

@@ -7,7 +7,7 @@ export const CONNECTING = { status: "connecting" };
 /** @type {ConversationList} */
 export const NO_CONVERSATIONS = { items: [], hasMore: false, loading: true };
 /** @type {MessageList} */
-export const NO_MESSAGES = { items: [], hasEarlier: false, loading: true };
+export const NO_MESSAGES = { items: [], hasEarlier: false, hasLater: false, loading: true };
 export const NOTHING_UNREAD = { messages: 0, mentions: 0, conversations: 0 };
 
 /**

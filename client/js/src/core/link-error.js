@@ -23,6 +23,7 @@ const SENTENCES = {
   outcome_unknown: "No answer came. Please try again.",
   overloaded: "The service is busy. Please try again.",
   rate_limited: "That was too fast. Please wait a moment.",
+  reload_needed: "Please reload the page to send this file.",
   slow_mode: "Please wait before your next message here.",
   too_late: "This message is too old to be changed.",
   unavailable: "The service cannot be reached now.",

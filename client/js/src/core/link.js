@@ -2,7 +2,7 @@
 /** @import { Challenge, Credentials, Device, Hello, Refusal, Refused, Resumed, State } from "./link-types.js" */
 import { refusalOf } from "./link-error.js";
 import { Live } from "./link-live.js";
-import { Requests } from "./link-requests.js";
+import { isPreview, Requests } from "./link-requests.js";
 
 const FIRST_WAIT_MS = 500;
 const LONGEST_WAIT_MS = 30_000;
@@ -180,9 +180,18 @@ export class Link {
     }
     if ("re" in frame && frame.re) this.#answered(frame, frame.re, now);
     else if (frame.type === "goaway") this.#goawayMs = frame.reconnect_after_ms;
-    else if (frame.type === "error") this.#refusal = frame;
+    else if (frame.type === "error") this.#refused(frame, now);
     else if (this.#phase === "online") this.#push(frame);
     else this.#early.push(frame);
+  }
+
+  /** An error that names no request. @param {Refusal} refusal @param {number} now */
+  #refused(refusal, now) {
+    const { probe } = this.#requests;
+    if (probe && refusal.name === "malformed_frame") {
+      this.#requests.hasPreviews = false;
+      this.#answered(noPreviews(probe), probe, now);
+    } else this.#refusal = refusal;
   }
 
   /** @param {TellFrame} frame @param {number} re @param {number} now */
@@ -357,8 +366,11 @@ export class Link {
     if (this.#phase !== "online") return;
     for (let frame = this.#requests.next(); frame; frame = this.#requests.next()) {
       const text = JSON.stringify(frame);
-      if (byteLength(text) <= (this.#session?.limits.frame_bytes ?? 65_536)) this.#effects.push({ transmit: text });
-      else this.#answered(tooLarge(frame.id), frame.id, this.#heardAt);
+      const isTooLarge = byteLength(text) > (this.#session?.limits.frame_bytes ?? 65_536);
+      const isUnknown = this.#requests.hasPreviews === false && isPreview(frame);
+      if (isTooLarge) this.#answered(tooLarge(frame.id), frame.id, this.#heardAt);
+      else if (isUnknown) this.#answered(noPreviews(frame.id), frame.id, this.#heardAt);
+      else this.#effects.push({ transmit: text });
     }
   }
 
@@ -392,6 +404,11 @@ function fitting(positions, limits) {
 /** @param {string} text */
 function byteLength(text) {
   return text.length < 16_384 ? 0 : new TextEncoder().encode(text).length;
+}
+
+/** @param {number} re */
+function noPreviews(re) {
+  return /** @type {TellFrame} */ ({ type: "error", re, code: 1001, name: "malformed_frame", retryable: false });
 }
 
 /** The service would end the connection over it. @param {number} re */

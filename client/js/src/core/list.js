@@ -44,6 +44,14 @@ function entry(id, peer) {
     unread: 0,
     /** It is to look unread. */
     marked: false,
+    drafts: {
+      /** The service has one of these. @type {string[]} */
+      saved: [],
+      /** Messages of a page that is gone were made of these. @type {string[]} */
+      sent: [],
+      /** Requests that save one. */
+      unanswered: 0,
+    },
 
     /** The seq up to which every event has come. @type {number | undefined} */
     held: undefined,

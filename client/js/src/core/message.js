@@ -30,7 +30,8 @@ export const isFile = (content) => typeof content !== "string" && "file" in cont
 export function attachmentOf(body) {
   if (!/^(image|audio|video|file)$/.test(body?.kind)) return undefined;
   const { kind, name = "", type = "", size = 0, width, height, duration_ms: duration, preview, thumbnail } = body;
-  return { kind, name, type, size, width, height, duration, preview, hasThumbnail: Boolean(thumbnail) };
+  const attachment = { kind, name, type, size, width, height, duration, preview, hasThumbnail: Boolean(thumbnail) };
+  return body.text ? { ...attachment, caption: body.text } : attachment;
 }
 
 /**

@@ -6,9 +6,11 @@ import { attachmentHere, isLoading } from "./uploads.js";
 /** @import { Message, SendResult, ServiceError } from "../types.js" */
 /** @typedef {import("./list.js").Entry} Conversation */
 /**
- * A message on its way, as it is stored: `tried` says when it was sent for the first time, `error` why it is not sent again.
+ * A message on its way, as it is stored: `tried` says when it was sent for the first time, `error` why it is not sent again,
+ * `drafts` which drafts of it the service may still have.
  * @typedef {{ id: string, user: string, conversation: string, time: number, frame: any, tried?: number,
- *   error?: { name: string, code: number, message: string }, file?: Blob, upload?: import("./uploads.js").Upload }} Stored
+ *   error?: { name: string, code: number, message: string }, file?: Blob, upload?: import("./uploads.js").Upload,
+ *   drafts?: string[] }} Stored
  */
 /** @typedef {{ stored: Stored, view: Message }} Pending */
 
@@ -33,7 +35,9 @@ export class Outbox {
 
   /** @param {Stored[]} entries */
   adopt(entries) {
-    for (const stored of [...entries].sort((a, b) => a.time - b.time)) if (!this.all.has(stored.id)) this.#add(stored);
+    for (const stored of [...entries].sort((a, b) => a.time - b.time)) {
+      if (!this.all.has(stored.id)) this.#store.drafts.inherited(this.#add(stored), stored.drafts ?? []);
+    }
   }
 
   /** @param {Stored} stored */
@@ -71,7 +75,7 @@ export class Outbox {
   /**
    * @param {string} conversation
    * @param {any} frame
-   * @param {Pick<Stored, "file" | "upload">} [more]
+   * @param {Pick<Stored, "file" | "upload" | "drafts">} [more]
    */
   send(conversation, frame, more) {
     const { user, now, makeId, out } = this.#store;
@@ -81,7 +85,7 @@ export class Outbox {
     const stored = { id: makeId(), user, conversation, time, frame, ...more };
     this.next(this.#add(stored));
     if (!stored.tried) out.push({ save: { ...stored } });
-    if (more) this.#store.uploads.next();
+    if (more?.upload) this.#store.uploads.next();
     return stored.id;
   }
 

@@ -1,11 +1,13 @@
 // What a user sees of the service, and every frame to it. Pure: the shell brings frames and the time, and carries out effects.
 import { Delivery } from "./delivery.js";
+import { Drafts } from "./drafts.js";
 import { conversationId, groupOf } from "./ids.js";
 import { serviceError } from "./link-error.js";
 import { List } from "./list.js";
 import { isFile, messageId } from "./message.js";
 import { Outbox } from "./outbox.js";
 import { People } from "./people.js";
+import { Quotes } from "./quotes.js";
 import { Requests } from "./requests.js";
 import { Timelines } from "./timeline.js";
 import { Uploads } from "./uploads.js";
@@ -30,7 +32,6 @@ const LIMITS = {
 const ABSENCE_MS = 600_000;
 const READ_MS = 1_000;
 const TYPING_MS = 3_000;
-const DRAFT_MS = 1_500;
 /** Repeating these late, or twice, would mislead. */
 const ONCE = ["signal", "stream", "typing", "logout", "refresh"];
 
@@ -63,6 +64,8 @@ export class Store {
     this.list = new List(this);
     this.people = new People(this);
     this.timelines = new Timelines(this);
+    this.quotes = new Quotes(this);
+    this.drafts = new Drafts(this);
     this.delivery = new Delivery(this);
     this.uploads = new Uploads(this);
     this.outbox = new Outbox(this, outbox);
@@ -107,6 +110,7 @@ export class Store {
     this.#listed(conversations);
     this.requests.pump();
     for (const conversation of this.timelines.all) this.timelines.begin(conversation);
+    this.drafts.up();
     this.outbox.up();
     this.uploads.next();
     this.people.up();
@@ -133,6 +137,7 @@ export class Store {
     this.uploads.end();
     this.outbox.end();
     this.requests.end(final);
+    for (const conversation of this.timelines.all) this.timelines.release(conversation);
   }
 
   /** @param {any} frame */
@@ -237,9 +242,8 @@ export class Store {
       const conversation = this.conversation(id);
       const { pinned = false, muted_until_ms: mutedUntil = 0, unread = false, draft = "" } = marks ?? {};
       conversation.marked = unread;
-      // What is being written here is newer.
-      const draftHere = this.timers.has(`draft ${id}`) ? {} : { draft };
-      this.list.update(conversation, { pinned, mutedUntil, ...draftHere });
+      this.list.update(conversation, { pinned, mutedUntil });
+      this.drafts.received(conversation, draft);
       isMissing ||= pinned && !conversation.listed;
     }
     // They belong on top, however long nothing happened in them.
@@ -283,9 +287,13 @@ export class Store {
 
   /** @param {Target} target @param {any} frame @param {Parameters<Outbox["send"]>[2]} [more] */
   #send(target, frame, more) {
-    const { id, view } = this.find(target);
+    const conversation = this.find(target);
+    const { id, view } = conversation;
     const to = view.peer === undefined ? { group: groupOf(id) } : { user: view.peer };
-    return this.outbox.send(id, { to, ...frame }, more);
+    const drafts = this.drafts.sending(conversation, frame.body?.text);
+    // The message stands at the end, and its author expects to see it.
+    if (conversation.timeline?.last) this.timelines.move(conversation, Infinity);
+    return this.outbox.send(id, { to, ...frame }, drafts.length ? { ...more, drafts } : more);
   }
 
   /** @param {Target} target @param {Message} message */
@@ -351,7 +359,7 @@ export class Store {
   }
 
   /** @param {Target} target */
-  markRead(target) {
+  markRead(target, seq = Infinity) {
     const conversation = this.find(target);
     const { read, head } = conversation.view;
     if (conversation.marked) {
@@ -359,8 +367,9 @@ export class Store {
       this.list.update(conversation);
       this.mark(target, { unread: false });
     }
-    if (read >= head) return;
-    this.list.readUpTo(conversation, head);
+    const upTo = Math.min(this.timelines.readWith(conversation, seq), head);
+    if (!(upTo > read)) return;
+    this.list.readUpTo(conversation, upTo);
     this.sparingly(`read ${conversation.id}`, READ_MS, () => {
       this.requests.ask({ type: "read", conversation: conversation.id, seq: conversation.view.read }, () => {
         // What came meanwhile was counted by a service that did not know this yet.
@@ -379,13 +388,7 @@ export class Store {
 
   /** @param {Target} target @param {string} draft */
   setDraft(target, draft) {
-    const conversation = this.find(target);
-    if (conversation.view.draft === draft) return;
-    this.list.update(conversation, { draft });
-    const { id } = conversation;
-    this.after(`draft ${id}`, DRAFT_MS, () => {
-      this.requests.ask({ type: "mark", conversation: id, draft: conversation.view.draft });
-    });
+    this.drafts.set(this.find(target), draft);
   }
 
   /** @param {Target} target @param {{ pinned?: boolean, mutedUntil?: number, unread?: boolean }} marks */
@@ -424,9 +427,9 @@ export class Store {
     return this.ask({ type: "leave", group: groupOf(group) });
   }
 
-  /** @param {Target} target */
-  open(target) {
-    this.timelines.open(this.find(target));
+  /** @param {Target} target @param {{ at?: number | "unread" }} [options] */
+  open(target, { at } = {}) {
+    this.timelines.open(this.find(target), at);
   }
 
   /** The end of `open`. @param {Target} target */
@@ -436,12 +439,33 @@ export class Store {
 
   /** @param {Target} target */
   loadEarlier(target) {
+    return this.#load(target, "earlier");
+  }
+
+  /** @param {Target} target */
+  loadLater(target) {
+    return this.#load(target, "later");
+  }
+
+  /** @param {Target} target @param {number} seq */
+  loadAround(target, seq) {
+    return this.#load(target, "around", seq);
+  }
+
+  /** @param {Target} target @param {import("./timeline.js").Way} way @param {number} [goal] */
+  #load(target, way, goal) {
     const conversation = this.find(target);
     const { id, settle } = this.#promise();
-    if (conversation.timeline) {
-      conversation.timeline.loaded.push(() => settle());
-      this.timelines.load(conversation);
-    } else settle();
+    if (conversation.timeline) conversation.timeline.waiting.push({ way, done: settle });
+    else settle();
+    this.timelines.move(conversation, goal);
+    return id;
+  }
+
+  /** @param {Target} target @param {number} seq */
+  loadMessage(target, seq) {
+    const { id, settle } = this.#promise();
+    this.quotes.load(this.find(target), seq, settle);
     return id;
   }
 
@@ -480,6 +504,11 @@ export class Store {
   /** @param {Target} target */
   getMessages(target) {
     return this.timelines.show(this.find(target));
+  }
+
+  /** @param {Target} target @param {number} seq */
+  getMessage(target, seq) {
+    return this.quotes.get(this.find(target), seq);
   }
 
   /** @param {string} user */

@@ -86,9 +86,18 @@ export class Uploads {
     if (body) stored.frame = { ...stored.frame, body: { ...stored.frame.body, ...body } };
     if (upload || body) out.push({ save: { ...stored } });
     const attachment = attachmentHere(stored, stored.upload?.done ? 1 : progress);
-    outbox.show(pending, { body: stored.frame.body, attachment });
+    outbox.show(pending, { body: stored.frame.body, attachment, error: undefined });
     // It may leave now, or those behind it.
     if (upload) outbox.next(this.#store.conversation(stored.conversation));
+  }
+
+  /** The code for files does not load. The messages say so, and go on waiting: a new page sends them. */
+  stalled() {
+    const { outbox } = this.#store;
+    for (const id of this.#running) {
+      const pending = outbox.all.get(id);
+      if (pending && !pending.view.error) outbox.show(pending, { error: serviceError({ name: "reload_needed" }) });
+    }
   }
 
   /** @param {string} id @param {boolean} paused */

@@ -33,6 +33,8 @@ class World {
     this.results = new Map();
     this.events = new Map();
     this.failing = true;
+    // Long enough for a page to end before the newest message.
+    for (let count = 0; count < 150; count++) this.hear(PLACES[0], "bob");
   }
 
   pick(values) {
@@ -106,6 +108,7 @@ class World {
     else if (chance < 0.55) this.store.loadEarlier(place);
     else if (chance < 0.57) this.store.loadMoreConversations();
     else if (chance < 0.62) this.touch(place);
+    else if (chance < 0.67) this.wander(place);
     else this.receive();
     this.store.tick(this.now);
     this.effects();
@@ -147,6 +150,29 @@ class World {
     if (!message) return;
     if (this.random() < 0.5) this.store.edit(place, message.seq, "edited");
     else this.store.pin(place, message.seq, this.random() < 0.5);
+  }
+
+  /** The user reads elsewhere than at the end. */
+  wander(place) {
+    const seq = this.pick(this.service.conversations.get(place)?.events ?? [])?.seq;
+    if (!seq) return;
+    this.pick([
+      () => this.store.loadAround(place, seq),
+      () => this.store.open(place, { at: "unread" }),
+      () => this.store.loadLater(place),
+      () => this.store.loadMessage(place, seq),
+      () => this.store.markRead(place, seq),
+    ])();
+  }
+
+  /** Page by page to the end of every conversation. */
+  readOn() {
+    for (const place of PLACES) {
+      while (this.store.getMessages(place).hasLater) {
+        this.store.loadLater(place);
+        this.rest();
+      }
+    }
   }
 
   receive() {
@@ -199,6 +225,10 @@ class World {
       ]);
       const here = items.map(({ seq, text, pinned, reactions }) => [seq, text, pinned, reactions.length]);
       assert.deepEqual(here, hasEarlier ? texts.slice(-here.length) : texts, place);
+      for (const [seq, ...now] of texts) {
+        const quoted = this.store.getMessage(place, seq);
+        if (quoted) assert.deepEqual([quoted.text, quoted.pinned, quoted.reactions.length], now, `${place} ${seq}`);
+      }
       assert.ok(here.length >= Math.min(20, texts.length), "a screen is full");
     }
   }
@@ -248,6 +278,7 @@ for (const everyEvent of [true, false]) {
       try {
         for (let step = 0; step < 400; step++) world.step();
         world.rest();
+        world.readOn();
         world.checkSent();
         if (everyEvent) world.checkEvents();
         world.checkShown();

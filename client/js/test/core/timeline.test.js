@@ -21,7 +21,7 @@ function opened(...events) {
 test("an open conversation loads what was said last, and earlier messages on demand", () => {
   const talk = new Talk();
   talk.store.open(BOB);
-  assert.deepEqual(talk.store.getMessages(BOB), { items: [], hasEarlier: true, loading: true });
+  assert.deepEqual(talk.store.getMessages(BOB), { items: [], hasEarlier: true, hasLater: false, loading: true });
   talk.up([line(BOB, 60)]);
   const [latest] = talk.asked("history");
   assert.deepEqual([latest.before, latest.after], [61, undefined]);
@@ -124,7 +124,7 @@ test("a conversation without a beginning is empty, and fills with its first mess
   talk.up([]);
   talk.store.open(BOB);
   talk.refuse(talk.asked("history")[0], "not_a_member");
-  assert.deepEqual(talk.store.getMessages(BOB), { items: [], hasEarlier: false, loading: false });
+  assert.deepEqual(talk.store.getMessages(BOB), { items: [], hasEarlier: false, hasLater: false, loading: false });
   talk.say({ type: "conversation_added", conversation: BOB, live_after: 0 });
   talk.say(message(1, "hi"));
   assert.deepEqual(shown(talk), [[1, "hi"]]);

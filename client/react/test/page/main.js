@@ -109,6 +109,7 @@ const scenarios = {
     await aMoment();
     const before = client.asked.length;
     client.put({ [BOB]: { unread: 1, head: 5, typing: [] } });
+    client.put({ [`messages ${BOB}`]: { items: [], hasEarlier: false, loading: false } });
     client.put({ [BOB]: { unread: 1, head: 5, typing: ["bob"] } });
     client.put({ [BOB]: { unread: 0, head: 5, typing: [] } });
     client.put({ [BOB]: { unread: 1, head: 6, typing: [] } });

@@ -82,6 +82,7 @@ const PAGE: Assets = texts![
 /// The web client, served under `/page/sdk/`.
 const SDK: Assets = texts![
     "../../../../../client/js/src/",
+    "changes.js",
     "client.js",
     "connector.js",
     "credentials.js",
@@ -91,6 +92,7 @@ const SDK: Assets = texts![
     "index.js",
     "kept.js",
     "line.js",
+    "link-previews.js",
     "options.js",
     "preview.js",
     "proof.js",
@@ -98,6 +100,7 @@ const SDK: Assets = texts![
     "storage.js",
     "uuid.js",
     "core/delivery.js",
+    "core/drafts.js",
     "core/ids.js",
     "core/link-error.js",
     "core/link-live.js",
@@ -108,6 +111,7 @@ const SDK: Assets = texts![
     "core/message.js",
     "core/outbox.js",
     "core/people.js",
+    "core/quotes.js",
     "core/requests.js",
     "core/store.js",
     "core/timeline.js",
@@ -142,6 +146,7 @@ const LAZY_MODULES: &[&str] = &[
     "/page/my-data/",
     "/page/sdk/device.js",
     "/page/sdk/files.js",
+    "/page/sdk/link-previews.js",
     "/page/sdk/push.js",
     "/page/sdk/upload/",
 ];

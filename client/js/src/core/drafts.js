@@ -1,0 +1,83 @@
+/** @typedef {import("./list.js").Entry} Conversation */
+
+const SAVE_MS = 1_500;
+
+/** What the user has begun to write, kept the same on all devices. A text that was sent is no draft. */
+export class Drafts {
+  #store;
+  /** Those whose draft here is newer than any that the service was told. @type {Set<Conversation>} */
+  #unsaved = new Set();
+
+  /** @param {import("./store.js").Store} store */
+  constructor(store) {
+    this.#store = store;
+  }
+
+  /** @param {Conversation} conversation @param {string} draft */
+  set(conversation, draft) {
+    if (conversation.view.draft === draft) return;
+    this.#store.list.update(conversation, { draft });
+    this.#unsaved.add(conversation);
+    // An empty field follows a send, and the page may be closed right after it.
+    if (draft) this.#store.after(`draft ${conversation.id}`, SAVE_MS, () => this.#save(conversation));
+    else this.#save(conversation);
+  }
+
+  /** @param {Conversation} conversation */
+  #save(conversation) {
+    if (!this.#store.online || !this.#unsaved.delete(conversation)) return;
+    const { id, view, drafts } = conversation;
+    const { draft } = view;
+    // Most texts are sent before they were saved.
+    if (!draft && !drafts.saved.some(Boolean)) return;
+    drafts.saved.push(draft);
+    drafts.unanswered += 1;
+    this.#store.requests.ask({ type: "mark", conversation: id, draft }, (answer, _, refusal) => {
+      drafts.unanswered -= 1;
+      if (refusal?.effect === "none") drafts.saved.splice(drafts.saved.lastIndexOf(draft), 1);
+      if (drafts.unanswered || !answer) return;
+      drafts.saved = [draft];
+      drafts.sent = [];
+      // It was repeated after a refusal, and so has replaced a newer one.
+      if (draft !== conversation.view.draft && !this.#unsaved.has(conversation)) this.#saveNow(conversation);
+    });
+  }
+
+  /** @param {Conversation} conversation */
+  #saveNow(conversation) {
+    this.#unsaved.add(conversation);
+    this.#save(conversation);
+  }
+
+  up() {
+    for (const conversation of [...this.#unsaved]) this.#save(conversation);
+  }
+
+  /** The service has this draft. @param {Conversation} conversation @param {string} draft */
+  received(conversation, draft) {
+    const { drafts } = conversation;
+    if (drafts.unanswered) return;
+    drafts.saved = [draft];
+    if (this.#unsaved.has(conversation)) return;
+    const wasSent = drafts.sent.includes(draft);
+    this.#store.list.update(conversation, { draft: wasSent ? "" : draft });
+    if (wasSent) this.#saveNow(conversation);
+  }
+
+  /**
+   * Empties the draft if a message has its text. Returns the drafts that the service may still have of it: they are stored with the
+   * message, in case the page is closed before the service hears of either.
+   * @param {Conversation} conversation
+   * @param {unknown} text
+   */
+  sending(conversation, text) {
+    if (typeof text === "string" && text.trim() === conversation.view.draft.trim()) this.set(conversation, "");
+    return conversation.view.draft ? [] : conversation.drafts.saved.filter(Boolean);
+  }
+
+  /** A message of a page that is gone was made of these drafts. @param {Conversation} conversation @param {string[]} texts */
+  inherited(conversation, texts) {
+    conversation.drafts.sent.push(...texts);
+    if (texts.includes(conversation.view.draft)) this.set(conversation, "");
+  }
+}
