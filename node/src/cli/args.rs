@@ -66,11 +66,11 @@ pub(crate) struct Cli {
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum CliCommand {
-    /// Run three nodes on this machine with sample users, a group and a chat page, and kill them to see what happens
+    /// Run three nodes on this machine with sample users, a group and a chat page. You can kill and restart them
     Demo(DemoArgs),
     /// Run one node for app development. It keeps its data, and accepts web pages from this machine
     Dev(DevArgs),
-    /// Run a node
+    /// Start, add, remove and maintain nodes
     #[command(subcommand)]
     Node(NodeCommand),
     /// Create a cluster, and manage it
@@ -143,7 +143,7 @@ pub(crate) enum CliCommand {
     Support(SupportCommand),
     /// Print completions for a shell
     Completions(CompletionsArgs),
-    /// Write the pages of the manual (man 1 campanile)
+    /// Write the man pages (man 1 campanile)
     Manual(ManualArgs),
 }
 
@@ -166,7 +166,7 @@ pub(crate) struct DemoArgs {
     /// Ignore the keyboard, even on a terminal
     #[arg(long)]
     pub(crate) no_input: bool,
-    /// Act as if these keys were pressed in turn, then quit unless there is a terminal: for scripts
+    /// Keys to press in turn, for scripts. Without a terminal, the demo then quits
     #[arg(long, value_name = "KEYS", default_value = "", hide_default_value = true, value_parser = keys)]
     pub(crate) keys: String,
     /// Number of sample users. Each has a password
@@ -195,10 +195,10 @@ Example:
         /// Stop when standard input ends: for nodes that another program starts
         #[arg(long, env = "CAMPANILE_EXIT_WITH_STDIN", value_parser = clap::builder::BoolishValueParser::new(),
               num_args = 0..=1, default_value = "false", default_missing_value = "true", hide_default_value = true,
-              hide_env_values = true)]
+              hide_env_values = true, hide_possible_values = true)]
         exit_with_stdin: bool,
     },
-    /// Drain a node before maintenance: it hands over its leadership of shards, and its clients
+    /// Drain a node before maintenance: move its clients and its leadership of shards to other nodes
     #[command(after_help = "\
 Waits until the node leads no shard and has no clients. Its replicas stay up to date. SIGTERM does the same within seconds, and
 then stops the node. A restart ends the drain.
@@ -231,7 +231,7 @@ Example:
     /// Issue a new certificate and key for a node, signed by the cluster's authority
     #[command(after_help = "\
 A running node uses them for new connections within seconds. To use a certificate of another authority, write it into the files
-that [client] certificate and private_key name. The node takes it over in the same way.
+that [client] certificate and private_key name. The node loads it in the same way.
 
 Example:
   campanile node renew --config chat/node-1/campanile.toml")]
@@ -247,7 +247,7 @@ Example:
     Trust(TrustArgs),
     /// Confirm that the clock of a node's machine is right, after a long pause or a correction
     #[command(after_help = "\
-If a node's clock is far from the last time that was certain, it deletes nothing by age and runs no detection rules until an operator
+If a node's clock is far from the last confirmed time, it deletes nothing by age and runs no detection rules until an operator
 or other nodes confirm the clock, or an hour has passed (docs/operate/clocks.md).
 
 Example:
@@ -335,7 +335,7 @@ pub(crate) struct InitArgs {
     /// Directory to create. It must be empty or not exist
     #[arg(long)]
     pub(crate) dir: PathBuf,
-    /// Number of nodes, 1 to 7. A majority of them must be running
+    /// Number of nodes, 1 to 64. A majority of them must be running
     #[arg(long, default_value_t = 3)]
     pub(crate) nodes: u16,
     /// Number of shards for users and conversations. It cannot be changed later
@@ -424,6 +424,7 @@ pub(crate) enum ConfigCommand {
     /// Check a configuration and the files that it names, and report every problem
     #[command(after_help = "Example:\n  campanile config check chat/node-1/campanile.toml")]
     Check {
+        /// The configuration
         file: PathBuf,
         /// Check only the text, not the files that it names
         #[arg(long)]
@@ -449,14 +450,16 @@ Examples:
     Add {
         #[command(flatten)]
         at: AdminTarget,
+        /// Id of the app
         #[arg(long, default_value = "main")]
         app: AppId,
+        /// Id of the user
         user: UserId,
         /// File with the password, readable only by its owner
         #[arg(long, value_name = "FILE")]
         password_file: Option<PathBuf>,
     },
-    /// Add the people of a spreadsheet or a CSV file
+    /// Import users from a spreadsheet or a CSV file
     Import(UserImportArgs),
     /// List users in the order of their ids, or find users by name, id or mail address
     #[command(after_help = "\
@@ -466,6 +469,7 @@ Examples:
     List {
         #[command(flatten)]
         at: AdminTarget,
+        /// Id of the app
         #[arg(long, default_value = "main")]
         app: AppId,
         /// Begin after this user
@@ -480,7 +484,7 @@ Examples:
 Example:
   campanile user show --config chat/node-1/campanile.toml alice")]
     Show(UserTarget),
-    /// Set a password of your choice for a user. `user reset` makes one that the user has to replace
+    /// Set a password of your choice for a user. For a temporary one, use `user reset`
     #[command(after_help = "\
 Without --password-file, the command asks for the password on a terminal, or reads it as one line from standard input.
 
@@ -493,12 +497,12 @@ Example:
         #[arg(long, value_name = "FILE")]
         password_file: Option<PathBuf>,
     },
-    /// Give a user a new password that the user has to replace, for example because the old one is forgotten
+    /// Give a user a temporary password, for example because the old one is forgotten
     #[command(
         visible_alias = "reset-password",
         after_help = "\
-Prints a random password, and a link that brings it to the chat page. Either is valid for 7 days: the user logs in with it once, and
-chooses a password. All sessions of the user end. This also frees a user whom an incident obliges to a new password.
+Prints a random password, and a link to the chat page that contains it. Either is valid for 7 days: the user logs in with it once, and
+chooses a password. All sessions of the user end. This also ends a password reset that an incident requires.
 
 Examples:
   campanile user reset --config chat/node-1/campanile.toml dora
@@ -516,7 +520,7 @@ Examples:
 Example:
   campanile user devices --config chat/node-1/campanile.toml alice")]
     Devices(UserTarget),
-    /// Log a user out on all devices, or keep a lost device out
+    /// Log a user out on all devices, or block a lost device
     #[command(
         visible_alias = "logout",
         after_help = "\
@@ -541,6 +545,7 @@ Example:
     AllowDevice {
         #[command(flatten)]
         target: UserTarget,
+        /// The device, as `user devices` lists it
         device: DeviceId,
     },
     /// Log a user out, and refuse new logins. The user's data stays

@@ -22,8 +22,9 @@ Example:
     Create {
         #[command(flatten)]
         at: AdminTarget,
+        /// Id of the app
         app: AppId,
-        /// Name for people [default: the app's id]
+        /// Display name [default: the app's id]
         #[arg(long)]
         name: Option<String>,
     },
@@ -36,6 +37,7 @@ Example:
     Show {
         #[command(flatten)]
         at: AdminTarget,
+        /// Id of the app
         app: AppId,
     },
     /// Change an app's settings
@@ -46,6 +48,7 @@ Examples:
     Set {
         #[command(flatten)]
         at: AdminTarget,
+        /// Id of the app
         app: AppId,
         #[command(flatten)]
         settings: AppSetArgs,
@@ -59,16 +62,18 @@ Examples:
     /// Manage the clients that may connect to an app
     #[command(subcommand)]
     Client(AppClientCommand),
-    /// Refuse all logins of an app and end its sessions, until it is thawed
+    /// Refuse all logins of an app and end its sessions, until `app thaw`
     Freeze {
         #[command(flatten)]
         at: AdminTarget,
+        /// Id of the app
         app: AppId,
     },
     /// Allow logins of a frozen app again
     Thaw {
         #[command(flatten)]
         at: AdminTarget,
+        /// Id of the app
         app: AppId,
     },
 }
@@ -76,7 +81,7 @@ Examples:
 #[derive(Debug, Args)]
 #[group(required = true, multiple = true)]
 pub(crate) struct AppSetArgs {
-    /// Name for people
+    /// Display name
     #[arg(long)]
     name: Option<String>,
     /// Time in which authors may recall a message: 90s, 12h, 2d
@@ -88,7 +93,7 @@ pub(crate) struct AppSetArgs {
     /// Creation of accounts for users who log in with a token
     #[arg(long)]
     registration: Option<RegistrationArg>,
-    /// Sessions that a new login of the same user ends
+    /// Which of a user's sessions a new login ends
     #[arg(long)]
     login_policy: Option<LoginPolicyArg>,
     /// Maximum number of users
@@ -115,7 +120,7 @@ pub(crate) struct AppSetArgs {
     /// Source of the names and pictures of users
     #[arg(long)]
     profiles_by: Option<ProfilesByArg>,
-    /// Open or close the app itself (`system`) for conversations that users start
+    /// Whether users can start a conversation with the app itself (`system`)
     #[arg(long)]
     inbox: Option<InboxArg>,
     /// Let users find all others by name and mail address. Off: only people they know, and exact ids
@@ -257,7 +262,9 @@ Example:
     Add {
         #[command(flatten)]
         at: AdminTarget,
+        /// Id of the app
         app: AppId,
+        /// Id of the key, which tokens name in `kid`
         key: KeyId,
         /// Ed25519 public key (PEM)
         #[arg(long, value_name = "FILE")]
@@ -267,7 +274,9 @@ Example:
     Remove {
         #[command(flatten)]
         at: AdminTarget,
+        /// Id of the app
         app: AppId,
+        /// Id of the key, which tokens name in `kid`
         key: KeyId,
     },
 }
@@ -285,14 +294,18 @@ Examples:
     Add {
         #[command(flatten)]
         at: AdminTarget,
+        /// Id of the app
         app: AppId,
+        /// Package name, bundle id or web origin
         client: AppClient,
     },
     /// Remove a client. An app that lists none accepts all
     Remove {
         #[command(flatten)]
         at: AdminTarget,
+        /// Id of the app
         app: AppId,
+        /// Package name, bundle id or web origin
         client: AppClient,
     },
 }
@@ -311,6 +324,7 @@ Examples:
     Create {
         #[command(flatten)]
         at: AdminTarget,
+        /// Id of the app
         app: AppId,
         /// Purpose of the key
         #[arg(long)]
@@ -336,13 +350,16 @@ Examples:
     List {
         #[command(flatten)]
         at: AdminTarget,
+        /// Id of the app
         app: AppId,
     },
     /// Revoke a key, on every node at once
     Revoke {
         #[command(flatten)]
         at: AdminTarget,
+        /// Id of the app
         app: AppId,
+        /// Id of the key, as `api-key list` shows it
         key: KeyId,
     },
 }

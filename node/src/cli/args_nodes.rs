@@ -10,8 +10,8 @@ use super::args::NodesArgs;
 
 #[derive(Debug, Args)]
 #[command(after_help = "\
-Keep the token secret: with it, anybody can add a node to this cluster, and a node reads everything. The token has the authority's
-certificate, a secret, and limits of time and of nodes.
+Keep the token secret: its holder can add a node to this cluster, and a node reads everything. The token has the authority's
+certificate, a secret, an expiry and a number of uses.
 
 Examples:
   campanile cluster join-token --dir chat
@@ -26,7 +26,7 @@ pub(crate) struct JoinTokenArgs {
     /// Create no token, and make all unused ones invalid
     #[arg(long, conflicts_with_all = ["uses", "valid"])]
     pub(crate) withdraw: bool,
-    /// Lifetime of the token
+    /// Lifetime of the token, in hours
     #[arg(long, value_name = "HOURS", default_value_t = 1, value_parser = clap::value_parser!(u64).range(1..=168))]
     pub(crate) valid: u64,
     /// Print JSON
@@ -37,8 +37,8 @@ pub(crate) struct JoinTokenArgs {
 #[derive(Debug, Args)]
 #[command(group(clap::ArgGroup::new("by").required(true).args(["token", "token_file"])), after_help = "\
 Creates the node's directory with its own keys, a certificate that the cluster signs, its configuration and empty data. It does not
-start the node. Without --dir, the node of this machine's package joins. If its own cluster is still unused,
-that is put aside. Once started, the node catches up before it serves clients and votes. If the command is repeated
+start the node. Without --dir, the installed package's node joins. If its own cluster is still unused,
+that cluster's data is moved aside. Once started, the node catches up before it serves clients and votes. If the command is repeated
 after a failure, the node gets the same id.
 
 With --wait, the command waits until you or a service manager have started the node, it is active, and every shard and file has all
@@ -49,7 +49,7 @@ Examples:
   campanile node join --dir chat/node-4 --port 7440 --token-file join.token
   campanile node join --dir /var/lib/campanile --host 10.0.0.4 --zone b --token-file -")]
 pub(crate) struct NodeJoinArgs {
-    /// Directory to create. It must be empty or not exist [default: where this machine's package has it]
+    /// Directory to create. It must be empty or not exist [default: the installed package's directory]
     #[arg(long)]
     pub(crate) dir: Option<PathBuf>,
     /// Address at which the other nodes reach this one [default: the one from which this machine reaches them]
@@ -58,7 +58,7 @@ pub(crate) struct NodeJoinArgs {
     /// Address to bind, if it differs: 0.0.0.0 in a container whose ports are published
     #[arg(long, value_name = "IP")]
     pub(crate) bind: Option<IpAddr>,
-    /// Put this machine's earlier node aside, even if it is in use. Its data is not deleted
+    /// Replace this machine's earlier node, even if it is in use. Its data is not deleted
     #[arg(long, conflicts_with = "dir")]
     pub(crate) replace: bool,
     /// Host name at which the other nodes find this one, if its address changes
@@ -145,10 +145,10 @@ pub(crate) struct TrustArgs {
     /// Key of that authority. This node signs with it from now on
     #[arg(long, value_name = "FILE", requires = "authority")]
     pub(crate) key: Option<PathBuf>,
-    /// Trust no other authority than the newest
+    /// Trust only the newest authority
     #[arg(long, conflicts_with_all = ["authority", "key"])]
     pub(crate) newest_alone: bool,
-    /// Continue even if a node does not answer, or would be shut out
+    /// Continue even if a node does not answer, or would be locked out
     #[arg(long, requires = "newest_alone")]
     pub(crate) insist: bool,
 }
@@ -169,6 +169,7 @@ Examples:
   campanile node remove 4 --config chat/node-1/campanile.toml --yes
   campanile node remove 4 --dir chat --yes --accept-loss      removes a lost node, and gives up files that only it had")]
 pub(crate) struct NodeRemoveArgs {
+    /// Number of the node
     pub(crate) id: NodeId,
     #[command(flatten)]
     pub(crate) node: NodesArgs,
@@ -186,7 +187,7 @@ pub(crate) struct NodeRemoveArgs {
 #[derive(Debug, Args)]
 #[command(after_help = "\
 Until you run this, a new release writes nothing that the earlier one cannot read, so that each node can go back to it. Afterwards
-none can. First install the new release on every node, one after the other (docs/operate/upgrade.md).
+no node can. First install the new release on every node, one after the other (docs/operate/upgrade.md).
 
 Examples:
   campanile cluster upgrade --dir chat --dry-run
@@ -250,8 +251,10 @@ Example:
     Move {
         /// Number of the shard; 0 is the metadata shard
         shard: u16,
+        /// Node that gives up its replica
         #[arg(long, value_name = "NODE")]
         from: NodeId,
+        /// Node that gets a replica
         #[arg(long, value_name = "NODE")]
         to: NodeId,
         #[command(flatten)]

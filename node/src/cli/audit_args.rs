@@ -44,25 +44,25 @@ Examples:
         #[arg(long)]
         json: bool,
     },
-    /// Find records by user, address, session, time or kind. Personal fields stay sealed
+    /// Find records by user, address, session, time or kind. Personal fields stay encrypted
     #[command(after_help = "\
-Prints one OCSF event a line. Addresses and users are found by keyed hashes, which takes the cluster key of the configuration.
+Prints one OCSF event a line. Addresses and users are found by keyed hashes, which requires the cluster key of the configuration.
 
 Examples:
   campanile audit search --config chat/node-1/campanile.toml --user alice --since 2026-11-01
   campanile audit search --config chat/node-1/campanile.toml --ip 203.0.113.9 --event authn_login_fail")]
     Search(SearchArgs),
-    /// Read the newest records of a running node, with personal fields opened: logins, addresses, what staff did
+    /// Read the newest records of a running node, with personal fields decrypted: logins, addresses, actions of staff
     #[command(after_help = "\
-Prints one JSON record a line. The admin log records who opened them, why, and of how many people. An account can open records of 100
-people an hour on each node. For more, another member of staff must agree (campanile audit agree).
+Prints one JSON record a line. The admin log records the reader, the reason and the number of users. An account can read records of 100
+users an hour on each node. For more, another member of staff must agree (campanile audit agree).
 
 Example:
   campanile audit read --config chat/node-1/campanile.toml --token-file ann.token --reason 'ticket 77'")]
     Read(ReadArgs),
-    /// Agree that another member of staff opens the records of many people for an hour
+    /// Allow another member of staff to read the records of many users for an hour
     #[command(after_help = "\
-This takes an account of your own (campanile staff add). It applies to the node that is asked.
+This requires an account of your own (campanile staff add). It applies to the node that is asked.
 
 Example:
   campanile audit agree --config chat/node-1/campanile.toml --token-file ben.token ann --reason 'ticket 77'")]
@@ -70,7 +70,7 @@ Example:
     /// Export records as OCSF JSON lines, with everything that is needed to verify them elsewhere
     #[command(after_help = "\
 The directory gets <log>.jsonl with one event a line, proof/<log>, which is a copy of the log up to its newest checkpoint, and a signed
-manifest of all files. Personal fields stay sealed.
+manifest of all files. Personal fields stay encrypted.
 
 Examples:
   campanile audit export --config chat/node-1/campanile.toml --to export
@@ -116,6 +116,7 @@ pub(crate) struct SearchArgs {
     /// Only records about this user of --app
     #[arg(long)]
     pub(crate) user: Option<String>,
+    /// Id of the app
     #[arg(long, default_value = "main")]
     pub(crate) app: String,
     /// Only records from this address
@@ -139,7 +140,7 @@ pub(crate) struct SearchArgs {
     /// Maximum number of records
     #[arg(long, default_value_t = 1_000)]
     pub(crate) limit: u64,
-    /// Reason of a search for a person. A running node records it
+    /// Reason for searching for a user. A running node records it
     #[arg(long, value_name = "TEXT", default_value = "none given")]
     pub(crate) reason: String,
     /// File with your token, so that a running node records who searches
@@ -163,7 +164,7 @@ pub(crate) struct ReadArgs {
 pub(crate) struct AgreeArgs {
     #[command(flatten)]
     pub(crate) at: AdminTarget,
-    /// Account that opens the records
+    /// Account that reads the records
     pub(crate) reader: KeyId,
     /// Reason. It is recorded
     #[arg(long, value_name = "TEXT")]

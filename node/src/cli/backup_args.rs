@@ -7,12 +7,12 @@ use clap::{Args, Subcommand};
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum BackupCommand {
-    /// Back up everything that a restore needs, and remove old backups: for every night
+    /// Back up everything that a restore needs, and remove old backups. Run it every night
     #[command(after_help = "\
 Makes a new directory in DIR, named after the time, with messages, files, user keys and settings. Everything is encrypted. The backup is
 read before older ones are removed. Files that have not changed since the last backup take no more space (hard links).
 
-DIR must exist, so that nothing is written to the wrong disk if its own one is missing. Keep the backup key somewhere else, too: it opens
+DIR must exist, so that nothing is written to the wrong disk if the backup disk is not mounted. Keep the backup key somewhere else, too: it opens
 everything, and nothing opens without it.
 
 Without a terminal, the command is silent unless it fails: cron mails failures only. Exit code 1 if something is missing in the backup, 4 if
@@ -28,25 +28,25 @@ Examples:
 Run this where a node's configuration and keys are: a node gives its data only to a holder of the cluster key. The backup contains that
 key, and is encrypted with the backup key. Store the backup key in another place.
 
+This backup has neither user keys nor the files of messages: copy them with `campanile keys copy` and `campanile backup files`, and store
+the user keys apart from backups. `campanile backup run` backs up everything at once.
+
 Examples:
   campanile backup key new backup.key
   campanile backup create --config chat/node-1/campanile.toml --key backup.key --to backups/monday
-  campanile backup create --dir chat --key backup.key --to backups/monday
-
-`campanile backup run` makes a backup with everything. This one has no user keys: copy them with `campanile keys copy`, and store them apart from backups. It has no files of messages, such as
-pictures: copy them with `campanile backup files`.")]
+  campanile backup create --dir chat --key backup.key --to backups/monday")]
     Create(CreateArgs),
     /// Copy the files of messages, or update an earlier copy of them
     #[command(after_help = "\
 A backup has the messages and the keys of their files, but not the files themselves. This copies files that are new since the last run,
-and removes those that no message has any more. They are encrypted: reading them takes a backup and the user keys.
+and removes those that no message has any more. They are encrypted: reading them requires a backup and the user keys.
 
 Example:
   campanile backup files --config chat/node-1/campanile.toml --to backups/files")]
     Files(FilesArgs),
     /// Verify that a backup is complete and unchanged
     #[command(after_help = "\
-Without the key, files are compared with their checksums: anybody who stores a backup can do that. With the key, everything is also
+Without the key, files are compared with their checksums: this works wherever a backup is stored. With the key, everything is also
 decrypted and counted, every message that the backup knows is looked for, and a backup that was made or changed without the key is
 detected. Exit code 1 if anything is wrong.
 
@@ -62,8 +62,8 @@ is the backup's. Apps keep their signing keys. Clients of the old cluster read e
 BACKUP is a backup, or a directory of backups, of which the newest is restored. A backup by `campanile backup run` has everything that is
 needed, also the settings. For one by `campanile backup create`, name the copies of user keys and files with --people and --files.
 
-The new cluster calls no outside service and sends no notices until you switch that on: the old one may still run.
-If it does not, --old-is-gone switches everything on as it was. At the end, a list says what is left to do by hand.
+The new cluster calls no outside service and sends no notices until you enable that, because the old one may still run.
+If it does not, --old-is-gone keeps these settings as they were. At the end, a list says what is left to do by hand.
 
 On a machine with the package, leave out --to: the restored node takes the place of the package's own, empty one.
 
@@ -98,7 +98,10 @@ Store the key in two places, apart from the backups. Without it a backup cannot 
 
 Example:
   campanile backup key new backup.key")]
-    New { file: PathBuf },
+    New {
+        /// File to create
+        file: PathBuf,
+    },
 }
 
 #[derive(Debug, Args)]
@@ -215,16 +218,16 @@ pub(crate) struct RestoreArgs {
     /// The copy of message files, made by `campanile backup files` [default: the one in the backup]
     #[arg(long, value_name = "DIR")]
     pub(crate) files: Option<PathBuf>,
-    /// Directory of the new cluster. It must be empty or not exist [default: the place of this machine's package]
+    /// Directory of the new cluster. It must be empty or not exist [default: the installed package's directory]
     #[arg(long, value_name = "DIR")]
     pub(crate) to: Option<PathBuf>,
-    /// Put this machine's own node aside, even if people have accounts on it
+    /// Replace this machine's own node, even if it has users. Its data is not deleted
     #[arg(long, conflicts_with = "to")]
     pub(crate) replace: bool,
-    /// The old cluster is stopped for good: webhooks, notifications, notices and the S3 store are on as they were
+    /// The old cluster will never run again: keep webhooks, notifications, notices and the S3 store enabled
     #[arg(long)]
     pub(crate) old_is_gone: bool,
-    /// Number of nodes, 1 to 7. A majority of them must be running [default: 3, or 1 without --to]
+    /// Number of nodes, 1 to 64. A majority of them must be running [default: 3, or 1 without --to]
     #[arg(long)]
     pub(crate) nodes: Option<u16>,
     /// Number of shards. It must be that of the backup, because conversations are assigned to shards for good
@@ -260,7 +263,7 @@ pub(crate) struct DrillArgs {
     /// The copy of message files, made by `campanile backup files`. They are tested, too [default: the one in the backup]
     #[arg(long, value_name = "DIR")]
     pub(crate) files: Option<PathBuf>,
-    /// Number of nodes to start, 1 to 7
+    /// Number of nodes to start, 1 to 64
     #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u16).range(1..=chat::limits::NODES_MAX as i64))]
     pub(crate) nodes: u16,
     /// Maximum number of conversations to read in full. They are chosen at random

@@ -16,8 +16,10 @@ pub(crate) struct LoginArgs {
     /// Certificate authority of the cluster (PEM). Not needed for ws://, as with `campanile dev`
     #[arg(long, value_name = "FILE")]
     pub(crate) ca: Option<PathBuf>,
+    /// Id of the app
     #[arg(long, default_value = "main")]
     pub(crate) app: AppId,
+    /// Id of the user
     #[arg(long)]
     pub(crate) user: UserId,
     /// File with the user's password, readable only by its owner
@@ -46,6 +48,7 @@ pub(crate) struct SendArgs {
     /// Message id, to repeat a send whose outcome is unknown
     #[arg(long, value_name = "UUID")]
     pub(crate) id: Option<Uuid>,
+    /// Text of the message
     pub(crate) text: String,
     /// Print JSON
     #[arg(long)]

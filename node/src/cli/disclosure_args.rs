@@ -26,23 +26,26 @@ Examples:
     Agree {
         #[command(flatten)]
         at: AdminTarget,
+        /// Number of the disclosure
         number: u64,
     },
     /// End a disclosure or a request: no more copies are made
     End {
         #[command(flatten)]
         at: AdminTarget,
+        /// Number of the disclosure
         number: u64,
     },
-    /// Fetch the copy. The ledger has its hash before the download completes
+    /// Download the copy. Its hash is recorded in the ledger before the download completes
     #[command(after_help = "\
-A name with .zip gives a zip file, which every system opens with a double click. Its index.html has the pages to read.
+If the name ends in .zip, the copy is a zip file. Open its index.html to read it.
 
 Example:
   campanile disclosure fetch --config node-1.toml --token-file ann.token 1 --to eve.zip")]
     Fetch {
         #[command(flatten)]
         at: AdminTarget,
+        /// Number of the disclosure
         number: u64,
         /// File to write [default: disclosure-N.tar, or disclosure-N.tar.age if it is encrypted]
         #[arg(long, value_name = "FILE")]
@@ -62,21 +65,24 @@ Example:
 pub(crate) struct AskArgs {
     #[command(flatten)]
     pub(crate) at: AdminTarget,
+    /// Id of the app
     #[arg(long, default_value = "main")]
     pub(crate) app: AppId,
+    /// Id of the user
     pub(crate) user: UserId,
     /// Part of the data to copy, as little as is needed, or all; may be given several times
     #[arg(long = "part", required = true)]
     pub(crate) parts: Vec<PartArg>,
+    /// Reason for the copy. The ledger records it
     #[arg(long)]
     pub(crate) reason: String,
     /// Number of the ticket or court case
     #[arg(long)]
     pub(crate) case: String,
-    /// Authority outside that gets the copy
+    /// External authority that gets the copy
     #[arg(long, value_name = "NAME", requires = "law", requires = "readers")]
     pub(crate) authority: Option<String>,
-    /// The user gets the copy, and has asked for it in another way than in the app
+    /// The copy is for the user, who asked for it outside the app
     #[arg(long, conflicts_with = "authority")]
     pub(crate) for_person: bool,
     /// Legal basis of the authority's request

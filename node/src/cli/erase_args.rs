@@ -11,8 +11,10 @@ use super::at::AdminTarget;
 pub(crate) struct UserTarget {
     #[command(flatten)]
     pub(crate) at: AdminTarget,
+    /// Id of the app
     #[arg(long, default_value = "main")]
     pub(crate) app: AppId,
+    /// Id of the user
     pub(crate) user: UserId,
 }
 

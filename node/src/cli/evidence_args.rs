@@ -18,7 +18,7 @@ Examples:
     Verify(EvidenceVerifyArgs),
     /// Decrypt an evidence package that a playbook made and that is encrypted for the cluster itself
     #[command(after_help = "\
-If [security] evidence_recipients is empty, packages are encrypted for the cluster itself. Opening them takes a node's keys.
+If [security] evidence_recipients is empty, packages are encrypted for the cluster itself. Opening them requires a node's keys.
 
 Example:
   campanile evidence open --config chat/node-1/campanile.toml \\

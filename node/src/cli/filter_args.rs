@@ -14,6 +14,7 @@ use super::at::AdminTarget;
 pub(crate) struct FilterTarget {
     #[command(flatten)]
     pub(super) at: AdminTarget,
+    /// Id of the app
     pub(super) app: AppId,
     /// Name of the filter. You choose it
     pub(super) id: KeyId,
@@ -21,7 +22,7 @@ pub(crate) struct FilterTarget {
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum FilterSubcommand {
-    /// Look for words in messages
+    /// Filter messages by a list of words
     #[command(after_help = "\
 FILE has one word or phrase a line. Capitals and other forms of a letter do not matter. A word matches only whole words, unless it has
 a *: \"spam*\" also matches \"spammer\".
@@ -31,13 +32,14 @@ Example:
     Words {
         #[command(flatten)]
         filter: FilterTarget,
+        /// File with the words
         #[arg(value_name = "FILE")]
         words: PathBuf,
         /// Action for a message that has one of them
         #[arg(long, value_enum)]
         action: FoundArg,
     },
-    /// Look for links in messages
+    /// Filter messages by their links
     #[command(after_help = "\
 Example:
   campanile filter links --config chat/node-1/campanile.toml shop links --allow shop.example.org --action hold")]
@@ -73,16 +75,19 @@ Example:
     List {
         #[command(flatten)]
         at: AdminTarget,
+        /// Id of the app
         app: AppId,
     },
     /// Show what the filters do with a text
     Test {
         #[command(flatten)]
         at: AdminTarget,
+        /// Id of the app
         app: AppId,
+        /// Text to check
         text: String,
     },
-    /// Ask a backend again that is not asked because the cluster was restored from a backup
+    /// Enable a hook that was disabled by a restore from a backup
     On(FilterTarget),
     /// Remove a filter
     Remove(FilterTarget),

@@ -14,7 +14,9 @@ use super::at::AdminTarget;
 pub(crate) struct HookTarget {
     #[command(flatten)]
     pub(super) at: AdminTarget,
+    /// Id of the app
     pub(super) app: AppId,
+    /// Name of the webhook. You choose it
     pub(super) id: KeyId,
 }
 
@@ -49,6 +51,7 @@ Examples:
     List {
         #[command(flatten)]
         at: AdminTarget,
+        /// Id of the app
         app: AppId,
     },
     /// Call a webhook once, and show its answer
@@ -71,6 +74,7 @@ Examples:
         /// Send one event at once
         #[arg(long, requires = "seq", conflicts_with = "since")]
         conversation: Option<ConversationId>,
+        /// Number of that event in the conversation
         #[arg(long, requires = "conversation")]
         seq: Option<u64>,
     },
@@ -99,7 +103,7 @@ pub(crate) struct ListenArgs {
     #[arg(long, value_name = "DIR", conflicts_with = "api_key_file")]
     pub(super) dir: Option<PathBuf>,
     /// URL where clients connect [default: that of `campanile dev`]
-    #[arg(long, value_name = "URL", requires = "api_key_file")]
+    #[arg(long, value_name = "URL")]
     pub(super) server: Option<String>,
     /// File with an API key that has the scope messages:read [default: that of `campanile dev`]
     #[arg(long, value_name = "FILE")]

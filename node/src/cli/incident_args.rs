@@ -28,7 +28,7 @@ Example:
         #[arg(long)]
         app: Option<AppId>,
     },
-    /// Report a vulnerable component. The report is graded, and the component is due for repair
+    /// Report a vulnerable component. The report gets a level and a deadline for the repair
     #[command(after_help = "\
 Example:
   campanile incident vulnerability --config chat/node-1/campanile.toml CVE-2026-1234 --score 9.8 --exploited")]
@@ -51,6 +51,7 @@ Example:
     Show {
         #[command(flatten)]
         at: AdminTarget,
+        /// Number of the incident
         incident: u64,
         /// App of the incident. An app_admin must name it
         #[arg(long)]
@@ -58,7 +59,7 @@ Example:
     },
     /// Declare an incident that no rule has found
     #[command(after_help = "\
-Legal deadlines start now. Levels go from I (red), the gravest, to IV (blue). Categories: MW malware, NA network attack, DS data security,
+Legal deadlines start now. Levels go from I (red), the most severe, to IV (blue). Categories: MW malware, NA network attack, DS data security,
 IC content, EF fault, VO violation of rules, HZ hidden danger, AB abnormal behaviour, FM force majeure, OT other.
 
 Example:
@@ -67,8 +68,10 @@ Example:
     Declare {
         #[command(flatten)]
         at: AdminTarget,
+        /// Category of the incident, such as DS
         #[arg(long, value_name = "CODE", value_parser = parse_variant::<Category>)]
         category: Category,
+        /// Level of the incident: I, II, III or IV
         #[arg(long, value_parser = parse_variant::<Level>)]
         level: Level,
         /// Number of affected people, as far as it is known
@@ -77,6 +80,7 @@ Example:
         /// Affected user of --app, about whom evidence is collected; may be given several times
         #[arg(long = "user", value_name = "USER", requires = "app")]
         users: Vec<UserId>,
+        /// Affected app
         #[arg(long)]
         app: Option<AppId>,
         /// Description of the incident
@@ -92,14 +96,15 @@ Example:
     Move {
         #[command(flatten)]
         target: IncidentTarget,
+        /// New stage
         #[arg(value_parser = parse_variant::<Stage>)]
         to: Stage,
         #[command(flatten)]
         confirmation: Confirmation,
     },
-    /// Change the level of an incident. Lowering it takes two people
+    /// Change the level of an incident. Lowering it requires two people
     #[command(after_help = "\
-A graver level applies at once. A lower one waits until a second person agrees (campanile incident approve). Both need an account of
+A more severe level applies at once. A lower one waits until a second person agrees (campanile incident approve). Both need an account of
 their own (campanile staff add).
 
 Example:
@@ -110,7 +115,7 @@ Example:
         /// Campanile's own level: I, II, III or IV
         #[arg(long, value_parser = parse_variant::<Level>, required_unless_present_any = ["statutory", "subjects"])]
         level: Option<Level>,
-        /// Level by law
+        /// Statutory level
         #[arg(long, value_name = "LEVEL", value_parser = parse_variant::<Level>)]
         statutory: Option<Level>,
         /// Number of affected people
@@ -124,7 +129,9 @@ Example:
     Note {
         #[command(flatten)]
         at: AdminTarget,
+        /// Number of the incident
         incident: u64,
+        /// Text of the note
         text: String,
         /// File that proves the note. Only its SHA-256 is stored
         #[arg(long, value_name = "FILE")]
@@ -153,7 +160,9 @@ Example:
     Fulfil {
         #[command(flatten)]
         at: AdminTarget,
+        /// Number of the incident
         incident: u64,
+        /// Id of the duty, as `incident show` lists it
         duty: String,
         /// Proof that it was done
         #[arg(long, value_name = "TEXT")]
@@ -161,7 +170,7 @@ Example:
     },
     /// Approve a playbook step, or a lower level
     #[command(after_help = "\
-This takes an account of your own (campanile staff add), so that two accounts are two people.
+This requires an account of your own (campanile staff add), so that two accounts are two people.
 
 Example:
   campanile incident approve --config chat/node-1/campanile.toml --token-file ann.token 12 freeze --reason 'seen the log'
@@ -184,7 +193,7 @@ Example:
     },
     /// List the drafts of reports and notices, print one of them, or replace its text
     #[command(after_help = "\
-A notice is sent with exactly the text that was approved: a change asks everybody again. The file has the subject in the first line, an
+A notice is sent with exactly the text that was approved: after a change, it needs new approvals. The file has the subject in the first line, an
 empty line, and the text.
 
 Examples:
@@ -194,7 +203,9 @@ Examples:
     Drafts {
         #[command(flatten)]
         at: AdminTarget,
+        /// Number of the incident
         incident: u64,
+        /// Name of the draft [default: list all]
         name: Option<String>,
         /// File with the new text
         #[arg(long, value_name = "FILE", requires = "name")]
@@ -211,6 +222,7 @@ Examples:
     Export {
         #[command(flatten)]
         at: AdminTarget,
+        /// Number of the incident
         incident: u64,
         /// File to create [default: incident-N.tar.gz, or incident-N.tar.gz.age if it is encrypted]
         #[arg(long, value_name = "FILE")]
@@ -221,7 +233,7 @@ Examples:
     },
     /// Simulate attacks, and measure how long detection and response take
     #[command(after_help = "\
-The people, networks and machines of a drill do not exist, and no outsider is notified. Everything else is real:
+A drill uses fictitious users, networks and machines, and notifies only [notify.drill]. Everything else is real:
 rules, incidents, playbooks, approvals. The incidents are closed afterwards, unless --keep is given.
 
 Examples:
@@ -230,7 +242,7 @@ Examples:
     Drill {
         #[command(flatten)]
         at: AdminTarget,
-        /// Playbook that is to respond [default: all of them]
+        /// Playbook to test [default: all of them]
         #[arg(long, value_name = "ID")]
         playbook: Vec<String>,
         /// Maximum time to wait for everything: 90s, 10m
@@ -247,8 +259,9 @@ Examples:
 pub(crate) struct IncidentTarget {
     #[command(flatten)]
     pub(crate) at: AdminTarget,
+    /// Number of the incident
     pub(crate) incident: u64,
-    /// Reason, for later readers
+    /// Reason. It is recorded
     #[arg(long, value_name = "TEXT")]
     pub(crate) reason: String,
 }
@@ -264,7 +277,7 @@ pub(crate) struct Confirmation {
 pub(crate) struct StepArgs {
     #[command(flatten)]
     pub(crate) target: IncidentTarget,
-    /// The step, or `level`. It can be omitted if only one thing waits
+    /// The step, or `level`. It can be omitted if only one approval is pending
     pub(crate) step: Option<String>,
     /// The playbook, if several have a step of that name
     #[arg(long, value_name = "PLAYBOOK")]

@@ -39,6 +39,7 @@ Examples:
     Destroy {
         #[command(flatten)]
         at: AdminTarget,
+        /// Id of the app
         #[arg(long)]
         app: AppId,
         /// Only this user of the app
@@ -51,7 +52,7 @@ Examples:
     /// Copy a node's keys to a file. A backup cannot be restored without them
     #[command(after_help = "\
 The file is encrypted with the backup key. Store it apart from the backups, and keep only the newest: with an older one, the backup key
-and a backup, anybody can read data that was made unreadable since.
+and a backup, data that was erased since can still be read.
 
 Example:
   campanile keys copy --config chat/node-1/campanile.toml --key backup.key people.keys")]

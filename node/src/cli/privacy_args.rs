@@ -80,7 +80,7 @@ Example:
     Correct(CorrectArgs),
     /// List who looked at a user's data: staff, backends, copies
     #[command(after_help = "\
-Reads the signed admin logs of all nodes. The user finds the same in the copy of the own data, except copies for authorities.
+Reads the signed admin logs of all nodes. The user finds the same in the copy of their data, except copies for authorities.
 
 Example:
   campanile privacy readers --config chat/node-1/campanile.toml --token-file pia.token alice --since 2026-05-01")]
@@ -99,6 +99,7 @@ Example:
 pub(crate) struct InstructionsArgs {
     #[command(flatten)]
     pub(crate) at: AdminTarget,
+    /// Id of the app
     #[arg(long, default_value = "main")]
     pub(crate) app: AppId,
 }
@@ -116,10 +117,14 @@ pub(crate) struct RequestsArgs {
 pub(crate) struct AnswerArgs {
     #[command(flatten)]
     pub(crate) at: AdminTarget,
+    /// Id of the app
     #[arg(long, default_value = "main")]
     pub(crate) app: AppId,
+    /// Id of the user
     pub(crate) user: UserId,
+    /// Id of the request, as `privacy requests` lists it
     pub(crate) request: Uuid,
+    /// New state of the request
     #[arg(value_parser = parse_variant::<RequestState>)]
     pub(crate) state: RequestState,
     /// Reason that the user reads
@@ -131,9 +136,12 @@ pub(crate) struct AnswerArgs {
 pub(crate) struct CorrectArgs {
     #[command(flatten)]
     pub(crate) at: AdminTarget,
+    /// Id of the app
     #[arg(long, default_value = "main")]
     pub(crate) app: AppId,
+    /// Id of the user
     pub(crate) user: UserId,
+    /// Id of the request, as `privacy requests` lists it
     pub(crate) request: Uuid,
     /// New name
     #[arg(long)]
@@ -150,8 +158,10 @@ pub(crate) struct CorrectArgs {
 pub(crate) struct ReadersArgs {
     #[command(flatten)]
     pub(crate) at: AdminTarget,
+    /// Id of the app
     #[arg(long, default_value = "main")]
     pub(crate) app: AppId,
+    /// Id of the user
     pub(crate) user: UserId,
     /// First day (UTC) [default: the beginning]
     #[arg(long, value_name = "DAY")]
@@ -183,7 +193,7 @@ Example:
     Publish(PublishArgs),
     /// Create a signed package for an auditor: ISO/IEC 27001:2022 and GB/T 22239-2019, control by control
     #[command(after_help = "\
-For each control, the package says what this service does, what shows it, and what you must add. It has the incidents of the period, the
+For each control, the package says what this service does, the evidence for it, and what you must add. It has the incidents of the period, the
 accounts and actions of staff, and the signed records of the admin and incident logs of all nodes. `campanile evidence verify` checks it.
 An auditor's account is enough to create it (campanile staff add --role auditor).
 
@@ -221,6 +231,7 @@ fn recipient(text: &str) -> Result<String, String> {
 pub(crate) struct PublishArgs {
     #[command(flatten)]
     pub(crate) at: AdminTarget,
+    /// Id of the app
     pub(crate) app: AppId,
     /// Number of the version. It must be greater than all earlier ones
     #[arg(long, value_name = "NUMBER", value_parser = clap::value_parser!(u32).range(1..))]
@@ -228,6 +239,7 @@ pub(crate) struct PublishArgs {
     /// File with the text, as it is at URL. Its SHA-256 is published
     #[arg(long, value_name = "FILE")]
     pub(crate) text: PathBuf,
+    /// URL at which users read this version
     #[arg(long)]
     pub(crate) url: String,
     /// The version collects more data than the one before, or has another purpose

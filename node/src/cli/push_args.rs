@@ -18,6 +18,7 @@ Example:
     Web {
         #[command(flatten)]
         at: AdminTarget,
+        /// Id of the app
         app: AppId,
         /// Contact for the operators of push services: mailto:… or https://…
         #[arg(long)]
@@ -31,12 +32,15 @@ Example:
     Apns {
         #[command(flatten)]
         at: AdminTarget,
+        /// Id of the app
         app: AppId,
         /// The app's bundle id
         #[arg(long)]
         topic: String,
+        /// Team id of your Apple developer account
         #[arg(long)]
         team: String,
+        /// Id of the key from Apple
         #[arg(long)]
         key_id: String,
         /// Key file from Apple (.p8)
@@ -53,6 +57,7 @@ Example:
     Fcm {
         #[command(flatten)]
         at: AdminTarget,
+        /// Id of the app
         app: AppId,
         /// The service account's key (JSON)
         #[arg(long, value_name = "FILE")]
@@ -62,6 +67,7 @@ Example:
     Backend {
         #[command(flatten)]
         at: AdminTarget,
+        /// Id of the app
         app: AppId,
         /// URL that is called like a webhook
         url: String,
@@ -70,21 +76,25 @@ Example:
     Show {
         #[command(flatten)]
         at: AdminTarget,
+        /// Id of the app
         app: AppId,
     },
-    /// Enable notifications and mail that are off because the cluster was restored from a backup
+    /// Enable notifications and mail that were disabled by a restore from a backup
     On {
         #[command(flatten)]
         at: AdminTarget,
+        /// Id of the app
         app: AppId,
     },
     /// Choose whether notifications include the text of messages, encrypted for the device
     #[command(after_help = "\
-Of devices that have no keys, only your own backend (campanile push backend) gets the text, and writes the notification.")]
+For devices without keys, the text goes only to your own backend (campanile push backend), which writes the notification.")]
     Texts {
         #[command(flatten)]
         at: AdminTarget,
+        /// Id of the app
         app: AppId,
+        /// Whether notifications include the text
         #[arg(value_enum)]
         texts: OnOff,
     },
@@ -99,6 +109,7 @@ Examples:
     Mail {
         #[command(flatten)]
         at: AdminTarget,
+        /// Id of the app
         app: AppId,
         /// Minimum absence of a user: 90s, 15m, 12h, 30d
         #[arg(long, value_parser = duration_ms, required_unless_present = "off")]
@@ -114,14 +125,18 @@ Examples:
     Test {
         #[command(flatten)]
         at: AdminTarget,
+        /// Id of the app
         app: AppId,
+        /// Id of the user
         user: UserId,
     },
-    /// Stop notifications by one carrier
+    /// Stop sending notifications through one push service
     Remove {
         #[command(flatten)]
         at: AdminTarget,
+        /// Id of the app
         app: AppId,
+        /// Push service to remove
         #[arg(value_enum)]
         carrier: CarrierArg,
     },

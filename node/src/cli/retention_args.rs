@@ -42,6 +42,7 @@ Examples:
 pub(crate) struct RetentionIdsArgs {
     #[command(flatten)]
     pub(crate) at: AdminTarget,
+    /// Id of the app
     #[arg(long, default_value = "main")]
     pub(crate) app: AppId,
     /// Time for which they are remembered: 5m to 7d
@@ -54,6 +55,7 @@ pub(crate) struct RetentionIdsArgs {
 pub(crate) struct RetentionArgs {
     #[command(flatten)]
     pub(crate) at: AdminTarget,
+    /// Id of the app
     #[arg(long, default_value = "main")]
     pub(crate) app: AppId,
     /// One conversation of the app: p:USER:USER or g:UUID

@@ -72,6 +72,7 @@ Examples:
     Unmute {
         #[command(flatten)]
         at: AdminTarget,
+        /// The rule, or family of rules, that was muted
         rule: String,
         /// The value that was muted
         #[arg(long)]
@@ -91,7 +92,7 @@ pub(crate) struct MuteArgs {
     /// Duration: 90s, 12h, 30d; at most 90d
     #[arg(long = "for", value_name = "TIME", value_parser = duration_ms)]
     pub(crate) time: u64,
-    /// Reason, for later readers
+    /// Reason. It is recorded
     #[arg(long, value_name = "TEXT")]
     pub(crate) reason: String,
 }
@@ -108,7 +109,7 @@ pub(crate) struct TrialArgs {
     /// Let the rules file decide again
     #[arg(long, conflicts_with = "reason")]
     pub(crate) end: bool,
-    /// Reason, for later readers
+    /// Reason. It is recorded
     #[arg(long, value_name = "TEXT", required_unless_present = "end")]
     pub(crate) reason: Option<String>,
 }
@@ -119,10 +120,10 @@ pub(crate) struct BlockArgs {
     pub(crate) at: AdminTarget,
     #[command(flatten)]
     pub(crate) target: BlockTarget,
-    /// Duration: 90s, 12h, 30d; at most 90d. Blocks that only a person can end need none
+    /// Duration: 90s, 12h, 30d; at most 90d. Not needed for blocks that last until they are lifted
     #[arg(long = "for", value_name = "TIME", value_parser = duration_ms)]
     pub(crate) time: Option<u64>,
-    /// Reason, for later readers
+    /// Reason. It is recorded
     #[arg(long, value_name = "TEXT")]
     pub(crate) reason: String,
 }
@@ -144,7 +145,7 @@ pub(crate) struct BlockTarget {
     /// All users of the app: locked, read-only, closed, signed-out or no-copies
     #[arg(long)]
     all: bool,
-    /// A host with its subdomains: no user of the app can name it in anything that others read
+    /// A host with its subdomains: users of the app cannot mention it in any text that others read
     #[arg(long, value_name = "HOST")]
     link: Option<String>,
     /// Clients that report this package, or PACKAGE/SIGNATURE: refused
@@ -162,7 +163,7 @@ pub(crate) struct BlockTarget {
     /// An account of staff: its token is refused
     #[arg(long, value_name = "NAME")]
     staff: Option<KeyId>,
-    /// Part about which all nodes log more details, but never what users write
+    /// Component for which all nodes log more details. Users' texts are never logged
     #[arg(long, value_enum)]
     log: Option<RaisedPart>,
     /// Kind of block [default: the first one that is listed for the target]
@@ -171,6 +172,7 @@ pub(crate) struct BlockTarget {
     /// Slow mode of a group: time between two messages of a member
     #[arg(long, value_name = "TIME", value_parser = duration_ms, default_value = "10s")]
     interval: u64,
+    /// Id of the app
     #[arg(long, default_value = "main")]
     app: AppId,
 }

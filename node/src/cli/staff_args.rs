@@ -13,8 +13,8 @@ use super::at::AdminTarget;
 pub(crate) enum StaffSubcommand {
     /// Create an account for one person. Its token is shown only once
     #[command(after_help = "\
-This takes the root account, which is the token of a node's configuration ([admin] token_file). Give each person an account of their
-own, so that logs show who did something, and steps can have two approvals.
+This requires the root account, which is the token of a node's configuration ([admin] token_file). Give each person an account of their
+own, so that logs show who acted, and two people can approve a step.
 
 Roles:
   operator   nodes, shards, backups, apps: no personal data
@@ -30,6 +30,7 @@ Examples:
     Add {
         #[command(flatten)]
         at: AdminTarget,
+        /// Name of the account
         name: KeyId,
         /// Role of the account; may be given several times
         #[arg(long = "role", value_name = "ROLE", required = true)]
@@ -53,6 +54,7 @@ Examples:
     Revoke {
         #[command(flatten)]
         at: AdminTarget,
+        /// Name of the account
         name: KeyId,
     },
     /// Show your own account, and the requests that it may make

@@ -46,9 +46,9 @@ const POLL_INTERVAL: Duration = Duration::from_millis(250);
 #[command(after_help = "\
 Prints what an app needs: addresses, an API key, and tokens and passwords of alice and bob.
 The next start has the same data and the same key. Tokens are valid for a day.
-Then it prints each refused login and request, with the reason and what helps.
+Then it prints each refused login and request, with its reason and a remedy.
 
-With --host, everybody on that network can connect, and log in as alice and bob.
+With --host, any machine on that network can connect, and log in as alice and bob.
 
 Examples:
   campanile dev
@@ -63,7 +63,7 @@ pub(crate) struct DevArgs {
     /// Port for clients. The node also uses the next two ports. 0: free ports [default: 7400]
     #[arg(long, value_parser = clap::value_parser!(u16).range(..=LAST_PORT))]
     port: Option<u16>,
-    /// Address for clients. 0.0.0.0: all addresses of this machine. Everybody on that network can connect [default: 127.0.0.1]
+    /// Address for clients. 0.0.0.0: all addresses of this machine. Any machine on that network can connect [default: 127.0.0.1]
     #[arg(long, value_name = "ADDRESS")]
     host: Option<IpAddr>,
     /// Serve clients over TLS. Browsers and libraries must be told to trust the certificate
@@ -76,7 +76,7 @@ pub(crate) struct DevArgs {
     #[arg(long)]
     exit_with_stdin: bool,
     /// Print a new token for this user, and exit
-    #[arg(long, value_name = "USER", conflicts_with_all = ["port", "host", "tls", "json", "exit_with_stdin"])]
+    #[arg(long, value_name = "USER", conflicts_with_all = ["json", "exit_with_stdin"])]
     token: Option<UserId>,
 }
 

@@ -13,7 +13,7 @@ The list is a spreadsheet (.xlsx, .xls, .ods) or a text with commas, semicolons 
 such as user, name, first name, last name, mail address and password. Without a column of user ids, these are made of the mail addresses
 or the names.
 
-Repeat the command with the next list: it adds only new people. Existing accounts stay as they are, and only get a name, mail address or
+Repeat the command with the next list: it adds only new users. Existing accounts stay as they are, and only get a name, mail address or
 password if they have none.
 
 Examples:
@@ -22,9 +22,10 @@ Examples:
 pub(crate) struct UserImportArgs {
     #[command(flatten)]
     pub(crate) at: AdminTarget,
+    /// Id of the app
     #[arg(long, default_value = "main")]
     pub(crate) app: AppId,
-    /// List of people
+    /// Spreadsheet or CSV file with the users
     pub(crate) file: PathBuf,
     /// Make first passwords for users without one, and write them to this file. Only you can read it
     #[arg(long, value_name = "FILE")]

@@ -190,7 +190,7 @@ impl NodeReadings {
         let help = "Files and shards that a leaving node still has to hand over; absent if no node is leaving";
         writer.gauges("campanile_leaving_remaining", help, None, leaving)?;
         let ends = self.certificates.iter().map(|(name, ends_s)| (("certificate", (*name).to_owned()), *ends_s));
-        let help = "End of a certificate's validity, in Unix time";
+        let help = "Expiry of a certificate, in Unix time";
         writer.gauges("campanile_certificate_end_timestamp", help, Some(Unit::Seconds), ends)
     }
 
@@ -212,7 +212,7 @@ impl NodeReadings {
         writer.histogram("campanile_delivery", help, &clients.delivery.counts())?;
         let passwords = &status.passwords;
         writer.counter("campanile_password_hashes", "Password hashes computed", None, passwords.computed)?;
-        let help = "Password hashes refused because too many waited";
+        let help = "Password hashes refused because the queue was full or too slow";
         writer.counter("campanile_password_hashes_refused", help, None, passwords.refused)
     }
 
@@ -220,16 +220,16 @@ impl NodeReadings {
         let storage = &self.status.storage;
         writer.gauge("campanile_storage_queue", "Writes that wait for the storage thread", None, storage.queued)?;
         writer.counter("campanile_storage_records", "Log records made durable", None, storage.records)?;
-        let help = "Writes of the write-ahead log, each with its fdatasync";
+        let help = "Duration of a write to the write-ahead log, with its fdatasync";
         writer.histogram("campanile_storage_sync", help, &self.storage.syncs)?;
-        let help = "Duration of the current write so far";
+        let help = "Time for which the current write has been running";
         let age_s = self.storage.syncing.as_secs_f64();
         writer.gauge("campanile_storage_sync_age", help, Some(Unit::Seconds), age_s)?;
         let failed = u64::from(storage.failed.is_some());
-        writer.gauge("campanile_storage_failed", "1 if nothing can be stored any more", None, failed)?;
+        writer.gauge("campanile_storage_failed", "1 if the storage has failed", None, failed)?;
         let bytes = || Some(Unit::Bytes);
-        writer.gauge("campanile_disk_free", "Free space of the data's disk", bytes(), storage.free_bytes)?;
-        writer.gauge("campanile_storage_size", "Size of all files", bytes(), storage.bytes_on_disk)?;
+        writer.gauge("campanile_disk_free", "Free space on the data directory's disk", bytes(), storage.free_bytes)?;
+        writer.gauge("campanile_storage_size", "Size of the node's storage on disk", bytes(), storage.bytes_on_disk)?;
         writer.gauge("campanile_database_size", "Size of the database", bytes(), storage.database_bytes)?;
         writer.gauge(
             "campanile_database_live",
@@ -269,12 +269,12 @@ impl NodeReadings {
         let led = shards.iter().map(|shard| (shard_label(shard.shard), u64::from(shard.leader == Some(own))));
         writer.gauges("campanile_shard_leading", "1 if this node leads the shard", None, led)?;
         let known = shards.iter().map(|shard| (shard_label(shard.shard), u64::from(shard.leader.is_some())));
-        let help = "1 if the shard has a leader that this node reaches and a majority answers";
+        let help = "1 if this node reaches the shard's leader, and a majority responds to it";
         writer.gauges("campanile_shard_has_leader", help, None, known)?;
         let taking = shards.iter().map(|shard| (shard_label(shard.shard), u64::from(shard.takes_writes)));
         writer.gauges(
             "campanile_shard_takes_writes",
-            "1 if the shard has such a leader and it stores entries",
+            "1 if the shard has a reachable leader that accepts writes",
             None,
             taking,
         )?;
@@ -313,12 +313,12 @@ impl NodeReadings {
         if let Some(audit) = &self.audit {
             writer.counter("campanile_audit_records", "Records written to the audit logs", None, audit.records)?;
             writer.gauge("campanile_audit_waiting", "Records that are not durable yet", None, audit.waiting)?;
-            let help = "Records that were only counted, because writing was too slow";
+            let help = "Records that were dropped because writing was too slow";
             writer.counter("campanile_audit_missed", help, None, audit.missed)?;
         }
         let incidents = self.incidents.iter().flatten();
         let open = incidents.map(|(level, count)| (("level", level.name().to_owned()), *count));
-        writer.gauges("campanile_incidents", "Incidents that are not over, by level", None, open)
+        writer.gauges("campanile_incidents", "Open incidents, by level", None, open)
     }
 
     fn process(&self, writer: &mut Writer<'_>) -> fmt::Result {
@@ -337,7 +337,7 @@ impl NodeReadings {
             writer.gauge("process_open_fds", "Open file descriptors", None, files)?;
         }
         match max_files {
-            Some(files) => writer.gauge("process_max_fds", "File descriptors that may be open", None, files),
+            Some(files) => writer.gauge("process_max_fds", "Limit of open file descriptors", None, files),
             None => Ok(()),
         }
     }
