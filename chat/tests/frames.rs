@@ -373,6 +373,7 @@ fn every_golden_frame_reads_and_writes_itself() {
 fn pages() -> BTreeMap<String, String> {
     let dirs = ["build", "reference"].map(|dir| crate_dir().join("../docs").join(dir));
     let files = dirs.iter().flat_map(|dir| fs::read_dir(dir).unwrap()).map(|file| file.unwrap().path());
+    let files = files.filter(|path| path.is_file());
     files.map(|path| (path.display().to_string(), fs::read_to_string(&path).unwrap())).collect()
 }
 

@@ -1,6 +1,7 @@
 //! Generates `docs/reference/access.md` from the code: the rights for each request, its cost before authentication, and
 //! its audit records. `GOLDEN=write cargo test -p node --lib access` updates the page.
 
+mod admin_pages;
 mod calls_and_files;
 mod sources;
 
@@ -17,31 +18,30 @@ use serde_json::Value;
 
 use crate::clients::server_api;
 use crate::golden::is_page;
-use crate::operators::admin;
 
 /// Requests without a login, a key or a token: the request, the response, its cost, and its records. Every route of the
 /// listeners that does not authenticate the caller needs a row.
 const OPEN: &[(&str, &str, [&str; 3])] = &[
-    ("clients", "GET /", ["the chat page", "nothing but memory", "nothing"]),
-    ("clients", "GET /page/{file}", ["its scripts and styles", "nothing but memory", "nothing"]),
-    ("clients", "GET /v1/nodes", ["addresses for clients", "nothing but memory", "nothing"]),
+    ("clients", "GET /", ["the chat page", "memory only", "nothing"]),
+    ("clients", "GET /page/{file}", ["its scripts and styles", "memory only", "nothing"]),
+    ("clients", "GET /v1/nodes", ["addresses for clients", "memory only", "nothing"]),
     (
         "clients",
         "GET /readyz",
-        ["whether a load balancer should send clients to the node", "nothing but memory", "nothing"],
+        ["whether a load balancer should send clients to the node", "memory only", "nothing"],
     ),
-    ("clients", "GET /my-data", ["the page for one's own account and data", "nothing but memory", "nothing"]),
-    ("clients", "GET /mail/{code}", ["a page that asks before it ends mails", "nothing but memory", "nothing"]),
+    ("clients", "GET /my-data", ["the page for a user's own account and data", "memory only", "nothing"]),
+    ("clients", "GET /mail/{code}", ["a page that confirms unsubscribing from mail", "memory only", "nothing"]),
     (
         "clients",
         "POST /mail/{code}",
-        ["ends mails about missed messages, for anyone with the link in one", "a write to the user's data", "nothing"],
+        ["unsubscribes from mail about missed messages, with the link in such a mail", "a write to the user's data", "nothing"],
     ),
     (
         "clients",
         "GET /my-data/app",
         [
-            "the address of an app's privacy policy, and how long a deletion can be taken back",
+            "the address of an app's privacy policy, and how long an erasure can be cancelled",
             "a read of the node's own data",
             "nothing",
         ],
@@ -55,14 +55,14 @@ const OPEN: &[(&str, &str, [&str; 3])] = &[
             "connections that end without a login, for detection",
         ],
     ),
-    ("clients", "GET /v1/openapi.json", ["the description of the server API", "nothing but memory", "nothing"]),
-    ("clients", "GET /v1/privacy/key", ["the public key for receipts", "nothing but memory", "nothing"]),
+    ("clients", "GET /v1/openapi.json", ["the description of the server API", "memory only", "nothing"]),
+    ("clients", "GET /v1/privacy/key", ["the public key for receipts", "memory only", "nothing"]),
     ("clients", "POST /v1/account/keep", ["cancels the erasure of an account", "as a login", "as a login"]),
     (
         "clients",
         "GET /v1/archives/{link}",
         [
-            "a copy of a user's data, for anyone with its address",
+            "a copy of a user's data, for any caller with its address",
             "a read; the copy is created once, and one at a time for each user",
             "in the user's request",
         ],
@@ -76,31 +76,31 @@ const OPEN: &[(&str, &str, [&str; 3])] = &[
     (
         "clients",
         "GET, PATCH /v1/files/{address}",
-        ["a download or an upload, for anyone with its address", "a read of the message", "nothing"],
+        ["a download or an upload, for any caller with its address", "a read of the message", "nothing"],
     ),
-    ("clients", "any other request", ["404", "nothing but memory", "nothing"]),
-    ("operators", "GET /", ["the console's page", "nothing but memory", "nothing"]),
-    ("operators", "GET /console/{file}", ["its scripts and styles", "nothing but memory", "nothing"]),
+    ("clients", "any other request", ["404", "memory only", "nothing"]),
+    ("operators", "GET /", ["the console's page", "memory only", "nothing"]),
+    ("operators", "GET /console/{file}", ["its scripts and styles", "memory only", "nothing"]),
     (
         "operators",
         "POST /v1/session",
         [
-            "a session of the console, with a token of staff",
+            "a session of the console, with a staff token",
             "a read of the metadata shard",
             "`console.sign_in`, or a refused login",
         ],
     ),
-    ("operators", "DELETE /v1/session", ["ends the caller's session of the console", "nothing but memory", "nothing"]),
+    ("operators", "DELETE /v1/session", ["ends the caller's session of the console", "memory only", "nothing"]),
     (
         "operators",
         "any other request",
-        ["404, or 401 below `/v1`", "nothing but memory", "a wrong token as a refused login"],
+        ["404, or 401 below `/v1`", "memory only", "a wrong token as a refused login"],
     ),
-    ("operators", "GET /healthz", ["whether the process answers", "nothing but memory", "nothing"]),
+    ("operators", "GET /healthz", ["whether the process answers", "memory only", "nothing"]),
     (
         "operators",
         "GET /readyz",
-        ["whether the node should get traffic, and the reason if not", "nothing but memory", "nothing"],
+        ["whether the node should get traffic, and the reason if not", "memory only", "nothing"],
     ),
     (
         "operators",
@@ -108,7 +108,7 @@ const OPEN: &[(&str, &str, [&str; 3])] = &[
         [
             "adds a node, with the secret of a join token",
             "a read of the metadata shard",
-            "once the secret is known: `node.join`",
+            "`node.join`, if the secret is valid",
         ],
     ),
 ];
@@ -160,7 +160,7 @@ fn ports(text: &mut String) {
     let guests = |most: usize| format!("at most {most} unauthenticated connections from one address");
     let body = limits::BODY_TIMEOUT_MS / 1_000;
     let rows = [
-        ("`[client]`", "all clients", guests(limits::GUESTS_PER_ADDRESS), format!("a head in 5 s, a body in {body} s")),
+        ("`[client]`", "all clients", guests(limits::GUESTS_PER_ADDRESS), format!("headers in 5 s, a body in {body} s")),
         (
             "`[peer]`",
             "nodes, by a certificate of the cluster's authority",
@@ -171,7 +171,7 @@ fn ports(text: &mut String) {
             "`[admin]`",
             "staff, by token",
             guests(limits::ADMIN_GUESTS_PER_ADDRESS),
-            format!("a head in 5 s, a body in {body} s"),
+            format!("headers in 5 s, a body in {body} s"),
         ),
     ];
     let row =
@@ -186,7 +186,7 @@ fn document() -> String {
     let open = OPEN.iter().map(|(listener, request, said)| {
         [&[(*listener).to_owned(), format!("`{request}`")][..], &said.map(str::to_owned)].concat()
     });
-    table(&mut text, &["listener", "request", "gives", "costs at most", "recorded"], open);
+    table(&mut text, &["listener", "request", "returns or does", "costs at most", "recorded"], open);
     let tries = limits::REFUSALS_PER_MINUTE;
     let all = limits::REFUSALS_PER_DAY;
     writeln!(text, "Refused logins have records of their own, up to {tries} a minute for one address and {all} a day. The others are counted for each minute.\n").unwrap();
@@ -207,14 +207,7 @@ fn document() -> String {
         vec![format!("`{request}`"), scope.map_or("any key".to_owned(), |scope| format!("`{}`", scope.name()))]
     });
     table(&mut text, &["request", "scope"], scoped);
-    text.push_str("## Admin listener\n\nWith a staff token of one of the roles, or with that of the root account. Every change is recorded before it is made, and again with its result.\n\n");
-    let routes = admin::all_routes().into_iter().map(|route| {
-        let roles: Vec<&str> = route.roles.iter().map(|role| role.name()).collect();
-        let roles = if roles.is_empty() { "root alone".to_owned() } else { roles.join(", ") };
-        let verb = admin::verb(&route.method, &route.path).map_or(String::new(), |verb| format!("`{verb}`"));
-        vec![format!("`{} {}`", route.method, route.path), roles, verb]
-    });
-    table(&mut text, &["request", "roles", "recorded as"], routes);
+    text.push_str("## Admin listener\n\nThe pages of the admin API have the roles and the audit record of each request: [nodes and shards](admin-api.md), [apps and users](admin-api-apps.md), [incidents, audit logs and staff](admin-api-security.md), and [personal data](admin-api-privacy.md).\n\n");
     calls_and_files::describe(&mut text);
     text.trim_end().to_owned() + "\n"
 }

@@ -105,7 +105,7 @@ fn outgoing_calls() -> Vec<OutgoingCall> {
         ),
         call(
             &[("messaging/files/bucket.rs", 1)],
-            ["the S3 store", "`[bucket]`", "30 s of silence, 10 minutes for a request", "failures in the node's log"],
+            ["the S3 store", "`[bucket]`", "30 s without data, 10 minutes for a request", "failures in the node's log"],
         ),
         call(
             &[("security/syslog/mod.rs", 1)],
@@ -121,7 +121,7 @@ fn outgoing_calls() -> Vec<OutgoingCall> {
         ),
         call(
             &[("people/privacy/claims/sockets.rs", 1)],
-            ["the node's own listeners, to check their TLS", "the node", "2 s, 512 bytes", "claims that are false"],
+            ["the node's own listeners, to check their TLS", "the node", "2 s, 512 bytes", "broken promises of the privacy policy"],
         ),
         call(&[("run/start/supervisor.rs", 1)], ["systemd", "`NOTIFY_SOCKET`", "no answer is read", "nothing"]),
     ]
@@ -132,11 +132,11 @@ fn outgoing_calls() -> Vec<OutgoingCall> {
 const FILES: &[(&[&str], [&str; 4])] = &[
     (
         &["config/", "security/text_files.rs", "run/init/", "run/start/founding.rs"],
-        ["the configuration, and the keys that it names", "an operator", "read whole", "faults stop the start"],
+        ["the configuration, and the keys that it names", "an operator", "read whole", "errors prevent the start"],
     ),
     (
         &["net/outbound/", "people/notify/mail.rs", "people/notify/webhook.rs", "security/syslog/mod.rs"],
-        ["secrets and certificates for outgoing calls", "an operator", "read whole", "faults in the node's log"],
+        ["secrets and certificates for outgoing calls", "an operator", "read whole", "errors in the node's log"],
     ),
     (
         &["tls/", "run/acme/store.rs", "operators/certificates.rs"],
@@ -147,8 +147,8 @@ const FILES: &[(&[&str], [&str; 4])] = &[
             "each new one in the node's log",
         ],
     ),
-    (&["security/response/tables.rs"], ["rules and playbooks", "an operator", "read whole", "faults stop the start"]),
-    (&["security/network.rs"], ["databases of addresses", "an operator", "read whole", "faults stop the start"]),
+    (&["security/response/tables.rs"], ["rules and playbooks", "an operator", "read whole", "errors prevent the start"]),
+    (&["security/network.rs"], ["GeoIP databases", "an operator", "read whole", "errors prevent the start"]),
     (
         &[
             "storage/disk/",
@@ -176,11 +176,11 @@ const FILES: &[(&[&str], [&str; 4])] = &[
     (&["storage/backup/"], ["backups", "an operator", "chunk by chunk", "`backup.copy`, when they are made"]),
     (
         &["cluster/clock/mod.rs", "operators/backup_times.rs"],
-        ["the last sure time, and the times of backups", "the node", "a few lines", "nothing"],
+        ["the last confirmed time, and the times of backups", "the node", "a few lines", "nothing"],
     ),
     (
         &["people/privacy/claims/probe.rs"],
-        ["the node's log files, for personal data in clear", "the node", "the last 8 MiB", "claims that are false"],
+        ["the node's log files, to find personal data in plain text", "the node", "the last 8 MiB", "broken promises of the privacy policy"],
     ),
     (&["run/local/"], ["logs and settings of local nodes", "these nodes", "only for the command line", "nothing"]),
     (
