@@ -69,6 +69,21 @@ fn each_given_package_has_one_home() {
 }
 
 #[test]
+fn every_package_is_on_the_page_of_dependencies() {
+    let page = read("docs/internals/dependencies.md");
+    let used = page.split("## Packages that were rejected").next().unwrap_or_default();
+    let words: Vec<&str> = used.split(|c: char| !c.is_ascii_alphanumeric() && c != '-' && c != '_').collect();
+    let manifest = read("Cargo.toml");
+    let table = manifest.lines().skip_while(|line| *line != "[workspace.dependencies]").skip(1);
+    let entries = table.take_while(|line| !line.starts_with('[')).filter(|line| !line.starts_with(['#', ' ']));
+    let foreign = entries.filter(|line| !line.contains("path = \""));
+    let packages: Vec<&str> = foreign.filter_map(|line| Some(line.split_once(" = ")?.0)).collect();
+    assert!(packages.len() > 50, "the packages are declared in another way than this test reads");
+    let missing = packages.into_iter().filter(|package| !words.contains(package));
+    report("name these in docs/internals/dependencies.md", missing.map(str::to_owned).collect());
+}
+
+#[test]
 fn arrows_go_down() {
     let sources = sources();
     let mut findings = Vec::new();
@@ -291,13 +306,13 @@ fn links_in_documents_lead_somewhere() {
 fn pages_of_the_manual_are_short() {
     const WORDS: usize = 1_200;
     // Made from the code, to look one thing up in.
-    const MADE: [&str; 3] = ["access.md", "commands.md", "settings.md"];
+    const MADE: [&str; 3] = ["reference/access.md", "reference/commands/", "reference/settings.md"];
     let mut findings = Vec::new();
     for path in files(&workspace()).into_iter().filter(|path| path.starts_with("docs/") && path.ends_with(".md")) {
         let text = read(&path);
         let prose = text.split("```").step_by(2).flat_map(str::split_whitespace);
         let words = prose.filter(|word| word.contains(char::is_alphanumeric)).count();
-        if words > WORDS && !MADE.iter().any(|name| path.ends_with(name)) {
+        if words > WORDS && !MADE.iter().any(|name| path.contains(name)) {
             findings.push(format!("{path}: {words} words"));
         }
     }
