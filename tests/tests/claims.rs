@@ -26,12 +26,12 @@ fn every_promise_names_tests_that_are_there() {
 #[test]
 fn every_sentence_of_the_policy_names_its_promise_and_every_promise_is_made() {
     let policy = read("docs/PRIVACY_POLICY.md");
-    let (text, promises) = policy.split_once("\n## The promises\n").expect("the policy lists its promises");
+    let promises = read("docs/operate/promises.md");
     let mut made = BTreeSet::new();
     // Behind the introduction, which is for the operator who adapts it.
-    let body = text.split_once("\n## ").expect("the policy has sections").1;
+    let body = policy.split_once("\n## ").expect("the policy has sections").1;
     for sentence in body.lines().skip(1).filter(|line| !line.is_empty() && !line.starts_with('#')) {
-        let link = sentence.rsplit_once("](#").and_then(|(_, link)| link.strip_suffix(')'));
+        let link = sentence.rsplit_once("](operate/promises.md#").and_then(|(_, link)| link.strip_suffix(')'));
         let claim = shipped().iter().find(|claim| Some(claim.id.as_str()) == link);
         let claim = claim.unwrap_or_else(|| panic!("a sentence without a promise that is verified: {sentence}"));
         let said = sentence.rsplit_once(" [").map_or(sentence, |(said, _)| said);
@@ -41,7 +41,7 @@ fn every_sentence_of_the_policy_names_its_promise_and_every_promise_is_made() {
     for claim in shipped() {
         assert!(made.contains(claim.id.as_str()), "the policy does not say {}", claim.id);
         let written = format!("\n### {}\n\n{}: {}.\n", claim.id, claim.promise, claim.feature);
-        assert!(promises.contains(&written), "docs/PRIVACY_POLICY.md should have{written}");
+        assert!(promises.contains(&written), "docs/operate/promises.md should have{written}");
     }
 }
 

@@ -161,7 +161,7 @@ fn run(command: &mut Command) -> Result<String> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_service_takes_the_tokens_of_the_manuals_examples() -> Result<()> {
-    let page = std::fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs/build/log-in.md"))?;
+    let page = std::fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs/build/tokens.md"))?;
     let stage = TestStage::start(1, 1).await?;
     let dir = tempfile::tempdir()?;
     let key = stage.cluster.dir().join("apps/main.key");

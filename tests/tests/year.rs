@@ -25,6 +25,7 @@ use office::{Door, Office, PEOPLE};
 const TOOLS: &[&str] = &["apt", "readelf", "curl", "openssl", "faketime", "nginx", "haproxy", "caddy"];
 const INSTALL: &str = "operate/install-debian.md";
 const BACKUP: &str = "operate/backup.md";
+const RESTORE: &str = "operate/restore.md";
 const CONFIG: &str = "/etc/campanile/campanile.toml";
 const CLUSTER: &str = "/var/lib/campanile/cluster";
 const NAME: &str = "chat.example.org";
@@ -296,7 +297,7 @@ async fn let_a_year_pass(proxy: &mut Machine, mut nodes: [&mut Machine; 3]) -> R
 /// All nodes are lost. The backups and their key are what is left.
 fn restore(machine: &Machine, office: &mut Office) -> Result<()> {
     machine.follow(INSTALL, INSTALL_LATER)?;
-    let printed = machine.follow(BACKUP, "sudo campanile backup restore")?;
+    let printed = machine.follow(RESTORE, "sudo campanile backup restore")?;
     ensure!(
         printed.contains("left to do by hand") && printed.contains(&format!("let wss://{NAME} lead to")),
         "{printed}"

@@ -1,7 +1,7 @@
-// Follows docs/build/web.md word for word, with a service on a free port and without a registry.
+// Follows docs/build/packages.md and docs/build/web.md word for word, with a service on a free port and without a registry.
 import assert from "node:assert/strict";
 import { execFileSync, spawnSync } from "node:child_process";
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { delimiter, join } from "node:path";
 import { after, before, test } from "node:test";
@@ -12,6 +12,8 @@ import { blockWith, codeBlocks } from "./guide/page.js";
 import { startService } from "./guide/service.js";
 
 const PAGE = new URL("../../../docs/build/web.md", import.meta.url);
+const PACKAGES = new URL("../../../docs/build/packages.md", import.meta.url);
+const CLIENT = fileURLToPath(new URL("../../", import.meta.url));
 const NPM = fileURLToPath(new URL("guide/npm.js", import.meta.url));
 const PYTHON_PACKAGE = fileURLToPath(new URL("../../python/src", import.meta.url));
 /** Where the guide's service listens. */
@@ -23,11 +25,17 @@ const skip = !binary ? "CAMPANILE_BIN names no program" : noBrowser;
 const blocks = codeBlocks(PAGE);
 const folder = mkdtempSync(join(tmpdir(), "campanile-guide-"));
 const app = join(folder, "my-chat");
-const env = { ...process.env, XDG_DATA_HOME: folder };
+/** Stands for the source directory, so that the packed files do not land in the real one. */
+const source = join(folder, "campanile");
+const env = { ...process.env, XDG_DATA_HOME: folder, CAMPANILE: source };
 /** @type {Awaited<ReturnType<typeof startService>>} */
 let service;
 before(async () => {
-  if (!skip) service = await startService(/** @type {string} */ (binary), env);
+  if (skip) return;
+  mkdirSync(join(source, "client"), { recursive: true });
+  const pack = blockWith(codeBlocks(PACKAGES), "sh", "npm pack").replace('cd "$CAMPANILE/client"', `cd '${CLIENT}'`);
+  execFileSync("sh", ["-ec", pack], { env, stdio: "pipe" });
+  service = await startService(/** @type {string} */ (binary), env);
 });
 after(async () => {
   await service?.stop();
@@ -107,11 +115,10 @@ async function write(page, text) {
 const LANGUAGES = {
   js: { command: process.execPath, file: "chat.mjs", say: 'console.log(chatToken("carol"));' },
   python: { command: "python3", file: "chat.py", say: 'print(chat_token("carol"))' },
-  php: { command: "php", file: "chat.php", say: 'echo chat_token("carol");' },
 };
 
 test("the service takes the tokens of the guide's backends", { skip }, async (t) => {
-  shell("mkdir backend; cd backend; npm install @campanile/server");
+  shell(`mkdir backend; cd backend; ${blockWith(codeBlocks(PACKAGES), "sh", "npm install")}`);
   for (const [language, { command, file, say }] of Object.entries(LANGUAGES)) {
     for (const [index, { text }] of blocks.filter((block) => block.language === language).entries()) {
       await t.test(`${language}, block ${index + 1}`, async (t) => {

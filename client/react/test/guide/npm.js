@@ -1,39 +1,33 @@
-// What the guide asks of npm, without a registry: `npm create vite@latest …` and `npm install @campanile/…`.
-import { execFileSync, spawnSync } from "node:child_process";
-import { lstatSync, mkdirSync, readdirSync, readFileSync, symlinkSync } from "node:fs";
+// npm for the guide, on a machine without a registry. The real npm installs our packed files. Vite's template, React and Vite itself come
+// from the packages that are installed here.
+import { execFileSync } from "node:child_process";
+import { existsSync, lstatSync, readdirSync, renameSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 
-const CLIENT = fileURLToPath(new URL("../../../", import.meta.url));
-const INSTALLED = join(CLIENT, "node_modules");
-/** Where each package is made. */
-const FOLDERS = { "@campanile/client": "js", "@campanile/react": "react", "@campanile/server": "node" };
+const INSTALLED = fileURLToPath(new URL("../../../node_modules", import.meta.url));
 
 const [command, ...words] = process.argv.slice(2);
 if (command === "create" && words[0] === "vite@latest") {
   const options = words.slice(1).filter((word) => word !== "--");
   execFileSync(process.execPath, [join(INSTALLED, "create-vite/index.js"), ...options]);
 } else if (command === "install") {
-  for (const name of words) unpack(name);
+  install(words);
   linkAllOthers();
 } else {
   throw new Error(`the guide asks npm for something new: ${process.argv.slice(2).join(" ")}`);
 }
 
-/** As users get it: only what `npm pack` puts in, without links into the checkout. @param {string} name */
-function unpack(name) {
-  const folder = join(CLIENT, FOLDERS[/** @type {keyof typeof FOLDERS} */ (name)]);
-  const target = join("node_modules", name);
-  mkdirSync(target, { recursive: true });
-  const packed = spawnSync("npm", ["pack", "--pack-destination", process.cwd()], { cwd: folder, encoding: "utf8" });
-  if (packed.status !== 0) throw new Error(`${name} cannot be packed:\n${packed.stdout}\n${packed.stderr}`);
-  const file = /** @type {string} */ (packed.stdout.trim().split("\n").at(-1));
-  execFileSync("tar", ["-xzf", file, "--strip-components=1", "-C", target]);
-  const { dependencies = {} } = JSON.parse(readFileSync(join(target, "package.json"), "utf8"));
-  for (const needed of Object.keys(dependencies)) if (needed in FOLDERS) unpack(needed);
+/** Fails if npm would have to ask a registry for one of these, or for what they depend on. @param {string[]} files */
+function install(files) {
+  const hasManifest = existsSync("package.json");
+  if (hasManifest) renameSync("package.json", "package.json.own");
+  writeFileSync("package.json", '{ "private": true }\n');
+  const offline = ["--offline", "--cache", "npm-cache", "--legacy-peer-deps", "--no-audit", "--no-fund"];
+  execFileSync("npm", ["install", "--prefix", ".", ...offline, ...files]);
+  if (hasManifest) renameSync("package.json.own", "package.json");
 }
 
-/** React, Vite and what they need are the ones that are installed here. */
 function linkAllOthers() {
   for (const name of readdirSync(INSTALLED)) {
     const isThere = lstatSync(join("node_modules", name), { throwIfNoEntry: false });
