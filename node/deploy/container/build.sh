@@ -59,6 +59,9 @@ echo "hosts: files dns" >"$root/etc/nsswitch.conf"
 for licence in "$here/../../../LICENSE" /usr/share/doc/libc6/copyright; do
     [ ! -e "$licence" ] || cp -L "$licence" "$root/usr/share/doc/campanile/$(basename "$licence")"
 done
+# Messages and alerts name pages of the manual.
+cp -R "$here/../../../docs" "$root/usr/share/doc/campanile/docs"
+chmod -R u=rwX,go=rX "$root/usr/share/doc/campanile/docs"
 
 # A node's volume, and where `cluster init` finds those of all nodes.
 own=$work/own
@@ -81,8 +84,20 @@ case $(basename "$tool") in
 esac
 if [ -n "${3:-}" ]; then
     case $(basename "$tool") in
-        buildah) "$tool" push --quiet "$image" "docker-archive:$3:$image" ;;
-        *) "$tool" save --output "$3" "$image" ;;
+        buildah) "$tool" push --quiet "$image" "docker-archive:$work/saved.tar:$image" ;;
+        *) "$tool" save --output "$work/saved.tar" "$image" ;;
     esac
+    # The image's settings name the container that built it, by a random id. The file has them without that id.
+    saved=$work/saved
+    mkdir "$saved"
+    tar -C "$saved" -xf "$work/saved.tar"
+    settings=$(sed -E 's/.*"Config":"([^"]*)".*/\1/' "$saved/manifest.json")
+    layers=$(sed -E 's/.*"Layers":\[([^]]*)\].*/\1/; s/[",]/ /g' "$saved/manifest.json")
+    sed -E 's/"(container|Hostname)":"[0-9a-f]*"/"\1":""/g' "$saved/$settings" >"$work/settings"
+    named=$(sha256sum <"$work/settings" | cut -d' ' -f1).json
+    mv "$work/settings" "$saved/$named"
+    sed -i "s|$settings|$named|" "$saved/manifest.json"
+    # shellcheck disable=SC2086
+    tar -C "$saved" --mtime="@$built" --owner=0 --group=0 --numeric-owner --mode=0444 -cf "$3" manifest.json "$named" $layers
 fi
 echo "$image"

@@ -38,6 +38,8 @@ strip --strip-unneeded --remove-section=.comment --remove-section=.note "$tree/u
 for unit in "$here"/*.service "$here"/*.timer; do put 644 "$unit" "usr/lib/systemd/system/$(basename "$unit")"; done
 mkdir -p "$tree/var/backups/campanile"
 put 644 "$here/copyright" $doc/copyright
+# Messages and alerts name pages of the manual.
+cp -R "$root/docs" "$tree/$doc/docs"
 for file in prometheus/prometheus.yml prometheus/alerts.yml grafana; do
     mkdir -p "$tree/usr/share/campanile/$(dirname "$file")"
     cp -R "$here/../$file" "$tree/usr/share/campanile/$file"
