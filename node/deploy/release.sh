@@ -1,6 +1,6 @@
 #!/bin/sh
 # Makes all that a release consists of: a Debian package, a container image, an archive for other systems, and a signed list of their
-# SHA-256 sums. The same commit, built on the same system, gives the same package and archive in any directory.
+# SHA-256 sums. The same commit, built on the same system, gives the same files in any directory.
 #
 #   release.sh [--sign KEY] [--to DIR] [--no-image] [PROGRAM]
 #

@@ -184,8 +184,7 @@ fn a_release_is_made_twice_with_the_same_bytes() -> Result<()> {
         let mut release = containers.command(&repository().join("node/deploy/release.sh"));
         said(release.args(["--sign", "release.key", "--to", to]).arg(&program).current_dir(&dir).output()?)?;
     }
-    // The image is not reproducible.
-    shell("cmp first/*.deb second/*.deb; cmp first/*-linux-* second/*-linux-*")?;
+    shell("diff --recursive first second")?;
     let check = manual_block("internals/release.md", "-Y verify")?;
     let checked = shell(&format!("cp release.key.pub first; cd first; {check}"))?;
     ensure!(checked.matches(": OK").count() == 3, "{checked}");

@@ -3,6 +3,7 @@
 //!
 //! The year begins with the last release if `CAMPANILE_RELEASED` names a directory with its package, as under `just journeys`.
 
+mod containers;
 mod office;
 
 use std::fs::{self, File};
