@@ -10,6 +10,7 @@ import { openSource } from "./file-source.js";
 import { readAnswer, unanswered } from "./http.js";
 import { PICTURE_HEAD_BYTES, pictureSize } from "./picture-size.js";
 import { pauseMs } from "./repeat.js";
+import { smallVersions } from "./small-versions.js";
 
 const PIECE_BYTES = 4 << 20;
 /** Many proxies refuse larger bodies than this with status 413. */
@@ -26,13 +27,15 @@ const PASSING_STATUSES = new Set([408, 409, 423, 425, 429, 460]);
 /**
  * @typedef {object} UploadOptions
  * @property {string} [name] What the file is called. That of the path, if it is missing.
+ * @property {FileSource | false} [thumbnail] A small JPEG, PNG or WebP to show in the file's place. If it is missing, one is made of
+ *   a picture where the package `sharp` is installed. `false`: none.
  * @property {(sentBytes: number, size: number) => void} [onProgress]
  */
 /** @typedef {{ onProgress?: (receivedBytes: number, size: number) => void }} DownloadOptions */
 /**
  * What the body of a message says of a file.
  * @typedef {{ kind: "image" | "audio" | "video" | "file", file: string, name: string, type: string, width?: number,
- *   height?: number }} Uploaded
+ *   height?: number, thumbnail?: string, preview?: string }} Uploaded
  */
 
 /** Brings files to the service by tus 1.0 (https://tus.io/protocols/resumable-upload) and fetches them, however often the way breaks. */
@@ -63,21 +66,51 @@ export class Files {
    * @param {(size: number) => Promise<string>} begin Asks the service for a place.
    * @returns {Promise<Uploaded>}
    */
-  async upload(file, { name: given, onProgress }, begin) {
-    const source = await openSource(file, given);
+  async upload(file, { name, thumbnail, onProgress }, begin) {
+    // Both at once: a stream's errors need a listener from the start.
+    const opened = await Promise.allSettled([openSource(file, name), thumbnail && openSource(thumbnail, "thumbnail")]);
+    const [source, own] = opened.map((one) => (one.status === "fulfilled" && one.value) || undefined);
     try {
-      const name = fittingName(source.name);
-      const type = source.type ?? typeOf(name);
-      const kind = kindOf(type);
-      const size = kind === "image" ? pictureSize(await source.read(0, Math.min(PICTURE_HEAD_BYTES, source.size))) : {};
-      for (let losses = 0; losses < LOSSES_MAX; losses += 1) {
-        const file = await begin(source.size);
-        if (await this.#bring(source, file, onProgress)) return { kind, file, name, type, ...size };
-      }
-      throw new ServiceError({ name: "file_not_found", message: "the service lost the upload", retryable: true });
+      for (const one of opened) if (one.status === "rejected") throw one.reason;
+      const body = await this.#upload(/** @type {Source} */ (source), thumbnail === undefined, begin, onProgress);
+      return own ? { ...body, thumbnail: await this.#store(own, begin) } : body;
     } finally {
-      await source.close();
+      await Promise.all([source?.close(), own?.close()]);
     }
+  }
+
+  /**
+   * @param {Source} source
+   * @param {boolean} mayReduce
+   * @param {(size: number) => Promise<string>} begin
+   * @param {UploadOptions["onProgress"]} onProgress
+   * @returns {Promise<Uploaded>}
+   */
+  async #upload(source, mayReduce, begin, onProgress) {
+    const name = fittingName(source.name);
+    const type = source.type ?? typeOf(name);
+    const kind = kindOf(type);
+    const size = kind === "image" ? pictureSize(await source.read(0, Math.min(PICTURE_HEAD_BYTES, source.size))) : {};
+    const { preview, thumbnail: small } = mayReduce ? await smallVersions(source, size) : {};
+    const file = await this.#store(source, begin, onProgress);
+    // The picture is there, so its message is sent even if there is no room for more.
+    const thumbnail = small && (await this.#store(await openSource(small, "thumbnail"), begin).catch(() => undefined));
+    return { kind, file, name, type, ...size, ...(preview && { preview }), ...(thumbnail && { thumbnail }) };
+  }
+
+  /**
+   * Resolves to the upload's address.
+   *
+   * @param {Source} source
+   * @param {(size: number) => Promise<string>} begin
+   * @param {UploadOptions["onProgress"]} [onProgress]
+   */
+  async #store(source, begin, onProgress) {
+    for (let losses = 0; losses < LOSSES_MAX; losses += 1) {
+      const address = await begin(source.size);
+      if (await this.#bring(source, address, onProgress)) return address;
+    }
+    throw new ServiceError({ name: "file_not_found", message: "the service lost the upload", retryable: true });
   }
 
   /**

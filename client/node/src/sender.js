@@ -29,8 +29,8 @@ export class Sender {
    * @param {string | Partial<Body>} content
    * @param {More} [more]
    */
-  async send(to, content, { file, name, onProgress, ...more } = {}) {
-    const uploaded = file === undefined ? undefined : await this.#upload(file, { name, onProgress });
+  async send(to, content, { file, name, thumbnail, onProgress, ...more } = {}) {
+    const uploaded = file === undefined ? undefined : await this.#upload(file, { name, thumbnail, onProgress });
     const body = withFile(content, uploaded);
     const sent = await this.#client.request({ type: "send", to, client_msg_id: newId(), body, ...more });
     return /** @type {{ seq: number }} */ (sent).seq;

@@ -157,6 +157,7 @@ export class Server {
    * @param {Api.Mentioned} [options.mentions]
    * @param {FileSource} [options.file] A path, bytes or a stream. `content` is its caption then, or more fields of its body.
    * @param {UploadOptions["name"]} [options.name] What the file is called. That of the path, if it is missing.
+   * @param {UploadOptions["thumbnail"]} [options.thumbnail] Your own small picture, or `false`. If it is missing, `sharp` makes one.
    * @param {UploadOptions["onProgress"]} [options.onProgress] Of the file.
    */
   async send(to, content, { from = "system", clientMsgId = newId(), replyTo, mentions, file, ...upload } = {}) {
@@ -211,6 +212,7 @@ export class Server {
    * @param {string} [options.clientMsgId] A UUID, another one for each edit. Give your own if you may repeat the call.
    * @param {FileSource} [options.file] In the place of the message's file.
    * @param {UploadOptions["name"]} [options.name]
+   * @param {UploadOptions["thumbnail"]} [options.thumbnail]
    * @param {UploadOptions["onProgress"]} [options.onProgress]
    */
   async edit(conversation, seq, content, { by, clientMsgId = newId(), file, ...upload } = {}) {

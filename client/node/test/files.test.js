@@ -8,7 +8,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { promisify } from "node:util";
+import { previewPixels } from "@campanile/client";
 import { Bot, Server } from "@campanile/server";
+import sharp from "sharp";
 import { noNode, startNode, until } from "../../js/test/node.js";
 
 const MIB = 1 << 20;
@@ -105,6 +107,46 @@ test("one upload is for many messages, and such a message can be sent again", op
   assert.deepEqual([first.duplicate, again], [false, { ...first, duplicate: true }]);
   const other = await sent(await server.send({ user: "alice" }, body, { from: "bob" }));
   assert.equal(String(await server.download(other)), "news");
+});
+
+test("a picture gets a thumbnail and a preview, and a repeated send is still one message", options, async () => {
+  const noise = () => sharp(randomBytes(3 * 1200 * 600), { raw: { width: 1200, height: 600, channels: 3 } });
+  const camera = noise().withMetadata({ orientation: 6 });
+  const photo = await camera
+    .withExifMerge({ IFD0: { Make: "Secretcam" } })
+    .toFormat("jpeg")
+    .toBuffer();
+  const thumbnailOf = ({ conversation, seq, body }) =>
+    // A body has no size of its thumbnail: the first answer brings all of it.
+    server.download({ conversation, seq, body: { file: body.thumbnail, size: 1 } });
+  const send = (more) => server.send(bob, "", { file: photo, name: "chair.jpg", ...more });
+
+  const clientMsgId = "01936f3e-7c00-7000-8000-00000000000c";
+  const first = await send({ clientMsgId });
+  const message = await sent(first);
+  const { width, height, preview } = message.body;
+  assert.deepEqual([width, height, hash(await server.download(message))], [600, 1200, hash(photo)]);
+  assert.ok(previewPixels(preview).height > previewPixels(preview).width);
+  const small = await thumbnailOf(message);
+  const upright = await sharp(small).metadata();
+  assert.deepEqual([upright.width, upright.height, small.includes("Secretcam")], [240, 480, false]);
+  for (const thumbnail of [undefined, false]) {
+    assert.deepEqual(await send({ clientMsgId, thumbnail }), { ...first, duplicate: true });
+  }
+
+  const own = await sent(await send({ thumbnail: small }));
+  assert.equal(hash(await thumbnailOf(own)), hash(small));
+  await assert.rejects(send({ thumbnail: join(directory, "nowhere") }), { code: "ENOENT" });
+  const frames = sharp(randomBytes(3 * 300 * 600), { raw: { width: 300, height: 600, channels: 3, pageHeight: 300 } });
+  for (const [more, hasPreview] of [
+    [{ thumbnail: false }, false],
+    [{ file: photo.subarray(0, photo.length / 2) }, false],
+    [{ file: await noise().resize(40).png().toBuffer() }, true],
+    [{ file: await frames.webp({ lossless: true, effort: 0 }).toBuffer() }, true],
+  ]) {
+    const { body } = await sent(await send(more));
+    assert.deepEqual([body.kind, body.thumbnail, Boolean(body.preview)], ["image", undefined, hasPreview]);
+  }
 });
 
 test("files are saved at a path, in a directory under their name, or to a stream", options, async () => {

@@ -21,7 +21,7 @@ from .device import described_device
 from .errors import ServiceError
 from .exchange import Connections
 from .file_source import FileSource
-from .files import Files
+from .files import Files, Thumbnail
 from .files import Progress as FileProgress
 from .following import Following
 from .ids import new_id
@@ -151,6 +151,7 @@ class Bot:
         *,
         file: FileSource | None = None,
         name: str | None = None,
+        thumbnail: Thumbnail = None,
         on_progress: FileProgress = None,
         client_msg_id: str | None = None,
         **more: Any,
@@ -160,9 +161,9 @@ class Bot:
         ``to`` is ``{"user": …}`` or ``{"group": …}``. ``more`` are further fields of ``send``.
 
         ``file`` is a path, bytes or a file object. Its caption is ``content`` then, and ``name`` what it is called if
-        it has no name of its own.
+        it has no name of its own. ``thumbnail`` is as in :meth:`Server.send`.
         """
-        uploaded = None if file is None else await self._files.upload(file, name, on_progress)
+        uploaded = None if file is None else await self._files.upload(file, name, thumbnail, on_progress)
         body = body_of(content, uploaded)
         message = {"type": "send", "to": to, "client_msg_id": client_msg_id or new_id(), "body": body, **more}
         seq: int = (await self.request(message))["seq"]

@@ -12,7 +12,7 @@ from typing import Any, TypeVar
 from .connection import Frame
 from .file_source import FileSource
 from .file_target import Downloaded, Target
-from .files import Files, Progress
+from .files import Files, Progress, Thumbnail
 
 _AT_ONCE = 8
 
@@ -33,11 +33,14 @@ class BotFiles:
             asked.cancel()
         self._threads.shutdown(wait=False)
 
-    async def upload(self, file: FileSource, name: str | None, on_progress: Progress) -> dict[str, Any]:
+    async def upload(
+        self, file: FileSource, name: str | None, thumbnail: Thumbnail, on_progress: Progress
+    ) -> dict[str, Any]:
         def begin(size: int) -> str:
             return self._ask({"type": "upload", "size": size})
 
-        return await self._run(self._files.upload, file, begin, name=name, on_progress=self._told(on_progress))
+        told = self._told(on_progress)
+        return await self._run(self._files.upload, file, begin, name=name, thumbnail=thumbnail, on_progress=told)
 
     async def download(self, message: Mapping[str, Any], to: Target, on_progress: Progress) -> Downloaded:
         place = {"conversation": message["conversation"], "seq": message["seq"]}

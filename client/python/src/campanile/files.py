@@ -7,7 +7,7 @@ import random
 import threading
 import time
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from typing import Any, Union
+from typing import Any, Literal, Union
 from urllib.parse import urlsplit
 
 from .errors import ServiceError
@@ -17,9 +17,12 @@ from .file_source import FileSource, Source, open_source
 from .file_target import Downloaded, Target, save
 from .picture_size import PICTURE_HEAD_BYTES, picture_size
 from .repeat import pause_seconds
+from .small_versions import SmallVersions, small_versions
 
 #: Gets how many bytes have gone by, and how many there are.
 Progress = Union[Callable[[int, int], Any], None]
+#: A small JPEG, PNG or WebP to show in a file's place. ``None``: Pillow makes one, if it is installed. ``False``: none.
+Thumbnail = Union[FileSource, Literal[False], None]
 
 _PIECE_BYTES = 4 * 1024 * 1024
 # Many proxies refuse larger bodies than this with status 413.
@@ -51,18 +54,41 @@ class Files:
         self._connections.abort()
 
     def upload(
-        self, file: FileSource, begin: Callable[[int], str], *, name: str | None, on_progress: Progress
+        self,
+        file: FileSource,
+        begin: Callable[[int], str],
+        *,
+        name: str | None,
+        thumbnail: Thumbnail,
+        on_progress: Progress,
     ) -> dict[str, Any]:
         """The body of a message with the file. ``begin`` asks the service for a place for so many bytes."""
-        with open_source(file, name) as source:
+        with contextlib.ExitStack() as opened:
+            source = opened.enter_context(open_source(file, name))
+            own = opened.enter_context(open_source(thumbnail, "thumbnail")) if thumbnail else None
             called = fitting_name(source.name)
             media_type = type_of(called)
             kind = kind_of(media_type)
             size = picture_size(source.read(0, PICTURE_HEAD_BYTES)) if kind == "image" else {}
-            for _ in range(_LOSSES_MAX):
-                address = begin(source.size)
-                if self._bring(source, address, on_progress):
-                    return {"kind": kind, "file": address, "name": called, "type": media_type, **size}
+            made = small_versions(source, size) if thumbnail is None else SmallVersions()
+            address = self._store(source, begin, on_progress)
+            body = {"kind": kind, "file": address, "name": called, "type": media_type, **size}
+            if made.preview:
+                body["preview"] = made.preview
+            if own:
+                body["thumbnail"] = self._store(own, begin, None)
+            elif made.thumbnail:
+                # The picture is there, so its message is sent even if there is no room for more.
+                with contextlib.suppress(ServiceError), open_source(made.thumbnail, "thumbnail") as small:
+                    body["thumbnail"] = self._store(small, begin, None)
+            return body
+
+    def _store(self, source: Source, begin: Callable[[int], str], on_progress: Progress) -> str:
+        """The upload's address."""
+        for _ in range(_LOSSES_MAX):
+            address = begin(source.size)
+            if self._bring(source, address, on_progress):
+                return address
         raise ServiceError({"name": "file_not_found", "message": "the service lost the upload", "retryable": True})
 
     def download(

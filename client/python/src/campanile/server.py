@@ -19,7 +19,7 @@ from .events import follow_events
 from .exchange import Connections, Exchange
 from .file_source import FileSource
 from .file_target import Downloaded, Target
-from .files import Files, Progress
+from .files import Files, Progress, Thumbnail
 from .ids import new_id
 from .repeat import is_repeatable, wait_seconds
 from .store import FileStore, Store
@@ -128,6 +128,7 @@ class Server:
         *,
         file: FileSource | None = None,
         name: str | None = None,
+        thumbnail: Thumbnail = None,
         on_progress: Progress = None,
         from_: str = "system",
         client_msg_id: str | None = None,
@@ -141,9 +142,10 @@ class Server:
         sent once.
 
         ``file`` is a path, bytes or a file object. Its caption is ``content`` then, and ``name`` what it is called if
-        it has no name of its own.
+        it has no name of its own. A picture gets a thumbnail if Pillow is installed. ``thumbnail`` is your own small
+        picture instead, or ``False`` for none.
         """
-        uploaded = None if file is None else self.upload(file, name=name, on_progress=on_progress)
+        uploaded = None if file is None else self.upload(file, name=name, thumbnail=thumbnail, on_progress=on_progress)
         message = {
             "from": from_,
             "to": to,
@@ -153,7 +155,9 @@ class Server:
         }
         return cast(t.Sent, self.request("POST /messages", body=message))
 
-    def upload(self, file: FileSource, *, name: str | None = None, on_progress: Progress = None) -> dict[str, Any]:
+    def upload(
+        self, file: FileSource, *, name: str | None = None, thumbnail: Thumbnail = None, on_progress: Progress = None
+    ) -> dict[str, Any]:
         """Brings a file to the service. :meth:`send` does this by itself.
 
         The result is the body of any number of messages, within a day.
@@ -162,7 +166,7 @@ class Server:
         def begin(size: int) -> str:
             return cast(str, self.request("POST /uploads", body={"size": size})["url"])
 
-        return self._files.upload(file, begin, name=name, on_progress=on_progress)
+        return self._files.upload(file, begin, name=name, thumbnail=thumbnail, on_progress=on_progress)
 
     @overload
     def download(self, message: Mapping[str, Any], to: None = None, *, on_progress: Progress = None) -> bytes: ...
@@ -202,6 +206,7 @@ class Server:
         *,
         file: FileSource | None = None,
         name: str | None = None,
+        thumbnail: Thumbnail = None,
         on_progress: Progress = None,
         by: str | None = None,
         client_msg_id: str | None = None,
@@ -211,7 +216,7 @@ class Server:
         ``by`` is the user who wrote the message; the app itself, if it is missing. Give ``client_msg_id``, a UUID and
         another one for each edit, if you may repeat the call. ``file`` is in the place of the message's file.
         """
-        uploaded = None if file is None else self.upload(file, name=name, on_progress=on_progress)
+        uploaded = None if file is None else self.upload(file, name=name, thumbnail=thumbnail, on_progress=on_progress)
         edit = {"client_msg_id": client_msg_id or new_id(), "body": body_of(content, uploaded), **_there(by=by)}
         path = "POST /conversations/{conversation}/messages/{seq}/edit"
         return cast(t.Done, self.request(path, conversation=conversation, seq=seq, body=edit))
