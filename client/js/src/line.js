@@ -69,7 +69,12 @@ export class Line {
       this.#stand();
       this.#post({ join: tab });
       return this.#ended;
-    }).catch(() => {});
+    }).catch(() => {
+      if (this.#channel) return;
+      // Pages that may not store anything are refused locks: sandboxed frames, for example.
+      this.#options.locks = undefined;
+      this.#lead();
+    });
   }
 
   /** @param {AskFrame} frame */

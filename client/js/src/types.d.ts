@@ -21,7 +21,10 @@ export interface ServiceError extends Error {
   traceId?: string;
   /** With `challenge_required`. The client does such a proof of work itself, and asks again. */
   challenge?: { nonce: string; bits: number };
-  /** With `wrong_user`: whose login it is. A password is good for `Alice`, too, if the account is `alice`. */
+  /**
+   * With `wrong_user`: whose login it is. A password is good for `Alice`, too, if the account is `alice`.
+   * With `user_not_found`: the user who does not exist, if the service names one.
+   */
   user?: string;
 }
 

@@ -36,14 +36,17 @@ const SENTENCES = {
  * @returns {ServiceError}
  */
 export function serviceError({ name, code = 0, message = "", retry_after_ms, trace_id, challenge, user }) {
-  const error = /** @type {ServiceError} */ (new Error(SENTENCES[name] ?? message));
+  // Which of several it is. Also from the sentence below, which is stored with a failed message.
+  const unknown = name === "user_not_found" && message.match(/no user "?([^\s",]+)/)?.[1];
+  const sentence = unknown ? `There is no user "${unknown}".` : SENTENCES[name];
+  const error = /** @type {ServiceError} */ (new Error(sentence ?? message));
   error.name = name;
   error.code = code;
   if (message && message !== error.message) error.cause = message;
   if (retry_after_ms) error.retryAfter = retry_after_ms;
   if (trace_id) error.traceId = trace_id;
   if (challenge) error.challenge = challenge;
-  if (user) error.user = user;
+  if (user || unknown) error.user = unknown || user;
   return error;
 }
 

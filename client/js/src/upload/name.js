@@ -6,7 +6,8 @@ const lengthOf = (text) => new TextEncoder().encode(text).length;
 
 /** One visible line. A long name loses its middle: its end says what kind of file it is. @param {string} name */
 export function fittingName(name) {
-  const line = name.replace(/\p{Cc}/gu, " ").trim() || "file";
+  // Control characters. Hermes in React Native 0.74 has no `\p{Cc}`.
+  const line = name.replace(/[^ -~\xa0-\uffff]/g, " ").trim() || "file";
   if (lengthOf(line) <= NAME_BYTES) return line;
   const [ending = ""] = line.match(/\.\w{1,10}$/) ?? [];
   const letters = [...line].slice(0, NAME_BYTES);

@@ -7,6 +7,14 @@
 /** So long nothing moves before a connection counts as dead. */
 const SILENCE_MS = 60_000;
 
+const { CapacitorWebFetch, CapacitorWebXMLHttpRequest } = /** @type {any} */ (globalThis);
+/**
+ * The plugin CapacitorHttp replaces `fetch` and `XMLHttpRequest` by versions that send no blobs. Then this is the web view's own `fetch`.
+ * @type {typeof fetch | undefined}
+ */
+export const capacitorFetch =
+  CapacitorWebXMLHttpRequest?.fullObject === globalThis.XMLHttpRequest ? undefined : CapacitorWebFetch;
+
 /** @param {Piece} piece @returns {Record<string, string>} */
 function headers({ piece, offset }) {
   const tus = { "Tus-Resumable": "1.0.0" };
@@ -56,7 +64,8 @@ export async function requestByFetch(piece) {
   piece.signal.addEventListener("abort", end);
   try {
     const method = piece.piece ? "PATCH" : "HEAD";
-    const answer = await fetch(piece.url, { method, headers: headers(piece), body: piece.piece, signal: stop.signal });
+    const send = capacitorFetch ?? fetch;
+    const answer = await send(piece.url, { method, headers: headers(piece), body: piece.piece, signal: stop.signal });
     return answerOf(answer.status, (name) => answer.headers.get(name));
   } catch {
     return answerOf(0, () => null);

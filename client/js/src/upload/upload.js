@@ -2,7 +2,7 @@
 import { isUnreadable } from "./clean.js";
 import { fittingName } from "./name.js";
 import { prepare } from "./prepare.js";
-import { requestByFetch, requestByXhr } from "./request.js";
+import { capacitorFetch, requestByFetch, requestByXhr } from "./request.js";
 import { bring, demand, named } from "./tus.js";
 
 /**
@@ -13,7 +13,7 @@ import { bring, demand, named } from "./tus.js";
  */
 
 /** Browsers tell how far a request is. Elsewhere small pieces do. */
-const hasXhr = typeof XMLHttpRequest === "function";
+const hasXhr = typeof XMLHttpRequest === "function" && !capacitorFetch;
 const HOW = hasXhr ? { request: requestByXhr, pieceBytes: 8 << 20 } : { request: requestByFetch, pieceBytes: 1 << 20 };
 const TELL_MS = 100;
 /** Uploads that the service lost, one after the other. */

@@ -33,8 +33,8 @@ class World {
     this.results = new Map();
     this.events = new Map();
     this.failing = true;
-    // Long enough for a page to end before the newest message.
-    for (let count = 0; count < 150; count++) this.hear(PLACES[0], "bob");
+    // Some are long enough for a page to end before the newest message.
+    for (let count = 0; count < (seed % 3 ? 0 : 150); count++) this.hear(PLACES[0], "bob");
   }
 
   pick(values) {

@@ -205,6 +205,15 @@ test("a request is repeated after a lost connection, unless twice would be wrong
   assert.equal(talk.take("settle").find(({ settle }) => settle === edit).error.name, "too_late");
 });
 
+test("a group with an unknown member is refused with that member's id", () => {
+  const talk = new Talk();
+  talk.up([]);
+  talk.store.createGroup("Team", ["bob", "carol"]);
+  talk.refuse(talk.asked("create_group")[0], "user_not_found", { message: "there is no user carol" });
+  const [{ error }] = talk.take("settle");
+  assert.deepEqual([error.message, error.user], ['There is no user "carol".', "carol"]);
+});
+
 test("at the end everybody who waits is answered", () => {
   const talk = new Talk();
   const requests = [talk.store.react(BOB, 1, "+"), talk.store.loadEarlier(BOB), talk.store.loadMoreConversations()];

@@ -100,6 +100,18 @@ test("expired, hidden and deleted messages are gone; one of an erased author has
   ]);
 });
 
+test("a caption is apart from the file's name", () => {
+  const body = { kind: "image", name: "cat.jpg", type: "image/jpeg", file: "cat" };
+  const talk = opened(message(1, "", { body }), message(2, "", { body: { ...body, text: "Look" } }));
+  assert.deepEqual(
+    talk.store.getMessages(BOB).items.map(({ text, attachment }) => [text, attachment.caption]),
+    [
+      ["cat.jpg", undefined],
+      ["Look", "Look"],
+    ],
+  );
+});
+
 test("changes of the group stand between the messages", () => {
   const talk = opened(message(1, "one"));
   talk.say({ type: "event", conversation: BOB, seq: 2, time_ms: 5, event: "joined", users: ["dave"], by: "bob" });
