@@ -141,7 +141,7 @@ fn everything(stage: &TestStage, outside: &Runtime) -> Result<()> {
     let config = stage.cluster.config(1)?;
     let clients = HttpBackend::new(&url, &ca, "")?.from(ELSEWHERE);
     let operators = HttpBackend::new(&format!("https://{}", config.admin.listen), &ca, "")?.from(ELSEWHERE);
-    let pages = vec!["/", "/page/app.js", "/v1/nodes", "/v1/openapi.json", "/v1/privacy/key", "/v1/archives/none"];
+    let pages = vec!["/", "/kit.js", "/v1/nodes", "/v1/openapi.json", "/v1/privacy/key", "/v1/archives/none"];
     let guess = json!({"auth": {"app": "main", "user": "ann", "password": "a good guess"}});
     outside.spawn(keep_asking(clients.clone(), "GET", pages, None));
     outside.spawn(keep_asking(clients.clone(), "POST", vec!["/v1/account/keep"], Some(guess)));

@@ -7,14 +7,14 @@ import { delimiter, join } from "node:path";
 import { createInterface } from "node:readline";
 import { WebSocket } from "ws";
 
-const program = (process.env.PATH ?? "")
+export const program = (process.env.PATH ?? "")
   .split(delimiter)
   .flatMap((folder) => ["firefox", "firefox-esr"].map((name) => join(folder, name)))
   .find((path) => existsSync(path));
 
 export const noFirefox = program ? false : "no firefox on PATH";
 
-const QUIET = {
+export const QUIET = {
   "app.update.enabled": false,
   "browser.shell.checkDefaultBrowser": false,
   "browser.startup.homepage_override.mstone": "ignore",

@@ -23,7 +23,8 @@ use crate::golden::is_page;
 /// listeners that does not authenticate the caller needs a row.
 const OPEN: &[(&str, &str, [&str; 3])] = &[
     ("clients", "GET /", ["the chat page", "memory only", "nothing"]),
-    ("clients", "GET /page/{file}", ["its scripts and styles", "memory only", "nothing"]),
+    ("clients", "GET /kit.js", ["the chat as custom elements, for any site", "nothing but memory", "nothing"]),
+    ("clients", "GET /page/{file}", ["scripts and styles of both", "memory only", "nothing"]),
     ("clients", "GET /v1/nodes", ["addresses for clients", "memory only", "nothing"]),
     (
         "clients",
@@ -117,7 +118,7 @@ const OPEN: &[(&str, &str, [&str; 3])] = &[
 const HANDLERS: &[(&str, usize, usize)] = &[
     ("clients/listener.rs", 1, 0),
     ("clients/listener/health.rs", 1, 0),
-    ("clients/listener/my_data.rs", 2, 0),
+    ("clients/listener/my_data.rs", 3, 0),
     ("clients/listener/unsubscribe.rs", 2, 0),
     ("clients/page/mod.rs", 3, 0),
     ("clients/server_api/mod.rs", 6, 1),

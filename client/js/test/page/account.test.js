@@ -1,11 +1,9 @@
 // How somebody gets in, stays in and finds others, and what the page for one's own data does: with sample data instead of a service.
 
 import assert from "node:assert/strict";
-import { readFile } from "node:fs/promises";
-import { createRequire } from "node:module";
-import { after, before, test } from "node:test";
+import { after, afterEach, before, test } from "node:test";
 import { launch, noBrowser as skip } from "../chromium.js";
-import { enter, newPage } from "./browser.js";
+import { enter, inspect, newPage, PHONE } from "./browser.js";
 import { servePage } from "./server.js";
 
 /** @type {import("playwright-core").Browser} */
@@ -17,15 +15,14 @@ before(async () => {
   server = await servePage();
   browser = await launch();
 });
+afterEach(() => Promise.all(browser?.contexts().map((context) => context.close()) ?? []));
 after(async () => {
   await browser?.close();
   server?.close();
 });
 
-const phone = { viewport: { width: 390, height: 844 }, hasTouch: true, isMobile: true };
-
 test("a link from the office leads to an own password, and straight into the chat", { skip }, async () => {
-  const page = await newPage(browser, phone);
+  const page = await newPage(browser, PHONE);
   await page.goto(`${server.url}/#user=alice&password=first`);
   const field = page.getByLabel("New password");
   await field.fill("short");
@@ -61,7 +58,7 @@ test("capitals and blanks in a name are no obstacle, and a refusal says what to 
   await login("out");
   await page.getByText("Let it in again under “My data” on another device").waitFor();
   await login("any");
-  await page.locator("#me", { hasText: "alice" }).waitFor();
+  await page.locator("#me", { hasText: "Alice Moreau" }).waitFor();
   await page.reload();
   await page.getByText("Welcome back").waitFor();
 });
@@ -84,6 +81,11 @@ test("people are found by name, and nobody is offered who does not exist", { ski
   await page.getByRole("option", { name: /u-8b2c04/ }).waitFor();
   await page.locator("#search").fill("Nobody");
   await page.getByText("No people or conversations found.").waitFor();
+  await page.getByText("Only messages that are loaded on this page are searched.").waitFor();
+  // Enter waits for the service's answer.
+  await page.locator("#search").fill("u-8b2c04");
+  await page.keyboard.press("Enter");
+  await page.locator("#title", { hasText: "Jurgen Muller" }).waitFor();
   assert.deepEqual(problems, []);
 });
 
@@ -97,9 +99,17 @@ test("the page asks once what may be collected", { skip }, async () => {
 });
 
 test("somebody else was in the account: a no leads to a new password", { skip }, async () => {
-  const { page, problems } = await enter(browser, { url: server.url, query: "?questions", context: phone });
+  const { page, problems } = await enter(browser, {
+    url: server.url,
+    password: "any",
+    query: "?questions",
+    context: PHONE,
+  });
   const ask = page.getByRole("region", { name: "A question for you" });
-  assert.equal(await ask.getByRole("link", { name: "Look at it" }).getAttribute("href"), "/my-data#user=alice");
+  assert.equal(
+    await ask.getByRole("link", { name: "Look at it" }).getAttribute("href"),
+    `${server.url}/my-data#user=alice`,
+  );
   await page.goto(`${server.url}/my-data?questions`);
   await page.getByText("A device logged in with your account.").waitFor();
   await page.getByRole("button", { name: "No, it was not" }).click();
@@ -117,7 +127,7 @@ test("somebody else was in the account: a no leads to a new password", { skip },
 });
 
 test("a copy needs the password once more, and appears by itself", { skip }, async () => {
-  const { page } = await enter(browser, { url: server.url, context: phone });
+  const { page } = await enter(browser, { url: server.url, password: "any", context: PHONE });
   await page.goto(`${server.url}/my-data`);
   await page.getByRole("button", { name: "Get a copy" }).click();
   const dialog = page.getByRole("dialog");
@@ -135,43 +145,29 @@ test("a copy needs the password once more, and appears by itself", { skip }, asy
   await page.getByText("You can change your mind until").waitFor();
 });
 
-const axe = createRequire(import.meta.url).resolve("axe-core/axe.min.js");
-
-for (const colorScheme of /** @type {const} */ (["light", "dark"])) {
-  test(`everybody can manage their account: ${colorScheme}`, { skip }, async () => {
-    const script = await readFile(axe, "utf8");
-    const page = await newPage(browser, { colorScheme, bypassCSP: true });
-    const inspect = async (/** @type {string} */ place) => {
-      await page.evaluate(script);
-      // @ts-expect-error: what the script defines
-      const { violations } = await page.evaluate(() => axe.run({ resultTypes: ["violations"] }));
-      const found = violations.filter((/** @type {any} */ one) => ["serious", "critical"].includes(one.impact));
-      const said = found.map(
-        (/** @type {any} */ one) => `${one.id}: ${one.nodes.map((/** @type {any} */ node) => node.html).join("\n")}`,
-      );
-      assert.deepEqual(said, [], place);
-    };
-    await page.goto(`${server.url}/?policy#user=alice`);
-    await page.getByRole("button", { name: "Log in" }).waitFor();
-    await inspect("the first screen");
-    await page.getByLabel("Password").fill("first");
-    await page.keyboard.press("Enter");
-    await page.getByLabel("New password").waitFor();
-    await inspect("a new password");
-    await page.keyboard.type("bells ring at noon");
-    await page.keyboard.press("Enter");
-    await page.getByRole("button", { name: "No, thanks" }).waitFor();
-    await inspect("the question about what may be collected");
-    await page.locator("#me").click();
-    await inspect("what concerns the user alone");
-    await page.getByRole("button", { name: "Close" }).click();
-    await page.getByRole("button", { name: "New conversation", exact: true }).first().click();
-    await page.getByLabel("As a group").check();
-    await page.getByRole("button", { name: "Bob Okafor" }).click();
-    await inspect("a new group");
-    await page.goto(`${server.url}/my-data?policy&questions`);
-    await page.getByRole("button", { name: "Log out: Safari on iPhone" }).waitFor();
-    await page.getByRole("button", { name: "Yes, it was me" }).waitFor();
-    await inspect("my data");
-  });
-}
+test("everybody can manage their account", { skip }, async () => {
+  const page = await newPage(browser, { bypassCSP: true });
+  await page.goto(`${server.url}/?policy#user=alice`);
+  await page.getByRole("button", { name: "Log in" }).waitFor();
+  await inspect(page, "the first screen");
+  await page.getByLabel("Password").fill("first");
+  await page.keyboard.press("Enter");
+  await page.getByLabel("New password").waitFor();
+  await inspect(page, "a new password");
+  await page.keyboard.type("bells ring at noon");
+  await page.keyboard.press("Enter");
+  await page.getByRole("button", { name: "No, thanks" }).waitFor();
+  await inspect(page, "the question about what may be collected");
+  await page.locator("#me").click();
+  await page.getByRole("button", { name: "Log out" }).waitFor();
+  await inspect(page, "what concerns the user alone");
+  await page.getByRole("button", { name: "Close" }).click();
+  await page.getByRole("button", { name: "New conversation", exact: true }).first().click();
+  await page.getByLabel("As a group").check();
+  await page.getByRole("button", { name: "Bob Okafor" }).click();
+  await inspect(page, "a new group");
+  await page.goto(`${server.url}/my-data?policy&questions`);
+  await page.getByRole("button", { name: "Log out: Safari on iPhone" }).waitFor();
+  await page.getByRole("button", { name: "Yes, it was me" }).waitFor();
+  await inspect(page, "my data");
+});

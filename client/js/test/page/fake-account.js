@@ -95,7 +95,8 @@ export function makeAccount(wanted, people) {
 }
 
 /** Why a login does not succeed, by what is typed. Undefined if it does. A login that lasts is one line in the browser's storage. */
-export function refusalOf({ user, password, newPassword, stay }) {
+export function refusalOf({ user, password, newPassword, stay, getToken }) {
+  if (getToken) return undefined;
   const key = `fake/stay/${user}`;
   if (!password) return localStorage.getItem(key) ? undefined : error("password_needed");
   if (/[A-Z]/.test(user)) return Object.assign(error("wrong_user"), { user: user.toLowerCase() });

@@ -1,5 +1,6 @@
 // A client without a service, with sample data: for tests of what the page draws, and to look at it.
 // The address says what is there: ?many=10000 conversations, ?messages=500, ?state=recovering, ?empty, ?policy, ?questions
+// A test lets others write by window.service.
 // Files that the page sends stay on their way until a test says how far they are: window.uploads.
 
 import { makeAccount, refusalOf } from "./fake-account.js";
@@ -61,7 +62,7 @@ const team = [
     members: ["alice", "bob", "dave"],
   }),
   change(TEAM, 2, 2990, { event: "joined", by: "carol", users: ["erin", "layla"] }),
-  message(TEAM, 3, "carol", 2980, "Welcome, everybody! Practice is on Thursday at half past seven. Who comes?"),
+  message(TEAM, 3, "carol", 2980, "Welcome, everybody! Practice is on **Thursday** at half past seven. Who comes?"),
   message(TEAM, 4, "bob", 2978, "I do.", { reactions: [reacted("👍", ["carol", "alice"]), reacted("🎉", ["dave"])] }),
   message(TEAM, 5, "bob", 2977, "And I bring the new ropes."),
   message(
@@ -69,7 +70,7 @@ const team = [
     6,
     "erin",
     1500,
-    "The plan of the tower is at https://example.org/tower/plan_(2024).pdf, see the second page.",
+    "The plan of the tower is at https://example.org/tower/plan_(2024), see the second page.",
     { edited: true },
   ),
   message(
@@ -126,13 +127,17 @@ const withBob = [
   { ...message("p:alice:bob", 0, "alice", 0, "Or seven"), id: "sending", seq: undefined, status: "sending" },
 ];
 
+export { previewPixels } from "../../src/preview.js";
+
 export function createClient(options) {
   const { user } = options;
   const ask = makeAccount(wanted, PEOPLE);
   const listeners = new Set();
-  const events = { message: new Set() };
+  const events = { message: new Set(), stream: new Set() };
   let connection = { status: "connecting" };
-  const profiles = new Map(Object.entries(PEOPLE).map(([id, name]) => [id, { name, avatar: "", fields: {} }]));
+  const profiles = new Map(
+    Object.entries({ ...PEOPLE, alice: "Alice Moreau" }).map(([id, name]) => [id, { name, avatar: "", fields: {} }]),
+  );
   const histories = new Map([
     [TEAM, team],
     ["p:alice:bob", withBob],
@@ -259,6 +264,11 @@ export function createClient(options) {
     last: () => [...histories.values()].flat().findLast((item) => item.attachment?.local).id,
   };
   window.uploads = uploads;
+  window.service = {
+    stream: (part) => [...events.stream].map((listener) => listener(part)),
+    say: (id, from, text, more) => put(id, [...items(id), message(id, items(id).length + 1, from, 0, text, more)]),
+    last: (id) => items(id).at(-1),
+  };
   function upload(id, { file, name = file.name, text, duration }) {
     const kind = /^(image|video|audio)\//.exec(file.type)?.[1] ?? "file";
     const local = URL.createObjectURL(file);
@@ -318,9 +328,20 @@ export function createClient(options) {
     getMessages(target) {
       const id = idOf(target);
       const first = from.get(id) ?? 0;
-      if (!lists.has(id)) lists.set(id, { items: items(id).slice(first), hasEarlier: first > 0, loading: false });
+      if (!lists.has(id))
+        lists.set(id, { items: items(id).slice(first), hasEarlier: first > 0, hasLater: false, loading: false });
       return lists.get(id);
     },
+    getMessage: (target, seq) => items(idOf(target)).find((item) => item.seq === seq),
+    loadMessage: async (target, seq) => client.getMessage(target, seq),
+    linkPreview: async (url) =>
+      url.includes("/tower/")
+        ? {
+            url,
+            title: "The tower of St Mary’s",
+            description: "Floor plans, the way up, and the eight bells with their weights.",
+          }
+        : null,
     getProfile: (id) => profiles.get(id),
     getPresence: (id) =>
       ({ bob: { state: "online" }, layla: { state: "away" } })[id] ?? {
@@ -373,7 +394,11 @@ export function createClient(options) {
           : item.reactions.filter((one) => one.reaction !== reaction),
       })),
     pin: (target, seq, on = true) => alter(idOf(target), seq, () => ({ pinned: on })),
-    markRead: (target) => update(idOf(target), { unread: 0, mentions: 0, read: client.getConversation(target).head }),
+    markRead(target, seq = Infinity) {
+      const { read, head } = client.getConversation(target);
+      const now = Math.min(seq, head);
+      if (now > read) update(idOf(target), { unread: head - now, mentions: 0, read: now });
+    },
     typing() {},
     setDraft: (target, draft) => update(idOf(target), { draft }),
     mark: async (target, marks) => update(idOf(target), marks),

@@ -1,7 +1,7 @@
 // Files on the chat page: from the paper clip to the viewer, with sample data instead of a service.
 
 import assert from "node:assert/strict";
-import { after, before, test } from "node:test";
+import { after, afterEach, before, test } from "node:test";
 import { launch, noBrowser as skip } from "../chromium.js";
 import { enter, row } from "./browser.js";
 import { servePage } from "./server.js";
@@ -15,6 +15,7 @@ before(async () => {
   server = await servePage();
   browser = await launch();
 });
+afterEach(() => Promise.all(browser?.contexts().map((context) => context.close()) ?? []));
 after(async () => {
   await browser?.close();
   server?.close();
@@ -73,7 +74,7 @@ test("a paste or a drop brings files, and a text with its picture stays a text",
         const data = new DataTransfer();
         data.items.add(new File(["."], "pasted.png", { type: "image/png" }));
         for (const [type, text] of Object.entries(texts)) data.setData(type, text);
-        const options = { bubbles: true, cancelable: true };
+        const options = { bubbles: true, cancelable: true, composed: true };
         const made =
           event === "paste"
             ? new ClipboardEvent(event, { ...options, clipboardData: data })
@@ -122,8 +123,28 @@ test("pictures have their size before they come", { skip }, async () => {
   const before = await sizes();
   assert.deepEqual(before, ["320×240", "225×400", "320×180"]);
   await page.locator("#scroller").evaluate((node) => node.scrollTo(0, 0));
-  await page.waitForFunction(() => document.querySelectorAll(".picture .loaded").length === 3);
+  await page.locator(".picture .loaded").nth(2).waitFor();
   assert.deepEqual(await sizes(), before);
+
+  // A backend may send a large picture without a small version: it is loaded when the user asks for it.
+  await page.evaluate(() => {
+    const attachment = {
+      kind: "image",
+      name: "chair.jpg",
+      size: 3_900_000,
+      width: 800,
+      height: 600,
+      hasThumbnail: false,
+    };
+    window.service.say("p:alice:layla", "layla", "chair.jpg", {
+      attachment,
+      body: { kind: "image", name: "chair.jpg" },
+    });
+  });
+  const large = pictures.filter({ hasText: "3.9 MB" });
+  await large.click();
+  await page.getByRole("dialog").getByRole("img", { name: "chair.jpg" }).waitFor();
+  assert.equal(await large.locator("img").getAttribute("src"), null);
 });
 
 test("the viewer goes through the pictures by keyboard, and the focus comes back", { skip }, async () => {
@@ -147,7 +168,7 @@ test("the viewer goes through the pictures by keyboard, and the focus comes back
   assert.equal((await download).suggestedFilename(), "IMG_2041.jpg");
   await page.keyboard.press("Escape");
   assert.equal(await viewer.isVisible(), false);
-  assert.ok(await first.evaluate((node) => node === document.activeElement));
+  assert.ok(await first.evaluate((node) => node.matches(":focus")));
   assert.deepEqual(problems, []);
 });
 

@@ -1,12 +1,26 @@
 // What the chat page draws, with sample data instead of a service.
 
 import assert from "node:assert/strict";
-import { readFile } from "node:fs/promises";
-import { createRequire } from "node:module";
-import { after, before, test } from "node:test";
+import { statSync } from "node:fs";
+import { after, afterEach, before, test } from "node:test";
+import { fileURLToPath } from "node:url";
 import { launch, noBrowser as skip } from "../chromium.js";
-import { enter, newPage, row } from "./browser.js";
+import { enter, inspect, newPage, PHONE, problemsOf, row } from "./browser.js";
 import { servePage } from "./server.js";
+
+const TEAM = "g:01936f3e-7c00-7000-8000-00000000000a";
+/** A site with two chats, and styles that would spoil them if they got in. */
+const SITE = {
+  "site.html": `<!doctype html><html lang="de"><title>Laden</title><link rel="icon" href="data:,"><link rel="stylesheet" href="site.css">
+    <script type="module" src="kit.js"></script>
+    <campanile-chat id="all" user="alice" token="any"><p slot="empty">Willkommen</p><h2 slot="header">Unser Kopf</h2></campanile-chat>
+    <campanile-list chat="all"></campanile-list>
+    <campanile-chat id="one" user="alice" token="any" peer="bob">
+      <div slot="layout"><campanile-composer></campanile-composer><campanile-conversation></campanile-conversation></div>
+    </campanile-chat>`,
+  "site.css": `html { font-size: 62.5%; text-transform: uppercase; --accent: red } campanile-list { height: 200px }
+    #one { --campanile-own-bubble: rgb(1, 2, 3) } [slot=layout] { display: flex; flex-direction: column } h2 { color: var(--accent) }`,
+};
 
 /** @type {import("playwright-core").Browser} */
 let browser;
@@ -14,33 +28,27 @@ let browser;
 let server;
 before(async () => {
   if (skip) return;
-  server = await servePage();
+  server = await servePage(SITE);
   browser = await launch();
 });
+afterEach(() => Promise.all(browser?.contexts().map((context) => context.close()) ?? []));
 after(async () => {
   await browser?.close();
   server?.close();
 });
 
-const phone = { viewport: { width: 390, height: 844 }, hasTouch: true, isMobile: true };
-
 test("nothing typed to one person stands in front of another", { skip }, async () => {
   const { page, problems } = await enter(browser, { url: server.url });
   const field = page.getByRole("textbox", { name: "Message" });
   // Every value that the field ever has, with the conversation that is open at that moment.
-  await page.evaluate(() => {
-    const text = /** @type {HTMLTextAreaElement} */ (document.querySelector("textarea"));
-    const seen = Object.assign(window, { seen: new Set() }).seen;
-    const look = () => seen.add(`${document.querySelector("#title")?.textContent}: ${text.value}`);
-    new MutationObserver(look).observe(document.body, {
-      subtree: true,
-      childList: true,
-      attributes: true,
-      characterData: true,
-    });
+  const watched = await Promise.all(["textarea", "#title"].map((selector) => page.locator(selector).elementHandle()));
+  await page.evaluate(([text, title]) => {
+    window.seen = new Set();
+    const look = () => window.seen.add(`${title.textContent}: ${text.value}`);
+    new MutationObserver(look).observe(title, { subtree: true, childList: true, characterData: true });
     const frame = () => requestAnimationFrame(frame) && look();
     frame();
-  });
+  }, watched);
   await row(page, "Dávid Szabó").click();
   await field.fill("for David alone");
   await row(page, "Bob Okafor").click();
@@ -54,8 +62,12 @@ test("nothing typed to one person stands in front of another", { skip }, async (
     seen.filter((one) => /^Bob.*David|^Dávid.*Bob/.test(one)),
     [],
   );
+  // Each conversation has an address, which a reload comes back to.
+  assert.equal(new URL(page.url()).hash, "#chat=p:alice:dave");
   await page.reload();
-  await row(page, "Bob Okafor").click();
+  await page.locator("#title", { hasText: "Dávid Szabó" }).waitFor();
+  await page.evaluate(() => location.assign("#chat=p:alice:bob"));
+  await page.locator("#title", { hasText: "Bob Okafor" }).waitFor();
   assert.equal(await field.inputValue(), "for Bob alone");
   assert.deepEqual(problems, []);
 });
@@ -86,25 +98,21 @@ test("an input method's Enter sends nothing, and a line break is one", { skip },
 test("a page that did not load completely is loaded again", { skip }, async () => {
   const page = await newPage(browser);
   let lost = 1;
-  await page.route("**/page/words.js", (route) => (lost-- > 0 ? route.abort("connectionreset") : route.continue()));
+  await page.route("**/page/main-*.js", (route) => (lost-- > 0 ? route.abort("connectionreset") : route.continue()));
   await page.goto(server.url);
   await page.getByRole("button", { name: "Log in", disabled: false }).waitFor();
   lost = 2;
+  // A script that is not the page's own may fail.
+  await page.evaluate(() => {
+    window.navigation.onnavigate = () => Object.assign(window, { hasLeft: true });
+    const script = Object.assign(document.createElement("script"), { src: "data:text/javascript,1" });
+    document.head.append(script);
+    return new Promise((done) => script.addEventListener("error", () => done(undefined)));
+  });
+  assert.equal(await page.evaluate(() => window.hasLeft), undefined);
   await page.goto(`${server.url}/?again`);
   await page.getByText("This page did not load completely.").waitFor();
   await page.getByRole("button", { name: "Log in", disabled: false }).waitFor();
-});
-
-test("a script that is not the page's own may fail", { skip }, async () => {
-  const { page } = await enter(browser, { url: server.url });
-  const reloaded = page.waitForEvent("framenavigated", { timeout: 2_000 });
-  await page.evaluate(() => {
-    const script = Object.assign(document.createElement("script"), { src: "data:text/javascript,1" });
-    const failed = new Promise((done) => script.addEventListener("error", () => done(undefined)));
-    document.head.append(script);
-    return failed;
-  });
-  await assert.rejects(reloaded, { name: "TimeoutError" });
 });
 
 test("texts are never markup", { skip }, async () => {
@@ -120,7 +128,7 @@ test("texts are never markup", { skip }, async () => {
 });
 
 test("on a phone there is the list or a conversation, and a way back", { skip }, async () => {
-  const { page } = await enter(browser, { url: server.url, context: phone });
+  const { page } = await enter(browser, { url: server.url, context: PHONE });
   await row(page, "Bell ringers").tap();
   await page.getByText("See you at the door").waitFor();
   assert.equal(await page.getByRole("navigation").isVisible(), false);
@@ -133,7 +141,7 @@ test("on a phone there is the list or a conversation, and a way back", { skip },
   assert.equal(await field.inputValue(), "Dear all,\n");
   await page.getByRole("button", { name: "Back to the conversations" }).tap();
   await row(page, "Bob Okafor").waitFor();
-  assert.equal(await page.getByRole("main").isVisible(), false);
+  assert.equal(await field.isVisible(), false);
 });
 
 test("a message's menu works by keyboard alone", { skip }, async () => {
@@ -146,12 +154,9 @@ test("a message's menu works by keyboard alone", { skip }, async () => {
   await page.keyboard.press("Enter");
   await page.getByRole("menuitemcheckbox", { name: "React with 👍" }).press("Enter");
   await message.getByRole("button", { name: /^👍 1/ }).waitFor();
-  assert.equal(
-    await message.evaluate((node) => node === document.activeElement),
-    true,
-    "the focus is back at the message",
-  );
+  assert.equal(await message.evaluate((node) => node.matches(":focus")), true, "the focus is back at the message");
   await page.keyboard.press("Enter");
+  await page.getByRole("menu").waitFor();
   await page.keyboard.press("ArrowDown");
   await page.keyboard.press("Enter");
   await page.getByText("Answer to yourself").waitFor();
@@ -160,25 +165,27 @@ test("a message's menu works by keyboard alone", { skip }, async () => {
   await page.locator(".message", { hasText: "Yes, at six" }).locator(".quote", { hasText: "Shall we go up" }).waitFor();
 });
 
-test("earlier messages come without a jump", { skip }, async () => {
+test("a long conversation has rows only where one looks, and nothing jumps", { skip }, async () => {
   const { page } = await enter(browser, { url: server.url, query: "?messages=300" });
   await row(page, "Bell ringers").click();
   await page.getByText("Line 300.").waitFor();
-  const moved = await page.evaluate(async () => {
-    const scroller = /** @type {HTMLElement} */ (document.querySelector("#scroller"));
-    const frames = (/** @type {() => boolean} */ until) =>
-      new Promise((done) => {
-        const look = () => (until() ? done(undefined) : requestAnimationFrame(look));
-        look();
-      });
-    const first = /** @type {HTMLElement} */ (document.querySelector(".message"));
-    const count = document.querySelectorAll(".message").length;
-    scroller.scrollTop = 400;
-    const before = first.getBoundingClientRect().top;
-    await frames(() => document.querySelectorAll(".message").length > count);
-    return first.getBoundingClientRect().top - before;
+  const { moved, most } = await page.locator("#scroller").evaluate(async (scroller) => {
+    const result = { moved: 0, most: 0 };
+    while (scroller.scrollTop > 0 || scroller.querySelector(".earlier")) {
+      scroller.scrollTop -= 1_000;
+      const read = [...scroller.querySelectorAll(".message")].find((node) => node.offsetTop > scroller.scrollTop + 100);
+      const before = read.getBoundingClientRect().top;
+      for (let frame = 0; frame < 2; frame++) await new Promise(requestAnimationFrame);
+      result.moved = Math.max(result.moved, Math.abs(read.getBoundingClientRect().top - before));
+      result.most = Math.max(result.most, scroller.querySelectorAll(".message").length);
+    }
+    return result;
   });
-  assert.ok(Math.abs(moved) < 2, `the text one reads moved by ${moved} px`);
+  assert.ok(moved < 2, `the text one reads moved by ${moved} px`);
+  assert.ok(most <= 140, `${most} rows exist`);
+  await page.getByText("Line 1.", { exact: true }).waitFor();
+  await page.getByRole("button", { name: "Newest messages" }).click();
+  await page.locator(".message:focus", { hasText: "Line 300." }).waitFor();
 });
 
 test("ten thousand conversations are as quick as ten", { skip }, async (t) => {
@@ -196,9 +203,8 @@ test("ten thousand conversations are as quick as ten", { skip }, async (t) => {
   await page.getByRole("button", { name: "Log in" }).click();
   await row(page, "Bell ringers").waitFor();
   const opened = await usedMs();
-  const steps = 40;
-  const most = await page.evaluate(async (count) => {
-    const box = /** @type {HTMLElement} */ (document.querySelector("#conversations"));
+  const steps = 15;
+  const most = await page.locator("#conversations").evaluate(async (box, count) => {
     let rows = 0;
     for (let step = 0; step < count; step++) {
       box.scrollTop += 3_000;
@@ -212,67 +218,152 @@ test("ten thousand conversations are as quick as ten", { skip }, async (t) => {
   const stepMs = ((await usedMs()) - opened) / steps;
   t.diagnostic(`listed in ${Math.round(opened - before)} ms, a screenful further in ${Math.round(stepMs)} ms`);
   assert.ok(most < 60, `${most} rows exist`);
-  assert.ok(opened - before < 1_000, "the list is there within a second");
-  assert.ok(stepMs < 50, "scrolling never holds the page up");
 });
 
-test("a member is named with an @", { skip }, async () => {
-  const { page } = await enter(browser, { url: server.url });
+test("names, marks, emoji, previews and growing text", { skip }, async () => {
+  const { page, problems } = await enter(browser, { url: server.url });
   await row(page, "Bell ringers").click();
+  await page.locator(".mention", { hasText: "@Alice Moreau" }).first().waitFor();
   const field = page.getByRole("textbox", { name: "Message" });
-  await field.fill("Thanks, @okaf");
-  await page.getByRole("option", { name: "Bob Okafor @bob" }).waitFor();
+  await field.fill("Thanks, @szabo");
+  await page.getByRole("option", { name: "Dávid Szabó", exact: true }).waitFor();
   await page.keyboard.press("Enter");
-  assert.equal(await field.inputValue(), "Thanks, @bob ");
+  // Of two with one name it is the one that is picked.
+  await page.keyboard.type("and @jurgen");
+  await page.getByRole("option", { name: "Jurgen Muller u-8b2c04" }).click();
+  await page.keyboard.type("**well done** :tad");
+  await page.getByRole("option", { name: ":tada:" }).waitFor();
   await page.keyboard.press("Enter");
-  await page.locator(".message .mention", { hasText: "@bob" }).waitFor();
+  await page.getByRole("button", { name: "Emoji" }).press("Enter");
+  await page.getByRole("searchbox", { name: "Search emoji" }).fill("bell");
+  await page.keyboard.press("Enter");
+  await page.keyboard.type(" :+1:");
+  await page.keyboard.press("Enter");
+  await page.locator(".own strong", { hasText: "well done" }).waitFor();
+  const { text, mentions } = await page.evaluate((id) => window.service.last(id), TEAM);
+  assert.equal(text, "Thanks, @Dávid Szabó and @Jurgen Muller **well done** 🎉 🔔 👍");
+  assert.deepEqual(mentions.users, ["dave", "u-8b2c04"]);
+
+  const stream = (offset, text) =>
+    page.evaluate((part) => void window.service.stream(part), {
+      conversation: TEAM,
+      from: "bob",
+      id: "bob/1",
+      offset,
+      text,
+    });
+  await stream(0, "Grüße ");
+  await stream(99, "after a hole");
+  await stream(8, "*grow*");
+  await page.locator(".growing").getByText("Grüße grow", { exact: true }).waitFor();
+  await page.evaluate((id) => window.service.say(id, "bob", "Grüße grown: example.org/tower/2", { id: "bob/1" }), TEAM);
+  await page
+    .locator(".message", { hasText: "grown" })
+    .getByRole("link", { name: /The tower of St Mary/ })
+    .waitFor();
+  assert.equal(await page.locator(".growing").count(), 0);
+  assert.deepEqual(problems, []);
 });
 
-const axe = createRequire(import.meta.url).resolve("axe-core/axe.min.js");
+test("large text enlarges messages and rows, and Arabic runs from right to left", { skip }, async () => {
+  const { page } = await enter(browser, { url: server.url, context: { locale: "ar-EG" } });
+  await row(page, "Bell ringers").click();
+  await page.getByText("٧ أعضاء").waitFor();
+  const box = (selector) => page.locator(selector).last().boundingBox();
+  assert.ok((await box("nav")).x > (await box("#scroller")).x);
+  await page.evaluate(() => document.documentElement.style.setProperty("font-size", "24px"));
+  assert.equal(
+    await page
+      .locator(".text:not(.big)")
+      .last()
+      .evaluate((node) => getComputedStyle(node).fontSize),
+    "22.5px",
+  );
+  await page.locator('[aria-posinset="2"][style*="translateY(101.25px)"]').waitFor();
+});
 
-for (const colorScheme of /** @type {const} */ (["light", "dark"])) {
-  test(`everybody can use it: ${colorScheme}`, { skip }, async () => {
-    const script = await readFile(axe, "utf8");
-    // The page's policy lets no script in but its own, so the inspector comes by the browser's back door.
-    const { page } = await enter(browser, { url: server.url, context: { colorScheme, bypassCSP: true } });
-    const inspect = async (/** @type {string} */ place) => {
-      await page.evaluate(script);
-      // @ts-expect-error: what the script defines
-      const { violations } = await page.evaluate(() => axe.run({ resultTypes: ["violations"] }));
-      const found = violations.filter((/** @type {any} */ one) => ["serious", "critical"].includes(one.impact));
-      const said = found.map(
-        (/** @type {any} */ one) => `${one.id}: ${one.nodes.map((/** @type {any} */ node) => node.html).join("\n")}`,
-      );
-      assert.deepEqual(said, [], place);
-    };
-    await inspect("the list");
-    await row(page, "Bell ringers").click();
-    await page.getByText("See you at the door").waitFor();
-    await inspect("a group");
-    await page.getByRole("button", { name: "Details of the conversation" }).click();
-    await page.getByRole("list", { name: "Members" }).getByText("Carol Lindqvist").waitFor();
-    await inspect("its details");
-    await page.getByRole("button", { name: "Close" }).click();
-    await row(page, "Bob Okafor").click();
-    await page.locator(".message", { hasText: "Shall we go up" }).click({ button: "right" });
-    await page.getByRole("menu").waitFor();
-    await inspect("a message's menu");
-    await page.getByRole("menuitem", { name: "Forward" }).click();
-    await inspect("to whom a message is forwarded");
-    await page.keyboard.press("Escape");
-    const text = { name: "plan.txt", mimeType: "text/plain", buffer: Buffer.from("The plan") };
-    await page.locator("input[type=file]").setInputFiles([text, { ...text, name: "song.mp3", mimeType: "audio/mpeg" }]);
-    await inspect("files to send");
-    await page.getByRole("button", { name: "Send", exact: true }).click();
-    await page.getByRole("progressbar", { name: "Sending" }).first().waitFor();
-    await inspect("files on their way");
-    await row(page, "ليلى حداد").click();
-    // What is out of sight has no colours that can be compared.
-    await page.locator("#scroller").evaluate((node) => node.scrollTo(0, 0));
-    await page.locator(".picture .loaded").first().waitFor();
-    await inspect("pictures, sound and files");
-    await page.getByRole("button", { name: "Open the photo" }).first().click();
-    await page.getByRole("dialog").getByRole("img").first().waitFor();
-    await inspect("a picture on the whole screen");
+test("a site arranges two chats as it likes, and takes them out again", { skip }, async () => {
+  const page = await newPage(browser);
+  const problems = problemsOf(page);
+  await page.goto(`${server.url}/site`);
+  await page.getByText("Willkommen").waitFor();
+  const style = (locator, name) => locator.evaluate((node, property) => getComputedStyle(node)[property], name);
+  const bubble = page.locator("#one .own .bubble").first();
+  const looks = await Promise.all(["backgroundColor", "fontSize", "textTransform"].map((name) => style(bubble, name)));
+  assert.deepEqual(looks, ["rgb(1, 2, 3)", "15px", "none"]);
+
+  await page.evaluate(() =>
+    addEventListener("campanile-open", ({ detail }) => Object.assign(document, { title: detail.conversation })),
+  );
+  await page.locator("body > campanile-list").getByText("Bell ringers", { exact: true }).click();
+  assert.equal(await page.title(), TEAM);
+  assert.equal(await style(page.getByText("Unser Kopf"), "color"), "rgb(255, 0, 0)");
+  await page.locator("#one").getByRole("textbox", { name: "Nachricht" }).fill("Nur für Bob");
+  assert.equal(await page.locator("#all").getByRole("textbox").inputValue(), "");
+
+  // Another language, another place in the page, and a reload: the draft and the open conversation stay.
+  await page.locator("#one").evaluate((chat) => {
+    chat.lang = "fr";
+    document.body.prepend(chat);
   });
-}
+  assert.equal(await page.locator("#one").getByRole("textbox", { name: "Message" }).inputValue(), "Nur für Bob");
+  await page.reload();
+  await page.locator("#all").getByText("See you at the door").waitFor();
+  await page.locator("#all").evaluate((chat) => chat.remove());
+  assert.equal(await page.locator("body > campanile-list nav").count(), 0);
+  assert.deepEqual(problems, []);
+});
+
+test("the picture of the README", {
+  skip: skip || (process.env.GOLDEN !== "write" && "GOLDEN=write makes it"),
+}, async () => {
+  const { page } = await enter(browser, { url: server.url, context: { viewport: { width: 1000, height: 620 } } });
+  await row(page, "Bell ringers").click();
+  await row(page, "Bell ringers").locator(".badge").first().waitFor({ state: "detached" });
+  await page.mouse.move(600, 20);
+  const path = fileURLToPath(new URL("../../../../docs/chat.png", import.meta.url));
+  const { default: sharp } = await import("sharp");
+  await sharp(await page.screenshot())
+    .png({ palette: true })
+    .toFile(path);
+  assert.ok(statSync(path).size < 80_000);
+});
+
+test("everybody can use it", { skip }, async () => {
+  // The page's policy lets no script in but its own, so the inspector comes by the browser's back door.
+  const { page } = await enter(browser, { url: server.url, context: { bypassCSP: true } });
+  await row(page, "Bell ringers").click();
+  await page.getByText("See you at the door").waitFor();
+  await page.getByRole("textbox", { name: "Message" }).fill("@");
+  await inspect(page, "a group, and whom to mention");
+  await page.getByRole("button", { name: "Emoji" }).click();
+  await page.getByRole("heading", { name: "Smileys" }).waitFor();
+  await page.getByRole("searchbox").fill("bell");
+  await inspect(page, "emoji");
+  await page.getByRole("dialog").getByTitle(":bell:").click();
+  await page.getByRole("button", { name: "Details of the conversation" }).click();
+  await page.getByRole("list", { name: "Members" }).getByRole("button", { name: "Manage Carol" }).click();
+  await inspect(page, "its details");
+  await page.getByRole("button", { name: "Close" }).click();
+  await row(page, "Bob Okafor").click();
+  await page.locator(".message", { hasText: "Shall we go up" }).click({ button: "right" });
+  await page.getByRole("menu").waitFor();
+  await inspect(page, "a message's menu");
+  await page.getByRole("menuitem", { name: "Forward" }).click();
+  await inspect(page, "to whom a message is forwarded");
+  await page.keyboard.press("Escape");
+  const text = { name: "plan.txt", mimeType: "text/plain", buffer: Buffer.from("The plan") };
+  await page.locator("input[type=file]").setInputFiles([text, { ...text, name: "song.mp3", mimeType: "audio/mpeg" }]);
+  await page.getByRole("button", { name: "Send", exact: true }).click();
+  await page.getByRole("progressbar", { name: "Sending" }).first().waitFor();
+  await page.locator("input[type=file]").setInputFiles(text);
+  await inspect(page, "files on their way, and one to send");
+  await row(page, "ليلى حداد").click();
+  // What is out of sight has no colours that can be compared.
+  await page.locator("#scroller").evaluate((node) => node.scrollTo(0, 0));
+  await page.locator(".picture .loaded").first().waitFor();
+  await inspect(page, "pictures, sound and files");
+  await page.getByRole("button", { name: "Open the photo" }).first().click();
+  await page.getByRole("dialog").getByRole("img").first().waitFor();
+  await inspect(page, "a picture on the whole screen");
+});

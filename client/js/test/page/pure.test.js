@@ -1,15 +1,79 @@
 // What the page decides without a browser: names, times, sentences.
 
 import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
 import { test } from "node:test";
+import { broughtBy, deviceName } from "../../../chat/src/account.js";
+import { withEmoji } from "../../../chat/src/emoji/shortcodes.js";
+import { frameOf, lengthText, shortName, sizeText } from "../../../chat/src/files/about.js";
+import { findLinks } from "../../../chat/src/links.js";
+import { parse } from "../../../chat/src/markup.js";
+import { saidIn } from "../../../chat/src/message.js";
+import { serviceAddress, socketAddress } from "../../../chat/src/service.js";
+import { initials, isBigEmoji, toneOf } from "../../../chat/src/text.js";
+import { dayName, lastSeen } from "../../../chat/src/time.js";
+import { changeParts, refusal } from "../../../chat/src/words.js";
 
-const page = new URL("../../../../node/server/src/clients/page/", import.meta.url);
-const { broughtBy, deviceName } = await import(new URL("account.js", page).href);
-const { initials, isBigEmoji, toneOf } = await import(new URL("text.js", page).href);
-const { dayName, lastSeen } = await import(new URL("time.js", page).href);
-const { frameOf, lengthText, shortName, sizeText } = await import(new URL("files/about.js", page).href);
-const { saidIn } = await import(new URL("message.js", page).href);
-const { changeParts, refusal } = await import(new URL("words.js", page).href);
+const cases = JSON.parse(readFileSync(new URL("../../../../tests/link-cases.json", import.meta.url), "utf8"));
+
+test("links are those that the service's filter finds", () => {
+  for (const { text, links } of cases)
+    assert.deepEqual(
+      findLinks(text).map(({ start, end }) => text.slice(start, end)),
+      links,
+      text,
+    );
+  const addresses = findLinks("www.example.com, shop@example.com javascript:alert(1) data:text/html,a").map(
+    ({ href }) => href,
+  );
+  assert.deepEqual(addresses, ["https://www.example.com", "mailto:shop@example.com"]);
+});
+
+test("marks are the usual ones, and what only looks like one stays", () => {
+  const written = (pieces) =>
+    pieces.map((one) => (one.tag ? `${one.tag}${one.start ?? ""}(${written(one.children)})` : one)).join("");
+  const expected = {
+    "**bold** *it* _it_ ~~out~~ ***both***": "strong(bold) em(it) em(it) s(out) strong(em(both))",
+    "**a *b* c**, *a **b** c*": "strong(a em(b) c), em(a strong(b) c)",
+    "这是**重要**的": "这是strong(重要)的",
+    "2*3*4, a * b * c, snake_case_name, __init__, ****": "2*3*4, a * b * c, snake_case_name, __init__, ****",
+    "`**code** example.com` **example.com/a_b_c** _example.com_":
+      "code(**code** example.com) strong(a(example.com/a_b_c)) em(a(example.com))",
+    "Bring:\n- a *lamp*\n- socks\nThanks": "Bring:ul(li(a em(lamp))li(socks))Thanks",
+    "3. c\n4. d\n9. i\n> so\n> be it": "ol3(li(c)li(d))ol9(li(i))blockquote(so\nbe it)",
+    "a\n```js\n- *x*\n```\nb": "apre(code(- *x*))b",
+    "@bob, **@Bob Okafor** @bobby a@bob @张伟你好":
+      "mention(@Bob Okafor), strong(mention(@Bob Okafor)) @bobby a@bob mention(@张伟)你好",
+  };
+  const people = [
+    { user: "bob", name: "Bob Okafor" },
+    { user: "u-1", name: "张伟" },
+  ];
+  for (const [text, tree] of Object.entries(expected)) assert.equal(written(parse(text, people)), tree);
+});
+
+test("no text takes long to draw", () => {
+  for (const piece of ["*a ", "**a ", "_", "a.", "a", "@", "https://a.", "`", "a.com/)", "```", "例."]) {
+    const before = process.cpuUsage();
+    parse(piece.repeat(16_384 / piece.length), [{ user: "bob", name: "Bob" }]);
+    assert.ok(process.cpuUsage(before).user < 1_000_000, piece);
+  }
+});
+
+test("shortcodes and faces become emoji, but not in code, times or addresses", () => {
+  const list = [
+    { sign: "🎉", codes: ["tada"] },
+    { sign: "💯", codes: ["100"] },
+  ];
+  assert.equal(withEmoji(":tada::tada: :nothing: fine :)", list), "🎉🎉 :nothing: fine 🙂");
+  for (const text of ["`:tada:`", "10:100:5", "https://example.com/:tada:", "f(x:)"])
+    assert.equal(withEmoji(text, list), text);
+});
+
+test("a service may live under a path", () => {
+  for (const address of ["https://example.org/chat", "https://example.org/chat/", "wss://example.org/chat/v1/connect"])
+    assert.equal(socketAddress(serviceAddress(address)), "wss://example.org/chat/v1/connect");
+});
 
 test("initials in every writing", () => {
   const expected = {

@@ -1,10 +1,12 @@
-// Every sentence of the chat page and of the page for one's own data is there in Chinese.
+// Every sentence of the chat is there in every language, and every sentence of the page for one's own data in Chinese.
 
 import assert from "node:assert/strict";
 import { readdir, readFile } from "node:fs/promises";
 import { test } from "node:test";
+import { bestLanguage, counted, setLanguage } from "../../../chat/src/language.js";
 
-const page = new URL("../../../../node/server/src/clients/page/", import.meta.url);
+const chat = new URL("../../../chat/", import.meta.url);
+const rust = new URL("../../../../node/server/src/", import.meta.url);
 
 /** Words that come from the service or the client as they are. */
 const FROM_SERVICE = ["online", "away", "offline", "owner", "admin", "sending", "sent", "read"];
@@ -37,9 +39,7 @@ function saidBy(text) {
 
 /** @param {string} html */
 function shownIn(html) {
-  const body = html
-    .slice(html.indexOf("<body>"))
-    .replace(/<template id="icons">[\s\S]*<\/template>|<noscript>.*<\/noscript>/g, "");
+  const body = html.slice(html.indexOf("<body>")).replace(/<noscript>.*<\/noscript>/g, "");
   const texts = body
     .split(/<[^>]*>/)
     .map((text) => text.trim())
@@ -48,32 +48,69 @@ function shownIn(html) {
   return [...texts, ...attributes];
 }
 
-test("nothing is left in English", async () => {
-  const both = await Promise.all(["chinese.js", "my-data/chinese.js"].map((name) => import(new URL(name, page).href)));
-  const chinese = Object.assign({}, ...both.map((one) => one.chinese));
-  const names = await readdir(page, { recursive: true });
-  const files = names.filter((name) => /\.(js|html)$/.test(name) && !name.endsWith("chinese.js"));
-  const said = await Promise.all(
-    files.map(async (name) => {
-      const text = await readFile(new URL(name, page), "utf8");
-      return name.endsWith(".js") ? saidBy(text) : shownIn(text);
-    }),
-  );
-  // What the service says itself to those who are held back: a text goes on behind a backslash at the end of its line.
-  const held = await readFile(new URL("../../people/containment/words.rs", page), "utf8");
-  said.push(strings(held.slice(0, held.indexOf("#[cfg(test)]")).replace(/\\\n\s*/g, "")));
-  // Names, code, and what is the same everywhere.
-  const isText = (/** @type {string} */ text) =>
-    /[a-z]{2}/i.test(text) && !/^(Campanile|Ctrl K|main|\/#alice|campanile .*)$/.test(text);
-  const all = [...new Set([...FROM_SERVICE, ...said.flat()])].filter(isText);
-  assert.ok(all.length > 250);
+/** What the files of a folder say. @param {URL} folder */
+async function saidIn(folder) {
+  const names = await readdir(folder, { recursive: true });
+  const files = names.filter((name) => /\.(js|html)$/.test(name) && !/^(languages|chinese)/.test(name));
+  const texts = await Promise.all(files.map((name) => readFile(new URL(name, folder), "utf8")));
+  const said = texts.flatMap((text, place) => (files[place].endsWith(".js") ? saidBy(text) : shownIn(text)));
+  return said.filter((text) => text === ", " || (/[a-z]{2}/i.test(text) && text !== "Campanile"));
+}
+
+// What the service says itself to those who are held back: a text goes on behind a backslash at the end of its line.
+const held = await readFile(new URL("people/containment/words.rs", rust), "utf8");
+const heldBack = strings(held.slice(0, held.indexOf("#[cfg(test)]")).replace(/\\\n\s*/g, "")).filter((text) =>
+  text.includes(" "),
+);
+const sentences = new Set([
+  ...FROM_SERVICE,
+  ", ",
+  ...heldBack,
+  ...(await saidIn(new URL("src/", chat))),
+  ...(await saidIn(new URL("page/", chat))),
+]);
+
+/** @param {Iterable<string>} wanted @param {object} words @param {string} file */
+function assertSame(wanted, words, file) {
+  const all = new Set(wanted);
+  const missing = [...all].filter((text) => !words[text]);
+  const unused = Object.keys(words).filter((text) => !all.has(text));
+  assert.deepEqual({ missing, unused }, { missing: [], unused: [] }, file);
+}
+
+test("each language has every sentence, with the same values", async () => {
+  const files = await readdir(new URL("src/languages/", chat));
   assert.deepEqual(
-    all.filter((text) => !chinese[text]),
-    [],
+    files.map((file) => bestLanguage([file.slice(0, -3)])),
+    ["ar", "de", "en", "es", "fr", "zh"],
   );
+  const values = (text) => [...new Set(text.match(/\{\w+\}/g))].sort();
+  for (const file of files) {
+    const { default: words } = await import(new URL(`src/languages/${file}`, chat).href);
+    assertSame(sentences, words, file);
+    for (const [key, forms] of Object.entries(words))
+      assert.deepEqual(values(forms.other ?? forms), values(key), `${file}: ${key}`);
+  }
+});
+
+test("the page for one's own data is there in Chinese", async () => {
+  const folder = new URL("clients/page/my-data/", rust);
+  const source = await readFile(new URL("chinese.js", folder));
+  const { chinese } = await import(`data:text/javascript;base64,${source.toString("base64")}`);
+  assertSame(
+    (await saidIn(folder)).filter((text) => !sentences.has(text)),
+    chinese,
+    "chinese.js",
+  );
+});
+
+test("numbers have the forms of their language", async () => {
+  const members = (count) => counted(count, "1 member", "{count} members");
+  await setLanguage(bestLanguage(["sv-SE", "de-CH", "en"]));
+  assert.equal(members(1200), "1.200 Mitglieder");
+  await setLanguage("ar");
   assert.deepEqual(
-    Object.keys(chinese).filter((text) => !all.includes(text)),
-    [],
-    "no longer said",
+    [1, 2, 3, 11].map((count) => members(count).replace(/\p{N}+ /u, "")),
+    ["عضو واحد", "عضوان", "أعضاء", "عضوًا"],
   );
 });

@@ -1,6 +1,6 @@
-//! `/my-data`: the page where users manage their account and their data. An app may show it in a frame. `?from=` names
-//! the origin of the app's page, which must be registered. The server does not see whose login follows `#`, so the page
-//! asks whether that origin belongs to the user's app before it logs in.
+//! The chat page, and `/my-data`, where users manage their account and their data. An app may show them in a frame.
+//! `?from=` names the origin of the app's page, which must be registered. The server does not see whose login follows
+//! `#`, so the page asks whether that origin belongs to the user's app before it shows anything.
 
 use actix_web::http::header::CACHE_CONTROL;
 use actix_web::{HttpRequest, HttpResponse, web};
@@ -40,7 +40,14 @@ struct AppNotice {
 }
 
 pub(super) fn routes(config: &mut web::ServiceConfig) {
+    config.route("/", get_or_head().to(chat_page));
     config.route("/my-data", get_or_head().to(page)).route("/my-data/app", get_or_head().to(app_notice));
+}
+
+/// Links to the chat page may have any query, also one that cannot be read.
+async fn chat_page(origins: web::Data<Origins>, request: HttpRequest, framed: Option<web::Query<Framed>>) -> HttpResponse {
+    let from = framed.and_then(|framed| framed.into_inner().from).filter(|from| origins.services.has_origin(from));
+    origins.page.chat(&request, from.as_deref())
 }
 
 async fn page(origins: web::Data<Origins>, request: HttpRequest, framed: web::Query<Framed>) -> HttpResponse {

@@ -1,165 +1,29 @@
 //! The chat page that every node serves beside its WebSocket endpoint, and the list of nodes that clients can use.
 //!
-//! The page has plain modules and style sheets without a build step, and `app.js` starts it. It uses the web client of
-//! `client/js`, which is served under `/page/sdk/`. The page loads nothing from other hosts, and the
-//! Content-Security-Policy enforces this. It includes pictures of users, because the host of a picture would learn who
-//! looks at whom, and when. So the page shows pictures of its own host, and initials instead of all others. Files of
-//! messages come from the cluster's nodes.
+//! The page is made of the custom elements of `client/chat`, which other sites load as `/kit.js`. `built` has both as
+//! a bundle. The page loads nothing from other hosts, and the Content-Security-Policy enforces this. It includes
+//! pictures of users, because the host of a picture would learn who looks at whom, and when. So the page shows pictures
+//! of its own host, and initials instead of all others. Files of messages come from the cluster's nodes.
+
+mod assets;
+mod built;
 
 use std::net::IpAddr;
-use std::sync::LazyLock;
 
-use actix_web::http::header::LINK;
-use actix_web::{HttpRequest, HttpResponse, web};
+use actix_web::http::header::ACCESS_CONTROL_ALLOW_ORIGIN;
+use actix_web::{HttpRequest, HttpResponse, HttpResponseBuilder, web};
 use chat::ids::NodeId;
 use serde::Serialize;
 
 use crate::config::NodeConfig;
-use crate::net::http::assets::{Assets, COMMON, content_type, secure_response, texts, unless_cached, version};
+use crate::net::http::assets::{content_type, secure_response};
 use crate::net::http::get_or_head;
 
-const HTML: &str = include_str!("index.html");
-const MY_DATA: &str = include_str!("my-data/index.html");
-
-/// Served under `/page/`.
-const PAGE: Assets = texts![
-    "",
-    "account.js",
-    "alerts.js",
-    "app.js",
-    "asks.js",
-    "chinese.js",
-    "compose.js",
-    "connection.js",
-    "consent.js",
-    "conversation.css",
-    "conversation.js",
-    "details.js",
-    "dialogs.js",
-    "dom.js",
-    "early.js",
-    "entry.js",
-    "files/about.js",
-    "files/attachments.js",
-    "files/files.css",
-    "files/intake.js",
-    "files/pictures.js",
-    "files/player.js",
-    "files/recorder.js",
-    "files/save.js",
-    "files/tray.js",
-    "files/viewer.js",
-    "find-people.js",
-    "forms.js",
-    "forward.js",
-    "head.js",
-    "language.js",
-    "list.js",
-    "login.js",
-    "menu.js",
-    "message.js",
-    "my-data/chinese.js",
-    "my-data/copies.js",
-    "my-data/deletion.js",
-    "my-data/devices.js",
-    "my-data/my-data.css",
-    "my-data/my-data.js",
-    "my-data/privacy.js",
-    "my-data/profile.js",
-    "my-data/questions.js",
-    "my-data/requests.js",
-    "my-data/visit.js",
-    "people.js",
-    "scrolling.js",
-    "style.css",
-    "suggestions.js",
-    "text.js",
-    "time.js",
-    "unusual.js",
-    "words.js",
-];
-
-/// The web client, served under `/page/sdk/`.
-const SDK: Assets = texts![
-    "../../../../../client/js/src/",
-    "changes.js",
-    "client.js",
-    "connector.js",
-    "credentials.js",
-    "device.js",
-    "engine.js",
-    "files.js",
-    "index.js",
-    "kept.js",
-    "line.js",
-    "link-previews.js",
-    "options.js",
-    "preview.js",
-    "proof.js",
-    "push.js",
-    "storage.js",
-    "uuid.js",
-    "core/delivery.js",
-    "core/drafts.js",
-    "core/ids.js",
-    "core/link-error.js",
-    "core/link-live.js",
-    "core/link-requests.js",
-    "core/link-sha256.js",
-    "core/link.js",
-    "core/list.js",
-    "core/message.js",
-    "core/outbox.js",
-    "core/people.js",
-    "core/quotes.js",
-    "core/requests.js",
-    "core/store.js",
-    "core/timeline.js",
-    "core/uploads.js",
-    "upload/boxes.js",
-    "upload/clean.js",
-    "upload/exif.js",
-    "upload/film.js",
-    "upload/heif.js",
-    "upload/joined.js",
-    "upload/jpeg.js",
-    "upload/name.js",
-    "upload/picture.js",
-    "upload/player.js",
-    "upload/png.js",
-    "upload/prepare.js",
-    "upload/preview.js",
-    "upload/reader.js",
-    "upload/request.js",
-    "upload/tus.js",
-    "upload/upload.js",
-    "upload/webp.js",
-];
-
-/// Changes with any file. Browsers use it to check their copies.
-static VERSION: LazyLock<String> = LazyLock::new(|| version((HTML, MY_DATA, PAGE, SDK, COMMON)));
-
-/// Scripts that are no modules of the page's start.
-const LAZY_MODULES: &[&str] = &[
-    "/page/chinese.js",
-    "/page/early.js",
-    "/page/my-data/",
-    "/page/sdk/device.js",
-    "/page/sdk/files.js",
-    "/page/sdk/link-previews.js",
-    "/page/sdk/push.js",
-    "/page/sdk/upload/",
-];
-
-/// All modules that the page needs at its start, so that a browser loads them at once, not one after the other.
-static PRELOAD: LazyLock<String> = LazyLock::new(|| {
-    let page = PAGE.iter().map(|(name, _)| format!("/page/{name}"));
-    let sdk = SDK.iter().map(|(name, _)| format!("/page/sdk/{name}"));
-    let is_preloaded =
-        |path: &String| path.ends_with(".js") && !LAZY_MODULES.iter().any(|later| path.starts_with(later));
-    let modules = page.chain(sdk).filter(is_preloaded);
-    modules.map(|path| format!("<{path}>; rel=modulepreload")).collect::<Vec<_>>().join(", ")
-});
+/// Browsers show the chat page without asking, which on a slow network takes seconds. The page then asks by itself
+/// whether there is a newer one.
+const PAGE_CACHE_CONTROL: &str = "private, max-age=604800";
+/// Sites get a newer version at the first visit that follows one after five minutes.
+const KIT_CACHE_CONTROL: &str = "public, max-age=300, stale-while-revalidate=604800";
 
 /// An address where clients can connect: `GET /v1/nodes`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
@@ -204,19 +68,37 @@ impl ChatPage {
         move |config| {
             config
                 .app_data(page)
-                .route("/", get_or_head().to(html))
+                .route("/kit.js", get_or_head().to(kit))
                 .route("/page/{file:.+}", get_or_head().to(file))
                 .route("/v1/nodes", get_or_head().to(nodes));
         }
     }
 
+    /// The chat page. The page at the origin `framed_by` may show it in a frame.
+    pub(crate) fn chat(&self, request: &HttpRequest, framed_by: Option<&str>) -> HttpResponse {
+        // A site that is registered or removed must not have to wait for a cache.
+        let cache_control = if request.query_string().contains("from=") { "no-cache" } else { PAGE_CACHE_CONTROL };
+        assets::respond(self.html(framed_by), request, "index.html", cache_control)
+    }
+
     /// The page for users' requests about their own data. The page at the origin `framed_by` may show it in a frame.
     pub(crate) fn my_data(&self, request: &HttpRequest, framed_by: Option<&str>) -> HttpResponse {
+        assets::respond(self.html(framed_by), request, "my-data.html", "no-cache")
+    }
+
+    fn html(&self, framed_by: Option<&str>) -> HttpResponseBuilder {
         let policy = match framed_by {
             Some(origin) => self.policy.replace("frame-ancestors 'none'", &format!("frame-ancestors {origin}")),
             None => self.policy.clone(),
         };
-        unless_cached(secure_response(&policy, "text/html; charset=utf-8"), request, &VERSION, MY_DATA)
+        secure_response(&policy, "text/html; charset=utf-8")
+    }
+
+    /// Any site may load scripts and styles: they are the same for all. Whether it may connect is decided at the login.
+    fn public_file(&self, request: &HttpRequest, path: &str, cache_control: &'static str) -> HttpResponse {
+        let mut response = secure_response(&self.policy, content_type(path));
+        response.insert_header((ACCESS_CONTROL_ALLOW_ORIGIN, "*"));
+        assets::respond(response, request, path, cache_control)
     }
 
     /// Returns true if a browser's `Origin` is the chat page of any node of this cluster, or a developer's own page.
@@ -276,24 +158,12 @@ fn policy(nodes: &[NodeHint]) -> String {
     )
 }
 
-async fn html(page: web::Data<ChatPage>, request: HttpRequest) -> HttpResponse {
-    asset(&page, &request, "text/html; charset=utf-8", HTML)
+async fn kit(page: web::Data<ChatPage>, request: HttpRequest) -> HttpResponse {
+    page.public_file(&request, "kit.js", KIT_CACHE_CONTROL)
 }
 
 async fn file(page: web::Data<ChatPage>, request: HttpRequest, name: web::Path<String>) -> HttpResponse {
-    let (files, name) = name.strip_prefix("sdk/").map_or((PAGE, name.as_str()), |name| (SDK, name));
-    let Some((_, body)) = files.iter().chain(COMMON).find(|(known, _)| *known == name) else {
-        return HttpResponse::NotFound().finish();
-    };
-    asset(&page, &request, content_type(name), body)
-}
-
-fn asset(page: &ChatPage, request: &HttpRequest, content_type: &str, body: &'static str) -> HttpResponse {
-    let mut response = secure_response(&page.policy, content_type);
-    if body == HTML {
-        response.insert_header((LINK, PRELOAD.as_str()));
-    }
-    unless_cached(response, request, &VERSION, body)
+    page.public_file(&request, &format!("page/{name}"), assets::FOREVER)
 }
 
 /// Returns the nodes that the client can reach: a loopback address of this machine means another machine to a remote
@@ -308,10 +178,9 @@ async fn nodes(page: web::Data<ChatPage>, request: HttpRequest) -> HttpResponse 
 
 #[cfg(test)]
 mod tests {
-    use std::collections::BTreeMap;
-    use std::path::Path;
+    use std::io::Read;
 
-    use actix_web::http::header::IF_NONE_MATCH;
+    use actix_web::http::header::{ACCEPT_ENCODING, ETAG, IF_NONE_MATCH};
     use actix_web::{App, test};
 
     use super::*;
@@ -329,29 +198,46 @@ mod tests {
         ChatPage::new(&config)
     }
 
+    fn header(response: &HttpResponse, name: &str) -> String {
+        response.headers().get(name).map(|value| value.to_str().unwrap().to_owned()).unwrap_or_default()
+    }
+
     #[actix_web::test]
-    async fn the_page_is_whole_and_may_load_nothing_from_elsewhere() {
-        let app = test::init_service(App::new().configure(three_nodes().routes())).await;
-        for (path, content_type) in [
-            ("/", "text/html"),
-            ("/page/style.css", "text/css"),
-            ("/page/app.js", "text/javascript"),
-            ("/page/sdk/index.js", "text/javascript"),
+    async fn the_page_may_load_nothing_from_elsewhere_and_only_a_named_site_may_frame_it() {
+        let page = three_nodes();
+        let response = page.chat(&test::TestRequest::get().uri("/").to_http_request(), None);
+        assert!(header(&response, "content-type").starts_with("text/html"));
+        assert_eq!(header(&response, "cache-control"), PAGE_CACHE_CONTROL);
+        let files = "https://127.0.0.1:7411 https://127.0.0.1:7421";
+        for part in [
+            "default-src 'none'; script-src 'self';".to_owned(),
+            format!("connect-src 'self' wss://127.0.0.1:7411 wss://127.0.0.1:7421 {files};"),
+            format!("img-src 'self' data: blob: {files};"),
+            format!("media-src 'self' blob: {files};"),
+            "frame-ancestors 'none'".to_owned(),
         ] {
-            let response = test::call_service(&app, test::TestRequest::get().uri(path).to_request()).await;
-            assert_eq!(response.status(), 200, "{path}");
-            let header = |name: &str| response.headers().get(name).unwrap().to_str().unwrap().to_owned();
-            assert!(header("content-type").starts_with(content_type), "{path}");
-            assert_eq!(header("x-content-type-options"), "nosniff");
-            assert!(header("content-security-policy").contains("default-src 'none'; script-src 'self';"));
-            let files = "https://127.0.0.1:7411 https://127.0.0.1:7421";
-            for part in [
-                format!("connect-src 'self' wss://127.0.0.1:7411 wss://127.0.0.1:7421 {files};"),
-                format!("img-src 'self' data: blob: {files};"),
-                format!("media-src 'self' blob: {files};"),
-            ] {
-                assert!(header("content-security-policy").contains(&part), "{part}");
-            }
+            assert!(header(&response, "content-security-policy").contains(&part), "{part}");
+        }
+        let request = test::TestRequest::get().uri("/?from=https://shop.example").to_http_request();
+        let framed = page.chat(&request, Some("https://shop.example"));
+        assert!(header(&framed, "content-security-policy").ends_with("frame-ancestors https://shop.example"));
+        assert_eq!(header(&framed, "cache-control"), "no-cache");
+    }
+
+    #[actix_web::test]
+    async fn any_site_gets_the_kit_and_all_that_it_imports() {
+        let app = test::init_service(App::new().configure(three_nodes().routes())).await;
+        let kit = test::call_and_read_body(&app, test::TestRequest::get().uri("/kit.js").to_request()).await;
+        let imports: Vec<&str> = std::str::from_utf8(&kit).unwrap().split('"').skip(1).step_by(2).collect();
+        assert!(imports.len() > 1);
+        for import in imports {
+            let request = test::TestRequest::get().uri(import.trim_start_matches('.')).to_request();
+            let response = test::call_service(&app, request).await;
+            assert_eq!(response.status(), 200, "{import}");
+            assert!(header(response.response(), "content-type").starts_with("text/javascript"));
+            assert_eq!(header(response.response(), "x-content-type-options"), "nosniff");
+            assert_eq!(header(response.response(), "access-control-allow-origin"), "*");
+            assert_eq!(header(response.response(), "cache-control"), assets::FOREVER);
         }
     }
 
@@ -422,59 +308,25 @@ mod tests {
     }
 
     #[actix_web::test]
-    async fn a_browser_keeps_the_page_until_another_version_serves_it() {
+    async fn files_are_compressed_for_those_who_accept_it_and_not_sent_to_those_who_have_them() {
         let app = test::init_service(App::new().configure(three_nodes().routes())).await;
-        let get = async |path: &str, known: &str| {
-            let request = test::TestRequest::get().uri(path).insert_header((IF_NONE_MATCH, known));
-            test::call_service(&app, request.to_request()).await.status().as_u16()
+        let get = async |path: &str, encodings: &str, known: &str| {
+            let request = test::TestRequest::get().uri(path).insert_header((ACCEPT_ENCODING, encodings));
+            test::call_service(&app, request.insert_header((IF_NONE_MATCH, known)).to_request()).await
         };
-        assert_eq!(get("/page/app.js", &VERSION).await, 304);
-        assert_eq!(get("/page/app.js", "\"another\"").await, 200);
-        assert_eq!(get("/page/none.js", &VERSION).await, 404);
-    }
-
-    /// By their paths: `/page/app.js`.
-    fn scripts() -> BTreeMap<String, &'static str> {
-        let page = PAGE.iter().map(|(name, text)| (format!("/page/{name}"), *text));
-        let sdk = SDK.iter().map(|(name, text)| (format!("/page/sdk/{name}"), *text));
-        page.chain(sdk).filter(|(path, _)| path.ends_with(".js")).collect()
-    }
-
-    #[::core::prelude::v1::test]
-    fn every_module_that_another_one_imports_is_served() {
-        let scripts = scripts();
-        let mut imports = 0;
-        for (path, text) in &scripts {
-            // `from "./dom.js"`, `import("./dom.js")`, `new URL("./dom.js", import.meta.url)`; not in comments.
-            let code = text.lines().filter(|line| !line.trim_start().starts_with(['/', '*']));
-            for name in code.flat_map(|line| line.split('"').skip(1).step_by(2)).filter(|name| name.starts_with('.')) {
-                let Some(name) = name.strip_suffix(".js") else { continue };
-                let mut directory = Path::new(path).parent().unwrap().to_owned();
-                for part in name.split('/') {
-                    match part {
-                        "." => {}
-                        ".." => assert!(directory.pop()),
-                        part => directory.push(part),
-                    }
-                }
-                let module = format!("{}.js", directory.display());
-                assert!(scripts.contains_key(&module), "{path} imports {module}");
-                imports += 1;
-            }
-        }
-        assert!(imports > 20, "this test does not find the imports any more");
-    }
-
-    #[::core::prelude::v1::test]
-    fn no_asset_comes_from_elsewhere_and_no_text_becomes_markup() {
-        for asset in [HTML].into_iter().chain(PAGE.iter().map(|(_, text)| *text)) {
-            assert!(!asset.contains("http://") && !asset.contains("https://"));
-        }
-        for (path, text) in scripts() {
-            for markup in ["innerHTML", "outerHTML", "insertAdjacentHTML", "document.write", "eval("] {
-                assert!(!text.contains(markup), "{path}: {markup}");
-            }
-        }
-        assert!(!HTML.contains("onclick=") && !HTML.contains("style="), "the policy forbids both");
+        let plain = get("/kit.js", "br, gzip;q=0", "\"another\"").await;
+        assert_eq!(header(plain.response(), "content-encoding"), "");
+        let etag = header(plain.response(), ETAG.as_str());
+        let compressed = get("/kit.js", "gzip, deflate, br", "\"another\"").await;
+        assert_eq!(header(compressed.response(), "content-encoding"), "gzip");
+        let compressed = test::read_body(compressed).await;
+        let mut text = Vec::new();
+        flate2::read::GzDecoder::new(&compressed[..]).read_to_end(&mut text).unwrap();
+        assert_eq!(text, test::read_body(plain).await);
+        assert_eq!(get("/kit.js", "gzip", &etag).await.status(), 304);
+        // No cache may keep this: during an upgrade the next node has the file.
+        let missing = get("/page/none.js", "gzip", &etag).await;
+        assert_eq!(missing.status(), 404);
+        assert_eq!(header(missing.response(), "cache-control"), "");
     }
 }

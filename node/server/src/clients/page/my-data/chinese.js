@@ -5,14 +5,12 @@ export const chinese = {
   "To the chat": "进入聊天",
   "Log in to see and change what is kept about you.": "登录后即可查看和更改有关您的数据。",
   "Show my data": "查看我的数据",
-  "This site may not show accounts of this app.": "此网站无权显示该应用的账号。",
   "One moment…": "请稍候…",
   "Is it you?": "是您本人吗？",
   "Enter your password once more. So a stranger cannot do this on a phone that you left lying about.":
     "请再次输入密码，以免他人在您的手机上进行此操作。",
 
   // Questions
-  "Was it you?": "是您本人操作的吗？",
   "A device logged in with your account.": "有一台设备登录了您的账号。",
   "A device logged out other devices of yours.": "有一台设备将您的其他设备登出。",
   "Your password was changed.": "您的密码已被修改。",
@@ -56,22 +54,10 @@ export const chinese = {
   Nobody: "没有人",
 
   // What may be collected
-  "What may be collected": "允许收集的信息",
-  "Only your account and your logins are always recorded. Everything else is up to you.":
-    "只有账号和登录情况始终会被记录。其他信息由您决定。",
   "Only your account and your logins are always recorded. Everything else is up to you, and refusing it changes nothing else.":
     "只有账号和登录情况始终会被记录。其他信息由您决定，拒绝不影响任何功能。",
   "The app has no privacy policy yet: nothing optional is collected.": "该应用尚未发布隐私政策：不收集任何可选信息。",
-  "Read the privacy policy": "阅读隐私政策",
   "Saved. It counts from now on.": "已保存，即刻生效。",
-  "I am a child": "我是未成年人",
-  "Device: model, system, screen": "设备：型号、系统、屏幕",
-  "Device: fonts, storage, name": "设备：字体、存储、名称",
-  "Whether risky programs run": "是否运行高风险程序",
-  "Kind of network": "网络类型",
-  "Which Wi-Fi, illegible to anybody": "所用 Wi-Fi（任何人都无法读取原文）",
-  "How busy the device is": "设备负载",
-  "With whom I did something, in the logs": "日志中我的操作涉及谁",
 
   // A copy
   "Everything about me": "关于我的全部数据",
@@ -126,4 +112,7 @@ export const chinese = {
   "Your account is being deleted. You can still change your mind.": "您的账号正在注销。您仍可以反悔。",
   "Your account is deleted. This is final.": "您的账号已注销，不可撤销。",
   "Keep my account after all": "保留我的账号",
+  Cancel: "取消",
+  "Go on": "继续",
+  Saved: "已保存",
 };

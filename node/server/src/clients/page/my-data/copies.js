@@ -1,9 +1,9 @@
 // A copy of everything: asked for once, it appears by itself, and can be fetched until it runs out.
 
-import { make } from "../dom.js";
-import { answerLine, run } from "../forms.js";
-import { t } from "../language.js";
-import { inFull } from "../time.js";
+import { make } from "#chat/dom.js";
+import { answerLine, run } from "#chat/forms.js";
+import { t } from "#chat/language.js";
+import { inFull } from "#chat/time.js";
 import { filled, section } from "./visit.js";
 
 /** @typedef {import("./visit.js").Visit} Visit */
@@ -52,7 +52,7 @@ export function copies(visit) {
     if (copy) {
       const link = make(
         "a",
-        { className: "main", href: `${copy.archive}?format=zip`, download: "" },
+        { className: "main", href: `.${copy.archive}?format=zip`, download: "" },
         t("Download the copy"),
       );
       const until =

@@ -1,11 +1,11 @@
 // Deleting the account, and taking that back as long as it can be.
 
-import { setStaying } from "../account.js";
-import { at, make } from "../dom.js";
-import { form, idField, passwordField } from "../forms.js";
-import { counted, t } from "../language.js";
-import { prove } from "../sdk/proof.js";
-import { inFull } from "../time.js";
+import { setStaying } from "#chat/account.js";
+import { at, make } from "#chat/dom.js";
+import { form, idField, passwordField } from "#chat/forms.js";
+import { counted, t } from "#chat/language.js";
+import { inFull } from "#chat/time.js";
+import { prove } from "#client/proof.js";
 import { section } from "./visit.js";
 
 /** @typedef {import("./visit.js").Visit} Visit */
@@ -102,7 +102,7 @@ async function keepAccount({ user, app, password, token }) {
   const auth = token ? { token } : { password: { app, user, password } };
   /** @param {{ proof?: string }} more */
   const ask = async (more) => {
-    const answer = await fetch("/v1/account/keep", {
+    const answer = await fetch("v1/account/keep", {
       method: "POST",
       headers: { "content-type": "application/json" },
       body: JSON.stringify({ auth, ...more }),

@@ -1,10 +1,10 @@
 // Where the user is logged in. A device that is logged out here stays out until the user lets it in again.
 
-import { setStaying } from "../account.js";
-import { make } from "../dom.js";
-import { answerLine, run } from "../forms.js";
-import { t } from "../language.js";
-import { dayName } from "../time.js";
+import { setStaying } from "#chat/account.js";
+import { make } from "#chat/dom.js";
+import { answerLine, run } from "#chat/forms.js";
+import { t } from "#chat/language.js";
+import { dayName } from "#chat/time.js";
 import { filled, section } from "./visit.js";
 
 /** @typedef {import("./visit.js").Visit} Visit */
@@ -76,7 +76,7 @@ export function devices(visit) {
   async function leave() {
     setStaying(visit.login, false);
     await visit.client.logout();
-    location.replace("/");
+    location.replace("./");
   }
 
   others.onclick = () =>

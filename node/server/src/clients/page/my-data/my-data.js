@@ -1,10 +1,12 @@
 // Where users manage their account and their data. Apps link to it, or show it in a frame: docs/build/my-data.md.
 
-import { appNotice, broughtBy, deviceName, setStaying, staying } from "../account.js";
-import { at } from "../dom.js";
-import { t, translate } from "../language.js";
-import { createClient } from "../sdk/index.js";
-import { refusal } from "../words.js";
+import { createClient } from "@campanile/client";
+import { appNotice, broughtBy, deviceName, setStaying, staying } from "#chat/account.js";
+import { at, tellIn } from "#chat/dom.js";
+import { frameRefusal, isFramed } from "#chat/framing.js";
+import { bestLanguage, setLanguage, t, translate } from "#chat/language.js";
+import { socketAddress } from "#chat/service.js";
+import { refusal } from "#chat/words.js";
 import { copies } from "./copies.js";
 import { deletion, leaving } from "./deletion.js";
 import { devices } from "./devices.js";
@@ -27,19 +29,6 @@ function askForLogin(problem = "") {
   (user.value ? password : user).focus();
 }
 
-/** The server lets the pages of every app frame this one. Each may show only its own users. @param {string} app */
-async function frameRefusal(app) {
-  if (window.top === window) return "";
-  const from = new URLSearchParams(location.search).get("from") ?? "";
-  try {
-    const answer = await fetch(`/my-data/app?${new URLSearchParams({ app, from })}`);
-    if (!answer.ok) return t("There is no connection.");
-    return (await answer.json()).may_frame ? "" : t("This site may not show accounts of this app.");
-  } catch {
-    return t("There is no connection.");
-  }
-}
-
 /** Shares the connection of the chat if that is open in another tab. @param {Login} login */
 async function open(login) {
   const { user, app, password, token } = login;
@@ -49,7 +38,7 @@ async function open(login) {
   const problem = token ? "" : await frameRefusal(app);
   if (problem) return askForLogin(problem);
   const client = createClient({
-    url: `${location.protocol === "http:" ? "ws" : "wss"}://${location.host}/v1/connect`,
+    url: socketAddress(new URL(".", location.href).href),
     user,
     app,
     deviceName: deviceName(navigator.userAgent),
@@ -69,7 +58,7 @@ async function open(login) {
 }
 
 /**
- * @param {import("../sdk/types.js").ChatClient} client
+ * @param {import("@campanile/client").ChatClient} client
  * @param {Login} login
  * @param {string} [app] The app that the server named in its answer to the login.
  */
@@ -92,7 +81,7 @@ function ended(login, { reason, error }) {
   // The chat page asks for a new one.
   if (name === "password_change_required") {
     const { user, app, password = "" } = login;
-    return location.replace(`/#${new URLSearchParams({ user, app, password })}`);
+    return location.replace(`./#${new URLSearchParams({ user, app, password })}`);
   }
   if (name === "password_needed") return askForLogin();
   if (name === "bad_credentials" && !login.password && !login.token) {
@@ -123,11 +112,15 @@ async function show(visit) {
   at("all").hidden = false;
 }
 
-function begin() {
+async function begin() {
+  const language = bestLanguage(navigator.languages, ["en", "zh"]);
+  const own = language === "zh" ? await import("./chinese.js").catch(() => undefined) : undefined;
+  await setLanguage(own ? language : "en", own?.chinese);
+  tellIn(at("toast"));
   translate(document.body);
   document.title = t("My data");
   // In an app's frame the way back is the app's.
-  at("back").hidden = window.top !== window;
+  at("back").hidden = isFramed();
   const given = broughtBy(location.hash);
   history.replaceState(null, "", location.pathname + location.search);
   const account = given.user ? { user: given.user, app: given.app ?? "main" } : staying()[0];

@@ -1,9 +1,9 @@
 // What others learn of the user, and what the service may collect.
 
-import { consentForm, policyLink } from "../consent.js";
-import { make } from "../dom.js";
-import { answerLine } from "../forms.js";
-import { t } from "../language.js";
+import { consentForm, policyLink } from "#chat/consent.js";
+import { make } from "#chat/dom.js";
+import { answerLine } from "#chat/forms.js";
+import { t } from "#chat/language.js";
 import { filled, section } from "./visit.js";
 
 /** @typedef {import("./visit.js").Visit} Visit */

@@ -1,8 +1,8 @@
 // What others see of the user, and the password.
 
-import { make } from "../dom.js";
-import { form, passwordForm, rename } from "../forms.js";
-import { t } from "../language.js";
+import { make } from "#chat/dom.js";
+import { form, passwordForm, rename } from "#chat/forms.js";
+import { t } from "#chat/language.js";
 import { section } from "./visit.js";
 
 /** @typedef {import("./visit.js").Visit} Visit */

@@ -1,10 +1,10 @@
 // Unusual acts in the account: the user says whether it was them. Nothing is done to the account before a "no".
 
-import { make } from "../dom.js";
-import { answerLine, run } from "../forms.js";
-import { t } from "../language.js";
-import { inFull } from "../time.js";
-import { unusualActs } from "../unusual.js";
+import { make } from "#chat/dom.js";
+import { answerLine, run } from "#chat/forms.js";
+import { t } from "#chat/language.js";
+import { inFull } from "#chat/time.js";
+import { unusualActs } from "#chat/unusual.js";
 import { nameOfDevice } from "./devices.js";
 
 /** @typedef {import("./visit.js").Visit} Visit */

@@ -1,9 +1,9 @@
 // What only people can do: corrections. And what became of all requests.
 
-import { make } from "../dom.js";
-import { form } from "../forms.js";
-import { t } from "../language.js";
-import { dateOf } from "../time.js";
+import { make } from "#chat/dom.js";
+import { form } from "#chat/forms.js";
+import { t } from "#chat/language.js";
+import { dateOf } from "#chat/time.js";
 import { filled, section } from "./visit.js";
 
 /** @typedef {import("./visit.js").Visit} Visit */

@@ -1,8 +1,8 @@
 // A user who looks at their data: the connection, and the proof that it is really them where that is needed.
 
-import { at, make } from "../dom.js";
-import { answerLine, form, passwordField } from "../forms.js";
-import { t } from "../language.js";
+import { at, make } from "#chat/dom.js";
+import { answerLine, form, passwordField } from "#chat/forms.js";
+import { t } from "#chat/language.js";
 
 /** @typedef {{ user: string, app: string, password?: string, token?: string }} Login */
 
@@ -14,7 +14,7 @@ export class Visit {
   #password;
   #provedAt = 0;
 
-  /** @param {import("../sdk/types.js").ChatClient} client @param {Login} login */
+  /** @param {import("@campanile/client").ChatClient} client @param {Login} login */
   constructor(client, login) {
     this.client = client;
     this.login = login;

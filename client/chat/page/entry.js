@@ -1,0 +1,91 @@
+// From what the user enters to a session: what the page does about each answer of the service.
+
+import { createClient } from "@campanile/client";
+import { deviceName, setStaying } from "../src/account.js";
+import { ending, makeConnectionLine } from "../src/connection.js";
+import { at } from "../src/dom.js";
+import { frameRefusal } from "../src/framing.js";
+import { t } from "../src/language.js";
+import { socketAddress } from "../src/service.js";
+import { chooseNew, refuse, remember } from "./login.js";
+
+/** It may live under a path. */
+const service = new URL(".", location.href).href;
+
+/** This page's own node first: a browser has accepted its certificate, perhaps no other's. */
+async function addresses() {
+  const own = socketAddress(service);
+  try {
+    const { nodes } = await (await fetch("v1/nodes")).json();
+    const others = nodes
+      .map((node) => node.url)
+      .filter((url) => location.protocol === "http:" || url.startsWith("wss:"));
+    return [...new Set([own, ...others])];
+  } catch {
+    return [own];
+  }
+}
+
+/** `chat(client, {user, app, token})` is called once the user is in. */
+export function enterWith(chat) {
+  return function start(login) {
+    begin(login, chat, start).catch((error) => refuse(error.message));
+  };
+}
+
+async function begin(login, chat, start) {
+  const { user, app, password, newPassword, token, stay } = login;
+  const account = { user, app, token };
+  // The app of a token is known only after the login.
+  const problem = token ? "" : await frameRefusal(app);
+  if (problem) return refuse(problem);
+  remember(account);
+  const client = createClient({
+    url: await addresses(),
+    user,
+    app,
+    deviceName: deviceName(navigator.userAgent),
+    ...(token ? { getToken: () => account.token } : { password, newPassword, stay }),
+  });
+  const drawConnection = makeConnectionLine(client, at("login-state"));
+  const unsubscribe = client.subscribe(() => {
+    drawConnection();
+    const connection = client.getConnection();
+    if (connection.status === "online") {
+      if (!token) setStaying(login, Boolean(stay));
+      admit(client, Object.assign(account, { app: connection.app ?? app }), chat);
+    } else if (connection.status === "closed") refused(login, connection, start);
+    else return;
+    unsubscribe();
+  });
+  client.connect();
+}
+
+async function admit(client, account, chat) {
+  const problem = account.token ? await frameRefusal(account.app) : "";
+  if (!problem) return chat(client, account);
+  client.close();
+  refuse(problem);
+}
+
+function refused(login, connection, start) {
+  const { password, newPassword, ...account } = login;
+  const { name, user: owner } = connection.error ?? {};
+  const nowPassword = newPassword ?? password;
+  // "Alice" and "alice" are one person. The account says how the name is written.
+  if (name === "wrong_user" && owner?.toLowerCase() === login.user.toLowerCase())
+    return start({ ...account, user: owner, password: nowPassword });
+  if (name === "password_change_required") return chooseNew(login, start);
+  if (newPassword && name === "weak_password") return refuse(ending(connection), true);
+  // Perhaps it was changed by the attempt before, whose answer got lost.
+  if (newPassword && name === "bad_credentials") return start({ ...account, password: nowPassword, wasFirst: true });
+  if (login.wasFirst && name === "bad_credentials")
+    return refuse(
+      t("This first password was used already, or it is too old. Enter your own one, or ask for a new one."),
+    );
+  if (password || login.token) return refuse(ending(connection));
+  // What lasted on this device is over.
+  const isOver = ["password_needed", "bad_credentials"].includes(name);
+  if (isOver || name === "device_logged_out") setStaying(login, false);
+  refuse(isOver ? undefined : ending(connection));
+}

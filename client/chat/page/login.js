@@ -1,0 +1,162 @@
+// The first screen: who logs in, and how. A login can last on this device: then the client keeps a secret for it, never the password.
+
+import { appNotice, broughtBy, staying, stays } from "../src/account.js";
+import { at } from "../src/dom.js";
+import { t, translate } from "../src/language.js";
+import { memory } from "../src/memory.js";
+import { cleanAddress } from "./address.js";
+
+const tab = memory(location.pathname);
+/** One of them is in the page at a time: password managers would fill in the others, too. */
+const others = at("screens").content;
+const screens = {
+  login: at("login"),
+  choose: others.querySelector("#choose"),
+  waiting: others.querySelector("#waiting"),
+};
+
+/** Of what an earlier page left for this one: it is good for one time. */
+function taken(name) {
+  const value = tab.get(name);
+  tab.set(name, null);
+  return value;
+}
+
+/**
+ * Calls `begin({user, app, password, newPassword, token, stay})`: at once if a link brings all that is needed, or if the login of this
+ * tab's user lasts on this device.
+ */
+export function askForLogin(begin) {
+  translate(others);
+  const link = broughtBy(location.hash);
+  const before = tab.get("login");
+  const wantsAnother = taken("another");
+  const known = wantsAnother ? undefined : (before ?? staying()[0]);
+  const account = link.user ? { user: link.user, app: link.app ?? "main" } : known;
+  prepareForm(begin, account, before && before.user === account?.user);
+  screens.waiting.querySelector(".link").onclick = () => {
+    tab.set("another", true);
+    history.replaceState(null, "", location.pathname + location.search);
+    location.reload();
+  };
+  appNotice(account?.app ?? "main").then(({ policy }) => {
+    at("policy").hidden = !policy;
+    if (policy) at("policy").href = policy;
+  });
+  // A reload goes on with the token that this tab came with.
+  const token = link.token ?? (link.user ? undefined : account?.token);
+  // Who came by an app's link has no password here.
+  const goBack = before?.byApp && !token && t("This login has ended. Open the chat from your app again.");
+  const reason = taken("reason") || goBack || "";
+  const mustAsk = taken("paused");
+  say(screens.login, reason);
+
+  // They must not stay in the address or in the browser's history.
+  if (link.password || link.token) history.replaceState(history.state, "", cleanAddress(link));
+  const wait = (login) => {
+    waitFor(account, login.token ? t("Connecting…") : t("Logging in as {user}…", account));
+    screens.waiting.querySelector(".link").hidden = Boolean(login.token);
+    begin({ ...account, ...login });
+  };
+  if (token) wait({ token });
+  else if (link.password) chooseNew({ ...account, password: link.password, stay: true }, begin);
+  else if (!account || !stays(account)) showForm();
+  // The last session was ended by another one: neither shall end the other again and again.
+  else if (mustAsk) waitFor(account, reason, () => wait({ stay: true }));
+  else wait({ stay: true });
+}
+
+function turnTo(screen) {
+  for (const other of Object.values(screens)) if (other !== screen) other.remove();
+  at("login-state").before(screen);
+  document.documentElement.classList.remove("stays");
+  at("forgotten").hidden = screen !== screens.login;
+}
+
+const say = (screen, sentence) => {
+  screen.querySelector(".problem").textContent = sentence;
+};
+
+function prepareForm(begin, account, isBack) {
+  const form = screens.login;
+  const { user, password, app, stay } = form.elements;
+  // The user may have been quicker than this script.
+  user.value ||= account?.user ?? "";
+  app.value = account?.app ?? "main";
+  form.querySelector("details").open = app.value !== "main";
+  if (isBack) form.querySelector("p").textContent = t("Welcome back. Your drafts and unsent messages are still here.");
+  // Not before now: the browser itself would send the form.
+  form.querySelector("button.main").disabled = false;
+  form.onsubmit = (event) => {
+    event.preventDefault();
+    say(form, "");
+    form.querySelector("button.main").disabled = true;
+    begin({ user: user.value.trim(), app: app.value.trim(), password: password.value, stay: stay.checked });
+    password.value = "";
+  };
+}
+
+function showForm() {
+  turnTo(screens.login);
+  const { user, password } = screens.login.elements;
+  (user.value ? password : user).focus();
+}
+
+/** For a user who need not enter anything. With `again` it goes on by a press. */
+function waitFor({ user }, sentence, again) {
+  turnTo(screens.waiting);
+  screens.waiting.querySelector("[role=status]").textContent = sentence;
+  const button = screens.waiting.querySelector(".main");
+  button.hidden = !again;
+  button.textContent = t("Go on as {user}", { user });
+  button.onclick = again;
+  if (again) button.focus();
+}
+
+/** The password so far is good for this once: it comes from the office. */
+export function chooseNew(login, begin) {
+  turnTo(screens.choose);
+  const form = screens.choose;
+  const { user, password, shown } = form.elements;
+  user.value = login.user;
+  form.querySelector("button.main").disabled = false;
+  password.focus();
+  shown.onchange = () => {
+    password.type = shown.checked ? "text" : "password";
+  };
+  form.onsubmit = (event) => {
+    event.preventDefault();
+    say(form, "");
+    form.querySelector("button.main").disabled = true;
+    begin({ ...login, newPassword: password.value });
+  };
+}
+
+/**
+ * Says why it did not work: without a `reason` as the page before said it. What was typed stays, but for the password. `isNew`: it is the
+ * new password that is refused.
+ */
+export function refuse(reason, isNew = false) {
+  forgetToken();
+  const form = isNew ? screens.choose : screens.login;
+  turnTo(form);
+  form.querySelector("button.main").disabled = false;
+  say(form, reason ?? (form.querySelector(".problem").textContent || t("Please log in again.")));
+  form.elements.password.focus();
+}
+
+/** Whom a reload of this tab is for. */
+export const remember = ({ user, app, token }) => tab.set("login", { user, app, token, byApp: Boolean(token) });
+
+function forgetToken() {
+  const login = tab.get("login");
+  if (login) tab.set("login", { ...login, token: undefined });
+}
+
+/** The first screen once more, with a reason if there is one. `paused`: a user whose login lasts is asked first. */
+export function beginAnew(reason, paused = false) {
+  forgetToken();
+  tab.set("reason", reason);
+  tab.set("paused", paused);
+  location.reload();
+}

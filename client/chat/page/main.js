@@ -1,0 +1,79 @@
+// @ts-check
+// The node's own chat page: the first screen, and then <campanile-chat> in the whole window.
+
+import { broughtBy, setStaying, stays } from "../src/account.js";
+import { ending } from "../src/connection.js";
+import { at, make } from "../src/dom.js";
+import { isFramed } from "../src/framing.js";
+import { bestLanguage, number, setLanguage, translate } from "../src/language.js";
+import { memory } from "../src/memory.js";
+import { followAddress } from "./address.js";
+import { enterWith } from "./entry.js";
+import { askForLogin, beginAnew, remember } from "./login.js";
+import { stayCurrent } from "./version.js";
+
+const RELOAD_MS = 5_000;
+/** The first screen does not wait for them. A module that did not arrive is asked for again only after a reload. */
+const elements = import("./kit.js").catch(() => new Promise(() => setTimeout(() => location.reload(), RELOAD_MS)));
+
+/** Another session has ended this one. */
+const ELSEWHERE = ["connected_again", "logged_in_elsewhere"];
+
+/**
+ * @param {import("@campanile/client").ChatClient} client
+ * @param {{ user: string, app: string, token?: string }} login Its token is replaced when the site brings a new one.
+ */
+async function show(client, login) {
+  await elements;
+  let isLeaving = false;
+  /** A page that is loaded anew keeps nothing of the user before. @param {string} reason */
+  function end(reason, paused = false) {
+    isLeaving = true;
+    client.close();
+    if (!stays(login)) address.forget();
+    beginAnew(reason, paused);
+  }
+  async function logout() {
+    isLeaving = true;
+    setStaying(login, false);
+    await client.logout().catch(() => {});
+    chat.remove();
+    memory(client.user).clear();
+    end("");
+  }
+
+  const chat = make("campanile-chat", { client });
+  const way = login.token ? { getToken: () => login.token } : { hasPassword: true };
+  // In a frame it is the site that logs its users out.
+  chat.account = { ...way, app: login.app, isWholePage: true, logout: isFramed() ? undefined : logout };
+  const address = followAddress(chat, ({ user, token, password }) => {
+    if (user !== login.user || password || (token && !login.token)) return false;
+    if (token) remember(Object.assign(login, { token }));
+    return true;
+  });
+  chat.addEventListener("campanile-unread", (/** @type {CustomEvent} */ { detail: { messages } }) => {
+    document.title = messages ? `(${messages > 999 ? `${number(999)}+` : number(messages)}) Campanile` : "Campanile";
+  });
+  chat.addEventListener("campanile-closed", (/** @type {CustomEvent} */ { detail }) => {
+    if (!isLeaving) end(ending(detail), ELSEWHERE.includes(detail.error?.name));
+  });
+  // Password managers would find the fields of the first screen.
+  at("welcome").replaceWith(make("main", {}, make("h1", { className: "unseen" }, "Campanile"), chat));
+}
+
+// A file that misses the conversation would replace the page.
+for (const name of ["dragover", "drop"]) {
+  addEventListener(name, (event) => {
+    const { dataTransfer, defaultPrevented } = /** @type {DragEvent} */ (event);
+    if (defaultPrevented || !dataTransfer?.types.includes("Files")) return;
+    event.preventDefault();
+    dataTransfer.dropEffect = "none";
+  });
+}
+
+// A reload would lose the password of such a link.
+if (!broughtBy(location.hash).password) stayCurrent();
+setLanguage(bestLanguage(navigator.languages)).then(() => {
+  translate(document.body);
+  askForLogin(enterWith(show));
+});

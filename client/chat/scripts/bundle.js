@@ -1,0 +1,180 @@
+// @ts-check
+// Makes what is served and published of the sources: the files of a node, and the npm package.
+
+import { readFile } from "node:fs/promises";
+import { createRequire } from "node:module";
+import { basename, dirname, join } from "node:path";
+import { fileURLToPath, pathToFileURL } from "node:url";
+import { build, transform } from "esbuild";
+
+export const HERE = fileURLToPath(new URL("..", import.meta.url));
+export const NODE_PAGE = join(HERE, "../../node/server/src/clients/page");
+const require = createRequire(import.meta.url);
+
+/** Newer emoji are empty boxes on many devices. */
+const EMOJI_VERSION = 15;
+/** Emojibase's group of skin tones and hair. */
+const COMPONENTS = 2;
+
+function emojiList() {
+  const codes = require("emojibase-data/en/shortcodes/github.json");
+  const others = require("emojibase-data/en/shortcodes/emojibase.json");
+  /** @type {any[]} */
+  const all = require("emojibase-data/en/data.json").filter(
+    (/** @type {any} */ one) => one.group !== undefined && one.group !== COMPONENTS && one.version <= EMOJI_VERSION,
+  );
+  const line = (/** @type {any} */ { emoji, text, type, hexcode, label, tags = [] }) => {
+    const names = [codes[hexcode] ?? others[hexcode]].flat().join(" ");
+    const words = new Set(
+      [label, ...tags]
+        .join(" ")
+        .toLowerCase()
+        .split(/[^\p{L}\p{N}]+/u),
+    );
+    for (const word of names.split(/[ _]/)) words.delete(word);
+    // Those that are pictures by themselves go without the selector, as keyboards write them: reactions are compared as texts.
+    const sign = type === 1 && text ? emoji.replace(/\uFE0F$/, "") : emoji;
+    return `${sign}|${names}|${[...words].join(" ")}`;
+  };
+  all.sort((a, b) => a.order - b.order);
+  const groups = [...new Set(all.map((one) => one.group))].map((group) =>
+    all
+      .filter((one) => one.group === group)
+      .map(line)
+      .join("\n"),
+  );
+  const licence = "/*! Emojibase (MIT, Copyright Miles Johnson), with data of Unicode, Inc. (Unicode-3.0) */";
+  return `${licence}\nexport default ${JSON.stringify(groups)};`;
+}
+
+/** For a shadow root in a stranger's page: sizes do not depend on its rem, and the sheet's own variables do not hide the page's. @param {string} css */
+const isolated = (css) =>
+  css
+    .replace(/--unit:[^;]+;|(-?[\d.]+)rem\b/g, (whole, size) => (size ? `calc(${size}*var(--unit))` : whole))
+    .replace(/--(?!campanile-|done|width|height)(?=[a-z])/g, "--_");
+
+/** @type {import("esbuild").Plugin} */
+const madeModules = {
+  name: "made modules",
+  setup(esbuild) {
+    esbuild.onResolve({ filter: /^emoji-list$/ }, ({ path }) => ({ path, namespace: "emoji" }));
+    esbuild.onLoad({ filter: /./, namespace: "emoji" }, () => ({ contents: emojiList() }));
+    // Most English sentences are their own keys, which the sources have anyway.
+    esbuild.onLoad({ filter: /languages.en\.js$/ }, async ({ path }) => {
+      const reworded = Object.entries((await import(pathToFileURL(path).href)).default).filter(
+        ([key, text]) => key !== text,
+      );
+      return { contents: JSON.stringify(Object.fromEntries(reworded)), loader: "json" };
+    });
+    esbuild.onLoad({ filter: /\.css$/ }, async ({ path }) => {
+      const { code } = await transform(isolated(await readFile(path, "utf8")), { loader: "css", minify: true });
+      return { contents: code, loader: "text" };
+    });
+  },
+};
+
+/**
+ * esbuild makes a file for each combination of entries that share a module. If all that is loaded later imports the whole chat, there are
+ * few combinations: fewer requests, and better compression.
+ * @type {import("esbuild").Plugin}
+ */
+const fewFiles = {
+  name: "few files",
+  setup(esbuild) {
+    esbuild.onLoad({ filter: /src.(extras|files.viewer|emoji.picker)\.js$/ }, async ({ path }) => ({
+      contents: `import "#chat/index.js";\n${await readFile(path, "utf8")}`,
+    }));
+  },
+};
+
+/** @type {import("esbuild").BuildOptions} */
+const COMMON = { absWorkingDir: HERE, bundle: true, charset: "utf8", logLevel: "warning" };
+/** @type {import("esbuild").BuildOptions} */
+const MODULES = { format: "esm", splitting: true, target: "es2022", plugins: [madeModules], legalComments: "inline" };
+
+/** For other bundlers, which know none of `madeModules`. */
+export const buildPackage = () =>
+  build({
+    ...COMMON,
+    ...MODULES,
+    entryPoints: ["src/index.js", "src/react.js", "src/vue.js"],
+    external: ["@campanile/client", "react", "vue"],
+    outdir: "dist",
+  });
+
+/**
+ * The files of a node by their paths, such as `kit.js` and `page/main-5XQ2ZK7B.js`. A name with a hash never gets other contents.
+ * @param {string} [client] a module in place of the real client
+ */
+export async function buildNodeFiles(client = "../js/src/index.js") {
+  const alias = { "@campanile/client": client, "#client": "../js/src", "#chat": "./src" };
+  const myData = join(NODE_PAGE, "my-data");
+  const options = { ...COMMON, alias, minify: true, outdir: "page", entryNames: "[name]-[hash]" };
+  const results = await Promise.all([
+    build({
+      ...options,
+      ...MODULES,
+      plugins: [madeModules, fewFiles],
+      entryPoints: ["page/kit.js", "page/main.js", join(myData, "my-data.js")],
+      write: false,
+      metafile: true,
+    }),
+    build({
+      ...options,
+      entryPoints: ["page/early.js", "page/page.css", join(myData, "my-data.css")],
+      write: false,
+      metafile: true,
+    }),
+  ]);
+  const outputs = { ...results[0].metafile.outputs, ...results[1].metafile.outputs };
+  const files = new Map(
+    results.flatMap(({ outputFiles }) => outputFiles).map(({ path, text }) => [`page/${basename(path)}`, text]),
+  );
+  const builtOf = (/** @type {string} */ name) =>
+    Object.keys(outputs).find((path) => basename(outputs[path].entryPoint ?? "") === name) ?? name;
+  /** A module with all that it needs at once, so that a browser loads them side by side. @param {string} path @returns {string[]} */
+  const withImports = (path) => [
+    ...new Set([
+      path,
+      ...outputs[path].imports
+        .filter(({ kind }) => kind === "import-statement")
+        .flatMap((one) => withImports(one.path)),
+    ]),
+  ];
+
+  files.set(
+    "kit.js",
+    withImports(builtOf("kit.js"))
+      .map((path) => `import "./${path}";\n`)
+      .join(""),
+  );
+  for (const source of [join(HERE, "page/index.html"), join(myData, "index.html")]) {
+    const html = (await readFile(source, "utf8"))
+      .replace(/(?<= (?:src|href)=")[\w-]+\.(?:js|css)(?=")/g, builtOf)
+      .replace(/<script type="module" src="(.+?)"><\/script>/, (tag, path) =>
+        [
+          tag,
+          ...withImports(path)
+            .slice(1)
+            .map((one) => `<link rel="modulepreload" href="${one}">`),
+        ].join("\n  "),
+      );
+    files.set(dirname(source) === myData ? "my-data.html" : "index.html", html);
+  }
+  return new Map([...files].sort(([a], [b]) => (a < b ? -1 : 1)));
+}
+
+/** The Rust module that puts the files into the program. @param {Iterable<string>} paths */
+export const rustModule = (paths) =>
+  [
+    "//! Made of `client/chat` by `npm run build` in `client`. It is committed, so that building the program needs no Node.",
+    "",
+    "use crate::net::http::assets::{Assets, texts};",
+    "",
+    "#[rustfmt::skip]",
+    "pub(super) const FILES: Assets = texts![",
+    '    "",',
+    ...[...paths].map((path) => `    "${path}",`),
+    "];",
+    "",
+  ].join("\n");

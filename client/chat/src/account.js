@@ -1,0 +1,105 @@
+// Who uses this browser: whose login lasts on this device, and whom a link brings.
+
+/** @typedef {{ user: string, app: string }} Account */
+
+const KEY = "campanile/staying";
+const MOST = 8;
+
+/** Those who stay logged in here, the latest first. The client has their secrets, which are no passwords. @returns {Account[]} */
+export function staying() {
+  try {
+    return JSON.parse(localStorage.getItem(KEY) ?? "[]");
+  } catch {
+    // Some private windows have no storage: there no login is kept.
+    return [];
+  }
+}
+
+/** @param {Account} one @param {Account} other */
+const isSame = (one, other) => one.user === other.user && one.app === other.app;
+
+/** @param {Account} account */
+export const stays = (account) => staying().some((one) => isSame(one, account));
+
+/** @param {Account} account @param {boolean} on */
+export function setStaying({ user, app }, on) {
+  const account = { user, app };
+  const others = staying().filter((one) => !isSame(one, account));
+  try {
+    localStorage.setItem(KEY, JSON.stringify(on ? [account, ...others].slice(0, MOST) : others));
+  } catch {
+    // As above.
+  }
+}
+
+/**
+ * What stands behind `#`, which no server sees: `user=alice&password=…` from the office, `user=alice&token=…` from an app, or `alice` in the demo.
+ * `chat` is the open conversation. With `peer` or `group` the page shows that conversation alone.
+ * @param {string} hash
+ * @returns {{ user?: string, app?: string, password?: string, token?: string, chat?: string, peer?: string, group?: string }}
+ */
+export function broughtBy(hash) {
+  const text = hash.replace(/^#/, "");
+  const given = new URLSearchParams(text);
+  if (["user", "chat", "peer", "group"].some((name) => given.has(name)))
+    return Object.fromEntries([...given].filter(([, value]) => value));
+  try {
+    return text && !text.includes("=") ? { user: decodeURIComponent(text) } : {};
+  } catch {
+    // Not one of ours.
+    return {};
+  }
+}
+
+/** @typedef {{ policy?: string, cooling_off_ms?: number }} AppNotice */
+
+/** What this page has learned. @type {Map<string, AppNotice>} */
+const notices = new Map();
+
+/**
+ * What may be known of an app before anybody has logged in: the address of its privacy policy, and how long a deletion can be taken back.
+ * @param {string} app @param {string} [service] Its address with a slash at the end, if this page is not its own.
+ * @returns {Promise<AppNotice>}
+ */
+export async function appNotice(app, service = "") {
+  const known = notices.get(service + app);
+  if (known) return known;
+  try {
+    const answer = await fetch(`${service}my-data/app?${new URLSearchParams({ app })}`);
+    if (answer.ok) notices.set(service + app, await answer.json());
+    return notices.get(service + app) ?? {};
+  } catch {
+    return {};
+  }
+}
+
+/** Two people may use this browser, so the address says whose data is meant. @param {string} app @param {string} user */
+export function myDataAddress(app, user) {
+  const who = new URLSearchParams(app === "main" ? { user } : { user, app });
+  return `my-data#${who}`;
+}
+
+const BROWSERS = [
+  ["Edge", /\bEdgA?\/|\bEdgiOS\//],
+  ["Opera", /\bOPR\//],
+  ["Samsung Internet", /\bSamsungBrowser\//],
+  ["Firefox", /\b(Firefox|FxiOS)\//],
+  ["Chrome", /\b(Headless)?(Chrome|CriOS)\//],
+  ["Safari", /\bSafari\//],
+];
+const SYSTEMS = [
+  ["iPhone", /\biPhone\b/],
+  ["iPad", /\biPad\b/],
+  ["Android", /\bAndroid\b/],
+  ["Windows", /\bWindows\b/],
+  ["Mac", /\bMac OS X\b/],
+  ["Chromebook", /\bCrOS\b/],
+  ["Linux", /\bLinux\b/],
+];
+
+/** "Firefox on Windows": how people know a device again. @param {string} agent */
+export function deviceName(agent) {
+  const find = (/** @type {any[]} */ known) => known.find(([, pattern]) => pattern.test(agent))?.[0];
+  const [browser, system] = [find(BROWSERS) ?? "Browser", find(SYSTEMS)];
+  return system ? `${browser} on ${system}` : browser;
+}

@@ -1,0 +1,73 @@
+// What tells of new messages while one looks elsewhere: a sound and notifications. Both are the user's choice.
+
+import { t } from "./language.js";
+import { inShort } from "./message.js";
+import { nameOf } from "./people.js";
+
+export function makeAlerts(client, { memory, said, openId, open, signal }) {
+  const settings = { sound: true, notifications: false, ...memory.get("alerts") };
+  let audio;
+
+  /** Two short tones of a bell. There is no file to load. */
+  function ring() {
+    audio ??= new AudioContext();
+    for (const [pitch, delay] of [
+      [880, 0],
+      [1320, 0.09],
+    ]) {
+      const at = audio.currentTime + delay;
+      const [tone, volume] = [audio.createOscillator(), audio.createGain()];
+      tone.frequency.value = pitch;
+      volume.gain.setValueAtTime(0.08, at);
+      volume.gain.exponentialRampToValueAtTime(0.0001, at + 0.5);
+      tone.connect(volume).connect(audio.destination);
+      tone.start(at);
+      tone.stop(at + 0.5);
+    }
+  }
+
+  function notify(id, title, body) {
+    try {
+      const note = new Notification(title, { body, tag: id });
+      note.onclick = () => {
+        window.focus();
+        open(id);
+        note.close();
+      };
+    } catch {
+      // Phones allow this only to apps that are installed.
+    }
+  }
+
+  const end = client.on("message", (message) => {
+    const looking = !document.hidden && document.hasFocus();
+    const { id, title, kind, mutedUntil } = client.getConversation(message.conversation);
+    const name = nameOf(client, message.from);
+    if (looking && openId() === id) {
+      said.textContent = `${name}: ${inShort(client, message)}`;
+      return;
+    }
+    const named = message.mentions?.all || message.mentions?.users.includes(client.user);
+    if (mutedUntil > Date.now() && !named) return;
+    if (settings.sound && navigator.userActivation?.hasBeenActive !== false) ring();
+    if (looking || !settings.notifications || Notification.permission !== "granted") return;
+    notify(id, kind === "group" ? t("{name} in {title}", { name, title }) : name, inShort(client, message));
+  });
+
+  signal.addEventListener("abort", () => {
+    end();
+    audio?.close();
+  });
+
+  return {
+    settings,
+    /** Returns whether it is so now: the browser asks the user before the first notification. */
+    async change(name, on) {
+      const allowed = name !== "notifications" || !on || (await Notification.requestPermission()) === "granted";
+      settings[name] = on && allowed;
+      memory.set("alerts", settings);
+      if (name === "sound" && on) ring();
+      return settings[name];
+    },
+  };
+}

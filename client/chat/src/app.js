@@ -1,0 +1,309 @@
+// One chat: puts the client, the list, the open conversation and the field together. element.js gives it its place in a page.
+
+import { appNotice } from "./account.js";
+import { makeAlerts } from "./alerts.js";
+import { isPhone, makeCompose } from "./compose.js";
+import { ending, makeConnectionLine } from "./connection.js";
+import { makeConversation } from "./conversation.js";
+import { onceAFrame, set, tell, tellIn } from "./dom.js";
+import { makeIntake } from "./files/intake.js";
+import { makeHead } from "./head.js";
+import { t } from "./language.js";
+import { later } from "./later.js";
+import { makeList } from "./list.js";
+import { face, isolated, nameOf } from "./people.js";
+import { makeSuggestions } from "./suggestions.js";
+import { refusal } from "./words.js";
+
+const MINUTE_MS = 60_000;
+/** A connection that is there within this time needs no word. */
+const PATIENCE_MS = 1_500;
+const GROUP = /^g:[\da-f-]{36}$/;
+
+/**
+ * `account`: {service, getToken; of the node's own page: hasPassword, logout, isWholePage}. `stored` lasts over a reload. With `only` there
+ * is that conversation and no list. `emit(name, detail)` tells the site. `again` connects anew, if the site has not brought its own client.
+ * Everything ends with `signal`.
+ */
+export function startChat(client, { views, account, stored, only, emit, again, signal }) {
+  const { at, parts } = views;
+  let id;
+  let closeConversation = () => {};
+  let endPresence = () => {};
+  /** Of the open group: who can be mentioned. */
+  let members = [];
+  let memberCount;
+  /** The open conversation was in the list. */
+  let wasHere = false;
+  let unread;
+  let status;
+  let hasAsked = false;
+
+  const withExtras = (use) => later(import("./extras.js"), (extras) => signal.aborted || use(extras));
+  const pickEmoji = (source, take) => later(import("./emoji/picker.js"), ({ pick }) => pick(at("emoji"), source, take));
+  const isInside = (event, roots) => event.composedPath().some((node) => roots.includes(node));
+  /** In the node's own page, keys and pastes are for the chat wherever the focus is. */
+  const isOurs = (event) => account.isWholePage || isInside(event, [views.chat, ...Object.values(parts)]);
+
+  const alerts = makeAlerts(client, { memory: stored, said: at("said"), openId: () => id, open, signal });
+  /** Of the bots here: docs/build/bots.md. */
+  const commands = () => {
+    const { peer } = id ? client.getConversation(id) : {};
+    const fields = [peer, ...members].flatMap((user) => Object.entries(client.getProfile(user)?.fields ?? {}));
+    return fields.filter(([name]) => name.startsWith("/"));
+  };
+  makeSuggestions(client, {
+    field: at("compose").elements.text,
+    box: at("suggestions"),
+    members: () => members,
+    commands,
+    picked: (user) => compose.picked(user),
+  });
+  const compose = makeCompose(client, {
+    form: at("compose"),
+    about: at("about-message"),
+    memory: stored,
+    members: () => members,
+    wrote: () => conversation.wrote(),
+    pickEmoji,
+    withExtras,
+    signal,
+  });
+  const head = { title: at("title"), state: at("state"), about: at("about"), typing: at("typing") };
+  const drawHead = makeHead(client, head);
+  let menu;
+  let viewer;
+  const takesFiles = (event) => {
+    if (!id || at("chat").querySelector("dialog[open]")) return false;
+    return event.type === "paste" ? isOurs(event) : isInside(event, [parts.header, parts.conversation, parts.composer]);
+  };
+  makeIntake({ button: at("attach"), cover: at("drop"), isHere: takesFiles, take: compose.attach, signal });
+  const acts = {
+    menu(message, source, point) {
+      if (!message.seq || !message.body) return;
+      withExtras(({ makeMenu }) => {
+        menu ??= makeMenu(client, { menu: at("menu"), dialog: at("dialog"), compose, pickEmoji });
+        menu.open(message, source, point);
+      });
+    },
+    react(message, { dataset: { reaction } }) {
+      const mine = message.reactions.find((one) => one.reaction === reaction)?.mine;
+      client.react(message.conversation, message.seq, reaction, !mine).catch((error) => tell(refusal(error)));
+    },
+    press(message, { dataset: { button }, textContent: text }) {
+      client.send(message.conversation, { kind: "pressed", button, text }, { replyTo: message.seq });
+    },
+    resend: (message) => client.resend(message.id),
+    discard: (message) => client.discard(message.id),
+    pause: (message) => client.pauseUpload(message.id),
+    continue: (message) => client.continueUpload(message.id),
+    view: (message, source) =>
+      later(import("./files/viewer.js"), ({ makeViewer }) => {
+        viewer ??= makeViewer(client, at("viewer"), signal);
+        viewer.open(message, source);
+      }),
+  };
+  const conversation = makeConversation(client, {
+    scroller: at("scroller"),
+    list: at("messages"),
+    newest: at("newest"),
+    act: (name, message, source, point) => acts[name](message, source, point),
+    signal,
+  });
+  const list = makeList(client, { box: at("conversations"), search: at("search"), open, drawn: drawBeginning, signal });
+
+  /** The user goes to a conversation, or back to the list. */
+  function open(target, seq) {
+    const next = target && client.conversationId(target);
+    if (only && next !== only) return;
+    at("dialog").close();
+    if (next !== id) {
+      turnTo(next, seq);
+      emit("open", { conversation: next ?? "" });
+    }
+    if (seq) conversation.jumpTo(seq);
+    else if (!next) at(isPhone() ? "conversations" : "search").focus({ preventScroll: true });
+    // On a phone the field would bring the keyboard.
+    else if (isPhone()) at("pane").focus({ preventScroll: true });
+    else compose.focus();
+  }
+
+  /** An address may be another user's, or no conversation's at all. */
+  const canOpen = (wanted) =>
+    GROUP.test(wanted) || (/^p:[^:]+:[^:]+$/.test(wanted) && wanted.split(":").includes(client.user, 1));
+
+  /** Everything that belongs to a conversation changes in this one step. */
+  function turnTo(next, seq) {
+    compose.show(next);
+    id = next;
+    closeConversation();
+    endPresence();
+    members = [];
+    memberCount = undefined;
+    wasHere = false;
+    at("dialog").close();
+    closeConversation = next ? client.open(next, { at: seq ?? "unread" }) : () => {};
+    const peer = next && client.getConversation(next).peer;
+    endPresence = peer ? client.watchPresence([peer]) : () => {};
+    at("chat").classList.toggle("open", Boolean(next));
+    for (const part of [parts.header, parts.conversation, parts.composer]) part.hidden = !next;
+    conversation.show(next);
+    list.select(next);
+    draw();
+  }
+
+  async function learnMembers(group, count) {
+    memberCount = count;
+    const answer = await client
+      .request({ type: "members", group: group.slice(2), limit: 500 })
+      .catch((error) => ({ error }));
+    if (group !== id || signal.aborted) return;
+    if (answer.error?.name === "not_a_member") {
+      tell(refusal(answer.error));
+      open(undefined);
+    }
+    if (answer.error) return;
+    members = answer.members.map((member) => member.user);
+    client.loadProfiles(members);
+  }
+
+  function draw() {
+    if (signal.aborted) return;
+    const counts = client.getUnread();
+    if (JSON.stringify(counts) !== unread) emit("unread", counts);
+    unread = JSON.stringify(counts);
+    if (!only) list.draw();
+    drawOwn();
+    if (!id) return;
+    const { kind, members: count, title } = client.getConversation(id);
+    const isHere = kind === "private" || client.getConversations().items.some((one) => one.id === id);
+    if (wasHere && !isHere) {
+      wasHere = false;
+      tell(t("You are no longer in “{title}”.", { title }));
+      return open(undefined);
+    }
+    wasHere = isHere;
+    if (kind === "group" && count !== memberCount) learnMembers(id, count);
+    drawHead(id);
+    conversation.draw();
+    compose.draw();
+  }
+
+  function drawBeginning() {
+    const { items, loading } = client.getConversations();
+    const empty = !items.length && !loading;
+    const isSearch = at("search").value.trim() !== "";
+    set(at("none"), "hidden", !list.isEmpty());
+    set(at("searched"), "hidden", !isSearch);
+    set(
+      at("none"),
+      "textContent",
+      t(
+        loading || list.isSearching()
+          ? "Loading…"
+          : isSearch
+            ? "No people or conversations found."
+            : "Your conversations will stand here.",
+      ),
+    );
+    const [head, text] = at("begin").querySelectorAll("h2, p");
+    set(head, "textContent", t(empty ? "No conversations yet?" : "Choose a conversation"));
+    set(
+      text,
+      "textContent",
+      t(empty ? "Begin a conversation with a person who has an account here." : "Or begin a new one."),
+    );
+  }
+
+  function drawOwn() {
+    const name = nameOf(client, client.user);
+    const picture = client.getProfile(client.user)?.avatar;
+    const drawn = `${name} ${picture}`;
+    if (at("me").dataset.drawn === drawn) return;
+    at("me").dataset.drawn = drawn;
+    at("me").replaceChildren(face(client.user, name, picture), isolated(name));
+  }
+
+  // ---- what the user does ----
+
+  const on = (target, name, act) => target.addEventListener(name, act, { signal });
+  const withApp = () => ({ ...account, app: client.getConnection().app ?? account.app ?? "main" });
+  on(at("me"), "click", () =>
+    withExtras(async ({ own }) => {
+      const { policy } = account.service ? await appNotice(withApp().app, account.service) : {};
+      own(client, at("dialog"), { alerts, account: { ...withApp(), policy } });
+    }),
+  );
+  for (const button of [at("new"), at("begin").querySelector("button")])
+    on(button, "click", () => withExtras(({ newConversation }) => newConversation(client, at("dialog"), open)));
+  const inDetails = { open: only ? undefined : open, jumpTo: conversation.jumpTo, pickEmoji };
+  for (const button of [at("about"), at("details")])
+    on(button, "click", () => withExtras(({ details }) => id && details(client, at("dialog"), id, inDetails)));
+  on(at("back"), "click", () => open(undefined));
+  on(at("again"), "click", () => again());
+  for (const root of [views.chat, ...Object.values(parts)])
+    for (const name of ["pointerdown", "focusin"]) on(root, name, () => tellIn(at("toast")));
+  on(window, "focus", draw);
+  on(document, "visibilitychange", draw);
+  on(document, "keydown", (event) => {
+    if (event.key?.toLowerCase() !== "k" || !(event.ctrlKey || event.metaKey) || event.shiftKey || event.altKey) return;
+    if (only || !isOurs(event)) return;
+    event.preventDefault();
+    at("dialog").close();
+    // A narrow chat shows the list or a conversation.
+    if (!at("search").offsetWidth) open(undefined);
+    at("search").focus();
+    at("search").select();
+  });
+  on(at("search"), "keydown", (event) => {
+    if (event.key !== "Escape") return;
+    at("search").value = "";
+    draw();
+    if (id) compose.focus();
+  });
+
+  // ---- what the client tells ----
+
+  const drawLine = makeConnectionLine(client, at("connection"));
+  const patientUntil = Date.now() + PATIENCE_MS;
+  function drawConnection() {
+    const connection = client.getConnection();
+    const isClosed = connection.status === "closed";
+    if (isClosed) set(at("connection"), "textContent", ending(connection));
+    else if (connection.status !== "connecting" || Date.now() >= patientUntil) drawLine();
+    set(at("again"), "hidden", !isClosed || !again);
+    if (isClosed && status !== "closed") emit("closed", { reason: connection.reason, error: connection.error });
+    status = connection.status;
+    if (status !== "online" || hasAsked) return;
+    hasAsked = true;
+    withExtras(({ ask }) => only || ask(client, withApp(), { box: at("asks"), dialog: at("dialog") }));
+  }
+
+  const drawSoon = onceAFrame(draw);
+  const everyMinute = setInterval(drawSoon, MINUTE_MS);
+  const patience = setTimeout(drawConnection, PATIENCE_MS + 50);
+  const unsubscribe = client.subscribe(() => {
+    drawConnection();
+    drawSoon();
+  });
+  signal.addEventListener("abort", () => {
+    unsubscribe();
+    clearInterval(everyMinute);
+    clearTimeout(patience);
+    closeConversation();
+    endPresence();
+  });
+  tellIn(at("toast"));
+  views.chat.classList.toggle("only", Boolean(only));
+  turnTo(only);
+  drawConnection();
+
+  return {
+    open,
+    /** The site names the conversation: the focus stays where it is. */
+    show(wanted) {
+      const next = only ?? (canOpen(wanted) ? wanted : undefined);
+      if (next !== id) turnTo(next);
+    },
+  };
+}

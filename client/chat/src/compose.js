@@ -1,0 +1,274 @@
+// The field. Each conversation has a desk of its own, with its text and what the text is for, and the field shows the one that is open:
+// both change in one step, so nothing typed to one person ever stands in front of another.
+
+import { icon, make, set, tell } from "./dom.js";
+import { emoji, loadEmoji, mayHaveShortcode, withEmoji } from "./emoji/shortcodes.js";
+import { isFile } from "./files/about.js";
+import { makeTray } from "./files/tray.js";
+import { parts, t } from "./language.js";
+import { ALL, findMentions } from "./mentions.js";
+import { inShort } from "./message.js";
+import { isolated, nameOf } from "./people.js";
+import { refusal } from "./words.js";
+
+/** As the service has it: docs/reference/limits.md. */
+const TEXT_BYTES_MAX = 16_384;
+/** Its keyboard has no Shift+Enter: there Enter is a new line, and the button sends. */
+export const isPhone = () => matchMedia("(pointer: coarse)").matches;
+
+const canRecord = () => Boolean(globalThis.MediaRecorder && navigator.mediaDevices?.getUserMedia);
+
+/** `memory` keeps texts over a reload; the service keeps them for the user's other devices. */
+export function makeCompose(client, { form, about, memory, members, wrote, pickEmoji, withExtras, signal }) {
+  const field = form.elements.text;
+  const problem = form.querySelector(".problem");
+  const [, smile, speak, send] = form.querySelectorAll(".field button");
+  if (isPhone()) field.enterKeyHint = "enter";
+  /** conversation → {text, typed: here, not elsewhere; answers, edits: message; before: the text that an edit put aside; picked: users} */
+  const kept = Object.entries(memory.get("drafts") ?? {});
+  const desks = new Map(kept.map(([id, text]) => [id, { text, typed: true }]));
+  let id;
+  const tray = makeTray(client, {
+    box: form.querySelector(".tray"),
+    changed: () => draw(),
+    refuse: (sentence) => set(problem, "textContent", sentence),
+  });
+  let recorder;
+  const recording = {
+    box: form.querySelector(".recording"),
+    changed(on) {
+      set(form.querySelector(".field"), "hidden", on);
+      if (!on) focusUnlessPhone();
+    },
+    done(where, file, duration, now) {
+      if (!now) return tray.add([file], where, { duration });
+      client.send(where, { file, duration }, { replyTo: answered(where) });
+      wrote();
+    },
+  };
+
+  const desk = () => desks.get(id) ?? {};
+
+  /** On a phone the keyboard would come, though the user does not want to write. */
+  function focusUnlessPhone() {
+    if (!isPhone()) field.focus();
+  }
+
+  /** Which message the next one of this conversation answers. Asked once: then it is answered. */
+  function answered(where) {
+    const { answers, ...rest } = desks.get(where) ?? {};
+    if (answers) desks.set(where, rest);
+    draw();
+    return answers?.seq;
+  }
+
+  function change(what) {
+    desks.set(id, { ...desk(), ...what });
+    keep();
+    draw();
+  }
+
+  function keep() {
+    const texts = [...desks].map(([key, { edits, before, text }]) => [key, edits ? before : text]);
+    memory.set("drafts", Object.fromEntries(texts.filter(([, text]) => text)));
+  }
+
+  function show(next) {
+    if (id && id !== next) leave();
+    recorder?.finish("keep");
+    id = next;
+    tray.show(id);
+    if (!id) return;
+    set(problem, "textContent", "");
+    field.value = desk().text ?? "";
+    draw();
+  }
+
+  /** From now on the service's copy counts, which another device may change. */
+  function leave() {
+    const { text = "", edits, answers, typed } = desk();
+    if (edits || answers || !typed) return;
+    if (client.getConversation(id).draft !== text) client.setDraft(id, text);
+    if (client.getConversation(id).draft === text) desks.delete(id);
+  }
+
+  function draw() {
+    if (!id) return;
+    const { answers, edits, typed } = desk();
+    const { title, draft } = client.getConversation(id);
+    // Begun on another device.
+    if (!typed && !edits) set(field, "value", draft);
+    const files = edits ? 0 : tray.count();
+    form.classList.toggle("editing", Boolean(edits));
+    const prompt = isPhone() ? t("Message") : t("Message to {title}", { title });
+    set(field, "placeholder", files || isFile(edits?.body) ? t("Add a caption") : prompt);
+    const nothing = !field.value.trim() && !files && !isFile(edits?.body);
+    set(send, "disabled", nothing);
+    set(speak, "hidden", !nothing || Boolean(edits) || !canRecord());
+    set(send, "hidden", !speak.hidden);
+    fit();
+    const message = edits ?? answers;
+    set(about, "hidden", !message);
+    if (about.dataset.id === `${Boolean(edits)} ${message?.id}`) return;
+    about.dataset.id = `${Boolean(edits)} ${message?.id}`;
+    if (!message) return about.replaceChildren();
+    const name = message.from === client.user ? t("yourself") : nameOf(client, message.from);
+    const head = edits ? [t("Edit your message")] : parts("Answer to {name}", { name: isolated(name) });
+    const end = make(
+      "button",
+      {
+        className: "icon",
+        type: "button",
+        title: "Escape",
+        "aria-label": t(edits ? "End editing" : "End answering"),
+        onclick: stop,
+      },
+      icon("close"),
+    );
+    about.replaceChildren(
+      icon(edits ? "edit" : "answer"),
+      make("div", {}, make("b", {}, head), make("span", { dir: "auto" }, inShort(client, message))),
+      end,
+    );
+  }
+
+  function fit() {
+    if (CSS.supports("field-sizing", "content")) return;
+    field.style.height = "auto";
+    field.style.height = `${field.scrollHeight + 2}px`;
+  }
+
+  function stop() {
+    const { edits, before } = desk();
+    if (edits) field.value = before ?? "";
+    change({ edits: undefined, answers: undefined, before: undefined, text: field.value });
+    field.focus();
+  }
+
+  function edit(message) {
+    const { edits, before } = desk();
+    const aside = edits ? before : field.value;
+    field.value = message.body.text ?? "";
+    change({ edits: message, answers: undefined, before: aside, text: field.value, typed: true });
+    field.focus();
+    field.setSelectionRange(field.value.length, field.value.length);
+  }
+
+  function answer(message) {
+    if (desk().edits) stop();
+    change({ answers: message });
+    field.focus();
+  }
+
+  /** Members who are named with an @ are told. Of two with one name it is the one that was picked from the suggestions. */
+  function mentions(text) {
+    const { picked = [] } = desk();
+    const people = [...picked, ...members()].map((user) => ({ user, name: nameOf(client, user) }));
+    const found = findMentions(text, [ALL, ...people]).map(({ person }) => person);
+    const namesakes = people.slice(0, picked.length).filter(({ name }) => found.some((one) => one.name === name));
+    const users = new Set([...found, ...namesakes].filter((person) => person !== ALL).map(({ user }) => user));
+    return found.length ? { users: [...users].slice(0, 50), all: found.includes(ALL) } : undefined;
+  }
+
+  async function submit() {
+    const here = id;
+    if (!emoji && mayHaveShortcode(field.value)) await loadEmoji();
+    if (here !== id) return;
+    const text = withEmoji(field.value.trim());
+    const bytes = new TextEncoder().encode(text).length;
+    if (send.disabled) return;
+    if (bytes > TEXT_BYTES_MAX) {
+      problem.textContent = t("This text is too long: {long} bytes, and {most} are allowed.", {
+        long: bytes,
+        most: TEXT_BYTES_MAX,
+      });
+      return;
+    }
+    const { edits, answers, before } = desk();
+    const named = client.getConversation(here).kind === "group" ? mentions(text) : undefined;
+    field.value = edits ? (before ?? "") : "";
+    problem.textContent = "";
+    change({ text: field.value, typed: true, edits: undefined, answers: undefined, before: undefined, picked: [] });
+    if (!edits) {
+      client.setDraft(here, "");
+      sendAll(here, text, { replyTo: answers?.seq, mentions: named });
+      wrote();
+    } else if (text !== (edits.body.text ?? "")) {
+      await client
+        .edit(here, edits.seq, isFile(edits.body) ? text : { ...edits.body, text })
+        .catch((error) => tell(`${t("The message stays as it was.")} ${refusal(error)}`));
+    }
+  }
+
+  /** The text stands below the last of the files, so it is read after all of them. */
+  function sendAll(where, text, { replyTo, mentions }) {
+    const files = tray.take();
+    if (!files.length) client.send(where, text, { replyTo, mentions });
+    for (const [place, file] of files.entries()) {
+      const options = { replyTo: place ? undefined : replyTo };
+      if (place === files.length - 1 && text) client.send(where, { ...file, text }, { ...options, mentions });
+      else client.send(where, file, options);
+    }
+  }
+
+  function pressed(event) {
+    // Safari ends a composition before the key event: only the key code tells that Enter was for the input method.
+    if (event.isComposing || event.keyCode === 229) return;
+    if (event.key === "Enter" && !event.shiftKey && !event.altKey && !isPhone()) {
+      event.preventDefault();
+      submit();
+    } else if (event.key === "Escape" && (desk().edits || desk().answers)) {
+      event.preventDefault();
+      stop();
+    } else if (event.key === "ArrowUp" && !field.value && !desk().edits) {
+      const own = client.getMessages(id).items.findLast((item) => canEdit(client, item));
+      if (!own) return;
+      event.preventDefault();
+      edit(own);
+    }
+  }
+
+  field.addEventListener("keydown", pressed);
+  field.addEventListener("input", () => {
+    problem.textContent = "";
+    change({ text: field.value, typed: true });
+    if (desk().edits) return;
+    client.setDraft(id, field.value);
+    if (field.value) client.typing(id);
+  });
+  smile.addEventListener("click", () =>
+    pickEmoji(smile, (sign) => {
+      field.setRangeText(sign, field.selectionStart, field.selectionEnd, "end");
+      field.dispatchEvent(new InputEvent("input"));
+      focusUnlessPhone();
+    }),
+  );
+  // The microphone must not stay on when the chat leaves the page.
+  signal.addEventListener("abort", () => recorder?.finish("drop"));
+  speak.addEventListener("click", () =>
+    withExtras(({ makeRecorder }) => {
+      recorder ??= makeRecorder(recording);
+      if (id) recorder.start(id);
+    }),
+  );
+  form.addEventListener("submit", (event) => {
+    event.preventDefault();
+    submit();
+    field.focus();
+  });
+
+  function attach(files) {
+    if (desk().edits) stop();
+    tray.add(files);
+    focusUnlessPhone();
+  }
+
+  const picked = (user) => change({ picked: [user, ...(desk().picked ?? [])] });
+  return { show, draw, edit, answer, attach, picked, focus: () => field.focus() };
+}
+
+/** Of a file that is its caption. */
+export function canEdit(client, { type, from, seq, body }) {
+  const hasText = ["text", "action"].includes(body?.kind) || isFile(body);
+  return type === "message" && from === client.user && Boolean(seq) && hasText;
+}

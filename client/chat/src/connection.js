@@ -1,0 +1,24 @@
+// A quiet line while the connection is away.
+
+import { set } from "./dom.js";
+import { t } from "./language.js";
+import { refusal } from "./words.js";
+
+/** Why it ended for good. */
+export const ending = ({ error, reason }) => (error ? refusal(error) : reason);
+
+/** Keeps `line` right. Returns what to call after each change. */
+export function makeConnectionLine(client, line) {
+  let countdown;
+  return function draw() {
+    clearTimeout(countdown);
+    const { status, retryAt = 0 } = client.getConnection();
+    if (status === "online" || !line.isConnected) return set(line, "textContent", "");
+    if (status === "closed") return;
+    const seconds = Math.ceil((retryAt - Date.now()) / 1_000);
+    const trying = seconds > 0 ? t("Next try in {seconds} s.", { seconds }) : t("Connecting…");
+    const lost = status === "recovering" && t(navigator.onLine ? "There is no connection." : "You are offline.");
+    set(line, "textContent", [lost, trying].filter(Boolean).join(" "));
+    if (seconds > 0) countdown = setTimeout(draw, 1_000);
+  };
+}

@@ -1,0 +1,395 @@
+// The messages of the open conversation. Only those around the screen have rows, a row is drawn again only if something in it changed,
+// and what one reads stays where it is. A message is read when it has been on the screen.
+
+import { focused, icon, make, onceAFrame, set, tell } from "./dom.js";
+import { isOnItsWay, makeAttachments, shapeOf } from "./files/attachments.js";
+import { counted, t } from "./language.js";
+import { changeContents, messageContents } from "./message.js";
+import { nameOf, peopleIn } from "./people.js";
+import { makePreviews } from "./previews.js";
+import { isAtEnd, onScreen, placeOf } from "./scrolling.js";
+import { makeStreams } from "./streams.js";
+import { dayName, dayOf } from "./time.js";
+import { changeParts, refusal } from "./words.js";
+
+/** Messages of one author within this time stand together. */
+const GROUP_MS = 5 * 60_000;
+/** More messages are asked for this far before they are needed. */
+const AHEAD_PX = 1_200;
+/** So many messages have rows, and so many of them stand above the first one on the screen. */
+const ROWS = 140;
+const ROWS_ABOVE = 50;
+/** After so many rows of scrolling, others are drawn. */
+const ROWS_SLACK = 20;
+/** What is seen above the first unread message. */
+const CONTEXT_PX = 96;
+
+export function makeConversation(client, { scroller, list, newest, act, signal }) {
+  let id;
+  /** key → {node, drawn, item} */
+  let rows = new Map();
+  /** At the newest message, so that the screen follows what comes. */
+  let atEnd = true;
+  /** The seq around which rows are drawn. */
+  let middle = Infinity;
+  /** Whether the rows reach the first and the last message that is loaded. */
+  let reach = { first: true, last: true };
+  /** The first unread message stands below a line: after this seq. Until one writes or comes back. */
+  let newAfter;
+  /** The place to begin at is not found yet. */
+  let fresh = false;
+  /** The user has asked for another place, which is being loaded. */
+  let moving = false;
+  let loading = false;
+  /** The site may hide the chat, or have it far down its page. */
+  let inView = false;
+  /** Where the Tab key comes to. */
+  let stop;
+
+  const drawSoon = onceAFrame(draw);
+  const files = makeAttachments(client, { scroller, messages: () => client.getMessages(id).items });
+  const growing = makeStreams(client, { changed: drawSoon, signal });
+  const previews = makePreviews(client, drawSoon);
+
+  const looking = () => inView && !document.hidden && document.hasFocus();
+  const itemOf = (node) => rows.get(node?.dataset.id)?.item;
+  const isAfter = (seq) => (item) => item.type === "message" && item.seq > seq && item.from !== client.user;
+
+  function show(next) {
+    id = next;
+    rows = new Map();
+    list.replaceChildren();
+    files.clear();
+    newAfter = undefined;
+    loading = false;
+    moving = false;
+    fresh = true;
+    draw();
+  }
+
+  function draw() {
+    if (!id || signal.aborted) return;
+    const conversation = client.getConversation(id);
+    const messages = client.getMessages(id);
+    // After a long absence the client begins anew at the first unread message.
+    if (!fresh && !moving && messages.loading && !messages.items[0]?.seq) {
+      fresh = true;
+      newAfter = undefined;
+    }
+    if (conversation.unread > 0 && (fresh || !looking() || !atEnd)) newAfter ??= conversation.read;
+    if (fresh || atEnd) follow(conversation, messages);
+    else stay(conversation, messages);
+    fresh &&= messages.loading || !scroller.clientHeight;
+    settle(conversation, messages);
+  }
+
+  /** Goes to the end, but never past a message that was not seen yet. */
+  function follow(conversation, messages) {
+    const unread = conversation.unread > 0 ? messages.items.find(isAfter(conversation.read)) : undefined;
+    middle = unread?.seq ?? Infinity;
+    if (!drawRows(conversation, messages) && !fresh) return;
+    const node = rows.get(unread?.id)?.node;
+    const top = node ? node.offsetTop - CONTEXT_PX : scroller.scrollHeight;
+    const wasOnScreen = !fresh && node && onScreen(scroller, list).first === node;
+    if (!wasOnScreen) scroller.scrollTop = top;
+    atEnd = isAtNewest(messages);
+  }
+
+  function stay(conversation, messages) {
+    const anchor = onScreen(scroller, list).first;
+    const before = anchor?.getBoundingClientRect().top;
+    if (!drawRows(conversation, messages) || !anchor?.isConnected) return;
+    const moved = anchor.getBoundingClientRect().top - before;
+    if (moved) scroller.scrollTop += moved;
+  }
+
+  const isAtNewest = ({ hasLater }) => !hasLater && reach.last && isAtEnd(scroller);
+
+  /** What follows from where one looks: read, previews, more messages, the way to the newest. */
+  function settle({ unread }, messages) {
+    if (!scroller.clientHeight) return;
+    const seen = onScreen(scroller, list).seen.map(itemOf);
+    for (const item of seen) previews.ask(item);
+    const last = seen.findLast((item) => item.seq)?.seq;
+    if (unread > 0 && looking() && !fresh && !moving) {
+      if (atEnd && !messages.loading) client.markRead(id);
+      else if (last) client.markRead(id, last);
+    }
+    set(newest, "hidden", atEnd);
+    const label = unread ? counted(unread, "1 new message", "{count} new messages") : t("Newest messages");
+    if (!atEnd && newest.dataset.label !== label) {
+      newest.dataset.label = label;
+      newest.replaceChildren(icon("down"), make("span", { className: unread ? "" : "unseen" }, label));
+    }
+    if (fresh || moving || loading || messages.loading) return;
+    const below = scroller.scrollHeight - scroller.scrollTop - scroller.clientHeight;
+    if (messages.hasLater && reach.last && below < AHEAD_PX) load("loadLater");
+    else if (messages.hasEarlier && reach.first && scroller.scrollTop < AHEAD_PX) load("loadEarlier");
+  }
+
+  async function load(way) {
+    if (client.getConnection().status !== "online") return;
+    const here = id;
+    const before = client.getMessages(here).items.length;
+    loading = true;
+    await client[way](here).catch(() => {});
+    if (here !== id) return;
+    // After a refusal it is the next scrolling that asks again.
+    loading = client.getMessages(here).items.length === before;
+    draw();
+  }
+
+  function drawRows(conversation, { items: all, hasEarlier, hasLater, loading: first }) {
+    const next = new Map();
+    const now = Date.now();
+    const start = Math.max(0, Math.min(placeOf(all, middle) - ROWS_ABOVE, all.length - ROWS));
+    reach = { first: start === 0, last: start + ROWS >= all.length };
+    const items = all.slice(start, start + ROWS);
+    if (reach.last && !hasLater) items.push(...growing(id, all));
+    const put = (key, drawn, build, item) => {
+      const known = rows.get(key);
+      if (known && drawn.every((value, place) => value === known.drawn[place])) return next.set(key, known);
+      const row = { node: known?.node ?? make("li", { "data-id": item?.id }), drawn, item };
+      if (item) client.loadProfiles(peopleIn(item));
+      build(row.node);
+      return next.set(key, row);
+    };
+    const waiting = (key) => put(key, [], (node) => note(node, key, t("Loading messages…")));
+    const hasAbove = hasEarlier || !reach.first;
+    if (hasAbove || (first && !items.length)) waiting("earlier");
+    // Not above the first one that is here if there are earlier ones.
+    const lineIsHere = newAfter !== undefined && (!hasAbove || items[0]?.seq <= newAfter + 1);
+    let previous;
+    for (const item of items) {
+      const day = dayOf(item.time);
+      if (item.type === "change" && !changeParts(item.event)) continue;
+      if (!next.has(`day ${day}`)) {
+        const name = dayName(item.time, now);
+        put(`day ${day}`, [name], (node) => note(node, "day", name));
+        previous = undefined;
+      }
+      if (lineIsHere && isAfter(newAfter)(item) && !next.has("new")) {
+        put("new", [], (node) => note(node, "new", t("New messages")));
+        previous = undefined;
+      }
+      if (item.type === "change") {
+        put(item.id, [item, namesIn(item)], (node) => note(node, "change", changeContents(client, item)), item);
+        previous = undefined;
+        continue;
+      }
+      const context = {
+        grouped: previous?.from === item.from && item.time - previous.time < GROUP_MS,
+        quoted: item.replyTo && client.getMessage(id, item.replyTo),
+        read: item.from === client.user && conversation.peerRead >= item.seq,
+        preview: previews.of(item),
+        isGroup: conversation.kind === "group",
+      };
+      // While its bytes flow, only what shows that is drawn: buttons stay under the finger.
+      const shape = isOnItsWay(item) ? `${shapeOf(item.attachment)} ${item.error?.name}` : item;
+      const people = [client.getProfile(item.from), namesIn(item), context.quoted && namesIn(context.quoted)];
+      put(item.id, [shape, ...Object.values(context), ...people], (node) => message(node, item, context), item);
+      if (isOnItsWay(item)) files.update(item);
+      previous = item;
+    }
+    if (hasLater || !reach.last) waiting("later");
+    return place(next);
+  }
+
+  const namesIn = (item) =>
+    peopleIn(item)
+      .map((user) => nameOf(client, user))
+      .join();
+
+  function note(node, className, contents) {
+    node.className = `note ${className}`;
+    node.replaceChildren(make("span", {}, contents));
+  }
+
+  function message(node, item, context) {
+    // A button that has the focus is found again in the new contents.
+    const held = node.contains(focused()) && focused() !== node ? focused() : undefined;
+    // Without the quoted message the answer says "An earlier message".
+    if (item.replyTo && !context.quoted) client.loadMessage(id, item.replyTo).catch(() => {});
+    const own = item.from === client.user;
+    const named = item.mentions?.all || item.mentions?.users.includes(client.user);
+    const marks = {
+      own,
+      grouped: context.grouped,
+      failed: item.status === "failed",
+      named: named && !own,
+      growing: !own && !item.seq,
+    };
+    node.className = ["message", ...Object.keys(marks).filter((mark) => marks[mark])].join(" ");
+    if (!node.hasAttribute("tabindex")) node.tabIndex = -1;
+    const file = files.node(item);
+    node.replaceChildren(...messageContents(client, item, { ...context, file }));
+    if (!held) return;
+    const { act, reaction } = held.dataset;
+    const same = [...node.querySelectorAll("[data-act]")].find(
+      (one) => one.dataset.act === act && one.dataset.reaction === reaction,
+    );
+    (node.contains(held) ? held : (same ?? node)).focus({ preventScroll: true });
+  }
+
+  /** Puts the rows in order and moves none that stands right. Returns whether anything is another than before. */
+  function place(next) {
+    let changed = next.size !== rows.size;
+    for (const [key, row] of rows) if (!next.has(key)) row.node.remove();
+    let at = list.firstChild;
+    for (const [key, row] of next) {
+      if (rows.get(key) !== row) changed = true;
+      if (row.node === at) at = at.nextSibling;
+      else list.insertBefore(row.node, at);
+    }
+    rows = next;
+    if (atEnd || !stop?.isConnected)
+      stopUnlessInside([...rows.values()].findLast((row) => row.item?.type === "message")?.node);
+    return changed;
+  }
+
+  /** The Tab key comes to a message on the screen, unless one is among the messages. */
+  function stopUnlessInside(node) {
+    if (node && !list.contains(focused())) stopAt(node);
+  }
+
+  /** Draws the rows around `seq`, once `loaded` has brought them. Returns false if the user has gone elsewhere meanwhile. */
+  async function moveTo(seq, loaded) {
+    const here = id;
+    moving = true;
+    if (loaded) await loaded.catch((error) => tell(refusal(error)));
+    if (here !== id) return false;
+    moving = false;
+    fresh = false;
+    middle = seq;
+    drawRows(client.getConversation(id), client.getMessages(id));
+    return true;
+  }
+
+  async function toEnd() {
+    if (!(await moveTo(Infinity, client.getMessages(id).hasLater && client.loadLatest(id)))) return;
+    scroller.scrollTop = scroller.scrollHeight;
+    atEnd = true;
+    settle(client.getConversation(id), client.getMessages(id));
+    // What the user has passed over on purpose does not hold the screen back.
+    client.markRead(id);
+  }
+
+  async function jumpTo(seq) {
+    const find = () => client.getMessages(id).items.find((item) => item.seq === seq);
+    if (!(await moveTo(seq, !find() && client.loadAround(id, seq)))) return;
+    const node = rows.get(find()?.id)?.node;
+    if (!node) return tell(t("This message is no longer here."));
+    node.scrollIntoView({ block: "nearest" });
+    scroller.scrollTop = node.offsetTop - Math.max(0, scroller.clientHeight - node.offsetHeight) / 2;
+    atEnd = isAtNewest(client.getMessages(id));
+    focus(node);
+    node.classList.add("found");
+    node.addEventListener("animationend", () => node.classList.remove("found"), { once: true });
+  }
+
+  function stopAt(node) {
+    if (stop === node) return;
+    if (stop) stop.tabIndex = -1;
+    if (node) node.tabIndex = 0;
+    stop = node;
+  }
+
+  function focus(node) {
+    stopAt(node);
+    node.focus({ preventScroll: true });
+  }
+
+  function pressed(event) {
+    const node = event.target.closest(".message");
+    if (!node || event.altKey || event.ctrlKey || event.metaKey) return;
+    const all = [...list.querySelectorAll(":scope > .message")];
+    const from = all.indexOf(node);
+    const places = { ArrowUp: from - 1, ArrowDown: from + 1, Home: 0 };
+    if (event.key === "End" && event.target === node) toNewest();
+    else if (event.key in places && event.target === node) {
+      const next = all[places[event.key]];
+      if (next) focus(next);
+      next?.scrollIntoView({ block: "nearest" });
+    } else if (event.target === node && (event.key === "Enter" || event.key === " ")) run(node, "menu", node);
+    else return;
+    event.preventDefault();
+  }
+
+  function run(node, name, source, point) {
+    const item = client.getMessages(id).items.find((one) => one.id === node.dataset.id);
+    if (name === "quote") jumpTo(Number(source.dataset.seq));
+    else if (item) act(name, item, source, point);
+  }
+
+  list.addEventListener("click", (event) => {
+    const button = event.target.closest("[data-act]");
+    if (button) run(button.closest(".message"), button.dataset.act, button);
+  });
+  // Also by a long press, and by the menu key.
+  list.addEventListener("contextmenu", (event) => {
+    const node = event.target.closest(".message");
+    if (!node || event.target.closest("a") || !getSelection().isCollapsed) return;
+    event.preventDefault();
+    run(node, "menu", node, event.clientX ? { x: event.clientX, y: event.clientY } : undefined);
+  });
+  list.addEventListener("keydown", pressed);
+  async function toNewest() {
+    await toEnd();
+    const last = [...list.querySelectorAll(":scope > .message")].at(-1);
+    if (last) focus(last);
+  }
+
+  function scrolled() {
+    if (!id || fresh || !scroller.clientHeight) return;
+    const messages = client.getMessages(id);
+    const { first, seen } = onScreen(scroller, list);
+    const seq = itemOf(first)?.seq ?? Infinity;
+    // The rows may be a frame behind the messages.
+    atEnd = isAtNewest(messages) && !rows.has("later");
+    loading &&= messages.loading;
+    stopUnlessInside(seen.findLast((node) => node.matches(".message")));
+    if (atEnd || Math.abs(placeOf(messages.items, seq) - placeOf(messages.items, middle)) < ROWS_SLACK) {
+      return settle(client.getConversation(id), messages);
+    }
+    middle = seq;
+    draw();
+  }
+
+  newest.addEventListener("click", toNewest);
+  scroller.addEventListener("scroll", scrolled, { passive: true });
+  // What comes while one looks elsewhere gets a line of its own.
+  window.addEventListener(
+    "blur",
+    () => {
+      if (id && client.getConversation(id).unread === 0) newAfter = undefined;
+    },
+    { signal },
+  );
+  const resized = new ResizeObserver(() => {
+    if (fresh) drawSoon();
+    else if (atEnd) scroller.scrollTop = scroller.scrollHeight;
+  });
+  resized.observe(scroller);
+  resized.observe(list);
+  const viewed = new IntersectionObserver((entries) => {
+    inView = entries.at(-1).isIntersecting;
+    drawSoon();
+  });
+  viewed.observe(scroller);
+  signal.addEventListener("abort", () => {
+    resized.disconnect();
+    viewed.disconnect();
+    files.clear();
+  });
+
+  return {
+    show,
+    draw,
+    jumpTo,
+    /** One wrote something: the line has done its work. */
+    wrote() {
+      newAfter = undefined;
+      toEnd();
+    },
+  };
+}

@@ -1,0 +1,139 @@
+// The details of a conversation: pin, mute, pinned messages; of a group also its name, picture and members.
+
+import { make, tell } from "../dom.js";
+import { choice, form } from "../forms.js";
+import { t } from "../language.js";
+import { inShort } from "../message.js";
+import { face, isolated, nameOf } from "../people.js";
+import { refusal } from "../words.js";
+import { show } from "./dialogs.js";
+import { peopleField } from "./find-people.js";
+import { memberList, twoSteps } from "./members.js";
+
+/** Until the user unmutes it: the year 2100. */
+const FOREVER_MS = 4_102_444_800_000;
+
+/** `open` shows another conversation, if the page has others. `jumpTo` is called with the seq of a pinned message. */
+export function details(client, dialog, id, { open, jumpTo, pickEmoji }) {
+  const { kind, peer, pinned, mutedUntil, role } = client.getConversation(id);
+  const group = kind === "group" ? id.slice(2) : undefined;
+  const about = make("div", { className: "person large" });
+  function drawAbout() {
+    const { title, avatar } = client.getConversation(id);
+    if (about.dataset.drawn === `${title} ${avatar}`) return;
+    about.dataset.drawn = `${title} ${avatar}`;
+    about.classList.toggle("pictured", Boolean(avatar));
+    about.replaceChildren(
+      face(peer ?? id, title, avatar),
+      make("div", {}, isolated(title), group && make("small", {}, t("Group"))),
+    );
+  }
+  drawAbout();
+  const contents = [
+    open && choice(t("Keep at the top of the list"), pinned, (on) => client.mark(id, { pinned: on })),
+    choice(t("Mute: no sound, no notifications"), mutedUntil > Date.now(), (on) =>
+      client.mark(id, { mutedUntil: on ? FOREVER_MS : 0 }),
+    ),
+  ];
+  const pins = make("div", { hidden: true });
+  fillPins(client, pins, id, (seq) => {
+    dialog.close();
+    jumpTo(seq);
+  });
+  if (!group) return show(dialog, t("Details"), about, contents, pins);
+
+  const members = memberList(client, id, open && ((user) => open({ user })));
+  const add = async ({ user, name }) => {
+    try {
+      await client.invite(group, [user]);
+      tell(t("{name} is in the group now.", { name }));
+      invite.clear();
+      await members.load();
+    } catch (error) {
+      tell(refusal(error));
+    }
+  };
+  const invite = peopleField(client, { label: t("Add a member"), choose: add, atFirst: false });
+  const leave = twoSteps(t("Leave the group"), t("Leave for good?"), () =>
+    client.leave(group).then(
+      () => (open ? open(undefined) : dialog.close()),
+      (error) => tell(refusal(error)),
+    ),
+  );
+  const settings = role !== "member" && groupSettings(client, id, pickEmoji);
+  show(
+    dialog,
+    t("Details"),
+    about,
+    settings,
+    contents,
+    pins,
+    make("h3", {}, t("Members")),
+    members.node,
+    invite.nodes,
+    leave,
+  );
+  members.load();
+  const unsubscribe = client.subscribe(() => {
+    if (!about.isConnected || !dialog.open) return unsubscribe();
+    drawAbout();
+    members.draw();
+  });
+}
+
+/** A group's picture is an address of at most 512 bytes: enough for a drawing of one emoji. */
+function emojiPicture(sign) {
+  const text = `<text x='16' y='22' font-size='17' text-anchor='middle'>${encodeURIComponent(sign)}</text>`;
+  return `data:image/svg+xml,<svg xmlns='http://www.w3.org/2000/svg' viewBox='0 0 32 32'>${text}</svg>`;
+}
+
+function groupSettings(client, id, pickEmoji) {
+  const change = (what) => client.request({ type: "change_group", group: id.slice(2), change: what });
+  const value = client.getConversation(id).title;
+  const name = make("input", {
+    required: true,
+    maxLength: 100,
+    value,
+    dir: "auto",
+    "aria-label": t("Name of the group"),
+  });
+  const rename = form(() => change({ name: name.value.trim() }), t("Rename"), name);
+  rename.className = "row";
+  const setPicture = (address) =>
+    change({ attribute: { key: "avatar", value: address } }).catch((error) => tell(refusal(error)));
+  const link = (label, onclick) => make("button", { className: "quiet", type: "button", onclick }, label);
+  const choose = link(t("Choose a picture"), () => pickEmoji(choose, (sign) => setPicture(emojiPicture(sign))));
+  return [
+    rename,
+    make(
+      "div",
+      { className: "buttons picture-buttons" },
+      choose,
+      link(t("Remove the picture"), () => setPicture(undefined)),
+    ),
+  ];
+}
+
+async function fillPins(client, pins, id, jumpTo) {
+  const { events } = await client.request({ type: "pins", conversation: id }).catch(() => ({ events: [] }));
+  const texts = events.filter((event) => event.body);
+  if (!texts.length) return;
+  const rows = texts.map((event) => {
+    const name = event.from === client.user ? t("You") : nameOf(client, event.from);
+    const { text: own, label, name: called, title, kind } = event.body;
+    const text = inShort(client, {
+      ...event,
+      mentions: { users: [], ...event.mentions },
+      text: own ?? label ?? called ?? title ?? kind,
+    });
+    const said = make("span", { dir: "auto" }, text);
+    return make(
+      "button",
+      { className: "quote", type: "button", onclick: () => jumpTo(event.seq) },
+      make("b", {}, isolated(name)),
+      said,
+    );
+  });
+  pins.replaceChildren(make("h3", {}, t("Pinned messages")), ...rows);
+  pins.hidden = false;
+}

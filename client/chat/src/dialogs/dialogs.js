@@ -1,0 +1,173 @@
+// What dialogs are made of, and two of them: a new conversation, and what concerns the user alone.
+
+import { myDataAddress, stays } from "../account.js";
+import { icon, make, tell } from "../dom.js";
+import { choice, form, passwordForm, rename } from "../forms.js";
+import { t } from "../language.js";
+import { face, isolated, nameOf } from "../people.js";
+import { peopleField } from "./find-people.js";
+
+/** Opens the dialog, or shows something else in it. */
+export function show(dialog, title, ...contents) {
+  const close = make(
+    "button",
+    { className: "icon", type: "button", "aria-label": t("Close"), onclick: () => dialog.close() },
+    icon("close"),
+  );
+  dialog.replaceChildren(
+    make("header", {}, make("h2", { id: "dialog-title" }, title), close),
+    ...contents.flat().filter(Boolean),
+  );
+  dialog.onclick = (event) => {
+    if (event.target === dialog) dialog.close();
+  };
+  if (!dialog.open) dialog.showModal();
+}
+
+/** Properties of a link to the page for one's own data. A user whom the site has logged in has no password, so a token goes along. */
+export function myDataLink(client, { app, service, getToken }) {
+  const href = service + myDataAddress(app, client.user);
+  async function onclick(event) {
+    event.preventDefault();
+    // At once: browsers open no window long after a press.
+    const tab = window.open();
+    if (!tab) return;
+    tab.opener = null;
+    try {
+      tab.location = `${href}&${new URLSearchParams({ token: await getToken() })}`;
+    } catch {
+      tab.close();
+      tell(t("Something went wrong. Try again."));
+    }
+  }
+  return { href, onclick: getToken && onclick };
+}
+
+/** A press on a person begins a private chat. For a group one chooses several, and a name. */
+export function newConversation(client, dialog, open) {
+  /** user → name */
+  const members = new Map();
+  const begin = (target) => {
+    dialog.close();
+    open(target);
+  };
+  const asGroup = make("input", { type: "checkbox", name: "group", onchange: () => draw() });
+  const people = peopleField(client, {
+    label: t("With whom?"),
+    isChosen: (user) => asGroup.checked && members.has(user),
+    choose({ user, name }) {
+      if (!asGroup.checked) return begin({ user });
+      if (!members.delete(user)) members.set(user, name);
+      draw();
+      people.clear();
+    },
+  });
+  const chosen = make("ul", { className: "chosen", "aria-label": t("Members") });
+  const name = make("input", {
+    name: "name",
+    required: true,
+    maxLength: 100,
+    placeholder: t("Bell ringers"),
+    dir: "auto",
+  });
+  const group = form(
+    async () => begin(await client.createGroup(name.value.trim(), [...members.keys()])),
+    t("Create the group"),
+    make("label", {}, t("Name of the group"), name),
+  );
+  group.className = "group";
+
+  function draw() {
+    group.hidden = !asGroup.checked;
+    chosen.hidden = group.hidden || !members.size;
+    const chips = [...members].map(([user, called]) => {
+      const remove = () => {
+        members.delete(user);
+        draw();
+        people.field.focus();
+      };
+      const label = t("Leave out {name}", { name: called });
+      const button = make("button", { className: "chip", type: "button", "aria-label": label, onclick: remove });
+      button.append(isolated(called), icon("close"));
+      return make("li", {}, button);
+    });
+    chosen.replaceChildren(...chips);
+    people.draw();
+  }
+
+  draw();
+  const toGroup = make("label", { className: "choice" }, asGroup, t("As a group"));
+  show(dialog, t("New conversation"), chosen, people.nodes, toGroup, group);
+  people.field.focus();
+}
+
+/** The user's own name, what may ring, the account, and the way out. `account`: {app, service, policy, hasPassword, getToken, logout}. */
+export function own(client, dialog, { alerts, account }) {
+  const name = nameOf(client, client.user);
+  const field = make("input", { name: "name", maxLength: 100, value: name, dir: "auto", "aria-label": t("Your name") });
+  const nameForm = form(
+    async () => {
+      await rename(client, field.value.trim());
+      return t("Others see your new name.");
+    },
+    t("Save"),
+    field,
+  );
+  nameForm.className = "row";
+  const notifications =
+    "Notification" in window &&
+    choice(
+      t("Show notifications"),
+      alerts.settings.notifications && Notification.permission === "granted",
+      async (on) => {
+        const now = await alerts.change("notifications", on);
+        if (on && !now) tell(t("The browser does not let this page show notifications."));
+        return now;
+      },
+    );
+  const changePassword = () => {
+    show(dialog, t("Change the password"), passwordForm(client));
+    dialog.querySelector("form input:not([hidden])").focus();
+  };
+  const link = (address, text, about) =>
+    make(
+      "a",
+      { ...address, target: "_blank", rel: "noopener" },
+      make("span", {}, text, about && make("small", {}, about)),
+      icon("next"),
+    );
+  show(
+    dialog,
+    t("You"),
+    make(
+      "div",
+      { className: "person large" },
+      face(client.user, name, client.getProfile(client.user)?.avatar),
+      make("div", {}, isolated(name), account.hasPassword && make("small", {}, client.user)),
+    ),
+    make("h3", {}, t("Name")),
+    nameForm,
+    make("h3", {}, t("New messages")),
+    choice(t("Play a sound"), alerts.settings.sound, (on) => alerts.change("sound", on)),
+    notifications,
+    make("h3", {}, t("Account")),
+    make(
+      "div",
+      { className: "ways" },
+      account.service &&
+        link(myDataLink(client, account), t("My data"), t("Devices, privacy, a copy of everything, deletion")),
+      account.hasPassword &&
+        make(
+          "button",
+          { type: "button", onclick: changePassword },
+          make("span", {}, t("Change the password")),
+          icon("next"),
+        ),
+      account.policy && link({ href: account.policy }, t("Privacy policy")),
+    ),
+    account.hasPassword &&
+      stays({ user: client.user, app: account.app }) &&
+      make("small", {}, t("You stay logged in on this device until you log out.")),
+    account.logout && make("button", { className: "danger", type: "button", onclick: account.logout }, t("Log out")),
+  );
+}

@@ -1,0 +1,103 @@
+// Lets one choose among people whom the service finds by name. Only people who exist are offered.
+
+import { focused, make } from "../dom.js";
+import { makeFinder, withIds } from "../finder.js";
+import { counted, t } from "../language.js";
+import { face, isolated, nameOf } from "../people.js";
+import { refusal } from "../words.js";
+
+const MOST = 20;
+
+/**
+ * A field, and below it the people that it finds: at first those whom one has talked with. `choose(person)` gets the one that is pressed.
+ * `isChosen(user)` marks those who are chosen already. Without `atFirst` the list is empty until the user types.
+ */
+export function peopleField(client, { label, choose, isChosen = () => false, atFirst = true }) {
+  const field = make("input", {
+    type: "search",
+    name: "people",
+    placeholder: t("Name or mail address"),
+    autocomplete: "off",
+    autocapitalize: "none",
+    autocorrect: false,
+    spellcheck: false,
+    dir: "auto",
+  });
+  const list = make("ul", { className: "people choose", "aria-label": t("People") });
+  const state = make("p", { className: "hint", role: "status" });
+  let shown = [];
+  /** Enter came before the answer did. */
+  let entered = false;
+
+  const known = () => {
+    if (!atFirst) return [];
+    const peers = client.getConversations().items.filter(({ peer }) => peer && peer !== client.user);
+    return withIds(peers.map(({ peer, avatar }) => ({ user: peer, name: nameOf(client, peer), avatar })));
+  };
+
+  function draw() {
+    const rows = shown.map((person) => {
+      const { user, name, avatar, about } = person;
+      const marks = isChosen(user) ? { "aria-pressed": "true" } : {};
+      const button = make("button", { className: "person", type: "button", ...marks, onclick: () => choose(person) });
+      button.append(face(user, name, avatar), make("div", {}, isolated(name), about && make("small", {}, about)));
+      return make("li", {}, button);
+    });
+    list.replaceChildren(...rows);
+    list.hidden = !rows.length;
+  }
+
+  const find = makeFinder(client, (people, text, error) => {
+    shown = text ? people : known().slice(0, MOST);
+    const none = error ? refusal(error) : t("No user has this name.");
+    state.textContent = !text ? "" : people.length ? counted(people.length, "1 person", "{count} people") : none;
+    state.classList.toggle("unseen", people.length > 0);
+    draw();
+    if (entered) enter();
+  });
+
+  /** The only one, or the one whose id it is: no user is chosen by chance. */
+  function enter() {
+    const text = field.value.trim();
+    const exact = shown.find(({ user }) => user.toLowerCase() === text.replace(/^@/, "").toLowerCase());
+    const only = shown.length === 1 ? shown[0] : undefined;
+    entered = false;
+    if (text && (exact ?? only)) choose(exact ?? only);
+    else list.querySelector("button")?.focus();
+  }
+
+  const look = () => find(field.value.trim().replace(/^@/, ""));
+  field.addEventListener("input", () => {
+    entered = false;
+    look();
+  });
+  field.addEventListener("keydown", (event) => {
+    if (event.isComposing || event.keyCode === 229) return;
+    if (event.key === "ArrowDown") list.querySelector("button")?.focus();
+    else if (event.key === "Enter") {
+      entered = look();
+      if (!entered) enter();
+    } else return;
+    event.preventDefault();
+  });
+  list.addEventListener("keydown", (event) => {
+    const all = [...list.querySelectorAll("button")];
+    const next = all.indexOf(focused()) + ({ ArrowDown: 1, ArrowUp: -1 }[event.key] ?? 0);
+    if (event.key !== "ArrowDown" && event.key !== "ArrowUp") return;
+    event.preventDefault();
+    (all[next] ?? field).focus();
+  });
+
+  shown = known().slice(0, MOST);
+  draw();
+  return {
+    field,
+    nodes: [make("label", {}, label, field), state, list],
+    draw,
+    clear() {
+      field.value = "";
+      look();
+      field.focus();
+    },
+  };
+}

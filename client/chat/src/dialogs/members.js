@@ -1,0 +1,121 @@
+// @ts-check
+// The members of a group. A press on one begins a private chat; the owner and the admins manage the others.
+
+import { focused, iconButton, make, tell } from "../dom.js";
+import { withIds } from "../finder.js";
+import { t } from "../language.js";
+import { face, isolated, nameOf } from "../people.js";
+import { refusal } from "../words.js";
+
+/** @import { ChatClient } from "@campanile/client" */
+/** @typedef {{ user: string, role: string, nickname?: string }} Member */
+
+const PAGE = 100;
+/** @type {{ [role: string]: number }} */
+const RANKS = { owner: 2, admin: 1, member: 0 };
+
+/** What cannot be taken back takes two presses. @param {string} label @param {string} question @param {() => unknown} act */
+export function twoSteps(label, question, act) {
+  const button = make("button", { className: "danger", type: "button" }, label);
+  button.onclick = () => {
+    if (button.classList.contains("sure")) return act();
+    button.classList.add("sure");
+    button.textContent = question;
+  };
+  return button;
+}
+
+/**
+ * @param {ChatClient} client @param {string} id the group's conversation
+ * @param {((user: string) => void) | undefined} chatWith missing where the page shows this group alone
+ */
+export function memberList(client, id, chatWith) {
+  const group = id.slice(2);
+  const node = make("ul", { className: "people members", tabIndex: 0, "aria-label": t("Members") });
+  /** @type {Member[]} */
+  let members = [];
+  let hasMore = false;
+  /** Whose actions are shown. @type {string | undefined} */
+  let managed;
+  let drawn = "";
+
+  /** @param {Member[]} [before] the pages so far */
+  async function load(before = []) {
+    try {
+      const answer = /** @type {any} */ (
+        await client.request({ type: "members", group, after: before.at(-1)?.user, limit: PAGE })
+      );
+      members = [...before, ...answer.members];
+      hasMore = answer.more;
+      client.loadProfiles(members.map(({ user }) => user));
+      draw();
+    } catch (error) {
+      node.replaceChildren(make("li", {}, refusal(error)));
+    }
+  }
+
+  /** @param {any} frame */
+  async function change(frame) {
+    await client.request({ group, ...frame }).catch((error) => tell(refusal(error)));
+    managed = undefined;
+    await load();
+  }
+
+  /** @param {Member} member @param {string} own the user's role */
+  function actions({ user, role }, own) {
+    const setRole = (/** @type {string} */ next) => () => change({ type: "set_role", user, role: next });
+    const isAdmin = role === "admin";
+    const promote = { className: "quiet", type: "button", onclick: setRole(isAdmin ? "member" : "admin") };
+    return make(
+      "div",
+      { className: "buttons" },
+      own === "owner" && make("button", promote, t(isAdmin ? "Dismiss as admin" : "Make admin")),
+      own === "owner" && twoSteps(t("Make owner"), t("Hand over the group?"), setRole("owner")),
+      twoSteps(t("Remove"), t("Remove from the group?"), () => change({ type: "kick", user })),
+    );
+  }
+
+  /** @param {Member & { name: string, about: string }} member @param {string} own the user's role */
+  function row(member, own) {
+    const { user, role, name } = member;
+    const isOther = user !== client.user;
+    const about = [member.about, role !== "member" && t(role), !isOther && t("you")].filter(Boolean).join(" · ");
+    const contents = [
+      face(user, name, client.getProfile(user)?.avatar),
+      make("div", {}, isolated(name), make("small", {}, about)),
+    ];
+    const press = isOther &&
+      chatWith && { type: "button", title: t("Begin a private chat"), onclick: () => chatWith(user) };
+    const toggle = () => {
+      managed = managed === user ? undefined : user;
+      draw();
+    };
+    return make(
+      "li",
+      { "data-user": user },
+      make(press ? "button" : "div", { className: "person", ...press }, contents),
+      RANKS[own] > RANKS[role] &&
+        iconButton("more", t("Manage {name}", { name }), { "aria-expanded": `${managed === user}`, onclick: toggle }),
+      managed === user && actions(member, own),
+    );
+  }
+
+  /** Names arrive later than the list. */
+  function draw() {
+    const named = members.map((member) => ({ ...member, name: member.nickname ?? nameOf(client, member.user) }));
+    const { role } = client.getConversation(id);
+    const shown = JSON.stringify([named, managed, role]);
+    if (shown === drawn) return;
+    drawn = shown;
+    const held = node.contains(focused()) && focused();
+    named.sort((a, b) => RANKS[b.role] - RANKS[a.role] || a.name.localeCompare(b.name));
+    const rows = withIds(named).map((/** @type {any} */ member) => row(member, role));
+    const more = make("button", { className: "link", type: "button", onclick: () => load(members) }, t("Show more"));
+    node.replaceChildren(...rows, hasMore ? make("li", {}, more) : "");
+    if (!held) return;
+    const same = rows.find((/** @type {HTMLElement} */ one) => one.dataset.user === held.closest("li")?.dataset.user);
+    (same?.querySelector(held.matches(".person") ? ".person" : ".icon") ?? node).focus();
+  }
+
+  return { node, load, draw };
+}

@@ -1,0 +1,223 @@
+// @ts-check
+// <campanile-chat>: makes a client of its attributes, and a chat of the client. How sites use it: docs/build/kit.md.
+
+import { createClient } from "@campanile/client";
+import { deviceName } from "./account.js";
+import { startChat } from "./app.js";
+import { bestLanguage, language, setLanguage } from "./language.js";
+import { memory } from "./memory.js";
+import { Base, setViews } from "./parts.js";
+import { serviceAddress, socketAddress } from "./service.js";
+import { styledRoot } from "./styles.js";
+import { makeViews } from "./views.js";
+
+/** @import { ChatClient, Target } from "@campanile/client" */
+
+/** Properties, and the attributes that hold them. */
+const ATTRIBUTES = {
+  user: "user",
+  token: "token",
+  tokenUrl: "token-url",
+  service: "service",
+  peer: "peer",
+  group: "group",
+  conversation: "conversation",
+};
+
+/** Those in the document: they speak one language. @type {Set<ChatElement>} */
+const connected = new Set();
+
+export class ChatElement extends Base {
+  static observedAttributes = [...Object.values(ATTRIBUTES), "lang"];
+  /** For elements without the attribute `service`: where kit.js came from. @type {string | undefined} */
+  static usualService;
+
+  /** What the node's own page knows of the login: see `startChat`. @type {object | undefined} */
+  account;
+  #root = styledRoot(this);
+  /** @type {(() => string | Promise<string>) | undefined} */
+  #getToken;
+  /** The site's own client. @type {ChatClient | undefined} */
+  #given;
+  /** The client that this element made, and of what. @type {{ client: ChatClient, login: string, token: string | null } | undefined} */
+  #made;
+  /** @type {{ shows: unknown[], end: AbortController, chat: ReturnType<typeof startChat>, stored: ReturnType<typeof memory> } | undefined} */
+  #running;
+  #hasLanguage = false;
+  #isDue = false;
+  /** What `open` was asked for before there was a chat. @type {Target | undefined} */
+  #wanted;
+
+  static {
+    for (const [property, name] of Object.entries(ATTRIBUTES)) {
+      Object.defineProperty(ChatElement.prototype, property, {
+        get() {
+          return this.getAttribute(name) ?? "";
+        },
+        set(value) {
+          if (value === undefined || value === null) this.removeAttribute(name);
+          else this.setAttribute(name, value);
+        },
+      });
+    }
+  }
+
+  get getToken() {
+    return this.#getToken;
+  }
+
+  set getToken(getToken) {
+    this.#getToken = getToken;
+    this.#updateSoon();
+  }
+
+  get client() {
+    return this.#given ?? this.#made?.client;
+  }
+
+  set client(client) {
+    this.#given = client;
+    this.#updateSoon();
+  }
+
+  /** Shows a conversation, and puts the focus there. @param {Target} target */
+  open(target) {
+    this.#wanted = target;
+    this.#updateSoon();
+  }
+
+  connectedCallback() {
+    // A property that was set before this class was loaded hides the class's own.
+    for (const name of [...Object.keys(ATTRIBUTES), "getToken", "client"].filter((one) => Object.hasOwn(this, one))) {
+      const value = Reflect.get(this, name);
+      Reflect.deleteProperty(this, name);
+      Reflect.set(this, name, value);
+    }
+    connected.add(this);
+    this.#speak();
+    this.#updateSoon();
+  }
+
+  disconnectedCallback() {
+    connected.delete(this);
+    this.#updateSoon();
+  }
+
+  /** @param {string} name */
+  attributeChangedCallback(name) {
+    if (name === "lang" && this.isConnected) this.#speak();
+    this.#updateSoon();
+  }
+
+  /** The site's language if the chat has it, else the browser's. */
+  async #speak() {
+    const site = this.closest("[lang]")?.getAttribute("lang") ?? document.documentElement.lang;
+    await setLanguage(bestLanguage([site, ...navigator.languages]));
+    this.#hasLanguage = true;
+    for (const chat of connected) chat.#updateSoon();
+  }
+
+  /** Frameworks set one attribute after the other, and move elements by taking them out for a moment. */
+  #updateSoon() {
+    if (this.#isDue) return;
+    this.#isDue = true;
+    queueMicrotask(() => {
+      this.#isDue = false;
+      this.#update();
+    });
+  }
+
+  #update() {
+    const address = this.getAttribute("service") || ChatElement.usualService;
+    const service = address && serviceAddress(address);
+    const outdated = this.#updateClient(service);
+    const client = this.isConnected && this.#hasLanguage ? this.client : undefined;
+    const peer = this.getAttribute("peer");
+    const group = this.getAttribute("group");
+    const only = peer ? client?.conversationId({ user: peer }) : group ? client?.conversationId({ group }) : undefined;
+    const shows = [client, only, language];
+    if (this.#running?.shows.some((value, place) => value !== shows[place])) this.#stop();
+    outdated?.close();
+    if (!client) return;
+    this.#running ??= this.#start(client, { service, only, shows });
+    const { chat, stored } = this.#running;
+    chat.show(this.getAttribute("conversation") ?? stored.get("open") ?? "");
+    if (this.#wanted) chat.open(this.#wanted);
+    this.#wanted = undefined;
+  }
+
+  /** Returns the client that is no longer needed. @param {string | undefined} service */
+  #updateClient(service) {
+    const user = this.getAttribute("user");
+    const token = this.getAttribute("token");
+    const canLogIn = user && (token || this.#getToken || this.getAttribute("token-url"));
+    const isNeeded = canLogIn && this.isConnected && !this.#given;
+    const login = `${service} ${user}`;
+    const before = this.#made;
+    // A client takes a new token when it needs one. After a refusal that takes a new client.
+    const hasNewChance = before?.token !== token && before?.client.getConnection().status === "closed";
+    if (isNeeded && before?.login === login && !hasNewChance) return undefined;
+    this.#made = undefined;
+    if (isNeeded && !service)
+      reportError(new TypeError("<campanile-chat> needs the attribute service, such as https://chat.example.org"));
+    if (isNeeded && service) {
+      const client = createClient({
+        url: socketAddress(service),
+        user,
+        getToken: () => this.#token(),
+        deviceName: deviceName(navigator.userAgent),
+      });
+      this.#made = { client, login, token };
+      client.connect();
+    }
+    return before?.client;
+  }
+
+  async #token() {
+    if (this.#getToken) return this.#getToken();
+    const url = this.getAttribute("token-url");
+    if (!url) return this.getAttribute("token") ?? "";
+    const answer = await fetch(url, { cache: "no-store" });
+    if (!answer.ok) throw new Error(`${url} answered with ${answer.status}`);
+    return (await answer.text()).trim();
+  }
+
+  /** @param {ChatClient} client @param {{ service?: string, only?: string, shows: unknown[] }} options */
+  #start(client, { service, only, shows }) {
+    const views = makeViews();
+    const end = new AbortController();
+    const stored = memory(`${client.user}/${service}#${this.id}`);
+    const emit = (/** @type {string} */ name, /** @type {any} */ detail) => {
+      if (name === "open") {
+        stored.set("open", detail.conversation);
+        if (this.hasAttribute("conversation")) this.setAttribute("conversation", detail.conversation);
+      }
+      this.dispatchEvent(new CustomEvent(`campanile-${name}`, { detail, bubbles: true }));
+    };
+    const again = () => {
+      if (this.#made) this.#made.login = "";
+      this.#updateSoon();
+    };
+    const own = this.#given ? {} : { getToken: () => this.#token() };
+    const account = { service, ...own, ...this.account };
+    this.#root.replaceChildren(views.chat);
+    setViews(this, views.parts);
+    const chat = startChat(client, {
+      views,
+      account,
+      stored,
+      only,
+      emit,
+      again: this.#given ? undefined : again,
+      signal: end.signal,
+    });
+    return { shows, end, chat, stored };
+  }
+
+  #stop() {
+    this.#running?.end.abort();
+    this.#running = undefined;
+    setViews(this, undefined);
+    this.#root.replaceChildren();
+  }
+}

@@ -1,0 +1,48 @@
+// Asks the service for people by name.
+
+import { fold } from "./text.js";
+
+/** After the last key. */
+const REST_MS = 150;
+const MOST = 20;
+
+/** Two people of one name are told apart by their ids. Everybody else is shown by name alone. */
+export function withIds(people) {
+  const names = people.map(({ name }) => fold(name));
+  return people.map((person, place) => {
+    const isAlone = names.indexOf(names[place]) === names.lastIndexOf(names[place]);
+    return { ...person, about: isAlone ? "" : person.user };
+  });
+}
+
+/** `found(people, text, error)` is called with what the service has for the newest text. Returns whether that is still to come. */
+export function makeFinder(client, found) {
+  let wanted = "";
+  let waiting = false;
+  let timer;
+  const answer = (text, people, error) => {
+    if (text !== wanted) return;
+    waiting = false;
+    found(people, text, error);
+  };
+  return function find(text) {
+    if (text === wanted) return waiting;
+    wanted = text;
+    waiting = Boolean(text);
+    clearTimeout(timer);
+    if (!text) found([], "");
+    else timer = setTimeout(() => ask(text), REST_MS);
+    return waiting;
+  };
+
+  async function ask(text) {
+    try {
+      const { people } = await client.request({ type: "find_people", text, limit: MOST });
+      const others = people.filter(({ user }) => user !== client.user);
+      const known = others.map(({ user, profile }) => ({ user, name: profile?.name || user, avatar: profile?.avatar }));
+      answer(text, withIds(known));
+    } catch (error) {
+      answer(text, [], error);
+    }
+  }
+}

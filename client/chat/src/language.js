@@ -1,0 +1,96 @@
+// What the pages say. The sources have each sentence in English, and languages/ has one file for each language.
+
+import english from "./languages/en.js";
+
+/** A sentence with a number may have a form for each category of `Intl.PluralRules`. @typedef {Record<string, string | Record<string, string>>} Words */
+
+/** Each is loaded only by those who read it. @type {Record<string, () => Promise<{ default: Words }>>} */
+const LANGUAGES = {
+  ar: () => import("./languages/ar.js"),
+  de: () => import("./languages/de.js"),
+  en: async () => ({ default: english }),
+  es: () => import("./languages/es.js"),
+  fr: () => import("./languages/fr.js"),
+  zh: () => import("./languages/zh.js"),
+};
+
+export let language = "en";
+/** For numbers and days: the language with the browser's region, such as `de-CH`. */
+export let locale = "en";
+/** @type {Words} */
+let words = english;
+let numbers = new Intl.NumberFormat(locale);
+let latestChoice = 0;
+
+export const direction = () => (language === "ar" ? "rtl" : "ltr");
+
+/** @param {string} tag */
+const baseOf = (tag) => tag.toLowerCase().split("-")[0];
+
+/** The first of the `wanted` that there is. @param {readonly string[]} wanted @param {string[]} [offered] */
+export const bestLanguage = (wanted, offered = Object.keys(LANGUAGES)) =>
+  wanted.map(baseOf).find((base) => offered.includes(base)) ?? "en";
+
+/**
+ * From now on the whole page speaks this language. English is better than a page that does nothing, if the file does not arrive.
+ * @param {string} next @param {Words} [more] sentences of a page of its own
+ */
+export async function setLanguage(next, more) {
+  const choice = ++latestChoice;
+  const loaded = await LANGUAGES[next]().catch(() => undefined);
+  if (choice !== latestChoice) return;
+  language = loaded ? next : "en";
+  words = { ...english, ...loaded?.default, ...more };
+  locale = globalThis.navigator?.languages.find((tag) => baseOf(tag) === language) ?? language;
+  numbers = new Intl.NumberFormat(locale);
+}
+
+/** @param {number} value */
+export const number = (value) => numbers.format(value);
+
+/**
+ * A sentence in the reader's language, with `{name}` for each value.
+ * @param {string} sentence
+ * @param {Record<string, string | number>} [values]
+ */
+export const t = (sentence, values = {}) => parts(sentence, values).join("");
+
+/**
+ * The same as pieces, for values that are elements.
+ * @param {string} sentence
+ * @param {Record<string, any>} values
+ * @returns {any[]}
+ */
+export function parts(sentence, values) {
+  const forms = words[sentence] ?? sentence;
+  const text =
+    typeof forms === "string" ? forms : (forms[new Intl.PluralRules(language).select(values.count)] ?? forms.other);
+  const value = (/** @type {string} */ name) =>
+    typeof values[name] === "number" ? number(values[name]) : (values[name] ?? "");
+  return text
+    .split(/\{(\w+)\}/)
+    .flatMap((piece, place) => (place % 2 ? value(piece) : piece))
+    .filter((piece) => piece !== "");
+}
+
+/** "1 message", "3 messages". @param {number} count @param {string} one @param {string} several with `{count}` */
+export const counted = (count, one, several) => t(count === 1 ? one : several, { count });
+
+const ATTRIBUTES = ["aria-label", "placeholder", "title"];
+
+/** What stands in the page's HTML. @param {HTMLElement | DocumentFragment} root */
+export function translate(root) {
+  document.documentElement.lang = language;
+  document.documentElement.dir = direction();
+  const texts = document.createTreeWalker(root, NodeFilter.SHOW_TEXT);
+  while (texts.nextNode()) {
+    const node = /** @type {Text} */ (texts.currentNode);
+    const text = node.data.trim();
+    if (words[text]) node.data = node.data.replace(text, t(text));
+  }
+  for (const name of ATTRIBUTES) {
+    for (const element of root.querySelectorAll(`[${name}]`)) {
+      element.setAttribute(name, t(element.getAttribute(name) ?? ""));
+    }
+  }
+}

@@ -1,0 +1,285 @@
+// The list of conversations. Only the rows on the screen exist, so ten thousand cost as much as ten.
+// The listbox (or the search field) keeps the focus and names its active row: rows may come and go.
+
+import { icon, make, set } from "./dom.js";
+import { makeFinder } from "./finder.js";
+import { number, parts, t } from "./language.js";
+import { fileIcon, inShort } from "./message.js";
+import { face, isolated, nameOf, peopleIn } from "./people.js";
+import { fold } from "./text.js";
+import { dayOf, shortTime } from "./time.js";
+
+/** As in style.css: rows grow with the text. */
+const ROW_EM = 4.5;
+/** Rows above and below the visible ones. */
+const SPARE = 6;
+const FOUND_MOST = 30;
+const PAGE_ROWS = 8;
+const REST_MS = 150;
+
+/** `open(target, seq)` shows a conversation, at a message if there is a seq. `drawn` is called whenever other rows may be there. */
+export function makeList(client, { box, search, open, drawn, signal }) {
+  const sheet = box.firstElementChild;
+  /** id → {node, drawn: what it shows} */
+  let rows = new Map();
+  let shown = [];
+  let selected;
+  let active;
+  let height = 0;
+  let rowPx = 68;
+  /** Enter came before the service had answered. */
+  let entered = false;
+  let watched = "";
+  let endWatch = () => {};
+  let watchTimer;
+  const learnt = new Set();
+  /** Whom the service found for what is searched now. */
+  let people = [];
+  let isSearching = false;
+  const find = makeFinder(client, (found, text) => {
+    isSearching = false;
+    people = found.map((person) => ({ id: `person ${person.user}`, ...person }));
+    // Without a text there is no search for users, and the list is being drawn.
+    if (text) draw();
+    if (text && entered) choose(shown[0]?.id);
+  });
+
+  /** Conversations are shown as they are; what a search adds are {id, user, name} and {id, message}. */
+  function entries() {
+    const { items } = client.getConversations();
+    const wanted = search.value.trim();
+    isSearching = find(wanted.replace(/^@/, ""));
+    if (!wanted) return items;
+    const small = fold(wanted);
+    const has = (text) => text && fold(text).includes(small);
+    const found = items.filter((item) => has(item.title) || has(item.peer));
+    const peers = new Set(found.map((item) => item.peer));
+    const messages = wanted.length > 1 ? client.search(wanted).slice(0, FOUND_MOST) : [];
+    return [
+      ...found,
+      ...people.filter(({ user }) => !peers.has(user)),
+      ...messages.map((message) => ({ id: `found ${message.id}`, message })),
+    ];
+  }
+
+  function draw() {
+    shown = entries();
+    set(box, "hidden", shown.length === 0);
+    sheet.style.height = `${shown.length * rowPx}px`;
+    const now = Date.now();
+    const first = Math.max(0, Math.floor(box.scrollTop / rowPx) - SPARE);
+    const last = Math.min(shown.length, Math.ceil((box.scrollTop + height) / rowPx) + SPARE);
+    const next = new Map();
+    const peers = [];
+    const people = new Set();
+    for (let index = first; index < last; index++) {
+      const entry = shown[index];
+      if (entry.peer && entry.peer !== client.user) peers.push(entry.peer);
+      const message = entry.lastMessage ?? entry.message;
+      for (const user of message ? peopleIn(message) : []) people.add(user);
+      next.set(entry.id, drawRow(entry, index, now));
+    }
+    for (const [id, row] of rows) if (!next.has(id)) row.node.remove();
+    rows = next;
+    const name = rows.get(active)?.node.id;
+    for (const holder of [box, search]) {
+      if (name) holder.setAttribute("aria-activedescendant", name);
+      else holder.removeAttribute("aria-activedescendant");
+    }
+    watch(peers);
+    learn(people);
+    const more = client.getConversations();
+    if (more.hasMore && !more.loading && last >= shown.length - SPARE) client.loadMoreConversations().catch(() => {});
+    drawn();
+  }
+
+  function drawRow(entry, index, now) {
+    const row = rows.get(entry.id) ?? {
+      node: make("div", { role: "option", id: `row ${entry.id}`.replace(/\s/g, "_") }),
+    };
+    const presence = entry.peer && client.getPresence(entry.peer)?.state;
+    const people = [...(entry.typing ?? []), ...peopleIn(entry.lastMessage ?? entry.message ?? {})];
+    const isOpen = entry.id === selected;
+    const drawn = [entry, presence, people.map((user) => nameOf(client, user)).join(), dayOf(now), isOpen];
+    if (!row.drawn || drawn.some((value, place) => value !== row.drawn[place])) {
+      row.node.replaceChildren(...contents(client, entry, { presence, isOpen, now }));
+      row.node.classList.toggle("unread", entry.unread > 0);
+      row.drawn = drawn;
+    }
+    row.node.classList.toggle("active", entry.id === active);
+    const attributes = {
+      "aria-selected": isOpen,
+      "aria-setsize": shown.length,
+      "aria-posinset": index + 1,
+    };
+    for (const [name, value] of Object.entries(attributes)) {
+      if (row.node.getAttribute(name) !== String(value)) row.node.setAttribute(name, value);
+    }
+    if (row.top !== index * rowPx) row.node.style.transform = `translateY(${index * rowPx}px)`;
+    row.top = index * rowPx;
+    row.node.dataset.id = entry.id;
+    if (!row.node.isConnected) sheet.append(row.node);
+    return row;
+  }
+
+  /** Presence of those on the screen, once it rests. The new ones first: who is in both stays known. */
+  function watch(peers) {
+    const wanted = peers.toSorted().join(" ");
+    if (wanted === watched) return;
+    watched = wanted;
+    clearTimeout(watchTimer);
+    watchTimer = setTimeout(() => {
+      const end = endWatch;
+      endWatch = client.watchPresence(peers);
+      end();
+    }, REST_MS);
+  }
+
+  /** Names of those who wrote last in groups. Each is asked for once. */
+  function learn(people) {
+    const users = [...people].filter((user) => !learnt.has(user));
+    for (const user of users) learnt.add(user);
+    if (users.length) client.loadProfiles(users);
+  }
+
+  function choose(id) {
+    entered = false;
+    const entry = shown.find((one) => one.id === id);
+    if (!entry) return;
+    search.value = "";
+    active = undefined;
+    if (entry.message) open(entry.message.conversation, entry.message.seq);
+    else open(entry.user ? { user: entry.user } : entry.id);
+  }
+
+  function move(index) {
+    if (!shown.length) return;
+    const place = Math.max(0, Math.min(shown.length - 1, index));
+    active = shown[place].id;
+    const top = place * rowPx;
+    if (top < box.scrollTop) box.scrollTop = top;
+    if (top + rowPx > box.scrollTop + height) box.scrollTop = top + rowPx - height;
+    draw();
+  }
+
+  function pressed(event) {
+    if (event.isComposing || event.keyCode === 229) return;
+    const from = shown.findIndex((entry) => entry.id === (active ?? (event.target === box ? selected : undefined)));
+    const steps = { ArrowDown: from + 1, ArrowUp: from - 1, PageDown: from + PAGE_ROWS, PageUp: from - PAGE_ROWS };
+    if (event.target === box) Object.assign(steps, { Home: 0, End: shown.length - 1 });
+    if (event.key in steps) move(steps[event.key]);
+    else if (event.key === "Enter" || (event.key === " " && event.target === box)) {
+      const isSearch = search.value.trim() !== "";
+      // People stand above messages, so the first row is not known yet.
+      if (isSearch && !active && isSearching && !shown[0]?.kind) entered = true;
+      else choose(active ?? (isSearch ? shown[0]?.id : selected));
+    } else return;
+    event.preventDefault();
+  }
+
+  box.addEventListener("scroll", draw, { passive: true });
+  box.addEventListener("click", (event) => choose(event.target.closest("[role=option]")?.dataset.id));
+  box.addEventListener("keydown", pressed);
+  search.addEventListener("keydown", pressed);
+  search.addEventListener("input", () => {
+    active = undefined;
+    entered = false;
+    box.scrollTop = 0;
+    draw();
+  });
+  const resized = new ResizeObserver(() => {
+    height = box.clientHeight;
+    rowPx = ROW_EM * Number.parseFloat(getComputedStyle(box).fontSize) || rowPx;
+    // In the next frame: drawing may hide the box, which is a change of its size again.
+    requestAnimationFrame(() => signal.aborted || draw());
+  });
+  resized.observe(box);
+  signal.addEventListener("abort", () => {
+    resized.disconnect();
+    clearTimeout(watchTimer);
+    find("");
+    endWatch();
+  });
+
+  return {
+    draw,
+    select(id) {
+      selected = id;
+      draw();
+    },
+    isEmpty: () => shown.length === 0,
+    /** The service is still looking for people. */
+    isSearching: () => isSearching,
+  };
+}
+
+function contents(client, entry, { presence, isOpen, now }) {
+  if (entry.user) {
+    const text = [t("Begin a private chat"), entry.about].filter(Boolean).join(" · ");
+    const about = make("span", { className: "line" }, make("span", { className: "last" }, text));
+    const name = make("span", { className: "line" }, isolatedTitle(entry.name));
+    return [face(entry.user, entry.name, entry.avatar), lines(name, about)];
+  }
+  if (entry.message) return foundMessage(client, entry.message, now);
+  const { id, title, avatar, activeAt, unread, mentions, pinned, mutedUntil } = entry;
+  const muted = mutedUntil > now;
+  const top = make(
+    "span",
+    { className: "line" },
+    isolatedTitle(title),
+    muted && icon("muted", t("muted")),
+    activeAt > 0 && make("span", { className: "when" }, shortTime(activeAt, now)),
+  );
+  const bottom = make(
+    "span",
+    { className: "line" },
+    lastLine(client, entry, isOpen),
+    mentions > 0 &&
+      make("span", { className: "badge" }, "@", make("span", { className: "unseen" }, t("you are mentioned"))),
+    unread > 0 &&
+      make(
+        "span",
+        { className: `badge${muted ? " quiet" : ""}` },
+        unread > 999 ? `${number(999)}+` : number(unread),
+        make("span", { className: "unseen" }, ` ${t("unread")}`),
+      ),
+    pinned && !unread && icon("pin", t("pinned")),
+  );
+  return [face(entry.peer ?? id, title, avatar, presence), lines(top, bottom)];
+}
+
+const lines = (...children) => make("span", { className: "lines" }, ...children);
+const isolatedTitle = (title) => make("bdi", { className: "name" }, title);
+
+function foundMessage(client, message, now) {
+  const { title, avatar, peer } = client.getConversation(message.conversation);
+  const top = make(
+    "span",
+    { className: "line" },
+    isolatedTitle(title),
+    make("span", { className: "when" }, shortTime(message.time, now)),
+  );
+  const bottom = make("span", { className: "line" }, said(client, message));
+  return [face(peer ?? message.conversation, title, avatar), lines(top, bottom)];
+}
+
+/** The draft of the open conversation stands in its field already. */
+function lastLine(client, { draft, typing, lastMessage, kind }, isOpen) {
+  if (typing.length) {
+    const who =
+      kind === "group" ? parts("{name} is typing…", { name: isolated(nameOf(client, typing[0])) }) : t("typing…");
+    return make("span", { className: "last typing" }, who);
+  }
+  if (draft && !isOpen)
+    return make("span", { className: "last" }, make("b", {}, t("Draft: ")), isolated(firstLine(draft)));
+  return lastMessage ? said(client, lastMessage, kind) : make("span", { className: "last" });
+}
+
+function said(client, message, kind = "group") {
+  const author = message.from === client.user ? t("You") : kind === "group" && nameOf(client, message.from);
+  const text = inShort(client, message);
+  return make("span", { className: "last" }, author && [isolated(author), ": "], fileIcon(message), isolated(text));
+}
+
+/** A long text costs a long time to lay out, and a row shows one line. */
+const firstLine = (text) => text.slice(0, 120).replace(/\s+/g, " ");

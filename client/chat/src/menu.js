@@ -1,0 +1,149 @@
+// What one can do with a message: by a click, a long press or the keyboard.
+
+import { canEdit } from "./compose.js";
+import { forward } from "./dialogs/forward.js";
+import { focused, icon, make, placeAt, tell } from "./dom.js";
+import { isFile } from "./files/about.js";
+import { save } from "./files/save.js";
+import { direction, t } from "./language.js";
+import { refusal } from "./words.js";
+
+const REACTIONS = ["👍", "❤️", "😂", "🎉", "😮", "😢", "🙏", "👀", "✅", "🔥", "👏"];
+
+export function makeMenu(client, { menu, dialog, compose, pickEmoji }) {
+  let back;
+
+  /** `point` is where it was asked for; without it the menu stands at `source`. */
+  function open(message, source, point) {
+    back = source;
+    menu.replaceChildren(reactionRow(message), ...actions(message));
+    menu.showPopover();
+    const from = source.getBoundingClientRect();
+    placeAt(menu, point ?? { x: from.left, y: Math.min(from.bottom, innerHeight) });
+    menu.querySelector("button").focus({ preventScroll: true });
+  }
+
+  function close(focus = back) {
+    menu.hidePopover();
+    focus?.focus?.({ preventScroll: true });
+  }
+
+  const run = (promise) => promise.catch((error) => tell(refusal(error)));
+
+  function reactionRow(message) {
+    const mine = new Set(message.reactions.filter((one) => one.mine).map((one) => one.reaction));
+    const buttons = REACTIONS.map((reaction) => {
+      const on = !mine.has(reaction);
+      const act = () => {
+        close();
+        run(client.react(message.conversation, message.seq, reaction, on));
+      };
+      return make(
+        "button",
+        {
+          role: "menuitemcheckbox",
+          "aria-checked": `${!on}`,
+          "aria-label": t("React with {reaction}", { reaction }),
+          tabIndex: -1,
+          onclick: act,
+        },
+        reaction,
+      );
+    });
+    const other = () => {
+      close();
+      pickEmoji(back, (sign) => run(client.react(message.conversation, message.seq, sign, true)));
+    };
+    const more = make(
+      "button",
+      { role: "menuitem", "aria-label": t("More emoji"), tabIndex: -1, onclick: other },
+      icon("plus"),
+    );
+    return make("div", { className: "reactions", role: "group", "aria-label": t("React") }, buttons, more);
+  }
+
+  function actions(message) {
+    const { conversation, seq, body } = message;
+    const text = isFile(body) ? body.text : message.text;
+    const { kind, role } = client.getConversation(conversation);
+    const rules = kind === "private" || role !== "member";
+    return [
+      item("answer", t("Answer"), () => {
+        close(null);
+        compose.answer(message);
+      }),
+      item("forward", t("Forward"), () => {
+        close(null);
+        forward(client, dialog, message);
+      }),
+      isFile(body) &&
+        item("download", t("Download"), () => {
+          close();
+          save(client, message);
+        }),
+      canEdit(client, message) &&
+        item("edit", t(isFile(body) ? "Edit the caption" : "Edit"), () => {
+          close(null);
+          compose.edit(message);
+        }),
+      text &&
+        item("copy", t("Copy text"), () => {
+          close();
+          navigator.clipboard?.writeText(text).then(
+            () => tell(t("Copied.")),
+            () => tell(t("The browser did not let the page copy.")),
+          );
+        }),
+      rules &&
+        item("pin", t(message.pinned ? "Unpin" : "Pin"), () => {
+          close();
+          run(client.pin(conversation, seq, !message.pinned));
+        }),
+      message.from !== client.user &&
+        item("failed", t("Report"), () => {
+          close();
+          run(client.report(conversation, seq).then(() => tell(t("Reported. A moderator will look at it."))));
+        }),
+      (message.from === client.user || (kind === "group" && role !== "member")) && remove(conversation, seq),
+    ].filter(Boolean);
+  }
+
+  /** Nothing brings it back, so it takes two steps. */
+  function remove(conversation, seq) {
+    const button = item("delete", t("Delete"), () => {
+      if (!button.classList.contains("sure")) {
+        button.classList.add("sure");
+        button.lastChild.textContent = t("Delete for everybody?");
+        return;
+      }
+      close();
+      run(client.recall(conversation, seq));
+    });
+    return button;
+  }
+
+  const item = (drawing, label, onclick) =>
+    make("button", { role: "menuitem", tabIndex: -1, onclick }, icon(drawing), make("span", {}, label));
+
+  menu.addEventListener("keydown", (event) => {
+    const all = [...menu.querySelectorAll("button")];
+    const from = all.indexOf(focused());
+    const inRow = menu.firstChild.children.length;
+    const ahead = direction() === "rtl" ? -1 : 1;
+    const steps = {
+      ArrowRight: from + ahead,
+      ArrowLeft: from - ahead,
+      ArrowDown: from < inRow ? inRow : from + 1,
+      ArrowUp: from === inRow ? 0 : from - 1,
+      Home: 0,
+      End: all.length - 1,
+    };
+    if (event.key in steps) all[(steps[event.key] + all.length) % all.length].focus();
+    else if (event.key === "Escape" || event.key === "Tab") close();
+    else return;
+    event.preventDefault();
+    event.stopPropagation();
+  });
+
+  return { open };
+}

@@ -1,0 +1,207 @@
+// One message, or one change of a group, as elements.
+
+import { icon, make } from "./dom.js";
+import { fileLabel, isFile } from "./files/about.js";
+import { number, parts, t } from "./language.js";
+import { firstLink, parse, plain } from "./markup.js";
+import { face, isolated, mentioned, nameOf, sentenceNodes } from "./people.js";
+import { isBigEmoji, textNodes, toneOf } from "./text.js";
+import { clock, inFull } from "./time.js";
+import { changeParts, refusal } from "./words.js";
+
+/** What a message says in one line: in answers and for screen readers. */
+export function inShort(client, message) {
+  if (!message) return t("Message");
+  return message.body ? withoutMarks(client, message).slice(0, 200).replace(/\s+/g, " ").trim() : t("Message deleted");
+}
+
+/** A long text costs a long time to lay out, and one line shows its beginning alone. */
+const withoutMarks = (client, message) => plain(parse(saidIn(message).slice(0, 400), mentioned(client, message)));
+
+/** The link that a preview is shown of. */
+export const linkIn = ({ body, seq }) => (seq && body?.kind === "text" ? firstLink(parse(body.text)) : undefined);
+
+/** Of a file that is its caption, else "Photo" and the like. */
+export const saidIn = ({ body, text }) => (isFile(body) ? body.text || fileLabel(body) : text);
+
+const FILE_ICONS = { image: "photo", video: "film", audio: "microphone", file: "file" };
+/** Stands before what `saidIn` says of a file. */
+export const fileIcon = ({ body }) => isFile(body) && icon(FILE_ICONS[body.kind]);
+
+export function changeContents(client, change) {
+  const sentence = changeParts(change.event);
+  return sentence && [make("span", { title: inFull(change.time) }, sentenceNodes(client, sentence))];
+}
+
+/**
+ * The contents of a message's row. `grouped`: the one before is of the same author, a moment ago. `quoted`: the message that this one
+ * answers, if it is here. `read`: the other one has read it. `file`: the element of its file, if there is one.
+ * `preview`: of its link. Buttons have a `data-act`, which conversation.js carries out.
+ */
+export function messageContents(client, message, { grouped, quoted, read, isGroup, file, preview }) {
+  const own = message.from === client.user;
+  const name = nameOf(client, message.from);
+  const time = make(
+    "time",
+    { dateTime: new Date(message.time).toISOString(), title: inFull(message.time) },
+    clock(message.time),
+  );
+  const bubble = make(
+    "div",
+    { className: "bubble" },
+    !grouped && isGroup && !own && make("div", { className: `from tone-${toneOf(message.from)}` }, isolated(name)),
+    message.forwardedFrom &&
+      make(
+        "div",
+        { className: "origin" },
+        parts("Forwarded from {name}", { name: isolated(nameOf(client, message.forwardedFrom)) }),
+      ),
+    message.replyTo && quote(client, message.replyTo, quoted),
+    file,
+    // Beside the text if there is room, else below it.
+    make(
+      "div",
+      { className: "line" },
+      body(client, message),
+      preview && linkCard(preview),
+      foot(message, { own, read, time }),
+    ),
+  );
+  // Screen readers hear who speaks, also where it is only seen from the place.
+  const speaker = (grouped || own || !isGroup) && make("span", { className: "unseen" }, `${own ? t("You") : name}: `);
+  return [
+    isGroup &&
+      !own &&
+      (grouped
+        ? make("span", { className: "face none" })
+        : face(message.from, name, client.getProfile(message.from)?.avatar)),
+    make(
+      "div",
+      { className: "said" },
+      speaker,
+      bubble,
+      buttons(message),
+      reactions(client, message),
+      message.status === "failed" && failure(message),
+      message.status === "sending" && message.error && make("div", { className: "failure" }, refusal(message.error)),
+    ),
+    message.seq &&
+      message.body &&
+      make(
+        "button",
+        {
+          className: "icon more",
+          type: "button",
+          tabIndex: -1,
+          "data-act": "menu",
+          "aria-label": t("Actions"),
+          "aria-haspopup": "menu",
+        },
+        icon("more"),
+      ),
+  ].filter(Boolean);
+}
+
+function body(client, message) {
+  const { body } = message;
+  const text = isFile(body) ? (body.text ?? "") : message.text;
+  if (!body) {
+    const words = t(message.recalledBy === client.user ? "You deleted this message" : "This message was deleted");
+    return make("div", { className: "text gone" }, words);
+  }
+  if (body.kind === "text" && isBigEmoji(text)) return make("div", { className: "text big" }, text);
+  const pieces = parse(text, mentioned(client, message));
+  if (/^(text|buttons|pressed)$/.test(body.kind) || (isFile(body) && text))
+    return make("div", { className: "text", dir: "auto" }, textNodes(pieces));
+  if (isFile(body)) return undefined;
+  if (body.kind === "action")
+    return make(
+      "div",
+      { className: "text action", dir: "auto" },
+      isolated(nameOf(client, message.from)),
+      " ",
+      textNodes(pieces),
+    );
+  return make(
+    "div",
+    { className: "text other", dir: "auto" },
+    text || t("A newer version of this page can show this message"),
+  );
+}
+
+/** It leads where the text leads, and names that host: the other page may call itself anything. */
+function linkCard({ link, title, description, image }) {
+  return make(
+    "a",
+    { className: "preview", href: link, target: "_blank", rel: "noopener noreferrer" },
+    make(
+      "span",
+      {},
+      make("small", {}, new URL(link).host),
+      make("b", { dir: "auto" }, title),
+      description && make("span", { dir: "auto" }, description),
+    ),
+    image?.startsWith("data:image/") && make("img", { src: image, alt: "" }),
+  );
+}
+
+function quote(client, seq, quoted) {
+  const name = quoted && (quoted.from === client.user ? t("You") : nameOf(client, quoted.from));
+  return make(
+    "button",
+    { className: "quote", type: "button", tabIndex: -1, "data-act": "quote", "data-seq": seq },
+    quoted && make("b", {}, isolated(name)),
+    make("span", { dir: "auto" }, quoted ? [fileIcon(quoted), inShort(client, quoted)] : t("An earlier message")),
+  );
+}
+
+function foot(message, { own, read, time }) {
+  const state = message.status === "sent" ? (read ? "read" : "sent") : message.status;
+  return make(
+    "span",
+    { className: "foot" },
+    message.pinned && icon("pin", t("pinned")),
+    message.edited && message.body && make("span", {}, t("edited")),
+    time,
+    own && icon(state, t(state === "failed" ? "not sent" : state)),
+  );
+}
+
+function reactions(client, message) {
+  if (!message.reactions.length) return undefined;
+  const chips = message.reactions.map(({ reaction, count, users, mine }) => {
+    const names = users.map((user) => (user === client.user ? t("You") : nameOf(client, user))).join(", ");
+    const more = count > users.length ? ` ${t("and {count} others", { count: count - users.length })}` : "";
+    const about = {
+      "aria-pressed": `${mine}`,
+      title: `${names}${more}`,
+      "aria-label": `${reaction} ${count}: ${names}${more}`,
+    };
+    return make(
+      "button",
+      { className: "chip", type: "button", "data-act": "react", "data-reaction": reaction, ...about },
+      reaction,
+      make("span", {}, number(count)),
+    );
+  });
+  return make("div", { className: "chips" }, chips);
+}
+
+/** What a bot offers. A press sends it as the user's answer. */
+function buttons({ seq, body }) {
+  if (body?.kind !== "buttons" || !seq) return undefined;
+  const all = body.buttons.map(({ id, text }) =>
+    make("button", { className: "choice", type: "button", "data-act": "press", "data-button": id, dir: "auto" }, text),
+  );
+  return make("div", { className: "chips" }, all);
+}
+
+function failure(message) {
+  return make(
+    "div",
+    { className: "failure" },
+    make("span", {}, `${t("Not sent.")} ${refusal(message.error)}`),
+    make("button", { className: "link", type: "button", "data-act": "resend" }, t("Try again")),
+    make("button", { className: "link", type: "button", "data-act": "discard" }, t("Remove")),
+  );
+}

@@ -1,0 +1,56 @@
+// Faces and names. A picture is shown only if it comes from this page's own host: any other host would learn who looks at whom, and when.
+
+import { make } from "./dom.js";
+import { language, t } from "./language.js";
+import { ALL } from "./mentions.js";
+import { initials, toneOf } from "./text.js";
+
+function ownPicture(address) {
+  if (!address) return undefined;
+  try {
+    const url = new URL(address, location.href);
+    return url.origin === location.origin || url.protocol === "data:" ? url.href : undefined;
+  } catch {
+    return undefined;
+  }
+}
+
+/** A picture or coloured initials, with a dot for a user who is there. Names stand beside it, so it says nothing itself. */
+export function face(id, name, picture, presence) {
+  const address = ownPicture(picture);
+  const inner = address ? make("img", { src: address, alt: "", loading: "lazy" }) : initials(name);
+  const dot = presence && presence !== "offline" && make("span", { className: `dot ${presence}` });
+  return make("span", { className: `face tone-${toneOf(id)}`, "aria-hidden": "true" }, inner, dot);
+}
+
+/** How a user is called: by the profile, else by the id. */
+export const nameOf = (client, user) => client.getProfile(user)?.name || user;
+
+/** Whom a message mentions, with their names. */
+export function mentioned(client, { mentions }) {
+  const people = (mentions?.users ?? []).map((user) => ({ user, name: nameOf(client, user) }));
+  return mentions?.all ? [...people, ALL] : people;
+}
+
+/** Everyone whose name a message or a change shows. */
+export function peopleIn({ event, from, forwardedFrom, mentions, reactions = [] }) {
+  const users = event
+    ? [event.by, event.user, ...(event.users?.slice(0, 4) ?? [])]
+    : [from, forwardedFrom, ...(mentions?.users ?? []), ...reactions.flatMap((one) => one.users)];
+  return users.filter(Boolean);
+}
+
+/** A name that does not turn the text around it, whatever way it is written. */
+export const isolated = (name) => make("bdi", {}, name);
+
+/** The parts of a sentence as nodes. */
+export function sentenceNodes(client, parts) {
+  // In the other languages "you" would need another form of the verb than a name does.
+  const isYou = (user) => user === client.user && ["en", "zh"].includes(language);
+  return parts.filter(Boolean).map((part) => {
+    if (typeof part === "string") return part;
+    return isolated(
+      part.user === undefined ? `“${part.name}”` : isYou(part.user) ? t("You") : nameOf(client, part.user),
+    );
+  });
+}

@@ -1,0 +1,104 @@
+// What is offered while one writes: members of the group after an @, commands of bots after a /, and emoji after a colon.
+
+import { make } from "./dom.js";
+import { emoji, findEmoji, loadEmoji } from "./emoji/shortcodes.js";
+import { withIds } from "./finder.js";
+import { t } from "./language.js";
+import { face, isolated, nameOf } from "./people.js";
+import { fold } from "./text.js";
+
+const MOST = 6;
+const BEGUN = /(?<![\w.@/])@[\p{L}\p{N}._-]*(?: [\p{L}\p{N}]+)?$|^\/[\p{L}\p{N}_-]*$|(?<!\S):[a-z+][\w+-]+$/u;
+
+/** Goes before the field's other listeners: Enter chooses here before it sends. `picked(user)` hears who was meant by a name. */
+export function makeSuggestions(client, { field, box, members, commands, picked }) {
+  /** {text: what is put into the field, nodes: what is shown, user} */
+  let found = [];
+  let chosen = 0;
+
+  const begun = () => field.value.slice(0, field.selectionStart).match(BEGUN)?.[0] ?? "";
+
+  function people(wanted) {
+    const others = members().filter((user) => user !== client.user);
+    const fits = ({ user, name }) => ` ${fold(name)} ${fold(user)}`.includes(` ${wanted}`);
+    const fitting = others.map((user) => ({ user, name: nameOf(client, user) })).filter(fits);
+    const rows = withIds(fitting.slice(0, MOST)).map(({ user, name, about }) => ({
+      user,
+      text: `@${name}`,
+      nodes: [
+        face(user, name, client.getProfile(user)?.avatar),
+        make("div", {}, isolated(name), about && make("small", {}, about)),
+      ],
+    }));
+    if (!others.length || !"all".startsWith(wanted)) return rows;
+    const all = [face("all", "@"), make("div", {}, t("Everybody"), make("small", { dir: "ltr" }, "@all"))];
+    return [...rows.slice(0, MOST - 1), { text: "@all", nodes: all }];
+  }
+
+  function find() {
+    const word = fold(begun());
+    if (word.startsWith("@")) return people(word.slice(1));
+    if (word.startsWith("/")) {
+      const fitting = commands().filter(([name]) => fold(name).startsWith(word));
+      return fitting.map(([text, about]) => ({ text, nodes: [make("b", {}, text), make("small", {}, about)] }));
+    }
+    if (!word) return [];
+    if (!emoji) loadEmoji().then(() => emoji && field.matches(":focus") && update());
+    const fitting = findEmoji(word.slice(1)).slice(0, MOST);
+    return fitting.map(({ sign, codes }) => ({
+      text: sign,
+      nodes: [make("span", { className: "sign" }, sign), make("span", { dir: "ltr" }, `:${codes[0]}:`)],
+    }));
+  }
+
+  function draw() {
+    box.hidden = !found.length;
+    const rows = found.map(({ nodes }, index) =>
+      make(
+        "div",
+        { id: `suggestion-${index}`, role: "option", "aria-selected": `${index === chosen}`, className: "person" },
+        nodes,
+      ),
+    );
+    box.replaceChildren(...rows);
+    if (found.length) field.setAttribute("aria-activedescendant", `suggestion-${chosen}`);
+    else field.removeAttribute("aria-activedescendant");
+  }
+
+  function update() {
+    found = find().slice(0, MOST);
+    chosen = 0;
+    draw();
+  }
+
+  function take({ text, user }) {
+    const end = field.selectionStart;
+    const start = end - begun().length;
+    field.setRangeText(`${text} `, start, end, "end");
+    field.dispatchEvent(new InputEvent("input"));
+    if (user) picked(user);
+  }
+
+  field.addEventListener("input", update);
+  field.addEventListener("blur", () => {
+    found = [];
+    draw();
+  });
+  field.addEventListener("keydown", (event) => {
+    if (!found.length || event.isComposing || event.keyCode === 229) return;
+    const step = { ArrowDown: 1, ArrowUp: found.length - 1 }[event.key];
+    if (step) chosen = (chosen + step) % found.length;
+    else if (event.key === "Escape") found = [];
+    else if (event.key === "Tab" || (event.key === "Enter" && !event.shiftKey)) take(found[chosen]);
+    else return;
+    event.preventDefault();
+    event.stopImmediatePropagation();
+    draw();
+  });
+  // Before the field loses the focus.
+  box.addEventListener("pointerdown", (event) => {
+    event.preventDefault();
+    const row = event.target.closest("[role=option]");
+    if (row) take(found[[...box.children].indexOf(row)]);
+  });
+}

@@ -1,0 +1,39 @@
+// What people write, as text nodes and elements: marks, links, mentions, big emoji.
+
+import { make } from "./dom.js";
+
+const EMOJI =
+  /^(?:(?:\p{Regional_Indicator}{2}|[0-9#*]\uFE0F?\u20E3|\p{Extended_Pictographic}(?:\uFE0F|\p{Emoji_Modifier})?(?:\u200D\p{Extended_Pictographic}(?:\uFE0F|\p{Emoji_Modifier})?)*)\s*){1,3}$/u;
+
+/** One to three emoji and nothing else. */
+export const isBigEmoji = (text) => text.length < 60 && EMOJI.test(text);
+
+/** The elements of what `parse` of markup.js found. */
+export function textNodes(pieces) {
+  return pieces.map((piece) => {
+    if (typeof piece === "string") return piece;
+    const { tag, children, href, start } = piece;
+    if (tag === "mention") return make("bdi", { className: "mention" }, children);
+    const link = href && { href, target: "_blank", rel: "noopener noreferrer" };
+    const dir = /^(a|pre|code)$/.test(tag) ? "ltr" : undefined;
+    return make(tag, { ...link, dir, start }, textNodes(children));
+  });
+}
+
+/** For comparing what people type: without capitals and accents. */
+export const fold = (text) => text.normalize("NFKD").replace(/\p{M}/gu, "").trim().toLowerCase();
+
+/** One or two letters that stand for a name. */
+export function initials(name) {
+  const words = name.split(/[\s._-]+/).filter((word) => /[\p{L}\p{N}]/u.test(word));
+  const letters = words.map((word) => [...word].find((letter) => /[\p{L}\p{N}]/u.test(letter)));
+  const chosen = letters.length > 1 ? [letters[0], letters.at(-1)] : letters;
+  return chosen.join("").toLocaleUpperCase() || [...name][0] || "?";
+}
+
+/** The same colour for the same id, everywhere: a number below `count`. */
+export function toneOf(id, count = 8) {
+  let hash = 0;
+  for (const letter of id) hash = (hash * 31 + letter.codePointAt(0)) >>> 0;
+  return hash % count;
+}

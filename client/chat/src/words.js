@@ -1,0 +1,131 @@
+// Sentences for people: what a refusal means, and what happened in a group. A person's name is {user}, for the page to isolate.
+
+import { parts, t } from "./language.js";
+
+/** @type {Record<string, string>} */
+const REFUSALS = {
+  user_not_found: "There is no such user. Check the name.",
+  not_accepted: "This person accepts no messages from you.",
+  not_a_member: "You are not a member of this conversation.",
+  forbidden: "Your role does not allow this.",
+  already_member: "They are members already.",
+  owner_must_stay: "Make another member the owner before you leave.",
+  limit_reached: "That is more than the service allows.",
+  muted: "You may not write here now.",
+  banned: "This person is banned from the group.",
+  slow_mode: "This group is in slow mode. Wait a little before the next message.",
+  group_dissolved: "This group has ended.",
+  too_late: "This message is too old for that.",
+  message_recalled: "This message was deleted.",
+  event_not_found: "This message is no longer kept.",
+  file_not_found: "The file is no longer there. Choose it again.",
+  file_too_large: "The file is larger than the service allows.",
+  file_unreadable: "The file cannot be read any more. Choose it again.",
+  reload_needed: "This did not load. Check the connection, or reload the page.",
+  files_full: "There is no room for more files.",
+  bad_credentials: "The user or the password is wrong.",
+  weak_password: "This password is too short, or too easy to guess. Take at least 8 characters, best several words.",
+  password_change_required: "This password is good for one login alone. Choose a new one.",
+  device_logged_out:
+    "This device was logged out. Let it in again under “My data” on another device, or ask the people who run this chat.",
+  token_expired: "This login has ended. Open the chat from your app again.",
+  password_needed: "Please log in with your password.",
+  logged_out: "You logged out.",
+  session_ended: "You were logged out from another device, or by the people who run this chat.",
+  logged_in_elsewhere: "You logged in on another device.",
+  connected_again: "The chat is open in another window.",
+  challenge_required: "The service is careful now. Try again in a moment.",
+  too_many_sessions: "You are logged in too often. Log out somewhere else first.",
+  user_deactivated: "This account is deactivated.",
+  account_erasing: "This account is about to be deleted. Under “My data” you can still keep it.",
+  client_not_registered: "This app allows only its own clients.",
+  rate_limited: "That was too much at once. Wait a little.",
+  overloaded: "The service is busy. Try again.",
+  unavailable: "The service cannot do this now. Try again.",
+  outcome_unknown: "No answer came in time. Try again.",
+};
+
+/** Who is held back for the safety of the account or the app. The service itself says why, and what to do. */
+const HELD_BACK = new Set([
+  "account_locked",
+  "account_muted",
+  "account_read_only",
+  "address_blocked",
+  "app_frozen",
+  "app_read_only",
+  "client_denied",
+  "exports_paused",
+  "group_quarantined",
+  "link_blocked",
+  "login_revoked",
+  "password_reset_required",
+]);
+
+/** What a person needs to know of a refusal. @param {any} error @returns {string} */
+export function refusal(error) {
+  const sentence = error && REFUSALS[error.name];
+  if (sentence) return t(sentence);
+  if (!error) return t("Something went wrong. Try again.");
+  if (HELD_BACK.has(error.name) && error.message) return t(error.message);
+  return `${error.message || error.name}${error.code ? ` (${error.code})` : ""}`;
+}
+
+/** @param {string} user */
+const person = (user) => ({ user });
+
+/** "bob, carol and 3 others", as pieces. @param {string[]} users */
+function people(users) {
+  const shown = users.length > 4 ? users.slice(0, 3) : users;
+  const last = users.length > 4 ? t("{count} others", { count: users.length - 3 }) : undefined;
+  const names = [...shown.map(person), ...(last ? [last] : [])];
+  return names.flatMap((name, index) => [index ? t(index === names.length - 1 ? " and " : ", ") : "", name]);
+}
+
+/** @type {Record<string, string>} */
+const ROLES = { owner: "the owner", admin: "an admin", member: "a member" };
+
+/** Changes of messages show at the message, not as a line of their own. */
+const SILENT = new Set(["edited", "recalled", "reacted", "pinned", "unpinned", "expired", "hidden"]);
+
+/**
+ * The parts of a sentence about a change of a group: texts and {user}. Undefined if there is nothing to say.
+ * @param {any} event @returns {any[] | undefined}
+ */
+export function changeParts(event) {
+  const by = event.by && person(event.by);
+  const user = event.user && person(event.user);
+  const name = { name: event.name ?? event.nickname ?? event.change?.name };
+  switch (event.event) {
+    case "group_created":
+      return parts("{by} created the group {name}", { by, name });
+    case "joined":
+      if (event.users.length === 1 && event.users[0] === event.by) return parts("{by} joined", { by });
+      return parts("{by} added {people}", { by, people: people(event.users) });
+    case "left":
+      return parts("{user} left", { user });
+    case "kicked":
+      return parts("{by} removed {user}", { by, user });
+    case "banned":
+      return parts("{by} banned {user}", { by, user });
+    case "unbanned":
+      return parts("{by} lifted the ban of {user}", { by, user });
+    case "muted":
+      return parts("{by} muted {user}", { by, user });
+    case "unmuted":
+      return parts("{by} let {user} write again", { by, user });
+    case "role_changed":
+      return parts("{by} made {user} {role}", { by, user, role: t(ROLES[event.role] ?? event.role) });
+    case "nickname_changed":
+      return event.nickname
+        ? parts("{user} is now called {name}", { user, name })
+        : parts("{user} has no other name any more", { user });
+    case "group_changed":
+      return event.change?.name
+        ? parts("{by} named the group {name}", { by, name })
+        : parts("{by} changed the group's settings", { by });
+    case "dissolved":
+      return parts("{by} ended the group", { by });
+    default:
+      return SILENT.has(event.event) ? undefined : [t("Something happened that a newer page can show")];
+  }
+}

@@ -1,0 +1,468 @@
+// What people do with the chat on a real node: on its own page, in a shop's page and in a frame, by keyboard and on a phone.
+
+import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
+import { readFileSync } from "node:fs";
+import { readFile } from "node:fs/promises";
+import { request as ask } from "node:http";
+import { connect } from "node:net";
+import { after, before, test } from "node:test";
+import { firefox } from "playwright-core";
+import { Server, signToken } from "../../../node/src/index.js";
+import { blockWith, codeBlocks } from "../../../react/test/guide/page.js";
+import { launch, noBrowser } from "../chromium.js";
+import { noFirefox, program, QUIET } from "../firefox.js";
+import { noNode, startNode, until } from "../node.js";
+import { enter, newPage, PHONE, problemsOf, row } from "./browser.js";
+import { photograph } from "./photograph.js";
+import { listen, serveFiles } from "./server.js";
+
+const skip = noNode || noBrowser;
+const isFullSize = Number(process.env.JOURNEY_SCALE ?? 1) >= 10;
+const manual = codeBlocks(new URL("../../../../docs/build/kit.md", import.meta.url));
+
+let dev;
+let backend;
+/** @type {Record<string, import("playwright-core").Browser>} */
+const browsers = {};
+/** The shop's pages by their paths. */
+const shopFiles = new Map();
+let shop;
+/** The service as the shop has it: under a path. */
+let proxy;
+
+before(async () => {
+  if (skip) return;
+  [dev, browsers.Chromium] = await Promise.all([startNode(), launch()]);
+  backend = new Server({ url: new URL(dev.api).origin, apiKey: dev.api_key });
+  proxy = await underPath(dev.page);
+  const policy = blockWith(manual, "text", "script-src")
+    .trim()
+    .replaceAll(/(http|ws)s:\/\/chat.example.org/g, `$1://${new URL(proxy.url).host}`);
+  shop = await serveFiles(
+    shopFiles,
+    () => `default-src 'none'; frame-src *; require-trusted-types-for 'script'; ${policy}`,
+  );
+  execFileSync(process.env.CAMPANILE_BIN, ["app", "client", "add", "--config", dev.config, "main", shop.url], {
+    stdio: "ignore",
+  });
+  await backend.importUsers([{ user: "support" }]);
+  for (const [user, name] of Object.entries({ alice: "Alice Moreau", bob: "Bob Okafor", support: "The Chair Shop" }))
+    await backend.setProfile(user, { name });
+});
+
+after(async () => {
+  for (const browser of Object.values(browsers)) await browser.close();
+  shop?.close();
+  proxy?.close();
+  await dev?.stop();
+});
+
+/** A proxy that has the node at /chat/, and nothing anywhere else. */
+async function underPath(node) {
+  const inner = ({ url }) => (url.startsWith("/chat/") ? url.slice("/chat".length) : "/nothing");
+  const way = await listen((request, response) => {
+    const through = ask(
+      new URL(inner(request), node),
+      { method: request.method, headers: request.headers },
+      (answer) => {
+        answer.pipe(response.writeHead(answer.statusCode, answer.headers));
+      },
+    );
+    request.pipe(through.on("error", () => response.destroy()));
+  });
+  way.server.on("upgrade", (request, socket) => {
+    const through = connect(Number(new URL(node).port), "127.0.0.1");
+    const headers = Object.entries(request.headers).map(([name, value]) => `${name}: ${value}\r\n`);
+    through.write(`GET ${inner(request)} HTTP/1.1\r\n${headers.join("")}\r\n`);
+    socket
+      .on("error", () => through.destroy())
+      .pipe(through.on("error", () => socket.destroy()))
+      .pipe(socket);
+  });
+  return way;
+}
+
+const tokenOf = (user) => signToken({ key: readFileSync(dev.token_key_file, "utf8"), app: "main", user });
+
+let users = 0;
+async function newUser() {
+  const user = `u-${++users}`;
+  await backend.importUsers([{ user }]);
+  await backend.setProfile(user, { name: `Customer ${users}` });
+  return { user, token: tokenOf(user) };
+}
+
+/** A group of Bob's with so many messages. Returns what sends more. */
+async function groupWith(user, name) {
+  const group = crypto.randomUUID();
+  await backend.createGroup({ group, name, owner: "bob", members: [user] });
+  let lines = 0;
+  const send = (text, more) => backend.send({ group }, text, { from: "bob", ...more });
+  return {
+    send,
+    /** Their order among each other is that of the service. */
+    async fill(count) {
+      for (const end = lines + count; lines < end; )
+        await Promise.all(Array.from({ length: Math.min(20, end - lines) }, () => send(`Line ${++lines}.`)));
+    },
+  };
+}
+
+/** Each journey runs in each browser and in each way. All four combinations run at full size only. */
+function journey(name, usual, story) {
+  for (const browser of ["Chromium", "Firefox"]) {
+    for (const way of ["by keyboard", "on a phone"]) {
+      if (!isFullSize && usual[browser] !== way) continue;
+      test(`${name}: ${browser}, ${way}`, { skip: skip || (browser === "Firefox" && noFirefox) }, async () => {
+        browsers[browser] ??= await firefox.launch({
+          channel: "moz-firefox",
+          executablePath: program,
+          firefoxUserPrefs: QUIET,
+        });
+        const isPhone = way === "on a phone";
+        // Firefox has a phone's screen here, but not its touch.
+        const hasTouch = isPhone && browser === "Chromium";
+        const context = hasTouch ? PHONE : { viewport: isPhone ? PHONE.viewport : { width: 1100, height: 700 } };
+        const press = (target) => (hasTouch ? target.tap() : isPhone ? target.click() : target.press("Enter"));
+        const send = async (chat, text) => {
+          const field = chat.getByRole("textbox", { name: "Message" });
+          if (text) await field.fill(text);
+          await press(isPhone ? chat.getByRole("button", { name: "Send", exact: true }) : field);
+        };
+        const page = await newPage(browsers[browser], context);
+        const problems = problemsOf(page);
+        await story({ page, isPhone, press, send });
+        assert.deepEqual(problems, []);
+        await page.context().close();
+      });
+    }
+  }
+}
+
+/** Whether it is within the visible part of the messages. */
+const isOnScreen = (locator) =>
+  locator.evaluate((node) => {
+    const { top, bottom } = node.closest("#scroller").getBoundingClientRect();
+    const own = node.getBoundingClientRect();
+    return own.bottom > top && own.top < bottom;
+  });
+
+journey(
+  "back on Monday to 300 unread messages",
+  { Chromium: "on a phone", Firefox: "by keyboard" },
+  async ({ page, isPhone, press, send }) => {
+    const { user, token } = await newUser();
+    const group = await groupWith(user, "Warehouse");
+    const { seq: old } = await group.send("The pallet truck is broken.");
+    await group.fill(59);
+    await group.send("Have a good weekend!", { from: user });
+    await group.send("First thing on Saturday");
+    await group.fill(298);
+    await group.send("It is mended.", { replyTo: old });
+
+    await page.goto(`${dev.page}#${new URLSearchParams({ user, token })}`);
+    const unread = async () => Number((await page.title()).match(/\d+/)?.[0] ?? 0);
+    await until(async () => (await unread()) === 300, "300 are unread");
+    if (isPhone) await press(row(page, "Warehouse"));
+    else {
+      await page.keyboard.press("Control+k");
+      await page.keyboard.type("ware");
+      await page.keyboard.press("Enter");
+    }
+    await until(async () => (await unread()) < 300, "the first screen is read");
+    assert.ok(await isOnScreen(page.locator(".note.new")));
+    assert.ok(await isOnScreen(page.locator(".message", { hasText: "First thing on Saturday" })));
+    assert.ok((await unread()) > 270, "only what was on the screen is read");
+
+    // She reads a part, begins an answer, and reloads.
+    const readOn = () =>
+      isPhone ? page.locator("#scroller").evaluate((node) => node.scrollBy(0, 500)) : page.keyboard.press("PageDown");
+    if (!isPhone) await page.locator('.message[tabindex="0"]').focus();
+    await until(() => readOn().then(async () => (await unread()) < 230), "a part is read");
+    const field = page.getByRole("textbox", { name: "Message" });
+    await field.fill("Thank you all");
+    await until(async () => {
+      const { conversations } = await backend.request("GET /users/{user}/conversations", { user });
+      return conversations[0].unread === (await unread());
+    }, "the service knows how far she is");
+    const left = await unread();
+    assert.ok(left > 100);
+    await page.reload();
+    await page.locator(".note.new").waitFor();
+    await until(async () => (await unread()) < left, "the next screen is read");
+    assert.ok(await isOnScreen(page.locator(".note.new")));
+    assert.ok((await unread()) > left - 30);
+    assert.equal(await field.inputValue(), "Thank you all");
+
+    // The last message answers one that is far away.
+    await press(page.getByRole("button", { name: /new messages$/ }));
+    await press(page.locator(".quote", { hasText: "The pallet truck is broken." }));
+    const found = page
+      .locator(".message:focus", { hasText: "The pallet truck is broken." })
+      .filter({ hasNot: page.locator(".quote") });
+    assert.ok(await isOnScreen(found));
+    await until(async () => (await unread()) === 0, "all is read");
+
+    // What is sent right before a reload is a message once, and no draft.
+    await send(page);
+    const own = page.locator(".message.own", { hasText: "Thank you all" });
+    await own.waitFor();
+    await page.reload();
+    await own.getByRole("img", { name: "sent", exact: true }).waitFor();
+    assert.equal(await field.inputValue(), "");
+  },
+);
+
+/** A customer asks, reloads the shop's page, and gets an answer with a picture. */
+async function asksAboutAnOrder({ page, press, send }, chat, user) {
+  await chat.locator("#title", { hasText: "The Chair Shop" }).waitFor();
+  await send(chat, "Which colour has order 1042?");
+  await chat.getByRole("img", { name: "sent", exact: true }).waitFor();
+  await chat.getByRole("textbox", { name: "Message" }).fill("And when");
+  await page.reload();
+  await chat.getByText("Which colour has order 1042?").last().waitFor();
+  assert.equal(await chat.getByRole("textbox", { name: "Message" }).inputValue(), "And when");
+  await backend.send({ user }, "This one.", {
+    from: "support",
+    file: await photograph(page, 640, 480),
+    name: "chair.jpg",
+  });
+  await press(chat.locator(".picture .loaded"));
+  const whole = chat.getByRole("dialog").getByRole("img", { name: "This one." });
+  assert.equal(await whole.evaluate((image) => image.naturalWidth), 640);
+  await press(chat.getByRole("button", { name: "Close" }));
+}
+
+/** The shop's page with lines of the manual. */
+function shopPage(words, { user, token }, more = "") {
+  const lines = blockWith(manual, "html", words)
+    .replaceAll("https://chat.example.org", `${proxy.url}/chat`)
+    .replace("https://shop.example.org", shop.url)
+    .replace("carol", user)
+    .replace("TOKEN", token)
+    .replace(/<(iframe|campanile-chat) /, `$&${more} `);
+  const head = `<meta name="viewport" content="width=device-width"><title>Shop</title><link rel="icon" href="data:,">`;
+  shopFiles.set("index.html", `<!doctype html><html lang="en">${head}${lines}`).set("chat-token", token);
+  return shop.url;
+}
+
+journey("a customer asks in the shop's frame", { Chromium: "by keyboard", Firefox: "on a phone" }, async (tools) => {
+  const { page } = tools;
+  const customer = await newUser();
+  await page.goto(shopPage("<iframe", customer, 'width="370" height="600"'));
+  const chat = page.frameLocator("iframe");
+  await asksAboutAnOrder(tools, chat, customer.user);
+  assert.equal(await chat.getByRole("navigation").isVisible(), false);
+  assert.equal(
+    await chat.locator("body").evaluate(() => location.hash),
+    "#peer=support",
+    "the token has left the address",
+  );
+});
+
+journey("two lines in the shop's page, under a strict policy", { Chromium: "on a phone" }, async (tools) => {
+  const { page } = tools;
+  const customer = await newUser();
+  await page.goto(shopPage("kit.js", customer, 'peer="support"'));
+  await asksAboutAnOrder(tools, page, customer.user);
+  await page
+    .locator("input[type=file]")
+    .setInputFiles({ name: "room.jpg", mimeType: "image/jpeg", buffer: await photograph(page, 320, 240) });
+  await tools.send(page);
+  await page.locator(".own:has(.picture .loaded)").getByRole("img", { name: "sent", exact: true }).waitFor();
+});
+
+test("only a registered site may frame the chat, and only for the users of its app", { skip }, async (t) => {
+  const policy = async (from) => (await fetch(`${dev.page}?from=${from}`)).headers.get("content-security-policy");
+  assert.match(await policy("https://evil.example"), /frame-ancestors 'none'$/);
+  const page = await newPage(browsers.Chromium);
+  t.after(() => page.context().close());
+  shopPage("<iframe", await newUser());
+  shopFiles.set("index.html", shopFiles.get("index.html").replace(/#user=[^"]+/, "#user=alice&app=another"));
+  await page.goto(shop.url);
+  const chat = page.frameLocator("iframe");
+  await chat.getByLabel("Password").fill("any");
+  await chat.getByRole("button", { name: "Log in" }).press("Enter");
+  await chat.getByText("This site may not show accounts of this app.").waitFor();
+});
+
+test("two people chat, send files, and run a group", { skip }, async (t) => {
+  const join = (user) => enter(browsers.Chromium, { url: dev.page, user, password: dev.users[user].password });
+  const [alice, bob] = await Promise.all([join("alice"), join("bob")]);
+  t.after(() => Promise.all([alice, bob].map(({ page }) => page.context().close())));
+  const field = alice.page.getByRole("textbox", { name: "Message" });
+
+  await alice.page.locator("#begin").getByRole("button", { name: "New conversation" }).click();
+  await alice.page.getByLabel("With whom?").fill("bob");
+  await alice.page.keyboard.press("Enter");
+  await field.fill("Hello Bob");
+  await alice.page.keyboard.press("Enter");
+
+  await bob.page.waitForFunction(() => /^\(\d+\) Campanile$/.test(document.title));
+  await row(bob.page, "Alice Moreau").click();
+  await bob.page.locator(".message", { hasText: "Hello Bob" }).waitFor();
+  await alice.page.getByRole("img", { name: "read" }).waitFor();
+
+  await bob.page.keyboard.type("Good morning");
+  await alice.page.locator("#typing", { hasText: "Bob Okafor is typing" }).waitFor();
+  await bob.page.keyboard.press("Enter");
+  await alice.page.locator(".message", { hasText: "Good morning" }).waitFor();
+
+  await field.press("ArrowUp");
+  assert.equal(await field.inputValue(), "Hello Bob");
+  await alice.page.keyboard.type(", how are you?");
+  await alice.page.keyboard.press("Enter");
+  const edited = bob.page.locator(".message", { hasText: "Hello Bob, how are you?" });
+  await edited.getByText("edited").waitFor();
+
+  await edited.click({ button: "right" });
+  await bob.page.getByRole("menuitemcheckbox", { name: "React with 🎉" }).click();
+  await alice.page.getByRole("button", { name: /^🎉 1: Bob Okafor/ }).waitFor();
+
+  await field.press("ArrowUp");
+  await field.press("Escape");
+  assert.equal(await field.inputValue(), "");
+  await field.fill("not sent yet");
+  await alice.page.reload();
+  await alice.page.locator(".message", { hasText: "Good morning" }).waitFor();
+  assert.equal(await field.inputValue(), "not sent yet");
+
+  const text = { name: "plan.txt", mimeType: "text/plain", buffer: Buffer.from("First the tenor, then the treble.") };
+  const photo = { name: "tower.jpg", mimeType: "image/jpeg", buffer: await photograph(alice.page, 1600, 900) };
+
+  await field.fill("");
+  await alice.page.locator("input[type=file]").setInputFiles([photo, text]);
+  await alice.page.keyboard.type("The tower and the plan");
+  await alice.page.keyboard.press("Enter");
+
+  const picture = bob.page.getByRole("button", { name: "Open the photo" });
+  await bob.page.locator(".picture .loaded").waitFor();
+  assert.equal(await picture.evaluate((node) => node.clientWidth / node.clientHeight), 320 / 180);
+  await picture.click();
+  const whole = bob.page.getByRole("dialog").getByRole("img", { name: "tower.jpg" });
+  assert.equal(await whole.evaluate((/** @type {HTMLImageElement} */ image) => image.naturalWidth), 1600);
+  await bob.page.keyboard.press("Escape");
+  const [download] = await Promise.all([
+    bob.page.waitForEvent("download"),
+    bob.page.getByRole("button", { name: "Download plan.txt" }).click(),
+  ]);
+  assert.equal(download.suggestedFilename(), "plan.txt");
+  assert.deepEqual(await readFile(await download.path()), text.buffer);
+
+  await alice.page.getByRole("button", { name: "Open the photo" }).click({ button: "right" });
+  await alice.page.getByRole("menuitem", { name: "Delete" }).click();
+  await alice.page.getByRole("menuitem", { name: "Delete for everybody?" }).click();
+  await picture.waitFor({ state: "detached" });
+  await bob.page.getByText("This message was deleted").waitFor();
+
+  // A bot's buttons are pressed, and its commands offered.
+  await backend.setProfile("alice", { name: "Alice Moreau", fields: { "/order": "Track an order" } });
+  const buttons = [{ id: "home", text: "Home" }];
+  await backend.send({ user: "bob" }, { kind: "buttons", text: "Where shall it go?", buttons }, { from: "alice" });
+  await bob.page.reload();
+  await bob.page.getByRole("button", { name: "Home", exact: true }).click();
+  await bob.page.locator(".own", { hasText: "Home" }).waitFor();
+  await bob.page.getByRole("textbox", { name: "Message" }).pressSequentially("/o");
+  await bob.page.getByRole("option", { name: /Track an order/ }).click();
+  assert.equal(await bob.page.getByRole("textbox", { name: "Message" }).inputValue(), "/order ");
+
+  // Its owner makes a group, gives it a name and a picture, and manages its members.
+  const { page } = alice;
+  const button = (name) => page.getByRole("button", { name, exact: true });
+  await page.locator("#new").click();
+  await page.getByLabel("With whom?").fill("nobody");
+  await page.getByText("No user has this name.").waitFor();
+  await page.getByLabel("As a group").check();
+  await page.getByLabel("With whom?").fill("okafor");
+  await page.keyboard.press("Enter");
+  await button("Leave out Bob Okafor").waitFor();
+  await page.getByLabel("Name of the group").fill("Ringers");
+  await page.keyboard.press("Enter");
+  await page.getByText("You created the group").waitFor();
+  await button("Details of the conversation").click();
+  await page.getByLabel("Name of the group").fill("Tower");
+  await button("Rename").click();
+  await button("Choose a picture").click();
+  await page.getByRole("dialog", { name: "Emoji" }).getByTitle(":smile:").click();
+  await row(bob.page, "Tower")
+    .locator("img")
+    .evaluate((image) => image.decode());
+  await row(bob.page, "Tower").click();
+  await bob.page.getByRole("button", { name: "Details of the conversation" }).click();
+  await bob.page
+    .getByRole("dialog")
+    .getByRole("button", { name: /Alice Moreau/ })
+    .click();
+  await bob.page.locator("#title", { hasText: "Alice Moreau" }).waitFor();
+  await bob.page.goBack();
+  await bob.page.getByText("Choose a conversation").waitFor();
+  await button("Manage Bob Okafor").click();
+  await button("Make admin").click();
+  await page.getByRole("listitem").getByText("admin", { exact: true }).waitFor();
+  await button("Manage Bob Okafor").click();
+  await button("Remove").click();
+  await button("Remove from the group?").click();
+  await row(bob.page, "Tower").waitFor({ state: "detached" });
+  assert.deepEqual([...alice.problems, ...bob.problems], []);
+});
+
+const measured = { skip: skip || (!isFullSize && "JOURNEY_SCALE=10 measures it") };
+
+test("figure: the first paint on slow 3G", measured, async (t) => {
+  const page = await newPage(browsers.Chromium);
+  t.after(() => page.context().close());
+  const inspector = await page.context().newCDPSession(page);
+  await inspector.send("Network.enable");
+  // "3G" of Chromium's developer tools, which was called "Slow 3G".
+  await inspector.send("Network.emulateNetworkConditions", {
+    offline: false,
+    latency: 2_000,
+    downloadThroughput: 50_000,
+    uploadThroughput: 50_000,
+  });
+  const visit = async (name, url, ready) => {
+    await page.goto("about:blank");
+    await page.goto(url, { waitUntil: "commit" });
+    await page.locator(ready).waitFor();
+    const usable = await page.evaluate(() => performance.now());
+    const painted = await page.waitForFunction(
+      () => performance.getEntriesByName("first-contentful-paint")[0]?.startTime,
+    );
+    t.diagnostic(
+      `${name}: painted after ${Math.round(await painted.jsonValue())} ms, usable after ${Math.round(usable)} ms`,
+    );
+  };
+  await visit("first visit", dev.page, "#login button:enabled");
+  await visit("second visit", dev.page, "#login button:enabled");
+});
+
+test("figure: a key with 3,000 messages loaded", measured, async (t) => {
+  const { user, token } = await newUser();
+  const group = await groupWith(user, "Archive");
+  await group.fill(3_000);
+  await group.send("Mine", { from: user });
+  const { page } = await enter(browsers.Chromium, { url: dev.page, user, token });
+  t.after(() => page.context().close());
+  await row(page, "Archive").click();
+  await page.locator(".own").waitFor();
+  const loaded = await page.locator("campanile-chat").evaluate(async ({ client, conversation }) => {
+    while (client.getMessages(conversation).hasEarlier) await client.loadEarlier(conversation);
+    return client.getMessages(conversation).items.length;
+  });
+  assert.ok(loaded > 3_000);
+  const inspector = await page.context().newCDPSession(page);
+  // The processor's time, not the clock's: other programs on this machine do not count.
+  await inspector.send("Performance.enable", { timeDomain: "threadTicks" });
+  const usedMs = async () =>
+    1_000 * (await inspector.send("Performance.getMetrics")).metrics.find(({ name }) => name === "TaskDuration").value;
+  const times = [];
+  for (const key of "The quick brown fox jumps over the lazy dog") {
+    const before = await usedMs();
+    await page.keyboard.type(key);
+    await page.evaluate(() => new Promise((done) => requestAnimationFrame(() => requestAnimationFrame(done))));
+    times.push(Math.round((await usedMs()) - before));
+  }
+  times.sort((a, b) => a - b);
+  t.diagnostic(`a key takes ${times[times.length >> 1]} ms in the median, ${times.at(-1)} ms at most`);
+});

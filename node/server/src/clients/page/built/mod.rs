@@ -1,0 +1,41 @@
+//! Made of `client/chat` by `npm run build` in `client`. It is committed, so that building the program needs no Node.
+
+use crate::net::http::assets::{Assets, texts};
+
+#[rustfmt::skip]
+pub(super) const FILES: Assets = texts![
+    "",
+    "index.html",
+    "kit.js",
+    "my-data.html",
+    "page/ar-DHBBLORB.js",
+    "page/chinese-7O5TGI2X.js",
+    "page/chunk-2EKNY72Y.js",
+    "page/chunk-L7SX6UP2.js",
+    "page/chunk-PJ2WM23Z.js",
+    "page/chunk-PY5IO7LE.js",
+    "page/chunk-SDU6S6OW.js",
+    "page/chunk-TEXUQM4S.js",
+    "page/chunk-ZD6KW47O.js",
+    "page/chunk-ZU7QCGG2.js",
+    "page/de-E27SO5JO.js",
+    "page/device-Q6X5O2GM.js",
+    "page/early-PT32RHWQ.js",
+    "page/emoji-list-QYFXNOCF.js",
+    "page/es-W4KN2JXF.js",
+    "page/extras-WKGQZTL6.js",
+    "page/files-6FB7MR5I.js",
+    "page/fr-ZLIEBV6L.js",
+    "page/kit-S53WXYMI.js",
+    "page/link-previews-72RNFEQT.js",
+    "page/main-7KTLOIVB.js",
+    "page/my-data-DWALGKTQ.css",
+    "page/my-data-TAT5MRIF.js",
+    "page/page-TEM5MPRC.css",
+    "page/picker-ZTJVGQMQ.js",
+    "page/proof-OCPBXTUZ.js",
+    "page/push-QXQ56CAE.js",
+    "page/upload-YAVN75M3.js",
+    "page/viewer-ZDFR5BTS.js",
+    "page/zh-UTV6HAJC.js",
+];
