@@ -18,12 +18,14 @@ test FILTER="":
 journeys:
     #!/usr/bin/env bash
     # They are the tests whose files ask for a scale.
-    modules=$(grep -lE '\b(scale|sized)\(' tests/tests/*.rs | xargs -n 1 basename -s .rs | paste -sd '|')
+    modules=$(grep -lE '\b(scale|sized|sample)\(' tests/tests/*.rs | xargs -n 1 basename -s .rs | paste -sd '|')
     # Upgrades begin with the real last release.
     CAMPANILE_RELEASED=$(tests/scripts/last-release) || exit
     export CAMPANILE_RELEASED JOURNEY_SCALE=10 JOURNEY_FIGURES="$PWD/target/figures.md"
     mkdir -p target && printf '| figure | value |\n|---|---|\n' > "$JOURNEY_FIGURES"
-    cargo nextest run --workspace --test-threads 1 -E "package(tests) & test(/(^|::)($modules)::/)"
+    # In other packages: flipped bits, power cuts, simulations, weeks of logins, and the packages for JavaScript.
+    others="package(storage) | package(simulation) | package(bench) & test(/^corpus::/) | test(/^sdks::javascript/)"
+    cargo nextest run --workspace --test-threads 1 -E "package(tests) & test(/(^|::)($modules)::/) | $others"
     ended=$?
     cat "$JOURNEY_FIGURES"
     exit $ended

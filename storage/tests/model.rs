@@ -5,7 +5,7 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use crate::support::{append, create, indexes, open, position, record};
+use crate::support::{append, create, indexes, open, position, record, sized};
 use bytes::Bytes;
 use chat::ids::ShardId;
 use proptest::prelude::{Just, Strategy, any, proptest};
@@ -259,7 +259,7 @@ fn check(twin: &Twin, real: &Real) -> Result<(), proptest::test_runner::TestCase
 }
 
 proptest! {
-    #![proptest_config(Config { cases: 32, ..Config::default() })]
+    #![proptest_config(Config { cases: sized(12, 32), ..Config::default() })]
 
     #[test]
     fn the_engine_is_what_its_twin_is(operations in collection::vec(operation(), 1..60)) {

@@ -10,10 +10,8 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use crate::support::crash::{Acks, BUSY, COMPACT, Writer, check, random};
-use crate::support::{create, open};
+use crate::support::{create, open, sized};
 
-/// The default number of power cuts.
-const CUTS: usize = 4;
 /// Power cuts of one database. Every check reads all of its records, so a new one is made after that.
 const CUTS_OF_ONE: usize = 5;
 const IMAGE_BYTES: u64 = 4 * 1024 * 1024 * 1024;
@@ -104,7 +102,7 @@ fn cuts_of_one(dir: &Path, cuts: usize, first: usize) -> Result<(), String> {
 
 #[test]
 fn no_acknowledged_record_is_lost_by_a_power_cut() {
-    let cuts = std::env::var("CAMPANILE_POWER_CUTS").map_or(CUTS, |cuts| cuts.parse().unwrap());
+    let cuts = std::env::var("CAMPANILE_POWER_CUTS").map_or(sized(2, 4), |cuts| cuts.parse().unwrap());
     for first in (0..cuts).step_by(CUTS_OF_ONE) {
         let dir = tempfile::tempdir().unwrap();
         if let Err(reason) = cuts_of_one(dir.path(), CUTS_OF_ONE.min(cuts - first), first) {

@@ -15,13 +15,16 @@ use crate::raw::Raw;
 /// Bytes that do not repeat soon.
 pub fn content(bytes: usize, seed: u64) -> Vec<u8> {
     let mut state = seed | 1;
-    let mut next = || {
+    // Eight bytes at a time: without optimisations, an iterator over single bytes takes seconds for a film.
+    let mut content = Vec::with_capacity(bytes + 8);
+    while content.len() < bytes {
         state ^= state << 13;
         state ^= state >> 7;
         state ^= state << 17;
-        state.to_le_bytes()
-    };
-    (0..bytes.div_ceil(8)).flat_map(|_| next()).take(bytes).collect()
+        content.extend_from_slice(&state.to_le_bytes());
+    }
+    content.truncate(bytes);
+    content
 }
 
 /// The answer to a request; what is pushed meanwhile is passed over.

@@ -206,15 +206,21 @@ pub fn sized(usual: usize, full: usize) -> usize {
     if scale() == 1 { usual } else { full * scale() / 10 }
 }
 
+/// Every `step`th of many cases, beginning with the first. All of them with `JOURNEY_SCALE=10`.
+pub fn sample<T>(cases: impl IntoIterator<Item = T>, step: usize) -> impl Iterator<Item = T> {
+    cases.into_iter().step_by(if scale() == 1 { step } else { 1 })
+}
+
 /// Waits for a condition; `what` says what was missing.
 pub async fn until<F>(what: &str, mut condition: F) -> Result<()>
 where
     F: AsyncFnMut() -> Result<bool>,
 {
+    let deadline = DEADLINE * u32::try_from(scale())?;
     let started = Instant::now();
     let mut pauses = PollPauses::default();
     while !condition().await? {
-        ensure!(started.elapsed() < DEADLINE, "not in time: {what}");
+        ensure!(started.elapsed() < deadline, "not in time: {what}");
         pauses.pause().await;
     }
     Ok(())

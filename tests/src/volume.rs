@@ -7,6 +7,10 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use anyhow::{Context, Result, ensure};
+use rustix::fs::{FallocateFlags, fallocate};
+
+/// What is written at a time.
+const BLOCK_BYTES: u64 = 4 << 20;
 
 /// A command's success, or what it complained of.
 pub fn run(program: &str, arguments: &[&str]) -> Result<()> {
@@ -46,9 +50,12 @@ impl Volume {
     /// Another program's file takes all but `leave` bytes, if there are more.
     pub fn fill(&self, leave: u64) -> Result<()> {
         let file = File::options().create(true).append(true).open(&self.filler)?;
+        // Most of it is only allocated, which costs nothing. Whatever that leaves, also by an error, is written.
+        let most = self.free_bytes()?.saturating_sub(leave + 2 * BLOCK_BYTES);
+        let _ = fallocate(&file, FallocateFlags::empty(), file.metadata()?.len(), most);
         loop {
             let excess = self.free_bytes()?.saturating_sub(leave);
-            let block = vec![7; excess.min(4 << 20) as usize];
+            let block = vec![7; excess.min(BLOCK_BYTES) as usize];
             // The last bytes are not to be had: no room is what is wanted here.
             if excess < 4_096 || file.write_at(&block, 0).is_err() {
                 return Ok(());

@@ -11,11 +11,10 @@ use futures_util::future::try_join_all;
 use node::admin::NewContainment;
 use serde_json::json;
 use tests::raw::{Raw, RawHeard};
-use tests::{TestStage, app, until, user};
+use tests::{TestStage, app, sized, until, user};
 use tokio::net::TcpSocket;
 use tokio::time::error::Elapsed;
 
-const ROUNDS: usize = 100;
 /// Of the longest text each: more than the buffers of a socket hold.
 const MESSAGES: usize = 400;
 /// F7: on every node, 99 of 100 times.
@@ -43,8 +42,9 @@ async fn cut(raw: &mut Raw) -> Result<Instant> {
 async fn who_is_locked_is_cut_on_every_node_in_time() -> Result<()> {
     let _alone = crate::alone().await;
     let stage = TestStage::start(3, 4).await?;
+    let rounds = sized(21, 100);
     let mut times = Vec::new();
-    for round in 0..ROUNDS {
+    for round in 0..rounds {
         let name = format!("eve{round}");
         let mut sessions = try_join_all((1..=3).map(|node| stage.logged_in(&name, "desk", node))).await?;
         let admin = stage.cluster.admin(1 + round as u64 % 3)?;
@@ -56,11 +56,11 @@ async fn who_is_locked_is_cut_on_every_node_in_time() -> Result<()> {
         times.push(ends?.into_iter().map(|end| end - begun).max().context("three sessions")?);
     }
     times.sort_unstable();
-    let median = times[ROUNDS / 2];
-    let p99 = times[ROUNDS * 99 / 100 - 1];
-    let slowest = times[ROUNDS - 1];
+    let median = times[rounds / 2];
+    let p99 = times[rounds * 99 / 100 - 1];
+    let slowest = times[rounds - 1];
     println!(
-        "until the last of three nodes has cut its session, {ROUNDS} rounds: median {median:?}, p99 {p99:?}, slowest {slowest:?}"
+        "until the last of three nodes has cut its session, {rounds} rounds: median {median:?}, p99 {p99:?}, slowest {slowest:?}"
     );
     ensure!(p99 < BUSY * HOLDS_WITHIN && slowest < BUSY * CUT_WITHIN, "p99 {p99:?}, slowest {slowest:?}");
     Ok(())
@@ -68,7 +68,7 @@ async fn who_is_locked_is_cut_on_every_node_in_time() -> Result<()> {
 
 /// Sessions of one app, over all nodes: `SESSIONS=10000` is what docs/internals/security-figures.md has figures of.
 fn many() -> usize {
-    std::env::var("SESSIONS").ok().and_then(|text| text.parse().ok()).unwrap_or(300)
+    std::env::var("SESSIONS").ok().and_then(|text| text.parse().ok()).unwrap_or(sized(100, 300))
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

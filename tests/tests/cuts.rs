@@ -15,7 +15,7 @@ use node::init::InitOptions;
 use node::local::LocalCluster;
 use serde_json::{Value, json};
 use tests::cutting::{Direction, FrameCut, FramePart, Proxy};
-use tests::{TestStage, until};
+use tests::{TestStage, sample, until};
 
 use person::{Ask, Person, Turn};
 use talk::{Line, Names, Part};
@@ -26,6 +26,8 @@ const AT_ONCE: usize = 16;
 const CONNECTIONS: u32 = 10;
 /// How much longer a play may go on until its cut: what a node says unasked varies by some frames.
 const FRAMES_MORE: u32 = 40;
+/// A usual run cuts at one of so many places. Their kinds repeat after nine, so each kind is among them.
+const PLACES_STEP: usize = 4;
 /// What is said while a client is away.
 const MEANWHILE: &str = "meanwhile";
 
@@ -298,6 +300,7 @@ async fn wherever_a_connection_is_cut_nothing_is_missed_or_doubled() -> Result<(
         let expected = Arc::new(uncut.outcome);
         points.extend(cuts.into_iter().map(|cut| (part, cut, expected.clone())));
     }
+    let points: Vec<_> = sample(points, PLACES_STEP).collect();
     let first = 2 * parts.len() as u32 + 1;
     let plays =
         (first..).zip(&points).map(|(number, (part, cut, expected))| cut_at(&stage, part, number, *cut, expected));

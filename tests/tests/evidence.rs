@@ -11,7 +11,7 @@ use chat::wire::Credentials;
 use flate2::{Compression, GzBuilder};
 use node::admin::NewIncident;
 use tests::cli::{done, refused};
-use tests::{TestStage, until};
+use tests::{TestStage, sample, until};
 use uuid::Uuid;
 
 type Files = Vec<(String, Vec<u8>)>;
@@ -105,7 +105,9 @@ async fn a_package_holds_offline_and_every_file_that_is_changed_by_a_bit_is_name
         if bytes.is_empty() {
             continue;
         }
-        for place in [0, bytes.len() / 2, bytes.len() - 1] {
+        let mut places = [0, bytes.len() / 2, bytes.len() - 1];
+        places.rotate_left(number % 3);
+        for place in sample(places, 3) {
             let mut other = files.clone();
             other[number].1[place] ^= 1;
             std::fs::File::create(&changed)?.write_all(&pack(&other)?)?;

@@ -9,11 +9,8 @@ use chat::event::Role;
 use chat::group::{GroupChange, GroupKind, JoinMode};
 use chat::ids::{ConversationId, GroupId};
 use chat::wire::{EventContent, Target as To};
-use tests::{DEADLINE, TestStage, app, until, user};
+use tests::{DEADLINE, TestStage, app, sized, until, user};
 use uuid::Uuid;
-
-/// Bans that race sends: `campanile-bench bans --spawn 3` has ten thousand.
-const BANS: u64 = 100;
 
 fn group() -> GroupId {
     GroupId(Uuid::now_v7())
@@ -185,9 +182,11 @@ async fn nothing_later_than_a_ban_reaches_the_banned() -> Result<()> {
         app: app(),
         admins: Vec::new(),
     })?;
-    let bans = barrier::run(&target, BANS).await?;
+    // Bans that race sends: `campanile-bench bans --spawn 3` has ten thousand.
+    let rounds = sized(25, 100) as u64;
+    let bans = barrier::run(&target, rounds).await?;
     println!("{bans:?}");
-    assert_eq!((bans.rounds, bans.leaked, bans.early), (BANS, 0, 0));
-    assert!(bans.sent > bans.received && bans.received >= BANS, "{bans:?}");
+    assert_eq!((bans.rounds, bans.leaked, bans.early), (rounds, 0, 0));
+    assert!(bans.sent > bans.received && bans.received >= rounds, "{bans:?}");
     Ok(())
 }

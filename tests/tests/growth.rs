@@ -14,12 +14,13 @@ use bench::spawn::SpawnOptions;
 use bench::workload::Shape;
 use chat::ids::ShardId;
 use storage::damage::Database;
+use tests::sized;
 
 /// `campanile-bench growth --rate 500` is the same with more of everything.
 #[test]
 fn a_cluster_grows_and_shrinks_under_load_and_loses_nothing() -> Result<()> {
     let _place = crate::in_a_thread(crate::with_another());
-    let options = SpawnOptions { nodes: 1, shards: 8, tls: true };
+    let options = SpawnOptions { nodes: 1, shards: sized(5, 8) as u16, tls: true };
     let pace = Some(Loop::Open { per_second: 100.0 });
     // It ends with the last change.
     let load = Load::steady(pace, Duration::from_millis(500), Duration::from_secs(300), Duration::from_secs(60));

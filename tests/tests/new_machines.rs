@@ -15,12 +15,10 @@ use sha2::{Digest, Sha256};
 use tempfile::TempDir;
 use tests::attachments::{address, brought, client, content, fetched, file_of, send};
 use tests::cli::done;
-use tests::{DEADLINE, TestStage, scale, until, user};
+use tests::{DEADLINE, TestStage, sized, until, user};
 
 use crate::clocks::{ahead, library};
 
-const MESSAGES: usize = 200;
-const PICTURES: u64 = 20;
 const PICTURE_BYTES: usize = 100_000;
 /// How often nodes check their files in the two days that last seconds here.
 const OFTEN: &str = "\n[retention]\nsweep_every = \"200ms\"\n";
@@ -39,14 +37,14 @@ fn talk() -> ConversationId {
 async fn say_everything(stage: &TestStage) -> Result<Said> {
     let (alice, _events) = stage.connect("alice", &[1]).await?;
     let (_bob, _his) = stage.connect("bob", &[1]).await?;
-    let texts: Vec<String> = (0..MESSAGES * scale()).map(|number| format!("message {number}")).collect();
+    let texts: Vec<String> = (0..sized(60, 2_000)).map(|number| format!("message {number}")).collect();
     for text in &texts {
         alice.send_text(Target::User(user("bob")), text.clone()).await?;
     }
     let files = client(stage, 1)?;
     let mut phone = stage.logged_in("alice", "phone", 1).await?;
     let mut pictures = Vec::new();
-    for number in 0..PICTURES * scale() as u64 {
+    for number in 0..sized(8, 200) as u64 {
         let picture = content(PICTURE_BYTES, 2 * number + 1);
         let url = brought(&files, &mut phone, &picture).await?;
         let seq = send(&mut phone, &json!({ "user": "bob" }), &url, json!({})).await?;

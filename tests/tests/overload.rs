@@ -15,7 +15,7 @@ use bench::summary::Summary;
 use bench::target::TargetOptions;
 use bench::usage::WatchedProcess;
 use bench::workload::Shape;
-use tests::{TestStage, app};
+use tests::{TestStage, app, sized};
 
 /// Of what the cluster can take, this much is asked of it.
 const TIMES: f64 = 4.0;
@@ -44,7 +44,7 @@ fn subject(stage: &TestStage) -> Result<SystemUnderTest> {
 fn measure(mut subject: SystemUnderTest, pace: Loop) -> Result<Summary> {
     let load =
         Load::steady(Some(pace), Duration::from_millis(500), Duration::from_millis(1_500), Duration::from_secs(120));
-    let plan = RunPlan::new("group", Shape::groups(150, 4, 4), load);
+    let plan = RunPlan::new("group", Shape::groups(sized(60, 150) as u32, 4, 4), load);
     let measured = subject.run(&plan, None, Progress::Silent);
     let described = subject.described();
     subject.stop(false, Progress::Silent);

@@ -9,22 +9,25 @@ use anyhow::{Context, Result, ensure};
 use bench::people::{self, PeopleSizes};
 use bench::progress::Progress;
 use bench::spawn::{SpawnOptions, Spawned};
+use tests::sized;
 
-const SIZES: PeopleSizes = PeopleSizes {
-    before: Duration::from_secs(3),
-    messages: 2_000,
-    copies: 2,
-    erasures: 2,
-    renewals: 1,
-    accounts: 300,
-    passwords: 40,
-};
+fn sizes() -> PeopleSizes {
+    PeopleSizes {
+        before: Duration::from_secs(3),
+        messages: 2_000,
+        copies: 2,
+        erasures: 2,
+        renewals: 1,
+        accounts: sized(100, 300),
+        passwords: sized(12, 40),
+    }
+}
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn people_get_what_they_are_owed_and_others_go_on_talking() -> Result<()> {
     let _alone = crate::alone().await;
     let cluster = Spawned::start(SpawnOptions { nodes: 3, shards: 4, tls: true }).await?;
-    let found = people::run(&cluster, SIZES, Progress::Silent).await?;
+    let found = people::run(&cluster, sizes(), Progress::Silent).await?;
     cluster.stop(false).await;
     ensure!(found.exit_code() == 0, "{found}");
     let renewals = found.renewals.context("renewals")?;

@@ -7,9 +7,8 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, Result};
 use bench::replay::{ReplayOptions, ReplayTarget, run};
 use bench::spawn::SpawnOptions;
+use tests::sized;
 
-/// Logs of about a hundred people each.
-const LOGS: usize = 3;
 /// Twice promise G11: the figure itself is measured with the harness (docs/internals/benchmarks.md), this finds a broken failover.
 const PAUSE_MS: u64 = 6_000;
 
@@ -28,8 +27,10 @@ fn logs() -> PathBuf {
 #[tokio::test(flavor = "multi_thread")]
 async fn every_member_has_every_message_once_and_in_order_though_a_leader_is_killed() -> Result<()> {
     let _place = crate::with_another().await;
-    let mut options = ReplayOptions::new(logs(), ReplayTarget::Spawn(SpawnOptions { nodes: 3, shards: 16, tls: true }));
-    options.files = LOGS;
+    let shards = sized(4, 16) as u16;
+    let mut options = ReplayOptions::new(logs(), ReplayTarget::Spawn(SpawnOptions { nodes: 3, shards, tls: true }));
+    // Logs of about a hundred people each.
+    options.files = sized(1, 3);
     options.kill_leader_at = Some(50);
     let report = run(options).await?;
     assert!(report.passed(), "{:?}", report.violations);

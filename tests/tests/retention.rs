@@ -12,7 +12,7 @@ use chat::ids::{ConversationId, NodeId};
 use chat::wire::{EventContent, Position, ResyncReason, Target};
 use futures_util::future::try_join_all;
 use node::admin::{AdminClient, RetentionChange, RetentionLimits, RetentionStatus, RetentionTarget};
-use tests::{TestStage, app, until, user};
+use tests::{TestStage, app, sized, until, user};
 
 /// What takes minutes otherwise.
 const HURRIED: &str = r#"
@@ -218,7 +218,7 @@ async fn what_is_stored_stays_flat_while_much_is_said() -> Result<()> {
         nodes: 3,
         shards: 2,
         groups: 3,
-        messages: 12_000,
+        messages: sized(6_000, 12_000) as u64,
         keep: 100,
         window: 32,
         text_bytes: 100,

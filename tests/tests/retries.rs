@@ -7,17 +7,18 @@ use anyhow::{Result, ensure};
 use bench::progress::Progress;
 use bench::retries;
 use bench::spawn::{SpawnOptions, Spawned};
+use tests::sized;
 
-const COUNT: u64 = 3_000;
 const KILLS: u32 = 2;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_message_is_there_once_however_often_it_is_sent() -> Result<()> {
     let _place = crate::with_another().await;
     let mut cluster = Spawned::start(SpawnOptions { nodes: 3, shards: 8, tls: true }).await?;
-    let retries = retries::run(&mut cluster, COUNT, KILLS, Progress::Silent).await?;
+    let count = sized(1_200, 3_000) as u64;
+    let retries = retries::run(&mut cluster, count, KILLS, Progress::Silent).await?;
     cluster.stop(false).await;
     ensure!(retries.passed() && retries.kills == KILLS, "{retries:?}");
-    ensure!(retries.retries >= COUNT && retries.messages >= COUNT / 10, "{retries:?}");
+    ensure!(retries.retries >= count && retries.messages >= count / 10, "{retries:?}");
     Ok(())
 }

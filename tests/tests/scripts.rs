@@ -18,8 +18,8 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, bail, ensure};
 use serde_json::{Value, json};
-use tests::TestStage;
 use tests::raw::Raw;
+use tests::{TestStage, sample};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Row {
@@ -209,7 +209,8 @@ async fn all(packed: bool) -> Result<()> {
     scripts.sort();
     ensure!(!scripts.is_empty(), "there are no scripts");
     let mut stage = TestStage::start(3, 4).await?;
-    for script in scripts {
+    // One serializer writes all frames in MessagePack, so a usual run repeats only some of the scripts in it.
+    for script in sample(scripts, if packed { 3 } else { 1 }) {
         play(&stage, &script, packed).await?;
     }
     stage.equal_digests().await

@@ -12,7 +12,7 @@ use futures_util::future::{select_all, try_join_all};
 use node::admin::{AddApiKey, NewApp};
 use serde_json::{Value, json};
 use tests::http::HttpBackend;
-use tests::{DEADLINE, TestStage, app, until, user};
+use tests::{DEADLINE, TestStage, app, sized, until, user};
 use uuid::Uuid;
 
 async fn key(stage: &TestStage, app: &AppId, scopes: &[Scope]) -> Result<(KeyId, String)> {
@@ -371,12 +371,13 @@ async fn users_come_in_bulk_with_their_passwords_or_hashes_of_them() -> Result<(
     let told = results[2]["problem"]["message"].as_str().unwrap_or_default();
     ensure!(told.contains("password_hash") && told.contains("bcrypt"), "{told}");
 
+    let each = sized(5, 25);
     let page = |first: usize| -> Value {
-        let users = (first..first + 25).map(|n| json!({ "user": format!("u{n}"), "password": PASSWORD }));
+        let users = (first..first + each).map(|n| json!({ "user": format!("u{n}"), "password": PASSWORD }));
         json!({ "users": users.collect::<Vec<_>>() })
     };
     let imports = futures_util::future::try_join_all(
-        [0, 25, 50, 75].map(|first| backend.done("POST", "/v1/users/import", Some(page(first)))),
+        [0, 1, 2, 3].map(|number| backend.done("POST", "/v1/users/import", Some(page(number * each)))),
     );
     let login = async |name: &str| -> Result<()> {
         let mut options = stage.options(name, &[1])?;
@@ -394,8 +395,8 @@ async fn users_come_in_bulk_with_their_passwords_or_hashes_of_them() -> Result<(
     logins?;
     let results: Vec<Value> =
         imported?.into_iter().flat_map(|page| page["results"].as_array().cloned().unwrap_or_default()).collect();
-    ensure!(results.len() == 100 && results.iter().all(|result| result["created"] == true), "{results:?}");
-    login("u99").await
+    ensure!(results.len() == 4 * each && results.iter().all(|result| result["created"] == true), "{results:?}");
+    login(&format!("u{}", 4 * each - 1)).await
 }
 
 /// All entries of a list, three a page.

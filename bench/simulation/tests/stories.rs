@@ -1,21 +1,31 @@
 //! Simulations succeed whatever faults they have, and injected bugs are found.
 
+use std::ops::Range;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use simulation::{Bug, ClusterKind, Options, SimulationResult, acked_apart, lose_two_in_turn, simulate};
 
-/// Number of seeds in a test run. Each takes a second or two without optimisations.
-const SEEDS: u64 = 6;
-/// The same for clusters that grow and shrink.
-const SHARDED_SEEDS: u64 = 10;
 /// Number of seeds within which each bug is found.
 const PATIENCE: u64 = 3;
 /// The same for bugs that few simulations reach.
 const RARE_SEEDS: u64 = 400;
 
-/// Runs the simulations of `seeds` on two threads, until `enough` returns true.
-fn run_seeds(seeds: std::ops::Range<u64>, options: Options, enough: impl Fn(u64, &SimulationResult) -> bool + Sync) {
+/// A number of seeds, each of which takes a second or two: `usual`, or `full` with `JOURNEY_SCALE=10`.
+fn sized(usual: u64, full: u64) -> u64 {
+    if std::env::var("JOURNEY_SCALE").is_ok_and(|scale| scale != "1") { full } else { usual }
+}
+
+/// Whether one of `seeds` finds the planted bug. They run one after the other, because the first one usually does.
+#[expect(clippy::print_stdout, reason = "a later search can begin at this seed")]
+fn is_found(mut seeds: Range<u64>, options: Options) -> bool {
+    let found = seeds.find(|seed| simulate(*seed, options).broken.total() > 0);
+    println!("{:?}: seed {found:?}", options.planted);
+    found.is_some()
+}
+
+/// Runs the simulations of `seeds` on two threads.
+fn run_seeds(seeds: Range<u64>, options: Options, check: impl Fn(u64, &SimulationResult) + Sync) {
     let next = AtomicU64::new(seeds.start);
     std::thread::scope(|scope| {
         for _ in 0..2 {
@@ -25,9 +35,7 @@ fn run_seeds(seeds: std::ops::Range<u64>, options: Options, enough: impl Fn(u64,
                     if seed >= seeds.end {
                         return;
                     }
-                    if enough(seed, &simulate(seed, options)) {
-                        next.store(seeds.end, Ordering::Relaxed);
-                    }
+                    check(seed, &simulate(seed, options));
                 }
             });
         }
@@ -36,9 +44,8 @@ fn run_seeds(seeds: std::ops::Range<u64>, options: Options, enough: impl Fn(u64,
 
 #[test]
 fn whatever_happens_nothing_acknowledged_is_lost_doubled_or_moved() {
-    run_seeds(0..SEEDS, Options::default(), |seed, story| {
+    run_seeds(0..sized(3, 6), Options::default(), |seed, story| {
         assert!(story.broken.total() == 0, "campanile-bench simulate --seed {seed}: {:#?}", story.wrong);
-        false
     });
 }
 
@@ -46,12 +53,12 @@ fn whatever_happens_nothing_acknowledged_is_lost_doubled_or_moved() {
 fn clusters_grow_and_shrink_and_everybody_sees_everything_once() {
     let sharded = Options { kind: ClusterKind::Sharded, ..Options::default() };
     let backups = AtomicU64::new(0);
-    run_seeds(0..SHARDED_SEEDS, sharded, |seed, story| {
+    let seeds = sized(5, 10);
+    run_seeds(0..seeds, sharded, |seed, story| {
         assert!(story.broken.total() == 0, "campanile-bench simulate --sharded --seed {seed}: {:#?}", story.wrong);
         backups.fetch_add(story.backups, Ordering::Relaxed);
-        false
     });
-    assert!(backups.into_inner() > SHARDED_SEEDS, "hardly any backup was made");
+    assert!(backups.into_inner() > seeds, "hardly any backup was made");
     assert_eq!(simulate(1, sharded), simulate(1, sharded), "the same seed tells the same story");
 }
 
@@ -74,7 +81,7 @@ fn stories_that_once_ended_badly_end_well() {
 #[test]
 fn the_same_seed_tells_the_same_story() {
     let traced = Options { traced: true, ..Options::default() };
-    for seed in [1, 2] {
+    for seed in 1..=sized(1, 2) {
         let first = simulate(seed, traced);
         let second = simulate(seed, traced);
         if let Some(at) = first.trace.iter().zip(&second.trace).position(|(one, other)| one != other) {
@@ -104,16 +111,8 @@ fn planted_mistakes_are_found() {
         Bug::RetryTakenAsNew,
     ];
     for bug in soon {
-        let found = AtomicU64::new(0);
-        run_seeds(0..PATIENCE, Options { planted: Some(bug), ..Options::default() }, |seed, story| {
-            let is_found = story.broken.total() > 0;
-            if is_found {
-                println!("{bug:?}: seed {seed}: {}", story.wrong.first().map_or("", String::as_str));
-                found.fetch_add(1, Ordering::Relaxed);
-            }
-            is_found
-        });
-        assert!(found.into_inner() > 0, "{bug:?} is not found in {PATIENCE} stories");
+        let options = Options { planted: Some(bug), ..Options::default() };
+        assert!(is_found(0..PATIENCE, options), "{bug:?} is not found in {PATIENCE} stories");
     }
 }
 
@@ -122,16 +121,7 @@ fn planted_mistakes_with_files_are_found() {
     // Few simulations have nodes that leave at the right moment for these bugs. So each search begins at a seed that found
     // its bug. Later changes may need another seed: the next ones are tried, too.
     for (bug, first) in [(Bug::FilesLeftBehind, 168), (Bug::FileNamesDropped, 26), (Bug::FileNamedOnce, 22)] {
-        let found = AtomicU64::new(0);
         let options = Options { kind: ClusterKind::Sharded, planted: Some(bug), ..Options::default() };
-        run_seeds(first..first + RARE_SEEDS, options, |seed, story| {
-            let is_found = story.broken.total() > 0;
-            if is_found {
-                println!("{bug:?}: seed {seed}");
-            }
-            found.fetch_add(u64::from(is_found), Ordering::Relaxed);
-            is_found
-        });
-        assert!(found.into_inner() > 0, "{bug:?} is not found in {RARE_SEEDS} stories");
+        assert!(is_found(first..first + RARE_SEEDS, options), "{bug:?} is not found in {RARE_SEEDS} stories");
     }
 }

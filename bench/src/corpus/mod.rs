@@ -62,15 +62,14 @@ mod tests {
 
     use super::*;
 
-    /// Two smaller weeks, in parallel. The published figures are from more and larger ones, made by the command.
+    /// A smaller week, and another one with `JOURNEY_SCALE=10`. The published figures are from more and larger ones, made
+    /// by the command.
     #[test]
     fn attacks_are_found_and_people_are_left_alone() {
-        judged(11);
-    }
-
-    #[test]
-    fn they_are_in_another_week() {
         judged(12);
+        if std::env::var("JOURNEY_SCALE").is_ok_and(|scale| scale != "1") {
+            judged(11);
+        }
     }
 
     fn judged(seed: u64) {

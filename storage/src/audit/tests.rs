@@ -10,6 +10,12 @@ use crate::vault::{TEST_KEYS, Vault};
 const START: u64 = 1_796_000_000_000;
 const DAY: u64 = 24 * 60 * 60 * 1_000;
 
+/// The distance between two bits that are flipped: 1 with `JOURNEY_SCALE=10`. Seven still reaches every byte, and every
+/// position in a byte.
+fn bit_step() -> usize {
+    if std::env::var("JOURNEY_SCALE").is_ok_and(|scale| scale != "1") { 1 } else { 7 }
+}
+
 fn open_at(dir: &Path, now_ms: u64) -> Result<(AuditLogs, OpenedLogs), AuditError> {
     let vault = Vault::of_a_test(dir, &TEST_KEYS);
     let key = NodeKey::from_bytes([1; 32]);
@@ -289,7 +295,7 @@ fn an_export_ends_at_a_checkpoint_and_every_flipped_bit_of_it_is_found() {
     for name in ["login.jsonl", "manifest"] {
         let path = to.path().join(name);
         let whole = fs::read(&path).unwrap();
-        for bit in 0..whole.len() * 8 {
+        for bit in (0..whole.len() * 8).step_by(bit_step()) {
             let mut changed = whole.clone();
             changed[bit / 8] ^= 1 << (bit % 8);
             fs::write(&path, changed).unwrap();

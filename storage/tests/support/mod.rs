@@ -86,3 +86,8 @@ pub(crate) fn copy(dir: &Path) -> tempfile::TempDir {
     copy_into(dir, to.path());
     to
 }
+
+/// `usual`, or `full` with `JOURNEY_SCALE=10`.
+pub(crate) fn sized<T>(usual: T, full: T) -> T {
+    if std::env::var("JOURNEY_SCALE").is_ok_and(|scale| scale != "1") { full } else { usual }
+}

@@ -7,6 +7,8 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::sync::LazyLock;
 
+use memchr::memmem;
+
 /// One Rust file of the workspace.
 pub(crate) struct Source {
     /// Relative to the workspace, with `/`.
@@ -14,6 +16,8 @@ pub(crate) struct Source {
     pub(crate) raw: Vec<String>,
     /// The same lines with comments and the content of literals blanked.
     pub(crate) code: Vec<String>,
+    /// All of `code` in one piece.
+    whole_code: String,
     /// Whether the line is compiled for tests only.
     pub(crate) test: Vec<bool>,
 }
@@ -80,16 +84,20 @@ fn read_sources() -> Vec<Source> {
 impl Source {
     pub(crate) fn parse(path: &str, text: &str) -> Self {
         let raw: Vec<String> = text.lines().map(str::to_owned).collect();
-        let code: Vec<String> = blank(text).lines().map(str::to_owned).collect();
+        let whole_code = blank(text);
+        let code: Vec<String> = whole_code.lines().map(str::to_owned).collect();
         let mut test = vec![false; raw.len()];
-        for first in 0..code.len() {
-            if code[first].trim_start().starts_with("#[cfg(test)]")
-                && let Some(last) = block_end(&code, first)
-            {
+        for first in test_attributes(&whole_code) {
+            if let Some(last) = block_end(&code, first) {
                 test[first..=last].fill(true);
             }
         }
-        Self { path: path.to_owned(), raw, code, test }
+        Self { path: path.to_owned(), raw, code, whole_code, test }
+    }
+
+    /// Whether `text` is anywhere in the code. That is much quicker than a look at each line.
+    pub(crate) fn mentions(&self, text: &str) -> bool {
+        memmem::find(self.whole_code.as_bytes(), text.as_bytes()).is_some()
     }
 
     /// Path prefixes of files that this one includes for tests only: `#[cfg(test)] mod x;`.
@@ -100,10 +108,7 @@ impl Source {
             _ => format!("{dir}/{}", name.trim_end_matches(".rs")),
         };
         let mut found = Vec::new();
-        for (at, line) in self.code.iter().enumerate() {
-            if !line.trim_start().starts_with("#[cfg(test)]") {
-                continue;
-            }
+        for at in test_attributes(&self.whole_code) {
             let attribute = self.raw.get(at + 1).and_then(|line| line.trim().strip_prefix("#[path = \""));
             if let Some(file) = attribute.and_then(|rest| rest.split('"').next()) {
                 found.push(format!("{dir}/{file}"));
@@ -149,6 +154,13 @@ pub(crate) fn names(line: &str, word: &str) -> bool {
     })
 }
 
+/// The lines (from 0) that begin with `#[cfg(test)]`.
+fn test_attributes(code: &str) -> impl Iterator<Item = usize> {
+    let before = memmem::find_iter(code.as_bytes(), "#[cfg(test)]").map(|at| &code[..at]);
+    let beginnings = before.filter(|before| before.is_empty() || before.trim_end_matches(' ').ends_with('\n'));
+    beginnings.map(|before| memchr::memchr_iter(b'\n', before.as_bytes()).count())
+}
+
 fn function_name(line: &str) -> Option<String> {
     let (before, after) = line.split_once("fn ")?;
     let declares = before.split_whitespace().all(|word| {
@@ -181,69 +193,52 @@ fn block_end(code: &[String], first: usize) -> Option<usize> {
     None
 }
 
-/// `text` with comments and the content of string and character literals replaced by spaces.
+/// `text` with comments and the content of string and character literals replaced by spaces. It works on bytes, in plain
+/// loops: each rule's process does this for the whole workspace, without optimisations.
 fn blank(text: &str) -> String {
-    let chars: Vec<char> = text.chars().collect();
-    let mut out = String::with_capacity(text.len());
+    let mut blanked = text.as_bytes().to_vec();
+    let bytes = blanked.as_mut_slice();
     let mut at = 0;
-    while at < chars.len() {
-        let end = skip(&chars, at);
-        if end == at {
-            out.push(chars[at]);
-            at += 1;
-        } else {
-            out.extend(chars[at..end].iter().map(|c| if *c == '\n' { '\n' } else { ' ' }));
-            at = end;
+    let mut end = 0;
+    while at < bytes.len() {
+        if at >= end && matches!(bytes[at], b'/' | b'r' | b'b' | b'"' | b'\'') {
+            end = skip(text, at);
         }
+        if at < end && bytes[at] != b'\n' {
+            bytes[at] = b' ';
+        }
+        at += 1;
     }
-    out
+    String::from_utf8(blanked).expect("only whole characters are replaced")
 }
 
 /// The end of the comment or literal that starts at `at`, or `at` if none does.
-fn skip(chars: &[char], at: usize) -> usize {
-    if !matches!(chars[at], '/' | 'r' | 'b' | '"' | '\'') {
-        return at;
+fn skip(text: &str, at: usize) -> usize {
+    let bytes = text.as_bytes();
+    let is_in_word = || text[..at].ends_with(|c: char| c.is_alphanumeric() || c == '_');
+    match bytes[at..] {
+        [b'/', b'/', ..] => text[at..].find('\n').map_or(text.len(), |length| at + length),
+        [b'/', b'*', ..] => text[at + 2..].find("*/").map_or(text.len(), |length| at + length + 4),
+        [b'r', b'"' | b'#', ..] | [b'b', b'r', ..] if !is_in_word() => raw_string(text, at).unwrap_or(at),
+        [b'"', ..] | [b'\'', b'\\', ..] => quoted(bytes, at),
+        // A lifetime has no second quote two characters on.
+        [b'\'', ..] if text[at..].chars().nth(2) == Some('\'') => quoted(bytes, at),
+        _ => at,
     }
-    let starts = |text: &str| text.chars().enumerate().all(|(i, c)| chars.get(at + i) == Some(&c));
-    let word_before = at > 0 && (chars[at - 1].is_alphanumeric() || chars[at - 1] == '_');
-    if starts("//") {
-        return position(chars, at, |rest| rest[0] == '\n').unwrap_or(chars.len());
-    }
-    if starts("/*") {
-        return position(chars, at + 2, |rest| rest.starts_with(&['*', '/'])).map_or(chars.len(), |end| end + 2);
-    }
-    if starts("r\"") || starts("r#") || (starts("br") && !word_before) {
-        return raw_string(chars, at).filter(|_| !word_before).unwrap_or(at);
-    }
-    if starts("\"") {
-        return quoted(chars, at, '"');
-    }
-    // A lifetime has no second quote two or three characters on.
-    if starts("'") && (chars.get(at + 1) == Some(&'\\') || chars.get(at + 2) == Some(&'\'')) {
-        return quoted(chars, at, '\'');
-    }
-    at
 }
 
-fn position(chars: &[char], from: usize, found: impl Fn(&[char]) -> bool) -> Option<usize> {
-    (from..chars.len()).find(|at| found(&chars[*at..]))
-}
-
-fn quoted(chars: &[char], at: usize, quote: char) -> usize {
+fn quoted(bytes: &[u8], at: usize) -> usize {
     let mut end = at + 1;
-    while end < chars.len() && chars[end] != quote {
-        end += if chars[end] == '\\' { 2 } else { 1 };
+    while end < bytes.len() && bytes[end] != bytes[at] {
+        end += if bytes[end] == b'\\' { 2 } else { 1 };
     }
-    (end + 1).min(chars.len())
+    (end + 1).min(bytes.len())
 }
 
-fn raw_string(chars: &[char], at: usize) -> Option<usize> {
-    let hashes_from = at + 1 + usize::from(chars[at] == 'b');
-    let hashes = chars[hashes_from..].iter().take_while(|c| **c == '#').count();
-    let open = hashes_from + hashes;
-    if chars.get(open) != Some(&'"') {
-        return None;
-    }
-    let close: Vec<char> = std::iter::once('"').chain(std::iter::repeat_n('#', hashes)).collect();
-    position(chars, open + 1, |rest| rest.starts_with(&close)).map(|end| end + close.len())
+fn raw_string(text: &str, at: usize) -> Option<usize> {
+    let (_, after) = text[at..].split_once('r')?;
+    let hashes = after.bytes().take_while(|byte| *byte == b'#').count();
+    let content = after[hashes..].strip_prefix('"')?;
+    let close = format!("\"{}", &after[..hashes]);
+    Some(text.len() - content.len() + content.find(&close)? + close.len())
 }
