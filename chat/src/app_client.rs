@@ -11,7 +11,9 @@ use crate::limits;
 ///
 /// - `com.example.chat`: an installed app, by its package name or bundle id,
 /// - `com.example.chat/ab12cd`: the same app, signed with the certificate of this digest,
-/// - `https://chat.example.org`: web pages of this origin.
+/// - `https://chat.example.org`: web pages of this origin,
+/// - `null`: web pages without an origin, such as sandboxed frames of any site,
+/// - `capacitor://localhost`, `file://`: installed apps whose web view has this origin.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(try_from = "String", into = "String")]
 pub struct AppClient(String);
@@ -24,17 +26,37 @@ pub struct ClientClaims<'a> {
     pub signature: Option<&'a str>,
 }
 
+/// An app has a separate list for each kind of client.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum AppClientKind {
+    Page,
+    /// An installed app or a browser's extension, by the origin of its web view.
+    WebView,
+    /// An installed app, by the name that it reports.
+    Package,
+}
+
+/// True for an origin with a scheme of its own. Only installed software has one: no web site can cause it.
+pub fn is_web_view_origin(origin: &str) -> bool {
+    let is_of_web = |scheme: &str| ["http", "https", "ws", "wss"].iter().any(|web| web.eq_ignore_ascii_case(scheme));
+    origin.split_once("://").is_some_and(|(scheme, _)| !is_of_web(scheme))
+}
+
 impl AppClient {
     pub fn as_str(&self) -> &str {
         &self.0
     }
 
-    fn is_origin(&self) -> bool {
-        self.0.contains("://")
+    pub fn kind(&self) -> AppClientKind {
+        match self.as_str() {
+            text if is_web_view_origin(text) => AppClientKind::WebView,
+            text if text == "null" || text.contains("://") => AppClientKind::Page,
+            _ => AppClientKind::Package,
+        }
     }
 
     fn matches(&self, claims: ClientClaims<'_>) -> bool {
-        if self.is_origin() || claims.origin.is_some() {
+        if self.kind() != AppClientKind::Package {
             return claims.origin == Some(self.as_str());
         }
         match self.0.split_once('/') {
@@ -44,16 +66,21 @@ impl AppClient {
     }
 }
 
-/// Returns true if an app with these registered clients allows a client with these claims. Web pages and installed apps
-/// are separate lists. If no client of a kind is registered, all clients of that kind are allowed.
+/// Returns true if an app with these registered clients allows a client with these claims. If no client of a kind is
+/// registered, all clients of that kind are allowed. A web view is an installed app: both lists can name it.
 pub fn is_client_allowed(clients: &[AppClient], claims: ClientClaims<'_>) -> bool {
-    let mut same_kind = clients.iter().filter(|client| client.is_origin() == claims.origin.is_some()).peekable();
-    same_kind.peek().is_none() || same_kind.any(|client| client.matches(claims))
+    let kinds: &[AppClientKind] = match claims.origin {
+        None => &[AppClientKind::Package],
+        Some(origin) if is_web_view_origin(origin) => &[AppClientKind::WebView, AppClientKind::Package],
+        Some(_) => &[AppClientKind::Page],
+    };
+    let mut listed = clients.iter().filter(|client| kinds.contains(&client.kind())).peekable();
+    listed.peek().is_none() || listed.any(|client| client.matches(claims))
 }
 
 /// The text is neither the id of an installed app nor a web origin.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-#[error("write com.example.chat, com.example.chat/SIGNATURE or https://chat.example.org")]
+#[error("write com.example.chat, com.example.chat/SIGNATURE, https://chat.example.org or capacitor://localhost")]
 pub struct InvalidClient;
 
 impl FromStr for AppClient {
@@ -63,10 +90,14 @@ impl FromStr for AppClient {
         let is_word = |text: &str, punctuation: &str| {
             !text.is_empty() && text.chars().all(|c| c.is_ascii_alphanumeric() || punctuation.contains(c))
         };
-        let origin = text.strip_prefix("https://").or_else(|| text.strip_prefix("http://"));
-        let is_client = match (origin, text.split_once('/')) {
+        let is_lower_case = |text: &str| !text.chars().any(|c| c.is_ascii_uppercase());
+        let is_client = match (text.split_once("://"), text.split_once('/')) {
             // Browsers write origins in lower case and without a trailing slash.
-            (Some(host), _) => is_word(host, ".-:[]") && !host.chars().any(|c| c.is_ascii_uppercase()),
+            (Some(("https" | "http", host)), _) => is_word(host, ".-:[]") && is_lower_case(host),
+            (Some(("file", host)), _) => host.is_empty(),
+            (Some((scheme, host)), _) => {
+                is_web_view_origin(text) && is_word(scheme, "+.-") && is_lower_case(scheme) && is_word(host, "._-:")
+            }
             (None, Some((package, signature))) => is_word(package, "._-") && is_word(signature, ":"),
             (None, None) => is_word(text, "._-"),
         };
@@ -142,9 +173,30 @@ mod tests {
     }
 
     #[test]
+    fn a_web_view_is_an_installed_app_that_its_origin_or_its_package_can_name() {
+        let from = |origin| ClientClaims { origin: Some(origin), ..ClientClaims::default() };
+        let site = clients(&["https://shop.example.org"]);
+        let package = clients(&["com.example.chat"]);
+        for origin in ["capacitor://localhost", "ionic://localhost", "app://.", "chrome-extension://abc", "file://"] {
+            assert!(is_client_allowed(&[], from(origin)) && is_client_allowed(&site, from(origin)), "{origin}");
+            assert!(!is_client_allowed(&package, from(origin)), "{origin}");
+            assert!(is_client_allowed(&package, ClientClaims { package: Some("com.example.chat"), ..from(origin) }));
+            assert!(is_client_allowed(&clients(&["com.example.chat", origin]), from(origin)), "{origin}");
+            let own = clients(&[origin]);
+            assert!(!is_client_allowed(&own, from("tauri://localhost")), "{origin}");
+            assert!(is_client_allowed(&own, from("https://a.example")) && is_client_allowed(&own, Default::default()));
+        }
+        // Every site can have the origin `null`, so it is a page.
+        let opaque = clients(&["null"]);
+        assert!(!is_client_allowed(&site, from("null")) && is_client_allowed(&opaque, from("null")));
+        assert!(is_client_allowed(&opaque, ClientClaims::default()));
+    }
+
+    #[test]
     fn what_is_no_client_is_refused() {
         clients(&["http://localhost:3000", "https://[::1]:8443", "org.example.App-2_x"]);
-        let bad = ["", "a b", "https://", "https://a.example/", "https://A.example", "a/", "/b", "a/b/c", "ftp://a"];
+        let bad = ["", "a b", "https://", "https://a.example/", "https://A.example", "a/", "/b", "a/b/c", "wss://a"];
+        let bad = [&bad[..], &["app://", "app://a/", "App://a", "HTTPS://a", "://a", "file:///a", "app://a;b"]].concat();
         assert!(bad.iter().all(|text| text.parse::<AppClient>() == Err(InvalidClient)));
         assert!("a".repeat(limits::APP_CLIENT_BYTES + 1).parse::<AppClient>().is_err());
     }

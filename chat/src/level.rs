@@ -3,6 +3,7 @@
 //! node can return to the previous release. ADR 22.
 
 use crate::app::{AppChange, AppCommand};
+use crate::app_client::AppClientKind;
 use crate::command::{ClusterCommand, Command, ConversationCommand, RetentionCommand, UserCommand};
 use crate::event::BodyKind;
 use crate::group::GroupChange;
@@ -116,6 +117,7 @@ pub const LEVELS: [FeatureLevel; NEWEST as usize] = [
                  addresses of files end with their login or API key, and users have at most 100 unsent uploads; \
                  users and apps decide who sees read receipts; \
                  users find each other by name; \
+                 apps list clients by origins such as capacitor://localhost; \
                  nodes sign and share certificates; \
                  a limit for the open reports of each user; \
                  one attack is one incident, whose containment covers addresses that join it later",
@@ -170,6 +172,12 @@ pub fn required_level(command: &Command) -> u16 {
             | ClusterCommand::FoundAt { .. }
             | ClusterCommand::DescribeBuild { .. }
             | ClusterCommand::SetLevel { .. } => 1,
+            // Older releases cannot decode such a client.
+            ClusterCommand::App { command: AppCommand::AddClient { client } | AppCommand::RemoveClient { client }, .. }
+                if client.kind() == AppClientKind::WebView =>
+            {
+                6
+            }
             ClusterCommand::App {
                 command:
                     AppCommand::PublishPolicy { .. } | AppCommand::AddClient { .. } | AppCommand::RemoveClient { .. },

@@ -286,7 +286,8 @@ pub(crate) enum AppClientCommand {
     /// Allow a client. Once an app lists one, it refuses all others
     #[command(after_help = "\
 CLIENT is the package name or bundle id of an installed app, as it reports in the `features` of its login, with or without the digest
-of its signer. Or it is the origin of web pages, which may connect from then on. Clients that are connected stay connected.
+of its signer. Or it is the origin of web pages, which may connect from then on, or of an installed app's web view, such as
+capacitor://localhost or file://. Clients that are connected stay connected.
 
 Examples:
   campanile app client add --config chat/node-1/campanile.toml shop https://chat.example.org

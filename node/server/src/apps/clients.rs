@@ -3,7 +3,7 @@
 use std::collections::HashSet;
 use std::time::{Duration, Instant};
 
-use chat::app_client::{AppClient, ClientClaims, is_client_allowed};
+use chat::app_client::{AppClient, AppClientKind, ClientClaims, is_client_allowed};
 use chat::ids::ShardId;
 use chat::limits;
 use chat::state::query;
@@ -49,7 +49,8 @@ pub(crate) struct AllClients(Mutex<Option<(Instant, HashSet<AppClient>)>>);
 impl AllClients {
     /// True if any app allows pages of this origin.
     pub(crate) fn has_origin(&self, cluster: &Cluster, origin: &str) -> bool {
-        let Ok(origin) = origin.parse::<AppClient>() else { return false };
+        let origin = origin.parse::<AppClient>().ok().filter(|client| client.kind() != AppClientKind::Package);
+        let Some(origin) = origin else { return false };
         let mut cache = self.0.lock();
         if let Some((read, clients)) = &*cache
             && read.elapsed() < CACHE_FOR

@@ -1,5 +1,6 @@
-//! Lets pages of other origins send the requests that need no session, if the origin is registered for an app. The
-//! server API is for backends. Its keys must not be in a page, so no page may send one.
+//! Lets pages of other origins send the requests that need no session, if the origin is registered for an app or
+//! is that of an installed app. The server API is for backends. Its keys must not be in a page, so no page may
+//! send one.
 
 use std::sync::Arc;
 
@@ -16,6 +17,7 @@ use actix_web::{Error, HttpResponse, web};
 
 use crate::clients::page::ChatPage;
 use crate::clients::services::Services;
+use chat::app_client::is_web_view_origin;
 use chat::wire::FILES_PATH;
 
 /// Time that a browser may keep a preflight response, in seconds.
@@ -42,7 +44,8 @@ impl Origins {
     fn allows(&self, origin: &HeaderValue, host: Option<&HeaderValue>) -> bool {
         let host = host.and_then(|host| host.to_str().ok());
         let is_known = |origin| {
-            self.page.is_allowed_origin(origin)
+            is_web_view_origin(origin)
+                || self.page.is_allowed_origin(origin)
                 || self.page.is_page_of_host(origin, host)
                 || self.services.has_origin(origin)
         };

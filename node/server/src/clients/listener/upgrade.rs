@@ -10,6 +10,7 @@ use actix_codec::{AsyncRead, AsyncWrite, Framed};
 use actix_http::body::BodySize;
 use actix_http::header::{HOST, HeaderMap, HeaderName, ORIGIN, SEC_WEBSOCKET_PROTOCOL, USER_AGENT, X_FORWARDED_HOST};
 use actix_http::{HttpMessage, Request, Response, StatusCode, h1, ws};
+use chat::app_client::is_web_view_origin;
 use chat::errors::ErrorCode;
 use chat::limits;
 use chat::wire::{PATH, SUBPROTOCOL, SUBPROTOCOL_PACKED};
@@ -88,7 +89,10 @@ impl WebSocketEndpoint {
                 || self.page.is_page_of_host(origin, host)
                 || self.services.has_origin(origin)
         };
-        let format = admit(request.headers(), is_proxied, is_known, |host| self.page.is_own_host(host))?;
+        let is_own_host = |host: &str| self.page.is_own_host(host);
+        let format = admit(request.headers(), is_proxied, is_known, is_own_host)?;
+        let has_own_origin = comes_from_host(request.headers(), is_proxied, is_own_host)
+            || header(request.headers(), &ORIGIN).is_some_and(|origin| self.page.is_allowed_origin(origin));
         let invalid = |error: ws::HandshakeError| {
             ConnectionRefusal::new(
                 StatusCode::BAD_REQUEST,
@@ -133,7 +137,7 @@ impl WebSocketEndpoint {
         let ip = address.ip();
         let port = address.port();
         let page = header(request.headers(), &ORIGIN).map(str::to_owned);
-        let client = RemoteClient { ip, port, user_agent: user_agent(request.headers()), tls, origin: page };
+        let client = RemoteClient { ip, port, user_agent: user_agent(request.headers()), tls, origin: page, has_own_origin };
         let response = response.insert_header((SEC_WEBSOCKET_PROTOCOL, format.subprotocol())).finish().drop_body();
         Ok(AdmittedUpgrade { response, client, slot, format })
     }
@@ -175,8 +179,8 @@ fn offered_format(headers: &HeaderMap) -> Option<MessageFormat> {
 }
 
 /// Checks the subprotocol and the origin. A browser's page must come from this host, from the chat page of another node
-/// of the cluster, which connects here if its own node fails, or from an origin that is registered for an app.
-/// `is_proxied`: the request came through a proxy, which knows the host's public name.
+/// of the cluster, which connects here if its own node fails, or from an origin that is registered for an app. The web
+/// view of an installed app is judged at its login. `is_proxied`: the request came through a proxy, which knows the host's public name.
 fn admit(
     headers: &HeaderMap,
     is_proxied: bool,
@@ -188,16 +192,21 @@ fn admit(
         return Err(ConnectionRefusal::new(StatusCode::BAD_REQUEST, ErrorCode::InvalidField, message));
     };
     let Some(origin) = header(headers, &ORIGIN) else { return Ok(format) };
-    let page = origin.split_once("://").map(|(_, host)| host);
-    let forwarded = header(headers, &X_FORWARDED_HOST).filter(|_| is_proxied);
-    let host = header(headers, &HOST).filter(|host| is_own_host(host));
-    let own = page.is_some() && (page == host || page == forwarded);
-    if own || is_known(origin) {
+    if comes_from_host(headers, is_proxied, is_own_host) || is_web_view_origin(origin) || is_known(origin) {
         return Ok(format);
     }
     let message = "this origin is not registered for an app: use `campanile app client add`, or set [client] url if it is the \
                    service's own";
     Err(ConnectionRefusal::new(StatusCode::BAD_REQUEST, ErrorCode::Forbidden, message))
+}
+
+/// True if the request's origin is the web address at which it has reached the service.
+fn comes_from_host(headers: &HeaderMap, is_proxied: bool, is_own_host: impl Fn(&str) -> bool) -> bool {
+    let origin = header(headers, &ORIGIN).filter(|origin| !is_web_view_origin(origin));
+    let page = origin.and_then(|origin| origin.split_once("://")).map(|(_, host)| host);
+    let forwarded = header(headers, &X_FORWARDED_HOST).filter(|_| is_proxied);
+    let host = header(headers, &HOST).filter(|host| is_own_host(host));
+    page.is_some() && (page == host || page == forwarded)
 }
 
 /// Replaces the request's peer address by that of the client, if a proxy has sent the request. Returns true if one has.
@@ -262,6 +271,7 @@ mod tests {
         let from =
             |origin| admit(&headers(&lines(origin)), false, |origin| origin == "https://app.example", |_| true).is_ok();
         assert!(from("https://chat.example:7411") && from("https://app.example"));
+        assert!(from("capacitor://localhost") && from("file://"));
         for bad in ["https://evil.example", "https://chat.example:7411.evil.example", "https://chat.example", "null"] {
             assert!(!from(bad), "{bad}");
         }

@@ -33,6 +33,7 @@ use security::record::Tls;
 pub(crate) use accept::AcceptedStream;
 pub(crate) use carry::serve_websocket;
 pub(crate) use pipe::{InputEnd, OutgoingQueue};
+pub(crate) use plain_http::HTTPS_HINT;
 pub(crate) use read_ahead::{OnDemandConnection, ReadAhead};
 pub(crate) use tls_handshake::tls_acceptor;
 pub(crate) use write_deadline::WriteDeadline;
@@ -61,6 +62,8 @@ pub(crate) struct RemoteClient {
     pub(crate) tls: Option<Tls>,
     /// The `Origin` header, if the client is a browser.
     pub(crate) origin: Option<String>,
+    /// The origin is an address of the service itself.
+    pub(crate) has_own_origin: bool,
 }
 
 /// The session's side of a connection.

@@ -10,6 +10,8 @@ use tokio::time::timeout;
 
 use super::AcceptedStream;
 
+/// The message of the answer.
+pub(crate) const HTTPS_HINT: &str = "this port speaks HTTPS: begin the address with https:// instead of http://";
 /// Time limit for the first byte.
 const FIRST_BYTE_TIMEOUT: Duration = Duration::from_secs(5);
 /// Time that a client has to read the answer.
@@ -34,8 +36,7 @@ impl AcceptedStream {
 }
 
 fn answer() -> String {
-    let message = "this port speaks HTTPS: begin the address with https:// instead of http://";
-    let body = serde_json::to_string(&WireError::new(ErrorCode::InvalidField, message, ""))
+    let body = serde_json::to_string(&WireError::new(ErrorCode::InvalidField, HTTPS_HINT, ""))
         .expect("an error holds text and numbers");
     let length = body.len();
     format!(

@@ -66,6 +66,10 @@ impl SessionContext {
                 return self.spawn_then(ready(()), move |core, now, ()| core.challenged(now, re, challenge));
             }
         }
+        // React Native sends the address that it connects to as its origin.
+        if self.connection.client.has_own_origin && clients::client_of(&device).is_some() {
+            self.visitor.borrow_mut().page = None;
+        }
         self.visitor.borrow_mut().device = Some(device.clone());
         let services = self.services.clone();
         let visitor = self.visitor.borrow().clone();

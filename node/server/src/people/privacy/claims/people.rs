@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
 
+use chat::app_client::AppClientKind;
 use chat::ids::{AppId, DeviceId, ShardId, UserId};
 use chat::limits;
 use chat::state::record::{App, Consent, Disclosure, Incident};
@@ -178,7 +179,8 @@ impl ProbeParts {
         let mut open = Vec::new();
         for (app, record) in self.apps()? {
             for page in [true, false] {
-                if !record.clients.iter().any(|client| client.as_str().contains("://") == page) {
+                let kind = if page { AppClientKind::Page } else { AppClientKind::Package };
+                if !record.clients.iter().any(|client| client.kind() == kind) {
                     open.push(format!("{app} lets in all {}", if page { "pages" } else { "installed apps" }));
                     continue;
                 }
