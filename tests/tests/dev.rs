@@ -125,7 +125,7 @@ async fn an_app_goes_on_in_the_morning_where_it_was_in_the_evening() -> Result<(
     let backend = HttpBackend::new(url, &ca, text(&morning, "/api_key")?)?;
     let page = backend.get("/v1/conversations/p:alice:bob/messages").await?;
     assert_eq!(page["events"][0]["body"]["text"], "until tomorrow", "{page}");
-    let carol = done(&["dev", "--dir", &dir, "--token", "carol"]).await?;
+    let carol = done(&["dev", "--dir", &dir, "--port", "0", "--token", "carol"]).await?;
     let _carol = logged_in(Raw::connect(url, &ca).await?, carol.trim(), "laptop").await?;
     ensure!(dev.end()?.success());
     Ok(())
@@ -279,9 +279,13 @@ async fn a_shell_completes_commands() -> Result<()> {
     let script = done(&["completions", "bash"]).await?;
     let complete =
         "COMP_WORDS=(campanile nod); COMP_CWORD=1; _campanile campanile nod campanile; echo \"${COMPREPLY[@]}\"";
-    match Command::new("bash").args(["--norc", "-c", &format!("{script}\n{complete}")]).output() {
-        Err(error) => println!("SKIPPED: completions were not tried, `bash` does not run: {error}"),
-        Ok(output) => assert_eq!(String::from_utf8(output.stdout)?.trim(), "node"),
+    // The script is longer than an argument may be.
+    let dir = tempfile::tempdir()?;
+    let file = dir.path().join("complete.bash");
+    std::fs::write(&file, format!("{script}\n{complete}"))?;
+    match Command::new("bash").arg("--norc").arg(&file).output() {
+        Err(error) if error.kind() == std::io::ErrorKind::NotFound => println!("SKIPPED: there is no `bash` here"),
+        output => assert_eq!(String::from_utf8(output?.stdout)?.trim(), "node"),
     }
     ensure!(campanile(&["completions", "tcsh"]).await?.code == Some(2));
     Ok(())

@@ -44,18 +44,36 @@ struct EventSource {
     client: Client,
 }
 
+/// Keeps the path below which a proxy offers the service.
+fn events_url(server: &str) -> Result<Url, String> {
+    let server = Url::parse(server).map_err(|error| format!("--server: {error}"))?;
+    let path = format!("{}/", server.path().trim_end_matches('/'));
+    let prefix = path.rsplit_once("/v1/").map_or(path.trim_end_matches('/'), |(prefix, _)| prefix);
+    let mut events = server.join("/").map_err(|error| format!("--server: {error}"))?;
+    events.set_path(&format!("{prefix}/v1/events"));
+    Ok(events)
+}
+
+fn is_on_this_machine(server: &Url) -> bool {
+    let host = server.host_str().unwrap_or_default().trim_matches(['[', ']']);
+    host == "localhost" || host.parse::<std::net::IpAddr>().is_ok_and(|ip| ip.is_loopback())
+}
+
 impl EventSource {
     fn open(args: &ListenArgs) -> Result<Self, CommandFailure> {
         let failed = |message: String| CommandFailure::new(Code::Argument, Exit::Usage, message);
+        let named = args.server.as_deref().map(events_url).transpose().map_err(failed)?;
+        let is_local = named.as_ref().is_none_or(is_on_this_machine);
+        if !is_local && args.api_key_file.is_none() {
+            return Err(failed("a server on another machine needs --api-key-file".to_owned()));
+        }
         let DevConnection { url, api_key: key, ca } = match &args.api_key_file {
             Some(file) => DevConnection { url: dev::DEFAULT_URL.to_owned(), api_key: read_secret(file)?, ca: None },
             None => dev::connection(args.dir.as_deref())?,
         };
-        let server = Url::parse(args.server.as_ref().unwrap_or(&url)).and_then(|server| server.join("/v1/events"));
-        let server = server.map_err(|error| failed(format!("--server: {error}")))?;
+        let server = events_url(args.server.as_ref().unwrap_or(&url)).map_err(failed)?;
         let mut client = Client::builder().timeout(REQUEST_TIMEOUT);
-        if args.server.is_none() {
-            // The node is on this machine.
+        if is_local {
             client = client.no_proxy();
         }
         if let Some(file) = args.ca.as_ref().or(ca.as_ref()) {
@@ -238,5 +256,15 @@ mod tests {
         assert_eq!(line(&event, " → 200 OK"), "2026-12-22T07:00:00.123Z message.sent p:alice:bob 7 alice: hi → 200 OK");
         let left = json!({ "type": "member.left", "timestamp": "t", "data": { "conversation": "g:1", "seq": 2, "user": "bob" } });
         assert_eq!(line(&left, ""), "t member.left g:1 2 bob");
+    }
+
+    #[test]
+    fn events_are_read_below_the_path_of_the_server() {
+        for (server, prefix) in [("", ""), ("/v1", ""), ("/chat/", "/chat"), ("/chat/v1/connect?a", "/chat")] {
+            let events = events_url(&format!("https://a.example{server}")).unwrap();
+            assert_eq!(events.as_str(), format!("https://a.example{prefix}/v1/events"));
+            assert!(!is_on_this_machine(&events));
+        }
+        assert!(is_on_this_machine(&events_url("http://[::1]:12400").unwrap()));
     }
 }

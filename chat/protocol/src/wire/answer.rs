@@ -238,7 +238,8 @@ pub enum ServerFrame {
     },
     /// The response to `rights`.
     Rights { re: u64, rights: Vec<privacy::RightItem> },
-    /// The response to `upload` and `download`: an address on the same host that only this user can use.
+    /// The response to `upload` and `download`: an address that only this user can use. It replaces `/v1/connect`
+    /// in the address of the connection.
     FileAddress { re: u64, url: String, until_ms: u64 },
     /// The response to `find_people`, the best match first.
     People { re: u64, people: Vec<Person> },

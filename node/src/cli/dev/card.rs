@@ -44,6 +44,7 @@ impl DevCard<'_> {
             row("clients", self.url("ws", PATH)),
             row("server API", self.url("http", "/v1")),
             row("API key", access.api_key.to_string()),
+            row("API key file", file(self.home.api_key())),
             row("token key", file(layout.app_key(MAIN_APP))),
             row("configuration", file(layout.config(NODE))),
             row("log", file(layout.log(NODE))),
@@ -109,6 +110,7 @@ impl DevCard<'_> {
             "page": self.url("http", "/"),
             "api": self.url("http", "/v1"),
             "api_key": *self.access.api_key,
+            "api_key_file": self.home.api_key(),
             "app": MAIN_APP,
             "users": self.access.users.iter().map(user).collect::<Map<String, Value>>(),
             "token_key_file": layout.app_key(MAIN_APP),
@@ -149,6 +151,7 @@ mod tests {
             "clients        ws://127.0.0.1:7400/v1/connect",
             "http://127.0.0.1:7400/#alice  password alice-rings",
             "API key        cak_1_2",
+            "API key file   /my data/api.key",
             "e.y.J",
         ] {
             assert!(text.lines().any(|printed| printed == line), "{line}:\n{text}");

@@ -147,7 +147,7 @@ async fn create_upload(
     let FileAddress { url, until_ms } =
         files.begin_upload(&caller, &holder, size).await.map_err(|code| error_response(code, error_message(code)))?;
     let mut response = response(StatusCode::CREATED);
-    response.insert_header((LOCATION, url.clone())).insert_header(("upload-expires", date(until_ms)));
+    response.insert_header((LOCATION, format!("{}{url}", path_prefix(headers)))).insert_header(("upload-expires", date(until_ms)));
     if header(headers, CONTENT_TYPE.as_str()) == Some(BYTES)
         && let Some(Grant::Upload(grant)) = files.open_address(&url)
     {
@@ -155,6 +155,13 @@ async fn create_upload(
         response.insert_header(("upload-offset", receive(upload, &grant, headers, body).await?));
     }
     Ok(response.finish())
+}
+
+/// The path below which a proxy offers the service, such as `/chat`. It only affects the response to its own request.
+fn path_prefix(headers: &HeaderMap) -> &str {
+    let prefix = header(headers, "x-forwarded-prefix").unwrap_or_default().trim_end_matches('/');
+    let is_plain = prefix.chars().all(|c| c.is_ascii_alphanumeric() || "/-._~%".contains(c));
+    if is_plain && prefix.starts_with('/') && !prefix.starts_with("//") { prefix } else { "" }
 }
 
 /// The date in the format of HTTP.
