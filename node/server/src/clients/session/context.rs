@@ -28,7 +28,7 @@ use crate::auth::{Caller, Identity, SignedToken};
 use crate::clients::services::Services;
 use crate::clients::waits;
 use crate::clock::{now_ms, unix_ms};
-use crate::messaging::conversation::RequestOrder;
+use crate::messaging::conversation::{RequestOrder, first_unknown_user};
 use crate::messaging::delivery::live::LiveDelivery;
 use crate::messaging::delivery::{Listener, LocalDelivery};
 use crate::messaging::directory::{ConnectionSlot, UserSlot};
@@ -338,6 +338,11 @@ impl SessionContext {
                 self.spawn_then(read, move |core, now, events| core.backfilled(now, &conversation, events));
             }
             SessionEffect::Ephemeral(re, action) => self.ephemeral(reader, re, action),
+            SessionEffect::FindUnknownUser { re, users } => {
+                let found = first_unknown_user(reader.cluster, reader.caller.app.clone(), users);
+                let found = within_deadline(async { Ok(found.await.ok().flatten()) });
+                self.spawn_then(found, move |core, _, user| core.send_unknown_user(re, user.ok().flatten()));
+            }
             SessionEffect::FetchPreview { re, url } => {
                 let fetched = async move { reader.services.link_previews.get(&reader.caller, url).await };
                 self.spawn_then(fetched, move |core, _, fetched| core.preview_fetched(re, fetched));

@@ -33,6 +33,18 @@ pub(super) async fn barrier(cluster: &Cluster, shard: ShardId) -> Result<(), Act
 
 /// Checks that all users have accounts.
 pub(super) async fn users_exist(cluster: Cluster, app: AppId, users: Vec<UserId>) -> Result<(), ActionFailure> {
+    match first_unknown_user(cluster, app, users).await? {
+        Some(_) => Err(ActionFailure::Rejected(ErrorCode::UserNotFound)),
+        None => Ok(()),
+    }
+}
+
+/// Returns the first of the users who has no account.
+pub(crate) async fn first_unknown_user(
+    cluster: Cluster,
+    app: AppId,
+    users: Vec<UserId>,
+) -> Result<Option<UserId>, ActionFailure> {
     let shards: BTreeSet<_> = users.iter().map(|user| cluster.home_shard(&app, user)).collect();
     try_join_all(shards.into_iter().map(|shard| barrier(&cluster, shard))).await?;
     let read = move |cluster: &Cluster| {
@@ -45,14 +57,14 @@ pub(super) async fn users_exist(cluster: Cluster, app: AppId, users: Vec<UserId>
         };
         // Reads all of them before the first failure is returned, so that missing data is requested from other nodes at
         // once.
-        users.iter().map(exists).collect::<Vec<_>>()
+        users.iter().map(|user| (user.clone(), exists(user))).collect::<Vec<_>>()
     };
-    for exists in cluster.reading_all(read).await.ok_or(ActionFailure::Internal)? {
+    for (user, exists) in cluster.reading_all(read).await.ok_or(ActionFailure::Internal)? {
         if !exists? {
-            return Err(ActionFailure::Rejected(ErrorCode::UserNotFound));
+            return Ok(Some(user));
         }
     }
-    Ok(())
+    Ok(None)
 }
 
 /// Checks that the peer has an account, and accepts a first message or a contact request from `user`.

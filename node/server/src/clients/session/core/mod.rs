@@ -119,6 +119,11 @@ pub(super) enum SessionEffect {
     },
     /// Read how long a refusal lasts. The result arrives in `send_timed_refusal`.
     ReadWaitTime(TimedRefusal),
+    /// Find the user because of whom a request was refused. The result arrives in `send_unknown_user`.
+    FindUnknownUser {
+        re: u64,
+        users: Vec<UserId>,
+    },
     LoggedOut,
 }
 
@@ -200,7 +205,7 @@ pub(super) struct SessionCore {
     pending: PendingRequests,
     ephemeral_requests: EphemeralRequests,
     previews: PreviewRequests,
-    /// Refusals that are sent once their duration is known.
+    /// Refusals that are sent once their duration or their reason is known.
     pending_refusals: usize,
     bad_frames: u32,
     /// Size of the outgoing queue. The shell sets it before every input, and each written frame adds to it.

@@ -8,7 +8,7 @@ use std::collections::VecDeque;
 
 use chat::command::ConversationAction;
 use chat::errors::ErrorCode;
-use chat::ids::{ClientMsgId, ConversationId};
+use chat::ids::{ClientMsgId, ConversationId, UserId};
 use chat::limits;
 use chat::wire::ServerFrame;
 
@@ -78,6 +78,8 @@ pub(in crate::clients::session) struct SettledRequest {
     pub(in crate::clients::session) answer: ActionAnswer,
     /// Time since the client's request.
     pub(in crate::clients::session) took_ms: u64,
+    /// The users whom the request has named as new members.
+    pub(in crate::clients::session) new_members: Vec<UserId>,
 }
 
 impl PendingRequests {
@@ -309,7 +311,11 @@ impl PendingRequests {
             self.missing.add(message_id(&action));
         }
         let took_ms = now_ms.saturating_sub(since_ms);
-        let mut settled = vec![SettledRequest { re, conversation: conversation.clone(), answer, took_ms }];
+        let new_members = match action {
+            ConversationAction::CreateGroup { members: users, .. } | ConversationAction::Invite { users } => users,
+            _ => Vec::new(),
+        };
+        let mut settled = vec![SettledRequest { re, conversation: conversation.clone(), answer, took_ms, new_members }];
         settled.extend(self.retry_next(now_ms, &conversation, has_leader, effects));
         settled
     }
@@ -384,7 +390,7 @@ impl PendingRequests {
         let PendingRequest { re, conversation, action, maybe_happened, since_ms, .. } = self.requests.remove(index);
         self.missing.add(message_id(&action));
         let answer = Err(if maybe_happened { ActionFailure::Unknown } else { failure });
-        SettledRequest { re, conversation, answer, took_ms: now_ms.saturating_sub(since_ms) }
+        SettledRequest { re, conversation, answer, took_ms: now_ms.saturating_sub(since_ms), new_members: Vec::new() }
     }
 
     /// Submits waiting requests up to one that is about to be rejected, because those after it would be rejected too.
@@ -433,11 +439,15 @@ impl SessionCore {
 
     /// Sends the results of requests to the client.
     pub(super) fn settle(&mut self, settled: Vec<SettledRequest>) {
-        for SettledRequest { re, conversation, answer, took_ms } in settled {
+        for SettledRequest { re, conversation, answer, took_ms, new_members } in settled {
             match answer {
                 Ok(done) => {
                     self.ack_times_ms.push(took_ms);
                     self.ack(re, conversation, done.seq, done.duplicate);
+                }
+                Err(ActionFailure::Rejected(ErrorCode::UserNotFound)) if !new_members.is_empty() => {
+                    self.pending_refusals += 1;
+                    self.effects.push(SessionEffect::FindUnknownUser { re, users: new_members });
                 }
                 Err(failure) => self.send_failure(re, conversation, failure),
             }

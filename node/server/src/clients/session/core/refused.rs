@@ -1,7 +1,7 @@
 //! Errors that are sent to the client: invalid frames, exceeded rates, and actions that containment forbids.
 
 use chat::errors::{CloseCode, ErrorCode};
-use chat::ids::ConversationId;
+use chat::ids::{ConversationId, UserId};
 use chat::limits;
 use chat::render::{frame_id, frame_message};
 use chat::wire::{ServerFrame, WireError};
@@ -84,6 +84,13 @@ impl SessionCore {
     pub(in crate::clients::session) fn send_timed_refusal(&mut self, refused: &TimedRefusal, left_ms: Option<u64>) {
         self.pending_refusals -= 1;
         self.send_error(Some(refused.re), refused.code, refused.message, left_ms);
+    }
+
+    /// Names one user only, so that a request does not sort a long list of guessed ids.
+    pub(in crate::clients::session) fn send_unknown_user(&mut self, re: u64, user: Option<UserId>) {
+        self.pending_refusals -= 1;
+        let message = user.map_or_else(|| "no such user".to_owned(), |user| format!("there is no user {user}"));
+        self.send_error(Some(re), ErrorCode::UserNotFound, &message, None);
     }
 
     /// Rejects an action that containment forbids, with the remaining time if it is known.
