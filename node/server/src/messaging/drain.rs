@@ -15,6 +15,8 @@ const RESIGN_TIMEOUT: Duration = Duration::from_secs(3);
 const ISOLATION_SPREAD: Duration = Duration::from_millis(500);
 /// Time that connections have to close after their clients were asked to reconnect elsewhere.
 const CLOSE_TIMEOUT: Duration = Duration::from_millis(1_300);
+/// Interval at which a drained node ends the sessions that it still has.
+const END_INTERVAL: Duration = Duration::from_millis(250);
 
 /// Reasons to accept no clients or to lead no shards. One is enough.
 #[derive(Default)]
@@ -52,11 +54,21 @@ impl DrainControl {
         let shards = self.cluster.resign(RESIGN_TIMEOUT).await;
         if self.sessions.connections() > 0 {
             self.delivery.reconnect_all(spread).await;
+            actix::spawn(self.clone().end_remaining_sessions());
             let _ = tokio::time::timeout(CLOSE_TIMEOUT, self.sessions.wait_until_empty()).await;
         }
         // Shards that no other node could lead, and clients that did not leave.
         let connections = self.sessions.connections();
         tracing::info!(event = "node_drained", shards, connections, "drained");
+    }
+
+    /// Delivery only reaches sessions that have resumed. This ends the others, and those whose login was under way. A
+    /// session drops its connection if the client ignores the close frame.
+    async fn end_remaining_sessions(self) {
+        while self.is_draining() && self.sessions.connections() > 0 {
+            self.sessions.end_all();
+            tokio::time::sleep(END_INTERVAL).await;
+        }
     }
 
     /// Serves clients and leads shards again.
