@@ -261,11 +261,17 @@ async fn listeners(encrypted: &Mutex<BTreeSet<SocketAddr>>) -> Evidence {
     };
     let outside: Vec<_> = listening.iter().filter(|address| !address.ip().is_loopback()).collect();
     for address in &outside {
-        let is_known = encrypted.lock().contains(*address);
-        if !is_known && sockets::answers_without_tls(**address).await {
-            return evidence(false, format!("{address} answers without TLS"));
+        if encrypted.lock().contains(*address) {
+            continue;
         }
-        encrypted.lock().insert(**address);
+        match sockets::answers_without_tls(**address).await {
+            Some(true) => return evidence(false, format!("{address} answers without TLS")),
+            Some(false) => {
+                encrypted.lock().insert(**address);
+            }
+            // The next check tries it again.
+            None => {}
+        }
     }
     let all = listening.len();
     let outside = outside.len();

@@ -12,6 +12,8 @@ use tokio::time::timeout;
 
 use security::addresses::local_address;
 
+use crate::net::connection::HTTPS_HINT;
+
 /// Maximum time for an answer.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(2);
 /// The state of a listening socket in /proc/net/tcp.
@@ -68,19 +70,21 @@ fn address(hex: &str) -> Option<IpAddr> {
     }
 }
 
-/// True if the listener answers an HTTP request without TLS. The hint to use HTTPS is no answer to the request.
-pub(super) async fn answers_without_tls(listener: SocketAddr) -> bool {
+/// Whether the listener answers an HTTP request without TLS. The hint to use HTTPS is no answer to the request. `None` if
+/// the listener is not reached, or neither sends anything nor closes the connection in time.
+pub(super) async fn answers_without_tls(listener: SocketAddr) -> Option<bool> {
     const ANSWER_BYTES: u64 = 512;
     let mut answer = Vec::new();
     let request = async {
-        let mut stream = TcpStream::connect(local_address(listener)).await?;
-        stream.write_all(b"GET / HTTP/1.1\r\nhost: localhost\r\nconnection: close\r\n\r\n").await?;
-        stream.take(ANSWER_BYTES).read_to_end(&mut answer).await
+        let mut stream = TcpStream::connect(local_address(listener)).await.ok()?;
+        stream.write_all(b"GET / HTTP/1.1\r\nhost: localhost\r\nconnection: close\r\n\r\n").await.ok()?;
+        // A listener that refuses the request may reset the connection.
+        let _ = stream.take(ANSWER_BYTES).read_to_end(&mut answer).await;
+        Some(())
     };
-    // The bytes that have arrived count, however the connection ends.
-    let _: Result<io::Result<usize>, _> = timeout(ANSWER_TIMEOUT, request).await;
+    let has_ended = timeout(ANSWER_TIMEOUT, request).await == Ok(Some(()));
     let answer = String::from_utf8_lossy(&answer);
-    answer.starts_with("HTTP/") && !answer.contains("this port speaks HTTPS")
+    (has_ended || !answer.is_empty()).then(|| answer.starts_with("HTTP/") && !answer.contains(HTTPS_HINT))
 }
 
 #[cfg(test)]
@@ -96,23 +100,26 @@ mod tests {
         let own = plain.local_addr().unwrap();
         let there = listening_addresses().unwrap();
         assert!(there.contains(&own), "{own} in {there:?}");
-        let answer = |listener: TcpListener, answer: &'static [u8]| async move {
+        let answer = |listener: TcpListener, answer: Vec<u8>| async move {
             let (mut stream, _) = listener.accept().await.unwrap();
             assert!(stream.read(&mut [0; 64]).await.unwrap() > 0);
-            stream.write_all(answer).await.unwrap();
+            stream.write_all(&answer).await.unwrap();
         };
-        let (plainly, ()) = tokio::join!(answers_without_tls(own), answer(plain, b"HTTP/1.1 400 Bad Request\r\n\r\n"));
-        assert!(plainly);
+        let head = "HTTP/1.1 400 Bad Request\r\n\r\n";
+        let (plainly, ()) = tokio::join!(answers_without_tls(own), answer(plain, head.into()));
+        assert_eq!(plainly, Some(true));
+        let silent = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        assert_eq!(answers_without_tls(silent.local_addr().unwrap()).await, None);
         let hinting = TcpListener::bind("127.0.0.1:0").await.unwrap();
-        let hint = b"HTTP/1.1 400 Bad Request\r\n\r\nthis port speaks HTTPS: begin the address with https://";
+        let hint = format!("{head}{HTTPS_HINT}").into_bytes();
         let (plainly, ()) = tokio::join!(answers_without_tls(hinting.local_addr().unwrap()), answer(hinting, hint));
-        assert!(!plainly);
+        assert_eq!(plainly, Some(false));
         // A TLS alert. Without IPv6 this part of the test is skipped.
         if let Ok(sealed) = sealed {
             let at = sealed.local_addr().unwrap();
             assert!(listening_addresses().unwrap().contains(&at));
-            let (plainly, ()) = tokio::join!(answers_without_tls(at), answer(sealed, &[21, 3, 1, 0, 2, 2, 70]));
-            assert!(!plainly);
+            let (plainly, ()) = tokio::join!(answers_without_tls(at), answer(sealed, vec![21, 3, 1, 0, 2, 2, 70]));
+            assert_eq!(plainly, Some(false));
         }
     }
 
