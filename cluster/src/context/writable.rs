@@ -21,12 +21,13 @@ const MAJORITY_SILENT_FOR: Duration = Duration::from_secs(13);
 
 /// The shards that each connected peer leads, as it has announced them.
 #[derive(Debug, Default)]
-pub(crate) struct AnnouncedShards(Mutex<BTreeMap<NodeId, Vec<LedShard>>>);
+pub(crate) struct AnnouncedShards(Mutex<BTreeMap<NodeId, BTreeMap<ShardId, LedShard>>>);
 
 impl AnnouncedShards {
     /// `peer` leads these shards and no others.
     pub(crate) fn set(&self, peer: NodeId, led: Vec<LedShard>) {
-        self.0.lock().insert(peer, led);
+        let by_shard = led.into_iter().map(|led| (led.shard, led)).collect();
+        self.0.lock().insert(peer, by_shard);
     }
 
     /// The connection to the peer is lost.
@@ -36,8 +37,8 @@ impl AnnouncedShards {
 
     fn leader(&self, shard: ShardId) -> Option<ActiveLeader> {
         let announced = self.0.lock();
-        let led = announced.iter().flat_map(|(node, led)| led.iter().map(move |led| (led, *node)));
-        let newest = led.filter(|(led, _)| led.shard == shard).max_by_key(|(led, _)| led.term);
+        let led = announced.iter().filter_map(|(node, led)| Some((led.get(&shard)?, *node)));
+        let newest = led.max_by_key(|(led, _)| led.term);
         newest.map(|(led, node)| ActiveLeader { node, term: led.term, takes_writes: led.takes_writes })
     }
 }

@@ -25,17 +25,27 @@ pub struct PeerTls {
 /// The current certificate and its key. Every handshake reads them again, so that they can be replaced without a
 /// restart. Open connections are not affected.
 #[derive(Debug)]
-pub struct LiveCertificate(RwLock<Arc<CertifiedKey>>);
+pub struct LiveCertificate(RwLock<ParsedCertificate>);
+
+#[derive(Debug, Clone)]
+struct ParsedCertificate {
+    key: Arc<CertifiedKey>,
+    /// Read once, because renewal asks for them every second.
+    facts: Option<CertificateFacts>,
+}
 
 impl LiveCertificate {
     /// Fails if the certificate and the key do not match.
     pub fn new(chain: Vec<CertificateDer<'static>>, key: PrivateKeyDer<'static>) -> Result<Arc<Self>, rustls::Error> {
-        Ok(Arc::new(Self(RwLock::new(Arc::new(certified_key(chain, key)?)))))
+        let facts = chain.first().and_then(CertificateFacts::read);
+        let key = Arc::new(certified_key(chain, key)?);
+        Ok(Arc::new(Self(RwLock::new(ParsedCertificate { key, facts }))))
     }
 
     /// Takes the certificate and the key of another one, from the next handshake on.
     pub fn replace_with(&self, next: &Self) {
-        *self.0.write() = next.get();
+        let next = next.0.read().clone();
+        *self.0.write() = next;
     }
 
     /// The time from which the certificate is valid, in Unix seconds. 0 if it cannot be read.
@@ -51,11 +61,11 @@ impl LiveCertificate {
 
     /// What the first certificate of the chain says, which is the server's own. `None` if it cannot be read.
     pub fn facts(&self) -> Option<CertificateFacts> {
-        CertificateFacts::read(self.get().cert.first()?)
+        self.0.read().facts.clone()
     }
 
     fn get(&self) -> Arc<CertifiedKey> {
-        self.0.read().clone()
+        self.0.read().key.clone()
     }
 }
 

@@ -13,6 +13,7 @@ use std::time::{Duration, Instant};
 use anyhow::ensure;
 use chat::ids::NodeId;
 use chat::{level, limits};
+use cluster::LiveCertificate;
 use cluster::pending_calls::Questions;
 use futures_util::future::join_all;
 use serde::{Deserialize, Serialize};
@@ -96,7 +97,7 @@ impl AcmeService {
         let cluster = cluster.clone();
         peers.on(Topic::Acme, move |from, message| on_message(receiver.clone(), cluster.clone(), from, message));
         let service = service?;
-        let stored = service.files.read(service.files.certificate()).await;
+        let stored = service.files.read_certificate().await;
         // A file that cannot be used is replaced by the next order.
         if let Some(certificate) = stored.and_then(|pem| parse_certificate(&pem).ok()) {
             service.certificate.set(certificate);
@@ -153,11 +154,11 @@ impl AcmeService {
         for (node, response) in self.ask_peers(None).await {
             lower_nodes += u32::from(node < own && !matches!(response, PeerCertificate::OtherName));
             let PeerCertificate::Stored(pem) = response else { continue };
-            let facts = parse_certificate(&pem).ok().and_then(|certificate| certificate.facts());
+            let Ok(certificate) = parse_certificate(&pem) else { continue };
             // Also one that is due: clients accept it while its renewal fails.
             let own_ends_s = self.certificate.facts().map_or(now_s, |own| own.ends_s.max(now_s));
-            if facts.is_some_and(|facts| facts.ends_s > own_ends_s) {
-                self.install(&pem).await?;
+            if certificate.facts().is_some_and(|facts| facts.ends_s > own_ends_s) {
+                self.install(certificate, &pem).await?;
             }
         }
         if !core::is_due(self.certificate.facts().as_ref(), now_s) {
@@ -172,7 +173,8 @@ impl AcmeService {
             self.ask_peers(Some(digest)).await;
             order.start_check().await?;
         }
-        self.install(&order.finish().await?).await?;
+        let pem = order.finish().await?;
+        self.install(parse_certificate(&pem)?, &pem).await?;
         Ok(Progress::Valid)
     }
 
@@ -181,8 +183,8 @@ impl AcmeService {
         Ok(())
     }
 
-    async fn install(&self, pem: &str) -> anyhow::Result<()> {
-        let certificate = parse_certificate(pem)?;
+    /// Uses the certificate, and stores `pem`, from which it was read.
+    async fn install(&self, certificate: Arc<LiveCertificate>, pem: &str) -> anyhow::Result<()> {
         let name = &self.settings.name;
         let is_for_name = certificate.facts().is_some_and(|facts| facts.hosts.contains(name));
         ensure!(is_for_name, "the new certificate is not for {name}");
@@ -217,7 +219,7 @@ impl AcmeService {
         if let Some(Err(error)) = challenge.map(|digest| self.present(&digest)) {
             tracing::warn!(%error, "cannot present another node's proof to the authority");
         }
-        self.files.read(self.files.certificate()).await.map_or(PeerCertificate::Missing, PeerCertificate::Stored)
+        self.files.read_certificate().await.map_or(PeerCertificate::Missing, PeerCertificate::Stored)
     }
 }
 

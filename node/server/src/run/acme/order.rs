@@ -58,7 +58,7 @@ impl OpenOrder {
         let builder = || Account::builder_with_http(Box::new(Calls(outbound.clone())));
         let names = [Identifier::Dns(acme.name.clone())];
         let name = acme.name.clone();
-        let stored = files.read(files.account()).await;
+        let stored = files.read_account().await;
         if let Some(credentials) = stored.and_then(|text| serde_json::from_str::<AccountCredentials>(&text).ok()) {
             let account = builder().from_credentials(credentials).await.map_err(reason)?;
             match account.new_order(&NewOrder::new(&names)).await {

@@ -46,8 +46,12 @@ impl AcmeFiles {
         std::fs::read_to_string(self.failure()).ok().filter(|reason| !reason.is_empty())
     }
 
-    pub(super) async fn read(&self, path: PathBuf) -> Option<Zeroizing<String>> {
-        tokio::fs::read_to_string(path).await.ok().map(Zeroizing::new)
+    pub(super) async fn read_certificate(&self) -> Option<Zeroizing<String>> {
+        read_secret(self.certificate()).await
+    }
+
+    pub(super) async fn read_account(&self) -> Option<Zeroizing<String>> {
+        read_secret(self.account()).await
     }
 
     /// Replaces one of the files.
@@ -61,6 +65,10 @@ impl AcmeFiles {
         });
         written.await?
     }
+}
+
+async fn read_secret(path: PathBuf) -> Option<Zeroizing<String>> {
+    tokio::fs::read_to_string(path).await.ok().map(Zeroizing::new)
 }
 
 /// Reads a text that has a private key and a chain.
