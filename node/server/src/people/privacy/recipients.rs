@@ -15,19 +15,22 @@ pub struct DataRecipient {
     pub named_by: &'static str,
 }
 
-/// Returns all recipients. With the default configuration these are the possible ones. The function is long because
-/// each recipient has a row.
+/// Returns all recipients. With the default configuration these are the possible ones.
 pub fn all(config: &NodeConfig) -> Vec<DataRecipient> {
-    let notify = &config.notify;
-    let security = &config.security;
-    let of_apps = |kind: fn(&Recipients) -> Vec<String>| -> Vec<String> {
-        let of_app = |AppRecipients { id, to }: &AppRecipients| -> Vec<String> {
-            kind(to).into_iter().map(|to| format!("{to} (app {id})")).collect()
-        };
-        notify.apps.iter().flat_map(of_app).collect()
-    };
-    let everybody = |to: &Recipients| [hooks(to), to.mail.clone()].concat();
-    let row = |who, gets, why, named_by, here| DataRecipient { who, gets, why, here, named_by };
+    [of_messages(config), of_notices(config), of_records(config)].concat()
+}
+
+fn row(
+    who: &'static str,
+    gets: &'static str,
+    why: &'static str,
+    named_by: &'static str,
+    here: Vec<String>,
+) -> DataRecipient {
+    DataRecipient { who, gets, why, here, named_by }
+}
+
+fn of_messages(config: &NodeConfig) -> Vec<DataRecipient> {
     vec![
         row(
             "the app's backend",
@@ -65,6 +68,26 @@ pub fn all(config: &NodeConfig) -> Vec<DataRecipient> {
             Vec::new(),
         ),
         row(
+            "web sites that users link to",
+            "the address of the link and the time of its preview, but nothing about the user",
+            "users see previews of links",
+            "[outbound] link_previews",
+            if config.outbound.link_previews { vec!["every public site".to_owned()] } else { Vec::new() },
+        ),
+    ]
+}
+
+fn of_notices(config: &NodeConfig) -> Vec<DataRecipient> {
+    let notify = &config.notify;
+    let of_apps = |kind: fn(&Recipients) -> Vec<String>| -> Vec<String> {
+        let of_app = |AppRecipients { id, to }: &AppRecipients| -> Vec<String> {
+            kind(to).into_iter().map(|to| format!("{to} (app {id})")).collect()
+        };
+        notify.apps.iter().flat_map(of_app).collect()
+    };
+    let everybody = |to: &Recipients| [hooks(to), to.mail.clone()].concat();
+    vec![
+        row(
             "the app's backend, by webhook for notices",
             "users and their notices, for push notifications",
             "users are notified of incidents",
@@ -99,6 +122,12 @@ pub fn all(config: &NodeConfig) -> Vec<DataRecipient> {
             "[notify.privacy]",
             everybody(&notify.privacy),
         ),
+    ]
+}
+
+fn of_records(config: &NodeConfig) -> Vec<DataRecipient> {
+    let security = &config.security;
+    vec![
         row(
             "a log collector",
             "security records without personal data",
