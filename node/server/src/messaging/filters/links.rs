@@ -98,9 +98,14 @@ fn links_in_piece(piece: &str) -> Vec<TextLink<'_>> {
         let is_mention = before.strip_suffix('@').is_some_and(|before| !before.ends_with(|c: char| c.is_ascii()));
         let link = link_at(rest).filter(|link| !is_mention || link.text.contains('/'));
         at = before.len() + link.as_ref().map_or_else(|| name_at(rest, is_latin), |link| link.text).len();
-        links.extend(link);
+        links.extend(link.filter(|link| !is_mail_address(link.text)));
     }
     links
+}
+
+/// A mail address opens no page, and customers have to be able to name theirs.
+fn is_mail_address(link: &str) -> bool {
+    link.contains('@') && !link.contains(AUTHORITY_ENDS)
 }
 
 /// Returns the web address or mail address with which `text` begins.
@@ -246,6 +251,7 @@ mod tests {
         let cases: Vec<LinkCase> = serde_json::from_str(include_str!("../../../../../tests/link-cases.json")).unwrap();
         assert!(cases.len() > 50);
         for LinkCase { text, links } in &cases {
+            let links: Vec<_> = links.iter().filter(|link| !is_mail_address(link)).collect();
             let hosts: Vec<&str> = links.iter().map(|link| host_of(link)).collect();
             let all = found(text, &[]);
             assert_eq!(all.len(), links.len(), "{text}: {all:?}");
@@ -289,7 +295,7 @@ mod tests {
             found("(shop.example/a) tg://join HTTPS://1.2.3.4:80", &[]),
             ["shop.example/a", "tg://join", "HTTPS://1.2.3.4:80"]
         );
-        assert!(found("e.g. notes.txt, 3.14, @ann.de, react@18.2.0, node.js; 1.5/2. Fine.", &[]).is_empty());
+        assert!(found("e.g. notes.txt, 3.14, ann@mail.com, @ann.de, react@18.2.0, node.js; 1.5/2. Fine.", &[]).is_empty());
         assert!(found("https://shop.example/1 https://www.Shop.example", &["shop.example"]).is_empty());
         assert_eq!(found("https://notshop.example", &["*.shop.example"]).len(), 1);
     }
