@@ -43,37 +43,37 @@ GET    /v1/apps                        operator security privacy auditor
 POST   /v1/apps                        operator
 GET    /v1/apps/{app}                  operator security privacy auditor app_admin
 PATCH  /v1/apps/{app}                  operator app_admin
-POST   /v1/apps/{app}/keys             operator app_admin
+POST   /v1/apps/{app}/keys             app_admin
 DELETE /v1/apps/{app}/keys/{key}       operator security app_admin
 POST   /v1/apps/{app}/clients          operator app_admin
 DELETE /v1/apps/{app}/clients          operator app_admin
-POST   /v1/apps/{app}/api-keys         operator app_admin
+POST   /v1/apps/{app}/api-keys         app_admin
 DELETE /v1/apps/{app}/api-keys/{key}   operator security app_admin
 POST   /v1/apps/{app}/freeze           operator security
 DELETE /v1/apps/{app}/freeze           operator security
 GET    /v1/apps/{app}/webhooks         operator app_admin
-POST   /v1/apps/{app}/webhooks         operator app_admin
+POST   /v1/apps/{app}/webhooks         app_admin
 DELETE /v1/apps/{app}/webhooks/{id}    operator security app_admin
-GET    /v1/apps/{app}/webhooks/{id}/deliveries  operator app_admin
+GET    /v1/apps/{app}/webhooks/{id}/deliveries  app_admin
 POST   /v1/apps/{app}/webhooks/{id}/on      operator app_admin
 DELETE /v1/apps/{app}/webhooks/{id}/on      operator security app_admin
 POST   /v1/apps/{app}/webhooks/{id}/secret  operator app_admin
 POST   /v1/apps/{app}/webhooks/{id}/test    operator app_admin
-POST   /v1/apps/{app}/webhooks/{id}/replay  operator app_admin
+POST   /v1/apps/{app}/webhooks/{id}/replay  app_admin
 GET    /v1/apps/{app}/push             operator app_admin
 PUT    /v1/apps/{app}/push             operator app_admin
 POST   /v1/apps/{app}/push/on          operator app_admin
 POST   /v1/apps/{app}/push/texts       operator app_admin
 POST   /v1/apps/{app}/push/mail        operator app_admin
-POST   /v1/apps/{app}/push/test/{user} operator app_admin
+POST   /v1/apps/{app}/push/test/{user} app_admin
 DELETE /v1/apps/{app}/push/{carrier}   operator security app_admin
 GET    /v1/apps/{app}/filters          operator security app_admin
 POST   /v1/apps/{app}/filters          operator security app_admin
 PUT    /v1/apps/{app}/filters/{id}     operator security app_admin
 DELETE /v1/apps/{app}/filters/{id}     operator security app_admin
 POST   /v1/apps/{app}/filters/{id}/on  operator security app_admin
-POST   /v1/apps/{app}/users/compare            operator app_admin
-POST   /v1/apps/{app}/users/import             operator app_admin
+POST   /v1/apps/{app}/users/compare            app_admin
+POST   /v1/apps/{app}/users/import             app_admin
 GET    /v1/apps/{app}/users                    security privacy auditor app_admin
 GET    /v1/apps/{app}/users/{user}             security privacy auditor app_admin
 GET    /v1/apps/{app}/users/{user}/profile     security privacy app_admin
@@ -260,6 +260,41 @@ async fn who_may_not_ask_gets_403_and_nothing_happens() -> Result<()> {
             ensure!(!matches!(answer.status, 401 | 403), "{role} asks {resource:?}: {answer:?}");
         }
     }
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_operator_opens_no_way_to_the_data_of_users() -> Result<()> {
+    let stage = TestStage::start(1, 1).await?;
+    let operator = at(&stage, 1, &hire(&stage, "otto", &[StaffRole::Operator], HOUR_MS).await?.token)?;
+    let app_admin = at(&stage, 1, &hire(&stage, "eve", &[StaffRole::AppAdmin], HOUR_MS).await?.token)?;
+    let url = "https://127.0.0.1:1";
+    let apple = json!({ "carrier": "apns", "topic": "t", "team": "T", "key_id": "K", "key": "none" });
+    let mut not_apple = apple.clone();
+    not_apple["server"] = json!(url);
+    let ways = [
+        ("POST", "/api-keys", json!({ "name": "copies", "scopes": ["messages:read"] })),
+        ("POST", "/keys", json!({ "id": "own", "pem": "none" })),
+        ("POST", "/webhooks/none/replay", json!({ "since_ms": 0 })),
+        ("PUT", "/push", json!({ "carrier": "backend", "url": url, "secret": "none" })),
+        ("PUT", "/push", not_apple),
+        ("POST", "/push/texts", json!({ "on": true })),
+        ("PATCH", "", json!({ "changes": [{ "directory": true }] })),
+    ];
+    for (method, path, body) in ways {
+        let path = format!("/v1/apps/main{path}");
+        let answer = operator.ask(method, &path, Some(body.clone())).await?;
+        ensure!(answer.status == 403 && answer.body.to_string().contains("app_admin"), "{path} {body}: {answer:?}");
+        let answer = app_admin.ask(method, &path, Some(body.clone())).await?;
+        ensure!(answer.status != 403, "{path} {body}: {answer:?}");
+    }
+
+    // Operators still keep notifications working.
+    let browsers = json!({ "carrier": "web", "contact": "mailto:ops@example.org" });
+    operator.done("PUT", "/v1/apps/main/push", Some(browsers)).await?;
+    operator.done("POST", "/v1/apps/main/push/texts", Some(json!({ "on": false }))).await?;
+    let answer = operator.ask("PUT", "/v1/apps/main/push", Some(apple)).await?;
+    ensure!(answer.name() == "invalid_field", "only the key is wrong: {answer:?}");
     Ok(())
 }
 

@@ -16,6 +16,7 @@ const PURPOSE: &str = "push credentials";
 /// Seals credentials that are disabled.
 const OFF: &str = "push credentials, switched off";
 const APNS: &str = "https://api.push.apple.com";
+const APNS_SANDBOX: &str = "https://api.sandbox.push.apple.com";
 const FCM: &str = "https://fcm.googleapis.com";
 
 /// The body of `PUT /v1/apps/APP/push`, and the stored form.
@@ -88,6 +89,16 @@ impl PushCredentials {
             Self::Apns { .. } => PushCarrier::Apns,
             Self::Fcm { .. } => PushCarrier::Fcm,
             Self::Backend { .. } => PushCarrier::Backend,
+        }
+    }
+
+    /// True if notifications would go to a server other than those of Apple, Google and the users' browsers.
+    pub(crate) fn names_own_server(&self) -> bool {
+        match self {
+            Self::Web { .. } => false,
+            Self::Apns { server, .. } => server != APNS && server != APNS_SANDBOX,
+            Self::Fcm { server, .. } => server != FCM,
+            Self::Backend { .. } => true,
         }
     }
 

@@ -20,8 +20,8 @@ use zeroize::Zeroizing;
 
 use super::node_parts::NodeParts;
 use super::server::{refusal_response, respond};
-use super::staff::AdminCaller;
 use super::staff::routes::Routes;
+use super::staff::{AdminCaller, require_app_admin};
 use crate::apps::quota;
 use crate::apps::secret::ApiSecret;
 use crate::auth::app_key;
@@ -263,11 +263,12 @@ pub(super) fn routes(routes: &mut Routes<'_>) {
         .post("/apps", &[Operator], create)
         .get("/apps/{app}", &[Operator, Security, Privacy, Auditor, AppAdmin], get_one)
         .patch("/apps/{app}", &[Operator, AppAdmin], set)
-        .post("/apps/{app}/keys", &[Operator, AppAdmin], add_key)
+        // Keys of both kinds open the data of the app's users, which operators may not read.
+        .post("/apps/{app}/keys", &[AppAdmin], add_key)
         .delete("/apps/{app}/keys/{key}", &[Operator, Security, AppAdmin], remove_key)
         .post("/apps/{app}/clients", &[Operator, AppAdmin], add_client)
         .delete("/apps/{app}/clients", &[Operator, AppAdmin], remove_client)
-        .post("/apps/{app}/api-keys", &[Operator, AppAdmin], make_api_key)
+        .post("/apps/{app}/api-keys", &[AppAdmin], make_api_key)
         .delete("/apps/{app}/api-keys/{key}", &[Operator, Security, AppAdmin], revoke_api_key)
         // App admins may not unfreeze an app that security staff has frozen.
         .post("/apps/{app}/freeze", &[Operator, Security], freeze)
@@ -326,6 +327,12 @@ async fn set(
             "only an operator may change the quotas of an app",
         ));
     }
+    // An operator could add a user, and search the directory as that user.
+    if changes.iter().any(|change| matches!(change, AppChange::Directory(true)))
+        && let Err(refused) = require_app_admin(&caller, &app, "the directory shows the names of users")
+    {
+        return refusal_response(&refused);
+    }
     respond(change(&node.cluster, app.into_inner(), AppCommand::Change { changes }).await)
 }
 
@@ -364,7 +371,7 @@ async fn make_api_key(
 ) -> HttpResponse {
     let AddApiKey { name, mut scopes, lifetime_ms, reads_all } = key.into_inner();
     if caller.is_app_admin() && reads_all.is_some() {
-        let message = "reads_all: only an operator may exempt a key from the detection of exports";
+        let message = "reads_all: only the root account may exempt a key from the detection of exports";
         return refusal_response(&OperatorRefusal::new(ErrorCode::Forbidden, message));
     }
     if let Some(Err(problem)) = reads_all.as_deref().map(text::check_name) {

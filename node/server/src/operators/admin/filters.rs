@@ -38,7 +38,7 @@ async fn set(
     wanted: web::Json<FilterConfig>,
 ) -> HttpResponse {
     if matches!(*wanted, FilterConfig::Hook { .. })
-        && let Err(refused) = require_app_admin(&caller, &path.0, "a hook")
+        && let Err(refused) = require_app_admin(&caller, &path.0, "a hook receives the messages of users")
     {
         return refusal_response(&refused);
     }

@@ -5,8 +5,9 @@ use chat::ids::{AppId, UserId};
 use chat::push::PushCarrier;
 use chat::staff::StaffRole;
 
-use super::server::respond;
+use super::server::{refusal_response, respond};
 use super::staff::routes::Routes;
+use super::staff::{AdminCaller, require_app_admin};
 use crate::backends::push::PushNotifier;
 use crate::backends::push::credentials::PushCredentials;
 use crate::backends::push::service::{PushMail, PushTexts};
@@ -21,7 +22,8 @@ pub(super) fn routes(routes: &mut Routes<'_>) {
         .post("/apps/{app}/push/on", &[Operator, AppAdmin], switch_on)
         .post("/apps/{app}/push/texts", &[Operator, AppAdmin], set_texts)
         .post("/apps/{app}/push/mail", &[Operator, AppAdmin], set_mail)
-        .post("/apps/{app}/push/test/{user}", &[Operator, AppAdmin], test)
+        // The response lists the user's devices.
+        .post("/apps/{app}/push/test/{user}", &[AppAdmin], test)
         .delete("/apps/{app}/push/{carrier}", &[Operator, Security, AppAdmin], remove);
 }
 
@@ -29,7 +31,17 @@ async fn show(push: PushData, app: web::Path<AppId>) -> HttpResponse {
     respond(push.show(&app).await)
 }
 
-async fn set(push: PushData, app: web::Path<AppId>, credentials: web::Json<PushCredentials>) -> HttpResponse {
+async fn set(
+    push: PushData,
+    caller: web::ReqData<AdminCaller>,
+    app: web::Path<AppId>,
+    credentials: web::Json<PushCredentials>,
+) -> HttpResponse {
+    if credentials.names_own_server()
+        && let Err(refused) = require_app_admin(&caller, &app, "this server would receive the notifications of users")
+    {
+        return refusal_response(&refused);
+    }
     respond(push.set(&app, credentials.into_inner()).await)
 }
 
@@ -37,7 +49,17 @@ async fn switch_on(push: PushData, app: web::Path<AppId>) -> HttpResponse {
     respond(push.switch_on(&app).await)
 }
 
-async fn set_texts(push: PushData, app: web::Path<AppId>, texts: web::Json<PushTexts>) -> HttpResponse {
+async fn set_texts(
+    push: PushData,
+    caller: web::ReqData<AdminCaller>,
+    app: web::Path<AppId>,
+    texts: web::Json<PushTexts>,
+) -> HttpResponse {
+    if texts.on
+        && let Err(refused) = require_app_admin(&caller, &app, "notifications would have the texts of messages")
+    {
+        return refusal_response(&refused);
+    }
     respond(push.set_texts(&app, texts.on).await)
 }
 

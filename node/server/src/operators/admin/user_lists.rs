@@ -37,14 +37,10 @@ pub struct ListedUserProblem {
     pub retryable: bool,
 }
 
-/// The same roles as for adding one user.
+/// Operators may add one user, but no list: an import gives passwords and mail addresses to accounts that exist.
 pub(super) fn routes(routes: &mut Routes<'_>) {
-    use StaffRole::{AppAdmin, Operator};
-    routes.post("/apps/{app}/users/compare", &[Operator, AppAdmin], compare).post(
-        "/apps/{app}/users/import",
-        &[Operator, AppAdmin],
-        import,
-    );
+    routes.post("/apps/{app}/users/compare", &[StaffRole::AppAdmin], compare);
+    routes.post("/apps/{app}/users/import", &[StaffRole::AppAdmin], import);
 }
 
 async fn compare(

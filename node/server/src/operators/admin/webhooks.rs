@@ -4,9 +4,8 @@ use actix_web::{HttpResponse, web};
 use chat::ids::{AppId, KeyId};
 use chat::staff::StaffRole;
 
-use super::server::{refusal_response, respond};
+use super::server::respond;
 use super::staff::routes::Routes;
-use super::staff::{AdminCaller, require_app_admin};
 use crate::backends::webhooks::WebhookService;
 use crate::backends::webhooks::service::{AddWebhook, Replay};
 
@@ -17,31 +16,22 @@ pub(super) fn routes(routes: &mut Routes<'_>) {
     use StaffRole::{AppAdmin, Operator, Security};
     routes
         .get("/apps/{app}/webhooks", &[Operator, AppAdmin], list)
-        .post("/apps/{app}/webhooks", &[Operator, AppAdmin], add)
+        // Even without texts, events and their deliveries show who writes to whom.
+        .post("/apps/{app}/webhooks", &[AppAdmin], add)
         .delete("/apps/{app}/webhooks/{id}", &[Operator, Security, AppAdmin], remove)
-        .get("/apps/{app}/webhooks/{id}/deliveries", &[Operator, AppAdmin], deliveries)
+        .get("/apps/{app}/webhooks/{id}/deliveries", &[AppAdmin], deliveries)
         .post("/apps/{app}/webhooks/{id}/on", &[Operator, AppAdmin], switch_on)
         .delete("/apps/{app}/webhooks/{id}/on", &[Operator, Security, AppAdmin], switch_off)
         .post("/apps/{app}/webhooks/{id}/secret", &[Operator, AppAdmin], rotate)
         .post("/apps/{app}/webhooks/{id}/test", &[Operator, AppAdmin], test)
-        .post("/apps/{app}/webhooks/{id}/replay", &[Operator, AppAdmin], replay);
+        .post("/apps/{app}/webhooks/{id}/replay", &[AppAdmin], replay);
 }
 
 async fn list(service: WebhooksData, app: web::Path<AppId>) -> HttpResponse {
     respond(service.list(&app).await)
 }
 
-async fn add(
-    service: WebhooksData,
-    caller: web::ReqData<AdminCaller>,
-    app: web::Path<AppId>,
-    wanted: web::Json<AddWebhook>,
-) -> HttpResponse {
-    if wanted.texts
-        && let Err(refused) = require_app_admin(&caller, &app, "a webhook with texts")
-    {
-        return refusal_response(&refused);
-    }
+async fn add(service: WebhooksData, app: web::Path<AppId>, wanted: web::Json<AddWebhook>) -> HttpResponse {
     respond(service.add(&app, wanted.into_inner()).await)
 }
 

@@ -175,12 +175,12 @@ impl StaffService {
     }
 }
 
-/// Refuses all accounts except the root account and the admins of the app. Other roles may not read its messages.
-pub(super) fn require_app_admin(caller: &AdminCaller, app: &AppId, what: &str) -> Result<(), OperatorRefusal> {
+/// Refuses all accounts except the root account and the admins of the app. Other roles may not open its users' data.
+pub(super) fn require_app_admin(caller: &AdminCaller, app: &AppId, reason: &str) -> Result<(), OperatorRefusal> {
     if caller.is_allowed(&[StaffRole::AppAdmin], Some(app)) {
         return Ok(());
     }
-    let message = format!("{what} receives the messages of users: it needs the role app_admin for app {app}");
+    let message = format!("{reason}: it needs the role app_admin for app {app}");
     Err(OperatorRefusal::new(ErrorCode::Forbidden, message))
 }
 

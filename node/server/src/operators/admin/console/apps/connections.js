@@ -171,9 +171,9 @@ function webhook(app, hook, redraw) {
     null,
     title,
     make("code", null, hook.url),
-    deliveries,
+    may("GET", "/apps/{app}/webhooks/{id}/deliveries") && deliveries,
     fold(t("Test"), test, answer),
-    fold(t("Change"), onOff, replay, remove),
+    fold(t("Change"), onOff, may("POST", "/apps/{app}/webhooks/{id}/replay") && replay, remove),
   );
 }
 
