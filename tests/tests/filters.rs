@@ -1,6 +1,7 @@
 //! What an app does not want in its conversations is refused, changed or held before anybody sees it.
 
 use anyhow::{Context, Result, ensure};
+use campanile_client::ClientEvent;
 use chat::app::AppChange;
 use chat::filter::FilterAction;
 use chat::ids::KeyId;
@@ -14,6 +15,7 @@ use tests::http::HttpBackend;
 use tests::outside::{HookCall, HookReceiver, only};
 use tests::raw::Raw;
 use tests::{TestStage, app, until, user};
+use tokio::time::timeout;
 use uuid::Uuid;
 
 /// Receivers on this machine may be called.
@@ -223,6 +225,41 @@ async fn words_apply_to_all_that_others_read_and_hooks_only_hear_of_those_who_ma
     stage.cluster.wait_all_ready(tests::DEADLINE).await?;
     let answer = say(&mut stage.logged_in("alice", "phone", 1).await?, Uuid::now_v7(), "spam").await?;
     ensure!(answer["name"] == "message_refused", "{answer}");
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_stream_that_jumps_completes_no_refused_word() -> Result<()> {
+    let stage = TestStage::start(1, 1).await?;
+    let words = FilterConfig::Words { words: vec!["spam".to_owned()], action: FilterAction::Refuse };
+    stage.cluster.admin(1)?.set_filter(&app(), &id("words"), &words).await?;
+    let (_bob, mut events) = stage.connect("bob", &[1]).await?;
+    let mut next = async || timeout(tests::DEADLINE, events.next()).await?.context("bob is connected");
+    let mut alice = stage.logged_in("alice", "phone", 1).await?;
+    // From the first message on, bob follows the conversation.
+    ensure!(say(&mut alice, Uuid::now_v7(), "hi").await?["type"] == "ack");
+    while !matches!(next().await?, ClientEvent::Event(_)) {}
+    let mut write = async |message: Uuid, offset: u64, text: &str| {
+        let to = json!({ "user": "bob" });
+        let part =
+            json!({ "id": 7, "type": "stream", "to": to, "client_msg_id": message, "offset": offset, "text": text });
+        let answer = ask(&mut alice, part).await?;
+        ensure!(answer["type"] == "done", "{answer}");
+        Ok(())
+    };
+    let message = Uuid::now_v7();
+    write(message, 0, "spy").await?;
+    // A part of the greatest length is sent without delay.
+    write(message, 2, &format!("am {}", "x".repeat(chat::limits::STREAM_BYTES - 3))).await?;
+    write(Uuid::now_v7(), u64::MAX, "far away").await?;
+    write(Uuid::now_v7(), 0, "the end").await?;
+    let mut seen = Vec::new();
+    while seen.last().is_none_or(|text| text != "the end") {
+        if let ClientEvent::Stream { text, .. } = next().await? {
+            seen.push(text);
+        }
+    }
+    ensure!(seen == ["spy", "the end"], "{seen:?}");
     Ok(())
 }
 

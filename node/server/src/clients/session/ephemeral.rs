@@ -90,7 +90,9 @@ async fn stream(
     let mut encoded = frame(text.clone());
     check_recipients(reader, &conversation, Some(encoded.len())).await?;
     let is_self_chat = matches!(&conversation, ConversationId::Private(one, other) if one == other);
-    if !is_self_chat && let Some(filters) = filters(reader).await? {
+    if !is_self_chat && let Some(filters) = filters(reader).await?.filter(|filters| filters.searches_texts()) {
+        // The part could complete a word that readers see. They wait for the message, as after any missed part.
+        let Some(before) = before else { return Ok(EphemeralDone::Sent) };
         filters.check_part(&before, &mut text).map_err(|_| ErrorCode::MessageRefused)?;
         encoded = frame(text);
     }

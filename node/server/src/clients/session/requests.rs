@@ -319,7 +319,7 @@ pub(super) fn route(user: &UserId, mut request: Request) -> Result<Route, Reques
         Request::Typing { conversation } => Route::Ephemeral(EphemeralRequest::Typing(conversation)),
         Request::Stream { to, client_msg_id, offset, text } => Route::Ephemeral(EphemeralRequest::Stream(
             to.conversation(user),
-            StreamedText { id: client_msg_id, offset, text, before: String::new() },
+            StreamedText { id: client_msg_id, offset, text, before: None },
         )),
         Request::Signal { to, body } => Route::Ephemeral(EphemeralRequest::Signal(to.conversation(user), body)),
         Request::GetConsent => privacy(PrivacyRequest::Consent),

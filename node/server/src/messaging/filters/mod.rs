@@ -271,6 +271,11 @@ impl AppFilters {
         Self { stored, ready }
     }
 
+    /// True if there are filters for words or links.
+    pub(crate) fn searches_texts(&self) -> bool {
+        self.ready.iter().any(|(.., rule)| matches!(rule, ReadyRule::Words(_) | ReadyRule::Links(_)))
+    }
+
     /// Applies words and links to a text that is no message, such as a name. It cannot be held, and is refused instead.
     pub(crate) fn check_text(&self, text: &mut String) -> Result<(), TextRefused> {
         *text = mask(text, &self.find_masked(text, 0, TextUse::Prose)?);

@@ -95,22 +95,36 @@ pub(in crate::clients::session) struct StreamedText {
     pub(in crate::clients::session) id: ClientMsgId,
     pub(in crate::clients::session) offset: u64,
     pub(in crate::clients::session) text: String,
-    /// The end of the text before this part, for filters. It is not sent again.
-    pub(in crate::clients::session) before: String,
+    /// The end of the text before this part, for filters. It is not sent again. `None` if the part neither starts the
+    /// message nor continues the parts before it: then it is unknown what readers see before it.
+    pub(in crate::clients::session) before: Option<String>,
 }
 
 impl StreamedText {
+    /// The client chooses the offset, so it can be any number.
+    fn end(&self) -> u64 {
+        self.offset.saturating_add(self.text.len() as u64)
+    }
+
+    /// The same part without earlier ones.
+    fn restarted(self) -> Self {
+        Self { before: (self.offset == 0).then(String::new), ..self }
+    }
+
     /// The empty part that follows this one.
     fn next_part(&self) -> Self {
-        let mut before = [self.before.as_str(), self.text.as_str()].concat();
-        let start = before.floor_char_boundary(before.len().saturating_sub(limits::FILTER_STREAM_CONTEXT_BYTES));
-        let before = before.split_off(start);
-        Self { id: self.id, offset: self.offset + self.text.len() as u64, text: String::new(), before }
+        let before = self.before.as_ref().map(|before| {
+            let mut all = [before.as_str(), self.text.as_str()].concat();
+            let start = all.floor_char_boundary(all.len().saturating_sub(limits::FILTER_STREAM_CONTEXT_BYTES));
+            all.split_off(start)
+        });
+        Self { id: self.id, offset: self.end(), text: String::new(), before }
     }
 }
 
 /// A message that is being written: the text that was not sent yet, and the time of the last part that was.
 struct OutgoingStream {
+    conversation: ConversationId,
     unsent: StreamedText,
     sent_ms: u64,
 }
@@ -163,31 +177,46 @@ impl EphemeralRequests {
 
     /// Adds text to a message's stream. Returns all text that is due, or `None` if it is too early to send more. Fails
     /// if too many messages are being written.
-    fn add_stream_text(&mut self, now_ms: u64, chunk: StreamedText) -> Result<Option<StreamedText>, ErrorCode> {
+    fn add_stream_text(
+        &mut self,
+        now_ms: u64,
+        conversation: &ConversationId,
+        chunk: StreamedText,
+    ) -> Result<Option<StreamedText>, ErrorCode> {
         let Some(stream) = self.streams.iter_mut().find(|stream| stream.unsent.id == chunk.id) else {
             if self.streams.len() >= limits::STREAMS {
                 return Err(ErrorCode::LimitReached);
             }
-            self.streams.push(OutgoingStream { unsent: chunk.next_part(), sent_ms: now_ms });
-            return Ok(Some(chunk));
+            let first = chunk.restarted();
+            let unsent = first.next_part();
+            self.streams.push(OutgoingStream { conversation: conversation.clone(), unsent, sent_ms: now_ms });
+            return Ok(Some(first));
         };
         let unsent = &mut stream.unsent;
-        if unsent.offset + unsent.text.len() as u64 == chunk.offset {
+        if stream.conversation == *conversation && unsent.end() == chunk.offset {
             unsent.text.push_str(&chunk.text);
         } else {
-            // The client started again from another offset. Readers still see what was sent before.
-            let before = std::mem::take(&mut unsent.before);
-            *unsent = StreamedText { before, ..chunk };
+            stream.conversation = conversation.clone();
+            *unsent = chunk.restarted();
         }
         if now_ms < stream.sent_ms + limits::STREAM_EVERY_MS && unsent.text.len() < limits::STREAM_BYTES {
             return Ok(None);
         }
         stream.sent_ms = now_ms;
-        if unsent.offset == 0 {
-            unsent.before.clear();
-        }
         let rest = unsent.next_part();
         Ok(Some(std::mem::replace(unsent, rest)))
+    }
+
+    /// A part has not reached the readers, so the parts after it do not continue what they see.
+    fn break_stream(&mut self, id: ClientMsgId) {
+        let waiting = self.waiting.iter_mut().filter_map(|(_, request)| match request {
+            EphemeralRequest::Stream(_, part) => Some(part),
+            _ => None,
+        });
+        let later = waiting.chain(self.streams.iter_mut().map(|stream| &mut stream.unsent));
+        for part in later.filter(|part| part.id == id).take_while(|part| part.offset > 0) {
+            part.before = None;
+        }
     }
 
     /// The complete message was sent, so its stream ends.
@@ -229,7 +258,7 @@ impl SessionCore {
                 self.send_error(Some(re), ErrorCode::Overloaded, &message, Some(1_000));
             }
             EphemeralRequest::Stream(conversation, chunk) => {
-                match self.ephemeral_requests.add_stream_text(now_ms, chunk) {
+                match self.ephemeral_requests.add_stream_text(now_ms, &conversation, chunk) {
                     Ok(Some(chunk)) => self.enqueue_ephemeral(re, EphemeralRequest::Stream(conversation, chunk)),
                     Ok(None) => self.write(&ServerFrame::Done { re }),
                     Err(code) => {
@@ -289,6 +318,9 @@ impl SessionCore {
                 // No notice was sent, so the next one is the first.
                 if let EphemeralRequest::Typing(conversation) = &request {
                     self.ephemeral_requests.typing_sent_ms.remove(conversation);
+                }
+                if let EphemeralRequest::Stream(_, part) = &request {
+                    self.ephemeral_requests.break_stream(part.id);
                 }
                 let message = match code {
                     ErrorCode::NotAMember => "no such conversation, or you are not a member of it",
@@ -408,32 +440,50 @@ mod tests {
         assert_eq!(take_requests(&mut core).1.len(), 1);
     }
 
+    /// Adds a part when it is due, and returns the text before it.
+    fn text_before(requests: &mut EphemeralRequests, to: &ConversationId, offset: u64, text: &str) -> Option<String> {
+        let id = ClientMsgId(uuid::Uuid::nil());
+        let now_ms = requests.streams.first().map_or(0, |stream| stream.sent_ms + limits::STREAM_EVERY_MS);
+        let part = StreamedText { id, offset, text: text.to_owned(), before: None };
+        requests.add_stream_text(now_ms, to, part).unwrap().unwrap().before
+    }
+
     #[test]
     fn a_part_of_a_stream_knows_the_end_of_the_text_before_it() {
-        let mut requests = super::EphemeralRequests::default();
-        let mut before = |offset: usize, text: &str| {
-            let id = chat::ids::ClientMsgId(uuid::Uuid::nil());
-            let part = super::StreamedText { id, offset: offset as u64, text: text.to_owned(), before: String::new() };
-            let now_ms = offset as u64 * limits::STREAM_EVERY_MS;
-            requests.add_stream_text(now_ms, part).unwrap().unwrap().before
-        };
+        let mut requests = EphemeralRequests::default();
+        let mut before = |offset: usize, text: &str| text_before(&mut requests, &group(1), offset as u64, text).unwrap();
         let long = "x".repeat(limits::FILTER_STREAM_CONTEXT_BYTES);
         assert_eq!([before(0, "sp"), before(2, "a"), before(3, &long)], ["", "sp", "spa"]);
         assert_eq!(before(3 + long.len(), "m"), long);
     }
 
     #[test]
-    fn only_a_part_that_is_sent_starts_a_stream_again() {
-        let mut requests = super::EphemeralRequests::default();
-        let mut before = |now_ms: u64, offset: u64, text: &str| {
-            let id = chat::ids::ClientMsgId(uuid::Uuid::nil());
-            let part = super::StreamedText { id, offset, text: text.to_owned(), before: String::new() };
-            requests.add_stream_text(now_ms, part).unwrap().map(|sent| sent.before)
-        };
-        assert_eq!(before(0, 0, "sp").as_deref(), Some(""));
-        assert_eq!(before(1, 999, "x"), None);
-        assert_eq!(before(limits::STREAM_EVERY_MS, 2, "am").as_deref(), Some("sp"));
-        assert_eq!(before(2 * limits::STREAM_EVERY_MS, 0, "new").as_deref(), Some(""));
+    fn the_text_before_a_part_is_unknown_after_a_jump_until_the_stream_starts_again() {
+        for (to, offset) in [(group(1), 2), (group(1), 999), (group(1), u64::MAX), (group(2), 3)] {
+            let mut requests = EphemeralRequests::default();
+            text_before(&mut requests, &group(1), 0, "spy");
+            assert_eq!(text_before(&mut requests, &to, offset, "a"), None);
+            assert_eq!(text_before(&mut requests, &to, offset.saturating_add(1), "m"), None);
+            assert_eq!(text_before(&mut requests, &to, 0, "new").as_deref(), Some(""));
+        }
+        assert_eq!(text_before(&mut EphemeralRequests::default(), &group(1), 2, "am"), None);
+    }
+
+    #[test]
+    fn the_parts_after_a_refused_one_continue_nothing() {
+        let mut core = live(1);
+        let id = uuid::Uuid::from_u128(7);
+        for (re, offset) in [(3, 0), (4, 2), (5, 4), (6, 0)] {
+            let to = json!({"user": "bob"});
+            let part = json!({"id": re, "type": "stream", "to": to, "client_msg_id": id, "offset": offset, "text": "ab"});
+            core.on_text(re * limits::STREAM_EVERY_MS, &part.to_string());
+        }
+        core.ephemeral_done(Ok(EphemeralDone::Sent));
+        core.ephemeral_done(Err(ErrorCode::MessageRefused));
+        core.ephemeral_done(Ok(EphemeralDone::Sent));
+        let is_known = |request| matches!(request, EphemeralRequest::Stream(_, StreamedText { before: Some(_), .. }));
+        let known: Vec<bool> = take_requests(&mut core).1.into_iter().map(is_known).collect();
+        assert_eq!(known, [true, true, false, true]);
     }
 
     #[test]
