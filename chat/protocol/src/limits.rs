@@ -31,6 +31,8 @@ pub const FILE_PART_BYTES: usize = 64 * 1024;
 /// The minimum validity of a file's address, which is valid for at most twice as long; and the time after which an
 /// uploaded file is deleted if no message has it. In milliseconds.
 pub const FILE_ADDRESS_MS: u64 = 10 * 60 * 1_000;
+/// The greatest age of the state by which a node allows a download, in milliseconds.
+pub const FILE_RIGHTS_AGE_MS: u64 = 5_000;
 pub const FILE_UNNAMED_MS: u64 = 24 * 3_600 * 1_000;
 /// Copies of a file, if the cluster has enough nodes.
 pub const FILE_COPIES: usize = 2;
@@ -721,6 +723,8 @@ pub const REFUSAL_BYTES: usize = 96;
 pub const REVIEWS_OF_USER: usize = 100;
 pub const REVIEW_KEPT_MS: u64 = 30 * 24 * 3_600_000;
 pub const REVIEWS_PAGE: usize = 100;
+/// Reviews of one app and shard that are checked for their age in a minute.
+pub const REVIEWS_SWEPT: usize = 1_000;
 /// Buttons of one message, and bytes of a button's id.
 pub const BUTTONS: usize = 24;
 pub const BUTTON_ID_BYTES: usize = 256;

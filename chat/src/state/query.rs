@@ -53,7 +53,9 @@ pub use messages::{
 };
 pub use nodes::{builds, cluster_settings, has_join_token, level, node_certificates, nodes, placements, roster, turn};
 pub use privacy::{consent, consent_lines, known_conversations, policies, request, requests, requests_due};
-pub use review::{ReviewPosition, StoredReview, filters, held_message, is_held_from_backend, reviews};
+pub use review::{
+    ReviewPosition, ScannedReviews, StoredReview, filters, held_message, is_held_from_backend, reviews, scan_reviews,
+};
 pub use standing::{member_since_ms, refused_until_ms};
 pub use user::{
     Items, account_kind, deleted, expired, hidden_read, hidden_reads, item, items, mail_address, mail_addresses,

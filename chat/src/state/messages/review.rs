@@ -276,4 +276,23 @@ mod tests {
         }
         assert_eq!(users, [authors, vec!["bob".to_owned()]].concat());
     }
+
+    #[test]
+    fn a_scan_of_reviews_goes_on_where_it_stopped_even_if_that_review_has_ended() {
+        let mut shard = Shard::upgraded();
+        let talk = private("alice", "bob");
+        for number in 1..=3 {
+            shard.act("alice", &talk, send(number, "rude"));
+            shard.act("alice", &talk, held(10 + number, "hm"));
+            shard.act("bob", &talk, report(number as u64));
+        }
+        let step = |shard: &Shard, after: Option<&[u8]>| query::scan_reviews(&shard.state, &app(), after, 4).unwrap();
+        let first = step(&shard, None);
+        let reports = first.reviews.iter().filter(|(_, review)| matches!(review, StoredReview::Reported(..)));
+        assert_eq!((first.reviews.len(), reports.count()), (4, 1));
+        let Some((_, StoredReview::Reported((.., seq), _))) = first.reviews.last() else { panic!("a report") };
+        assert_eq!(shard.act("bob", &talk, ConversationCommand::EndReport { seq: *seq }), ok(0));
+        let second = step(&shard, first.next.as_deref());
+        assert_eq!((second.reviews.len(), second.next), (2, None));
+    }
 }

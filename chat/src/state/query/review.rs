@@ -40,6 +40,13 @@ pub struct ReviewPosition {
     pub key: Bytes,
 }
 
+/// One step of a scan of all reviews.
+pub struct ScannedReviews {
+    pub reviews: Vec<(ReviewPosition, StoredReview)>,
+    /// The key after which the scan goes on. `None` at the end.
+    pub next: Option<Bytes>,
+}
+
 /// The app's filters (metadata shard), in byte order of their ids.
 pub fn filters<V: View>(view: &V, app: &AppId) -> Result<Vec<(KeyId, AppFilter)>, V::Error> {
     super::feed::load_by_id(view, &key::filters(app), limits::FILTERS)
@@ -66,6 +73,31 @@ pub fn is_held_from_backend<V: View>(
     Ok(load::<V, HeldFromBackend>(view, &key::held_from_backend(app, conversation, author, id))?.is_some())
 }
 
+/// Up to `limit` reviews after the one with the key `after`: held messages by key, then reports by key.
+pub fn scan_reviews<V: View>(
+    view: &V,
+    app: &AppId,
+    after: Option<&[u8]>,
+    limit: usize,
+) -> Result<ScannedReviews, V::Error> {
+    let held = key::all_held(app);
+    let reports = key::all_reports(app);
+    let after_report = after.filter(|key| key.starts_with(&reports));
+    let mut records = if after_report.is_none() { view.scan(&held, after, limit)? } else { Vec::new() };
+    if records.len() < limit {
+        records.extend(view.scan(&reports, after_report, limit - records.len())?);
+    }
+    let next = records.last().filter(|_| records.len() == limit).map(|(key, _)| key.clone());
+    let parse = |(key, value): (Bytes, Bytes)| {
+        let review = match key.starts_with(&held) {
+            true => StoredReview::Held(key::parse_held(&key, &held)?, HeldMessage::from_bytes(&value)),
+            false => StoredReview::Reported(key::parse_report(&key, &reports)?, MessageReport::from_bytes(&value)),
+        };
+        Some((ReviewPosition { time_ms: review.time_ms(), key }, review))
+    };
+    Ok(ScannedReviews { reviews: records.into_iter().filter_map(parse).collect(), next })
+}
+
 /// The oldest reviews of this shard after `after`, in order. Keys are not in the order of time, so this reads all
 /// reviews of the app. It keeps only `limit` of them in memory.
 pub fn reviews<V: View>(
@@ -74,32 +106,17 @@ pub fn reviews<V: View>(
     after: Option<&ReviewPosition>,
     limit: usize,
 ) -> Result<Vec<(ReviewPosition, StoredReview)>, V::Error> {
-    let held = key::all_held(app);
-    let reports = key::all_reports(app);
-    let parse = |key: &[u8], value: &[u8]| match key.starts_with(&held) {
-        true => Some(StoredReview::Held(key::parse_held(key, &held)?, HeldMessage::from_bytes(value))),
-        false => Some(StoredReview::Reported(key::parse_report(key, &reports)?, MessageReport::from_bytes(value))),
-    };
     let mut oldest = BTreeMap::new();
-    for prefix in [&held, &reports] {
-        let mut last: Option<Bytes> = None;
-        loop {
-            let records = view.scan(prefix, last.as_deref(), SCAN_STEP)?;
-            for (key, value) in &records {
-                let Some(review) = parse(key, value) else { continue };
-                let position = ReviewPosition { time_ms: review.time_ms(), key: key.clone() };
-                if after.is_none_or(|after| position > *after) {
-                    oldest.insert(position, review);
-                }
-                if oldest.len() > limit {
-                    oldest.pop_last();
-                }
-            }
-            if records.len() < SCAN_STEP {
-                break;
-            }
-            last = records.last().map(|(key, _)| key.clone());
+    let mut last: Option<Bytes> = None;
+    loop {
+        let ScannedReviews { reviews, next } = scan_reviews(view, app, last.as_deref(), SCAN_STEP)?;
+        oldest.extend(reviews.into_iter().filter(|(position, _)| after.is_none_or(|after| position > after)));
+        while oldest.len() > limit {
+            oldest.pop_last();
         }
+        if next.is_none() {
+            return Ok(oldest.into_iter().collect());
+        }
+        last = next;
     }
-    Ok(oldest.into_iter().collect())
 }

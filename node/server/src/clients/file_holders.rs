@@ -1,5 +1,5 @@
 //! Ends the address of a file with the login or the API key that got it. The checks are those of a login, but they
-//! read this node's replicas without asking a majority, because a page shows many pictures at once.
+//! read this node's replicas without asking a majority each time, because a page shows many pictures at once.
 
 use std::net::IpAddr;
 
@@ -9,7 +9,7 @@ use chat::state::query;
 
 use crate::auth::{AccountStatus, Identity, account_status};
 use crate::clients::services::Services;
-use crate::messaging::files::{AddressHolder, HolderToken, OpenedAddress};
+use crate::messaging::files::{AddressHolder, Grant, HolderToken, OpenedAddress};
 
 /// Returns the holder of the addresses that a logged-in device gets now.
 pub(crate) async fn of_login(
@@ -41,6 +41,9 @@ async fn last_revoked_ms(services: &Services, identity: &Identity, device: &Devi
 pub(crate) async fn check(services: &Services, address: &OpenedAddress, ip: Option<IpAddr>) -> Result<(), ErrorCode> {
     if ip.is_some_and(|ip| services.containments.blocks(ip, true)) {
         return Err(ErrorCode::AddressBlocked);
+    }
+    if let Grant::Download(grant) = &address.grant {
+        services.files.await_recent_rights(grant).await?;
     }
     let identity = address.grant.identity();
     if !is_admitted(services, &identity).await? {

@@ -30,7 +30,7 @@ use crate::backends::app_events::{AppEvent, AppEvents, EventNotifier};
 use crate::backends::consumers::{Consumer, FollowEnd, backend_consumer};
 use crate::clock::sure_ms;
 use crate::config::host_in_url;
-use crate::messaging::filters::waiting;
+use crate::messaging::filters::waiting::ReviewSweep;
 use crate::messaging::sent_texts::SentTexts;
 use crate::net::outbound::Outbound;
 pub use crate::net::outbound::signing;
@@ -79,6 +79,7 @@ impl WebhookService {
         let mut clock = interval(CHECK_INTERVAL);
         clock.set_missed_tick_behavior(MissedTickBehavior::Delay);
         let mut running: HashMap<(AppId, KeyId), JoinHandle<()>> = HashMap::new();
+        let mut reviews = ReviewSweep::default();
         for check in 0u32.. {
             clock.tick().await;
             running.retain(|_, runner| !runner.is_finished());
@@ -94,7 +95,7 @@ impl WebhookService {
             }
             self.0.sent_texts.record(&self.0.security);
             if check.is_multiple_of(CHECKS_PER_CLEANUP)
-                && let Err(error) = self.clean_up().await
+                && let Err(error) = self.clean_up(&mut reviews).await
             {
                 tracing::debug!(%error, "cleanup of event feeds failed, will retry");
             }
@@ -141,7 +142,7 @@ impl WebhookService {
 
     /// Cleans up the shards that this node leads: removes outdated feed items, expired reviews, and a backend that has
     /// stopped polling.
-    async fn clean_up(&self) -> Result<(), StorageError> {
+    async fn clean_up(&self, reviews: &mut ReviewSweep) -> Result<(), StorageError> {
         let (cluster, Some(meta)) = (&self.0.cluster, self.meta()) else { return Ok(()) };
         let led = (1..=cluster.shards()).map(ShardId).filter(|shard| cluster.leader(*shard) == Some(cluster.node()));
         let own = |shard| cluster.view(shard).filter(|view| !view.is_elsewhere());
@@ -152,7 +153,7 @@ impl WebhookService {
                     .into_iter()
                     .map(|command| Command::Feed { app: app.clone(), command });
                 let expired = match sure_ms() {
-                    Some(now_ms) => waiting::expired_review_commands(cluster, *shard, app.clone(), now_ms).await?,
+                    Some(now_ms) => reviews.step(cluster, *shard, &app, now_ms).await?,
                     None => Vec::new(),
                 };
                 for command in feeds.chain(expired) {

@@ -26,6 +26,7 @@ mod peers;
 mod places;
 mod plan;
 mod reading;
+mod recent_barriers;
 mod rights;
 mod schedule;
 mod small_copies;
@@ -67,6 +68,7 @@ use offload::OffloadQueue;
 pub(crate) use peers::FilesMessage;
 use peers::{FileRequest, FileResponse, FileStatus, RequestContext};
 pub(crate) use rights::{MessageFile, file_for, may_use};
+use recent_barriers::RecentBarriers;
 use spreading::PendingBatches;
 use sweeping::blocking;
 pub(crate) use sweeping::run as sweep;
@@ -125,6 +127,7 @@ struct ServiceInner {
     pending: PendingBatches,
     away: Mutex<BTreeSet<NodeId>>,
     unknown_keys: UnknownKeys,
+    recent_barriers: RecentBarriers,
 }
 
 impl FileService {
@@ -151,6 +154,7 @@ impl FileService {
             pending: PendingBatches::default(),
             away: Mutex::default(),
             unknown_keys: UnknownKeys::default(),
+            recent_barriers: RecentBarriers::default(),
         })))
     }
 

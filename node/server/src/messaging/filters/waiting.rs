@@ -1,40 +1,55 @@
 //! Ends reviews that have waited for too long.
 
+use std::collections::HashMap;
+
+use bytes::Bytes;
 use chat::command::{Command, ConversationCommand};
 use chat::ids::{AppId, ShardId};
 use chat::limits;
-use chat::state::query::{self, StoredReview};
-use cluster::{Cluster, ShardView};
+use chat::state::query::{self, ScannedReviews, StoredReview};
+use cluster::Cluster;
 use storage::StorageError;
 
-/// Reviews that are ended in one run.
-const BATCH: usize = 1_000;
-
-/// Returns the commands that end expired reviews: of held messages and of reports. It reads on the blocking pool,
-/// because the query decodes all reviews of the app.
-pub(crate) async fn expired_review_commands(
-    cluster: &Cluster,
-    shard: ShardId,
-    app: AppId,
-    now_ms: u64,
-) -> Result<Vec<Command>, StorageError> {
-    let read = move |cluster: &Cluster| cluster.view(shard).map(|view| read_expired(&view, &app, now_ms));
-    cluster.reading_all(read).await.flatten().unwrap_or(Ok(Vec::new()))
+/// Finds expired reviews. Keys are not in the order of time, so it goes round all reviews, one step in each run.
+#[derive(Default)]
+pub(crate) struct ReviewSweep {
+    /// The last key that was read, for rounds that have not ended.
+    positions: HashMap<(ShardId, AppId), Bytes>,
 }
 
-fn read_expired(view: &ShardView, app: &AppId, now_ms: u64) -> Result<Vec<Command>, StorageError> {
-    let is_over = |time_ms: u64| time_ms.saturating_add(limits::REVIEW_KEPT_MS) <= now_ms;
-    let oldest = query::reviews(view, app, None, BATCH)?.into_iter().map(|(_, review)| review);
-    let end = |review: StoredReview| {
-        let (conversation, actor, command) = match review {
-            StoredReview::Held((conversation, author, client_msg_id), _) => {
-                (conversation, author, ConversationCommand::EndHold { client_msg_id })
-            }
-            StoredReview::Reported((conversation, by, seq), _) => {
-                (conversation, by, ConversationCommand::EndReport { seq })
-            }
+impl ReviewSweep {
+    /// Reads the next reviews on the blocking pool, and returns the commands that end the expired ones.
+    pub(crate) async fn step(
+        &mut self,
+        cluster: &Cluster,
+        shard: ShardId,
+        app: &AppId,
+        now_ms: u64,
+    ) -> Result<Vec<Command>, StorageError> {
+        let place = (shard, app.clone());
+        let after = self.positions.get(&place).cloned();
+        let owned_app = app.clone();
+        let read = move |cluster: &Cluster| {
+            let view = cluster.view(shard)?;
+            Some(query::scan_reviews(&view, &owned_app, after.as_deref(), limits::REVIEWS_SWEPT))
         };
-        Command::Conversation { app: app.clone(), conversation, actor, command }
+        let Some(scanned) = cluster.reading_all(read).await.flatten() else { return Ok(Vec::new()) };
+        let ScannedReviews { reviews, next } = scanned?;
+        match next {
+            Some(key) => self.positions.insert(place, key),
+            None => self.positions.remove(&place),
+        };
+        let is_over = |review: &StoredReview| review.time_ms().saturating_add(limits::REVIEW_KEPT_MS) <= now_ms;
+        Ok(reviews.into_iter().map(|(_, review)| review).filter(is_over).map(|review| end(app, review)).collect())
+    }
+}
+
+fn end(app: &AppId, review: StoredReview) -> Command {
+    let (conversation, actor, command) = match review {
+        StoredReview::Held((conversation, author, client_msg_id), _) => {
+            (conversation, author, ConversationCommand::EndHold { client_msg_id })
+        }
+        StoredReview::Reported((conversation, by, seq), _) => (conversation, by, ConversationCommand::EndReport { seq }),
     };
-    Ok(oldest.take_while(|review| is_over(review.time_ms())).map(end).collect())
+    Command::Conversation { app: app.clone(), conversation, actor, command }
 }
