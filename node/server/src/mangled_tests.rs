@@ -1,19 +1,23 @@
 //! Invalid input from users, clients and files is handled without a panic.
 
 use std::collections::BTreeMap;
+use std::io::{self, Cursor, Write};
 use std::path::Path;
 
-use actix_web::http::header::{FORWARDED, HeaderMap, HeaderValue};
+use actix_web::http::header::{FORWARDED, HeaderMap, HeaderValue, RANGE, X_FORWARDED_FOR};
 use chat::wire::Credentials;
 use security::addresses::Proxies;
 use security::agent;
-use security::evidence::verify::{PackageTrust, verify};
+use security::evidence::age::{AgeIdentity, AgeOpener, AgeSealer};
+use security::evidence::verify::{InvalidPackage, PackageTrust, verify};
+use security::evidence::{append, gzip};
+use storage::ClusterKey;
 
 use crate::apps::secret::ApiSecret;
 use crate::auth::{Authenticator, foreign};
 use crate::config::{DEFAULT, NodeConfig, host_in_url};
 use crate::names::{NamedBy, display_name};
-use crate::net::http::{client_address, escape_dot_names};
+use crate::net::http::{RequestedRange, client_address, escape_dot_names, requested_range};
 use crate::operators::certificates;
 use crate::operators::nodes::NodeJoinToken;
 use crate::people::privacy::erasure::certificate::parse_commitment;
@@ -39,10 +43,31 @@ fn a_mangled_configuration_names_what_is_wrong_with_it() {
 #[test]
 fn a_proxy_may_say_anything_of_whom_it_brings() {
     let proxies = Proxies::new(&["10.0.0.0/8".parse().unwrap()]);
-    mangled::each_text(&["for=192.0.2.60;proto=http;by=203.0.113.43", "For=\"[2001:db8::17]:4711\", for=_x"], |text| {
+    let examples = [
+        "for=192.0.2.60;proto=http;by=203.0.113.43",
+        "For=\"[2001:db8::17]:4711\", for=_x",
+        "192.0.2.60, [2001:db8::17]:4711, 10.0.0.2",
+    ];
+    mangled::each_text(&examples, |text| {
         let Ok(value) = HeaderValue::from_str(text) else { return };
-        let headers: HeaderMap = [(FORWARDED, value)].into_iter().collect();
-        assert!(client_address(&proxies, "10.1.1.1:5".parse().unwrap(), &headers).is_ok());
+        for name in [FORWARDED, X_FORWARDED_FOR] {
+            let headers: HeaderMap = [(name, value.clone())].into_iter().collect();
+            assert!(client_address(&proxies, "10.1.1.1:5".parse().unwrap(), &headers).is_ok());
+        }
+    });
+}
+
+#[test]
+fn a_mangled_range_stays_within_its_file() {
+    let tag = HeaderValue::from_static("\"a\"");
+    mangled::each_text(&["bytes=0-99", "bytes=-10", "bytes=512-", "bytes=1-18446744073709551615,3-4"], |text| {
+        let Ok(value) = HeaderValue::from_str(text) else { return };
+        let headers: HeaderMap = [(RANGE, value)].into_iter().collect();
+        for size in [0, 1_000] {
+            if let RequestedRange::Part(from, to) = requested_range(&headers, &tag, size) {
+                assert!(from < to && to <= size, "{text}");
+            }
+        }
     });
 }
 
@@ -65,13 +90,66 @@ fn mangled_secrets_and_names_are_refused() {
     });
 }
 
+/// An archive of files with zeros, before it is compressed.
+fn archive(files: impl IntoIterator<Item = (String, usize)>) -> Vec<u8> {
+    let mut tar = tar::Builder::new(Vec::new());
+    for (name, bytes) in files {
+        append(&mut tar, &name, bytes as u64, &vec![0_u8; bytes][..]).unwrap();
+    }
+    tar.into_inner().unwrap()
+}
+
+fn compressed(archive: &[u8]) -> Vec<u8> {
+    let mut packed = gzip(Vec::new());
+    packed.write_all(archive).unwrap();
+    packed.finish().unwrap()
+}
+
+/// Compression and key agreement are slow, so their tests take some of the cases, the same for each seed.
+fn is_picked(input: &[u8]) -> bool {
+    blake3::hash(input).as_bytes()[0] < 32
+}
+
 #[test]
 fn a_mangled_package_is_no_evidence() {
-    use std::io::Write;
-    let mut packed = flate2::write::GzEncoder::new(Vec::new(), flate2::Compression::default());
-    packed.write_all(&[0; 4_096]).unwrap();
     let trust = PackageTrust::default();
-    mangled::each(&[packed.finish().unwrap()], |input| assert!(verify(input, &trust).is_err()));
+    let files = archive(["logs/a.ndjson", "manifest.json", "manifest.sig.json"].map(|name| (name.to_owned(), 9)));
+    mangled::each(&[compressed(&files), files], |input| {
+        if is_picked(input) {
+            assert!(verify(Cursor::new(input), &trust).is_err());
+            assert!(verify(Cursor::new(compressed(input)), &trust).is_err());
+        }
+    });
+}
+
+#[test]
+fn the_cost_of_a_package_grows_in_a_line() {
+    let trust = PackageTrust::default();
+    for file_bytes in [0, 32 * 1_024] {
+        let package = |bytes: usize| {
+            let files = (0..bytes / (file_bytes + 512)).map(|number| (number.to_string(), file_bytes));
+            compressed(&archive(files))
+        };
+        growth::assert_linear("package", 1 << 20, package, |package| {
+            let verified = verify(Cursor::new(package), &trust);
+            assert!(matches!(verified, Err(InvalidPackage::Missing { .. })), "all of it is read: {verified:?}");
+        });
+    }
+}
+
+#[test]
+fn a_mangled_sealed_file_does_not_open_to_anything_else() {
+    let identity = AgeIdentity::of_cluster(&ClusterKey::from_bytes([1; 32])).unwrap();
+    let mut sealer = AgeSealer::new(Vec::new(), &[identity.recipient()]).unwrap();
+    sealer.write_all(b"evidence").unwrap();
+    mangled::each(&[sealer.finish().unwrap()], |input| {
+        if is_picked(input)
+            && let Ok(chunks) = AgeOpener::new(input, &identity)
+            && let Ok(chunks) = chunks.collect::<io::Result<Vec<_>>>()
+        {
+            assert_eq!(chunks.concat(), b"evidence");
+        }
+    });
 }
 
 #[test]
@@ -94,6 +172,20 @@ fn the_cost_of_headers_names_and_settings_grows_in_a_line() {
         growth::assert_linear(part, BYTES, text, |text| {
             let problems = NodeConfig::parse(text, &BTreeMap::new(), Path::new("/")).err();
             assert!(start.is_empty() || problems.is_some());
+        });
+    }
+}
+
+#[test]
+fn the_cost_of_settings_that_are_all_wrong_grows_in_a_line() {
+    // `N` stands for a number, so that no key is repeated.
+    for line in ["keyN = 1\n", "[[outbound.apps]]\nid = N\n", "= N\n"] {
+        let text = |bytes: usize| -> String {
+            (0..bytes / (line.len() + 3)).map(|number| line.replace('N', &number.to_string())).collect()
+        };
+        growth::assert_linear(line, 16 * 1_024, text, |text| {
+            let problems = NodeConfig::parse(text, &BTreeMap::new(), Path::new("/")).unwrap_err();
+            assert!(problems.len() <= 101, "each problem costs a pass over the text: {}", problems.len());
         });
     }
 }

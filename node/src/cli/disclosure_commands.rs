@@ -2,15 +2,13 @@
 
 use std::path::PathBuf;
 
-use aws_lc_rs::digest::{SHA256, digest};
 use serde_json::json;
-use storage::hex;
 
 use super::at::AdminTarget;
 use super::disclosure_args::{AskArgs, DisclosureSubcommand, PartArg};
-use super::download::download;
+use super::download::{download, file_sha256};
 use super::output::table;
-use super::{CommandFailure, read_file, when};
+use super::{CommandFailure, when};
 use node::privacy::disclosure::{DisclosureInfo, DisclosureRequest, DisclosureStage, NewDisclosure, OutsideAuthority};
 
 pub(super) async fn run(command: DisclosureSubcommand) -> Result<(), CommandFailure> {
@@ -65,7 +63,7 @@ async fn fetch(at: &AdminTarget, number: u64, to: Option<PathBuf>) -> Result<(),
     let name = to.to_string_lossy().to_lowercase();
     let format = if name.trim_end_matches(".age").ends_with(".zip") { "zip" } else { "tar" };
     download(&to, async |file| admin.disclosed(number, format, file).await).await?;
-    let sha256 = hex(digest(&SHA256, &read_file(&to)?).as_ref());
+    let sha256 = file_sha256(&to)?;
     at.print(&json!({ "file": to, "sha256": sha256 }), || {
         format!("{sha256}  {}\nthe ledger has this hash; next: pass the file on, then delete it", to.display())
     })

@@ -1,7 +1,9 @@
-//! Files that only their owner may read, received from a node.
+//! Files that only their owner may read, received from a node, and the hashes of such files.
 
+use std::io::{self, BufRead, BufReader, Read};
 use std::path::Path;
 
+use aws_lc_rs::digest::{Context, SHA256};
 use node::admin::AdminError;
 use tokio::fs::{File, OpenOptions};
 
@@ -12,7 +14,7 @@ pub(super) async fn download<T>(
     to: &Path,
     receive: impl AsyncFnOnce(&mut File) -> Result<T, AdminError>,
 ) -> Result<T, CommandFailure> {
-    let unwritable = |error: std::io::Error| CommandFailure::unwritable(to, &error);
+    let unwritable = |error: io::Error| CommandFailure::unwritable(to, &error);
     let mut file = OpenOptions::new().write(true).create_new(true).mode(0o600).open(to).await.map_err(unwritable)?;
     let received = match receive(&mut file).await {
         Ok(received) => received,
@@ -23,4 +25,45 @@ pub(super) async fn download<T>(
     };
     file.sync_all().await.map_err(unwritable)?;
     Ok(received)
+}
+
+/// The SHA-256 of a file in hexadecimal. The file can be larger than the memory.
+pub(super) fn file_sha256(path: &Path) -> Result<String, CommandFailure> {
+    let unreadable = |error: io::Error| CommandFailure::unreadable(path, &error);
+    let mut file = BufReader::with_capacity(64 * 1024, std::fs::File::open(path).map_err(unreadable)?);
+    let mut hash = Context::new(&SHA256);
+    loop {
+        let piece = file.fill_buf().map_err(unreadable)?;
+        if piece.is_empty() {
+            return Ok(storage::hex(hash.finish().as_ref()));
+        }
+        hash.update(piece);
+        let bytes = piece.len();
+        file.consume(bytes);
+    }
+}
+
+pub(super) fn file_starts_with(path: &Path, start: &[u8]) -> Result<bool, CommandFailure> {
+    let mut found = Vec::new();
+    let read = std::fs::File::open(path).and_then(|file| file.take(start.len() as u64).read_to_end(&mut found));
+    read.map_err(|error| CommandFailure::unreadable(path, &error))?;
+    Ok(found == start)
+}
+
+#[cfg(test)]
+mod tests {
+    use aws_lc_rs::digest::digest;
+
+    use super::*;
+
+    #[test]
+    fn a_file_is_hashed_in_pieces() {
+        let dir = tempfile::tempdir().unwrap();
+        let path = dir.path().join("package");
+        let content: Vec<u8> = (0..200_000_u32).map(|number| (number / 251) as u8).collect();
+        std::fs::write(&path, &content).unwrap();
+        assert_eq!(file_sha256(&path).ok(), Some(storage::hex(digest(&SHA256, &content).as_ref())));
+        assert_eq!(file_starts_with(&path, &content[..300]).ok(), Some(true));
+        assert_eq!(file_starts_with(&path, b"age").ok(), Some(false));
+    }
 }

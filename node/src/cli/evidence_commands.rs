@@ -1,11 +1,12 @@
 //! `campanile evidence`. Needs no running node.
 
 use std::fs::File;
-use std::io::Write;
+use std::io::{BufReader, Cursor, Write};
 use std::os::unix::fs::OpenOptionsExt;
+use std::path::Path;
 
 use security::evidence::Period;
-use security::evidence::age::{AgeIdentity, open};
+use security::evidence::age::{AgeIdentity, AgeOpener};
 use security::evidence::verify::{PackageTrust, verify};
 use serde_json::json;
 use storage::audit::Verifier;
@@ -17,6 +18,9 @@ use super::{Code, CommandFailure, Exit, load_config, load_keys, read_file};
 use node::clock::display_utc;
 use node::quoting::shell_quoted;
 
+/// The header of a sealed package must fit into this.
+const BUFFER_BYTES: usize = 64 * 1024;
+
 pub(super) fn run(command: EvidenceCommand) -> Result<(), CommandFailure> {
     match command {
         EvidenceCommand::Verify(args) => verify_package(&args),
@@ -24,15 +28,26 @@ pub(super) fn run(command: EvidenceCommand) -> Result<(), CommandFailure> {
     }
 }
 
+/// A package can be larger than the memory.
+fn reader(file: &Path) -> Result<BufReader<File>, CommandFailure> {
+    let opened = File::open(file).map_err(|error| CommandFailure::unreadable(file, &error))?;
+    Ok(BufReader::with_capacity(BUFFER_BYTES, opened))
+}
+
 fn open_package(OpenArgs { config, file, to }: &OpenArgs) -> Result<(), CommandFailure> {
     let keys = load_keys(&load_config(config)?)?;
     let unopened =
         |why: String| CommandFailure::new(Code::Audit, Exit::Failed, format!("cannot open {}: {why}", file.display()));
     let identity = AgeIdentity::of_cluster(&keys.cluster).map_err(|error| unopened(error.to_string()))?;
-    let package = open(&read_file(file)?, &identity).map_err(|error| unopened(error.to_string()))?;
-    let written = File::options().write(true).create_new(true).mode(0o600).open(to);
-    let written = written.and_then(|mut new| new.write_all(&package));
-    written.map_err(|error| CommandFailure::unwritable(to, &error))?;
+    let mut chunks = AgeOpener::new(reader(file)?, &identity).map_err(|error| unopened(error.to_string()))?;
+    let unwritable = |error: std::io::Error| CommandFailure::unwritable(to, &error);
+    let mut new = File::options().write(true).create_new(true).mode(0o600).open(to).map_err(unwritable)?;
+    let written = chunks.try_for_each(|chunk| {
+        let chunk = chunk.map_err(|error| unopened(error.to_string()))?;
+        new.write_all(&chunk).map_err(unwritable)
+    });
+    // The beginning of a changed package is no evidence.
+    written.inspect_err(|_| drop(std::fs::remove_file(to)))?;
     print(format_args!("next: campanile evidence verify {}", shell_quoted(to.display())));
     Ok(())
 }
@@ -42,7 +57,13 @@ fn verify_package(args: &EvidenceVerifyArgs) -> Result<(), CommandFailure> {
     let mut witnesses = read_verifiers(args.witness.as_deref())?;
     logs.retain(|key| !key.is_witness());
     witnesses.retain(Verifier::is_witness);
-    let contents = match verify(&read_file(&args.file)?, &PackageTrust { logs, witnesses }) {
+    let trust = PackageTrust { logs, witnesses };
+    let verified = match args.file.is_file() {
+        true => verify(reader(&args.file)?, &trust),
+        // A package is read twice, which a pipe does not allow.
+        false => verify(Cursor::new(read_file(&args.file)?), &trust),
+    };
+    let contents = match verified {
         Ok(contents) => contents,
         Err(error) => {
             if args.json {

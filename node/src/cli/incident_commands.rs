@@ -3,22 +3,20 @@
 use std::fmt::Display;
 use std::path::{Path, PathBuf};
 
-use aws_lc_rs::digest::{SHA256, digest};
 use chat::ids::AppId;
 use chat::incident::{Stage, StepStatus};
 use security::evidence::age::MAGIC;
 use security::incident::drafts::{DraftInfo, DraftText};
 use serde::Serialize;
 use serde_json::json;
-use storage::hex;
 use uuid::Uuid;
 
 use super::at::AdminTarget;
-use super::download::download;
+use super::download::{download, file_sha256, file_starts_with};
 use super::incident_args::{Confirmation, IncidentSubcommand, IncidentTarget, StepArgs};
 use super::incident_show::{describe_lowering, level, next, overview, show};
 use super::output::confirm;
-use super::{Code, CommandFailure, Exit, incident_drill, read_file, read_text_file};
+use super::{Code, CommandFailure, Exit, incident_drill, read_text_file};
 use node::admin::{
     Fulfil, GradeChange, IncidentDone, IncidentInfo, IncidentView, Lower, MergeRequest, Move, NewIncident,
     NewIncidentNote, Reopen, StepAnswer, Vulnerability, stage_name,
@@ -53,8 +51,7 @@ pub(super) async fn run(command: IncidentSubcommand) -> Result<(), CommandFailur
             change(&at, incident, "grade", &GradeChange { internal: level, statutory, subjects, reason }).await
         }
         IncidentSubcommand::Note { at, incident, text, evidence } => {
-            let hash = |path: &PathBuf| Ok(hex(digest(&SHA256, &read_file(path)?).as_ref()));
-            let evidence = evidence.iter().map(hash).collect::<Result<_, CommandFailure>>()?;
+            let evidence = evidence.iter().map(|path| file_sha256(path)).collect::<Result<_, CommandFailure>>()?;
             change(&at, incident, "note", &NewIncidentNote { text, evidence }).await
         }
         IncidentSubcommand::Merge { target: IncidentTarget { at, incident, reason }, into, confirmation } => {
@@ -209,13 +206,12 @@ async fn export(
     let to = to.unwrap_or_else(|| format!("incident-{incident}.tar.gz{extension}").into());
     let admin = at.client()?;
     let hash = download(&to, async |file| admin.evidence(incident, readers, file).await).await?;
-    let written = read_file(&to)?;
-    if hex(digest(&SHA256, &written).as_ref()) != hash {
+    if file_sha256(&to)? != hash {
         let message = format!("{} differs from what the node sent: export it again", to.display());
         return Err(CommandFailure::new(Code::File, Exit::Unreachable, message));
     }
     // The node's configuration may name readers, too.
-    let sealed = written.starts_with(MAGIC.as_bytes());
+    let sealed = file_starts_with(&to, MAGIC.as_bytes())?;
     at.print(&json!({ "file": to, "sha256": hash, "sealed": sealed }), || {
         let file = shell_quoted(to.display());
         let next = match sealed {

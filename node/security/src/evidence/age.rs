@@ -126,15 +126,6 @@ pub enum NotOpened {
     Changed,
 }
 
-/// The content of a file that is sealed to `identity`, and perhaps to others.
-pub fn open(sealed: &[u8], identity: &AgeIdentity) -> Result<Vec<u8>, NotOpened> {
-    let mut plain = Vec::with_capacity(sealed.len());
-    for chunk in AgeOpener::new(sealed, identity)? {
-        plain.extend(chunk.map_err(|_| NotOpened::Changed)?);
-    }
-    Ok(plain)
-}
-
 /// Reads the beginning of a file. Returns the key of its chunks, and the position of the first one.
 fn open_header(sealed: &[u8], identity: &AgeIdentity) -> Result<(LessSafeKey, usize), NotOpened> {
     const END: &[u8] = b"\n--- ";
@@ -304,6 +295,11 @@ mod tests {
     use std::process::Command;
 
     use super::*;
+
+    fn open(sealed: &[u8], identity: &AgeIdentity) -> Result<Vec<u8>, NotOpened> {
+        let chunks: io::Result<Vec<Vec<u8>>> = AgeOpener::new(sealed, identity)?.collect();
+        chunks.map(|chunks| chunks.concat()).map_err(|_| NotOpened::Changed)
+    }
 
     #[test]
     fn a_recipient_is_read_with_its_checksum() {

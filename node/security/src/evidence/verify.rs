@@ -4,7 +4,7 @@
 mod unpack;
 
 use std::collections::BTreeMap;
-use std::io;
+use std::io::{self, BufRead, Seek};
 
 use aws_lc_rs::digest::{Context, SHA256, digest};
 use base64::Engine;
@@ -66,14 +66,15 @@ const LINE_BYTES: usize = 4 * 1024 * 1024;
 
 /// Verifies a package: first the signature of the manifest, then each file while it is read. Unsigned data is not kept
 /// in memory.
-pub fn verify(package: &[u8], trust: &PackageTrust) -> Result<PackageContents, InvalidPackage> {
-    if package.starts_with(MAGIC.as_bytes()) {
+pub fn verify(mut package: impl BufRead + Seek, trust: &PackageTrust) -> Result<PackageContents, InvalidPackage> {
+    if package.fill_buf()?.starts_with(MAGIC.as_bytes()) {
         return Err(InvalidPackage::Sealed);
     }
     let mut signed = SignedManifest::default();
-    unpack::read_files(package, &mut signed)?;
+    unpack::read_files(&mut package, &mut signed)?;
     let (manifest, anchored) = signed.check(trust)?;
     let mut checked = CheckedFiles::new(&manifest, trust);
+    package.rewind()?;
     unpack::read_files(package, &mut checked)?;
     let (records, missing) = checked.finish()?;
     Ok(PackageContents { manifest, records, anchored, missing })

@@ -7,6 +7,9 @@ use serde::de::DeserializeOwned;
 use toml::Spanned;
 use toml::de::{DeArray, DeTable, DeValue, Deserializer};
 
+/// Each problem costs a pass over the whole document, so the search ends after this many.
+pub(super) const MAX_PROBLEMS: usize = 100;
+
 /// An entry that was not read.
 #[derive(Debug, Clone)]
 pub(super) struct WrongEntry<'d> {
@@ -19,7 +22,8 @@ pub(super) struct WrongEntry<'d> {
     pub(super) message: String,
 }
 
-/// Reads a document. Keys that it lacks have the values of `defaults`.
+/// Reads a document. Keys that it lacks have the values of `defaults`. After [`MAX_PROBLEMS`] wrong entries, all keys
+/// have them.
 pub(super) fn read<'d, T: DeserializeOwned>(
     mut document: DeTable<'d>,
     defaults: &DeTable<'d>,
@@ -35,6 +39,9 @@ pub(super) fn read<'d, T: DeserializeOwned>(
         let span = error.span().unwrap_or_default();
         let (path, value) = remove(&mut document, &span).expect("the defaults can be read, so an entry is wrong");
         wrong.push(WrongEntry { path, at: span.start, value, message: error.message().to_owned() });
+        if wrong.len() == MAX_PROBLEMS {
+            document = DeTable::new();
+        }
     }
 }
 

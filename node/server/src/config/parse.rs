@@ -7,7 +7,7 @@ use security::data::nearest::nearest;
 use toml::Spanned;
 use toml::de::{DeString, DeTable, DeValue};
 
-use super::document::{self, WrongEntry};
+use super::document::{self, MAX_PROBLEMS, WrongEntry};
 use super::problem::{ConfigProblem, ProblemLocation};
 use super::{DEFAULT, NodeConfig, rules};
 
@@ -37,7 +37,11 @@ pub(super) fn parse(
     wrong.iter().for_each(|entry| report.add_entry(entry));
     let config = rules::apply(config, base, &mut report);
     report.problems.sort_by_key(|(at, _)| *at);
-    let problems: Vec<ConfigProblem> = report.problems.into_iter().map(|(_, problem)| problem).collect();
+    let mut problems: Vec<ConfigProblem> = report.problems.into_iter().map(|(_, problem)| problem).collect();
+    if problems.len() == MAX_PROBLEMS {
+        let message = format!("the check ends after {MAX_PROBLEMS} problems");
+        problems.push(ConfigProblem { location: ProblemLocation::File, message, help: None });
+    }
     if problems.is_empty() { Ok(config) } else { Err(problems) }
 }
 
@@ -114,6 +118,9 @@ pub(super) struct Report<'a> {
 
 impl Report<'_> {
     fn add(&mut self, at: Option<usize>, message: String, help: Option<String>) {
+        if self.problems.len() == MAX_PROBLEMS {
+            return;
+        }
         let variable = |at: usize| self.variables.get(at.checked_sub(self.text.len() + 1)?);
         let location = match (at, at.and_then(variable)) {
             (_, Some(variable)) => ProblemLocation::Environment(variable.name.to_owned()),

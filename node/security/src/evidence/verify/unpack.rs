@@ -2,7 +2,7 @@
 //! between or behind them, packed as this product packs.
 
 use std::collections::BTreeSet;
-use std::io::{self, Read, Write};
+use std::io::{self, BufRead, Read, Write};
 
 use aws_lc_rs::digest::{Context, SHA256};
 use chat::limits;
@@ -78,15 +78,16 @@ fn invalid_data(what: &str) -> InvalidPackage {
 }
 
 /// Passes every file to `reader`. It also packs the files again and compares the hashes.
-pub(super) fn read_files(package: &[u8], reader: &mut dyn PackageReader) -> Result<(), InvalidPackage> {
+pub(super) fn read_files(mut package: impl BufRead, reader: &mut dyn PackageReader) -> Result<(), InvalidPackage> {
     let header = package::gzip(Vec::new()).finish()?;
-    if package.get(..GZIP_HEADER) != header.get(..GZIP_HEADER) {
+    if package.fill_buf()?.get(..GZIP_HEADER) != header.get(..GZIP_HEADER) {
         return Err(invalid_data("unknown header"));
     }
     let mut archive = tar::Archive::new(Hashed::new(GzDecoder::new(package).take(limits::EVIDENCE_BYTES)));
     let mut repacked = tar::Builder::new(Hashed::new(io::sink()));
     let mut names = BTreeSet::new();
-    for entry in archive.entries()? {
+    // Otherwise the library reads long names and extensions into memory, whatever their size. Packages have none.
+    for entry in archive.entries()?.raw(true) {
         let entry = entry?;
         let name = entry.path()?.to_string_lossy().into_owned();
         if names.len() == FILES || !names.insert(name.clone()) {
@@ -107,7 +108,7 @@ pub(super) fn read_files(package: &[u8], reader: &mut dyn PackageReader) -> Resu
     let mut rest = archive.into_inner();
     io::copy(&mut rest, &mut io::sink())?;
     let Hashed { inner, hash } = rest;
-    if inner.limit() == 0 || !inner.into_inner().into_inner().is_empty() {
+    if inner.limit() == 0 || !inner.into_inner().into_inner().fill_buf()?.is_empty() {
         return Err(invalid_data("too long, or followed by other data"));
     }
     if hash.finish().as_ref() != repacked_hash.as_ref() {
@@ -153,7 +154,7 @@ mod tests {
     fn files_are_shown_in_their_order_and_nothing_else_is_taken() {
         let package = packed(&[("a", 70_000), ("b", 0)]);
         let mut sizes = Sizes::default();
-        read_files(&package, &mut sizes).unwrap();
+        read_files(&package[..], &mut sizes).unwrap();
         assert_eq!(sizes.0, [("a".to_owned(), 70_000), ("b".to_owned(), 0)]);
         let refused = |package: &[u8]| read_files(package, &mut Sizes::default()).is_err();
         assert!(refused(&packed(&[("a", 1), ("a", 1)])) && refused(&[&package[..], b"more"].concat()));
@@ -164,5 +165,20 @@ mod tests {
         header.set_size(1);
         other.append_data(&mut header, "a", &b"x"[..]).unwrap();
         assert!(refused(&other.into_inner().unwrap().finish().unwrap()), "packed by another program");
+    }
+
+    #[test]
+    fn a_long_name_is_not_collected_in_memory() {
+        let name = "n".repeat(100_000);
+        let mut sizes = Sizes::default();
+        assert!(read_files(&packed(&[(name.as_str(), 1)])[..], &mut sizes).is_err());
+        assert!(sizes.0.iter().all(|(name, _)| name.len() <= 256));
+    }
+
+    #[test]
+    fn a_package_is_read_through_a_small_buffer() {
+        let package = packed(&[("a", 70_000), ("b", 0)]);
+        let read = |bytes: &[u8]| read_files(io::BufReader::with_capacity(16, bytes), &mut Sizes::default());
+        assert!(read(&package).is_ok() && read(&[&package[..], b"more"].concat()).is_err());
     }
 }
