@@ -121,3 +121,10 @@ async fn no_client_notices_that_a_node_is_drained_and_another_one_dies() -> Resu
     balancer.all_log_in(&stage).await?;
     Ok(())
 }
+
+/// A node answers 400 if the visitor's `Forwarded` contradicts the proxy's `X-Forwarded-For`.
+#[test]
+fn the_samples_drop_the_forwarded_header_of_a_visitor() {
+    assert!(SAMPLE.contains("http-request del-header Forwarded"));
+    assert!(include_str!("../../node/deploy/proxy/nginx.conf").contains("proxy_set_header Forwarded \"\";"));
+}

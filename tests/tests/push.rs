@@ -57,6 +57,19 @@ fn topics(calls: &[HookCall]) -> Vec<(&str, &str)> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_device_reaches_no_private_network_that_is_named_for_webhooks() -> Result<()> {
+    let stage = TestStage::configured(1, 1, LOOPBACK).await?;
+    let service = HookReceiver::plain(0).await?;
+    let admin = stage.cluster.admin(1)?;
+    admin.set_push(&app(), &PushCredentials::Web { contact: "mailto:ops@example.org".to_owned(), key: None }).await?;
+    register(&stage, "bob", "laptop", browser(&service, "inside")).await?;
+    let tested = admin.test_push(&app(), &user("bob")).await?;
+    let answers: Vec<&str> = tested.iter().map(|one| one.answer.as_str()).collect();
+    ensure!(answers.len() == 1 && service.calls().is_empty(), "{answers:?}");
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn who_is_away_is_told_once_a_conversation_until_it_is_read() -> Result<()> {
     let service = HookReceiver::plain(0).await?;
     let mut stage = TestStage::configured(3, 4, &service.settings()).await?;

@@ -94,6 +94,7 @@ const OWN = {
     url: `/v1/get/${file}`,
     until_ms: cluster.service.now + 600_000,
   }),
+  change_password: () => ({ type: "done" }),
   ping: () => ({ type: "pong" }),
 };
 

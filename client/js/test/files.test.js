@@ -67,6 +67,25 @@ test("an upload that is held and cut goes on where it was, on any node", async (
   assert.equal(asked(cluster, "upload").length, 1);
 });
 
+test("addresses are asked for anew after a change of the password, which ends them", async (t) => {
+  const { cluster, chat } = await start(t);
+  await chat.send(BOB, "a picture, please");
+  cluster.service.happen("p:alice:bob", {
+    event: "message",
+    from: "bob",
+    client_msg_id: "b-1",
+    body: { kind: "image", name: "cat.jpg", type: "image/jpeg", size: 5, file: "cat" },
+  });
+  chat.request({ type: "ping" });
+  const cat = await until(() => last(chat).from === "bob" && last(chat), "bob's picture");
+  await chat.getFileUrl(cat);
+  await chat.getFileUrl(cat);
+  assert.equal(asked(cluster, "download").length, 1);
+  await chat.request({ type: "change_password", password: "correct horse", new: "battery staple" });
+  await chat.getFileUrl(cat);
+  assert.equal(asked(cluster, "download").length, 2);
+});
+
 test("an address is asked for once while it is good, and is that of the file here while it is on its way", async (t) => {
   const { cluster, chat } = await start(t);
   const content = bytes(1_000);

@@ -33,11 +33,15 @@ impl SentTexts {
 
     /// Writes the audit records that are due.
     pub(crate) fn record(&self, security: &SecurityLog) {
-        let now = Instant::now();
+        self.take_due(Instant::now()).into_iter().for_each(|record| security.administered(record));
+    }
+
+    pub(super) fn take_due(&self, now: Instant) -> Vec<Administration> {
         let is_due = |_: &_, (since, _): &mut (Instant, u64)| now.duration_since(*since) >= WINDOW;
-        let due: Vec<_> = self.counts.lock().extract_if(is_due).collect();
-        for ((app, receiver), (_, texts)) in due {
-            security.administered(Administration {
+        let mut counts = self.counts.lock();
+        counts
+            .extract_if(is_due)
+            .map(|((app, receiver), (_, texts))| Administration {
                 act: Uuid::now_v7(),
                 by: format!("{} {receiver} of app {app}", self.kind),
                 ip: IpAddr::V4(Ipv4Addr::UNSPECIFIED),
@@ -46,7 +50,7 @@ impl SentTexts {
                 verb: format!("{}.texts", self.kind),
                 subject: format!("texts={texts}"),
                 result: AdministrationResult::Done,
-            });
-        }
+            })
+            .collect()
     }
 }

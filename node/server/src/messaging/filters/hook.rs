@@ -147,10 +147,78 @@ fn parse_verdict(response: &CallResponse, before: &Body) -> Result<HookVerdict, 
 
 #[cfg(test)]
 mod tests {
+    use std::time::Instant;
+
     use bytes::Bytes;
+    use chat::ids::{AppId, ClientMsgId, ConversationId};
+    use futures_util::FutureExt;
     use reqwest::StatusCode;
+    use uuid::Uuid;
 
     use super::*;
+    use crate::config::NodeConfig;
+
+    fn calls() -> HookCalls {
+        HookCalls { outbound: Outbound::new(&NodeConfig::default()).unwrap(), sent_texts: SentTexts::new("filter") }
+    }
+
+    /// It has no address, so each call fails at once.
+    fn hook() -> MessageHook {
+        let key = SigningKey::read(&format!("whsec_{}", "A".repeat(32))).unwrap();
+        MessageHook::new(KeyId::new("judge").unwrap(), String::new(), key, Duration::from_millis(50))
+    }
+
+    fn draft(author: &str) -> MessageDraft {
+        let author = UserId::new(author).unwrap();
+        MessageDraft {
+            app: AppId::new("main").unwrap(),
+            conversation: ConversationId::private(author.clone(), UserId::new("zoe").unwrap()),
+            author,
+            id: ClientMsgId(Uuid::from_u128(1)),
+            body: Body::Text { text: "hi".to_owned() },
+            edits: None,
+        }
+    }
+
+    /// The audit records that are due once the window has passed.
+    fn records(calls: &HookCalls) -> Vec<String> {
+        let due = calls.sent_texts.take_due(Instant::now() + Duration::from_millis(limits::USAGE_WINDOW_MS));
+        due.iter().map(|record| format!("{}: {} {}", record.by, record.verb, record.subject)).collect()
+    }
+
+    #[tokio::test]
+    async fn a_hook_has_so_many_calls_at_once_and_an_author_so_many_that_wait() {
+        let calls = calls();
+        let hook = hook();
+        let alice = draft("alice");
+        let bob = draft("bob");
+        let running = hook.permits.try_acquire_many(limits::FILTER_HOOK_CALLS as u32).unwrap();
+        let of_alice = || Box::pin(hook.check(&calls, &alice, &alice.body));
+        let mut waiting: Vec<_> = (0..limits::FILTER_HOOK_CALLS_OF_USER).map(|_| of_alice()).collect();
+        assert!(waiting.iter_mut().all(|check| check.now_or_never().is_none()));
+        assert_eq!(of_alice().now_or_never(), Some(Err(HookFailure::AuthorIsBusy)));
+
+        let mut of_bob = Box::pin(hook.check(&calls, &bob, &bob.body));
+        assert_eq!(of_bob.as_mut().now_or_never(), None, "other authors may wait");
+        assert_eq!(of_bob.await, Err(HookFailure::AuthorIsBusy), "but not for ever");
+        assert!(records(&calls).is_empty(), "no text has left");
+
+        drop(waiting);
+        drop(running);
+        assert!(matches!(of_alice().await, Err(HookFailure::Silent { .. })), "the backend is called again");
+    }
+
+    #[tokio::test]
+    async fn the_texts_for_a_hook_are_counted_in_one_record_for_each_window() {
+        let calls = calls();
+        let hook = hook();
+        for draft in ["alice", "bob"].map(draft) {
+            assert!(hook.check(&calls, &draft, &draft.body).await.is_err());
+        }
+        assert!(calls.sent_texts.take_due(Instant::now()).is_empty());
+        assert_eq!(records(&calls), ["filter judge of app main: filter.texts texts=2"]);
+        assert!(records(&calls).is_empty());
+    }
 
     #[test]
     fn an_answer_is_a_verdict_or_none() {

@@ -225,4 +225,20 @@ mod tests {
         assert_eq!(passed, [good]);
         assert_eq!(violation.get(), Some(InputEnd::TooLarge));
     }
+
+    #[test]
+    fn mangled_frames_are_judged_alike_in_chunks_of_any_size() {
+        let fragments = [frame(0x01, 5, 5), frame(0x89, 3, 3), frame(0x80, 200, 200)].concat();
+        crate::mangled::each(&[fragments, frame(0x82, 1 << 20, 9)], |input| {
+            assert_eq!(violation(input, 3).is_some(), violation(input, usize::MAX).is_some());
+        });
+    }
+
+    #[test]
+    fn the_cost_of_empty_frames_grows_in_a_line() {
+        let pings = |bytes: usize| frame(0x89, 0, 0).repeat(bytes / 6);
+        crate::growth::assert_linear("pings", limits::FRAME_BYTES, pings, |pings| {
+            assert_eq!(violation(pings, 1_024), None);
+        });
+    }
 }

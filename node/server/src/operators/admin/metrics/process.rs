@@ -74,4 +74,11 @@ mod tests {
         assert_eq!(memory_bytes("VmPeak:\t 9 kB\nVmRSS:\t  2048 kB\n"), Some(2_097_152));
         assert_eq!((cpu_s(""), memory_bytes("VmRSS: much")), (None, None));
     }
+
+    #[test]
+    fn the_service_of_the_debian_package_can_read_the_memory_of_the_machine() {
+        // `ProcSubset=pid` hides `/proc/meminfo`, which the alert for low memory needs.
+        let unit = include_str!("../../../../../deploy/debian/campanile.service");
+        assert!(unit.contains("[Service]") && !unit.lines().any(|line| line.starts_with("ProcSubset=pid")));
+    }
 }
