@@ -97,10 +97,11 @@ export async function startCluster(binary, count) {
 }
 
 /**
- * A client at `from` tries a password. What the service says comes back.
+ * A client at `from` tries a password. What the service says comes back. Each address has its own device, because the
+ * search for an attacker follows devices.
  * @param {string} url @param {string} from @param {string} user @param {string} password
  */
-export async function tryPassword(url, from, user, password, device = "laptop") {
+export async function tryPassword(url, from, user, password, device = `pc-at-${from}`) {
   const socket = new WebSocket(url, ["campanile.v1.json"], { rejectUnauthorized: false, localAddress: from });
   const auth = { password: { app: "main", user, password } };
   socket.on("open", () =>

@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { after, afterEach, before, test } from "node:test";
 import { launch, noBrowser } from "../chromium.js";
 import { logIn, startCluster, tryPassword } from "./cluster.js";
-import { DESKS } from "./officer.js";
+import { DESKS, written } from "./officer.js";
 
 const binary = process.env.CAMPANILE_BIN;
 const skip = binary ? noBrowser : "CAMPANILE_BIN names no campanile";
@@ -88,7 +88,7 @@ test("a console that did not load completely is loaded again", { skip }, async (
   context.setDefaultTimeout(PATIENCE_MS);
   const page = await context.newPage();
   let lost = 1;
-  await page.route("**/console/words.js", (route) => (lost-- > 0 ? route.abort("connectionreset") : route.continue()));
+  await page.route("**/console/words.js", (route) => (lost-- > 0 ? route.abort("connectionreset") : route.fallback()));
   await page.goto(`${cluster.console(1)}/`);
   await page.locator("input[name=token]").waitFor();
   assert.equal(lost, -1);
@@ -101,7 +101,7 @@ const DAY = [];
 const task = (name, run) => DAY.push({ name, run });
 
 task("an attack is noticed, decided, told, proven and closed without a terminal", async (desk) => {
-  const { options, say, button, go, part, unfold, submit } = desk;
+  const { options, say, button, go, look, part, unfold, submit } = desk;
   const root = await signIn(cluster.token, options);
   await go(root.page, "Staff");
   await unfold(root.page, "Add a staff member");
@@ -117,7 +117,10 @@ task("an attack is noticed, decided, told, proven and closed without a terminal"
     await tryPassword(cluster.clients, "127.0.0.9", `stranger-${number}`, `guess ${number}`);
 
   const { page, problems } = await signIn(token ?? "", options);
-  await page.getByRole("link", { name: say("{name} waits for a decision", { name: "" }).trim() }).click();
+  const waiting = page.getByRole("link", { name: say("{name} waits for a decision", { name: "" }).trim() });
+  await waiting.waitFor();
+  await look(page, "the overview");
+  await waiting.click();
   await page.getByRole("heading", { name: say("Credential stuffing from one address") }).waitFor();
   await page.getByText("127.0.0.9").first().waitFor();
   const decision = part(page, "password.force_reset");
@@ -132,14 +135,16 @@ task("an attack is noticed, decided, told, proven and closed without a terminal"
   for (const way of ["Mail", "Notification"]) await notice.getByRole("checkbox", { name: say(way) }).uncheck();
   await notice.locator("input[name=subject_en]").fill("Your password is known to others");
   await submit(notice, {}, "Tell them");
-  await page.getByText(say("They are told.")).waitFor();
+  await page
+    .getByRole("status")
+    .getByText(say(desk.options.locale === "en" ? "1 notices were sent" : "{1} notices were sent", { 1: 1 }))
+    .waitFor();
   await page.locator("details[open]").waitFor({ state: "detached" });
 
   await submit(page, {}, "Draft all reports");
-  await page.getByText(`${say("gdpr33")} (en)`).click();
-  await page.waitForFunction(() =>
-    [...document.querySelectorAll("textarea")].some((one) => one.value.includes("DRAFT")),
-  );
+  const report = await unfold(page, "gdpr33");
+  await report.getByText(say("Words are missing here:")).waitFor();
+  assert.match(await report.getByRole("textbox", { name: say("Text") }).inputValue(), /DRAFT|草稿/);
 
   const [download] = await Promise.all([page.waitForEvent("download"), submit(page, {}, "Download the evidence")]);
   const file = join(cluster.dir, download.suggestedFilename());
@@ -160,10 +165,12 @@ task("an attack is noticed, decided, told, proven and closed without a terminal"
   }
   await moveTo("closed");
   await button(page, "Go on").waitFor({ state: "detached" });
+  await look(page, "a closed incident");
   assert.deepEqual(problems, []);
 });
 
-task("who logged in is found, and a correction is answered", async ({ options, say, go, unfold, submit }) => {
+task("who logged in is found, and a correction is answered", async (desk) => {
+  const { options, say, go, look, unfold, submit } = desk;
   const person = await browser.newPage({ ignoreHTTPSErrors: true, locale: "en" });
   person.setDefaultTimeout(PATIENCE_MS);
   const enter = async () => {
@@ -174,6 +181,7 @@ task("who logged in is found, and a correction is answered", async ({ options, s
   await person.goto(cluster.clients.replace("wss:", "https:").replace("/v1/connect", "/my-data"));
   await enter();
   await person.getByLabel("What is to be corrected?").fill("I am called Carola");
+  written.add("I am called Carola");
   await person.getByRole("button", { name: "Ask for a correction" }).click();
   await person
     .getByRole("list", { name: "My requests" })
@@ -185,6 +193,7 @@ task("who logged in is found, and a correction is answered", async ({ options, s
   await submit(page, { Person: "carol", Reason: "she asked who was here" }, "Search");
   const login = `${say("{who} logged in", { who: "carol (main)" })} ${say("from {place}", { place: "127.0.0.1" })}`;
   await page.getByText(login).first().waitFor();
+  await look(page, "records of a person");
 
   await go(page, "People");
   const request = page.locator("tr", { hasText: "I am called Carola" });
@@ -199,7 +208,7 @@ task("who logged in is found, and a correction is answered", async ({ options, s
 });
 
 task("an officer finds a person by name, holds an address back, answers a court and an auditor", async (desk) => {
-  const { options, say, go, unfold, submit } = desk;
+  const { options, say, go, look, unfold, submit } = desk;
   const { page, problems } = await signIn(hire("olga", "security", "privacy"), options);
   await go(page, "People");
   await submit(page, { "Name, mail address or id": "nuñez" }, "Find");
@@ -207,6 +216,7 @@ task("an officer finds a person by name, holds an address back, answers a court 
   await page.getByRole("heading", { name: "Carola Ñuñez" }).waitFor();
   await submit(await unfold(page, "Reset the password"), {}, "Reset the password");
   const first = await page.locator(".secret code").first().textContent();
+  await look(page, "a first password");
   assert.notEqual(await tryPassword(cluster.clients, "127.0.0.1", "carol", PASSWORD), "hello");
   assert.ok(first && first.length >= 8);
 
@@ -232,6 +242,7 @@ task("an officer finds a person by name, holds an address back, answers a court 
   };
   await submit(copy, order, "Ask for a copy");
   await page.getByRole("cell", { name: /District Court.+StPO 100j/ }).waitFor();
+  await look(page, "a court's request");
 
   await go(page, "Promises");
   const [download] = await Promise.all([page.waitForEvent("download"), submit(page, {}, "Download the evidence")]);
@@ -242,7 +253,7 @@ task("an officer finds a person by name, holds an address back, answers a court 
 });
 
 task("a vulnerability is reported, a false alarm ends a block, and a group is handed over", async (desk) => {
-  const { options, say, go, part, unfold, submit } = desk;
+  const { options, say, go, look, part, unfold, submit } = desk;
   const dora = await logIn(cluster.clients, "dora", PASSWORD);
   await dora.ask({ type: "create_group", group: crypto.randomUUID(), name: "Night shift", members: ["bob"] });
   dora.close();
@@ -276,20 +287,21 @@ task("a vulnerability is reported, a false alarm ends a block, and a group is ha
   await go(page, "Incidents");
   await page.locator("tr", { hasText: office }).getByRole("link").click();
   const held = part(page, "Held back").locator("tr", { hasText: office });
-  await held.getByText(say("net_blocked")).waitFor();
+  await held.getByRole("cell", { name: say("net_blocked") }).waitFor();
   assert.notEqual(await tryPassword(cluster.clients, office, "dora", PASSWORD, "new-pc"), "hello");
   await submit(await unfold(page, "False alarm"), { Reason: "old passwords of our office" }, "It was a false alarm");
   await page.locator(".title .badge", { hasText: say("false_positive") }).waitFor();
   await held.waitFor({ state: "detached" });
   await go(page, "Held back");
   await part(page, "Believed").getByText(office).first().waitFor();
+  await look(page, "after a false alarm");
   assert.equal(await part(page, "Now").getByText(office).count(), 0);
   assert.equal(await tryPassword(cluster.clients, office, "dora", PASSWORD, "new-pc"), "hello");
   assert.deepEqual(problems, []);
 });
 
 task("a leak pauses a copy that waited, and users get the notice that two officers approved", async (desk) => {
-  const { options, say, button, go, part, unfold, submit } = desk;
+  const { options, say, button, go, look, part, unfold, submit } = desk;
   const dora = await logIn(cluster.clients, "dora", PASSWORD);
   await dora.ask({ type: "ask_right", request: crypto.randomUUID(), right: "access", auth: dora.auth });
   const { page, problems } = await signIn(hire("nina", "security", "privacy"), options);
@@ -319,6 +331,7 @@ task("a leak pauses a copy that waited, and users get the notice that two office
   await second.page.getByRole("link", { name: leak["What happened"] }).click();
   const read = part(second.page, "notify.announce");
   await read.getByRole("paragraph").getByText(text.Text).waitFor();
+  await look(second.page, "the text to approve");
   await submit(read, { Reason: "it is true" }, "Approve");
   const { body } = await dora.frame((frame) => frame.event === "message");
   dora.close();
@@ -329,6 +342,10 @@ task("a leak pauses a copy that waited, and users get the notice that two office
   await page.locator("tr", { has: paused }).getByRole("link", { name: "dora" }).click();
   await page.getByRole("heading", { name: "dora" }).waitFor();
   await paused.waitFor();
+  await look(page, "a paused copy");
+  await go(page, "Logs");
+  await submit(await unfold(page, "Agree"), { "Colleague who needs more": "sam", Reason: "the leak" }, "Agree");
+  await page.getByText(say("Your colleague can read more records on this node for an hour.")).waitFor();
   assert.deepEqual([...problems, ...second.problems], []);
 });
 
@@ -343,6 +360,7 @@ for (let day = 0; day < days; day++) {
         await newCluster();
       }
       await run(desk);
+      assert.deepEqual(desk.flaws.splice(0), []);
     });
   }
 }
@@ -378,8 +396,8 @@ for (const options of [
   { colorScheme: "dark", locale: "zh-CN", viewport: { width: 390, height: 844 } },
 ]) {
   test(`everybody can use it: ${options.colorScheme}, ${options.locale}`, { skip }, async () => {
-    const script = await readFile(axe, "utf8");
     const { page } = await signIn(cluster.token, /** @type {any} */ ({ ...options, bypassCSP: true }));
+    await page.evaluate(await readFile(axe, "utf8"));
     for (const path of [
       "",
       "incidents",
@@ -396,10 +414,10 @@ for (const options of [
       "staff",
     ]) {
       await open(page, path);
-      for (const part of await page.locator("main details > summary").all())
-        if (await part.isVisible()) await part.click();
+      await page.locator("main details").evaluateAll((folds) => {
+        for (const fold of folds) fold.setAttribute("open", "");
+      });
       if (options.viewport) assert.equal(await page.evaluate(() => document.documentElement.scrollWidth), 390, path);
-      await page.evaluate(script);
       // @ts-expect-error: what the script defines
       const { violations } = await page.evaluate(() => axe.run({ resultTypes: ["violations"] }));
       const found = violations.filter((/** @type {any} */ one) => ["serious", "critical"].includes(one.impact));

@@ -1,6 +1,7 @@
 // An officer at the console: the width of the screen, the language, and the controls by the words on them.
 
 import assert from "node:assert/strict";
+import { join } from "node:path";
 
 /** @typedef {import("playwright-core").Page} Page */
 /** @typedef {Page | import("playwright-core").Locator} Scope */
@@ -8,6 +9,25 @@ import assert from "node:assert/strict";
 const sources = new URL("../../../../node/server/src/operators/admin/console/", import.meta.url);
 const { chinese } = await import(new URL("chinese.js", sources).href);
 const { english } = await import(new URL("english.js", sources).href);
+
+/** With a folder in CONSOLE_SCREENSHOTS, each screen that is checked is kept there as a picture, once. */
+const pictures = process.env.CONSOLE_SCREENSHOTS;
+const taken = new Set();
+
+/** What people and their devices wrote during the day. It stays in their language. */
+export const written = new Set(["Chrome on Linux"]);
+
+/** The texts on the screen, except for commands, fields and what is marked as English. @param {Page} page */
+const textsOn = (page) =>
+  page.evaluate(() => {
+    const walker = document.createTreeWalker(document.body, NodeFilter.SHOW_TEXT);
+    const texts = [];
+    while (walker.nextNode()) {
+      const { parentElement, textContent } = walker.currentNode;
+      if (!parentElement?.closest("code, textarea, noscript, script, [lang=en]")) texts.push(textContent ?? "");
+    }
+    return texts;
+  });
 
 /** @param {number} width @param {"en" | "zh-CN"} locale */
 function desk(width, locale) {
@@ -21,11 +41,34 @@ function desk(width, locale) {
   const exactly = (/** @type {string} */ text) => ({ name: say(text), exact: true });
   const button = (/** @type {Scope} */ scope, /** @type {string} */ text) => scope.getByRole("button", exactly(text));
 
+  /** What was wrong with screens. The task goes on, because later ones build on it. @type {string[]} */
+  const flaws = [];
+
+  /** Checks that the screen fits the width and is in the officer's language. @param {Page} page @param {string} moment */
+  async function look(page, moment) {
+    const screen = [width, locale, moment, new URL(page.url()).hash].join();
+    if (pictures && !taken.has(screen)) {
+      taken.add(screen);
+      const name = [String(taken.size).padStart(3, "0"), width, locale, moment.replace(/\W+/g, "_")].join("-");
+      await page.evaluate(() => scrollTo(0, 0));
+      await page.screenshot({ path: join(pictures, `${name}.png`), fullPage: true });
+    }
+    if (await page.evaluate(() => document.documentElement.scrollWidth > innerWidth))
+      flaws.push(`too wide at "${moment}"`);
+    if (locale === "en") return;
+    const longestFirst = [...written].sort((one, other) => other.length - one.length);
+    const isEnglish = (/** @type {string} */ text) =>
+      /[a-z]+ [a-z]+ [a-z]+/i.test(longestFirst.reduce((rest, own) => rest.replaceAll(own, "…"), text));
+    for (const text of (await textsOn(page)).filter(isEnglish)) flaws.push(`English at "${moment}": ${text}`);
+  }
+
   return {
     name: `${width} px, ${locale}`,
     options: { locale, viewport: { width, height: 844 } },
     say,
     button,
+    flaws,
+    look,
     /** Goes to a page by the bar. @param {Page} page @param {string} title */
     async go(page, title) {
       await page.getByRole("navigation").getByRole("link", exactly(title)).click();
@@ -42,8 +85,12 @@ function desk(width, locale) {
     /** Fills fields by their labels, and presses a button. @param {Scope} scope @param {Record<string, string>} fields @param {string} verb */
     async submit(scope, fields, verb) {
       const form = button(scope, verb).first().locator("xpath=ancestor::form");
-      for (const [label, value] of Object.entries(fields)) await form.getByLabel(say(label)).first().fill(value);
-      assert.ok(await form.evaluate(() => document.documentElement.scrollWidth <= innerWidth), `too wide at "${verb}"`);
+      for (const [label, value] of Object.entries(fields)) {
+        await form.getByLabel(say(label)).first().fill(value);
+        written.add(value);
+      }
+      await form.waitFor();
+      await look(form.page(), verb);
       await button(form, verb).click();
     },
   };

@@ -34,3 +34,51 @@ test("nothing is left in English", async () => {
     [],
   );
 });
+
+test("everything that staff does has words in both languages", async () => {
+  const { chinese } = await import(new URL("chinese.js", sources).href);
+  const { english } = await import(new URL("english.js", sources).href);
+  const acts = await found(new URL("../acts.rs", sources), /(?:\(|= )"([a-z_]+\.[a-z_.]+)"[,;]/g);
+  assert.ok(acts.length > 60);
+  assert.deepEqual(
+    acts.filter((act) => !chinese[act] || !english[act]),
+    [],
+  );
+});
+
+test("the sentences that the console recognizes are still those of the nodes", async () => {
+  const { ofResults } = await import(new URL("chinese/results.js", sources).href);
+  const { ofEvidence } = await import(new URL("chinese/evidence.js", sources).href);
+  let code = "";
+  for (const folder of ["server/src/people/", "server/src/operators/admin/", "security/src/"]) {
+    for (const name of await readdir(new URL(folder, root), { recursive: true }))
+      if (name.endsWith(".rs")) code += await readFile(new URL(folder + name, root), "utf8");
+  }
+  // Nodes put these together from single words.
+  const composed = /lets in all|in force on|released on|days of at most/;
+  const parts = Object.keys({ ...ofResults, ...ofEvidence })
+    .filter((sentence) => !composed.test(sentence))
+    .flatMap((sentence) => sentence.split(/\{\w+\}/))
+    .map((part) => part.replace(/^\W+|\W+$/g, ""));
+  assert.deepEqual(
+    parts.filter((part) => !code.includes(part)),
+    [],
+  );
+});
+
+test("sentences of nodes are translated with all their parts, and other texts stay", async () => {
+  Object.defineProperty(globalThis, "localStorage", { value: { getItem: () => "zh" } });
+  const { said } = await import(new URL("said.js", sources).href);
+  const { t } = await import(new URL("words.js", sources).href);
+  const failure = "there is no mail server: [notify.mail]; retrying for a day";
+  assert.equal(
+    said(`notify.user at the request of ann: 1200 notices were sent, 2 were sent before, 3 were not sent (${failure})`),
+    "应 ann 的要求通知相关人员：已发送 1,200 条通知，2 条此前已发送，3 条未发送（未配置邮件服务器：[notify.mail]；将在一天内重试）",
+  );
+  assert.equal(said("net.block, case 7: 8 in force on 3 nodes"), "8 项措施已在 3 个节点上生效");
+  assert.equal(
+    said("main lets in all pages, shop lets in all installed apps, and 2 more: campanile app client add"),
+    "main 允许所有页面，shop 允许所有已安装应用，另有 2 项。请在“应用”页面指定允许的客户端",
+  );
+  for (const text of ["constructor", "a file {name} was stolen"]) assert.deepEqual([said(text), t(text)], [text, text]);
+});

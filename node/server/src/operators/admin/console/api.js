@@ -1,5 +1,7 @@
 // The admin API, with the rights of the account that signed in. The same requests as the command line's.
 
+import { said } from "./said.js";
+
 /** @typedef {{ method: string, path: string, roles: string[] }} RouteInfo */
 /** @typedef {{ name: string, roles: string[], app?: string, expires_ms: number, created_ms: number, seen_ms?: number, by: string }} Account */
 /** @typedef {{ name: string, account?: Account, may: RouteInfo[] }} Me */
@@ -33,7 +35,7 @@ async function answerOf(method, path, body) {
   if (response.ok) return response;
   const problem = await response.json().catch(() => ({}));
   if (response.status === 401 && path !== "/session") dispatchEvent(new Event("signed-out"));
-  throw new Refusal(response.status, problem.message || `${response.status} ${response.statusText}`);
+  throw new Refusal(response.status, said(problem.message || `${response.status} ${response.statusText}`));
 }
 
 /** @param {string} method @param {string} path @param {unknown} [body] @returns {Promise<any>} */
@@ -81,7 +83,7 @@ export async function look() {
   return me;
 }
 
-/** Whether this account may ask for a path, written as in docs/reference/access.md. @param {string} method @param {string} path */
+/** Whether this account may ask for a path, written as in docs/reference/admin-api.md. @param {string} method @param {string} path */
 export function may(method, path) {
   const route = me.may.find((one) => one.method === method && one.path === `/v1${path}`);
   return Boolean(route && (!me.account || route.roles.some((role) => me.account?.roles.includes(role))));

@@ -4,7 +4,7 @@ import { ask, look, may, Refusal, who } from "./api.js";
 import * as apps from "./apps.js";
 import * as blocks from "./blocks.js";
 import * as cluster from "./cluster.js";
-import { at, make } from "./dom.js";
+import { at, hideToast, make } from "./dom.js";
 import * as groups from "./groups.js";
 import * as incident from "./incident.js";
 import * as incidents from "./incidents.js";
@@ -131,6 +131,9 @@ addEventListener("signed-out", () => {
   at("main").querySelector("input")?.focus();
 });
 addEventListener("hashchange", () => draw());
+addEventListener("click", ({ target }) => {
+  if (target instanceof Element && target.closest("a[href^='#/']")) hideToast();
+});
 at("skip").addEventListener("click", (event) => {
   event.preventDefault();
   at("main").focus();

@@ -3,9 +3,10 @@
 import { ask, get, may } from "./api.js";
 import { make, section, table } from "./dom.js";
 import { deed, field, fold, quoted, reason } from "./forms.js";
-import { blockOptions, held, unblock } from "./incident/actions.js";
+import { blockOptions, held, openEnd, unblock } from "./incident/actions.js";
 import { appField, apps, findGroups, groupLink, isSame, onePerson, personLink } from "./people/find.js";
-import { ago, span, t, time } from "./words.js";
+import { said } from "./said.js";
+import { ago, listed, span, t, time } from "./words.js";
 
 export const title = () => t("Held back");
 /** @type {[string, string]} */
@@ -150,6 +151,7 @@ export function blocks(all, redraw) {
   const rows = [...groups.values()].map((own) => {
     const since = Math.min(...own.map(({ since_ms }) => since_ms));
     const until = Math.max(...own.map(({ until_ms }) => until_ms));
+    const measures = own.map(({ what }) => what);
     const [who, why] = author(own[0]);
     const end = {
       verb: t("End now"),
@@ -161,14 +163,12 @@ export function blocks(all, redraw) {
     };
     return [
       whom(own[0]),
-      own.map(({ what }) => held(what)[0]).join(", "),
+      listed(own.map(({ what }) => held(what)[0])),
       why,
       who,
       make("span", { title: time(since) }, ago(since)),
-      // Blocks that only a person ends have a time that is far away.
-      until - Date.now() > 89 * 24 * HOUR_MS
-        ? t("until staff ends it")
-        : make("span", { title: time(until) }, t("in {span}", { span: span(Math.max(0, until - Date.now())) })),
+      openEnd(measures, until) ??
+        make("span", { title: time(until) }, t("in {span}", { span: span(Math.max(0, until - Date.now())) })),
       may("POST", "/containments/release") && fold(t("End now"), deed(end, [], redraw)),
     ];
   });
@@ -187,6 +187,9 @@ export function blocksOf(all, isAbout, chosen, redraw) {
   return section(t("Held back"), shown, add);
 }
 
+/** One rule by its id, or all rules about a kind of attack. @param {string} rule */
+const ruleName = (rule) => t(`attack.${rule}`).replace(/^attack\./, "");
+
 /** Whom rules believe, because an alarm was false. @param {any[]} mutes @param {Redraw} redraw */
 function believed(mutes, redraw) {
   const rows = mutes.map(({ rule, value, owner, reason, until_ms }) => {
@@ -197,8 +200,8 @@ function believed(mutes, redraw) {
     };
     return [
       value ?? t("everybody"),
-      rule,
-      reason,
+      ruleName(rule),
+      reason.startsWith("incident ") ? said(reason) : reason,
       owner,
       time(until_ms),
       may("POST", "/security/mutes/end") && fold(t("End now"), deed(end, [], redraw)),

@@ -6,6 +6,7 @@ import { ofNotices } from "./chinese/notices.js";
 import { ofOfficers } from "./chinese/officers.js";
 import { ofPages } from "./chinese/pages.js";
 import { ofRequests } from "./chinese/requests.js";
+import { ofResults } from "./chinese/results.js";
 import { ofServer } from "./chinese/server.js";
 import { ofStaff } from "./chinese/staff.js";
 import { ofTitles } from "./chinese/titles.js";
@@ -20,5 +21,6 @@ export const chinese = {
   ...ofNotices,
   ...ofOfficers,
   ...ofRequests,
+  ...ofResults,
   ...ofStaff,
 };

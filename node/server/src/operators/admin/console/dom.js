@@ -27,15 +27,17 @@ export function make(tag, properties, ...children) {
 export const at = (id) => /** @type {HTMLElement} */ (document.getElementById(id));
 
 /**
- * A table. Phones show each row as a card, in which the headings stand before the values.
+ * A table, without its empty columns. Phones show each row as a card, in which the headings stand before the values.
  * @param {string} caption Read aloud alone.
  * @param {string[]} headings
  * @param {(Child | Child[])[][]} rows
  */
 export function table(caption, headings, rows) {
-  const head = make("tr", null, ...headings.map((text) => make("th", { scope: "col" }, text)));
+  const isFilled = (/** @type {Child | Child[]} */ cell) => [cell].flat().some((child) => child || child === 0);
+  const shown = [...headings.keys()].filter((place) => !rows.length || rows.some((cells) => isFilled(cells[place])));
+  const head = make("tr", null, ...shown.map((place) => make("th", { scope: "col" }, headings[place])));
   const body = rows.map((cells) =>
-    make("tr", null, ...cells.map((cell, place) => make("td", { "data-label": headings[place] }, cell))),
+    make("tr", null, ...shown.map((place) => make("td", { "data-label": headings[place] }, cells[place]))),
   );
   return make(
     "table",
@@ -89,6 +91,11 @@ export const section = (title, ...children) => make("section", null, make("h2", 
  */
 export const badge = (text, kind = "") => make("span", { className: `badge ${kind}` }, text);
 
+/** A sentence about one page is not shown on the next. */
+export function hideToast() {
+  at("toast").hidden = true;
+}
+
 let timer = 0;
 /** A sentence at the edge of the screen, for a while. @param {string} sentence */
 export function tell(sentence) {
@@ -96,7 +103,5 @@ export function tell(sentence) {
   toast.textContent = sentence;
   toast.hidden = false;
   clearTimeout(timer);
-  timer = window.setTimeout(() => {
-    toast.hidden = true;
-  }, 8_000);
+  timer = window.setTimeout(hideToast, 8_000);
 }

@@ -23,7 +23,9 @@ export function command(text) {
     { type: "button", className: "copy", title: label, "aria-label": label, onclick: copy },
     t("Copy"),
   );
-  return make("p", { className: "command" }, make("code", null, text), button);
+  // Browsers would break a line after the dashes of an option.
+  const parts = text.split(/(--[a-z-]+)/).map((part, at) => (at % 2 ? make("span", null, part) : part));
+  return make("p", { className: "command" }, make("code", null, parts), button);
 }
 
 /**

@@ -18,7 +18,7 @@ const state = (/** @type {any} */ group) =>
     ? badge(t("dissolved"), "warn")
     : group.mute_all
       ? badge(t("muted"), "warn")
-      : badge(t("open"), "good");
+      : badge(t("active"), "good");
 
 /** @param {string} app @param {{ groups: any[], more: boolean }} found */
 function list(app, { groups, more }) {

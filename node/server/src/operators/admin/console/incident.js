@@ -2,8 +2,8 @@
 
 import { get, may, part, scoped } from "./api.js";
 import { badge, make, section, table } from "./dom.js";
-import { concerned, decisions, duties, heldBack, moves, notes, tellPeople } from "./incident/actions.js";
-import { history, words } from "./incident/history.js";
+import { concerned, decisions, duties, falseAlarm, heldBack, moves, notes, tellPeople } from "./incident/actions.js";
+import { history, statusName, words } from "./incident/history.js";
 import { evidence, reports } from "./incident/reports.js";
 import { about, level, titled } from "./incidents.js";
 import { ago, counted, t, time } from "./words.js";
@@ -13,18 +13,22 @@ export const title = () => t("Incident");
 export const needs = ["GET", "/incidents/{id}"];
 export const every = 3_000;
 
-/** What rules found, in one sentence each. @param {any} view */
+/** What rules found besides addresses and accounts, which the head names anyway. @param {any} view */
 function alarms(view) {
-  const said = new Set();
-  for (const { line, words: told } of view.lines) {
-    if (line.Alarm && told?.alert) said.add(words(told));
-    if (line === "Note" && said.size === 0 && told?.text) said.add(told.text);
-  }
-  return make("ul", null, ...[...said].map((one) => make("li", null, one)));
+  const isNamed = (/** @type {string} */ field) =>
+    (field === "ip" && view.address_count > 0) || (field === "subject" && view.people_count > 0) || field === "app";
+  const found = view.lines.filter((/** @type {any} */ { line, words: told }) => {
+    if (!line.Alarm || !told?.alert) return false;
+    const { key, values, values_of } = told.alert;
+    return (
+      !key.every((/** @type {string[]} */ [field]) => isNamed(field)) || (values.length > 1 && !isNamed(values_of))
+    );
+  });
+  return make("ul", null, ...[...new Set(found.map(words))].map((one) => make("li", null, one)));
 }
 
-/** @param {any} view */
-function head(view) {
+/** @param {any} view @param {() => Promise<void>} redraw */
+function head(view, redraw) {
   const known = Math.max(view.subjects, concerned(view).users.length);
   const people = known
     ? counted(known, "{n} person is concerned", "{n} people are concerned")
@@ -47,14 +51,20 @@ function head(view) {
     alarms(view),
     make("p", { className: "faint" }, `${since} · ${people} · ${counted(view.alarms, "{n} alarm", "{n} alarms")}`),
     view.into && make("a", { href: `#/incidents/${view.into}` }, t("It is part of incident {id}", { id: view.into })),
+    may("POST", "/incidents/{id}/move") && falseAlarm(view, redraw),
   );
 }
 
 /** What playbooks did, in their order. @param {any} view */
 function steps(view) {
   const rows = view.runs.flatMap((/** @type {any} */ run) =>
-    run.steps.map((/** @type {any} */ step) => {
-      const status = typeof step.status === "string" ? step.status : Object.values(step.status)[0];
+    run.steps.map((/** @type {any} */ step, /** @type {number} */ place) => {
+      const status = statusName(step.status);
+      const last = view.lines
+        .filter(
+          (/** @type {any} */ { line, words }) => words && line.Step?.playbook === run.run && line.Step.step === place,
+        )
+        .at(-1);
       const kind = /** @type {Record<string, string>} */ ({
         done: "good",
         failed: "bad",
@@ -63,12 +73,13 @@ function steps(view) {
       })[status];
       return [
         t(step.verb ?? step.id),
-        badge(t(String(status)), kind),
-        step.undo_ms && step.undo_ms > Date.now() ? t("until {time}", { time: time(step.undo_ms) }) : "",
+        badge(t(status), kind),
+        last ? words(last) : "",
+        step.undo_ms && step.undo_ms > Date.now() ? time(step.undo_ms) : "",
       ];
     }),
   );
-  return table(t("What Campanile did"), [t("What"), t("State"), t("Ends")], rows);
+  return table(t("What Campanile did"), [t("What"), t("State"), t("Result"), t("Ends")], rows);
 }
 
 /** @param {string[]} rest @param {() => Promise<void>} redraw */
@@ -82,14 +93,14 @@ export async function draw([id], redraw) {
     decisions(view, redraw),
     heldBack(view, held, redraw),
     duties(view, redraw),
-    may("POST", "/incidents/{id}/notices") && tellPeople(view, drafts, redraw),
+    may("POST", "/incidents/{id}/notices") && tellPeople(view, redraw),
     may("GET", "/incidents/{id}/drafts") && reports(view, drafts, redraw),
     may("GET", "/incidents/{id}/evidence") && evidence(view),
     may("POST", "/incidents/{id}/move") && moves(view, redraw),
     may("POST", "/incidents/{id}/note") && notes(view, redraw),
   ];
   return [
-    head(view),
+    head(view, redraw),
     ...parts.filter((one) => one instanceof Node),
     view.runs.length > 0 && section(t("What Campanile did"), steps(view)),
     section(t("What happened"), history(view)),

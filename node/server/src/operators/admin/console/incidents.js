@@ -4,7 +4,7 @@ import { ask, get, may, scoped } from "./api.js";
 import { badge, make, section, table } from "./dom.js";
 import { deed, field, fold, oneEffect, quoted, reason } from "./forms.js";
 import { reportVulnerability } from "./vulnerability.js";
-import { ago, counted, number, span, t } from "./words.js";
+import { ago, counted, explained, listed, number, span, t } from "./words.js";
 
 export const title = () => t("Incidents");
 /** @type {[string, string]} */
@@ -44,13 +44,15 @@ function due(incident) {
 
 /** The first names, and how many there are. @param {string[]} first @param {number} count */
 const some = (first, count) =>
-  first.join(", ") + (count > first.length ? ` ${t("and {n} more", { n: number(count - first.length) })}` : "");
+  listed(first) + (count > first.length ? ` ${t("and {n} more", { n: number(count - first.length) })}` : "");
 
 /** Whom an incident is about, in a few words. @param {any} incident */
 export function about({ addresses = [], address_count, people = [], people_count, app }) {
   const parts = [
-    address_count > 0 && `${counted(address_count, "{n} address", "{n} addresses")}: ${some(addresses, address_count)}`,
-    people_count > 0 && `${counted(people_count, "{n} user", "{n} users")}: ${some(people, people_count)}`,
+    address_count > 0 &&
+      explained(counted(address_count, "{n} address", "{n} addresses"), some(addresses, address_count)),
+    people_count > 0 &&
+      explained(counted(people_count, "{n} account name", "{n} account names"), some(people, people_count)),
     app && t("app {app}", { app }),
   ];
   return parts.filter(Boolean).join(" · ");
@@ -101,7 +103,7 @@ function declare(redraw) {
       "div",
       { className: "side" },
       field(t("Kind"), { name: "category", options: categories() }),
-      field(t("How grave"), { name: "level", options: levels, value: "III" }),
+      field(t("How grave"), { name: "level", options: levels, value: "III" }, t("Level I is the gravest")),
       field(t("App, if one is concerned"), { name: "app" }),
       field(t("How many people are concerned"), { name: "subjects", type: "number", min: 0 }),
     ),
@@ -121,8 +123,17 @@ function declare(redraw) {
         ...(subjects ? { subjects: Number(subjects) } : {}),
       }),
     );
-  const command = (/** @type {Record<string, string>} */ { category, level, reason }) =>
-    `campanile incident declare --category ${category} --level ${level} --reason ${quoted(reason || "WHY")}`;
+  const command = (/** @type {Record<string, string>} */ { category, level, app, subjects, reason, drill }) => {
+    // The command declares no drills.
+    if (drill) return `POST /v1/incidents {"drill": true, …}`;
+    const words = [
+      `campanile incident declare --category ${category} --level ${level}`,
+      app && `--app ${quoted(app)}`,
+      subjects && `--subjects ${subjects}`,
+      `--reason ${quoted(reason || "WHY")}`,
+    ];
+    return words.filter(Boolean).join(" ");
+  };
   return deed({ verb: t("Declare"), run, command, done: t("It is an incident now.") }, fields, async (done) => {
     location.hash = `#/incidents/${/** @type {any} */ (done).incident.id}`;
     await redraw();

@@ -1,9 +1,9 @@
 // Who did what: records of all nodes, in plain words. Whom they are about is opened for a reason, which is on record.
 
-import { get, may, part } from "./api.js";
+import { ask, get, isPerson, may, part } from "./api.js";
 import { curve } from "./charts.js";
 import { make, section, tell, timeline } from "./dom.js";
-import { deed, field, fold, command as line, quoted } from "./forms.js";
+import { deed, field, fold, quoted, reason } from "./forms.js";
 import { mayRead, minutes } from "./history.js";
 import { sentence } from "./logs/sentences.js";
 import { appField, apps, onePerson } from "./people/find.js";
@@ -65,7 +65,11 @@ function linked(text, all, search) {
 function list({ records, missing }, search) {
   // The service itself asks again and again whether logins are recorded.
   const real = records.filter(({ event }) => event.login?.visit.app !== "campanile");
-  const lines = real.map(({ time_ms, node, log, event }) => {
+  // A change has two records, from before and after it. The first one is news only if the second is missing.
+  const isBegun = (/** @type {any} */ { event }) => event.administration?.result === "asked";
+  const ended = new Set(real.filter((one) => !isBegun(one)).map(({ event }) => event.administration?.act));
+  const news = real.filter((one) => !isBegun(one) || !ended.has(one.event.administration.act));
+  const lines = news.map(({ time_ms, node, log, event }) => {
     const what = sentence(event);
     const kind = LOGS.find(([name]) => name === log)?.[1];
     const more = ` · ${t("node {node}", { node })}`;
@@ -120,12 +124,13 @@ async function query({ user, app, ip, staff, log, period, reason }) {
 }
 
 /** @param {Record<string, string>} values */
-const command = ({ user, app, ip, log }) =>
+const command = ({ user, app, ip, log, reason }) =>
   [
-    "campanile audit search",
+    "campanile audit search --config FILE",
     user && `--user ${quoted(user)} --app ${quoted(app || "main")}`,
     ip && `--ip ${ip}`,
     log && `--log ${log}`,
+    reason && `--reason ${quoted(reason)}`,
   ]
     .filter(Boolean)
     .join(" ");
@@ -162,9 +167,27 @@ async function refusals() {
   const last = all.slice(-60).reduce((sum, one) => sum + one, 0);
   const words = t("{n} in the last hour", { n: number(last) });
   const label = t("Failed logins of the last hours");
-  const figure = make("div", null, make("dt", null, label), make("dd", null, words, curve(all, label)));
+  const figure = make(
+    "div",
+    null,
+    make("dt", { className: "unseen" }, label),
+    make("dd", null, words, curve(all, label)),
+  );
   return [section(t("Failed logins"), make("dl", { className: "figures wide" }, figure))];
 }
+
+/** Lets a colleague read the records of more people. */
+const agreement = () =>
+  deed(
+    {
+      verb: t("Agree"),
+      run: ({ reader, reason }) => ask("POST", "/security/log/agree", { reader: reader.trim(), reason }),
+      command: ({ reader, reason }) =>
+        `campanile audit agree ${quoted(reader || "NAME")} --reason ${quoted(reason || "WHY")}`,
+      done: t("Your colleague can read more records on this node for an hour."),
+    },
+    [field(t("Colleague who needs more"), { name: "reader", required: true }), reason()],
+  );
 
 /** @param {string[]} rest `user`, an app and a user, if a link names one. */
 export async function draw([, app, user]) {
@@ -198,16 +221,11 @@ export async function draw([, app, user]) {
   }
   found.replaceChildren(...list(newest, search));
   const nodes = [make("h1", null, t("Logs")), ...refused, section(t("Search"), form), section(t("Records"), found)];
-  if (may("POST", "/security/log/agree")) {
+  if (isPerson() && may("POST", "/security/log/agree")) {
     const about = t(
-      "One person opens records of at most 100 people an hour. For more, a second person agrees on the node:",
+      "One person opens records of at most 100 people an hour. For more, a second person agrees in the console of the same node.",
     );
-    nodes.push(
-      section(
-        t("More than 100 people"),
-        fold(t("Agree"), make("p", null, about), line("campanile audit agree NAME --reason WHY")),
-      ),
-    );
+    nodes.push(section(t("More than 100 people"), make("p", null, about), fold(t("Agree"), agreement())));
   }
   return nodes;
 }

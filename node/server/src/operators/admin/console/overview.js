@@ -6,7 +6,7 @@ import { badge, make, section, table } from "./dom.js";
 import { mayRead, minutes } from "./history.js";
 import { byUrgency, titled } from "./incidents.js";
 import { buckets, of, quantile, read, sum } from "./metrics.js";
-import { ago, counted, number, size, span, t } from "./words.js";
+import { ago, counted, explained, number, size, span, t } from "./words.js";
 
 export const title = () => t("Overview");
 /** @type {[string, string]} */
@@ -123,7 +123,7 @@ function ofIncidents(open) {
   }
   return [...groups.values()].map((all) => {
     const [{ id, title, asking, level }] = all;
-    const name = `${t("Incident {id}", { id })}: ${titled(all[0])}`;
+    const name = explained(t("Incident {id}", { id }), titled(all[0]));
     const several = { n: number(all.length), title: t(title) };
     const one = asking ? t("{name} waits for a decision", { name }) : name;
     const many = asking
@@ -150,7 +150,7 @@ async function due() {
       const href = pageOf(incident);
       const name = t("Incident {id}", { id: incident.id });
       for (const duty of incident.duties) {
-        if (!duty.done_ms) all.push({ at: duty.due_ms, what: `${name}: ${t(duty.title)}`, href });
+        if (!duty.done_ms) all.push({ at: duty.due_ms, what: explained(name, t(duty.title)), href });
       }
     }
   }

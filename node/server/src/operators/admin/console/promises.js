@@ -3,6 +3,7 @@
 import { get, may, part, save } from "./api.js";
 import { badge, make, section, table } from "./dom.js";
 import { command, deed, field } from "./forms.js";
+import { said } from "./said.js";
 import { counted, t } from "./words.js";
 
 export const title = () => t("Promises");
@@ -47,13 +48,13 @@ function evidence() {
       make(
         "div",
         { className: "side" },
-        field(t("From"), { name: "since", type: "date", required: true, value: day(Date.now() - 365 * DAY_MS) }),
-        field(t("Until and with"), { name: "until", type: "date", required: true, value: day(Date.now()) }),
+        field(t("First day"), { name: "since", type: "date", required: true, value: day(Date.now() - 365 * DAY_MS) }),
+        field(t("Last day"), { name: "until", type: "date", required: true, value: day(Date.now()) }),
       ),
       field(
         t("Who is to open it"),
         { name: "reader", pattern: "\\s*age1[a-z0-9]{20,}\\s*", placeholder: "age1…" },
-        t("A public key of age. Without one, everybody who has the file."),
+        t("A public key for the encryption tool age. Without one, anyone who has the file can open it."),
       ),
     ],
   );
@@ -69,26 +70,6 @@ function evidence() {
     form,
     hash,
   );
-}
-
-/** What a node says about a promise, in the reader's language. @param {string} text */
-function said(text) {
-  const [open, apps] = /^(.+): campanile app client add$/.exec(text) ?? [];
-  if (open) {
-    const one = (/** @type {string} */ part) => {
-      const [, app, all] = /^(\S+) (lets in all .+)$/.exec(part) ?? [];
-      return app ? t(`{app} ${all}`, { app }) : part;
-    };
-    return `${apps.split(", ").map(one).join(", ")}: campanile app client add`;
-  }
-  /** @type {Record<string, string>} */
-  const values = {};
-  let found = 0;
-  const sentence = text.replace(/\d+/g, (number) => {
-    values[++found] = number;
-    return `{${found}}`;
-  });
-  return t(sentence, values);
 }
 
 /** What all nodes say of a promise together: one that breaks it is enough. @param {{ node: number, holds: boolean | null }[]} seen */

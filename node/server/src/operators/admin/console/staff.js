@@ -38,6 +38,8 @@ export async function draw(_rest, redraw) {
     ];
   });
   const made = make("div", { "aria-live": "polite" });
+  const ofApp = field(t("App of an app admin"), { name: "of_app", value: "main" });
+  ofApp.hidden = true;
   const add = deed(
     {
       verb: t("Make the account"),
@@ -61,7 +63,7 @@ export async function draw(_rest, redraw) {
         field(t("Valid for so many days"), { name: "days", type: "number", min: 1, max: 365, value: 90 }),
       ),
       ...ROLES.map(([role, about]) => field(t(role), { name: role, type: "checkbox" }, t(about))),
-      field(t("App of an app admin"), { name: "of_app", value: "main" }),
+      ofApp,
     ],
     async (result) => {
       const { name, token } = /** @type {{ name: string, token: string }} */ (result);
@@ -81,6 +83,9 @@ export async function draw(_rest, redraw) {
       shown?.scrollIntoView({ block: "center" });
     },
   );
+  add.addEventListener("input", () => {
+    ofApp.hidden = !new FormData(add).has("app_admin");
+  });
   made.id = "made";
   /** @type {Node[]} */
   const nodes = [make("h1", null, t("Staff")), made];

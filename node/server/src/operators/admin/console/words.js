@@ -23,9 +23,21 @@ export function choose(next) {
  * @param {Record<string, string | number>} [values]
  */
 export function t(text, values = {}) {
-  const words = (language === "zh" ? chinese : english)[text] ?? text;
-  return words.replace(/\{(\w+)\}/g, (_, name) => String(values[name] ?? ""));
+  const known = language === "zh" ? chinese : english;
+  // The title of an incident may be what an officer wrote, with any word and with braces.
+  const words = Object.hasOwn(known, text) ? known[text] : text;
+  return words.replace(/\{(\w+)\}/g, (place, name) => (Object.hasOwn(values, name) ? `${values[name] ?? ""}` : place));
 }
+
+/** Something and what explains it, with the colon of the reader's language. @param {...(string | false | undefined)} parts */
+export const explained = (...parts) => parts.filter(Boolean).join(language === "zh" ? "：" : ": ");
+
+/** @param {string[]} items */
+export const listed = (items) => items.join(language === "zh" ? "、" : ", ");
+
+const languages = new Intl.DisplayNames(language, { type: "language" });
+/** `English` for `en`. @param {string} code */
+export const languageName = (code) => languages.of(code) ?? code;
 
 const numbers = new Intl.NumberFormat(language);
 /** @param {number} value */
@@ -56,7 +68,10 @@ const times = new Intl.DateTimeFormat(language, { dateStyle: "medium", timeStyle
 export const time = (ms) => times.format(ms);
 
 /** @param {number} ms */
-export const ago = (ms) => t("{span} ago", { span: span(Math.max(0, Date.now() - ms)) });
+export function ago(ms) {
+  const passed = Date.now() - ms;
+  return passed < 1_000 ? t("just now") : t("{span} ago", { span: span(passed) });
+}
 
 /** @param {number} bytes */
 export function size(bytes) {

@@ -4,8 +4,8 @@
 export const ofIncidents = {
   "{n} address": "{n} 个地址",
   "{n} addresses": "{n} 个地址",
-  "{n} user": "{n} 位用户",
-  "{n} users": "{n} 位用户",
+  "{n} account name": "{n} 个账号名",
+  "{n} account names": "{n} 个账号名",
   "A user says that somebody else was in the account": "用户表示他人进入过其账号",
   About: "涉及",
   "and {n} more": "等另外 {n} 个",
@@ -27,7 +27,6 @@ export const ofIncidents = {
   "not complete": "不完整",
   "Nothing is held back any more, and they are believed for 30 days.":
     "已解除全部限制，30 天内不再怀疑相关地址和用户。",
-  "People on call were told that the level is {level} now": "已通知值班人员：级别现为 {level}",
   "Saved. Everybody has to approve the new text.": "已保存。新文本须重新批准。",
   "They are one incident now.": "已合并为一起事件。",
   "What is owed follows the kind.": "应尽义务随类别变化。",
@@ -45,4 +44,24 @@ export const ofIncidents = {
   "Reported. It appears among the open incidents in a moment.": "已报告，稍后将出现在未结事件中。",
   "The report becomes an incident with a deadline for the repair. The log has it with your name.":
     "报告将成为一起带有修复期限的事件，并连同您的姓名记入日志。",
+  // History and steps
+  "An incident was reported by staff": "员工上报了事件",
+  "It cannot be taken back.": "发送后无法撤回。",
+  "It goes to all users of {what}.": "发送给 {what} 的所有用户。",
+  "It goes to {what}.": "发送给：{what}。",
+  "just now": "刚刚",
+  Result: "结果",
+  "task.fix": "修复漏洞",
+  "task.restore": "恢复数据",
+  "task.verify_authority": "核实主管部门身份",
+  // Kinds of attacks
+  "attack.accounts": "针对账号的攻击",
+  "attack.tokens": "伪造令牌",
+  "attack.sign-ups": "批量注册",
+  "attack.messages": "垃圾信息",
+  "attack.floods": "泛洪",
+  "attack.copies": "批量读取",
+  "attack.peers": "节点端口上的陌生连接",
+  "Level I is the gravest": "I 级最严重",
+  "until a new password is set": "直到设置新密码",
 };

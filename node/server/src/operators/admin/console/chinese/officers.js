@@ -111,7 +111,7 @@ export const ofOfficers = {
   "last seen {ago}": "最近在线：{ago}",
   "logged out": "已登出",
   // Copies
-  "A public key of age, which the reader's age-keygen prints. An authority's copy needs one.":
+  "The reader's public key for the encryption tool age, as age-keygen prints it. An authority's copy needs one.":
     "age 公钥，由接收人的 age-keygen 生成。提供给主管部门的副本必须填写。",
   Authority: "主管部门",
   "District Court": "某某人民法院",
@@ -126,7 +126,7 @@ export const ofOfficers = {
   "the person, who asked by letter": "来函索取的本人",
   "{authority}, by {law}": "{authority}（{law}）",
   // Evidence and promises
-  From: "从",
+  "First day": "起始日期",
   "Missing in it: {what}": "其中缺少：{what}",
   "Of {n} there is nothing to see yet: what it is about has not happened, or is not set up.":
     "{n} 项暂无可核实的内容：相关情况尚未发生，或尚未设置。",
@@ -134,7 +134,7 @@ export const ofOfficers = {
     "{n} 项暂无可核实的内容：相关情况尚未发生，或尚未设置。",
   "One signed file: the promises, the controls of ISO/IEC 27001 and GB/T 22239 with their proofs, the incidents of the period, what staff did, and the signed logs of all nodes. The recipient verifies it without this service.":
     "一个经过签名的文件：各项承诺、ISO/IEC 27001 和 GB/T 22239 的控制项及其证明、该时段的事件、员工操作，以及所有节点的签名日志。收到的人无需本服务即可验证。",
-  "Until and with": "到（含）",
+  "Last day": "截止日期（含）",
   "nothing to see yet": "暂无可核实内容",
   "{n} promise is kept.": "{n} 项承诺已兑现。",
   "{n} promises are kept.": "{n} 项承诺已兑现。",
@@ -156,4 +156,7 @@ export const ofOfficers = {
   "This link signs in with it:": "用此链接可直接登录：",
   "{n} incidents wait for a decision: {title}": "{n} 个事件等待决定：{title}",
   "{n} incidents: {title}": "{n} 个事件：{title}",
+  "Colleague who needs more": "需要查看更多记录的员工",
+  "Your colleague can read more records on this node for an hour.": "该员工在一小时内可在本节点查看更多记录。",
+  "not connected": "离线",
 };

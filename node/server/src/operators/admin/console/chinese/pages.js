@@ -10,7 +10,8 @@ export const ofPages = {
   "A file at most, in MiB": "单个文件上限（MiB）",
   "A lower one takes two people": "降低级别需要两个人",
   "A number that the authority gave, the date of a letter": "主管部门给出的编号、函件日期等",
-  "A public key of age. Without one, everybody who has the file.": "age 公钥。不填则任何拿到文件的人都能打开。",
+  "A public key for the encryption tool age. Without one, anyone who has the file can open it.":
+    "age 公钥。不填则任何拿到文件的人都能打开。",
   "A restored cluster is a new one, of any size. Users who were erased since stay erased. With --dry-run it only says what it would do:":
     "恢复会得到一个新集群，节点数可以不同。此后被删除的用户仍保持删除。加上 --dry-run 时只说明将要做什么：",
   "A token lets one node join, for an hour.": "一个令牌可让一个节点在一小时内加入。",
@@ -108,7 +109,7 @@ export const ofPages = {
   "It became part of incident {id}": "已并入事件 {id}",
   "It belongs to another incident": "属于另一事件",
   "It does not end by itself.": "不会自动结束。",
-  "It ends by itself after {span}.": "{span} 后自动结束。",
+  "It ends by itself after {span}.": "{span}后自动结束。",
   "It gives everything away.": "正在转移全部工作。",
   "It has begun.": "已开始。",
   "It holds what happened, the records of all nodes, and proofs. The recipient verifies it without this service:":
@@ -195,8 +196,8 @@ export const ofPages = {
   "Once all run it, switch its features on. From then on the old release cannot return.":
     "全部运行新版本后启用其功能。此后无法再退回旧版本。",
   "One account for each person": "每人一个账号",
-  "One person opens records of at most 100 people an hour. For more, a second person agrees on the node:":
-    "每人每小时最多查看 100 人的记录。更多时需要另一人在该节点上同意：",
+  "One person opens records of at most 100 people an hour. For more, a second person agrees in the console of the same node.":
+    "每人每小时最多查看 100 人的记录。更多时需要另一人在同一节点的控制台上同意。",
   Open: "未结",
   Over: "已结束",
   Overview: "总览",
@@ -240,7 +241,7 @@ export const ofPages = {
   Shards: "分片",
   "Show users": "显示用户",
   "Sign in": "登录",
-  "Sign out {name}": "{name} 登出",
+  "Sign out {name}": "退出 {name}",
   Since: "时间",
   "Since the nodes started, no backup was made": "节点启动以来没有做过备份",
   "Skip to the page": "跳到正文",
@@ -286,7 +287,7 @@ export const ofPages = {
     "新节点先复制所有分片，之后才提供服务并参与表决。用户不会察觉。",
   "The node started, release {version}": "节点已启动，版本 {version}",
   "The other incident": "另一事件",
-  "The playbook {playbook} began": "预案 {playbook} 开始执行",
+  "The playbook began: {playbook}": "预案开始执行：{playbook}",
   "The promise {claim} was not kept": "承诺 {claim} 未兑现",
   "The root account adds people.": "由 root 账号添加人员。",
   "The root account cannot ask for copies: it is no person.": "root 账号不代表个人，不能申请副本。",
@@ -300,7 +301,6 @@ export const ofPages = {
   "There is only the root account.": "只有 root 账号。",
   "There were none.": "没有记录。",
   "They are spread evenly.": "分布已均衡。",
-  "They are told.": "已通知。",
   "This node reads every stored record and repairs from the others what is damaged. People notice nothing.":
     "本节点读取所有存储的记录，并从其他节点修复受损部分。用户不会察觉。",
   "This restores it for a moment beside the running cluster, and compares every message:":
@@ -350,7 +350,7 @@ export const ofPages = {
   "fails since {ago}": "从{ago}起失败",
   "for ever": "永久",
   "from {place}": "来自 {place}",
-  "in {span}": "{span} 内",
+  "in {span}": "{span}内",
   "late by {span}": "逾期 {span}",
   "locks out an app": "使整个应用无法登录",
   "no user is known to be concerned": "目前不知道涉及谁",
@@ -361,11 +361,10 @@ export const ofPages = {
   "the root account": "root 账号",
   "under {n} ms": "{n} 毫秒以内",
   "until staff ends it": "直到工作人员解除",
-  "until {time}": "到 {time}",
   "{by} reported it: {text}": "{by} 举报：{text}",
-  "{duty} is done": "{duty} 已完成",
-  "{duty} is due by {time}": "{duty} 应在 {time} 前完成",
-  "{have} of {needed} people have approved; {span} left": "需要 {needed} 人批准，已有 {have} 人；还剩 {span}",
+  "Done: {duty}": "已履行：{duty}",
+  "Due by {time}: {duty}": "应在 {time} 前完成：{duty}",
+  "Approvals: {have} of {needed}; {span} left": "需要 {needed} 人批准，已有 {have} 人；还剩 {span}",
   "{name} waits for a decision": "{name} 等待决定",
   "{name} wants level {level}: a second officer agrees, or not.": "{name} 申请改为 {level} 级：由另一人决定是否同意。",
   "{n} alarm": "{n} 次报警",
@@ -390,7 +389,7 @@ export const ofPages = {
   "{n} shards": "{n} 个分片",
   "{n} shards move, while people chat.": "将移动 {n} 个分片，聊天不受影响。",
   "{n} shards stand still": "{n} 个分片停止工作",
-  "{percent} % of the time for {duty} are over": "{duty} 的期限已过 {percent}%",
+  "{percent} % of the time has passed: {duty}": "期限已过 {percent}%：{duty}",
   "{span} ago": "{span}前",
   "{span} left": "还剩 {span}",
   "{user} is being erased.": "正在删除 {user}。",

@@ -84,16 +84,16 @@ export const ofTitles = {
   "Final report on an exploited vulnerability, after it was remedied (CRA article 14)":
     "漏洞修复后的最终报告（CRA 第 14 条）",
   "Notification of an exploited vulnerability (CRA article 14)": "已被利用漏洞的通报（CRA 第 14 条）",
-  "Own office for cyberspace affairs (state organs)": "本级网信部门（国家机关）",
-  "Protection department and police (critical infrastructure)": "保护工作部门和公安机关（关键信息基础设施）",
-  "Provincial office for cyberspace affairs": "省级网信部门",
+  "Own office for cyberspace affairs (state organs)": "向本级网信部门报告（国家机关）",
+  "Protection department and police (critical infrastructure)": "向保护工作部门和公安机关报告（关键信息基础设施）",
+  "Provincial office for cyberspace affairs": "向省级网信部门报告",
   "Review: what happened, what was missed, what changes": "复盘：经过、疏漏和改进",
   "Risk in a network product that touches national security": "涉及国家安全的网络产品风险",
   "Summary of how it was handled: cause, measures, harm, responsibility, lessons":
     "处置总结：原因、措施、危害、责任、教训",
-  "Supervisory authority (GDPR article 33)": "监管机构（GDPR 第 33 条）",
-  "The app's operator, for whom we process": "委托我们处理数据的应用运营者",
-  "The users whom it concerns": "相关用户",
+  "Supervisory authority (GDPR article 33)": "向监管机构报告（GDPR 第 33 条）",
+  "The app's operator, for whom we process": "通知委托我们处理数据的应用运营者",
+  "The users whom it concerns": "通知相关用户",
   "What was not known with the first report: trend, cause, clues, measures":
     "首次报告时未知的情况：趋势、原因、线索、措施",
   // Promises

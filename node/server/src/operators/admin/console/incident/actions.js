@@ -1,10 +1,12 @@
 // What an officer decides and does about an incident. Below each thing is the command that does the same.
 
 import { ask, get, isPerson, may, who } from "../api.js";
-import { badge, make, section, table } from "../dom.js";
+import { badge, make, section, table, tell } from "../dom.js";
 import { deed, field, fold, oneEffect, quoted, reason } from "../forms.js";
 import { categories } from "../incidents.js";
-import { counted, language, span, t, time } from "../words.js";
+import { said } from "../said.js";
+import { counted, language, languageName, listed, span, t, time } from "../words.js";
+import { missing } from "./reports.js";
 
 /** @typedef {() => Promise<void>} Redraw */
 /** @typedef {Record<string, string>} Values */
@@ -17,17 +19,20 @@ function effects(step) {
     step.people === undefined
       ? t("It is not known how many people notice.")
       : counted(step.people, "{n} person notices it today.", "{n} people notice it today.");
-  const on = (step.acts_on ?? []).join(", ") || t("nothing by name");
+  const on = listed(step.acts_on ?? []) || t("nothing by name");
+  const goes =
+    step.verb === "notify.announce"
+      ? t("It goes to all users of {what}.", { what: on })
+      : t("It goes to {what}.", { what: on });
+  const ends = step.ttl_ms
+    ? t("It ends by itself after {span}.", { span: span(step.ttl_ms) })
+    : t("It does not end by itself.");
   return make(
     "div",
     { className: "effects" },
-    make("p", null, make("b", null, t("It acts on {what}.", { what: on })), " ", people),
-    make(
-      "p",
-      null,
-      step.ttl_ms ? t("It ends by itself after {span}.", { span: span(step.ttl_ms) }) : t("It does not end by itself."),
-    ),
-    step.locks_out && make("p", null, badge(t("locks out an app"), "bad"), ` ${step.locks_out}`),
+    make("p", null, make("b", null, step.notice ? goes : t("It acts on {what}.", { what: on })), " ", people),
+    make("p", null, step.notice ? t("It cannot be taken back.") : ends),
+    step.locks_out && make("p", null, badge(t("locks out an app"), "bad"), ` ${said(step.locks_out)}`),
   );
 }
 
@@ -49,10 +54,11 @@ function notice(view, { texts }, redraw) {
     );
     return make(
       "div",
-      { className: "effects" },
-      make("h4", null, `${subject} (${language})`),
-      make("p", { style: "white-space: pre-wrap" }, body),
-      gaps.length > 0 && make("p", null, badge(t("not complete"), "bad"), ` ${gaps.join("; ")}`),
+      { className: "notice" },
+      make("p", { className: "row faint" }, languageName(language), gaps.length > 0 && badge(t("not complete"), "bad")),
+      make("h4", { lang: language }, subject),
+      make("p", { lang: language }, body),
+      missing(gaps, language),
       fold(t("Edit"), edit),
     );
   });
@@ -119,7 +125,7 @@ export function decisions(view, redraw) {
       make(
         "p",
         { className: "faint" },
-        t("{have} of {needed} people have approved; {span} left", {
+        t("Approvals: {have} of {needed}; {span} left", {
           have: step.approved.length,
           needed: step.approvers,
           span: span(Math.max(0, step.until_ms - Date.now())),
@@ -177,6 +183,12 @@ export function held(what) {
   return [t(kind), `${subject}${of}`];
 }
 
+/** What ends blocks without a time of their own, which is stored as one far away. @param {any[]} all What is held back. @param {number} until */
+export function openEnd(all, until) {
+  if (until - Date.now() <= 89 * 86_400_000) return undefined;
+  return all.every((what) => what.password_reset) ? t("until a new password is set") : t("until staff ends it");
+}
+
 /** The command line's option for the target, and its word for how. @type {Record<string, [string, string]>} */
 const OPTIONS = {
   account_locked: ["user", "locked"],
@@ -221,19 +233,19 @@ export function unblock(what) {
 export function heldBack(view, all, redraw) {
   const merged = view.lines.flatMap((/** @type {any} */ { line }) => (line.Took ? [line.Took.from] : []));
   const ours = [view.id, ...merged].map((id) => `incident ${id},`);
-  /** @type {Map<string, { how: string[], until: number, commands: string[] }>} */
+  /** @type {Map<string, { how: string[], until: number, measures: any[] }>} */
   const held_by = new Map();
   for (const { what, until_ms, by } of all) {
     if (!ours.some((one) => by.startsWith(one))) continue;
     const [how, whom] = held(what);
-    const one = held_by.get(whom) ?? { how: [], until: 0, commands: [] };
+    const one = held_by.get(whom) ?? { how: [], until: 0, measures: [] };
     one.how.push(how);
     one.until = Math.max(one.until, until_ms || Number.MAX_SAFE_INTEGER);
-    one.commands.push(unblock(what));
+    one.measures.push(what);
     held_by.set(whom, one);
   }
   if (!held_by.size) return null;
-  const rows = [...held_by].map(([whom, { how, until, commands }]) => {
+  const rows = [...held_by].map(([whom, { how, until, measures }]) => {
     // The user without the app.
     const subject = whom.replace(/ \(.*\)$/, "");
     const run = (/** @type {Values} */ { innocent, reason }) =>
@@ -243,7 +255,11 @@ export function heldBack(view, all, redraw) {
       fold(
         t("End now"),
         deed(
-          { verb: t("End all of it for {whom}", { whom: subject }), run, command: () => commands.join("; ") },
+          {
+            verb: t("End all of it for {whom}", { whom: subject }),
+            run,
+            command: () => measures.map(unblock).join("; "),
+          },
           [
             reason(),
             field(
@@ -255,8 +271,7 @@ export function heldBack(view, all, redraw) {
           redraw,
         ),
       );
-    const end_time = until >= Number.MAX_SAFE_INTEGER ? t("until staff ends it") : time(until);
-    return [whom, how.join(", "), end_time, end];
+    return [whom, listed(how), openEnd(measures, until) ?? time(until), end];
   });
   return section(t("Held back"), table(t("Held back"), [t("Whom"), t("How"), t("Until"), ""], rows));
 }
@@ -307,14 +322,14 @@ export function concerned(view) {
   return { app, users: [...all] };
 }
 
-/** @param {any} view @param {{ name: string }[]} _drafts @param {Redraw} redraw */
-export function tellPeople(view, _drafts, redraw) {
+/** @param {any} view @param {Redraw} redraw */
+export function tellPeople(view, redraw) {
   const { app, users } = concerned(view);
   // One's own language first. People get the text of theirs.
   const languages = language === "zh" ? ["zh", "en"] : ["en", "zh"];
   const inputs = languages.map((one, place) => [
-    field(`${t("Subject")} (${one})`, { name: `subject_${one}`, required: place === 0 }),
-    field(`${t("Text")} (${one})`, { name: `body_${one}`, rows: 9, required: place === 0 }),
+    field(`${t("Subject")} (${languageName(one)})`, { name: `subject_${one}`, required: place === 0 }),
+    field(`${t("Text")} (${languageName(one)})`, { name: `body_${one}`, rows: 9, required: place === 0 }),
   ]);
   const load = () =>
     Promise.all(
@@ -340,7 +355,6 @@ export function tellPeople(view, _drafts, redraw) {
         return once((id) => ask("POST", `/incidents/${view.id}/notices`, { id, ...asked }));
       },
       command: () => `POST /v1/incidents/${view.id}/notices {"action": "notify.user", …}`,
-      done: t("They are told."),
     },
     [
       make(
@@ -358,7 +372,11 @@ export function tellPeople(view, _drafts, redraw) {
       ),
       ...inputs.flat(),
     ],
-    redraw,
+    (result) => {
+      // Some of the notices may have failed.
+      tell(said(/** @type {{ note: string }} */ (result).note));
+      return redraw();
+    },
   );
   const part = fold(t("Write to them"), form);
   let isLoaded = false;
@@ -368,15 +386,14 @@ export function tellPeople(view, _drafts, redraw) {
     load();
   });
   const known = users.length
-    ? t("Known to be concerned: {users}", { users: users.join(", ") })
+    ? t("Known to be concerned: {users}", { users: listed(users) })
     : t("No user is known to be concerned. You can name people.");
   return section(t("Tell the people concerned"), make("p", null, known), part);
 }
 
 /** @param {any} view @param {Redraw} redraw */
-export function moves(view, redraw) {
-  const stages = view.next.filter((/** @type {string} */ stage) => stage !== "false_positive");
-  const options = stages.map((/** @type {string} */ stage) => [stage, t(stage)]);
+export function falseAlarm(view, redraw) {
+  if (!view.next.includes("false_positive")) return null;
   const dismiss = deed(
     {
       verb: t("It was a false alarm"),
@@ -387,6 +404,13 @@ export function moves(view, redraw) {
     [reason()],
     redraw,
   );
+  return fold(t("False alarm"), dismiss);
+}
+
+/** @param {any} view @param {Redraw} redraw */
+export function moves(view, redraw) {
+  const stages = view.next.filter((/** @type {string} */ stage) => stage !== "false_positive");
+  const options = stages.map((/** @type {string} */ stage) => [stage, t(stage)]);
   const classify = deed(
     {
       verb: t("Change the kind"),
@@ -444,7 +468,6 @@ export function moves(view, redraw) {
   return section(
     t("Next"),
     move,
-    view.next.includes("false_positive") && fold(t("False alarm"), dismiss),
     fold(t("It is of another kind"), classify),
     fold(t("Say how grave it is"), grade),
     fold(t("It belongs to another incident"), merge),

@@ -1,22 +1,25 @@
 // An incident's history in sentences.
 
-import { timeline } from "../dom.js";
+import { make, timeline } from "../dom.js";
 import { categories } from "../incidents.js";
-import { number, t, time } from "../words.js";
+import { said } from "../said.js";
+import { explained, listed, number, t, time } from "../words.js";
 
-/** What was found or said, for people. @param {any} told @returns {string} */
-export function words(told) {
-  const level = told.text?.match(/^People on call were told that the level is (I|II|III|IV) now$/)?.[1];
-  if (level) return t("People on call were told that the level is {level} now", { level });
-  if (told.text) return told.text;
-  if (told.given) return told.given.note;
+/** Nodes also write the note about an approval, under the officer's name. @param {any} one */
+const isByNode = ({ by, words }) => by === "Machine" || words?.text?.startsWith("approved the text of the notice");
+
+/** What was found or said in a line of the history, for people. @param {any} one @returns {string} */
+export function words(one) {
+  const told = one.words ?? {};
+  if (told.text) return isByNode(one) ? said(told.text) : told.text;
+  if (told.given) return said(told.given.note);
   if (told.muted) return told.muted.reason;
   if (!told.alert) return "";
   const { key, values, values_of } = told.alert;
   const where = key.map((/** @type {string[]} */ [field, value]) => `${t(field)} ${value}`).join(", ");
-  const shown = values.slice(0, 5).join(", ");
+  const shown = listed(values.slice(0, 5));
   const more = values.length > 5 ? t(" and {n} more", { n: number(values.length - 5) }) : "";
-  return values.length > 1 ? `${where}; ${t(values_of ?? "values")}: ${shown}${more}` : where;
+  return values.length > 1 ? `${where} · ${explained(t(values_of ?? "values"), shown)}${more}` : where;
 }
 
 /** @param {any} view @param {string} playbook @param {number} step */
@@ -26,6 +29,9 @@ function step(view, playbook, step) {
   return known ? t(known.verb ?? known.id) : `${playbook} ${step}`;
 }
 
+/** The state of a step, or why it was left out. @param {any} status @returns {string} */
+export const statusName = (status) => (typeof status === "string" ? status : String(Object.values(status)[0]));
+
 /** @param {string} id */
 const category = (id) => categories().find(([one]) => one === id)?.[1] ?? id;
 
@@ -34,13 +40,12 @@ const duty = (view, id) => t(view.duties.find((/** @type {any} */ one) => one.id
 
 /** @param {any} view @param {any} line */
 function sentence(view, line) {
-  if (line === "Note") return t("Note");
   const [kind, about] = Object.entries(line)[0];
   /** @type {any} */
   const it = about;
   switch (kind) {
     case "Alarm":
-      return t("Alarm of rule {rule}", it);
+      return it.rule === "declared" ? t("An incident was reported by staff") : t("Alarm of rule {rule}", it);
     case "Moved":
       return t("From {from} to {to}", { from: t(it.from), to: t(it.to) });
     case "Graded":
@@ -56,17 +61,19 @@ function sentence(view, line) {
     case "Merged":
       return t("It became part of incident {id}", { id: it.into });
     case "Owes":
-      return t("{duty} is due by {time}", { duty: duty(view, it.duty), time: time(it.due_ms) });
+      return t("Due by {time}: {duty}", { duty: duty(view, it.duty), time: time(it.due_ms) });
     case "Warned":
-      return t("{percent} % of the time for {duty} are over", { percent: it.percent, duty: duty(view, it.duty) });
+      return t("{percent} % of the time has passed: {duty}", { percent: it.percent, duty: duty(view, it.duty) });
     case "Fulfilled":
-      return t("{duty} is done", { duty: duty(view, it.duty) });
-    case "RunStarted":
-      return t("The playbook {playbook} began", it);
+      return t("Done: {duty}", { duty: duty(view, it.duty) });
+    case "RunStarted": {
+      const title = view.runs.find((/** @type {any} */ one) => one.run === it.playbook)?.title;
+      return t("The playbook began: {playbook}", { playbook: t(title || it.playbook) });
+    }
     case "Answered":
-      return `${step(view, it.playbook, it.step)}: ${it.approve ? t("approved") : t("refused")}`;
+      return `${step(view, it.playbook, it.step)} (${it.approve ? t("approved") : t("refused")})`;
     case "Step":
-      return `${step(view, it.playbook, it.step)}: ${t(typeof it.status === "string" ? it.status : String(Object.values(it.status)[0]))}`;
+      return `${step(view, it.playbook, it.step)} (${t(statusName(it.status))})`;
     default:
       return kind;
   }
@@ -86,14 +93,16 @@ export function history(view) {
     isNews(one, view.lines.slice(place + 1)),
   );
   const lines = told.map((/** @type {any} */ one) => {
-    const said = one.words && words(one.words);
-    const proof = one.evidence?.length ? ` (SHA-256 ${one.evidence.join(", ")})` : "";
+    const note = !isByNode(one) && t("Note");
+    const what = explained(one.line === "Note" ? note : sentence(view, one.line), words(one));
+    const proofs = (one.evidence ?? []).map((/** @type {string} */ hash) => `SHA-256 ${hash}`);
     const by = one.by === "Machine" ? "Campanile" : String(Object.values(one.by)[0]);
     return {
       at: one.at_ms,
       when: time(one.at_ms),
       by,
-      what: `${sentence(view, one.line)}${said ? `: ${said}` : ""}${proof}`,
+      what: [what, ...proofs].join(),
+      shown: [what, ...proofs.map((/** @type {string} */ proof) => make("code", { className: "proof" }, proof))],
     };
   });
   return timeline(lines.reverse());

@@ -3,18 +3,42 @@
 import { ask, get, save } from "../api.js";
 import { make, section } from "../dom.js";
 import { deed, field, fold, oneEffect } from "../forms.js";
-import { t, time } from "../words.js";
+import { language, languageName, t, time } from "../words.js";
 
-/** Lines where an officer has to add words. @param {string[] | undefined} gaps */
-export function missing(gaps) {
-  if (!gaps?.length) return make("p", null);
+/** Lines where an officer has to add words. @param {string[] | undefined} gaps @param {string} lang Of the text. */
+export function missing(gaps, lang) {
+  if (!gaps?.length) return "";
   const lines = gaps.map((gap) => make("li", null, gap));
-  return make("div", { className: "problem" }, t("Words are missing here:"), make("ul", null, ...lines));
+  return make(
+    "div",
+    { className: "gaps" },
+    make("b", null, t("Words are missing here:")),
+    make("ul", { lang }, ...lines),
+  );
 }
 
-/** @param {any} view @param {{ name: string, made_ms: number }[]} drafts @param {() => Promise<void>} redraw */
+/** @typedef {{ name: string, made_ms: number }} Draft Its name is the form and the language: `gdpr33.en`. */
+
+/** One entry for each form, which opens in the reader's language. @param {Draft[]} drafts @param {(draft: Draft) => HTMLDetailsElement} editor */
+function byForm(drafts, editor) {
+  const formOf = (/** @type {Draft} */ { name }) => name.split(".")[0];
+  const isOwn = (/** @type {Draft} */ { name }) => Number(name.endsWith(`.${language}`));
+  return [...new Set(drafts.map(formOf))].map((form) => {
+    const own = drafts.filter((draft) => formOf(draft) === form).sort((one, other) => isOwn(other) - isOwn(one));
+    const editors = own.map(editor);
+    const entry = fold(form === "review" ? t("Review") : t(form), ...editors);
+    // The page is not drawn anew while anything in it is open.
+    entry.addEventListener("toggle", () => {
+      for (const [place, one] of editors.entries()) one.open = entry.open && place === 0;
+    });
+    return entry;
+  });
+}
+
+/** @param {any} view @param {Draft[]} drafts @param {() => Promise<void>} redraw */
 export function reports(view, drafts, redraw) {
-  const one = (/** @type {{ name: string, made_ms: number }} */ { name, made_ms }) => {
+  const one = (/** @type {Draft} */ { name, made_ms }) => {
+    const [, lang] = name.split(".");
     const [subject, body] = [
       field(t("Subject"), { name: "subject", required: true }),
       field(t("Text"), { name: "body", rows: 14, required: true }),
@@ -25,16 +49,15 @@ export function reports(view, drafts, redraw) {
         verb: t("Save"),
         run: async ({ subject, body }) => {
           const saved = await ask("PUT", `/incidents/${view.id}/drafts/${name}`, { subject, body });
-          open.replaceChildren(missing(saved.gaps));
+          open.replaceChildren(missing(saved.gaps, lang));
         },
         command: () => `campanile incident drafts ${view.id} ${name} --edit FILE`,
         done: t("Saved"),
       },
       [subject, body],
     );
-    const [kind] = name.split(".");
     const part = fold(
-      `${kind === "review" ? t("Review") : t(kind)} (${name.split(".")[1]})`,
+      languageName(lang),
       make("p", { className: "faint" }, t("Drafted {time}. Nothing is handed in by itself.", { time: time(made_ms) })),
       open,
       form,
@@ -46,7 +69,7 @@ export function reports(view, drafts, redraw) {
       if (!part.open || head.value) return;
       const draft = await get(`/incidents/${view.id}/drafts/${name}`);
       [head.value, text.value] = [draft.subject, draft.body];
-      open.replaceChildren(missing(draft.gaps));
+      open.replaceChildren(missing(draft.gaps, lang));
     });
     return part;
   };
@@ -68,7 +91,7 @@ export function reports(view, drafts, redraw) {
     [],
     redraw,
   );
-  return section(t("Reports"), ...drafts.map(one), draftAll);
+  return section(t("Reports"), byForm(drafts, one), draftAll);
 }
 
 /** @param {any} view */
@@ -89,7 +112,7 @@ export function evidence(view) {
       field(
         t("Who is to open it"),
         { name: "reader", pattern: "age1[a-z0-9]{20,}", placeholder: "age1…" },
-        t("A public key of age. Without one, everybody who has the file."),
+        t("A public key for the encryption tool age. Without one, anyone who has the file can open it."),
       ),
     ],
   );

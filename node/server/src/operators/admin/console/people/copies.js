@@ -24,6 +24,9 @@ function next(one, redraw) {
   );
 }
 
+/** @param {string} reader */
+const readerKey = (reader) => make("code", { className: "proof" }, reader);
+
 /** For whom the copy is. @param {any} wanted */
 function recipient({ authority, for_person }) {
   if (authority) return t("{authority}, by {law}", { authority: authority.name, law: authority.law });
@@ -65,7 +68,7 @@ function request(apps, redraw) {
   const key = field(
     t("Who is to open it"),
     { name: "reader", pattern: "\\s*age1[a-z0-9]{20,}\\s*", placeholder: "age1…" },
-    t("A public key of age, which the reader's age-keygen prints. An authority's copy needs one."),
+    t("The reader's public key for the encryption tool age, as age-keygen prints it. An authority's copy needs one."),
   );
   const form = deed(
     {
@@ -116,22 +119,21 @@ function request(apps, redraw) {
 
 /** @param {any[]} all @param {string[]} apps @param {() => Promise<void>} redraw @returns {Node[]} */
 export function copies(all, apps, redraw) {
-  const rows = all
-    .slice(0, 50)
-    .map((one) => [
-      String(one.number),
-      one.wanted
-        ? [
-            personLink(one.wanted.app, { user: one.wanted.user, name: one.name }),
-            make("p", null, one.wanted.parts.map((/** @type {string} */ name) => t(name)).join(", ")),
-          ]
-        : "–",
-      one.wanted ? recipient(one.wanted) : "",
-      one.wanted ? `${one.wanted.reason} (${one.wanted.case})` : "",
-      [one.asked_by, one.agreed_by].filter(Boolean).join(" + "),
-      badge(t(one.stage), one.stage === "waits" ? "warn" : one.stage === "open" ? "good" : ""),
-      next(one, redraw),
-    ]);
+  const rows = all.slice(0, 50).map((one) => [
+    String(one.number),
+    one.wanted
+      ? [
+          personLink(one.wanted.app, { user: one.wanted.user, name: one.name }),
+          make("p", null, one.wanted.parts.map((/** @type {string} */ name) => t(name)).join(", ")),
+        ]
+      : "–",
+    // The second person agrees to these keys, too.
+    one.wanted && [recipient(one.wanted), ...(one.wanted.readers ?? []).map(readerKey)],
+    one.wanted ? `${one.wanted.reason} (${one.wanted.case})` : "",
+    [one.asked_by, one.agreed_by].filter(Boolean).join(" + "),
+    badge(t(one.stage), one.stage === "waits" ? "warn" : one.stage === "open" ? "good" : ""),
+    next(one, redraw),
+  ]);
   const list = rows.length
     ? table(t("Copies"), ["№", t("What"), t("For"), t("Why"), t("Who"), t("State"), ""], rows)
     : make("p", { className: "faint" }, t("No copy has been asked for."));

@@ -121,7 +121,11 @@ function devices({ at }, all, redraw) {
     );
     return [
       [device.name || device.platform || device.id, make("small", null, ` ${device.id}`)],
-      device.logged_out ? badge(t("logged out"), "warn") : device.online ? badge(t("connected"), "good") : "",
+      device.logged_out
+        ? badge(t("logged out"), "warn")
+        : device.online
+          ? badge(t("connected"), "good")
+          : t("not connected"),
       device.place ?? "",
       ago(device.last_login_ms),
       device.logged_out
