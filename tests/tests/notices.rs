@@ -173,6 +173,8 @@ async fn people_are_told_once_by_mail_webhook_and_in_the_app_whichever_node_is_a
     let incident = town.incident(false).await?;
     let notes = town.twice(incident, &ask(Verb::NotifyUser, &["alice", "nobody"], &["email", "push", "app"])).await?;
     println!("{notes:?}");
+    let history = town.stage.cluster.admin(1)?.get::<Value>(&format!("/v1/incidents/{incident}")).await?.to_string();
+    ensure!(history.contains("notify.user at the request of "), "{history}");
     let (from, text) = notice(&mut events).await?;
     ensure!(from == "system" && text.starts_with("A safety notice from Bell"), "{from}: {text}");
 

@@ -68,8 +68,13 @@ async fn edit(
     respond(node.notifier.edit(incident, &name, caller.name(), edit.into_inner()).await.map_err(not_done))
 }
 
-async fn notify(node: web::Data<NodeParts>, incident: web::Path<u64>, asked: web::Json<ManualStep>) -> HttpResponse {
-    let done = node.notifier.run_manual_step(incident.into_inner(), asked.into_inner()).await;
+async fn notify(
+    node: web::Data<NodeParts>,
+    caller: web::ReqData<AdminCaller>,
+    incident: web::Path<u64>,
+    asked: web::Json<ManualStep>,
+) -> HttpResponse {
+    let done = node.notifier.run_manual_step(incident.into_inner(), caller.name(), asked.into_inner()).await;
     respond(done.map(|given| ManualStepResult { note: given.note }).map_err(not_done))
 }
 

@@ -2,11 +2,14 @@
 
 use std::collections::BTreeMap;
 
+use chat::command::ClusterCommand;
+use chat::incident::{IncidentCommand, Initiator};
 use security::evidence::age::AgeRecipient;
 use security::evidence::{PackedEvidence, Packer};
 use security::incident::NoticeTexts;
 use security::incident::drafts::{DraftInfo, DraftText};
 use security::playbook::{Action, Context, EffectKey, PlaybookEffect, Verb};
+use security::response::words::IncidentText;
 use security::response::{ActionError, StepResult};
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
@@ -59,8 +62,8 @@ impl Notifier {
         self.0.edit(incident, name, by, edit).await
     }
 
-    /// Sends a notice or writes a draft, as an operator requested.
-    pub async fn run_manual_step(&self, incident: u64, step: ManualStep) -> Result<StepResult, ActionError> {
+    /// Sends a notice or writes a draft, as the operator `by` requested.
+    pub async fn run_manual_step(&self, incident: u64, by: &str, step: ManualStep) -> Result<StepResult, ActionError> {
         let ManualStep { id, action: verb, app, targets, args, texts } = step;
         let fuse = verb.limits();
         let is_allowed = matches!(verb, Verb::NotifyUser | Verb::NotifyController | Verb::Page | Verb::ReportDraft);
@@ -77,7 +80,20 @@ impl Notifier {
         let context = Context { incident, values, ..Context::default() };
         let effect = PlaybookEffect { key, action, drill: false, ttl_ms: None };
         let written = (!texts.is_empty()).then_some(texts);
-        self.run_step(&effect, &context, written).await
+        let result = self.run_step(&effect, &context, written).await?;
+        if verb != Verb::ReportDraft {
+            self.add_to_history(incident, format!("{} at the request of {by}: {}", verb.name(), result.note)).await;
+        }
+        Ok(result)
+    }
+
+    /// Colleagues read in the history who was told already. The notices are sent, so a failure here fails no request.
+    async fn add_to_history(&self, incident: u64, text: String) {
+        let text = self.0.incident_words.seal(&IncidentText::Text(text));
+        let note = IncidentCommand::Note { incident, by: Initiator::Machine, text, evidence: Vec::new() };
+        if let Err(error) = self.0.propose(ClusterCommand::Incident { command: Box::new(note) }).await {
+            tracing::warn!(%error, incident, "cannot add a notice that was sent to the incident's history");
+        }
     }
 
     /// Makes a package with the current evidence of the incident. These recipients can open it, besides those in the
