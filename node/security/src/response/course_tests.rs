@@ -213,6 +213,18 @@ fn what_a_rule_finds_is_declared_answered_and_contained_under_any_coordinator() 
 }
 
 #[test]
+fn only_a_person_says_that_a_reported_incident_is_contained() {
+    let mut world = World::new();
+    let reported = alert(crate::response::MANUAL_RULE, Level::III);
+    // The coordinator is faster than the second command of the person who declares it.
+    world.raise(1, Alert { category: Category::DataSecurity, key: Vec::new(), ..reported });
+    world.settle();
+    let verbs = world.verbs(1, false);
+    assert!(verbs.contains_key("export.pause"), "{verbs:?}");
+    assert_eq!(world.incident_record(1).stage, Stage::Declared);
+}
+
+#[test]
 fn what_was_done_ends_with_its_time_and_who_comes_again_is_answered_again() {
     let mut world = World::new();
     world.raise(1, alert("A03.ip", Level::III));

@@ -254,7 +254,8 @@ fn advance(case: &IncidentCase, tables: &Tables) -> Option<IncidentCommand> {
         Stage::Alert | Stage::Triage if incident.internal < Level::IV && case.confidence >= MIN_CONFIDENCE => {
             Stage::Declared
         }
-        Stage::Declared if is_contained(case, tables) => Stage::Contained,
+        // No playbook knows what contains an incident that a person has reported, such as a stolen laptop.
+        Stage::Declared if incident.rule != MANUAL_RULE && is_contained(case, tables) => Stage::Contained,
         _ => return None,
     };
     let by = Initiator::Machine;
