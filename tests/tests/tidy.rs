@@ -5,6 +5,7 @@ mod rooms;
 pub(crate) mod source;
 
 use std::collections::BTreeMap;
+use std::path::Path;
 
 use source::{Source, files, names, read, sources, workspace};
 
@@ -61,8 +62,10 @@ fn each_given_package_has_one_home() {
     let sources = sources();
     let mut findings = Vec::new();
     for (package, home) in HOMES {
-        let outside = sources.iter().filter(|source| !source.path.starts_with(home));
-        let used = |line: &str, _| names(line, &format!("{package}::")) || names(line, &format!("use {package}"));
+        let outside = sources.iter().filter(|source| !source.path.starts_with(home) && source.mentions(package));
+        let path = format!("{package}::");
+        let import = format!("use {package}");
+        let used = |line: &str, _| names(line, &path) || names(line, &import);
         findings.extend(find(outside, used, &format!("{home} has its own types for what {package} does")));
     }
     report("given packages stay in their one home (docs/internals/dependencies.md)", findings);
@@ -90,7 +93,7 @@ fn arrows_go_down() {
     for (room, above) in ARROWS {
         for other in *above {
             let inside = |source: &&Source| source.path.starts_with(room) && !source.path.starts_with(SIMULATION);
-            let inside = sources.iter().filter(inside);
+            let inside = sources.iter().filter(inside).filter(|source| source.mentions(other));
             let used = |line: &str, _| {
                 line.split("::").next().is_some_and(|first| names(first, other) && first.contains("use "))
             };
@@ -198,7 +201,7 @@ fn forbidden_calls_are_not_made() {
     let mut findings = Vec::new();
     for (call, instead) in FORBIDDEN {
         let excepted = |source: &&Source| EXCEPTIONS.iter().any(|(path, what, _)| source.path == *path && what == call);
-        let checked = sources.iter().filter(|source| !excepted(source));
+        let checked = sources.iter().filter(|source| source.mentions(call) && !excepted(source));
         findings.extend(find(checked, |line, test| !test && line.contains(call), instead));
     }
     report("calls that are never made, and what stands for them", findings);
@@ -218,6 +221,7 @@ const POLLERS: &[(&str, &str)] = &[
 fn tests_wait_on_conditions() {
     let sources = sources();
     let checked = sources.iter().filter(|source| !POLLERS.iter().any(|(path, _)| *path == source.path));
+    let checked = checked.filter(|source| source.mentions("sleep"));
     let sleeps = |line: &str, test: bool| test && (line.contains("sleep(") || line.contains("sleep_until("));
     let instead =
         "wait for what the test is about, with a deadline; a file that polls is listed in POLLERS with its reason";
@@ -272,16 +276,24 @@ fn every_limit_is_enforced_somewhere() {
         }
     }
     assert!(declared.len() > 20, "the limits are declared in another way than this test reads");
-    for source in sources.iter().filter(|source| source.path != HOME) {
-        for (line, _) in source.code.iter().zip(&source.test).filter(|(_, test)| !**test) {
-            let words = line.split(|c: char| !c.is_ascii_alphanumeric() && c != '_');
-            for word in words {
-                declared.remove(word);
-            }
-        }
-    }
+    let enforces = |source: &Source, name: &str| {
+        let has_it = |line: &str| line.split(|c: char| !c.is_ascii_alphanumeric() && c != '_').any(|word| word == name);
+        source.mentions(name)
+            && source.lines(|line, test| !test && line.contains(name) && has_it(line)).next().is_some()
+    };
+    declared.retain(|name, _| !sources.iter().any(|source| source.path != HOME && enforces(source, name)));
     let unused = declared.into_iter().map(|(name, line)| format!("{HOME}:{line}: {name} is enforced nowhere"));
     report("a limit that nothing enforces is a promise that nothing keeps", unused.collect());
+}
+
+/// Whether a page has a heading with this anchor, as GitHub makes them.
+fn has_section(page: &Path, anchor: &str) -> bool {
+    let text = std::fs::read_to_string(page).unwrap_or_default();
+    let mut headings = text.lines().filter(|line| line.starts_with('#'));
+    headings.any(|heading| {
+        let words = heading.trim_start_matches('#').trim().to_lowercase().replace(' ', "-");
+        words.chars().filter(|c| c.is_alphanumeric() || ['-', '_'].contains(c)).eq(anchor.chars())
+    })
 }
 
 #[test]
@@ -291,23 +303,27 @@ fn links_in_documents_lead_somewhere() {
         let dir = workspace().join(&path).parent().expect("a file has a directory").to_owned();
         for (at, line) in read(&path).lines().enumerate() {
             for link in line.split("](").skip(1).filter_map(|rest| rest.split(')').next()) {
-                let target = link.split('#').next().unwrap_or_default();
-                let elsewhere = target.is_empty() || target.contains("://") || target.starts_with("mailto:");
-                if !elsewhere && !dir.join(target).exists() {
+                let (target, section) = link.split_once('#').unwrap_or((link, ""));
+                let elsewhere = target.contains("://") || target.starts_with("mailto:");
+                let file = if target.is_empty() { workspace().join(&path) } else { dir.join(target) };
+                let is_there = file.exists() && (section.is_empty() || has_section(&file, section));
+                if !elsewhere && !is_there {
                     findings.push(format!("{path}:{}: {link}", at + 1));
                 }
             }
         }
     }
-    report("links in documents lead to files that are there", findings);
+    report("links in documents lead to files and sections that are there", findings);
 }
 
 #[test]
 fn pages_of_the_manual_are_short() {
     const WORDS: usize = 1_200;
+    const MEDIAN_WORDS: usize = 500;
     // Made from the code, to look one thing up in.
     const MADE: [&str; 3] = ["reference/access.md", "reference/commands/", "reference/settings.md"];
     let mut findings = Vec::new();
+    let mut lengths = Vec::new();
     for path in files(&workspace()).into_iter().filter(|path| path.starts_with("docs/") && path.ends_with(".md")) {
         let text = read(&path);
         let prose = text.split("```").step_by(2).flat_map(str::split_whitespace);
@@ -315,8 +331,12 @@ fn pages_of_the_manual_are_short() {
         if words > WORDS && !MADE.iter().any(|name| path.contains(name)) {
             findings.push(format!("{path}: {words} words"));
         }
+        lengths.push(words);
     }
     report("a page has one topic, and at most 1,200 words", findings);
+    lengths.sort_unstable();
+    let median = lengths[lengths.len() / 2];
+    assert!(median < MEDIAN_WORDS, "the median page has {median} words, and should have fewer than {MEDIAN_WORDS}");
 }
 
 #[test]

@@ -54,6 +54,8 @@ mod keys_args;
 mod keys_commands;
 mod logging;
 mod login;
+#[cfg(test)]
+mod manual_tests;
 mod metrics_token;
 mod node_clock;
 mod node_compact;
