@@ -12,6 +12,17 @@ fn parse(text: &str) -> Result<NodeConfig, Vec<ConfigProblem>> {
     NodeConfig::parse(text, &BTreeMap::new(), Path::new(""))
 }
 
+#[test]
+fn the_address_for_clients_may_have_a_path() {
+    let page = |url: &str| parse(&format!("[client]\nurl = \"{url}\"")).ok().map(|config| config.page_url());
+    for url in ["https://Example.org/Chat/", "wss://example.org/Chat/v1/connect"] {
+        assert_eq!(page(url).as_deref(), Some("https://example.org/Chat/"), "{url}");
+    }
+    for url in ["wss:///chat", "wss://example.org//chat", "wss://example.org/..", "wss://example.org/chat?a"] {
+        assert_eq!(page(url), None, "{url}");
+    }
+}
+
 fn problems(text: &str) -> Vec<String> {
     parse(text).unwrap_err().iter().map(ToString::to_string).collect()
 }

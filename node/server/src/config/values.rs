@@ -102,7 +102,7 @@ pub(super) fn split_port(text: &str) -> Option<(&str, u16)> {
     Some((host, port.parse().ok()?)).filter(|_| !host.is_empty())
 }
 
-/// An address for clients, as `wss://host` or `wss://host:port`.
+/// An address for clients, as `wss://host` or `wss://host:port`, with the path below which a proxy offers the service.
 pub(super) fn client_url<'de, D: Deserializer<'de>>(from: D) -> Result<Option<String>, D::Error> {
     parse(from, |text| normalize_url(text).map(Some))
 }
@@ -115,17 +115,23 @@ pub(super) fn member_client<'de, D: Deserializer<'de>>(from: D) -> Result<Option
 /// Pages use the same address with https.
 fn normalize_url(text: &str) -> Result<String, String> {
     let wrong = || format!("{text:?} is not an address such as \"wss://chat.example.org\"");
-    let (scheme, host) = text.trim().trim_end_matches('/').split_once("://").ok_or_else(wrong)?;
+    let (scheme, rest) = text.trim().trim_end_matches('/').split_once("://").ok_or_else(wrong)?;
+    // The address of the WebSocket names the same service.
+    let rest = rest.strip_suffix(chat::wire::PATH).unwrap_or(rest);
+    let (host, path) = rest.split_at(rest.find('/').unwrap_or(rest.len()));
     let scheme = match scheme.to_ascii_lowercase().as_str() {
         "wss" | "https" => "wss",
         "ws" | "http" => "ws",
         _ => return Err(wrong()),
     };
     let is_allowed = |c: char| c.is_ascii_alphanumeric() || ".-:[]".contains(c);
-    if host.is_empty() || !host.chars().all(is_allowed) {
+    let is_segment = |segment: &str| {
+        !matches!(segment, "" | "." | "..") && segment.chars().all(|c| c.is_ascii_alphanumeric() || "-._~".contains(c))
+    };
+    if host.is_empty() || !host.chars().all(is_allowed) || !path.split('/').skip(1).all(is_segment) {
         return Err(wrong());
     }
-    Ok(format!("{scheme}://{}", host.to_ascii_lowercase()))
+    Ok(format!("{scheme}://{}{path}", host.to_ascii_lowercase()))
 }
 
 /// A mail server: `host:port`.

@@ -36,12 +36,14 @@ impl PreviewFetcher {
     pub(super) async fn fetch(&self, url: String) -> Option<LinkPreview> {
         let deadline = Instant::now() + Duration::from_millis(limits::PREVIEW_DEADLINE_MS);
         let (found_at, response) = timeout_at(deadline, get(&self.pages, &url, PAGE_TYPES)).await.ok()??;
-        let content_type = response.headers().get(CONTENT_TYPE)?.to_str().ok()?;
+        let content_type = response.headers().get(CONTENT_TYPE)?.to_str().ok()?.to_owned();
         let media_type = content_type.split(';').next()?.trim();
         if !PAGE_TYPES.split(',').any(|known| known.eq_ignore_ascii_case(media_type)) {
             return None;
         }
-        let summary = html::summarize(response.body(), content_type);
+        // A large page would delay the sessions of this thread.
+        let page = response.into_body();
+        let summary = tokio::task::spawn_blocking(move || html::summarize(&page, &content_type)).await.ok()?;
         let title = summary.title?;
         let image = match summary.image.and_then(|address| found_at.join(&address).ok()) {
             Some(address) => timeout_at(deadline, self.fetch_image(address)).await.ok().flatten(),
@@ -104,7 +106,8 @@ mod tests {
         assert_eq!(called("http://shop.example/a?b#c").as_deref(), Some("https://shop.example/a?b"));
         assert_eq!(called("https://shop.example:443").as_deref(), Some("https://shop.example/"));
         assert_eq!(called("http://wiki.example:8080/a").as_deref(), Some("http://wiki.example:8080/a"));
-        let others = ["https://shop.example:22", "http://wiki.example:8081", "https://ann:pw@shop.example", "file:///a"];
+        let others =
+            ["https://shop.example:22", "http://wiki.example:8081", "https://ann:pw@shop.example", "file:///a"];
         for url in others.into_iter().chain(["data:image/png;base64,AA==", "shop.example"]) {
             assert_eq!(called(url), None, "{url}");
         }

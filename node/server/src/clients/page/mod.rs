@@ -127,9 +127,10 @@ impl ChatPage {
     }
 }
 
-/// `wss://host:port`.
+/// `wss://host:port`, without a path.
 fn origin_of(hint: &NodeHint) -> Option<&str> {
-    hint.url.strip_suffix(chat::wire::PATH)
+    let (path_start, _) = hint.url.match_indices('/').nth(2)?;
+    Some(&hint.url[..path_start])
 }
 
 /// Removes the scheme and the port.
@@ -267,6 +268,9 @@ mod tests {
         config.client.url = Some("wss://chat.example.org".to_owned());
         assert_eq!(nodes_for(&config, "chat.example.org").await, ["\"wss://chat.example.org/v1/connect\""]);
         assert!(ChatPage::new(&config).is_allowed_origin("https://chat.example.org"));
+        config.client.url = Some("wss://example.org/chat".to_owned());
+        assert_eq!(nodes_for(&config, "example.org").await, ["\"wss://example.org/chat/v1/connect\""]);
+        assert!(ChatPage::new(&config).is_allowed_origin("https://example.org"));
     }
 
     #[::core::prelude::v1::test]

@@ -77,7 +77,8 @@ fn links_in_word(word: &str) -> Vec<TextLink<'_>> {
         return Vec::new();
     }
     let word = word.trim_end_matches(STOPS);
-    let ends_link = |c: char| matches!(c, '*' | '\\' | '^') || !(c.is_ascii() || c.is_alphanumeric() || is_combining_mark(c));
+    let ends_link =
+        |c: char| matches!(c, '*' | '\\' | '^') || !(c.is_ascii() || c.is_alphanumeric() || is_combining_mark(c));
     let mut links: Vec<_> = word.split(ends_link).flat_map(links_in_piece).collect();
     // Another client may link the whole word: `https://shop.example.org看.evil.example` leads to evil.example.
     if let Some(host) = host(word) {
@@ -91,6 +92,8 @@ fn links_in_word(word: &str) -> Vec<TextLink<'_>> {
 
 /// Finds the links in a text without punctuation that ends a path.
 fn links_in_piece(piece: &str) -> Vec<TextLink<'_>> {
+    // Otherwise each mention in the piece would read this punctuation again.
+    let piece = piece.trim_end_matches(STOPS);
     let mut links = Vec::new();
     let mut at = 0;
     while let Some(skipped) = piece[at..].find(is_latin) {
@@ -295,7 +298,9 @@ mod tests {
             found("(shop.example/a) tg://join HTTPS://1.2.3.4:80", &[]),
             ["shop.example/a", "tg://join", "HTTPS://1.2.3.4:80"]
         );
-        assert!(found("e.g. notes.txt, 3.14, ann@mail.com, @ann.de, react@18.2.0, node.js; 1.5/2. Fine.", &[]).is_empty());
+        assert!(
+            found("e.g. notes.txt, 3.14, ann@mail.com, @ann.de, react@18.2.0, node.js; 1.5/2. Fine.", &[]).is_empty()
+        );
         assert!(found("https://shop.example/1 https://www.Shop.example", &["shop.example"]).is_empty());
         assert_eq!(found("https://notshop.example", &["*.shop.example"]).len(), 1);
     }
