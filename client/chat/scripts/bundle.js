@@ -17,7 +17,9 @@ const EMOJI_VERSION = 15;
 const COMPONENTS = 2;
 
 function emojiList() {
+  /** @type {any} */
   const codes = require("emojibase-data/en/shortcodes/github.json");
+  /** @type {any} */
   const others = require("emojibase-data/en/shortcodes/emojibase.json");
   /** @type {any[]} */
   const all = require("emojibase-data/en/data.json").filter(
@@ -93,14 +95,17 @@ const COMMON = { absWorkingDir: HERE, bundle: true, charset: "utf8", logLevel: "
 const MODULES = { format: "esm", splitting: true, target: "es2022", plugins: [madeModules], legalComments: "inline" };
 
 /** For other bundlers, which know none of `madeModules`. */
-export const buildPackage = () =>
-  build({
+export async function buildPackage() {
+  const { outputFiles } = await build({
     ...COMMON,
     ...MODULES,
     entryPoints: ["src/index.js", "src/react.js", "src/vue.js"],
     external: ["@campanile/client", "react", "vue"],
     outdir: "dist",
+    write: false,
   });
+  return new Map(outputFiles.map(({ path, text }) => [basename(path), text]));
+}
 
 /**
  * The files of a node by their paths, such as `kit.js` and `page/main-5XQ2ZK7B.js`. A name with a hash never gets other contents.

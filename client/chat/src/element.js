@@ -93,6 +93,8 @@ export class ChatElement extends Base {
       Reflect.deleteProperty(this, name);
       Reflect.set(this, name, value);
     }
+    // An element that was moved has lost the places that it had scrolled to.
+    this.#stop();
     connected.add(this);
     this.#speak();
     this.#updateSoon();

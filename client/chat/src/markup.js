@@ -43,11 +43,13 @@ function blocks(text, people) {
     if (goesOn) last.lines.push(line.slice(mark.length));
     else runs.push({ tag, start: digits ? Number(digits) : undefined, lines: [line.slice(mark.length)] });
   }
-  return runs.flatMap(({ tag, start, lines }) => {
-    if (!tag) return inline(lines.join("\n"), people);
-    if (tag === "blockquote") return [{ tag, children: inline(lines.join("\n"), people) }];
-    return [{ tag, start, children: lines.map((line) => ({ tag: "li", children: inline(line, people) })) }];
-  });
+  return runs.flatMap(
+    /** @returns {Piece[]} */ ({ tag, start, lines }) => {
+      if (!tag) return inline(lines.join("\n"), people);
+      if (tag === "blockquote") return [{ tag, children: inline(lines.join("\n"), people) }];
+      return [{ tag, start, children: lines.map((line) => ({ tag: "li", children: inline(line, people) })) }];
+    },
+  );
 }
 
 /** Code, links and names are taken as they are: marks count only around them. @param {string} text @param {Person[]} people */

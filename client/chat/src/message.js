@@ -19,7 +19,7 @@ export function inShort(client, message) {
 const withoutMarks = (client, message) => plain(parse(saidIn(message).slice(0, 400), mentioned(client, message)));
 
 /** The link that a preview is shown of. */
-export const linkIn = ({ body, seq }) => (seq && body?.kind === "text" ? firstLink(parse(body.text)) : undefined);
+export const linkIn = (body) => (body.kind === "text" ? firstLink(parse(body.text)) : undefined);
 
 /** Of a file that is its caption, else "Photo" and the like. */
 export const saidIn = ({ body, text }) => (isFile(body) ? body.text || fileLabel(body) : text);

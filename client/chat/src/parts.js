@@ -25,7 +25,9 @@ export class Part extends Base {
   findChat() {
     const root = /** @type {ShadowRoot} */ (this.getRootNode());
     const id = this.getAttribute("chat");
-    this.#chat = id ? root.getElementById(id) : (this.closest("campanile-chat") ?? root.host);
+    const found = id ? root.getElementById(id) : (this.closest("campanile-chat") ?? root.host);
+    // A chat that has left the page still has to take its view back.
+    this.#chat = found ?? this.#chat;
     return this.#chat;
   }
 

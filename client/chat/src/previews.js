@@ -13,11 +13,10 @@ export function makePreviews(client, changed) {
     /** @param {Message} message */
     of: ({ body }) => body && (known.get(body) ?? undefined),
     /** @param {Message} message */
-    async ask(message) {
-      const { body, seq } = message;
+    async ask({ body, seq }) {
       if (!body || !seq || known.has(body)) return;
       known.set(body, null);
-      const link = linkIn(message);
+      const link = linkIn(body);
       // A message is complete without its preview.
       const preview = link && (await client.linkPreview(link).catch(() => null));
       if (!preview) return;

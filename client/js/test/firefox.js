@@ -7,14 +7,14 @@ import { delimiter, join } from "node:path";
 import { createInterface } from "node:readline";
 import { WebSocket } from "ws";
 
-export const program = (process.env.PATH ?? "")
+const program = (process.env.PATH ?? "")
   .split(delimiter)
   .flatMap((folder) => ["firefox", "firefox-esr"].map((name) => join(folder, name)))
   .find((path) => existsSync(path));
 
 export const noFirefox = program ? false : "no firefox on PATH";
 
-export const QUIET = {
+const QUIET = {
   "app.update.enabled": false,
   "browser.shell.checkDefaultBrowser": false,
   "browser.startup.homepage_override.mstone": "ignore",
@@ -73,6 +73,7 @@ export async function launchFirefox(preferences) {
   const { contexts } = await ask("browsingContext.getTree", {});
   const [{ context }] = contexts;
   return {
+    ask,
     open: (url) => ask("browsingContext.navigate", { context, url, wait: "complete" }),
     /** What an asynchronous function of the page returns, as somebody who presses a button. */
     async evaluate(action, ...values) {

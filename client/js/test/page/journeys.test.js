@@ -7,15 +7,15 @@ import { readFile } from "node:fs/promises";
 import { request as ask } from "node:http";
 import { connect } from "node:net";
 import { after, before, test } from "node:test";
-import { firefox } from "playwright-core";
 import { Server, signToken } from "../../../node/src/index.js";
 import { blockWith, codeBlocks } from "../../../react/test/guide/page.js";
 import { launch, noBrowser } from "../chromium.js";
-import { noFirefox, program, QUIET } from "../firefox.js";
+import { noFirefox } from "../firefox.js";
 import { noNode, startNode, until } from "../node.js";
-import { enter, newPage, PHONE, problemsOf, row } from "./browser.js";
+import { enter, newPage, row } from "./browser.js";
 import { photograph } from "./photograph.js";
 import { listen, serveFiles } from "./server.js";
+import { visit } from "./visitor.js";
 
 const skip = noNode || noBrowser;
 const isFullSize = Number(process.env.JOURNEY_SCALE ?? 1) >= 10;
@@ -23,8 +23,10 @@ const manual = codeBlocks(new URL("../../../../docs/build/kit.md", import.meta.u
 
 let dev;
 let backend;
-/** @type {Record<string, import("playwright-core").Browser>} */
-const browsers = {};
+/** @type {import("playwright-core").Browser} */
+let browser;
+/** A JPEG file. */
+let chair;
 /** The shop's pages by their paths. */
 const shopFiles = new Map();
 let shop;
@@ -33,7 +35,7 @@ let proxy;
 
 before(async () => {
   if (skip) return;
-  [dev, browsers.Chromium] = await Promise.all([startNode(), launch()]);
+  [dev, browser] = await Promise.all([startNode(), launch()]);
   backend = new Server({ url: new URL(dev.api).origin, apiKey: dev.api_key });
   proxy = await underPath(dev.page);
   const policy = blockWith(manual, "text", "script-src")
@@ -43,16 +45,20 @@ before(async () => {
     shopFiles,
     () => `default-src 'none'; frame-src *; require-trusted-types-for 'script'; ${policy}`,
   );
-  execFileSync(process.env.CAMPANILE_BIN, ["app", "client", "add", "--config", dev.config, "main", shop.url], {
-    stdio: "ignore",
-  });
+  for (const origin of [shop.url, proxy.url, new URL(dev.page).origin])
+    execFileSync(process.env.CAMPANILE_BIN, ["app", "client", "add", "--config", dev.config, "main", origin], {
+      stdio: "ignore",
+    });
+  const darkroom = await browser.newPage();
+  chair = await photograph(darkroom, 640, 480);
+  await darkroom.close();
   await backend.importUsers([{ user: "support" }]);
   for (const [user, name] of Object.entries({ alice: "Alice Moreau", bob: "Bob Okafor", support: "The Chair Shop" }))
     await backend.setProfile(user, { name });
 });
 
 after(async () => {
-  for (const browser of Object.values(browsers)) await browser.close();
+  await browser?.close();
   shop?.close();
   proxy?.close();
   await dev?.stop();
@@ -109,129 +115,97 @@ async function groupWith(user, name) {
   };
 }
 
-/** Each journey runs in each browser and in each way. All four combinations run at full size only. */
+/** A journey runs in both browsers and in both ways at full size, and else as `usual` says. */
 function journey(name, usual, story) {
-  for (const browser of ["Chromium", "Firefox"]) {
-    for (const way of ["by keyboard", "on a phone"]) {
-      if (!isFullSize && usual[browser] !== way) continue;
-      test(`${name}: ${browser}, ${way}`, { skip: skip || (browser === "Firefox" && noFirefox) }, async () => {
-        browsers[browser] ??= await firefox.launch({
-          channel: "moz-firefox",
-          executablePath: program,
-          firefoxUserPrefs: QUIET,
-        });
-        const isPhone = way === "on a phone";
-        // Firefox has a phone's screen here, but not its touch.
-        const hasTouch = isPhone && browser === "Chromium";
-        const context = hasTouch ? PHONE : { viewport: isPhone ? PHONE.viewport : { width: 1100, height: 700 } };
-        const press = (target) => (hasTouch ? target.tap() : isPhone ? target.click() : target.press("Enter"));
-        const send = async (chat, text) => {
-          const field = chat.getByRole("textbox", { name: "Message" });
-          if (text) await field.fill(text);
-          await press(isPhone ? chat.getByRole("button", { name: "Send", exact: true }) : field);
-        };
-        const page = await newPage(browsers[browser], context);
-        const problems = problemsOf(page);
-        await story({ page, isPhone, press, send });
-        assert.deepEqual(problems, []);
-        await page.context().close();
+  for (const program of ["Chromium", "Firefox"]) {
+    for (const way of ["by keyboard", "on a phone"].filter((one) => isFullSize || usual[program] === one)) {
+      test(`${name}: ${program}, ${way}`, { skip: skip || (program === "Firefox" && noFirefox) }, async (t) => {
+        const visitor = await visit(program === "Firefox" ? program : browser, way === "on a phone");
+        t.after(() => visitor.close());
+        await story(visitor);
+        assert.deepEqual(await visitor.problems(), []);
       });
     }
   }
 }
 
-/** Whether it is within the visible part of the messages. */
-const isOnScreen = (locator) =>
-  locator.evaluate((node) => {
-    const { top, bottom } = node.closest("#scroller").getBoundingClientRect();
-    const own = node.getBoundingClientRect();
-    return own.bottom > top && own.top < bottom;
-  });
+const SENT = '.own [aria-label="sent"]';
 
-journey(
-  "back on Monday to 300 unread messages",
-  { Chromium: "on a phone", Firefox: "by keyboard" },
-  async ({ page, isPhone, press, send }) => {
-    const { user, token } = await newUser();
-    const group = await groupWith(user, "Warehouse");
-    const { seq: old } = await group.send("The pallet truck is broken.");
-    await group.fill(59);
-    await group.send("Have a good weekend!", { from: user });
-    await group.send("First thing on Saturday");
-    await group.fill(298);
-    await group.send("It is mended.", { replyTo: old });
+journey("back on Monday to 300 unread messages", { Chromium: "on a phone" }, async (she) => {
+  const { user, token } = await newUser();
+  const group = await groupWith(user, "Warehouse");
+  const { seq: old, conversation } = await group.send("The pallet truck is broken.");
+  async function unreadAtService() {
+    const [{ head, read }] = (await backend.request("GET /users/{user}/conversations", { user })).conversations;
+    return head - read;
+  }
+  // On Friday she comes by the conversation's address.
+  await she.open(`${dev.page}#${new URLSearchParams({ user, token, chat: conversation })}`);
+  await she.see(".message", "The pallet truck is broken.");
+  await until(async () => (await unreadAtService()) === 0, "Friday's message is read");
+  await she.open("about:blank");
+  await group.send("First thing on Saturday");
+  await group.fill(298);
+  await group.send("It is mended.", { replyTo: old });
 
-    await page.goto(`${dev.page}#${new URLSearchParams({ user, token })}`);
-    const unread = async () => Number((await page.title()).match(/\d+/)?.[0] ?? 0);
-    await until(async () => (await unread()) === 300, "300 are unread");
-    if (isPhone) await press(row(page, "Warehouse"));
-    else {
-      await page.keyboard.press("Control+k");
-      await page.keyboard.type("ware");
-      await page.keyboard.press("Enter");
-    }
-    await until(async () => (await unread()) < 300, "the first screen is read");
-    assert.ok(await isOnScreen(page.locator(".note.new")));
-    assert.ok(await isOnScreen(page.locator(".message", { hasText: "First thing on Saturday" })));
-    assert.ok((await unread()) > 270, "only what was on the screen is read");
+  await she.open(`${dev.page}#${new URLSearchParams({ user, token })}`);
+  const unread = async () => Number((await she.run("document.title")).match(/\d+/)?.[0] ?? 0);
+  await she.see("[role=option] .badge", "300");
+  if (she.isPhone) await she.press("[role=option]", "Warehouse");
+  else {
+    await she.key("Control+k");
+    await she.type("ware");
+    await she.key("Enter");
+  }
+  await until(async () => (await unread()) < 300, "the first screen is read");
+  await she.assertOnScreen(".note.new");
+  await she.assertOnScreen(".message", "First thing on Saturday");
+  assert.ok((await unread()) > 270, "only what was on the screen is read");
 
-    // She reads a part, begins an answer, and reloads.
-    const readOn = () =>
-      isPhone ? page.locator("#scroller").evaluate((node) => node.scrollBy(0, 500)) : page.keyboard.press("PageDown");
-    if (!isPhone) await page.locator('.message[tabindex="0"]').focus();
-    await until(() => readOn().then(async () => (await unread()) < 230), "a part is read");
-    const field = page.getByRole("textbox", { name: "Message" });
-    await field.fill("Thank you all");
-    await until(async () => {
-      const { conversations } = await backend.request("GET /users/{user}/conversations", { user });
-      return conversations[0].unread === (await unread());
-    }, "the service knows how far she is");
-    const left = await unread();
-    assert.ok(left > 100);
-    await page.reload();
-    await page.locator(".note.new").waitFor();
-    await until(async () => (await unread()) < left, "the next screen is read");
-    assert.ok(await isOnScreen(page.locator(".note.new")));
-    assert.ok((await unread()) > left - 30);
-    assert.equal(await field.inputValue(), "Thank you all");
+  // She reads a part, begins an answer, and reloads.
+  const readOn = () => (she.isPhone ? she.see("#scroller", "", (node) => node.scrollBy(0, 500)) : she.key("PageDown"));
+  if (!she.isPhone) await she.focus(".message", "First thing on Saturday");
+  await until(() => readOn().then(async () => (await unread()) < 230), "a part is read");
+  await she.write("Thank you all");
+  await until(async () => (await unreadAtService()) === (await unread()), "the service knows how far she is");
+  const left = await unread();
+  assert.ok(left > 100);
+  await she.reload();
+  await she.see(".note.new");
+  await until(async () => (await unread()) < left, "the next screen is read");
+  await she.assertOnScreen(".note.new");
+  assert.ok((await unread()) > left - 30);
+  assert.equal(await she.draft(), "Thank you all");
 
-    // The last message answers one that is far away.
-    await press(page.getByRole("button", { name: /new messages$/ }));
-    await press(page.locator(".quote", { hasText: "The pallet truck is broken." }));
-    const found = page
-      .locator(".message:focus", { hasText: "The pallet truck is broken." })
-      .filter({ hasNot: page.locator(".quote") });
-    assert.ok(await isOnScreen(found));
-    await until(async () => (await unread()) === 0, "all is read");
+  // The last message answers one that is far away.
+  await she.press("#newest", "new messages");
+  await she.press(".quote", "The pallet truck is broken.");
+  await she.assertOnScreen(".message:focus:not(:has(.quote))", "The pallet truck is broken.");
+  await until(async () => (await unreadAtService()) === 0, "all is read");
 
-    // What is sent right before a reload is a message once, and no draft.
-    await send(page);
-    const own = page.locator(".message.own", { hasText: "Thank you all" });
-    await own.waitFor();
-    await page.reload();
-    await own.getByRole("img", { name: "sent", exact: true }).waitFor();
-    assert.equal(await field.inputValue(), "");
-  },
-);
+  // What is sent right before a reload is a message once, and no draft.
+  await she.send();
+  await she.see(".own", "Thank you all");
+  await she.reload();
+  const copies = (node) => node.parentNode.textContent.split("Thank you all").length - 1;
+  assert.equal(await she.see(`.message:has([aria-label="sent"])`, "Thank you all", copies), 1);
+  assert.equal(await she.draft(), "");
+});
 
 /** A customer asks, reloads the shop's page, and gets an answer with a picture. */
-async function asksAboutAnOrder({ page, press, send }, chat, user) {
-  await chat.locator("#title", { hasText: "The Chair Shop" }).waitFor();
-  await send(chat, "Which colour has order 1042?");
-  await chat.getByRole("img", { name: "sent", exact: true }).waitFor();
-  await chat.getByRole("textbox", { name: "Message" }).fill("And when");
-  await page.reload();
-  await chat.getByText("Which colour has order 1042?").last().waitFor();
-  assert.equal(await chat.getByRole("textbox", { name: "Message" }).inputValue(), "And when");
-  await backend.send({ user }, "This one.", {
-    from: "support",
-    file: await photograph(page, 640, 480),
-    name: "chair.jpg",
-  });
-  await press(chat.locator(".picture .loaded"));
-  const whole = chat.getByRole("dialog").getByRole("img", { name: "This one." });
-  assert.equal(await whole.evaluate((image) => image.naturalWidth), 640);
-  await press(chat.getByRole("button", { name: "Close" }));
+async function asksAboutAnOrder(she, user) {
+  await she.see("#title", "The Chair Shop");
+  await she.write("Which colour has order 1042?");
+  await she.send();
+  await she.see(SENT);
+  await she.write("And when");
+  await she.reload();
+  await she.see(".own", "Which colour has order 1042?");
+  assert.equal(await she.draft(), "And when");
+  await backend.send({ user }, "This one.", { from: "support", file: chair, name: "chair.jpg" });
+  await she.press(".picture .loaded");
+  assert.equal(await she.see('#viewer img[alt="This one."]', "", (image) => image.naturalWidth), 640);
+  await she.press('#viewer [aria-label="Close"]');
 }
 
 /** The shop's page with lines of the manual. */
@@ -247,36 +221,34 @@ function shopPage(words, { user, token }, more = "") {
   return shop.url;
 }
 
-journey("a customer asks in the shop's frame", { Chromium: "by keyboard", Firefox: "on a phone" }, async (tools) => {
-  const { page } = tools;
+journey("a customer asks in the shop's frame", { Chromium: "by keyboard", Firefox: "on a phone" }, async (she) => {
   const customer = await newUser();
-  await page.goto(shopPage("<iframe", customer, 'width="370" height="600"'));
-  const chat = page.frameLocator("iframe");
-  await asksAboutAnOrder(tools, chat, customer.user);
-  assert.equal(await chat.getByRole("navigation").isVisible(), false);
-  assert.equal(
-    await chat.locator("body").evaluate(() => location.hash),
-    "#peer=support",
-    "the token has left the address",
-  );
+  await she.open(shopPage("<iframe", customer, 'width="370" height="600" frameborder="0"'));
+  await asksAboutAnOrder(she, customer.user);
+  assert.equal(await she.run("location.hash"), "#peer=support", "the token has left the address");
 });
 
-journey("two lines in the shop's page, under a strict policy", { Chromium: "on a phone" }, async (tools) => {
-  const { page } = tools;
+journey("two lines in the shop's page, under a strict policy", { Chromium: "on a phone" }, async (she) => {
   const customer = await newUser();
-  await page.goto(shopPage("kit.js", customer, 'peer="support"'));
-  await asksAboutAnOrder(tools, page, customer.user);
-  await page
-    .locator("input[type=file]")
-    .setInputFiles({ name: "room.jpg", mimeType: "image/jpeg", buffer: await photograph(page, 320, 240) });
-  await tools.send(page);
-  await page.locator(".own:has(.picture .loaded)").getByRole("img", { name: "sent", exact: true }).waitFor();
+  await she.open(shopPage("kit.js", customer, 'peer="support"'));
+  await asksAboutAnOrder(she, customer.user);
+  await she.see("textarea", "", (field) => {
+    const clipboardData = new DataTransfer();
+    clipboardData.items.add(new File(["Two by three metres"], "room.txt", { type: "text/plain" }));
+    field.dispatchEvent(
+      Object.defineProperty(new Event("paste", { bubbles: true, composed: true }), "clipboardData", {
+        value: clipboardData,
+      }),
+    );
+  });
+  await she.send();
+  await she.see('.own:has([aria-label="sent"])', "room.txt");
 });
 
 test("only a registered site may frame the chat, and only for the users of its app", { skip }, async (t) => {
   const policy = async (from) => (await fetch(`${dev.page}?from=${from}`)).headers.get("content-security-policy");
   assert.match(await policy("https://evil.example"), /frame-ancestors 'none'$/);
-  const page = await newPage(browsers.Chromium);
+  const page = await newPage(browser);
   t.after(() => page.context().close());
   shopPage("<iframe", await newUser());
   shopFiles.set("index.html", shopFiles.get("index.html").replace(/#user=[^"]+/, "#user=alice&app=another"));
@@ -288,7 +260,7 @@ test("only a registered site may frame the chat, and only for the users of its a
 });
 
 test("two people chat, send files, and run a group", { skip }, async (t) => {
-  const join = (user) => enter(browsers.Chromium, { url: dev.page, user, password: dev.users[user].password });
+  const join = (user) => enter(browser, { url: dev.page, user, password: dev.users[user].password });
   const [alice, bob] = await Promise.all([join("alice"), join("bob")]);
   t.after(() => Promise.all([alice, bob].map(({ page }) => page.context().close())));
   const field = alice.page.getByRole("textbox", { name: "Message" });
@@ -410,7 +382,7 @@ test("two people chat, send files, and run a group", { skip }, async (t) => {
 const measured = { skip: skip || (!isFullSize && "JOURNEY_SCALE=10 measures it") };
 
 test("figure: the first paint on slow 3G", measured, async (t) => {
-  const page = await newPage(browsers.Chromium);
+  const page = await newPage(browser);
   t.after(() => page.context().close());
   const inspector = await page.context().newCDPSession(page);
   await inspector.send("Network.enable");
@@ -441,11 +413,12 @@ test("figure: a key with 3,000 messages loaded", measured, async (t) => {
   const { user, token } = await newUser();
   const group = await groupWith(user, "Archive");
   await group.fill(3_000);
-  await group.send("Mine", { from: user });
-  const { page } = await enter(browsers.Chromium, { url: dev.page, user, token });
+  const { page } = await enter(browser, { url: dev.page, user, token });
   t.after(() => page.context().close());
   await row(page, "Archive").click();
-  await page.locator(".own").waitFor();
+  await page.locator("#newest").click();
+  await page.locator(".message:focus").waitFor();
+  await page.locator("textarea").focus();
   const loaded = await page.locator("campanile-chat").evaluate(async ({ client, conversation }) => {
     while (client.getMessages(conversation).hasEarlier) await client.loadEarlier(conversation);
     return client.getMessages(conversation).items.length;

@@ -6,7 +6,7 @@ import { after, afterEach, before, test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { launch, noBrowser as skip } from "../chromium.js";
 import { enter, inspect, newPage, PHONE, problemsOf, row } from "./browser.js";
-import { servePage } from "./server.js";
+import { listen, servePage } from "./server.js";
 
 const TEAM = "g:01936f3e-7c00-7000-8000-00000000000a";
 /** A site with two chats, and styles that would spoil them if they got in. */
@@ -113,6 +113,33 @@ test("a page that did not load completely is loaded again", { skip }, async () =
   await page.goto(`${server.url}/?again`);
   await page.getByText("This page did not load completely.").waitFor();
   await page.getByRole("button", { name: "Log in", disabled: false }).waitFor();
+});
+
+test("a page from the cache goes over to a newer version, and takes a new token without a reload", {
+  skip,
+}, async (t) => {
+  let isUpgraded = false;
+  const node = await listen(async (request, response) => {
+    const answer = await fetch(server.url + request.url);
+    const text = await answer.text();
+    response.writeHead(answer.status, {
+      "content-type": answer.headers.get("content-type"),
+      "cache-control": "max-age=600",
+    });
+    response.end(isUpgraded && request.url === "/" ? text.replace("page/main", "page/./main") : text);
+  });
+  t.after(node.close);
+  const { page } = await enter(browser, { url: node.url });
+  isUpgraded = true;
+  await page.goto("about:blank");
+  await page.goto(`${node.url}/#user=alice&token=first&chat=p:alice:bob`, { waitUntil: "commit" });
+  await page.locator('script[src^="page/./main"]').waitFor({ state: "attached" });
+  await page.locator("#title", { hasText: "Bob Okafor" }).waitFor();
+
+  const chat = await page.locator("campanile-chat").elementHandle();
+  await page.evaluate(() => location.assign("#user=alice&token=second"));
+  await page.waitForFunction(() => location.hash === "#chat=p:alice:bob");
+  assert.equal(await chat.evaluate(({ account }) => account.getToken()), "second");
 });
 
 test("texts are never markup", { skip }, async () => {
@@ -320,7 +347,7 @@ test("the picture of the README", {
   const { page } = await enter(browser, { url: server.url, context: { viewport: { width: 1000, height: 620 } } });
   await row(page, "Bell ringers").click();
   await row(page, "Bell ringers").locator(".badge").first().waitFor({ state: "detached" });
-  await page.mouse.move(600, 20);
+  await page.mouse.move(800, 545);
   const path = fileURLToPath(new URL("../../../../docs/chat.png", import.meta.url));
   const { default: sharp } = await import("sharp");
   await sharp(await page.screenshot())
