@@ -196,7 +196,8 @@ mod tests {
     fn what_is_no_client_is_refused() {
         clients(&["http://localhost:3000", "https://[::1]:8443", "org.example.App-2_x"]);
         let bad = ["", "a b", "https://", "https://a.example/", "https://A.example", "a/", "/b", "a/b/c", "wss://a"];
-        let bad = [&bad[..], &["app://", "app://a/", "App://a", "HTTPS://a", "://a", "file:///a", "app://a;b"]].concat();
+        let bad =
+            [&bad[..], &["app://", "app://a/", "App://a", "HTTPS://a", "://a", "file:///a", "app://a;b"]].concat();
         assert!(bad.iter().all(|text| text.parse::<AppClient>() == Err(InvalidClient)));
         assert!("a".repeat(limits::APP_CLIENT_BYTES + 1).parse::<AppClient>().is_err());
     }

@@ -173,11 +173,10 @@ pub fn required_level(command: &Command) -> u16 {
             | ClusterCommand::DescribeBuild { .. }
             | ClusterCommand::SetLevel { .. } => 1,
             // Older releases cannot decode such a client.
-            ClusterCommand::App { command: AppCommand::AddClient { client } | AppCommand::RemoveClient { client }, .. }
-                if client.kind() == AppClientKind::WebView =>
-            {
-                6
-            }
+            ClusterCommand::App {
+                command: AppCommand::AddClient { client } | AppCommand::RemoveClient { client },
+                ..
+            } if client.kind() == AppClientKind::WebView => 6,
             ClusterCommand::App {
                 command:
                     AppCommand::PublishPolicy { .. } | AppCommand::AddClient { .. } | AppCommand::RemoveClient { .. },

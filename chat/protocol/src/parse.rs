@@ -33,7 +33,7 @@ pub fn parse_frame(text: &str) -> Result<ClientFrame, ParseError> {
     });
     let mut fields = match object {
         Ok(fields) => Fields(fields),
-        Err(problem) => return Err(ParseError { re: strict::read_id(text), problem }),
+        Err(problem) => return Err(ParseError { re: frame_id(text), problem }),
     };
     let id: u64 = fields.required("id").map_err(|problem| ParseError { re: None, problem })?;
     let request = parse_request(&mut fields).map(normalize).and_then(validate);
@@ -42,12 +42,12 @@ pub fn parse_frame(text: &str) -> Result<ClientFrame, ParseError> {
 
 /// Reads the id of a refused frame, for the error's `re`.
 pub fn frame_id(text: &str) -> Option<u64> {
-    strict::read_id(text)
+    strict::read_id(text).or_else(|| strict::read_id(&mend::replace_lone_surrogates(text)?))
 }
 
 /// Reads the `client_msg_id` of a refused `send` frame.
 pub fn frame_message(text: &str) -> Option<ClientMsgId> {
-    strict::read_message_id(text)
+    strict::read_message_id(text).or_else(|| strict::read_message_id(&mend::replace_lone_surrogates(text)?))
 }
 
 fn parse_request(fields: &mut Fields) -> Result<Request, Problem> {

@@ -26,17 +26,17 @@ const OPEN: &[(&str, &str, [&str; 3])] = &[
     ("clients", "GET /kit.js", ["the chat as custom elements, for any site", "nothing but memory", "nothing"]),
     ("clients", "GET /page/{file}", ["scripts and styles of both", "memory only", "nothing"]),
     ("clients", "GET /v1/nodes", ["addresses for clients", "memory only", "nothing"]),
-    (
-        "clients",
-        "GET /readyz",
-        ["whether a load balancer should send clients to the node", "memory only", "nothing"],
-    ),
+    ("clients", "GET /readyz", ["whether a load balancer should send clients to the node", "memory only", "nothing"]),
     ("clients", "GET /my-data", ["the page for a user's own account and data", "memory only", "nothing"]),
     ("clients", "GET /mail/{code}", ["a page that confirms unsubscribing from mail", "memory only", "nothing"]),
     (
         "clients",
         "POST /mail/{code}",
-        ["unsubscribes from mail about missed messages, with the link in such a mail", "a write to the user's data", "nothing"],
+        [
+            "unsubscribes from mail about missed messages, with the link in such a mail",
+            "a write to the user's data",
+            "nothing",
+        ],
     ),
     (
         "clients",
@@ -92,11 +92,7 @@ const OPEN: &[(&str, &str, [&str; 3])] = &[
         ],
     ),
     ("operators", "DELETE /v1/session", ["ends the caller's session of the console", "memory only", "nothing"]),
-    (
-        "operators",
-        "any other request",
-        ["404, or 401 below `/v1`", "memory only", "a wrong token as a refused login"],
-    ),
+    ("operators", "any other request", ["404, or 401 below `/v1`", "memory only", "a wrong token as a refused login"]),
     ("operators", "GET /healthz", ["whether the process answers", "memory only", "nothing"]),
     (
         "operators",
@@ -161,7 +157,12 @@ fn ports(text: &mut String) {
     let guests = |most: usize| format!("at most {most} unauthenticated connections from one address");
     let body = limits::BODY_TIMEOUT_MS / 1_000;
     let rows = [
-        ("`[client]`", "all clients", guests(limits::GUESTS_PER_ADDRESS), format!("headers in 5 s, a body in {body} s")),
+        (
+            "`[client]`",
+            "all clients",
+            guests(limits::GUESTS_PER_ADDRESS),
+            format!("headers in 5 s, a body in {body} s"),
+        ),
         (
             "`[peer]`",
             "nodes, by a certificate of the cluster's authority",

@@ -170,7 +170,9 @@ fn command_pages() -> (String, BTreeMap<String, String>) {
         writeln!(index, "| [`{word}`](commands/{link}) | {} |", command.get_about().unwrap()).unwrap();
     }
     pages.insert(format!("{OTHER}.md"), group_page("Other commands", &others, &common));
-    index.push_str("\n## Common arguments\n\nMost commands that ask a node have these.\n\n| argument | meaning |\n|---|---|\n");
+    index.push_str(
+        "\n## Common arguments\n\nMost commands that ask a node have these.\n\n| argument | meaning |\n|---|---|\n",
+    );
     index.extend(common);
     index.push_str("\n## Exit codes\n\n");
     put_sentences(&mut index, notes(&cli).0.trim_start_matches("Exit codes:\n"));

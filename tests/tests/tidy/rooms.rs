@@ -140,7 +140,9 @@ fn a_name_is_one_type_of_its_crate() {
     let mut types: BTreeMap<(String, String), Vec<String>> = BTreeMap::new();
     for source in sources() {
         let Some((folder, _)) = place(source) else { continue };
-        for (at, line) in source.code.iter().enumerate().filter(|(at, line)| !source.test[*at] && !line.starts_with(' ')) {
+        for (at, line) in
+            source.code.iter().enumerate().filter(|(at, line)| !source.test[*at] && !line.starts_with(' '))
+        {
             let words: Vec<&str> = line.split(|c: char| !c.is_alphanumeric() && c != '_').collect();
             let words = if words[0] == "pub" {
                 &words[words.len().min(if line.starts_with("pub(") { 3 } else { 1 })..]

@@ -50,7 +50,9 @@ fn install(machine: &Machine) -> Result<Office> {
     // Without a terminal, a password is a line of standard input.
     let commands = manual_block(PAGE, "cluster init --nodes 1")?;
     machine.shell(&commands.replace("docker exec -it", "echo a long password | docker exec -i"))?;
-    machine.shell("docker cp chat:/var/lib/campanile/ca.pem trusted.pem; docker cp chat:/var/lib/campanile/apps/main.key .")?;
+    machine.shell(
+        "docker cp chat:/var/lib/campanile/ca.pem trusted.pem; docker cp chat:/var/lib/campanile/apps/main.key .",
+    )?;
     let key = machine.shell("docker exec chat campanile app api-key create main --name office --all-scopes --json")?;
     let key: Value = serde_json::from_str(&key)?;
     let door = Door { from: machine, host: "127.0.0.1:7411" };

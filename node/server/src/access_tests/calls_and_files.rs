@@ -121,7 +121,12 @@ fn outgoing_calls() -> Vec<OutgoingCall> {
         ),
         call(
             &[("people/privacy/claims/sockets.rs", 1)],
-            ["the node's own listeners, to check their TLS", "the node", "2 s, 512 bytes", "broken promises of the privacy policy"],
+            [
+                "the node's own listeners, to check their TLS",
+                "the node",
+                "2 s, 512 bytes",
+                "broken promises of the privacy policy",
+            ],
         ),
         call(&[("run/start/supervisor.rs", 1)], ["systemd", "`NOTIFY_SOCKET`", "no answer is read", "nothing"]),
     ]
@@ -147,7 +152,10 @@ const FILES: &[(&[&str], [&str; 4])] = &[
             "each new one in the node's log",
         ],
     ),
-    (&["security/response/tables.rs"], ["rules and playbooks", "an operator", "read whole", "errors prevent the start"]),
+    (
+        &["security/response/tables.rs"],
+        ["rules and playbooks", "an operator", "read whole", "errors prevent the start"],
+    ),
     (&["security/network.rs"], ["GeoIP databases", "an operator", "read whole", "errors prevent the start"]),
     (
         &[
@@ -180,7 +188,12 @@ const FILES: &[(&[&str], [&str; 4])] = &[
     ),
     (
         &["people/privacy/claims/probe.rs"],
-        ["the node's log files, to find personal data in plain text", "the node", "the last 8 MiB", "broken promises of the privacy policy"],
+        [
+            "the node's log files, to find personal data in plain text",
+            "the node",
+            "the last 8 MiB",
+            "broken promises of the privacy policy",
+        ],
     ),
     (&["run/local/"], ["logs and settings of local nodes", "these nodes", "only for the command line", "nothing"]),
     (

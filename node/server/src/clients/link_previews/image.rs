@@ -35,7 +35,9 @@ fn jpeg_pixels(mut segments: &[u8]) -> Option<u64> {
     loop {
         segments = match segments {
             [0xff, 0xff, ..] => &segments[1..],
-            [0xff, 0xc0..=0xc2, frame @ ..] => return Some(big_endian(frame.get(3..5)?) * big_endian(frame.get(5..7)?)),
+            [0xff, 0xc0..=0xc2, frame @ ..] => {
+                return Some(big_endian(frame.get(3..5)?) * big_endian(frame.get(5..7)?));
+            }
             // Tables, data of applications, and comments.
             [0xff, 0xc4 | 0xdb | 0xdd | 0xe0..=0xef | 0xfe, segment @ ..] => {
                 segment.get(usize::try_from(big_endian(segment.get(..2)?)).ok()?..)?

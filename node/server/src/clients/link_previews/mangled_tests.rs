@@ -43,7 +43,8 @@ fn a_mangled_picture_is_refused_or_keeps_a_raster_type() {
 
 #[test]
 fn the_time_to_read_a_page_grows_in_a_line() {
-    let pieces = [("", "<"), ("", "<!--"), ("", "<svg>"), ("<a", " b"), ("<a", "="), ("<title>", "</"), ("<title>", "&a")];
+    let pieces =
+        [("", "<"), ("", "<!--"), ("", "<svg>"), ("<a", " b"), ("<a", "="), ("<title>", "</"), ("<title>", "&a")];
     for (start, piece) in pieces {
         let page = |bytes: usize| format!("{start}{}</title>", piece.repeat(bytes / piece.len() - 16));
         assert_linear(piece, limits::PREVIEW_PAGE_BYTES / 4, page, |page| {

@@ -45,7 +45,11 @@ pub(super) fn routes(config: &mut web::ServiceConfig) {
 }
 
 /// Links to the chat page may have any query, also one that cannot be read.
-async fn chat_page(origins: web::Data<Origins>, request: HttpRequest, framed: Option<web::Query<Framed>>) -> HttpResponse {
+async fn chat_page(
+    origins: web::Data<Origins>,
+    request: HttpRequest,
+    framed: Option<web::Query<Framed>>,
+) -> HttpResponse {
     let from = framed.and_then(|framed| framed.into_inner().from).filter(|from| origins.services.has_origin(from));
     origins.page.chat(&request, from.as_deref())
 }

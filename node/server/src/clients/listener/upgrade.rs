@@ -137,7 +137,8 @@ impl WebSocketEndpoint {
         let ip = address.ip();
         let port = address.port();
         let page = header(request.headers(), &ORIGIN).map(str::to_owned);
-        let client = RemoteClient { ip, port, user_agent: user_agent(request.headers()), tls, origin: page, has_own_origin };
+        let client =
+            RemoteClient { ip, port, user_agent: user_agent(request.headers()), tls, origin: page, has_own_origin };
         let response = response.insert_header((SEC_WEBSOCKET_PROTOCOL, format.subprotocol())).finish().drop_body();
         Ok(AdmittedUpgrade { response, client, slot, format })
     }

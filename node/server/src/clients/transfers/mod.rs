@@ -147,7 +147,9 @@ async fn create_upload(
     let FileAddress { url, until_ms } =
         files.begin_upload(&caller, &holder, size).await.map_err(|code| error_response(code, error_message(code)))?;
     let mut response = response(StatusCode::CREATED);
-    response.insert_header((LOCATION, format!("{}{url}", path_prefix(headers)))).insert_header(("upload-expires", date(until_ms)));
+    response
+        .insert_header((LOCATION, format!("{}{url}", path_prefix(headers))))
+        .insert_header(("upload-expires", date(until_ms)));
     if header(headers, CONTENT_TYPE.as_str()) == Some(BYTES)
         && let Some(Grant::Upload(grant)) = files.open_address(&url)
     {

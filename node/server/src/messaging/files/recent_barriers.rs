@@ -20,7 +20,12 @@ pub(super) struct RecentBarriers(Mutex<HashMap<ShardId, Instant>>);
 
 impl RecentBarriers {
     /// Runs `barrier` unless the shard has passed one recently.
-    async fn pass<E>(&self, shard: ShardId, now: Instant, barrier: impl Future<Output = Result<u64, E>>) -> Result<(), E> {
+    async fn pass<E>(
+        &self,
+        shard: ShardId,
+        now: Instant,
+        barrier: impl Future<Output = Result<u64, E>>,
+    ) -> Result<(), E> {
         let is_recent = self.0.lock().get(&shard).is_some_and(|started| now.duration_since(*started) < MAX_AGE);
         if !is_recent {
             barrier.await?;

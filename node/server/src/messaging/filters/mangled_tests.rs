@@ -48,12 +48,15 @@ fn the_time_to_find_and_mask_links_grows_in_a_line_up_to_the_limit_of_a_text() {
 #[test]
 fn words_in_a_mangled_text_are_whole_characters_and_hide_no_other_word() {
     let search = WordSearch::new(&["spam", "*früh*", "赌博"].map(str::to_owned)).unwrap();
-    mangled::each_text(&["SPAM, sp\u{200b}am ｓｐａｍ!", "zu Fru\u{308}h İ ﬁ", "这里可以赌博吗"], |text| {
-        let text = format!("{} spam", &text[..text.floor_char_boundary(200)]);
-        let found = search.find(&text);
-        assert!(found.iter().all(|range| text.get(range.clone()).is_some_and(|word| !word.is_empty())), "{text:?}");
-        assert!(mask(&text, &found).ends_with(" ****"), "{text:?}");
-    });
+    mangled::each_text(
+        &["SPAM, sp\u{200b}am ｓｐａｍ!", "zu Fru\u{308}h İ ﬁ", "这里可以赌博吗"],
+        |text| {
+            let text = format!("{} spam", &text[..text.floor_char_boundary(200)]);
+            let found = search.find(&text);
+            assert!(found.iter().all(|range| text.get(range.clone()).is_some_and(|word| !word.is_empty())), "{text:?}");
+            assert!(mask(&text, &found).ends_with(" ****"), "{text:?}");
+        },
+    );
 }
 
 #[test]

@@ -49,7 +49,9 @@ fn end(app: &AppId, review: StoredReview) -> Command {
         StoredReview::Held((conversation, author, client_msg_id), _) => {
             (conversation, author, ConversationCommand::EndHold { client_msg_id })
         }
-        StoredReview::Reported((conversation, by, seq), _) => (conversation, by, ConversationCommand::EndReport { seq }),
+        StoredReview::Reported((conversation, by, seq), _) => {
+            (conversation, by, ConversationCommand::EndReport { seq })
+        }
     };
     Command::Conversation { app: app.clone(), conversation, actor, command }
 }

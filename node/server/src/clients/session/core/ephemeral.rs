@@ -451,7 +451,8 @@ mod tests {
     #[test]
     fn a_part_of_a_stream_knows_the_end_of_the_text_before_it() {
         let mut requests = EphemeralRequests::default();
-        let mut before = |offset: usize, text: &str| text_before(&mut requests, &group(1), offset as u64, text).unwrap();
+        let mut before =
+            |offset: usize, text: &str| text_before(&mut requests, &group(1), offset as u64, text).unwrap();
         let long = "x".repeat(limits::FILTER_STREAM_CONTEXT_BYTES);
         assert_eq!([before(0, "sp"), before(2, "a"), before(3, &long)], ["", "sp", "spa"]);
         assert_eq!(before(3 + long.len(), "m"), long);
@@ -475,7 +476,8 @@ mod tests {
         let id = uuid::Uuid::from_u128(7);
         for (re, offset) in [(3, 0), (4, 2), (5, 4), (6, 0)] {
             let to = json!({"user": "bob"});
-            let part = json!({"id": re, "type": "stream", "to": to, "client_msg_id": id, "offset": offset, "text": "ab"});
+            let part =
+                json!({"id": re, "type": "stream", "to": to, "client_msg_id": id, "offset": offset, "text": "ab"});
             core.on_text(re * limits::STREAM_EVERY_MS, &part.to_string());
         }
         core.ephemeral_done(Ok(EphemeralDone::Sent));

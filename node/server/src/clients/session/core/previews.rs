@@ -31,7 +31,12 @@ impl SessionCore {
         if self.restraint.blocked_hosts().in_text(&url) {
             self.write(&ServerFrame::LinkPreview { re, preview: None });
         } else if self.previews.waiting.len() >= limits::SESSION_PREVIEWS {
-            self.send_error(Some(re), ErrorCode::TooManyInFlight, "too many previews in flight: wait for answers", None);
+            self.send_error(
+                Some(re),
+                ErrorCode::TooManyInFlight,
+                "too many previews in flight: wait for answers",
+                None,
+            );
         } else {
             self.previews.waiting.push_back((re, url));
         }

@@ -143,7 +143,7 @@ fn the_reference_has_every_metric() {
         }
     }
     let mut document =
-        "# Metrics\n\n[Monitoring](../operate/monitor.md#prometheus) says how to read them. Made of the code.\n\n\
+        "# Metrics\n\n[Monitoring](../operate/monitor.md#prometheus) says how to read them. Generated from the code.\n\n\
                         | metric | label | type | meaning |\n|---|---|---|---|\n"
             .to_owned();
     let mut helps: BTreeMap<&str, &str> = BTreeMap::new();

@@ -14,7 +14,7 @@ use chat::privacy::FieldGroup;
 use cluster::Cluster;
 use parking_lot::Mutex;
 use security::features::group_of;
-use security::record::SecurityEvent;
+use security::record::{AdministrationResult, SecurityEvent};
 use security::{LoginOutcome, Method, RecordRetention, SecurityLog, Visitor, playbook};
 use serde::Deserialize;
 use serde_json::Value;
@@ -36,6 +36,8 @@ pub(super) enum ClaimProbe {
     Listeners,
     /// A test login is recorded, with all fields that a login must have.
     Recorded,
+    /// The newest changes by administrators have a record from before they were made.
+    Administered,
     /// No log file contains the data of the test login in plain text.
     Sealed,
     /// All recorded fields of devices are in the dictionary.
@@ -166,6 +168,7 @@ impl ProbeParts {
         match probe {
             ClaimProbe::Listeners => listeners(&self.encrypted_listeners).await,
             ClaimProbe::Recorded => recorded(test_login),
+            ClaimProbe::Administered => self.administered().await,
             ClaimProbe::Sealed => {
                 let dir = self.audit_dir.clone();
                 let canary = test_login.canary.clone();
@@ -200,6 +203,23 @@ impl ProbeParts {
             ClaimProbe::AuthorisedApps => evidence_of(self.authorised_apps()),
             ClaimProbe::Disclosure => evidence_of(self.disclosure()),
             ClaimProbe::Told => evidence_of(self.notices()),
+        }
+    }
+
+    async fn administered(&self) -> Evidence {
+        let Ok(entries) = self.security.tail(limits::SECURITY_TAIL).await else {
+            return evidence(false, "the newest records cannot be read");
+        };
+        let acts = |result: AdministrationResult| -> BTreeSet<Uuid> {
+            let acts = entries.iter().filter_map(|entry| match &entry.record.event {
+                SecurityEvent::Administration(record) if record.result == result => Some(record.act),
+                _ => None,
+            });
+            acts.collect()
+        };
+        match acts(AdministrationResult::Done).intersection(&acts(AdministrationResult::Asked)).count() {
+            0 => nothing_yet("the newest records have no action of an administrator"),
+            count => evidence(true, format!("{count} recent actions of administrators were recorded in advance")),
         }
     }
 

@@ -11,6 +11,8 @@ export const ofEvidence = {
   "no user was erased yet": "尚未删除过用户",
   "test data that was sealed for one app can be opened for that app only": "为某应用加密的测试数据只有该应用能打开",
   "the clock is unreliable: nothing is removed until it is right": "时钟不可靠：校准之前不会移除任何内容",
+  "the newest records have no action of an administrator": "最近的记录中没有管理员的操作",
+  "{1} recent actions of administrators were recorded in advance": "最近 {1} 次管理员操作均已事先记录",
   "the newest logins have no field that needs consent": "最近的登录没有需要同意的字段",
   "the newest logins report nothing about their devices": "最近的登录没有报告设备信息",
   "{1} users in a sample of {2} apps have given consent; there are no other keys":
