@@ -26,6 +26,8 @@ use super::sweeping::blocking;
 pub(super) const BATCHES_AT_ONCE: usize = 2;
 /// Pause between comparisons, so that requests for several files are compared together.
 const MIN_PAUSE: Duration = Duration::from_millis(100);
+/// The first comparison after a start reads all directories from the disk, which says nothing about the next ones.
+const MAX_PAUSE: Duration = Duration::from_secs(15);
 /// Number of concurrent steps in a directory.
 const STEPS_AT_ONCE: usize = 4;
 /// Number of large files that are copied before the nodes are compared again.
@@ -100,8 +102,8 @@ impl FileService {
                     }
                 }
             }
-            // Comparisons take at most a third of the time, even with many files.
-            sleep((started.elapsed() * 2).max(MIN_PAUSE)).await;
+            // Comparisons leave most of the time to other work, even with many files.
+            sleep((started.elapsed() * 2).clamp(MIN_PAUSE, MAX_PAUSE)).await;
             let next = schedule.next().min(absences.next().unwrap_or(Duration::MAX));
             tokio::select! {
                 () = sleep_until(begun + next) => {}
