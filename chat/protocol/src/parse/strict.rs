@@ -38,11 +38,12 @@ pub(crate) fn parse_value<'de, D: Deserializer<'de>>(
 pub(super) fn read_id(text: &str) -> Option<u64> {
     #[derive(Deserialize)]
     struct WithId {
-        id: u64,
+        id: Number,
     }
     // serde also accepts a list for a struct.
     let object = text.trim_start().starts_with('{');
-    serde_json::from_str::<WithId>(text).ok().filter(|_| object).map(|frame| frame.id)
+    let frame = serde_json::from_str::<WithId>(text).ok().filter(|_| object)?;
+    super::mend::deserialize(Value::Number(frame.id)).ok()
 }
 
 /// Reads the `client_msg_id` of a `send` frame that was refused.
