@@ -79,14 +79,15 @@ impl PushNotifier {
                         missed.push((user, address, conversations));
                     }
                 }
-                // Mail servers may take minutes for each.
+                // Mail servers may take minutes for each. A visit during that time begins a new absence.
+                let at_ms = unix_ms();
                 let sending = stream::iter(missed).for_each_concurrent(MAILS_AT_ONCE, async |(user, address, conversations)| {
                     let name = self.0.audience.title(app);
                     let missed = MissedMessages { app, name, user: &user, conversations, link: mail.link.clone() };
                     if !mailer.send(&address, missed).await {
                         return;
                     }
-                    let command = Command::User { app: app.clone(), user, command: UserCommand::Mailed { at_ms: unix_ms() } };
+                    let command = Command::User { app: app.clone(), user, command: UserCommand::Mailed { at_ms } };
                     if let Err(error) = cluster.submit(shard, command).await {
                         tracing::debug!(%app, %error, "cannot record that a mail was sent: the user may get it twice");
                     }

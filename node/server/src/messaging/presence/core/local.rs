@@ -22,6 +22,14 @@ struct PresentSession {
     pending_subscriptions: VecDeque<PendingSubscription>,
 }
 
+impl PresentSession {
+    /// The device as others see it.
+    fn device(&self) -> Option<PresentDevice> {
+        let away = self.appearance == Appearance::Away;
+        (self.appearance != Appearance::Invisible).then(|| PresentDevice { platform: self.platform.clone(), away })
+    }
+}
+
 /// A subscription without an answer.
 struct PendingSubscription {
     re: u64,
@@ -38,6 +46,8 @@ struct LocalUser {
     last_shown: Option<ShownPresence>,
     version: u64,
     reported_ms: Option<u64>,
+    /// A session that ended before it was reported. It is reported once, or the user would not count as seen.
+    short_visit: Option<PresentDevice>,
 }
 
 #[derive(Default, Clone)]
@@ -154,12 +164,16 @@ impl LocalPresence {
     pub(super) fn on_session_ended(&mut self, session: SessionNumber) {
         let Some(ended) = self.sessions.remove(&session) else { return };
         self.awaiting_answer.remove(&session);
+        let device = ended.device();
         for key in ended.subscriptions {
             self.remove_subscriber(session, key);
         }
         let location = self.locate(ended.key);
         if let Some(user) = self.users.get_mut(&location) {
             user.sessions.remove(&session);
+            if user.reported_ms.is_none() && device.is_some() {
+                user.short_visit = device;
+            }
         }
         self.mark_changed(location);
     }
@@ -286,12 +300,14 @@ impl LocalPresence {
             }
             entries.entry((node, location.0)).or_default().push(self.entry(&location.1, user));
             self.changed.remove(&location);
-            if let Some(user) = self.users.get_mut(&location) {
-                // Only users with sessions here have to wait, because these may come and go again and again.
-                user.reported_ms = (!user.sessions.is_empty()).then_some(now.ms);
-                if user.sessions.is_empty() && user.subscribers.is_empty() {
-                    self.users.remove(&location);
-                }
+            let Some(user) = self.users.get_mut(&location) else { continue };
+            let has_left = user.short_visit.take().is_some();
+            // Only users with sessions here have to wait, because these may come and go again and again.
+            user.reported_ms = (has_left || !user.sessions.is_empty()).then_some(now.ms);
+            if has_left {
+                self.mark_changed(location);
+            } else if user.sessions.is_empty() && user.subscribers.is_empty() {
+                self.users.remove(&location);
             }
         }
         for ((node, shard), entries) in entries {
@@ -309,18 +325,12 @@ impl LocalPresence {
 
     fn entry(&self, key: &UserKey, user: &LocalUser) -> PresenceEntry {
         let sessions = user.sessions.iter().filter_map(|session| self.sessions.get(session));
-        let device = |session: &PresentSession| match session.appearance {
-            Appearance::Invisible => None,
-            appearance => {
-                Some(PresentDevice { platform: session.platform.clone(), away: appearance == Appearance::Away })
-            }
-        };
         let watch = match &user.last_shown {
             _ if user.subscribers.is_empty() => PresenceInterest::No,
             None => PresenceInterest::Fresh,
             Some(shown) => PresenceInterest::Held { there: shown.state != PresenceState::Offline },
         };
-        let devices = sessions.filter_map(device).collect();
+        let devices = sessions.filter_map(PresentSession::device).chain(user.short_visit.clone()).collect();
         PresenceEntry { key: key.clone(), version: user.version, devices, watch }
     }
 

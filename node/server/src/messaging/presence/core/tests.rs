@@ -531,6 +531,22 @@ fn a_user_who_comes_and_goes_is_written_down_once_a_minute() {
 }
 
 #[test]
+fn a_visit_that_ends_before_it_is_reported_counts_as_seen() {
+    let mut world = World::new();
+    // Node 2 knows no leader to report to.
+    world.views.insert(2, vec![None; usize::from(SHARDS)]);
+    world.run(300);
+    let session = world.come(2, "carol", "web");
+    world.go(session);
+    world.rest();
+    assert!(world.records[&key("carol")].last_seen_ms.is_some());
+    let watcher = world.come(1, "bob", "web");
+    world.subscribe(watcher, &["carol"]);
+    world.rest();
+    assert_eq!(world.heard(watcher), [PresenceState::Offline]);
+}
+
+#[test]
 fn an_answer_comes_though_one_user_cannot_be_known() {
     let mut world = World::new();
     world.lead_all(1);
