@@ -27,11 +27,7 @@ pub use problem::{ParseError, Problem};
 
 /// Parses one client frame and checks its values. Unknown fields are ignored.
 pub fn parse_frame(text: &str) -> Result<ClientFrame, ParseError> {
-    let object = strict::parse_object(text).or_else(|problem| match mend::replace_lone_surrogates(text) {
-        Some(mended) if matches!(problem, Problem::NotJson { .. }) => strict::parse_object(&mended),
-        _ => Err(problem),
-    });
-    let mut fields = match object {
+    let mut fields = match mend::read_mended(text, strict::parse_object) {
         Ok(fields) => Fields(fields),
         Err(problem) => return Err(ParseError { re: frame_id(text), problem }),
     };
@@ -42,12 +38,12 @@ pub fn parse_frame(text: &str) -> Result<ClientFrame, ParseError> {
 
 /// Reads the id of a refused frame, for the error's `re`.
 pub fn frame_id(text: &str) -> Option<u64> {
-    strict::read_id(text).or_else(|| strict::read_id(&mend::replace_lone_surrogates(text)?))
+    mend::read_mended(text, |json| strict::read_id(json).ok_or(())).ok()
 }
 
 /// Reads the `client_msg_id` of a refused `send` frame.
 pub fn frame_message(text: &str) -> Option<ClientMsgId> {
-    strict::read_message_id(text).or_else(|| strict::read_message_id(&mend::replace_lone_surrogates(text)?))
+    mend::read_mended(text, |json| strict::read_message_id(json).ok_or(())).ok()
 }
 
 fn parse_request(fields: &mut Fields) -> Result<Request, Problem> {

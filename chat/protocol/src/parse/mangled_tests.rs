@@ -4,7 +4,7 @@ use std::fs;
 use std::path::Path;
 use std::str::FromStr;
 
-use super::{frame_id, parse_frame};
+use super::{frame_id, frame_message, parse_frame};
 use crate::ids::ConversationId;
 use crate::{growth, limits, mangled, packed};
 
@@ -24,6 +24,15 @@ fn a_mangled_frame_is_refused_or_means_the_same_again() {
             assert_eq!(frame_id(&text), Some(frame.id));
         }
     });
+}
+
+#[test]
+fn a_lone_surrogate_in_a_key_hides_no_id_of_a_refused_frame() {
+    let message = "01936f3e-7c00-7000-8000-000000000045";
+    let text = format!(r#"{{"\ud800":0,"id":7,"type":"send","client_msg_id":"{message}"}}"#);
+    assert_eq!(parse_frame(&text).err().and_then(|error| error.re), Some(7));
+    assert_eq!(frame_id(&text), Some(7));
+    assert_eq!(frame_message(&text).map(|id| id.0.to_string()).as_deref(), Some(message));
 }
 
 #[test]

@@ -38,9 +38,14 @@ fn as_integer(number: f64) -> Option<Number> {
     is_exact.then(|| if number < 0.0 { Number::from(number as i64) } else { Number::from(number as u64) })
 }
 
+/// Calls `read` for the JSON. If that fails and the JSON has lone surrogates, calls it again without them.
+pub(super) fn read_mended<T, E>(json: &str, read: impl Fn(&str) -> Result<T, E>) -> Result<T, E> {
+    read(json).or_else(|error| replace_lone_surrogates(json).map_or(Err(error), |mended| read(&mended)))
+}
+
 /// Replaces each lone surrogate in the JSON by U+FFFD. Programs that count UTF-16 units may cut characters in two.
 /// Returns none if there is no lone surrogate.
-pub(super) fn replace_lone_surrogates(json: &str) -> Option<String> {
+fn replace_lone_surrogates(json: &str) -> Option<String> {
     let mut mended = String::with_capacity(json.len());
     let mut rest = json;
     let mut replaced = false;
