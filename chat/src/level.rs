@@ -63,6 +63,9 @@ pub const STORAGE_FULL: u16 = 6;
 /// From this level on, addresses of files name their holders, and nodes tell each other of uploads without a message.
 pub const FILE_HOLDERS: u16 = 6;
 
+/// From this level on, filtered parts of streamed messages travel between nodes with a link to the part before them.
+pub const LINKED_STREAMS: u16 = 6;
+
 /// A feature level.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct FeatureLevel {
@@ -147,6 +150,8 @@ pub(crate) mod since {
     pub(crate) const ONLY_VISIBLE_EVENTS: u16 = 6;
     /// The limit of a user's reports counts all conversations of the shard, and notes to oneself cannot be reported.
     pub(crate) const REPORTS_BY_USER: u16 = 6;
+    /// Reviews have an index in the order of time.
+    pub(crate) const REVIEWS_IN_ORDER: u16 = 6;
 }
 
 /// Returns true if the log of a cluster at `level` may have the command.

@@ -60,8 +60,8 @@ use chat::state::record::{
 use chat::state::record::{
     Agreement, AppFilter, AppInbox, ArchiveLink, Certificate, CertificateOpen, Consent, ConsentLine, Erasure,
     ErasureDue, FeedHead, FeedPage, GroupKey, HeldFromBackend, HeldMessage, MailedUser, MessageReport, OpenReport,
-    Policies, PublishedPolicy, PushRegistration, ReadsAll, RequestDue, RequestStep, RightRequest, StoredAccountEvent,
-    SwitchedOff, Webhook, WebhookSecret,
+    Policies, PublishedPolicy, PushRegistration, ReadsAll, RequestDue, RequestStep, ReviewIndexing, ReviewOrder,
+    RightRequest, StoredAccountEvent, SwitchedOff, Webhook, WebhookSecret,
 };
 use chat::state::record::{
     AppDirectory, AppIds, AppMailAddresses, AppReceipts, AskedLogin, DevicePlace, FirstPassword, HiddenRead,
@@ -954,6 +954,9 @@ fn backends_at_level_6() {
     state("reads_all", ReadsAll { reason: "search index".into() });
     state("held_from_backend", HeldFromBackend { time_ms: TIME_MS });
     state("open_report", OpenReport { time_ms: TIME_MS });
+    state("review_order", ReviewOrder { time_ms: TIME_MS });
+    state("review_indexing", ReviewIndexing::Through(Bytes::from_static(b"key")));
+    state("review_indexing_complete", ReviewIndexing::Complete);
     let client_msg_id = client_msg_id();
     let digest = [9; 16];
     let original = Original {

@@ -49,7 +49,8 @@ pub(crate) use privacy::{
 };
 pub(crate) use review::{
     all_held, all_reports, filter, filters, held, held_from_backend, held_from_backend_of, held_of, open_report,
-    open_reports, open_reports_in, parse_held, parse_report, report, reports_of,
+    open_reports, open_reports_in, parse_held, parse_report, parse_review_order, report, reports_of, review_indexing,
+    review_order, review_orders,
 };
 pub(crate) use space::{ConversationPart, conversation_of};
 pub(crate) use staff::{all_staff, mute, mutes, staff, trial, trials};

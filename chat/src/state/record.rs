@@ -53,7 +53,7 @@ pub use privacy::{
     RightRequest,
 };
 pub use receipt::HiddenRead;
-pub use review::{AppFilter, HeldFromBackend, HeldMessage, MessageReport, OpenReport};
+pub use review::{AppFilter, HeldFromBackend, HeldMessage, MessageReport, OpenReport, ReviewIndexing, ReviewOrder};
 pub use staff::StaffAccount;
 pub use user::{
     Burning, Deleted, Expiring, ItemPlace, ItemsHead, MailedUser, Mentioned, Pair, PushRegistration, StoredItem,

@@ -68,6 +68,26 @@ pub(crate) fn open_report(app: &AppId, conversation: &ConversationId, by: &UserI
     of_app(app, Space::OpenReport, &[by.as_str().as_bytes(), conversation.get()], &seq.to_be_bytes())
 }
 
+/// The app's reviews in this shard, in the order of time.
+pub(crate) fn review_orders(app: &AppId) -> Bytes {
+    of_app(app, Space::ReviewOrder, &[], b"")
+}
+
+/// `review` is the key of a held message or a report.
+pub(crate) fn review_order(app: &AppId, time_ms: u64, review: &[u8]) -> Bytes {
+    of_app(app, Space::ReviewOrder, &[], &[&time_ms.to_be_bytes()[..], review].concat())
+}
+
+/// The time and the review's key in a key of the index that begins with `prefix`.
+pub(crate) fn parse_review_order<'k>(key: &'k [u8], prefix: &[u8]) -> Option<(u64, &'k [u8])> {
+    let (time, review) = key.strip_prefix(prefix)?.split_first_chunk::<8>()?;
+    Some((u64::from_be_bytes(*time), review))
+}
+
+pub(crate) fn review_indexing(app: &AppId) -> Bytes {
+    of_app(app, Space::ReviewIndexing, &[], b"")
+}
+
 fn parts<'a>(conversation: &'a ConversationPart, user: &'a UserId) -> [&'a [u8]; 2] {
     [conversation.get(), user.as_str().as_bytes()]
 }

@@ -111,6 +111,8 @@ pub(crate) enum Space {
     ReadsAll = 182,
     AccountEvent = 183,
     OpenReport = 184,
+    ReviewOrder = 185,
+    ReviewIndexing = 186,
     FirstPassword = 190,
     KeptLogin = 191,
     LoggedOutDevice = 192,

@@ -8,3 +8,4 @@ pub(crate) mod message;
 pub(crate) mod read;
 pub(crate) mod retention;
 pub(crate) mod review;
+mod review_index;

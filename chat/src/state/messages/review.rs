@@ -1,6 +1,7 @@
 //! Review by the app's moderators: messages that a filter held, and messages that users reported.
 
 use super::ids::first_use;
+use super::review_index;
 use crate::command::Outcome;
 use crate::errors::ErrorCode;
 use crate::event::{Relations, SealedBody};
@@ -10,7 +11,7 @@ use crate::limits;
 use crate::sealed::SealedText;
 use crate::state::groups::{moderation, pair};
 use crate::state::overlay::{ApplyError, ApplyResult, CommandScope, Overlay, done, require};
-use crate::state::record::{HeldFromBackend, HeldMessage, MessageReport, OpenReport};
+use crate::state::record::{HeldFromBackend, HeldMessage, MessageReport, OpenReport, Record};
 use crate::state::view::View;
 use crate::state::{key, sequence};
 
@@ -56,7 +57,8 @@ pub(crate) fn hold<V: View>(
     let relations = relations.cloned().map(Box::new);
     let held =
         HeldMessage { time_ms: overlay.time_ms, digest, body: body.clone(), relations, filter: filter.to_owned() };
-    overlay.store(key, &held);
+    overlay.store(key.clone(), &held);
+    review_index::add(overlay, app, &key)?;
     Ok(done(false))
 }
 
@@ -89,7 +91,8 @@ pub(crate) fn report<V: View>(
         require(open.len() < limits::REVIEWS_OF_USER, ErrorCode::LimitReached)?;
         overlay.store(key::open_report(app, conversation, actor, seq), &OpenReport { time_ms: overlay.time_ms });
     }
-    overlay.store(key, &MessageReport { time_ms: overlay.time_ms, text: text.clone() });
+    overlay.store(key.clone(), &MessageReport { time_ms: overlay.time_ms, text: text.clone() });
+    review_index::add(overlay, app, &key)?;
     Ok(done(false))
 }
 
@@ -100,15 +103,13 @@ pub(crate) fn end_hold<V: View>(
     id: ClientMsgId,
 ) -> ApplyResult<Outcome, V> {
     let key = key::held(scope.app, scope.conversation, scope.actor, id);
-    let exists = overlay.load::<HeldMessage>(&key)?.is_some();
-    if exists {
-        overlay.remove(key);
-    }
+    let ended = overlay.load::<HeldMessage>(&key)?.map(|held| (held.time_ms, key));
+    review_index::remove_reviews(overlay, scope.app, ended.as_slice())?;
     let mark = key::held_from_backend(scope.app, scope.conversation, scope.actor, id);
     if overlay.load::<HeldFromBackend>(&mark)?.is_some() {
         overlay.remove(mark);
     }
-    Ok(done(!exists))
+    Ok(done(ended.is_none()))
 }
 
 /// Ends the review of the actor's report.
@@ -118,15 +119,13 @@ pub(crate) fn end_report<V: View>(
     seq: u64,
 ) -> ApplyResult<Outcome, V> {
     let key = key::report(scope.app, scope.conversation, scope.actor, seq);
-    let exists = overlay.load::<MessageReport>(&key)?.is_some();
-    if exists {
-        overlay.remove(key);
-    }
+    let ended = overlay.load::<MessageReport>(&key)?.map(|report| (report.time_ms, key));
+    review_index::remove_reviews(overlay, scope.app, ended.as_slice())?;
     let counted = key::open_report(scope.app, scope.conversation, scope.actor, seq);
     if overlay.load::<OpenReport>(&counted)?.is_some() {
         overlay.remove(counted);
     }
-    Ok(done(!exists))
+    Ok(done(ended.is_none()))
 }
 
 /// Removes the held messages and reports of an erased user. Returns true if there were any.
@@ -136,11 +135,16 @@ pub(crate) fn remove_all_of<V: View>(
     user: &UserId,
 ) -> ApplyResult<bool, V> {
     let CommandScope { app, conversation, .. } = scope;
-    let mut removed = false;
-    let held = key::held_of(app, conversation, user);
+    let held = overlay.scan(&key::held_of(app, conversation, user), limits::REVIEWS_OF_USER)?;
+    let reports = overlay.scan(&key::reports_of(app, conversation, user), limits::REVIEWS_OF_USER)?;
+    let held = held.into_iter().map(|(key, value)| (HeldMessage::from_bytes(&value).time_ms, key));
+    let reports = reports.into_iter().map(|(key, value)| (MessageReport::from_bytes(&value).time_ms, key));
+    let reviews: Vec<_> = held.chain(reports).collect();
+    review_index::remove_reviews(overlay, app, &reviews)?;
+    let mut removed = !reviews.is_empty();
     let marks = key::held_from_backend_of(app, conversation, user);
     let counted = key::open_reports_in(app, conversation, user);
-    for prefix in [held, marks, key::reports_of(app, conversation, user), counted] {
+    for prefix in [marks, counted] {
         for (key, _) in overlay.scan(&prefix, limits::REVIEWS_OF_USER)? {
             overlay.remove(key);
             removed = true;
@@ -168,7 +172,8 @@ mod tests {
     }
 
     fn waiting(shard: &Shard) -> Vec<StoredReview> {
-        query::reviews(&shard.state, &app(), None, 10).unwrap().into_iter().map(|(_, review)| review).collect()
+        let positions = query::reviews(&shard.state, &app(), None, 10).unwrap();
+        positions.iter().map(|position| position.review(&shard.state, &app()).unwrap().unwrap()).collect()
     }
 
     #[test]
@@ -251,30 +256,6 @@ mod tests {
         assert_eq!(shard.act("alice", &group(limit), report(2)), ok(0), "a decision makes room");
         shard.act("alice", &group(1), ConversationCommand::ForgetMember);
         assert_eq!(shard.act("alice", &group(limit + 1), report(2)), ok(0), "an erasure leaves no count behind");
-    }
-
-    #[test]
-    fn pages_of_reviews_have_each_one_once_and_the_oldest_first() {
-        let mut shard = Shard::upgraded();
-        // More than one read takes, in an order that is not that of their keys.
-        let authors: Vec<String> = (0..1_100).rev().map(|number| format!("user-{number:04}")).collect();
-        for author in &authors {
-            assert_eq!(shard.act(author, &private(author, "bob"), held(1, "hm")), ok(0));
-        }
-        let talk = private("alice", "bob");
-        shard.act("alice", &talk, send(1, "rude"));
-        shard.act("bob", &talk, report(1));
-        let mut after = None;
-        let mut users = Vec::new();
-        loop {
-            let page = query::reviews(&shard.state, &app(), after.as_ref(), 300).unwrap();
-            let Some((last, _)) = page.last() else { break };
-            after = Some(last.clone());
-            users.extend(page.into_iter().map(|(_, review)| match review {
-                StoredReview::Held((_, user, _), _) | StoredReview::Reported((_, user, _), _) => user.to_string(),
-            }));
-        }
-        assert_eq!(users, [authors, vec!["bob".to_owned()]].concat());
     }
 
     #[test]

@@ -1,6 +1,6 @@
 //! Filters of apps, and messages that wait for review.
 
-use std::collections::BTreeMap;
+use std::collections::BTreeSet;
 
 use bytes::Bytes;
 
@@ -8,7 +8,7 @@ use super::load::load;
 use crate::ids::{AppId, ClientMsgId, ConversationId, KeyId, UserId};
 use crate::limits;
 use crate::state::key;
-use crate::state::record::{AppFilter, HeldFromBackend, HeldMessage, MessageReport, Record};
+use crate::state::record::{AppFilter, HeldFromBackend, HeldMessage, MessageReport, Record, ReviewIndexing};
 use crate::state::view::View;
 
 /// Reviews that are read at once.
@@ -24,6 +24,13 @@ pub enum StoredReview {
 }
 
 impl StoredReview {
+    fn parse(app: &AppId, key: &[u8], value: &[u8]) -> Option<Self> {
+        Some(match key::parse_held(key, &key::all_held(app)) {
+            Some(held) => Self::Held(held, HeldMessage::from_bytes(value)),
+            None => Self::Reported(key::parse_report(key, &key::all_reports(app))?, MessageReport::from_bytes(value)),
+        })
+    }
+
     pub fn time_ms(&self) -> u64 {
         match self {
             Self::Held(_, held) => held.time_ms,
@@ -38,6 +45,14 @@ pub struct ReviewPosition {
     pub time_ms: u64,
     /// Orders the reviews of one millisecond.
     pub key: Bytes,
+}
+
+impl ReviewPosition {
+    /// Reads the review at a position from [`reviews`]. `None` if it has ended since.
+    pub fn review<V: View>(&self, view: &V, app: &AppId) -> Result<Option<StoredReview>, V::Error> {
+        let review = view.get(&self.key)?.and_then(|value| StoredReview::parse(app, &self.key, &value));
+        Ok(review.filter(|review| review.time_ms() == self.time_ms))
+    }
 }
 
 /// One step of a scan of all reviews.
@@ -89,28 +104,45 @@ pub fn scan_reviews<V: View>(
     }
     let next = records.last().filter(|_| records.len() == limit).map(|(key, _)| key.clone());
     let parse = |(key, value): (Bytes, Bytes)| {
-        let review = match key.starts_with(&held) {
-            true => StoredReview::Held(key::parse_held(&key, &held)?, HeldMessage::from_bytes(&value)),
-            false => StoredReview::Reported(key::parse_report(&key, &reports)?, MessageReport::from_bytes(&value)),
-        };
+        let review = StoredReview::parse(app, &key, &value)?;
         Some((ReviewPosition { time_ms: review.time_ms(), key }, review))
     };
     Ok(ScannedReviews { reviews: records.into_iter().filter_map(parse).collect(), next })
 }
 
-/// The oldest reviews of this shard after `after`, in order. Keys are not in the order of time, so this reads all
-/// reviews of the app. It keeps only `limit` of them in memory.
+/// The positions of the oldest reviews of this shard after `after`, in order. With a complete index, this reads only
+/// `limit` records.
 pub fn reviews<V: View>(
     view: &V,
     app: &AppId,
     after: Option<&ReviewPosition>,
     limit: usize,
-) -> Result<Vec<(ReviewPosition, StoredReview)>, V::Error> {
-    let mut oldest = BTreeMap::new();
+) -> Result<Vec<ReviewPosition>, V::Error> {
+    if load::<V, ReviewIndexing>(view, &key::review_indexing(app))? != Some(ReviewIndexing::Complete) {
+        return reviews_without_index(view, app, after, limit);
+    }
+    let prefix = key::review_orders(app);
+    let after = after.map(|after| key::review_order(app, after.time_ms, &after.key));
+    let position = |(entry, _): &(Bytes, Bytes)| {
+        let (time_ms, review) = key::parse_review_order(entry, &prefix)?;
+        Some(ReviewPosition { time_ms, key: Bytes::copy_from_slice(review) })
+    };
+    Ok(view.scan(&prefix, after.as_deref(), limit)?.iter().filter_map(position).collect())
+}
+
+/// Reads all reviews of the app, and keeps only `limit` positions in memory.
+fn reviews_without_index<V: View>(
+    view: &V,
+    app: &AppId,
+    after: Option<&ReviewPosition>,
+    limit: usize,
+) -> Result<Vec<ReviewPosition>, V::Error> {
+    let mut oldest = BTreeSet::new();
     let mut last: Option<Bytes> = None;
     loop {
         let ScannedReviews { reviews, next } = scan_reviews(view, app, last.as_deref(), SCAN_STEP)?;
-        oldest.extend(reviews.into_iter().filter(|(position, _)| after.is_none_or(|after| position > after)));
+        let positions = reviews.into_iter().map(|(position, _)| position);
+        oldest.extend(positions.filter(|position| after.is_none_or(|after| position > after)));
         while oldest.len() > limit {
             oldest.pop_last();
         }

@@ -1,5 +1,6 @@
 //! Records of apps' filters, and of messages that wait for review.
 
+use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
 use crate::event::{Relations, SealedBody};
@@ -45,10 +46,26 @@ pub struct OpenReport {
     pub time_ms: u64,
 }
 
+/// An entry of the index of reviews. The time and the key of the held message or the report are in the key.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ReviewOrder {
+    pub time_ms: u64,
+}
+
+/// How many of an app's reviews from before the index are in it. Without this record, none is.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub enum ReviewIndexing {
+    /// Those up to this key. It names users, so it is always that of a review that has not ended.
+    Through(Bytes),
+    Complete,
+}
+
 stored! {
     AppFilter: APP { rule: G1, action: G1 }
     HeldMessage: REVIEW { time_ms: G2, digest: G1, body: G4, relations: G3, filter: G1 }
     HeldFromBackend: REVIEW { time_ms: G2 }
     MessageReport: REVIEW { time_ms: G2, text: G4 }
     OpenReport: REVIEW { time_ms: G2 }
+    ReviewOrder: REVIEW { time_ms: G2 }
+    ReviewIndexing: REVIEW [ Through: G3, Complete: G1 ]
 }

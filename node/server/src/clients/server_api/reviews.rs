@@ -13,6 +13,7 @@ use chat::wire::{Body, EventContent};
 use cluster::{Cluster, Proposed, ShardView};
 use futures_util::future::try_join_all;
 use serde::{Deserialize, Serialize};
+use storage::StorageError;
 use utoipa::{IntoParams, ToSchema};
 
 use super::Done;
@@ -130,21 +131,45 @@ pub(super) async fn list_reviews(
     let views: Vec<ShardView> = try_join_all(shards.map(|shard| call.fresh_view(shard))).await?;
     let _turn = call.services().pages.acquire(&call.app, call.services().cluster.is_pressed()).await?;
     blocking(move || {
-        let mut all = Vec::new();
-        for view in &views {
-            // One more than the limit shows whether there is another page.
-            all.extend(query::reviews(view, &call.app, after.as_ref(), limit + 1).map_err(storage_problem)?);
-        }
-        all.sort_by(|(one, _), (other, _)| one.cmp(other));
-        let more = all.len() > limit;
-        all.truncate(limit);
+        let (page, more) = read_page(&views, &call.app, after, limit).map_err(storage_problem)?;
         let history = &call.services().history;
-        let reviews = all.into_iter().map(|(position, stored)| to_review(history, &call.app, &position, stored));
+        let reviews = page.into_iter().map(|(position, stored)| to_review(history, &call.app, &position, stored));
         let reviews = reviews.collect::<Result<Vec<_>, _>>()?;
         call.count_rows(reviews.len());
         Ok(web::Json(Reviews { reviews, more }))
     })
     .await
+}
+
+type PlacedReview = (ReviewPosition, StoredReview);
+
+/// Returns the oldest reviews of all shards after `after`, and whether there are more. Blocks on storage.
+fn read_page(
+    views: &[ShardView],
+    app: &AppId,
+    mut after: Option<ReviewPosition>,
+    limit: usize,
+) -> Result<(Vec<PlacedReview>, bool), StorageError> {
+    loop {
+        let mut positions = Vec::new();
+        for view in views {
+            // One more than the limit shows whether there is another page.
+            let oldest = query::reviews(view, app, after.as_ref(), limit + 1)?;
+            positions.extend(oldest.into_iter().map(|position| (position, view)));
+        }
+        positions.sort_by(|(one, _), (other, _)| one.cmp(other));
+        let more = positions.len() > limit;
+        positions.truncate(limit);
+        let mut page = Vec::new();
+        for (position, view) in &positions {
+            page.extend(position.review(*view, app)?.map(|review| (position.clone(), review)));
+        }
+        // If all have ended meanwhile, the caller would get no cursor.
+        match positions.pop() {
+            Some((last, _)) if more && page.is_empty() => after = Some(last),
+            _ => return Ok((page, more)),
+        }
+    }
 }
 
 /// Blocks on storage.
