@@ -229,7 +229,7 @@ async fn words_apply_to_all_that_others_read_and_hooks_only_hear_of_those_who_ma
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_stream_that_jumps_completes_no_refused_word() -> Result<()> {
+async fn a_stream_that_jumps_or_has_two_writers_completes_no_refused_word() -> Result<()> {
     let stage = TestStage::start(1, 1).await?;
     let words = FilterConfig::Words { words: vec!["spam".to_owned()], action: FilterAction::Refuse };
     stage.cluster.admin(1)?.set_filter(&app(), &id("words"), &words).await?;
@@ -239,27 +239,35 @@ async fn a_stream_that_jumps_completes_no_refused_word() -> Result<()> {
     // From the first message on, bob follows the conversation.
     ensure!(say(&mut alice, Uuid::now_v7(), "hi").await?["type"] == "ack");
     while !matches!(next().await?, ClientEvent::Event(_)) {}
-    let mut write = async |message: Uuid, offset: u64, text: &str| {
+    let mut laptop = stage.logged_in("alice", "laptop", 1).await?;
+    let write = async |device: &mut Raw, message: Uuid, offset: u64, text: &str| {
         let to = json!({ "user": "bob" });
         let part =
             json!({ "id": 7, "type": "stream", "to": to, "client_msg_id": message, "offset": offset, "text": text });
-        let answer = ask(&mut alice, part).await?;
+        let answer = ask(device, part).await?;
         ensure!(answer["type"] == "done", "{answer}");
         Ok(())
     };
-    let message = Uuid::now_v7();
-    write(message, 0, "spy").await?;
     // A part of the greatest length is sent without delay.
-    write(message, 2, &format!("am {}", "x".repeat(chat::limits::STREAM_BYTES - 3))).await?;
-    write(Uuid::now_v7(), u64::MAX, "far away").await?;
-    write(Uuid::now_v7(), 0, "the end").await?;
+    let long = |start: &str| format!("{start} {}", "x".repeat(chat::limits::STREAM_BYTES - start.len() - 1));
+    let message = Uuid::now_v7();
+    write(&mut alice, message, 0, "spy").await?;
+    write(&mut alice, message, 2, &long("am")).await?;
+    write(&mut alice, Uuid::now_v7(), u64::MAX, "far away").await?;
+    // Each connection writes a harmless word under one id.
+    let message = Uuid::now_v7();
+    write(&mut alice, message, 0, "sp").await?;
+    write(&mut laptop, message, 0, "te").await?;
+    write(&mut laptop, message, 2, &long("am")).await?;
+    write(&mut alice, message, 2, &long("ot")).await?;
+    write(&mut alice, Uuid::now_v7(), 0, "the end").await?;
     let mut seen = Vec::new();
     while seen.last().is_none_or(|text| text != "the end") {
         if let ClientEvent::Stream { text, .. } = next().await? {
             seen.push(text);
         }
     }
-    ensure!(seen == ["spy", "the end"], "{seen:?}");
+    ensure!(seen == ["spy", "sp", long("ot").as_str(), "the end"], "{seen:?}");
     Ok(())
 }
 

@@ -7,15 +7,15 @@ use chat::app::ProfilesBy;
 use chat::command::UserCommand;
 use chat::errors::ErrorCode;
 use chat::ids::{AppId, ConversationId, ShardId, UserId};
-use chat::limits;
 use chat::state::record::Privacy;
 use chat::state::{apps, query};
 use chat::user::Profile;
 use chat::wire::{ReadAudience, ReadMode, ServerFrame};
+use chat::{level, limits};
 use cluster::ShardView;
 use tokio::time::sleep;
 
-use super::core::ephemeral::{EphemeralDone, EphemeralRequest, StreamedText};
+use super::core::ephemeral::{EphemeralDone, EphemeralRequest, StreamLink, StreamedText};
 use super::keep::UserDataUpdate;
 use super::login;
 use super::reads::{SessionReader, await_barriers, internal};
@@ -80,21 +80,34 @@ pub(super) async fn run(reader: SessionReader, request: EphemeralRequest) -> Res
 async fn stream(
     reader: &SessionReader,
     conversation: ConversationId,
-    StreamedText { id, offset, mut text, before }: StreamedText,
+    part: StreamedText,
 ) -> Result<EphemeralDone, ErrorCode> {
     let Identity { app, user } = reader.caller.clone().into();
     let frame = |text: String| {
         let conversation = conversation.clone();
-        encode(&ServerFrame::Stream { conversation, from: user.clone(), client_msg_id: id, offset, text })
+        encode(&ServerFrame::Stream {
+            conversation,
+            from: user.clone(),
+            client_msg_id: part.id,
+            offset: part.offset,
+            text,
+        })
     };
-    let mut encoded = frame(text.clone());
+    let mut encoded = frame(part.text.clone());
     check_recipients(reader, &conversation, Some(encoded.len())).await?;
     let is_self_chat = matches!(&conversation, ConversationId::Private(one, other) if one == other);
     if !is_self_chat && let Some(filters) = filters(reader).await?.filter(|filters| filters.searches_texts()) {
         // The part could complete a word that readers see. They wait for the message, as after any missed part.
-        let Some(before) = before else { return Ok(EphemeralDone::Sent) };
-        filters.check_part(&before, &mut text).map_err(|_| ErrorCode::MessageRefused)?;
+        let (Some(before), Some(link)) = (&part.before, StreamLink::of(&user, &part)) else {
+            return Ok(EphemeralDone::Sent);
+        };
+        let mut text = part.text.clone();
+        filters.check_part(before, &mut text).map_err(|_| ErrorCode::MessageRefused)?;
         encoded = frame(text);
+        // Older nodes would pass the link on to their clients.
+        if reader.cluster.level() >= level::LINKED_STREAMS {
+            encoded = link.attach(&encoded);
+        }
     }
     reader.services.router.broadcast_ephemeral(app, conversation, Some(user), encoded);
     Ok(EphemeralDone::Sent)

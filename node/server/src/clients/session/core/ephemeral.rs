@@ -1,5 +1,10 @@
 //! Requests and messages that no conversation log stores: presence, typing, signals, streamed text, and the user's own
 //! data.
+//!
+//! - `streams`: the messages that this session writes in parts. `stream_links`: those that it reads.
+
+mod stream_links;
+mod streams;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
@@ -12,6 +17,10 @@ use chat::state::record::Privacy;
 use chat::wire::{Appearance, ReadAudience, ServerFrame, SignalBody, WireError};
 use serde_json::Value;
 
+use self::stream_links::IncomingStreams;
+pub(in crate::clients::session) use self::stream_links::StreamLink;
+use self::streams::OutgoingStreams;
+pub(in crate::clients::session) use self::streams::StreamedText;
 use super::{SessionCore, SessionEffect, SessionPhase};
 use crate::clients::session::keep::UserDataUpdate;
 use crate::clients::session::privacy::PrivacyRequest;
@@ -89,46 +98,6 @@ impl EphemeralRequest {
     }
 }
 
-/// Part of a message that is still being written.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub(in crate::clients::session) struct StreamedText {
-    pub(in crate::clients::session) id: ClientMsgId,
-    pub(in crate::clients::session) offset: u64,
-    pub(in crate::clients::session) text: String,
-    /// The end of the text before this part, for filters. It is not sent again. `None` if the part neither starts the
-    /// message nor continues the parts before it: then it is unknown what readers see before it.
-    pub(in crate::clients::session) before: Option<String>,
-}
-
-impl StreamedText {
-    /// The client chooses the offset, so it can be any number.
-    fn end(&self) -> u64 {
-        self.offset.saturating_add(self.text.len() as u64)
-    }
-
-    /// The same part without earlier ones.
-    fn restarted(self) -> Self {
-        Self { before: (self.offset == 0).then(String::new), ..self }
-    }
-
-    /// The empty part that follows this one.
-    fn next_part(&self) -> Self {
-        let before = self.before.as_ref().map(|before| {
-            let mut all = [before.as_str(), self.text.as_str()].concat();
-            let start = all.floor_char_boundary(all.len().saturating_sub(limits::FILTER_STREAM_CONTEXT_BYTES));
-            all.split_off(start)
-        });
-        Self { id: self.id, offset: self.end(), text: String::new(), before }
-    }
-}
-
-/// A message that is being written: the text that was not sent yet, and the time of the last part that was.
-struct OutgoingStream {
-    conversation: ConversationId,
-    unsent: StreamedText,
-    sent_ms: u64,
-}
-
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(in crate::clients::session) enum EphemeralDone {
     Sent,
@@ -152,8 +121,8 @@ pub(super) struct EphemeralRequests {
     typing_sent_ms: BTreeMap<ConversationId, u64>,
     /// Start of the current second, and the number of signals in it.
     signals: (u64, u32),
-    /// At most [`limits::STREAMS`].
-    streams: Vec<OutgoingStream>,
+    outgoing_streams: OutgoingStreams,
+    incoming_streams: IncomingStreams,
 }
 
 impl EphemeralRequests {
@@ -175,53 +144,18 @@ impl EphemeralRequests {
         first
     }
 
-    /// Adds text to a message's stream. Returns all text that is due, or `None` if it is too early to send more. Fails
-    /// if too many messages are being written.
-    fn add_stream_text(
-        &mut self,
-        now_ms: u64,
-        conversation: &ConversationId,
-        chunk: StreamedText,
-    ) -> Result<Option<StreamedText>, ErrorCode> {
-        let Some(stream) = self.streams.iter_mut().find(|stream| stream.unsent.id == chunk.id) else {
-            if self.streams.len() >= limits::STREAMS {
-                return Err(ErrorCode::LimitReached);
-            }
-            let first = chunk.restarted();
-            let unsent = first.next_part();
-            self.streams.push(OutgoingStream { conversation: conversation.clone(), unsent, sent_ms: now_ms });
-            return Ok(Some(first));
-        };
-        let unsent = &mut stream.unsent;
-        if stream.conversation == *conversation && unsent.end() == chunk.offset {
-            unsent.text.push_str(&chunk.text);
-        } else {
-            stream.conversation = conversation.clone();
-            *unsent = chunk.restarted();
-        }
-        if now_ms < stream.sent_ms + limits::STREAM_EVERY_MS && unsent.text.len() < limits::STREAM_BYTES {
-            return Ok(None);
-        }
-        stream.sent_ms = now_ms;
-        let rest = unsent.next_part();
-        Ok(Some(std::mem::replace(unsent, rest)))
-    }
-
     /// A part has not reached the readers, so the parts after it do not continue what they see.
     fn break_stream(&mut self, id: ClientMsgId) {
         let waiting = self.waiting.iter_mut().filter_map(|(_, request)| match request {
             EphemeralRequest::Stream(_, part) => Some(part),
             _ => None,
         });
-        let later = waiting.chain(self.streams.iter_mut().map(|stream| &mut stream.unsent));
-        for part in later.filter(|part| part.id == id).take_while(|part| part.offset > 0) {
-            part.before = None;
-        }
+        self.outgoing_streams.interrupt(id, waiting);
     }
 
     /// The complete message was sent, so its stream ends.
     pub(super) fn end_stream(&mut self, id: ClientMsgId) {
-        self.streams.retain(|stream| stream.unsent.id != id);
+        self.outgoing_streams.end(id);
     }
 
     fn may_send_signal(&mut self, now_ms: u64) -> bool {
@@ -258,7 +192,7 @@ impl SessionCore {
                 self.send_error(Some(re), ErrorCode::Overloaded, &message, Some(1_000));
             }
             EphemeralRequest::Stream(conversation, chunk) => {
-                match self.ephemeral_requests.add_stream_text(now_ms, &conversation, chunk) {
+                match self.ephemeral_requests.outgoing_streams.add(now_ms, &conversation, chunk) {
                     Ok(Some(chunk)) => self.enqueue_ephemeral(re, EphemeralRequest::Stream(conversation, chunk)),
                     Ok(None) => self.write(&ServerFrame::Done { re }),
                     Err(code) => {
@@ -388,8 +322,12 @@ impl SessionCore {
 
     /// Dropped if the client is slow.
     pub(super) fn on_ephemeral(&mut self, conversation: &ConversationId, frame: &ByteString) {
-        if self.phase == SessionPhase::Live && self.cursors.has(conversation) && self.has_space() {
-            self.write_encoded(frame.clone());
+        if self.phase == SessionPhase::Live
+            && self.cursors.has(conversation)
+            && self.has_space()
+            && let Some(frame) = self.ephemeral_requests.incoming_streams.admit(frame)
+        {
+            self.write_encoded(frame);
         }
     }
 
@@ -402,196 +340,4 @@ impl SessionCore {
 }
 
 #[cfg(test)]
-mod tests {
-    use chat::limits;
-    use serde_json::json;
-
-    use super::super::tests::{group, live, ready, take_effects, user};
-    use super::*;
-    use crate::messaging::delivery::live::LiveDelivery;
-
-    fn take_requests(core: &mut SessionCore) -> (Vec<String>, Vec<EphemeralRequest>) {
-        let (written, others) = take_effects(core);
-        let asks = others.into_iter().filter_map(|effect| match effect {
-            SessionEffect::Ephemeral(_, ask) => Some(ask),
-            _ => None,
-        });
-        (written, asks.collect())
-    }
-
-    #[test]
-    fn typing_is_said_once_in_a_while_and_a_refusal_does_not_count() {
-        let mut core = live(1);
-        let frame = |id: u64| json!({"id": id, "type": "typing", "conversation": group(1)}).to_string();
-        core.on_text(0, &frame(3));
-        assert_eq!(take_requests(&mut core), (vec![], vec![EphemeralRequest::Typing(group(1))]));
-        core.ephemeral_done(Err(ErrorCode::NotAMember));
-        assert_eq!(take_requests(&mut core).0, ["error:not_a_member"]);
-        core.on_text(1, &frame(4));
-        assert_eq!(take_requests(&mut core).1.len(), 1);
-        core.ephemeral_done(Ok(EphemeralDone::Sent));
-        core.on_text(limits::TYPING_EVERY_MS, &frame(5));
-        assert_eq!(
-            take_requests(&mut core),
-            (vec!["done".to_owned(), "done".to_owned()], vec![]),
-            "accepted, but not sent"
-        );
-        core.on_text(limits::TYPING_EVERY_MS + 1, &frame(6));
-        assert_eq!(take_requests(&mut core).1.len(), 1);
-    }
-
-    /// Adds a part when it is due, and returns the text before it.
-    fn text_before(requests: &mut EphemeralRequests, to: &ConversationId, offset: u64, text: &str) -> Option<String> {
-        let id = ClientMsgId(uuid::Uuid::nil());
-        let now_ms = requests.streams.first().map_or(0, |stream| stream.sent_ms + limits::STREAM_EVERY_MS);
-        let part = StreamedText { id, offset, text: text.to_owned(), before: None };
-        requests.add_stream_text(now_ms, to, part).unwrap().unwrap().before
-    }
-
-    #[test]
-    fn a_part_of_a_stream_knows_the_end_of_the_text_before_it() {
-        let mut requests = EphemeralRequests::default();
-        let mut before =
-            |offset: usize, text: &str| text_before(&mut requests, &group(1), offset as u64, text).unwrap();
-        let long = "x".repeat(limits::FILTER_STREAM_CONTEXT_BYTES);
-        assert_eq!([before(0, "sp"), before(2, "a"), before(3, &long)], ["", "sp", "spa"]);
-        assert_eq!(before(3 + long.len(), "m"), long);
-    }
-
-    #[test]
-    fn the_text_before_a_part_is_unknown_after_a_jump_until_the_stream_starts_again() {
-        for (to, offset) in [(group(1), 2), (group(1), 999), (group(1), u64::MAX), (group(2), 3)] {
-            let mut requests = EphemeralRequests::default();
-            text_before(&mut requests, &group(1), 0, "spy");
-            assert_eq!(text_before(&mut requests, &to, offset, "a"), None);
-            assert_eq!(text_before(&mut requests, &to, offset.saturating_add(1), "m"), None);
-            assert_eq!(text_before(&mut requests, &to, 0, "new").as_deref(), Some(""));
-        }
-        assert_eq!(text_before(&mut EphemeralRequests::default(), &group(1), 2, "am"), None);
-    }
-
-    #[test]
-    fn the_parts_after_a_refused_one_continue_nothing() {
-        let mut core = live(1);
-        let id = uuid::Uuid::from_u128(7);
-        for (re, offset) in [(3, 0), (4, 2), (5, 4), (6, 0)] {
-            let to = json!({"user": "bob"});
-            let part =
-                json!({"id": re, "type": "stream", "to": to, "client_msg_id": id, "offset": offset, "text": "ab"});
-            core.on_text(re * limits::STREAM_EVERY_MS, &part.to_string());
-        }
-        core.ephemeral_done(Ok(EphemeralDone::Sent));
-        core.ephemeral_done(Err(ErrorCode::MessageRefused));
-        core.ephemeral_done(Ok(EphemeralDone::Sent));
-        let is_known = |request| matches!(request, EphemeralRequest::Stream(_, StreamedText { before: Some(_), .. }));
-        let known: Vec<bool> = take_requests(&mut core).1.into_iter().map(is_known).collect();
-        assert_eq!(known, [true, true, false, true]);
-    }
-
-    #[test]
-    fn what_is_written_is_told_now_and_then_and_nothing_of_it_is_missing() {
-        let mut core = live(1);
-        let id = "01936f3e-7c00-7000-8000-000000000045";
-        let stream = |re: u64, offset: usize, text: &str| {
-            json!({"id": re, "type": "stream", "to": {"user": "bob"}, "client_msg_id": id, "offset": offset, "text": text})
-                .to_string()
-        };
-        let take_sent = |core: &mut SessionCore| {
-            let (written, asks) = take_requests(core);
-            let text = |ask| {
-                if let EphemeralRequest::Stream(_, written) = ask { (written.offset, written.text) } else { panic!() }
-            };
-            (written, asks.into_iter().map(text).collect::<Vec<_>>())
-        };
-        core.on_text(0, &stream(3, 0, "It "));
-        assert_eq!(take_sent(&mut core).1, [(0, "It ".to_owned())]);
-        core.ephemeral_done(Ok(EphemeralDone::Sent));
-        core.on_text(10, &stream(4, 3, "is "));
-        core.on_text(20, &stream(5, 6, "no"));
-        assert_eq!(take_sent(&mut core), (vec!["done".to_owned(); 3], vec![]), "accepted, and sent later");
-        core.on_text(limits::STREAM_EVERY_MS, &stream(6, 8, "on"));
-        assert_eq!(take_sent(&mut core).1, [(3, "is noon".to_owned())]);
-        core.ephemeral_done(Ok(EphemeralDone::Sent));
-        core.on_text(2 * limits::STREAM_EVERY_MS, &stream(7, 0, "Anew"));
-        assert_eq!(take_sent(&mut core).1, [(0, "Anew".to_owned())]);
-        core.ephemeral_done(Ok(EphemeralDone::Sent));
-        for n in 1..limits::STREAMS as u64 {
-            core.on_text(900, &stream(10 + n, 0, "x").replace("045", &format!("{n:03}")));
-            core.ephemeral_done(Ok(EphemeralDone::Sent));
-        }
-        take_sent(&mut core);
-        core.on_text(900, &stream(30, 0, "x").replace("045", "999"));
-        assert_eq!(take_sent(&mut core).0, ["error:limit_reached"]);
-        let body = json!({"kind": "text", "text": "Anew"});
-        core.on_text(
-            900,
-            &json!({"id": 31, "type": "send", "to": {"user": "bob"}, "client_msg_id": id, "body": body}).to_string(),
-        );
-        core.on_text(900, &stream(32, 0, "x").replace("045", "999"));
-        assert_eq!(take_sent(&mut core).1.len(), 1, "a sent message ends its stream");
-    }
-
-    #[test]
-    fn signals_keep_their_order_and_are_few() {
-        let mut core = live(1);
-        let frame = |id: u64| json!({"id": id, "type": "signal", "to": {"user": "bob"}, "body": {"n": id}}).to_string();
-        for id in 0..u64::from(limits::SIGNALS_PER_S) {
-            core.on_text(0, &frame(id));
-        }
-        assert_eq!(take_requests(&mut core).1.len(), 1, "one at a time");
-        core.on_text(999, &frame(99));
-        assert_eq!(take_requests(&mut core).0, ["error:overloaded"]);
-        core.ephemeral_done(Ok(EphemeralDone::Sent));
-        let (written, next) = take_requests(&mut core);
-        assert_eq!((written.len(), next.len()), (1, 1));
-        assert!(
-            matches!(&next[0], EphemeralRequest::Signal(_, SignalBody::Object(body)) if body["n"] == 1),
-            "{next:?}"
-        );
-    }
-
-    #[test]
-    fn presence_is_subscribed_after_resume_within_its_limit_and_news_waits_for_room() {
-        let subscribe = |users: Vec<String>| json!({"id": 3, "type": "subscribe_presence", "users": users}).to_string();
-        let mut core = ready();
-        core.on_text(0, &subscribe(vec!["bob".to_owned()]));
-        assert_eq!(take_requests(&mut core).0, ["error:out_of_order"]);
-
-        let mut core = live(1);
-        for page in 0..limits::PRESENCE_SUBSCRIPTIONS / limits::PRESENCE_USERS {
-            let named = (0..limits::PRESENCE_USERS).map(|n| format!("u{page}-{n}")).collect();
-            core.on_text(0, &subscribe(named));
-            assert_eq!(take_requests(&mut core).1.len(), 1);
-            core.on_delivery(0, LiveDelivery::PresenceAnswer { re: 3, frame: &r#"{"type":"presence"}"#.into() });
-            assert_eq!(take_requests(&mut core).0, ["presence"]);
-        }
-        core.on_text(0, &subscribe(vec!["bob".to_owned()]));
-        assert_eq!(take_requests(&mut core).0, ["error:limit_reached"]);
-        // Answers to no subscription are dropped, and so is the presence of users without one.
-        core.on_delivery(0, LiveDelivery::PresenceAnswer { re: 3, frame: &r#"{"type":"presence"}"#.into() });
-        core.on_delivery(
-            0,
-            LiveDelivery::PresenceChanged { user: &user("bob"), frame: &r#"{"type":"presence"}"#.into() },
-        );
-        assert_eq!(take_requests(&mut core).0, Vec::<String>::new());
-
-        core.set_queued_bytes(limits::SESSION_CREDIT_BYTES);
-        for name in ["one", "two"] {
-            let frame = json!({"type": "presence", "name": name}).to_string().into();
-            core.on_delivery(0, LiveDelivery::PresenceChanged { user: &user("u0-0"), frame: &frame });
-        }
-        assert!(core.waits_for_space());
-        assert_eq!(take_requests(&mut core).0, Vec::<String>::new());
-        core.set_queued_bytes(0);
-        assert_eq!(take_requests(&mut core).0, ["presence:two"], "the newest");
-    }
-
-    #[test]
-    fn what_is_said_in_a_conversation_is_heard_while_it_is_followed() {
-        let mut core = live(1);
-        let frame = r#"{"type":"typing"}"#.into();
-        core.on_delivery(0, LiveDelivery::Ephemeral { conversation: &group(1), frame: &frame });
-        core.on_delivery(0, LiveDelivery::Ephemeral { conversation: &group(2), frame: &frame });
-        assert_eq!(take_requests(&mut core).0, ["typing"]);
-    }
-}
+mod tests;

@@ -1,0 +1,154 @@
+use chat::limits;
+use serde_json::json;
+
+use super::super::tests::{group, live, ready, take_effects, user};
+use super::*;
+use crate::messaging::delivery::live::LiveDelivery;
+
+fn take_requests(core: &mut SessionCore) -> (Vec<String>, Vec<EphemeralRequest>) {
+    let (written, others) = take_effects(core);
+    let asks = others.into_iter().filter_map(|effect| match effect {
+        SessionEffect::Ephemeral(_, ask) => Some(ask),
+        _ => None,
+    });
+    (written, asks.collect())
+}
+
+#[test]
+fn typing_is_said_once_in_a_while_and_a_refusal_does_not_count() {
+    let mut core = live(1);
+    let frame = |id: u64| json!({"id": id, "type": "typing", "conversation": group(1)}).to_string();
+    core.on_text(0, &frame(3));
+    assert_eq!(take_requests(&mut core), (vec![], vec![EphemeralRequest::Typing(group(1))]));
+    core.ephemeral_done(Err(ErrorCode::NotAMember));
+    assert_eq!(take_requests(&mut core).0, ["error:not_a_member"]);
+    core.on_text(1, &frame(4));
+    assert_eq!(take_requests(&mut core).1.len(), 1);
+    core.ephemeral_done(Ok(EphemeralDone::Sent));
+    core.on_text(limits::TYPING_EVERY_MS, &frame(5));
+    assert_eq!(
+        take_requests(&mut core),
+        (vec!["done".to_owned(), "done".to_owned()], vec![]),
+        "accepted, but not sent"
+    );
+    core.on_text(limits::TYPING_EVERY_MS + 1, &frame(6));
+    assert_eq!(take_requests(&mut core).1.len(), 1);
+}
+
+#[test]
+fn the_parts_after_a_refused_one_continue_nothing() {
+    let mut core = live(1);
+    let id = uuid::Uuid::from_u128(7);
+    for (re, offset) in [(3, 0), (4, 2), (5, 4), (6, 0)] {
+        let to = json!({"user": "bob"});
+        let part = json!({"id": re, "type": "stream", "to": to, "client_msg_id": id, "offset": offset, "text": "ab"});
+        core.on_text(re * limits::STREAM_EVERY_MS, &part.to_string());
+    }
+    core.ephemeral_done(Ok(EphemeralDone::Sent));
+    core.ephemeral_done(Err(ErrorCode::MessageRefused));
+    core.ephemeral_done(Ok(EphemeralDone::Sent));
+    let is_known = |request| matches!(request, EphemeralRequest::Stream(_, StreamedText { before: Some(_), .. }));
+    let known: Vec<bool> = take_requests(&mut core).1.into_iter().map(is_known).collect();
+    assert_eq!(known, [true, true, false, true]);
+}
+
+#[test]
+fn what_is_written_is_told_now_and_then_and_nothing_of_it_is_missing() {
+    let mut core = live(1);
+    let id = "01936f3e-7c00-7000-8000-000000000045";
+    let stream = |re: u64, offset: usize, text: &str| {
+        json!({"id": re, "type": "stream", "to": {"user": "bob"}, "client_msg_id": id, "offset": offset, "text": text})
+            .to_string()
+    };
+    let take_sent = |core: &mut SessionCore| {
+        let (written, asks) = take_requests(core);
+        let text = |ask| {
+            if let EphemeralRequest::Stream(_, written) = ask { (written.offset, written.text) } else { panic!() }
+        };
+        (written, asks.into_iter().map(text).collect::<Vec<_>>())
+    };
+    core.on_text(0, &stream(3, 0, "It "));
+    assert_eq!(take_sent(&mut core).1, [(0, "It ".to_owned())]);
+    core.ephemeral_done(Ok(EphemeralDone::Sent));
+    core.on_text(10, &stream(4, 3, "is "));
+    core.on_text(20, &stream(5, 6, "no"));
+    assert_eq!(take_sent(&mut core), (vec!["done".to_owned(); 3], vec![]), "accepted, and sent later");
+    core.on_text(limits::STREAM_EVERY_MS, &stream(6, 8, "on"));
+    assert_eq!(take_sent(&mut core).1, [(3, "is noon".to_owned())]);
+    core.ephemeral_done(Ok(EphemeralDone::Sent));
+    core.on_text(2 * limits::STREAM_EVERY_MS, &stream(7, 0, "Anew"));
+    assert_eq!(take_sent(&mut core).1, [(0, "Anew".to_owned())]);
+    core.ephemeral_done(Ok(EphemeralDone::Sent));
+    for n in 1..limits::STREAMS as u64 {
+        core.on_text(900, &stream(10 + n, 0, "x").replace("045", &format!("{n:03}")));
+        core.ephemeral_done(Ok(EphemeralDone::Sent));
+    }
+    take_sent(&mut core);
+    core.on_text(900, &stream(30, 0, "x").replace("045", "999"));
+    assert_eq!(take_sent(&mut core).0, ["error:limit_reached"]);
+    let body = json!({"kind": "text", "text": "Anew"});
+    core.on_text(
+        900,
+        &json!({"id": 31, "type": "send", "to": {"user": "bob"}, "client_msg_id": id, "body": body}).to_string(),
+    );
+    core.on_text(900, &stream(32, 0, "x").replace("045", "999"));
+    assert_eq!(take_sent(&mut core).1.len(), 1, "a sent message ends its stream");
+}
+
+#[test]
+fn signals_keep_their_order_and_are_few() {
+    let mut core = live(1);
+    let frame = |id: u64| json!({"id": id, "type": "signal", "to": {"user": "bob"}, "body": {"n": id}}).to_string();
+    for id in 0..u64::from(limits::SIGNALS_PER_S) {
+        core.on_text(0, &frame(id));
+    }
+    assert_eq!(take_requests(&mut core).1.len(), 1, "one at a time");
+    core.on_text(999, &frame(99));
+    assert_eq!(take_requests(&mut core).0, ["error:overloaded"]);
+    core.ephemeral_done(Ok(EphemeralDone::Sent));
+    let (written, next) = take_requests(&mut core);
+    assert_eq!((written.len(), next.len()), (1, 1));
+    assert!(matches!(&next[0], EphemeralRequest::Signal(_, SignalBody::Object(body)) if body["n"] == 1), "{next:?}");
+}
+
+#[test]
+fn presence_is_subscribed_after_resume_within_its_limit_and_news_waits_for_room() {
+    let subscribe = |users: Vec<String>| json!({"id": 3, "type": "subscribe_presence", "users": users}).to_string();
+    let mut core = ready();
+    core.on_text(0, &subscribe(vec!["bob".to_owned()]));
+    assert_eq!(take_requests(&mut core).0, ["error:out_of_order"]);
+
+    let mut core = live(1);
+    for page in 0..limits::PRESENCE_SUBSCRIPTIONS / limits::PRESENCE_USERS {
+        let named = (0..limits::PRESENCE_USERS).map(|n| format!("u{page}-{n}")).collect();
+        core.on_text(0, &subscribe(named));
+        assert_eq!(take_requests(&mut core).1.len(), 1);
+        core.on_delivery(0, LiveDelivery::PresenceAnswer { re: 3, frame: &r#"{"type":"presence"}"#.into() });
+        assert_eq!(take_requests(&mut core).0, ["presence"]);
+    }
+    core.on_text(0, &subscribe(vec!["bob".to_owned()]));
+    assert_eq!(take_requests(&mut core).0, ["error:limit_reached"]);
+    // Answers to no subscription are dropped, and so is the presence of users without one.
+    core.on_delivery(0, LiveDelivery::PresenceAnswer { re: 3, frame: &r#"{"type":"presence"}"#.into() });
+    core.on_delivery(0, LiveDelivery::PresenceChanged { user: &user("bob"), frame: &r#"{"type":"presence"}"#.into() });
+    assert_eq!(take_requests(&mut core).0, Vec::<String>::new());
+
+    core.set_queued_bytes(limits::SESSION_CREDIT_BYTES);
+    for name in ["one", "two"] {
+        let frame = json!({"type": "presence", "name": name}).to_string().into();
+        core.on_delivery(0, LiveDelivery::PresenceChanged { user: &user("u0-0"), frame: &frame });
+    }
+    assert!(core.waits_for_space());
+    assert_eq!(take_requests(&mut core).0, Vec::<String>::new());
+    core.set_queued_bytes(0);
+    assert_eq!(take_requests(&mut core).0, ["presence:two"], "the newest");
+}
+
+#[test]
+fn what_is_said_in_a_conversation_is_heard_while_it_is_followed() {
+    let mut core = live(1);
+    let frame = r#"{"type":"typing"}"#.into();
+    core.on_delivery(0, LiveDelivery::Ephemeral { conversation: &group(1), frame: &frame });
+    core.on_delivery(0, LiveDelivery::Ephemeral { conversation: &group(2), frame: &frame });
+    assert_eq!(take_requests(&mut core).0, ["typing"]);
+}
