@@ -1,6 +1,7 @@
 //! An office imports its staff from the export of a spreadsheet. People log in, and a month later the next list has new colleagues.
 
 use std::collections::BTreeMap;
+use std::io::Write;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 
@@ -40,6 +41,22 @@ async fn name_of(client: &Client, name: &str) -> Result<String> {
     Ok(profile.context("a profile")?.profile.name)
 }
 
+/// A spreadsheet of some kilobytes whose one cell is repeated to ten gigabytes.
+fn write_bomb(path: &Path) -> Result<()> {
+    let text = format!("<text:p>{}</text:p>", "x".repeat(10_000));
+    let cell = format!(r#"<table:table-cell office:value-type="string">{text}</table:table-cell>"#);
+    let row = format!(r#"<table:table-row table:number-rows-repeated="1000000">{cell}</table:table-row>"#);
+    let content = format!(r#"<table:table table:name="Team">{row}</table:table>"#);
+    let kind = "application/vnd.oasis.opendocument.spreadsheet";
+    let mut archive = zip::ZipWriter::new(std::fs::File::create(path)?);
+    for (name, text) in [("mimetype", kind), ("META-INF/manifest.xml", ""), ("content.xml", content.as_str())] {
+        archive.start_file(name, zip::write::SimpleFileOptions::default())?;
+        archive.write_all(text.as_bytes())?;
+    }
+    archive.finish()?;
+    Ok(())
+}
+
 fn file(stage: &TestStage, name: &str) -> PathBuf {
     stage.cluster.dir().join(name)
 }
@@ -50,9 +67,12 @@ async fn an_office_imports_its_staff_and_next_month_the_new_colleagues() -> Resu
     let config = stage.config_file(1);
     let list = file(&stage, "staff.csv");
     let handed_out = file(&stage, "passwords.csv");
-    std::fs::write(&list, windows_1252(DECEMBER))?;
     let import = ["user", "import", "--config", &config, list.to_str().context("a path")?];
     let with_passwords = [&import[..], &["--passwords", handed_out.to_str().context("a path")?]].concat();
+
+    write_bomb(&list)?;
+    refused(&import, 3, "it unpacks to too much data").await?;
+    std::fs::write(&list, windows_1252(DECEMBER))?;
 
     // A look first: it changes nothing, and says what is wrong with one row.
     let look = campanile(&[&import[..], &["--dry-run"]].concat()).await?;

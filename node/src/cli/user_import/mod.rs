@@ -1,12 +1,15 @@
 //! `campanile user import`: the list that an office has becomes users.
 //!
-//! - `core`: reads the list. `plan`: compares it with the accounts that exist.
+//! - `core`: reads the list. `bounded`: limits the cost of that. `plan`: compares it with the accounts that exist.
 //! - `first_passwords`: passwords to hand out. `transfer`: sends the users to the node.
 //! - `report`: what the command prints.
 
 mod args;
+mod bounded;
 mod core;
 mod first_passwords;
+#[cfg(test)]
+mod mangled_tests;
 mod plan;
 mod report;
 mod transfer;
@@ -27,14 +30,15 @@ use transfer::ImportEnd;
 use super::output::{confirm, print};
 use super::progress::Progress;
 use super::when::span;
-use super::{Code, CommandFailure, Exit, read_file};
+use super::{Code, CommandFailure, Exit};
 
 /// The progress of an import is shown after this time.
 const SHORT_IMPORT: Duration = Duration::from_secs(2);
 
 pub(super) async fn run(args: UserImportArgs) -> Result<(), CommandFailure> {
-    let mut list =
-        core::read(&read_file(&args.file)?, args.sheet.as_deref()).map_err(|error| unreadable(&args.file, &error))?;
+    let read = bounded::read_start(&args.file).and_then(|bytes| bounded::read_list(bytes, args.sheet.clone()));
+    let read = read.map_err(|error| CommandFailure::unreadable(&args.file, &error))?;
+    let mut list = read.map_err(|error| unreadable(&args.file, &error))?;
     let mut passwords = match &args.passwords {
         Some(path) => Some(open_passwords(path, &args.file, &list)?),
         None => None,
@@ -67,7 +71,11 @@ fn unreadable(file: &Path, error: &ListError) -> CommandFailure {
         ListError::OpenQuote { .. } => "remove the quotation mark, or save the list as an Excel workbook (.xlsx)",
         ListError::Protected => "save the list without a password",
         ListError::NoPeople => "add people below the titles",
-        ListError::Empty | ListError::Kind(_) | ListError::Workbook(_) => {
+        ListError::TooManyCells { .. } => "delete the cells that are far outside the table, or copy it to a new file",
+        ListError::TooLarge { .. } | ListError::TooMuchMemory { .. } | ListError::TooSlow { .. } => {
+            "copy the columns with people to a new file, and divide a long list into several"
+        }
+        ListError::Empty | ListError::Kind(_) | ListError::Workbook(_) | ListError::Damaged(_) => {
             "open the list in your spreadsheet program, and save it as CSV UTF-8 (.csv)"
         }
     })

@@ -52,6 +52,16 @@ pub(super) enum ListError {
     Kind(&'static str),
     #[error("the spreadsheet cannot be read: {0}")]
     Workbook(String),
+    #[error("the file is larger than {mib} MiB")]
+    TooLarge { mib: u64 },
+    #[error("a sheet spans {cells} cells, empty ones included; the limit is {}", workbook::MAX_CELLS)]
+    TooManyCells { cells: usize },
+    #[error("the file needs more than {mib} MiB of memory: it unpacks to too much data, or has too many cells")]
+    TooMuchMemory { mib: u64 },
+    #[error("the file takes more than {seconds} s to read: it unpacks to too much data, or has too many rows")]
+    TooSlow { seconds: u64 },
+    #[error("the file is damaged: {0}")]
+    Damaged(String),
     #[error("there is no sheet {wanted:?}: the file has {}", quoted_list(.names))]
     NoSheet { wanted: String, names: Vec<String> },
     #[error("the table has titles, but no people")]

@@ -93,6 +93,10 @@ pub(super) fn unfold(rows: Vec<TableRow>) -> Vec<TableRow> {
     for separator in SEPARATORS {
         let divided = rows.iter().filter_map(|row| {
             let text = row.filled().next().unwrap_or_default().replace('\n', " ");
+            // A reader takes long to make, and only quotation marks need one.
+            if !text.contains('"') {
+                return TableRow::new(row.number, text.split(separator).map(str::to_owned));
+            }
             let cells = divide(&text, separator).rows.into_iter().next()?.cells;
             Some(TableRow { number: row.number, cells })
         });

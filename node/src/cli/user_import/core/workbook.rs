@@ -2,10 +2,16 @@
 
 use std::io::Cursor;
 
-use calamine::{Data, Range, Reader, SheetVisible, Sheets, open_workbook_auto_from_rs};
+use calamine::{
+    Data, Error, Ods, OdsError, Range, Reader, SheetVisible, Sheets, Xls, XlsError, XlsOptions, XlsbError, XlsxError,
+    open_workbook_auto_from_rs,
+};
 
 use super::table::{TableRow, unfold};
 use super::{ListError, ListForm, headers};
+
+/// Cells of a sheet from its first filled one to its last. The library takes memory for the empty ones, too.
+pub(super) const MAX_CELLS: usize = 4_000_000;
 
 /// Reads the named sheet, or the one that looks most like a list of people.
 pub(super) fn read(bytes: &[u8], wanted: Option<&str>) -> Result<(ListForm, Vec<TableRow>), ListError> {
@@ -15,7 +21,11 @@ pub(super) fn read(bytes: &[u8], wanted: Option<&str>) -> Result<(ListForm, Vec<
     let mut sheets = Vec::new();
     for name in &names {
         if wanted.is_none_or(|wanted| wanted.trim().eq_ignore_ascii_case(name.trim())) {
-            let range = workbook.worksheet_range(name).map_err(|error| ListError::Workbook(error.to_string()))?;
+            let range = workbook.worksheet_range(name).map_err(list_error)?;
+            let cells = range.height().saturating_mul(range.width());
+            if cells > MAX_CELLS {
+                return Err(ListError::TooManyCells { cells });
+            }
             sheets.push((name.clone(), unfold(rows(&range))));
         }
     }
@@ -32,10 +42,33 @@ pub(super) fn read(bytes: &[u8], wanted: Option<&str>) -> Result<(ListForm, Vec<
 fn open(bytes: &[u8]) -> Result<Sheets<Cursor<&[u8]>>, ListError> {
     // Excel encrypts a workbook within a file of the older format, and names its parts in UTF-16.
     let encrypted: Vec<u8> = "EncryptedPackage".encode_utf16().flat_map(u16::to_le_bytes).collect();
-    if bytes.starts_with(&[0xd0, 0xcf]) && bytes.windows(encrypted.len()).any(|part| part == encrypted) {
+    let is_older_format = bytes.starts_with(&[0xd0, 0xcf]);
+    if is_older_format && bytes.windows(encrypted.len()).any(|part| part == encrypted) {
         return Err(ListError::Protected);
     }
-    open_workbook_auto_from_rs(Cursor::new(bytes)).map_err(|error| ListError::Workbook(error.to_string()))
+    // These two formats are read when they are opened, and the library's detection would hide why that failed.
+    let opened = if is_older_format {
+        let mut options = XlsOptions::default();
+        options.max_cells = MAX_CELLS;
+        Xls::new_with_options(Cursor::new(bytes), options).map(Sheets::Xls).map_err(Error::Xls)
+    } else {
+        match Ods::new(Cursor::new(bytes)) {
+            Err(OdsError::FileNotFound("mimetype")) => open_workbook_auto_from_rs(Cursor::new(bytes)),
+            opened => opened.map(Sheets::Ods).map_err(Error::Ods),
+        }
+    };
+    opened.map_err(list_error)
+}
+
+fn list_error(error: Error) -> ListError {
+    match error {
+        Error::Ods(OdsError::CellLimitExceeded { requested, .. })
+        | Error::Xls(XlsError::CellLimitExceeded { requested, .. })
+        | Error::Xlsb(XlsbError::CellLimitExceeded { requested, .. })
+        | Error::Xlsx(XlsxError::CellLimitExceeded { requested, .. }) => ListError::TooManyCells { cells: requested },
+        Error::Ods(OdsError::Password) | Error::Xls(XlsError::Password) => ListError::Protected,
+        other => ListError::Workbook(other.to_string()),
+    }
 }
 
 fn rows(range: &Range<Data>) -> Vec<TableRow> {
