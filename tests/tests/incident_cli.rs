@@ -33,6 +33,36 @@ async fn obeys(text: &str, mark: &str) -> Result<String> {
     done(&words.iter().map(String::as_str).collect::<Vec<_>>()).await
 }
 
+/// The node keeps an exported package encrypted for the cluster. Its keys open that copy, unless it was changed.
+async fn opens_the_kept_copy(stage: &TestStage, exported: &str) -> Result<()> {
+    let config = stage.config_file(1);
+    let opened = stage.cluster.dir().join("opened.tar.gz");
+    let to = opened.display().to_string();
+    // Playbooks may have made packages, too.
+    for entry in std::fs::read_dir(stage.cluster.config(1)?.node.data_dir.join("evidence"))? {
+        let kept = entry?.path().display().to_string();
+        if !kept.ends_with(".age") {
+            continue;
+        }
+        let open = ["evidence", "open", "--config", &config, &kept, "--to", &to];
+        let said = done(&open).await?;
+        let is_exported = std::fs::read(&opened)? == std::fs::read(exported)?;
+        ensure!(obeys(&said, "evidence verify").await?.contains("records hold"), "{said}");
+        refused(&open, 3, "cannot write").await?;
+        std::fs::remove_file(&opened)?;
+        if is_exported {
+            let mut bytes = std::fs::read(&kept)?;
+            *bytes.last_mut().context("a package")? ^= 1;
+            let changed = format!("{exported}.changed");
+            std::fs::write(&changed, bytes)?;
+            refused(&["evidence", "open", "--config", &config, &changed, "--to", &to], 1, "cannot open").await?;
+            ensure!(!opened.exists(), "the beginning of a changed package is left");
+            return Ok(());
+        }
+    }
+    anyhow::bail!("the node has no copy of the exported package")
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_incident_goes_from_its_declaration_to_its_end_by_what_the_screen_says() -> Result<()> {
     let stage = TestStage::guarded(1, 1).await?;
@@ -82,6 +112,7 @@ async fn an_incident_goes_from_its_declaration_to_its_end_by_what_the_screen_say
     let package = stage.cluster.dir().join("package.tar.gz").display().to_string();
     let exported = ann.does(&["incident", "export", "1", "--to", &package]).await?;
     ensure!(obeys(&exported, "evidence verify").await?.contains("records hold"), "{exported}");
+    opens_the_kept_copy(&stage, &package).await?;
     ann.is_refused(&["incident", "export", "1", "--to", &package], 3, "cannot write").await?;
     ensure!(ann.does(&["incident", "show", "1"]).await?.contains("staff ann"), "who has a copy is in its history");
 

@@ -90,9 +90,9 @@ fn mangled_secrets_and_names_are_refused() {
     });
 }
 
-/// An archive of files with zeros, before it is compressed.
-fn archive(files: impl IntoIterator<Item = (String, usize)>) -> Vec<u8> {
-    let mut tar = tar::Builder::new(Vec::new());
+/// Writes an archive of files with zeros.
+fn archive<W: Write>(to: W, files: impl IntoIterator<Item = (String, usize)>) -> W {
+    let mut tar = tar::Builder::new(to);
     for (name, bytes) in files {
         append(&mut tar, &name, bytes as u64, &vec![0_u8; bytes][..]).unwrap();
     }
@@ -113,7 +113,8 @@ fn is_picked(input: &[u8]) -> bool {
 #[test]
 fn a_mangled_package_is_no_evidence() {
     let trust = PackageTrust::default();
-    let files = archive(["logs/a.ndjson", "manifest.json", "manifest.sig.json"].map(|name| (name.to_owned(), 9)));
+    let names = ["logs/a.ndjson", "manifest.json", "manifest.sig.json"];
+    let files = archive(Vec::new(), names.map(|name| (name.to_owned(), 9)));
     mangled::each(&[compressed(&files), files], |input| {
         if is_picked(input) {
             assert!(verify(Cursor::new(input), &trust).is_err());
@@ -122,15 +123,19 @@ fn a_mangled_package_is_no_evidence() {
     });
 }
 
+/// `just journeys` goes to a sixteenth of the limit. The limit itself takes longer than a parser may: see the manual.
 #[test]
 fn the_cost_of_a_package_grows_in_a_line() {
     let trust = PackageTrust::default();
-    for file_bytes in [0, 32 * 1_024] {
+    let is_full_size = std::env::var("JOURNEY_SCALE").is_ok_and(|scale| scale != "1");
+    // Empty files reach the limit for the number of files first.
+    for (file_bytes, full_bytes) in [(0, 4 << 20), (32 * 1_024, (chat::limits::EVIDENCE_BYTES / 16) as usize)] {
+        // It is compressed at once, so that the archive does not hide the memory that reading takes.
         let package = |bytes: usize| {
             let files = (0..bytes / (file_bytes + 512)).map(|number| (number.to_string(), file_bytes));
-            compressed(&archive(files))
+            archive(gzip(Vec::new()), files).finish().unwrap()
         };
-        growth::assert_linear("package", 1 << 20, package, |package| {
+        growth::assert_linear("package", if is_full_size { full_bytes } else { 1 << 20 }, package, |package| {
             let verified = verify(Cursor::new(package), &trust);
             assert!(matches!(verified, Err(InvalidPackage::Missing { .. })), "all of it is read: {verified:?}");
         });
