@@ -26,12 +26,15 @@ pub(super) struct ComparedFiles {
     /// Members that did not respond, or that know other active nodes.
     pub(super) silent: BTreeSet<NodeId>,
     assisted: BTreeSet<NodeId>,
+    /// The time went into waiting: a node read its directories after its start, or did not respond.
+    pub(super) has_waited: bool,
 }
 
 /// Files of one node, in the directories up to `last`.
 struct NodeFiles {
     files: Vec<(Uuid, FileCopy)>,
     last: u8,
+    has_loaded: bool,
 }
 
 /// A file with the steps that it needs.
@@ -89,6 +92,10 @@ impl FileService {
         });
         let answers = join_all(asked).await;
         let last = answers.iter().filter_map(|(_, files)| Some(files.as_ref()?.last)).min().unwrap_or(last);
+        let has_waited = answers.iter().any(|(node, files)| match files {
+            Some(files) => files.has_loaded,
+            None => members.is_reached(*node),
+        });
         let (mut files, mut silent) = (BTreeMap::<Uuid, Vec<(NodeId, FileCopy)>>::new(), BTreeSet::new());
         for (node, answer) in answers {
             let Some(answer) = answer else {
@@ -100,26 +107,28 @@ impl FileService {
             }
         }
         let assisted = members.all.iter().filter(|member| member.is_old_release).map(|member| member.node).collect();
-        Ok(ComparedFiles { first, last, members: Arc::new(members), files, silent, assisted })
+        Ok(ComparedFiles { first, last, members: Arc::new(members), files, silent, assisted, has_waited })
     }
 
     /// Returns the files of at least the first directory. `None` if the node does not respond, or knows other active
     /// nodes.
     async fn entries_on(&self, node: NodeId, (first, last): (u8, u8), view: u64) -> Option<NodeFiles> {
         let mut all = Vec::new();
+        let mut has_loaded = false;
         let mut from = FileCursor { batch: first, after: None };
         loop {
             let answer = self.request(node, FileRequest::Compare { from, last }).await?;
             let FileResponse::Compared(page) = answer else { return None };
-            let ComparedPage { view: theirs, files, next } = *page;
+            let ComparedPage { view: theirs, files, next, has_loaded: is_first_read } = *page;
             if theirs != view {
                 return None;
             }
+            has_loaded |= is_first_read;
             all.extend(files.into_iter().map(|(file, entry)| (file, to_copy(entry))));
             match next {
                 Some(next) if next.batch == first => from = next,
-                Some(next) => return Some(NodeFiles { files: all, last: next.batch - 1 }),
-                None => return Some(NodeFiles { files: all, last }),
+                Some(next) => return Some(NodeFiles { files: all, last: next.batch - 1, has_loaded }),
+                None => return Some(NodeFiles { files: all, last, has_loaded }),
             }
         }
     }
@@ -138,7 +147,7 @@ impl FileService {
                 files.push((file, FileCopy { is_whole: facts.is_whole, names }));
             }
         }
-        Some(NodeFiles { files, last: batch })
+        Some(NodeFiles { files, last: batch, has_loaded: false })
     }
 
     /// Returns the state of a file on a node. The outer `None` means that the node did not respond.

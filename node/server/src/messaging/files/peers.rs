@@ -124,6 +124,8 @@ pub(crate) struct ComparedPage {
     pub(crate) files: Vec<(Uuid, FileEntry)>,
     /// The position of the next page, if there is one.
     pub(crate) next: Option<FileCursor>,
+    /// The node first had to read a directory from its disk.
+    pub(crate) has_loaded: bool,
 }
 
 /// Some names of a file: [`NamesPage`] as a message.
@@ -226,11 +228,13 @@ pub(super) fn list_page(store: &FileStore, view: u64, from: FileCursor, last: u8
     let mut files = Vec::new();
     let mut next = None;
     let mut after = from.after;
+    let mut has_loaded = false;
     for batch in from.batch..=last {
         if files.len() >= FILES_PAGE || (batch > from.batch && begun.elapsed() > READ_TIME_LIMIT) {
             next = Some(FileCursor { batch, after: None });
             break;
         }
+        has_loaded |= !store.is_loaded(batch);
         let room = FILES_PAGE - files.len();
         let found = store.entries(batch, after.take(), room)?;
         if found.len() == room {
@@ -241,5 +245,23 @@ pub(super) fn list_page(store: &FileStore, view: u64, from: FileCursor, last: u8
             break;
         }
     }
-    Ok(FileResponse::Compared(Box::new(ComparedPage { view, files, next })))
+    Ok(FileResponse::Compared(Box::new(ComparedPage { view, files, next, has_loaded })))
+}
+
+#[cfg(test)]
+mod tests {
+    use storage::ClusterKey;
+
+    use super::*;
+
+    #[test]
+    fn a_page_says_whether_a_directory_was_read_from_the_disk_for_it() {
+        let dir = tempfile::tempdir().unwrap();
+        let store = FileStore::open(dir.path(), &ClusterKey::from_bytes([3; 32])).unwrap();
+        let has_loaded = |batch: u8| match list_page(&store, 0, FileCursor { batch, after: None }, batch).unwrap() {
+            FileResponse::Compared(page) => page.has_loaded,
+            _ => panic!("no page"),
+        };
+        assert_eq!([7, 7, 8].map(has_loaded), [true, false, true]);
+    }
 }

@@ -1,37 +1,34 @@
-//! Limits the age of the state by which downloads are allowed. A page shows many pictures at once, so a read barrier
-//! counts for a while. A node that is cut off passes none, and stops serving files whose rights may have ended.
+//! Limits the age of the state by which downloads are allowed. A page shows many pictures at once, so they share a read
+//! barrier, and it counts for a while. A node that is cut off passes none, and stops serving files whose rights may
+//! have ended.
+
+mod shared_barrier;
 
 use std::collections::HashMap;
-use std::time::{Duration, Instant};
+use std::sync::Arc;
+use std::time::Duration;
 
 use chat::errors::ErrorCode;
 use chat::ids::ShardId;
 use chat::limits;
+use cluster::Cluster;
 use futures_util::future::try_join_all;
 use parking_lot::Mutex;
 
 use super::{DownloadGrant, FileService};
+use shared_barrier::SharedBarrier;
 
 const MAX_AGE: Duration = Duration::from_millis(limits::FILE_RIGHTS_AGE_MS);
 
-/// For each shard, the start of the last barrier that it passed.
 #[derive(Default)]
-pub(super) struct RecentBarriers(Mutex<HashMap<ShardId, Instant>>);
+pub(super) struct RecentBarriers(Mutex<HashMap<ShardId, Arc<SharedBarrier>>>);
 
 impl RecentBarriers {
-    /// Runs `barrier` unless the shard has passed one recently.
-    async fn pass<E>(
-        &self,
-        shard: ShardId,
-        now: Instant,
-        barrier: impl Future<Output = Result<u64, E>>,
-    ) -> Result<(), E> {
-        let is_recent = self.0.lock().get(&shard).is_some_and(|started| now.duration_since(*started) < MAX_AGE);
-        if !is_recent {
-            barrier.await?;
-            self.0.lock().insert(shard, now);
-        }
-        Ok(())
+    async fn pass(&self, cluster: &Cluster, shard: ShardId) -> Result<(), ErrorCode> {
+        let shared = self.0.lock().entry(shard).or_default().clone();
+        let barrier = async { cluster.read_barrier(shard).await.map(drop).map_err(|_| ErrorCode::Unavailable) };
+        // The futures of barriers are large.
+        shared.pass(MAX_AGE, Duration::ZERO, Box::pin(barrier)).await
     }
 }
 
@@ -41,32 +38,6 @@ impl FileService {
         let cluster = self.cluster()?;
         let DownloadGrant { app, user, conversation, .. } = grant;
         let shards = [ShardId::META, cluster.home_shard(app, user), cluster.conversation_shard(app, conversation)];
-        let now = Instant::now();
-        // The futures of barriers are large.
-        let pass = |shard| Box::pin(self.0.recent_barriers.pass(shard, now, cluster.read_barrier(shard)));
-        try_join_all(shards.map(pass)).await.map(drop).map_err(|_| ErrorCode::Unavailable)
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use std::future::ready;
-
-    use futures_util::FutureExt;
-
-    use super::*;
-
-    #[test]
-    fn a_barrier_counts_for_its_shard_and_for_a_while() {
-        let barriers = RecentBarriers::default();
-        let start = Instant::now();
-        let passes = |shard: u16, after: Duration, barrier: Result<u64, ()>| {
-            barriers.pass(ShardId(shard), start + after, ready(barrier)).now_or_never().unwrap().is_ok()
-        };
-        assert!(!passes(1, Duration::ZERO, Err(())));
-        assert!(passes(1, Duration::ZERO, Ok(7)));
-        assert!(passes(1, MAX_AGE / 2, Err(())), "the leader is not asked");
-        assert!(!passes(2, MAX_AGE / 2, Err(())));
-        assert!(!passes(1, MAX_AGE, Err(())));
+        try_join_all(shards.map(|shard| self.0.recent_barriers.pass(cluster, shard))).await.map(drop)
     }
 }

@@ -26,8 +26,6 @@ use super::sweeping::blocking;
 pub(super) const BATCHES_AT_ONCE: usize = 2;
 /// Pause between comparisons, so that requests for several files are compared together.
 const MIN_PAUSE: Duration = Duration::from_millis(100);
-/// The first comparison after a start reads all directories from the disk, which says nothing about the next ones.
-const MAX_PAUSE: Duration = Duration::from_secs(15);
 /// Number of concurrent steps in a directory.
 const STEPS_AT_ONCE: usize = 4;
 /// Number of large files that are copied before the nodes are compared again.
@@ -87,13 +85,15 @@ impl FileService {
             for batch in std::mem::take(&mut *self.0.pending.compare.lock()) {
                 schedule.schedule_now(batch, begun.elapsed());
             }
-            let started = Instant::now();
+            let mut comparing = Duration::ZERO;
             let mut due = schedule.due(begun.elapsed());
             while let Some(first) = due.pop_first() {
                 // Consecutive directories are compared together.
                 let last = (first..=u8::MAX).take_while(|batch| *batch == first || due.contains(batch)).last();
                 let last = last.unwrap_or(first);
-                for RecordedBatch { batch, outcome, has_own_steps } in self.compare_and_record(first, last).await {
+                let (recorded, taken) = self.compare_and_record(first, last).await;
+                comparing += taken;
+                for RecordedBatch { batch, outcome, has_own_steps } in recorded {
                     due.remove(&batch);
                     schedule.reschedule(batch, outcome, begun.elapsed());
                     if has_own_steps {
@@ -102,8 +102,8 @@ impl FileService {
                     }
                 }
             }
-            // Comparisons leave most of the time to other work, even with many files.
-            sleep((started.elapsed() * 2).clamp(MIN_PAUSE, MAX_PAUSE)).await;
+            // Comparisons take at most a third of the time, even with many files.
+            sleep((comparing * 2).max(MIN_PAUSE)).await;
             let next = schedule.next().min(absences.next().unwrap_or(Duration::MAX));
             tokio::select! {
                 () = sleep_until(begun + next) => {}
@@ -114,17 +114,23 @@ impl FileService {
         }
     }
 
-    /// Returns results for at least the first directory.
-    async fn compare_and_record(&self, first: u8, last: u8) -> Vec<RecordedBatch> {
+    /// Returns results for at least the first directory, and the time that counts as comparing. A node's first reading
+    /// of its disk does not count: it can take minutes, and says nothing about later comparisons.
+    async fn compare_and_record(&self, first: u8, last: u8) -> (Vec<RecordedBatch>, Duration) {
+        let mut started = Instant::now();
         let recorded = match self.compare(first, last).await {
             Ok(compared) => {
+                if compared.has_waited {
+                    started = Instant::now();
+                }
                 let files = self.clone();
                 blocking(move || Ok(files.0.figures.record(&compared))).await
             }
             Err(_) => Ok(Vec::new()),
         };
         let failed = RecordedBatch { batch: first, outcome: Outcome::Unsettled, has_own_steps: false };
-        recorded.ok().filter(|recorded| !recorded.is_empty()).unwrap_or_else(|| vec![failed])
+        let recorded = recorded.ok().filter(|recorded| !recorded.is_empty()).unwrap_or_else(|| vec![failed]);
+        (recorded, started.elapsed())
     }
 
     /// Takes this node's steps as long as the node runs.
