@@ -78,9 +78,10 @@ impl ClaimsService {
     /// Checks all promises now. Broken ones are recorded.
     pub async fn verify(&self) -> Vec<ClaimVerdict> {
         let test_login = self.probes.record_test_login().await;
+        let newest = self.probes.newest_records().await;
         let mut verdicts = Vec::new();
         for claim in shipped() {
-            let Evidence { holds, words: evidence } = self.probes.run(claim.probe, &test_login).await;
+            let Evidence { holds, words: evidence } = self.probes.run(claim.probe, &test_login, newest.as_ref()).await;
             let id = claim.id.clone();
             let promise = claim.promise.clone();
             verdicts.push(ClaimVerdict { claim: id, promise, holds, evidence, at_ms: unix_ms() });

@@ -1,5 +1,7 @@
 //! Checks the promises of the privacy policy on a running node.
 
+mod newest_records;
+
 use std::collections::BTreeSet;
 use std::net::SocketAddr;
 use std::path::PathBuf;
@@ -10,11 +12,8 @@ use chat::datamap::{self, Grade};
 use chat::errors::ErrorCode;
 use chat::ids::{AppId, UserId};
 use chat::limits;
-use chat::privacy::FieldGroup;
 use cluster::Cluster;
 use parking_lot::Mutex;
-use security::features::group_of;
-use security::record::{AdministrationResult, SecurityEvent};
 use security::{LoginOutcome, Method, RecordRetention, SecurityLog, Visitor, playbook};
 use serde::Deserialize;
 use serde_json::Value;
@@ -23,6 +22,7 @@ use storage::vault::Vault;
 use storage::{StorageError, Texts};
 use uuid::Uuid;
 
+use self::newest_records::NewestRecords;
 use super::sockets;
 use crate::auth::Identity;
 use crate::clock::sure_ms;
@@ -94,14 +94,6 @@ pub(super) struct TestLogin {
     found: Result<(Value, Duration), String>,
 }
 
-/// Numbers of fields in the newest logins.
-#[derive(Default)]
-struct RecordedFields {
-    all: usize,
-    /// Fields that need consent.
-    optional: usize,
-}
-
 /// The parts of the node that the checks use.
 pub struct ProbeParts {
     pub cluster: Cluster,
@@ -164,35 +156,33 @@ impl ProbeParts {
         }
     }
 
-    pub(super) async fn run(&self, probe: ClaimProbe, test_login: &TestLogin) -> Evidence {
+    /// Reads the newest records once for all checks.
+    pub(super) async fn newest_records(&self) -> Option<NewestRecords> {
+        let entries = self.security.tail(limits::SECURITY_TAIL).await.ok()?;
+        Some(NewestRecords(entries.into_iter().map(|entry| entry.record.event).collect()))
+    }
+
+    pub(super) async fn run(
+        &self,
+        probe: ClaimProbe,
+        test_login: &TestLogin,
+        newest: Option<&NewestRecords>,
+    ) -> Evidence {
+        let in_newest = |check: fn(&NewestRecords) -> Evidence| {
+            newest.map_or_else(|| evidence(false, "the newest records cannot be read"), check)
+        };
         match probe {
             ClaimProbe::Listeners => listeners(&self.encrypted_listeners).await,
             ClaimProbe::Recorded => recorded(test_login),
-            ClaimProbe::Administered => self.administered().await,
+            ClaimProbe::Administered => in_newest(NewestRecords::administered),
             ClaimProbe::Sealed => {
                 let dir = self.audit_dir.clone();
                 let canary = test_login.canary.clone();
                 let looked = tokio::task::spawn_blocking(move || search_plain_text(&dir, &canary)).await;
                 looked.unwrap_or_else(|_| evidence(false, "cannot search the log files"))
             }
-            ClaimProbe::Dictionary => match self.recorded_fields().await {
-                Ok(RecordedFields { all: 0, .. }) => {
-                    nothing_yet("the newest logins report nothing about their devices")
-                }
-                Ok(fields) => {
-                    evidence(true, format!("{} fields in the newest logins, all in the dictionary", fields.all))
-                }
-                Err(broken) => broken,
-            },
-            ClaimProbe::Consent => match self.recorded_fields().await {
-                Ok(RecordedFields { optional: 0, .. }) => {
-                    nothing_yet("the newest logins have no field that needs consent")
-                }
-                Ok(fields) => {
-                    evidence(true, format!("{} fields in the newest logins need consent, and have it", fields.optional))
-                }
-                Err(broken) => broken,
-            },
+            ClaimProbe::Dictionary => in_newest(NewestRecords::dictionary),
+            ClaimProbe::Consent => in_newest(NewestRecords::consent),
             ClaimProbe::Retention => self.retention(),
             ClaimProbe::Requests => evidence_of(self.requests()),
             ClaimProbe::DataMap => data_map(),
@@ -204,46 +194,6 @@ impl ProbeParts {
             ClaimProbe::Disclosure => evidence_of(self.disclosure()),
             ClaimProbe::Told => evidence_of(self.notices()),
         }
-    }
-
-    async fn administered(&self) -> Evidence {
-        let Ok(entries) = self.security.tail(limits::SECURITY_TAIL).await else {
-            return evidence(false, "the newest records cannot be read");
-        };
-        let acts = |result: AdministrationResult| -> BTreeSet<Uuid> {
-            let acts = entries.iter().filter_map(|entry| match &entry.record.event {
-                SecurityEvent::Administration(record) if record.result == result => Some(record.act),
-                _ => None,
-            });
-            acts.collect()
-        };
-        match acts(AdministrationResult::Done).intersection(&acts(AdministrationResult::Asked)).count() {
-            0 => nothing_yet("the newest records have no action of an administrator"),
-            count => evidence(true, format!("{count} recent actions of administrators were recorded in advance")),
-        }
-    }
-
-    /// Counts the recorded fields of devices. The error is a field that should not have been recorded.
-    async fn recorded_fields(&self) -> Result<RecordedFields, Evidence> {
-        let Ok(entries) = self.security.tail(limits::SECURITY_TAIL).await else {
-            return Err(evidence(false, "the newest records cannot be read"));
-        };
-        let mut fields = RecordedFields::default();
-        for mut entry in entries {
-            let SecurityEvent::Login { visit, .. } = &mut entry.record.event else { continue };
-            for feature in visit.device.take().into_iter().flat_map(|device| device.features) {
-                let Some(group) = group_of(&feature.name) else {
-                    let name = feature.name;
-                    return Err(evidence(false, format!("{name:?} was recorded, but is not in the dictionary")));
-                };
-                if group != FieldGroup::C1 && !visit.consented.groups.has(group) {
-                    return Err(evidence(false, format!("{} was recorded without consent", feature.name)));
-                }
-                fields.all += 1;
-                fields.optional += usize::from(!group.is_required());
-            }
-        }
-        Ok(fields)
     }
 
     /// A day is removed within an hour after its end, so one more day means that it is late. While the clock is
