@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 
 use anyhow::{Context, Result, ensure};
+use tempfile::TempDir;
 
 use crate::developer::code_blocks;
 use crate::until;
@@ -193,5 +194,26 @@ pub fn manual_block(page: &str, words: &str) -> Result<String> {
 impl Drop for Machine {
     fn drop(&mut self) {
         end(&mut self.life);
+    }
+}
+
+/// Images and containers of a test's own, which go with it.
+pub struct ImageStorage(TempDir);
+
+impl ImageStorage {
+    pub fn new() -> Result<Self> {
+        let dir = tempfile::tempdir()?;
+        let run = dir.path().join("run");
+        let images = dir.path().join("images");
+        let settings = format!("[storage]\ndriver = \"vfs\"\nrunroot = {run:?}\ngraphroot = {images:?}\n");
+        std::fs::write(dir.path().join("storage.conf"), settings)?;
+        Ok(Self(dir))
+    }
+
+    /// A command for buildah, or for one of our scripts that run it.
+    pub fn command(&self, program: &Path) -> Command {
+        let mut command = Command::new(program);
+        command.env("CONTAINERS_STORAGE_CONF", self.0.path().join("storage.conf")).env("CONTAINER_TOOL", "buildah");
+        command
     }
 }

@@ -15,7 +15,7 @@ use node::local::{LocalCluster, find_binary};
 use serde_json::Value;
 use tempfile::TempDir;
 use tests::developer::repository;
-use tests::machine::manual_block;
+use tests::machine::{ImageStorage, manual_block};
 use tests::raw::Raw;
 use tests::{DEADLINE, app, sized, until, user};
 
@@ -28,19 +28,17 @@ const ENDS: &str = "CAMPANILE_EXIT_WITH_STDIN=true";
 
 /// Buildah with images and containers of its own, which go with it.
 struct Containers {
+    images: ImageStorage,
     dir: TempDir,
 }
 
 impl Containers {
     fn new() -> Result<Self> {
         let dir = tempfile::tempdir()?;
-        let at = |name: &str| dir.path().join(name);
-        let storage =
-            format!("[storage]\ndriver = \"vfs\"\nrunroot = {:?}\ngraphroot = {:?}\n", at("run"), at("images"));
-        std::fs::write(at("storage.conf"), storage)?;
-        std::fs::create_dir(at("volume"))?;
-        chown(at("volume"), Some(OWNER), Some(OWNER))?;
-        Ok(Self { dir })
+        let volume = dir.path().join("volume");
+        std::fs::create_dir(&volume)?;
+        chown(volume, Some(OWNER), Some(OWNER))?;
+        Ok(Self { images: ImageStorage::new()?, dir })
     }
 
     fn volume(&self) -> PathBuf {
@@ -48,9 +46,8 @@ impl Containers {
     }
 
     fn command(&self, program: &Path) -> Command {
-        let mut command = Command::new(program);
-        command.env("CONTAINERS_STORAGE_CONF", self.dir.path().join("storage.conf"));
-        command.env("CONTAINER_TOOL", "buildah").stdin(Stdio::null()).stderr(Stdio::piped()).stdout(Stdio::piped());
+        let mut command = self.images.command(program);
+        command.stdin(Stdio::null()).stderr(Stdio::piped()).stdout(Stdio::piped());
         command
     }
 

@@ -1,13 +1,11 @@
 //! One node in a container becomes three, and is backed up, by the commands of the manual. Podman takes Docker's commands. It runs
 //! under `just journeys`.
 
-use std::process::Command;
-
 use anyhow::{Context, Result, ensure};
 use node::local::find_binary;
 use serde_json::Value;
 use tests::developer::repository;
-use tests::machine::{Machine, Network, manual_block, missing, output};
+use tests::machine::{ImageStorage, Machine, Network, manual_block, missing, output};
 use tests::sized;
 
 use super::office::{Door, Office};
@@ -28,13 +26,8 @@ docker load --quiet --input image.tar
 
 fn make_image(network: &Network) -> Result<()> {
     let program = find_binary().context("cargo build -p campanile")?;
-    let storage = tempfile::tempdir()?;
-    let settings = storage.path().join("storage.conf");
-    let run = storage.path().join("run");
-    let images = storage.path().join("images");
-    std::fs::write(&settings, format!("[storage]\ndriver = \"vfs\"\nrunroot = {run:?}\ngraphroot = {images:?}\n"))?;
-    let mut build = Command::new(repository().join("node/deploy/container/build.sh"));
-    build.env("CONTAINERS_STORAGE_CONF", settings).env("CONTAINER_TOOL", "buildah");
+    let storage = ImageStorage::new()?;
+    let mut build = storage.command(&repository().join("node/deploy/container/build.sh"));
     output(build.arg(&program).arg("localhost/campanile").arg(network.shared.join("image.tar")))?;
     std::fs::copy(program, network.shared.join("campanile"))?;
     Ok(())
