@@ -23,8 +23,9 @@ journeys:
     CAMPANILE_RELEASED=$(tests/scripts/last-release) || exit
     export CAMPANILE_RELEASED JOURNEY_SCALE=10 JOURNEY_FIGURES="$PWD/target/figures.md"
     mkdir -p target && printf '| figure | value |\n|---|---|\n' > "$JOURNEY_FIGURES"
-    # In other packages: flipped bits, power cuts, simulations, weeks of logins, and the packages for JavaScript.
+    # In other packages: flipped bits, power cuts, simulations, weeks of logins, the packages for JavaScript, and large evidence.
     others="package(storage) | package(simulation) | package(bench) & test(/^corpus::/) | test(/^sdks::javascript/)"
+    others="$others | package(node) & test(the_cost_of_a_package)"
     cargo nextest run --workspace --test-threads 1 -E "package(tests) & test(/(^|::)($modules)::/) | $others"
     ended=$?
     cat "$JOURNEY_FIGURES"
@@ -34,13 +35,15 @@ journeys:
 fuzz MINUTES="10":
     #!/usr/bin/env bash
     set -euo pipefail
-    cargo nextest run --workspace --lib --bins --no-run
+    # A filter chooses the tests: `--lib` would also compile those of the simulated crates, which cannot be built.
+    tests='(kind(lib) | kind(bin)) & test(mangled)'
+    cargo nextest run --workspace --no-run
     export CAMPANILE_CASES="${CAMPANILE_CASES:-200000}"
     end=$((SECONDS + 60 * {{MINUTES}}))
     while ((SECONDS < end)); do
         export CAMPANILE_SEED=$(($(od -An -N4 -tu4 /dev/urandom) + 1))
         echo "CAMPANILE_SEED=$CAMPANILE_SEED CAMPANILE_CASES=$CAMPANILE_CASES"
-        cargo nextest run --workspace --lib --bins --status-level fail mangled
+        cargo nextest run --workspace --status-level fail -E "$tests"
         node --test client/js/test/upload/mangled.test.js
     done
 
