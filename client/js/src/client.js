@@ -1,5 +1,9 @@
 /** @import { Body, ChatClient, ClientOptions, FileContent } from "./types.js" */
+import * as groups from "./core/groups.js";
+import * as marks from "./core/marks.js";
 import { isFile } from "./core/message.js";
+import * as reading from "./core/reading.js";
+import * as writing from "./core/writing.js";
 import { Engine } from "./engine.js";
 import { checkOptions } from "./options.js";
 
@@ -39,7 +43,7 @@ export function createClient(options) {
     getPositions: () => store().getPositions(),
     getServiceTime: () => engine.serviceTime(),
     conversationId: (target) => store().conversationId(target),
-    search: (text, target) => store().search(text, target),
+    search: (text, target) => reading.search(store(), text, target),
 
     open(target, options) {
       engine.act(() => store().open(target, options));
@@ -50,17 +54,17 @@ export function createClient(options) {
       return once(() => engine.act(() => store().unwatchPresence(users)));
     },
     loadProfiles: (users) => engine.act(() => store().loadProfiles(users)),
-    loadEarlier: (target) => engine.settled(() => store().loadEarlier(target)),
-    loadLater: (target) => engine.settled(() => store().loadLater(target)),
-    loadAround: (target, seq) => engine.settled(() => store().loadAround(target, seq)),
-    loadLatest: (target) => engine.settled(() => store().loadAround(target, Infinity)),
-    loadMessage: (target, seq) => engine.settled(() => store().loadMessage(target, seq)),
-    loadMoreConversations: () => engine.settled(() => store().loadMoreConversations()),
+    loadEarlier: (target) => engine.settled(() => reading.loadEarlier(store(), target)),
+    loadLater: (target) => engine.settled(() => reading.loadLater(store(), target)),
+    loadAround: (target, seq) => engine.settled(() => reading.loadAround(store(), target, seq)),
+    loadLatest: (target) => engine.settled(() => reading.loadAround(store(), target, Infinity)),
+    loadMessage: (target, seq) => engine.settled(() => reading.loadMessage(store(), target, seq)),
+    loadMoreConversations: () => engine.settled(() => reading.loadMoreConversations(store())),
 
-    send: (target, content, more) => engine.settled(() => store().send(target, copied(content), plain(more))),
-    forward: (target, message) => engine.settled(() => store().forward(target, plain(message))),
-    resend: (id) => engine.settled(() => store().resend(id)),
-    discard: (id) => engine.act(() => store().discard(id)),
+    send: (target, content, more) => engine.settled(() => writing.send(store(), target, copied(content), plain(more))),
+    forward: (target, message) => engine.settled(() => writing.forward(store(), target, plain(message))),
+    resend: (id) => engine.settled(() => writing.resend(store(), id)),
+    discard: (id) => engine.act(() => writing.discard(store(), id)),
     pauseUpload: (id) => engine.act(() => store().pauseUpload(id)),
     continueUpload: (id) => engine.act(() => store().continueUpload(id)),
     getFileLimit: () => store().limits.file_bytes,
@@ -69,30 +73,30 @@ export function createClient(options) {
       const old = store().getMessage(target, seq);
       const isCaption = typeof content === "string" && old?.attachment;
       const body = isCaption ? await (await engine.files()).caption(old, content) : plain(content);
-      return engine.settled(() => store().edit(target, seq, body));
+      return engine.settled(() => writing.edit(store(), target, seq, body));
     },
-    recall: (target, seq) => engine.settled(() => store().recall(target, seq)),
-    react: (target, seq, reaction, on) => engine.settled(() => store().react(target, seq, reaction, on)),
+    recall: (target, seq) => engine.settled(() => writing.recall(store(), target, seq)),
+    react: (target, seq, reaction, on) => engine.settled(() => writing.react(store(), target, seq, reaction, on)),
     report: (target, seq, text) =>
       engine.settled(() =>
         store().request({ type: "report", conversation: store().conversationId(target), seq, text }),
       ),
-    pin: (target, seq, on) => engine.settled(() => store().pin(target, seq, on)),
+    pin: (target, seq, on) => engine.settled(() => writing.pin(store(), target, seq, on)),
 
-    markRead: (target, seq) => engine.act(() => store().markRead(target, seq)),
-    typing: (target) => engine.act(() => store().typing(target)),
+    markRead: (target, seq) => engine.act(() => reading.markRead(store(), target, seq)),
+    typing: (target) => engine.act(() => writing.typing(store(), target)),
     setDraft: (target, text) => engine.act(() => store().setDraft(target, text)),
-    mark: (target, marks) => engine.settled(() => store().mark(target, marks)),
-    setProfile: (profile) => engine.settled(() => store().setProfile(profile)),
+    mark: (target, changes) => engine.settled(() => marks.mark(store(), target, changes)),
+    setProfile: (profile) => engine.settled(() => marks.setProfile(store(), profile)),
 
     linkPreview: async (url) => (await import("./link-previews.js")).linkPreview(engine, url),
 
     enablePush: async (options) => (await import("./push.js")).enablePush(engine, options),
     disablePush: async (options) => (await import("./push.js")).disablePush(engine, options),
 
-    createGroup: (name, members, more) => engine.settled(() => store().createGroup(name, members, more)),
-    invite: (group, users) => engine.settled(() => store().invite(group, users)),
-    leave: (group) => engine.settled(() => store().leave(group)),
+    createGroup: (name, members, more) => engine.settled(() => groups.createGroup(store(), name, members, more)),
+    invite: (group, users) => engine.settled(() => groups.invite(store(), group, users)),
+    leave: (group) => engine.settled(() => groups.leave(store(), group)),
     request: (frame) => requested(engine, plain(frame)),
     async changePassword(password, next) {
       await requested(engine, { type: "change_password", password, new: next });

@@ -1,16 +1,18 @@
 // A node of its own for a test, and a way to it that the test can cut.
 import { spawn } from "node:child_process";
-import { mkdtemp, rm } from "node:fs/promises";
+import { appendFile, mkdtemp, rm } from "node:fs/promises";
 import { connect, createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 
 const program = process.env.CAMPANILE_BIN;
+/** Repeats in another browser, at another width or with more seeds are left to `just journeys`. */
+export const isFullSize = Number(process.env.JOURNEY_SCALE ?? 1) >= 10;
 export const noNode = program ? false : "CAMPANILE_BIN names no campanile";
 
-/** `campanile dev`, with more `options` if there are any. The result has its line of JSON, too. */
-export async function startNode({ directory, options: more = [] } = {}) {
+/** `campanile dev`, with more `options` if there are any. `settings` are added to its configuration. The result has its line of JSON, too. */
+export async function startNode({ directory, options: more = [], settings } = {}) {
   const data = directory ?? (await mkdtemp(join(tmpdir(), "campanile-")));
   const options = ["dev", "--json", "--port", "0", "--dir", data, "--exit-with-stdin", ...more];
   const child = spawn(program, options, { stdio: ["pipe", "pipe", "inherit"] });
@@ -20,6 +22,13 @@ export async function startNode({ directory, options: more = [] } = {}) {
     new Promise((resolve) => lines.once("line", resolve)),
     ended.then((code) => Promise.reject(new Error(`campanile dev ended with ${code}`))),
   ]);
+  if (settings) {
+    // It is the first start that makes the file.
+    child.stdin.end();
+    await ended;
+    await appendFile(JSON.parse(told).config, `\n${settings}\n`);
+    return startNode({ directory: data, options: more });
+  }
   return {
     ...JSON.parse(told),
     directory: data,

@@ -1,18 +1,20 @@
 // What a user sees of the service, and every frame to it. Pure: the shell brings frames and the time, and carries out effects.
+// Most of what an app does is a function of the store, in writing.js, reading.js, marks.js and groups.js. These have the names and
+// parameters of types.d.ts. What returns a promise there returns its id here.
 import { Delivery } from "./delivery.js";
 import { Drafts } from "./drafts.js";
-import { conversationId, groupOf } from "./ids.js";
-import { serviceError } from "./link-error.js";
+import { conversationId } from "./ids.js";
 import { List } from "./list.js";
-import { isFile, messageId } from "./message.js";
+import { sync } from "./marks.js";
 import { Outbox } from "./outbox.js";
 import { People } from "./people.js";
+import { PUSHED } from "./pushed.js";
 import { Quotes } from "./quotes.js";
 import { Requests } from "./requests.js";
 import { Timelines } from "./timeline.js";
 import { Uploads } from "./uploads.js";
 
-/** @import { Body, FileContent, Message, Profile, SendOptions, ServiceError, Target } from "../types.js" */
+/** @import { ServiceError, Target } from "../types.js" */
 /** @typedef {import("./list.js").Entry} Conversation */
 /**
  * What the shell is to do. A promise's id is what the action returned.
@@ -30,8 +32,6 @@ const LIMITS = {
 };
 /** After a longer absence nobody waits for all that was missed, unless the app asks for every event. */
 const ABSENCE_MS = 600_000;
-const READ_MS = 1_000;
-const TYPING_MS = 3_000;
 /** Repeating these late, or twice, would mislead. */
 const ONCE = ["signal", "stream", "typing", "logout", "refresh"];
 
@@ -114,7 +114,7 @@ export class Store {
     this.outbox.up();
     this.uploads.next();
     this.people.up();
-    this.sync();
+    sync(this);
   }
 
   /** The list is right up to the last item that came. @param {any[]} conversations */
@@ -211,13 +211,6 @@ export class Store {
     action();
   }
 
-  /** @param {Conversation} conversation @param {string} user @param {number} seq */
-  readBy(conversation, user, seq) {
-    if (user === this.user) return this.list.readUpTo(conversation, seq);
-    const { peer, peerRead } = conversation.view;
-    if (user === peer && seq > peerRead) this.list.update(conversation, { peerRead: seq });
-  }
-
   /** @param {Conversation} conversation */
   removed(conversation) {
     conversation.held = undefined;
@@ -225,33 +218,8 @@ export class Store {
     this.list.update(conversation, {}, false);
   }
 
-  /** What changed of the things that the user keeps. */
-  sync(after = 0) {
-    this.requests.ask({ type: "sync", after, limit: 200 }, (answer) => {
-      this.keep(answer?.items ?? []);
-      if (answer?.more) this.sync(answer.version);
-    });
-  }
-
-  /** @param {any[]} items */
-  keep(items) {
-    let isMissing = false;
-    for (const { item, conversation: id, marks, profile } of items) {
-      if (item === "profile") this.people.know(this.user, profile);
-      if (item !== "marks") continue;
-      const conversation = this.conversation(id);
-      const { pinned = false, muted_until_ms: mutedUntil = 0, unread = false, draft = "" } = marks ?? {};
-      conversation.marked = unread;
-      this.list.update(conversation, { pinned, mutedUntil });
-      this.drafts.received(conversation, draft);
-      isMissing ||= pinned && !conversation.listed;
-    }
-    // They belong on top, however long nothing happened in them.
-    if (isMissing) this.list.whole();
-  }
-
   /** A promise's id, and what settles it. */
-  #promise() {
+  promise() {
     const id = `#${++this.#lastPromise}`;
     /** @param {any} [value] @param {ServiceError} [error] */
     const settle = (value, error) => this.out.push(error ? { settle: id, error } : { settle: id, value });
@@ -260,72 +228,21 @@ export class Store {
 
   /** @param {any} frame @param {(answer: any) => any} [result] */
   ask(frame, result = () => undefined) {
-    const { id, settle } = this.#promise();
+    const { id, settle } = this.promise();
     this.requests.ask(frame, (answer, error) => settle(answer && result(answer), error), !ONCE.includes(frame.type));
     return id;
   }
 
-  /** @param {string} type @param {Target} target @param {object} details */
-  #change(type, target, details) {
+  /** A request about one conversation. @param {string} type @param {Target} target @param {object} details */
+  change(type, target, details) {
     return this.ask({ type, conversation: conversationId(this.user, target), ...details });
   }
 
-  // ---- what the app does: the same names and parameters as in types.d.ts; what returns a promise there returns its id here ----
+  // ---- what the app does ----
 
   /** @param {any} frame */
   request(frame) {
     return this.ask(frame, (answer) => answer);
-  }
-
-  /** @param {Target} target @param {string | Body | FileContent} content @param {SendOptions} [options] */
-  send(target, content, { replyTo, mentions, more } = {}) {
-    const frame = { reply_to: replyTo, mentions, ...more };
-    if (!isFile(content)) return this.#send(target, { body: bodyOf(content), ...frame });
-    const { file } = content;
-    return this.#send(target, { body: fileBody(content), ...frame }, { file, upload: { size: file.size } });
-  }
-
-  /** @param {Target} target @param {any} frame @param {Parameters<Outbox["send"]>[2]} [more] */
-  #send(target, frame, more) {
-    const conversation = this.find(target);
-    const { id, view } = conversation;
-    const to = view.peer === undefined ? { group: groupOf(id) } : { user: view.peer };
-    const drafts = this.drafts.sending(conversation, frame.body?.text);
-    // The message stands at the end, and its author expects to see it.
-    if (conversation.timeline?.last) this.timelines.move(conversation, Infinity);
-    return this.outbox.send(id, { to, ...frame }, drafts.length ? { ...more, drafts } : more);
-  }
-
-  /** @param {Target} target @param {Message} message */
-  forward(target, { conversation, seq, from, body }) {
-    if (!body || !seq) return this.#nothing();
-    const forwarded = { from };
-    if (!("file" in body)) return this.#send(target, { body, forwarded });
-    const { file, thumbnail, size = 0, ...rest } = body;
-    const upload = { size, from: { conversation, seq, file, thumbnail } };
-    return this.#send(target, { body: rest, forwarded }, { upload });
-  }
-
-  /** @param {string} id */
-  resend(id) {
-    const { error, conversation, frame, file, upload } = this.outbox.all.get(id)?.stored ?? {};
-    if (!error || !conversation) return this.#nothing();
-    const sent = this.outbox.send(conversation, frame, upload && { file, upload: { ...upload, again: false } });
-    this.outbox.discard(id);
-    return sent;
-  }
-
-  /** A promise about a message that is not there. */
-  #nothing() {
-    const { id, settle } = this.#promise();
-    settle(undefined, serviceError({ name: "event_not_found", code: 1321 }));
-    return id;
-  }
-
-  /** @param {string} id */
-  discard(id) {
-    const gone = this.outbox.discard(id);
-    if (gone) this.uploads.dropped(gone);
   }
 
   /** @param {string} id */
@@ -338,93 +255,9 @@ export class Store {
     this.uploads.pause(id, false);
   }
 
-  /** @param {Target} target @param {number} seq @param {string | Body} content */
-  edit(target, seq, content) {
-    return this.#change("edit", target, { seq, client_msg_id: this.makeId(), body: bodyOf(content) });
-  }
-
-  /** @param {Target} target @param {number} seq */
-  recall(target, seq) {
-    return this.#change("recall", target, { seq });
-  }
-
-  /** @param {Target} target @param {number} seq @param {string} reaction */
-  react(target, seq, reaction, on = true) {
-    return this.#change("react", target, { seq, reaction, on });
-  }
-
-  /** @param {Target} target @param {number} seq */
-  pin(target, seq, on = true) {
-    return this.#change("pin", target, { seq, on });
-  }
-
-  /** @param {Target} target */
-  markRead(target, seq = Infinity) {
-    const conversation = this.find(target);
-    const { read, head } = conversation.view;
-    if (conversation.marked) {
-      conversation.marked = false;
-      this.list.update(conversation);
-      this.mark(target, { unread: false });
-    }
-    const upTo = Math.min(this.timelines.readWith(conversation, seq), head);
-    if (!(upTo > read)) return;
-    this.list.readUpTo(conversation, upTo);
-    this.sparingly(`read ${conversation.id}`, READ_MS, () => {
-      this.requests.ask({ type: "read", conversation: conversation.id, seq: conversation.view.read }, () => {
-        // What came meanwhile was counted by a service that did not know this yet.
-        if (conversation.unread) this.list.look();
-      });
-    });
-  }
-
-  /** @param {Target} target */
-  typing(target) {
-    const { id: conversation } = this.find(target);
-    if (!this.online || this.timers.has(`writes ${conversation}`)) return;
-    this.after(`writes ${conversation}`, TYPING_MS, () => {});
-    this.requests.ask({ type: "typing", conversation }, undefined, false);
-  }
-
   /** @param {Target} target @param {string} draft */
   setDraft(target, draft) {
     this.drafts.set(this.find(target), draft);
-  }
-
-  /** @param {Target} target @param {{ pinned?: boolean, mutedUntil?: number, unread?: boolean }} marks */
-  mark(target, { pinned, mutedUntil, unread }) {
-    return this.#change("mark", target, { pinned, muted_until_ms: mutedUntil, unread });
-  }
-
-  /** The service replaces the whole, so what is to stay is read first. @param {Partial<Profile>} changes */
-  setProfile(changes) {
-    const { id, settle } = this.#promise();
-    this.requests.ask({ type: "profiles", users: [this.user] }, (answer, error) => {
-      if (error) return settle(undefined, error);
-      const { name = "", avatar = "", fields = {} } = answer.profiles[0] ?? {};
-      const profile = { name, avatar, fields, ...changes };
-      this.requests.ask({ type: "set_profile", profile }, (_, refused) => {
-        if (!refused) this.people.know(this.user, profile);
-        settle(undefined, refused);
-      });
-    });
-    return id;
-  }
-
-  /** @param {string} name @param {string[]} members @param {Record<string, unknown>} [options] */
-  createGroup(name, members, options) {
-    const group = this.makeId();
-    return this.ask({ type: "create_group", group, name, members, ...options }, () => `g:${group}`);
-  }
-
-  /** @param {string} group @param {string[]} users */
-  invite(group, users) {
-    return this.ask({ type: "invite", group: groupOf(group), users });
-  }
-
-  /** @param {string} group */
-  leave(group) {
-    return this.ask({ type: "leave", group: groupOf(group) });
   }
 
   /** @param {Target} target @param {{ at?: number | "unread" }} [options] */
@@ -435,44 +268,6 @@ export class Store {
   /** The end of `open`. @param {Target} target */
   unopen(target) {
     this.timelines.close(this.find(target));
-  }
-
-  /** @param {Target} target */
-  loadEarlier(target) {
-    return this.#load(target, "earlier");
-  }
-
-  /** @param {Target} target */
-  loadLater(target) {
-    return this.#load(target, "later");
-  }
-
-  /** @param {Target} target @param {number} seq */
-  loadAround(target, seq) {
-    return this.#load(target, "around", seq);
-  }
-
-  /** @param {Target} target @param {import("./timeline.js").Way} way @param {number} [goal] */
-  #load(target, way, goal) {
-    const conversation = this.find(target);
-    const { id, settle } = this.#promise();
-    if (conversation.timeline) conversation.timeline.waiting.push({ way, done: settle });
-    else settle();
-    this.timelines.move(conversation, goal);
-    return id;
-  }
-
-  /** @param {Target} target @param {number} seq */
-  loadMessage(target, seq) {
-    const { id, settle } = this.#promise();
-    this.quotes.load(this.find(target), seq, settle);
-    return id;
-  }
-
-  loadMoreConversations() {
-    const { id, settle } = this.#promise();
-    this.list.more(() => settle());
-    return id;
   }
 
   /** @param {string[]} users */
@@ -529,76 +324,4 @@ export class Store {
   conversationId(target) {
     return conversationId(this.user, target);
   }
-
-  /** @param {string} text @param {Target} [target] */
-  search(text, target) {
-    const words = text.toLowerCase();
-    const where = target === undefined ? [...this.timelines.all] : [this.find(target)];
-    const all = where.flatMap((conversation) => this.timelines.show(conversation).items);
-    const found = /** @type {Message[]} */ (
-      all.filter((item) => item.type === "message" && item.text.toLowerCase().includes(words))
-    );
-    return found.sort((a, b) => b.time - a.time);
-  }
 }
-
-/** @param {string | Body} content */
-function bodyOf(content) {
-  return typeof content === "string" ? { kind: "text", text: content } : content;
-}
-
-/** @param {FileContent} content */
-function fileBody({ file, name, kind, text, duration }) {
-  // Without what follows a semicolon.
-  const [type] = file.type.match(/^[\w!#$&^.+-]+\/[\w!#$&^.+-]+/) ?? ["application/octet-stream"];
-  const [, usual = "file"] = type.match(/^(audio|video|image(?=\/(?:jpeg|png|gif|webp|avif)$))/) ?? [];
-  const named = name || /** @type {File} */ (file).name || `${usual}.${type.split(/\W/)[1]}`;
-  return { kind: kind ?? usual, name: named, type, text: text?.trim() ? text : undefined, duration_ms: duration };
-}
-
-/** What the node says unasked. @type {Record<string, (store: Store, frame: any, conversation: Conversation) => void>} */
-const PUSHED = {
-  event(store, event, conversation) {
-    store.delivery.live(conversation, { ...event, as_of: conversation.asOf });
-  },
-  conversation_added(store, { live_after, item }, conversation) {
-    if (item) store.list.take(item);
-    else store.list.look();
-    store.delivery.startAt(conversation, live_after);
-  },
-  conversation_removed(store, _, conversation) {
-    store.removed(conversation);
-  },
-  must_resync(store, { reason, oldest_seq }, conversation) {
-    if (reason === "epoch") {
-      store.delivery.forget(conversation);
-      store.list.look();
-    } else if ((conversation.held ?? oldest_seq) < oldest_seq - 1) store.delivery.skip(conversation, oldest_seq - 1);
-  },
-  read_moved(store, { user, seq }, conversation) {
-    store.readBy(conversation, user, seq);
-  },
-  deleted_for_me(store, { first, last }, conversation) {
-    store.timelines.hide(conversation, first, last);
-    const { seq = 0 } = conversation.last ?? {};
-    if (seq >= first && seq <= last) conversation.last = undefined;
-    store.list.update(conversation);
-    store.list.look();
-  },
-  items_changed(store, { items }) {
-    if (items.length) store.keep(items);
-    else store.sync();
-  },
-  presence(store, { users }) {
-    store.people.seen(users);
-  },
-  typing(store, { user }, conversation) {
-    store.people.types(conversation, user);
-  },
-  signal(store, { type, ...value }) {
-    store.out.push({ emit: "signal", value });
-  },
-  stream(store, { type, client_msg_id, ...value }) {
-    store.out.push({ emit: "stream", value: { ...value, id: messageId(store.user, value.from, client_msg_id) } });
-  },
-};

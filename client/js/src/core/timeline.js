@@ -1,5 +1,6 @@
 import { countBefore } from "./ids.js";
 import { changed, shown } from "./message.js";
+import { readBy } from "./reading.js";
 
 /** @import { Change, Message, MessageList } from "../types.js" */
 /** @typedef {import("./list.js").Entry} Conversation */
@@ -186,7 +187,7 @@ export class Timelines {
     this.#store.requests.ask({ type: "readers", conversation: conversation.id, seq }, (answer) => {
       // What it says of the user's own reading may be the place of an own message.
       const peer = answer?.readers.find((/** @type {any} */ { user }) => user === conversation.view.peer);
-      if (peer) this.#store.readBy(conversation, peer.user, peer.read);
+      if (peer) readBy(this.#store, conversation, peer.user, peer.read);
     });
   }
 

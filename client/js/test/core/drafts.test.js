@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import * as writing from "../../src/core/writing.js";
 import { BOB, line, Talk } from "./talk.js";
 
 /** @param {string} draft */
@@ -20,7 +21,7 @@ function written(text) {
 
 test("a draft is emptied before its message leaves, and its echo does not bring it back", () => {
   const { talk, request } = written("An offer ");
-  talk.store.send(BOB, "An offer");
+  writing.send(talk.store, BOB, "An offer");
   assert.deepEqual(
     talk.take("ask", ({ type }) => type === "mark" || type === "send").map(({ type, draft }) => [type, draft]),
     [
@@ -35,13 +36,13 @@ test("a draft is emptied before its message leaves, and its echo does not bring 
 
 test("another message leaves the draft alone, and a text that was never saved costs no request", () => {
   const { talk } = written("An offer");
-  talk.store.send(BOB, "👍");
+  writing.send(talk.store, BOB, "👍");
   assert.deepEqual([draftOf(talk), saved(talk)], ["An offer", []]);
 
   const quick = new Talk();
   quick.up([line(BOB, 0)]);
   quick.store.setDraft(BOB, "ok");
-  quick.store.send(BOB, "ok");
+  writing.send(quick.store, BOB, "ok");
   quick.later(2_000);
   assert.deepEqual([draftOf(quick), saved(quick)], ["", []]);
 });
@@ -49,7 +50,7 @@ test("another message leaves the draft alone, and a text that was never saved co
 test("a draft that is repeated after a refusal does not outlast its message", () => {
   const { talk, request } = written("An offer");
   talk.refuse(request, "overloaded", { retryable: true });
-  talk.store.send(BOB, "An offer");
+  writing.send(talk.store, BOB, "An offer");
   talk.answer(talk.asked("mark")[0], { type: "done" });
   talk.later(1_000);
   talk.answer(talk.asked("mark")[0], { type: "done" });
@@ -61,7 +62,7 @@ test("a text that was sent offline is no draft of the next page; a new draft is"
   talk.answer(request, { type: "done" });
   talk.store.down(undefined, talk.now);
   talk.store.setDraft(BOB, "An offer");
-  talk.store.send(BOB, "An offer");
+  writing.send(talk.store, BOB, "An offer");
   const outbox = talk.take("save");
   for (const [there, shown, asked] of [
     ["An off", "", [""]],

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import * as writing from "../../src/core/writing.js";
 import { BOB, line, message, Talk } from "./talk.js";
 
 const CAROL = "p:alice:carol";
@@ -14,7 +15,7 @@ test("messages of one conversation leave one after the other, those of others be
     [BOB, "two"],
     [CAROL, "three"],
   ])
-    talk.store.send(place, text);
+    writing.send(talk.store, place, text);
   const [one, three] = talk.asked("send");
   assert.deepEqual(texts([one, three]), ["one", "three"]);
   assert.deepEqual(one.to, { user: "bob" });
@@ -29,7 +30,7 @@ test("a message is shown at once, keeps its id, and is there once when its event
   const talk = new Talk();
   talk.up([line(BOB, 0)]);
   talk.store.open(BOB);
-  const id = talk.store.send({ user: "bob" }, "hi");
+  const id = writing.send(talk.store, { user: "bob" }, "hi");
   const status = () => talk.store.getMessages(BOB).items.map((item) => [item.id, item.status, item.text]);
   assert.deepEqual(status(), [[id, "sending", "hi"]]);
   const [sent] = talk.asked("send");
@@ -42,8 +43,8 @@ test("a message is shown at once, keeps its id, and is there once when its event
 test("the event may come before the ack, or instead of it", () => {
   const talk = new Talk();
   talk.up([line(BOB, 0)]);
-  const id = talk.store.send(BOB, "one");
-  talk.store.send(BOB, "two");
+  const id = writing.send(talk.store, BOB, "one");
+  writing.send(talk.store, BOB, "two");
   const [one] = talk.asked("send");
   talk.say(message(1, "one", { from: "alice", client_msg_id: id }));
   assert.equal(talk.take("settle")[0].value.seq, 1);
@@ -60,8 +61,8 @@ test("the event may come before the ack, or instead of it", () => {
 test("after a lost connection a message goes out with the same id", () => {
   const talk = new Talk();
   talk.up([line(BOB, 0)]);
-  talk.store.send(BOB, "one");
-  talk.store.send(BOB, "two");
+  writing.send(talk.store, BOB, "one");
+  writing.send(talk.store, BOB, "two");
   const [first] = talk.asked("send");
   talk.store.down(undefined, talk.now);
   assert.deepEqual(talk.take("settle"), []);
@@ -73,8 +74,8 @@ test("after a lost connection a message goes out with the same id", () => {
 test("a refusal that passes is waited for; another one is shown, and the next message goes on", () => {
   const talk = new Talk();
   talk.up([line(BOB, 0)]);
-  const id = talk.store.send(BOB, "one");
-  talk.store.send(BOB, "two");
+  const id = writing.send(talk.store, BOB, "one");
+  writing.send(talk.store, BOB, "two");
   talk.later(100);
   talk.refuse(talk.asked("send")[0], "rate_limited", { retryable: true, retry_after_ms: 700 });
   assert.equal(talk.store.wakeAt(), talk.now + 700);
@@ -93,12 +94,12 @@ test("a failed message goes out again as a new one, or never", () => {
   const talk = new Talk();
   talk.up([line(BOB, 0)]);
   for (const text of ["one", "two"]) {
-    talk.store.send(BOB, text);
+    writing.send(talk.store, BOB, text);
     talk.refuse(talk.asked("send")[0], "muted");
   }
   const [one, two] = talk.store.getMessages(BOB).items;
-  talk.store.discard(two.id);
-  const id = talk.store.resend(one.id);
+  writing.discard(talk.store, two.id);
+  const id = writing.resend(talk.store, one.id);
   const [again] = talk.asked("send");
   assert.deepEqual([again.body.text, again.client_msg_id], ["one", id]);
   assert.notEqual(id, one.id);
@@ -112,7 +113,7 @@ test("a failed message goes out again as a new one, or never", () => {
 test("what was stored goes out after a restart, in its order, and is not repeated once the service forgets", () => {
   const before = new Talk();
   before.up([line(BOB, 0)]);
-  for (const text of ["one", "two", "three"]) before.store.send(BOB, text);
+  for (const text of ["one", "two", "three"]) writing.send(before.store, BOB, text);
   before.store.down(new Error("closed"), before.now);
   assert.deepEqual(
     before.take("settle").map(({ value }) => value.status),
@@ -135,7 +136,7 @@ test("what was stored goes out after a restart, in its order, and is not repeate
 
 test("messages of a tab that is gone are taken over", () => {
   const [gone, here] = [new Talk(), new Talk()];
-  gone.store.send(BOB, "one");
+  writing.send(gone.store, BOB, "one");
   const entries = gone.take("save");
   here.up([line(BOB, 0)]);
   here.store.adopt(entries, here.now);

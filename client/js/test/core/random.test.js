@@ -1,7 +1,11 @@
 // Whatever happens on the way, the store and the service end with the same.
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import * as reading from "../../src/core/reading.js";
 import { Store } from "../../src/core/store.js";
+import * as writing from "../../src/core/writing.js";
+import { isFullSize } from "../node.js";
 import { Service } from "./service.js";
 
 const USER = "alice";
@@ -104,9 +108,9 @@ class World {
     else if (chance < 0.4) this.hear(place, other);
     else if (chance < 0.45) this.store.open(place);
     else if (chance < 0.48 && this.store.conversation(place).timeline?.viewers) this.store.unopen(place);
-    else if (chance < 0.52) this.store.markRead(place);
-    else if (chance < 0.55) this.store.loadEarlier(place);
-    else if (chance < 0.57) this.store.loadMoreConversations();
+    else if (chance < 0.52) reading.markRead(this.store, place);
+    else if (chance < 0.55) reading.loadEarlier(this.store, place);
+    else if (chance < 0.57) reading.loadMoreConversations(this.store);
     else if (chance < 0.62) this.touch(place);
     else if (chance < 0.67) this.wander(place);
     else this.receive();
@@ -116,7 +120,7 @@ class World {
 
   say(place) {
     const text = `${this.sent.size}`;
-    this.sent.set(text, { place, id: this.store.send(place, text) });
+    this.sent.set(text, { place, id: writing.send(this.store, place, text) });
   }
 
   /** Somebody else does something, perhaps to an earlier message. */
@@ -148,8 +152,8 @@ class World {
   touch(place) {
     const message = this.pick(this.store.getMessages(place).items.filter(({ type, seq }) => type === "message" && seq));
     if (!message) return;
-    if (this.random() < 0.5) this.store.edit(place, message.seq, "edited");
-    else this.store.pin(place, message.seq, this.random() < 0.5);
+    if (this.random() < 0.5) writing.edit(this.store, place, message.seq, "edited");
+    else writing.pin(this.store, place, message.seq, this.random() < 0.5);
   }
 
   /** The user reads elsewhere than at the end. */
@@ -157,11 +161,11 @@ class World {
     const seq = this.pick(this.service.conversations.get(place)?.events ?? [])?.seq;
     if (!seq) return;
     this.pick([
-      () => this.store.loadAround(place, seq),
+      () => reading.loadAround(this.store, place, seq),
       () => this.store.open(place, { at: "unread" }),
-      () => this.store.loadLater(place),
-      () => this.store.loadMessage(place, seq),
-      () => this.store.markRead(place, seq),
+      () => reading.loadLater(this.store, place),
+      () => reading.loadMessage(this.store, place, seq),
+      () => reading.markRead(this.store, place, seq),
     ])();
   }
 
@@ -169,7 +173,7 @@ class World {
   readOn() {
     for (const place of PLACES) {
       while (this.store.getMessages(place).hasLater) {
-        this.store.loadLater(place);
+        reading.loadLater(this.store, place);
         this.rest();
       }
     }
@@ -269,7 +273,7 @@ class World {
 
 const seeds = process.env.SEEDS
   ? process.env.SEEDS.split(",").map(Number)
-  : Array.from({ length: 60 }, (_, seed) => seed);
+  : Array.from({ length: isFullSize ? 60 : 15 }, (_, seed) => seed);
 
 for (const everyEvent of [true, false]) {
   test(`the store agrees with the service after any faults, ${everyEvent ? "with" : "without"} every event`, () => {

@@ -1,6 +1,9 @@
 // Reading elsewhere than at the end of a conversation.
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import * as reading from "../../src/core/reading.js";
+import * as writing from "../../src/core/writing.js";
 import { Service } from "./service.js";
 import { BOB, Talk } from "./talk.js";
 
@@ -70,7 +73,7 @@ test("300 unread messages begin at the first, and only what was seen is read", (
   const reader = opened(400, 100, "unread");
   const { store, service } = reader;
   assert.deepEqual(reader.range(), [77, 126, true]);
-  store.markRead(BOB, 116);
+  reading.markRead(store, BOB, 116);
   reader.serve();
   assert.deepEqual([store.getConversation(BOB).unread, service.conversation(BOB).read], [284, 116]);
 
@@ -82,11 +85,11 @@ test("300 unread messages begin at the first, and only what was seen is read", (
   assert.equal(store.getConversation(BOB).unread, 286);
 
   while (store.getMessages(BOB).hasLater) {
-    store.loadLater(BOB);
+    reading.loadLater(store, BOB);
     assert.equal(reader.serve(), 1);
   }
   assert.deepEqual(reader.range(), [77, 402, false]);
-  store.markRead(BOB, 402);
+  reading.markRead(store, BOB, 402);
   assert.equal(store.getConversation(BOB).read, 403, "the edit behind the last message is read with it");
   reader.write(1);
   reader.serve();
@@ -111,17 +114,17 @@ test("a conversation that is not in the list yet opens at its first unread messa
 
 test("a jump to message 100 of 5,000 costs one page; a near one keeps what is loaded", () => {
   const reader = opened(5_000);
-  const promise = reader.store.loadAround(BOB, 100);
+  const promise = reading.loadAround(reader.store, BOB, 100);
   assert.deepEqual(reader.take("settle"), []);
   assert.equal(reader.serve(), 1);
   assert.deepEqual(reader.take("settle"), [{ settle: promise, value: undefined }]);
   assert.deepEqual(reader.range(), [76, 125, true]);
-  reader.store.loadAround(BOB, 110);
+  reading.loadAround(reader.store, BOB, 110);
   assert.equal(reader.serve(), 0);
-  reader.store.loadAround(BOB, 60);
+  reading.loadAround(reader.store, BOB, 60);
   reader.serve();
   assert.deepEqual(reader.range(), [26, 125, true]);
-  reader.store.loadAround(BOB, Infinity);
+  reading.loadAround(reader.store, BOB, Infinity);
   reader.serve();
   assert.deepEqual(reader.range(), [4_951, 5_000, false]);
 });
@@ -129,7 +132,7 @@ test("a jump to message 100 of 5,000 costs one page; a near one keeps what is lo
 test("live events that overtake the last page, or that it overtakes, appear once", () => {
   for (const isPageFirst of [false, true]) {
     const reader = opened(160, 160, 100);
-    reader.store.loadLater(BOB);
+    reading.loadLater(reader.store, BOB);
     const [asked] = reader.asked("history");
     reader.write(1);
     const page = reader.service.answer(asked);
@@ -146,7 +149,7 @@ test("live events that overtake the last page, or that it overtakes, appear once
 test("sending leads to the end, also without a connection; so does the next open", () => {
   const reader = opened(400, 400, 100);
   reader.store.down(undefined, reader.now);
-  reader.store.send(BOB, "mine");
+  writing.send(reader.store, BOB, "mine");
   assert.deepEqual(
     reader.store.getMessages(BOB).items.map(({ text }) => text),
     ["mine"],
@@ -155,7 +158,7 @@ test("sending leads to the end, also without a connection; so does the next open
   reader.serve();
   assert.deepEqual(reader.range(), [351, 401, false]);
 
-  reader.store.loadAround(BOB, 100);
+  reading.loadAround(reader.store, BOB, 100);
   reader.serve();
   reader.store.unopen(BOB);
   reader.store.open(BOB);
@@ -182,7 +185,7 @@ test("a page that was left open over the weekend comes back at the first unread 
 test("a quoted message is loaded alone and once, and follows changes", () => {
   const reader = opened(400);
   const { store, service } = reader;
-  const promises = [store.loadMessage(BOB, 7), store.loadMessage(BOB, 7)];
+  const promises = [reading.loadMessage(store, BOB, 7), reading.loadMessage(store, BOB, 7)];
   assert.equal(reader.serve(), 1);
   assert.deepEqual(
     reader.take("settle").map(({ settle, value }) => [settle, value.text]),
@@ -194,7 +197,7 @@ test("a quoted message is loaded alone and once, and follows changes", () => {
   assert.deepEqual([store.getMessage(BOB, 7).text, store.getMessage(BOB, 7).recalledBy], ["", "bob"]);
 
   // The recall has a seq, but is no message.
-  const none = store.loadMessage(BOB, 401);
+  const none = reading.loadMessage(store, BOB, 401);
   reader.serve();
   assert.deepEqual(reader.take("settle"), [{ settle: none, value: undefined }]);
 });
@@ -202,7 +205,7 @@ test("a quoted message is loaded alone and once, and follows changes", () => {
 test("a jump that waits for a connection ends when the client is closed", () => {
   const reader = opened(400);
   reader.store.down(undefined, reader.now);
-  const promise = reader.store.loadAround(BOB, 100);
+  const promise = reading.loadAround(reader.store, BOB, 100);
   assert.deepEqual(reader.range(), [351, 400, false]);
   reader.store.down(Object.assign(new Error("closed"), { name: "closed", code: 0 }), reader.now);
   assert.deepEqual(reader.take("settle"), [{ settle: promise, value: undefined }]);

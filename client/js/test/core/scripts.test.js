@@ -1,8 +1,10 @@
 // The promises that all clients keep: tests/scripts/client/README.md has the format.
+
 import assert from "node:assert/strict";
 import { readdirSync, readFileSync } from "node:fs";
 import { test } from "node:test";
 import { Store } from "../../src/core/store.js";
+import * as writing from "../../src/core/writing.js";
 
 const SCRIPTS = new URL("../../../../tests/scripts/client/", import.meta.url);
 const SESSION = { epoch: 1, limits: { in_flight: 64, history_page: 200 } };
@@ -74,7 +76,7 @@ class Play {
       this.store.tick(this.now);
     },
     quiet: () => assert.deepEqual([...this.requests, ...this.results, ...this.events], []),
-    "app>": ({ send, to }) => this.sent.set(this.store.send(to, send), send),
+    "app>": ({ send, to }) => this.sent.set(writing.send(this.store, to, send), send),
     "app<": (expected) => this.hear(expected.event ? this.events : this.results, expected),
     "node<": (expected) => {
       this.lastHeard = this.hear(this.requests, expected).id;

@@ -1,5 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import * as groups from "../../src/core/groups.js";
+import * as reading from "../../src/core/reading.js";
+import * as writing from "../../src/core/writing.js";
 import { BOB, line, message, Talk } from "./talk.js";
 
 const TEAM = "g:7";
@@ -28,7 +31,7 @@ test("what is read is told at most once a second, and holds on all devices", () 
   talk.up([line(BOB, 0)]);
   for (let seq = 1; seq <= 5; seq++) {
     talk.say(message(seq, "x"));
-    talk.store.markRead(BOB);
+    reading.markRead(talk.store, BOB);
   }
   assert.equal(talk.store.getConversation(BOB).unread, 0);
   assert.deepEqual(
@@ -76,7 +79,7 @@ test("a long list comes in pages, and is right again after a reconnect with few 
   assert.equal(talk.store.getConversations().hasMore, true);
   talk.answer(talk.asked("unread_total")[0], { type: "unread_total", unread: 8, mentions: 2, conversations: 3 });
   assert.deepEqual(talk.store.getUnread(), { messages: 8, mentions: 2, conversations: 3 });
-  const promise = talk.store.loadMoreConversations();
+  const promise = reading.loadMoreConversations(talk.store);
   const [more] = talk.asked("recent_conversations");
   assert.equal(more.limit, 100);
   talk.answer(more, { type: "recent_conversations", items: all.slice(0, 100).map(({ item }) => item), cursor: "c" });
@@ -177,16 +180,16 @@ test("who is writing is shown until the message comes, or for some seconds", () 
   talk.say({ type: "typing", conversation: BOB, user: "bob" });
   talk.later(10_000);
   assert.deepEqual(typing(), []);
-  for (let n = 0; n < 10; n++) talk.store.typing(BOB);
+  for (let n = 0; n < 10; n++) writing.typing(talk.store, BOB);
   assert.equal(talk.asked("typing").length, 1);
 });
 
 test("a request is repeated after a lost connection, unless twice would be wrong", () => {
   const talk = new Talk();
   talk.up([]);
-  const leave = talk.store.leave(TEAM);
+  const leave = groups.leave(talk.store, TEAM);
   const signal = talk.store.request({ type: "signal", to: { user: "bob" }, body: "ring" });
-  const group = talk.store.createGroup("Team", ["bob"], { kind: "work" });
+  const group = groups.createGroup(talk.store, "Team", ["bob"], { kind: "work" });
   const [first] = talk.asked("create_group");
   talk.store.down(undefined, talk.now);
   const [lost] = talk.take("settle");
@@ -200,7 +203,7 @@ test("a request is repeated after a lost connection, unless twice would be wrong
     { settle: group, value: `g:${first.group}` },
     { settle: leave, value: undefined },
   ]);
-  const edit = talk.store.edit(BOB, 3, "x");
+  const edit = writing.edit(talk.store, BOB, 3, "x");
   talk.refuse(talk.asked("edit")[0], "too_late");
   assert.equal(talk.take("settle").find(({ settle }) => settle === edit).error.name, "too_late");
 });
@@ -208,7 +211,7 @@ test("a request is repeated after a lost connection, unless twice would be wrong
 test("a group with an unknown member is refused with that member's id", () => {
   const talk = new Talk();
   talk.up([]);
-  talk.store.createGroup("Team", ["bob", "carol"]);
+  groups.createGroup(talk.store, "Team", ["bob", "carol"]);
   talk.refuse(talk.asked("create_group")[0], "user_not_found", { message: "there is no user carol" });
   const [{ error }] = talk.take("settle");
   assert.deepEqual([error.message, error.user], ['There is no user "carol".', "carol"]);
@@ -216,9 +219,13 @@ test("a group with an unknown member is refused with that member's id", () => {
 
 test("at the end everybody who waits is answered", () => {
   const talk = new Talk();
-  const requests = [talk.store.react(BOB, 1, "+"), talk.store.loadEarlier(BOB), talk.store.loadMoreConversations()];
+  const requests = [
+    writing.react(talk.store, BOB, 1, "+"),
+    reading.loadEarlier(talk.store, BOB),
+    reading.loadMoreConversations(talk.store),
+  ];
   talk.up([]);
-  requests.push(talk.store.pin(BOB, 1));
+  requests.push(writing.pin(talk.store, BOB, 1));
   talk.store.down(Object.assign(new Error("closed"), { name: "closed", code: 0 }), talk.now);
   assert.deepEqual(new Set(talk.take("settle").map(({ settle }) => settle)), new Set(requests));
 });

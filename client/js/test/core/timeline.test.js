@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import * as reading from "../../src/core/reading.js";
 import { BOB, change, line, message, Talk } from "./talk.js";
 
 function page(events, more = false) {
@@ -30,7 +31,7 @@ test("an open conversation loads what was said last, and earlier messages on dem
   talk.answer(latest, page(all.slice(10), true));
   assert.equal(talk.store.getMessages(BOB).items.length, 51);
   assert.deepEqual(talk.asked("history"), []);
-  const promise = talk.store.loadEarlier(BOB);
+  const promise = reading.loadEarlier(talk.store, BOB);
   const [earlier] = talk.asked("history");
   assert.equal(earlier.before, 11);
   talk.answer(earlier, page(all.slice(0, 10)));
@@ -156,8 +157,8 @@ test("timelines that nobody looks at are few, and do not grow without end", () =
 test("texts are searched where they are held", () => {
   const talk = opened(message(1, "Old bells"), message(2, "nothing"), message(3, "new BELLS"));
   assert.deepEqual(
-    talk.store.search("bells").map(({ seq }) => seq),
+    reading.search(talk.store, "bells").map(({ seq }) => seq),
     [3, 1],
   );
-  assert.deepEqual(talk.store.search("bells", "p:alice:carol"), []);
+  assert.deepEqual(reading.search(talk.store, "bells", "p:alice:carol"), []);
 });

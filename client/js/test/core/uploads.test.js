@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import * as writing from "../../src/core/writing.js";
 import { BOB, line, message, Talk } from "./talk.js";
 
 const CAROL = "p:alice:carol";
@@ -32,8 +33,8 @@ const shown = (talk) =>
 
 test("a file is shown at once and leaves when it has arrived; texts go past it", () => {
   const talk = online();
-  const id = talk.store.send(BOB, { ...picture("cat.jpg"), text: "my cat" });
-  talk.store.send(BOB, "look!");
+  const id = writing.send(talk.store, BOB, { ...picture("cat.jpg"), text: "my cat" });
+  writing.send(talk.store, BOB, "look!");
   assert.deepEqual(shown(talk), [
     ["my cat", "sending", 0],
     ["look!", "sending", undefined],
@@ -61,7 +62,7 @@ test("a file is shown at once and leaves when it has arrived; texts go past it",
 
 test("files of one conversation keep their order, three come at once, and a paused one holds nobody up", () => {
   const talk = online();
-  const [one, two, three, four] = ["1", "2", "3", "4"].map((name) => talk.store.send(BOB, picture(name)));
+  const [one, two, three, four] = ["1", "2", "3", "4"].map((name) => writing.send(talk.store, BOB, picture(name)));
   assert.deepEqual(uploads(talk), [one, two, three]);
   arrived(talk, two);
   assert.deepEqual(uploads(talk), [four]);
@@ -88,11 +89,11 @@ test("files of one conversation keep their order, three come at once, and a paus
 
 test("a message whose file is on its way can be taken back", () => {
   const talk = online();
-  const id = talk.store.send(BOB, picture("oops.jpg"));
-  const next = talk.store.send(BOB, picture("right.jpg"));
+  const id = writing.send(talk.store, BOB, picture("oops.jpg"));
+  const next = writing.send(talk.store, BOB, picture("right.jpg"));
   talk.store.uploads.moved(id, { upload: { address: "/v1/files/oops", thumbnail: "/v1/files/small" } });
   arrived(talk, next);
-  talk.store.discard(id);
+  writing.discard(talk.store, id);
   assert.deepEqual([effects(talk, "stop"), effects(talk, "abandon")], [[id], ["/v1/files/oops", "/v1/files/small"]]);
   const [{ value }] = talk.take("settle");
   assert.deepEqual([value.status, value.error.name], ["refused", "discarded"]);
@@ -103,13 +104,13 @@ test("a message whose file is on its way can be taken back", () => {
     ["right.jpg"],
   );
 
-  talk.store.discard(next);
+  writing.discard(talk.store, next);
   assert.equal(talk.store.getMessages(BOB).items.length, 1, "it has left");
 });
 
 test("a refused upload fails its message, which can be tried again", () => {
   const talk = online();
-  const id = talk.store.send(BOB, picture("huge.jpg"));
+  const id = writing.send(talk.store, BOB, picture("huge.jpg"));
   talk.store.uploads.moved(id, { error: Object.assign(new Error(), { name: "file_too_large", code: 1332 }) });
   const [failed] = talk.store.getMessages(BOB).items;
   assert.deepEqual(
@@ -117,14 +118,14 @@ test("a refused upload fails its message, which can be tried again", () => {
     ["failed", "file_too_large", "This file is too large."],
   );
   uploads(talk);
-  const again = talk.store.resend(id);
+  const again = writing.resend(talk.store, id);
   assert.deepEqual(uploads(talk), [again]);
   assert.deepEqual(shown(talk), [["huge.jpg", "sending", 0]]);
 });
 
 test("what the service lost is brought once more, and again if the user says so", () => {
   const talk = online();
-  const id = talk.store.send(BOB, picture("cat.jpg"));
+  const id = writing.send(talk.store, BOB, picture("cat.jpg"));
   const lose = (one) => {
     arrived(talk, one);
     talk.refuse(talk.asked("send")[0], "file_not_found");
@@ -134,14 +135,14 @@ test("what the service lost is brought once more, and again if the user says so"
     lose(id);
   }
   assert.equal(talk.store.getMessages(BOB).items[0].status, "failed");
-  const again = talk.store.resend(id);
+  const again = writing.resend(talk.store, id);
   talk.refuse(talk.asked("send")[0], "file_not_found");
   assert.deepEqual(uploads(talk), [again]);
 });
 
 test("uploads end with the client and go on with the next connection", () => {
   const talk = online();
-  const id = talk.store.send(BOB, picture("cat.jpg"));
+  const id = writing.send(talk.store, BOB, picture("cat.jpg"));
   assert.deepEqual(uploads(talk), [id]);
   talk.store.down(undefined, talk.now);
   assert.deepEqual(effects(talk, "stop"), [], "they have connections of their own");
@@ -153,7 +154,7 @@ test("uploads end with the client and go on with the next connection", () => {
 
 test("after a restart a file goes on where it was, and fails if the storage could not keep it", () => {
   const before = online();
-  const id = before.store.send(BOB, picture("cat.jpg"));
+  const id = writing.send(before.store, BOB, picture("cat.jpg"));
   before.store.uploads.moved(id, { upload: { address: "/v1/files/cat" } });
   const kept = before.take("save").at(-1);
   const after = online({ outbox: [kept] });
@@ -179,7 +180,7 @@ test("a file is forwarded without being sent again", () => {
   talk.say(message(1, "", { body }));
   const [cat] = talk.store.getMessages(BOB).items;
   assert.deepEqual([cat.text, cat.attachment.size, cat.attachment.hasThumbnail], ["cat.jpg", 7, true]);
-  const id = talk.store.forward(CAROL, cat);
+  const id = writing.forward(talk.store, CAROL, cat);
   const [{ upload, file }] = effects(talk, "upload");
   assert.deepEqual(
     [upload.from, file],

@@ -1,0 +1,48 @@
+// What the service keeps the same on all devices of the user: marks of conversations, and the user's profile.
+
+/** @import { Profile, Target } from "../types.js" */
+/** @import { Store } from "./store.js" */
+
+/** Asks what changed. @param {Store} store */
+export function sync(store, after = 0) {
+  store.requests.ask({ type: "sync", after, limit: 200 }, (answer) => {
+    keep(store, answer?.items ?? []);
+    if (answer?.more) sync(store, answer.version);
+  });
+}
+
+/** @param {Store} store @param {any[]} items */
+export function keep(store, items) {
+  let isMissing = false;
+  for (const { item, conversation: id, marks, profile } of items) {
+    if (item === "profile") store.people.know(store.user, profile);
+    if (item !== "marks") continue;
+    const conversation = store.conversation(id);
+    const { pinned = false, muted_until_ms: mutedUntil = 0, unread = false, draft = "" } = marks ?? {};
+    conversation.marked = unread;
+    store.list.update(conversation, { pinned, mutedUntil });
+    store.drafts.received(conversation, draft);
+    isMissing ||= pinned && !conversation.listed;
+  }
+  // They belong on top, however long nothing happened in them.
+  if (isMissing) store.list.whole();
+}
+
+/** @param {Store} store @param {Target} target @param {{ pinned?: boolean, mutedUntil?: number, unread?: boolean }} marks */
+export const mark = (store, target, { pinned, mutedUntil, unread }) =>
+  store.change("mark", target, { pinned, muted_until_ms: mutedUntil, unread });
+
+/** The service replaces the whole, so what is to stay is read first. @param {Store} store @param {Partial<Profile>} changes */
+export function setProfile(store, changes) {
+  const { id, settle } = store.promise();
+  store.requests.ask({ type: "profiles", users: [store.user] }, (answer, error) => {
+    if (error) return settle(undefined, error);
+    const { name = "", avatar = "", fields = {} } = answer.profiles[0] ?? {};
+    const profile = { name, avatar, fields, ...changes };
+    store.requests.ask({ type: "set_profile", profile }, (_, refused) => {
+      if (!refused) store.people.know(store.user, profile);
+      settle(undefined, refused);
+    });
+  });
+  return id;
+}

@@ -1,0 +1,54 @@
+// Frames that answer no request.
+import { keep, sync } from "./marks.js";
+import { messageId } from "./message.js";
+import { readBy } from "./reading.js";
+
+/** @import { Store } from "./store.js" */
+/** @typedef {import("./list.js").Entry} Conversation */
+
+/** By their type. @type {Record<string, (store: Store, frame: any, conversation: Conversation) => void>} */
+export const PUSHED = {
+  event(store, event, conversation) {
+    store.delivery.live(conversation, { ...event, as_of: conversation.asOf });
+  },
+  conversation_added(store, { live_after, item }, conversation) {
+    if (item) store.list.take(item);
+    else store.list.look();
+    store.delivery.startAt(conversation, live_after);
+  },
+  conversation_removed(store, _, conversation) {
+    store.removed(conversation);
+  },
+  must_resync(store, { reason, oldest_seq }, conversation) {
+    if (reason === "epoch") {
+      store.delivery.forget(conversation);
+      store.list.look();
+    } else if ((conversation.held ?? oldest_seq) < oldest_seq - 1) store.delivery.skip(conversation, oldest_seq - 1);
+  },
+  read_moved(store, { user, seq }, conversation) {
+    readBy(store, conversation, user, seq);
+  },
+  deleted_for_me(store, { first, last }, conversation) {
+    store.timelines.hide(conversation, first, last);
+    const { seq = 0 } = conversation.last ?? {};
+    if (seq >= first && seq <= last) conversation.last = undefined;
+    store.list.update(conversation);
+    store.list.look();
+  },
+  items_changed(store, { items }) {
+    if (items.length) keep(store, items);
+    else sync(store);
+  },
+  presence(store, { users }) {
+    store.people.seen(users);
+  },
+  typing(store, { user }, conversation) {
+    store.people.types(conversation, user);
+  },
+  signal(store, { type, ...value }) {
+    store.out.push({ emit: "signal", value });
+  },
+  stream(store, { type, client_msg_id, ...value }) {
+    store.out.push({ emit: "stream", value: { ...value, id: messageId(store.user, value.from, client_msg_id) } });
+  },
+};

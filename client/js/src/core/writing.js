@@ -1,0 +1,96 @@
+// Messages that the user sends and changes.
+import { groupOf } from "./ids.js";
+import { serviceError } from "./link-error.js";
+import { isFile } from "./message.js";
+
+/** @import { Body, FileContent, Message, SendOptions, Target } from "../types.js" */
+/** @import { Outbox } from "./outbox.js" */
+/** @import { Store } from "./store.js" */
+
+const TYPING_MS = 3_000;
+
+/** @param {Store} store @param {Target} target @param {string | Body | FileContent} content @param {SendOptions} [options] */
+export function send(store, target, content, { replyTo, mentions, more } = {}) {
+  const frame = { reply_to: replyTo, mentions, ...more };
+  if (!isFile(content)) return queue(store, target, { body: bodyOf(content), ...frame });
+  const { file } = content;
+  return queue(store, target, { body: fileBody(content), ...frame }, { file, upload: { size: file.size } });
+}
+
+/** @param {Store} store @param {Target} target @param {any} frame @param {Parameters<Outbox["send"]>[2]} [more] */
+function queue(store, target, frame, more) {
+  const conversation = store.find(target);
+  const { id, view } = conversation;
+  const to = view.peer === undefined ? { group: groupOf(id) } : { user: view.peer };
+  const drafts = store.drafts.sending(conversation, frame.body?.text);
+  // The message stands at the end, and its author expects to see it.
+  if (conversation.timeline?.last) store.timelines.move(conversation, Infinity);
+  return store.outbox.send(id, { to, ...frame }, drafts.length ? { ...more, drafts } : more);
+}
+
+/** @param {Store} store @param {Target} target @param {Message} message */
+export function forward(store, target, { conversation, seq, from, body }) {
+  if (!body || !seq) return notFound(store);
+  const forwarded = { from };
+  if (!("file" in body)) return queue(store, target, { body, forwarded });
+  const { file, thumbnail, size = 0, ...rest } = body;
+  const upload = { size, from: { conversation, seq, file, thumbnail } };
+  return queue(store, target, { body: rest, forwarded }, { upload });
+}
+
+/** @param {Store} store @param {string} id */
+export function resend(store, id) {
+  const { error, conversation, frame, file, upload } = store.outbox.all.get(id)?.stored ?? {};
+  if (!error || !conversation) return notFound(store);
+  const sent = store.outbox.send(conversation, frame, upload && { file, upload: { ...upload, again: false } });
+  store.outbox.discard(id);
+  return sent;
+}
+
+/** A promise about a message that is not there. @param {Store} store */
+function notFound(store) {
+  const { id, settle } = store.promise();
+  settle(undefined, serviceError({ name: "event_not_found", code: 1321 }));
+  return id;
+}
+
+/** @param {Store} store @param {string} id */
+export function discard(store, id) {
+  const gone = store.outbox.discard(id);
+  if (gone) store.uploads.dropped(gone);
+}
+
+/** @param {Store} store @param {Target} target @param {number} seq @param {string | Body} content */
+export const edit = (store, target, seq, content) =>
+  store.change("edit", target, { seq, client_msg_id: store.makeId(), body: bodyOf(content) });
+
+/** @param {Store} store @param {Target} target @param {number} seq */
+export const recall = (store, target, seq) => store.change("recall", target, { seq });
+
+/** @param {Store} store @param {Target} target @param {number} seq @param {string} reaction */
+export const react = (store, target, seq, reaction, on = true) => store.change("react", target, { seq, reaction, on });
+
+/** @param {Store} store @param {Target} target @param {number} seq */
+export const pin = (store, target, seq, on = true) => store.change("pin", target, { seq, on });
+
+/** @param {Store} store @param {Target} target */
+export function typing(store, target) {
+  const { id: conversation } = store.find(target);
+  if (!store.online || store.timers.has(`writes ${conversation}`)) return;
+  store.after(`writes ${conversation}`, TYPING_MS, () => {});
+  store.requests.ask({ type: "typing", conversation }, undefined, false);
+}
+
+/** @param {string | Body} content */
+function bodyOf(content) {
+  return typeof content === "string" ? { kind: "text", text: content } : content;
+}
+
+/** @param {FileContent} content */
+function fileBody({ file, name, kind, text, duration }) {
+  // Without what follows a semicolon.
+  const [type] = file.type.match(/^[\w!#$&^.+-]+\/[\w!#$&^.+-]+/) ?? ["application/octet-stream"];
+  const [, usual = "file"] = type.match(/^(audio|video|image(?=\/(?:jpeg|png|gif|webp|avif)$))/) ?? [];
+  const named = name || /** @type {File} */ (file).name || `${usual}.${type.split(/\W/)[1]}`;
+  return { kind: kind ?? usual, name: named, type, text: text?.trim() ? text : undefined, duration_ms: duration };
+}
