@@ -1,8 +1,9 @@
 // From what the user enters to a session: what the page does about each answer of the service.
 
 import { createClient } from "@campanile/client";
-import { deviceName, setStaying } from "../src/account.js";
+import { setStaying } from "../src/account.js";
 import { ending, makeConnectionLine } from "../src/connection.js";
+import { deviceName } from "../src/device-name.js";
 import { at } from "../src/dom.js";
 import { frameRefusal } from "../src/framing.js";
 import { t } from "../src/language.js";

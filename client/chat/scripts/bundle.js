@@ -83,9 +83,22 @@ const madeModules = {
 const fewFiles = {
   name: "few files",
   setup(esbuild) {
-    esbuild.onLoad({ filter: /src.(extras|files.viewer|emoji.picker)\.js$/ }, async ({ path }) => ({
+    esbuild.onLoad({ filter: /src.(extras|files.viewer|emoji.picker|push)\.js$/ }, async ({ path }) => ({
       contents: `import "#chat/index.js";\n${await readFile(path, "utf8")}`,
     }));
+  },
+};
+
+/**
+ * The client's index.js would bring the code for blurred previews into the first paint, although only pictures need it.
+ * @type {import("esbuild").Plugin}
+ */
+const previewAlone = {
+  name: "preview alone",
+  setup(esbuild) {
+    esbuild.onResolve({ filter: /^@campanile\/client$/ }, ({ importer }) =>
+      basename(importer) === "pictures.js" ? { path: join(HERE, "../js/src/preview.js") } : undefined,
+    );
   },
 };
 
@@ -111,7 +124,7 @@ export async function buildPackage() {
  * The files of a node by their paths, such as `kit.js` and `page/main-5XQ2ZK7B.js`. A name with a hash never gets other contents.
  * @param {string} [client] a module in place of the real client
  */
-export async function buildNodeFiles(client = "../js/src/index.js") {
+export async function buildNodeFiles(client = "../js/src/client.js") {
   const alias = { "@campanile/client": client, "#client": "../js/src", "#chat": "./src" };
   const myData = join(NODE_PAGE, "my-data");
   const options = { ...COMMON, alias, minify: true, outdir: "page", entryNames: "[name]-[hash]" };
@@ -119,7 +132,7 @@ export async function buildNodeFiles(client = "../js/src/index.js") {
     build({
       ...options,
       ...MODULES,
-      plugins: [madeModules, fewFiles],
+      plugins: [madeModules, fewFiles, previewAlone],
       entryPoints: ["page/kit.js", "page/main.js", join(myData, "my-data.js")],
       write: false,
       metafile: true,
@@ -147,6 +160,16 @@ export async function buildNodeFiles(client = "../js/src/index.js") {
     ]),
   ];
 
+  // A browser would learn what a part imports only from the part itself, a round trip later.
+  for (const path of Object.keys(results[0].metafile.outputs)) {
+    const loaded = withImports(path);
+    const together = (/** @type {string} */ call, /** @type {string} */ name) => {
+      const missing = withImports(`page/${name}`).filter((one) => !loaded.includes(one));
+      const calls = missing.map((one) => `import("./${basename(one)}")`);
+      return calls.length > 1 ? `Promise.all([${calls}]).then(([part])=>part)` : call;
+    };
+    files.set(path, `${files.get(path)}`.replace(/import\("\.\/([\w.-]+)"\)/g, together));
+  }
   files.set(
     "kit.js",
     withImports(builtOf("kit.js"))

@@ -78,28 +78,3 @@ export function myDataAddress(app, user) {
   const who = new URLSearchParams(app === "main" ? { user } : { user, app });
   return `my-data#${who}`;
 }
-
-const BROWSERS = [
-  ["Edge", /\bEdgA?\/|\bEdgiOS\//],
-  ["Opera", /\bOPR\//],
-  ["Samsung Internet", /\bSamsungBrowser\//],
-  ["Firefox", /\b(Firefox|FxiOS)\//],
-  ["Chrome", /\b(Headless)?(Chrome|CriOS)\//],
-  ["Safari", /\bSafari\//],
-];
-const SYSTEMS = [
-  ["iPhone", /\biPhone\b/],
-  ["iPad", /\biPad\b/],
-  ["Android", /\bAndroid\b/],
-  ["Windows", /\bWindows\b/],
-  ["Mac", /\bMac OS X\b/],
-  ["Chromebook", /\bCrOS\b/],
-  ["Linux", /\bLinux\b/],
-];
-
-/** "Firefox on Windows": how people know a device again. @param {string} agent */
-export function deviceName(agent) {
-  const find = (/** @type {any[]} */ known) => known.find(([, pattern]) => pattern.test(agent))?.[0];
-  const [browser, system] = [find(BROWSERS) ?? "Browser", find(SYSTEMS)];
-  return system ? `${browser} on ${system}` : browser;
-}

@@ -1,7 +1,5 @@
 // One chat: puts the client, the list, the open conversation and the field together. element.js gives it its place in a page.
 
-import { appNotice } from "./account.js";
-import { makeAlerts } from "./alerts.js";
 import { isPhone, makeCompose } from "./compose.js";
 import { ending, makeConnectionLine } from "./connection.js";
 import { makeConversation } from "./conversation.js";
@@ -12,7 +10,6 @@ import { t } from "./language.js";
 import { later } from "./later.js";
 import { makeList } from "./list.js";
 import { face, isolated, nameOf } from "./people.js";
-import { makeSuggestions } from "./suggestions.js";
 import { refusal } from "./words.js";
 
 const MINUTE_MS = 60_000;
@@ -37,55 +34,42 @@ export function startChat(client, { views, account, stored, only, emit, again, s
   let wasHere = false;
   let unread;
   let status;
-  let hasAsked = false;
 
-  const withExtras = (use) => later(import("./extras.js"), (extras) => signal.aborted || use(extras));
-  const pickEmoji = (source, take) => later(import("./emoji/picker.js"), ({ pick }) => pick(at("emoji"), source, take));
+  /** What extras.js has added to this chat, once it is loaded. */
+  let extras;
+  async function loadExtras() {
+    const { makeExtras } = await import("./extras.js");
+    if (signal.aborted || extras) return;
+    const opened = { id: () => id, members: () => members };
+    extras = makeExtras(client, { at, account, stored, only, open, opened, list, compose, conversation, signal });
+    draw();
+  }
+  /** If they do not arrive, the next connection or the user's next need asks again. */
+  const preloadExtras = () => loadExtras().catch(() => {});
+  const withExtras = (use) => (extras ? use(extras) : later(loadExtras(), () => extras && use(extras)));
   const isInside = (event, roots) => event.composedPath().some((node) => roots.includes(node));
   /** In the node's own page, keys and pastes are for the chat wherever the focus is. */
   const isOurs = (event) => account.isWholePage || isInside(event, [views.chat, ...Object.values(parts)]);
 
-  const alerts = makeAlerts(client, { memory: stored, said: at("said"), openId: () => id, open, signal });
-  /** Of the bots here: docs/build/bots.md. */
-  const commands = () => {
-    const { peer } = id ? client.getConversation(id) : {};
-    const fields = [peer, ...members].flatMap((user) => Object.entries(client.getProfile(user)?.fields ?? {}));
-    return fields.filter(([name]) => name.startsWith("/"));
-  };
-  makeSuggestions(client, {
-    field: at("compose").elements.text,
-    box: at("suggestions"),
-    members: () => members,
-    commands,
-    picked: (user) => compose.picked(user),
-  });
   const compose = makeCompose(client, {
     form: at("compose"),
     about: at("about-message"),
     memory: stored,
     members: () => members,
     wrote: () => conversation.wrote(),
-    pickEmoji,
     withExtras,
     signal,
   });
   const head = { title: at("title"), state: at("state"), about: at("about"), typing: at("typing") };
   const drawHead = makeHead(client, head);
-  let menu;
-  let viewer;
   const takesFiles = (event) => {
     if (!id || at("chat").querySelector("dialog[open]")) return false;
     return event.type === "paste" ? isOurs(event) : isInside(event, [parts.header, parts.conversation, parts.composer]);
   };
   makeIntake({ button: at("attach"), cover: at("drop"), isHere: takesFiles, take: compose.attach, signal });
   const acts = {
-    menu(message, source, point) {
-      if (!message.seq || !message.body) return;
-      withExtras(({ makeMenu }) => {
-        menu ??= makeMenu(client, { menu: at("menu"), dialog: at("dialog"), compose, pickEmoji });
-        menu.open(message, source, point);
-      });
-    },
+    menu: (message, source, point) =>
+      message.seq && message.body && withExtras(({ openMenu }) => openMenu(message, source, point)),
     react(message, { dataset: { reaction } }) {
       const mine = message.reactions.find((one) => one.reaction === reaction)?.mine;
       client.react(message.conversation, message.seq, reaction, !mine).catch((error) => tell(refusal(error)));
@@ -97,11 +81,8 @@ export function startChat(client, { views, account, stored, only, emit, again, s
     discard: (message) => client.discard(message.id),
     pause: (message) => client.pauseUpload(message.id),
     continue: (message) => client.continueUpload(message.id),
-    view: (message, source) =>
-      later(import("./files/viewer.js"), ({ makeViewer }) => {
-        viewer ??= makeViewer(client, at("viewer"), signal);
-        viewer.open(message, source);
-      }),
+    view: (message, source) => withExtras(({ view }) => view(message, source)),
+    load: () => withExtras(() => {}),
   };
   const conversation = makeConversation(client, {
     scroller: at("scroller"),
@@ -227,18 +208,11 @@ export function startChat(client, { views, account, stored, only, emit, again, s
   // ---- what the user does ----
 
   const on = (target, name, act) => target.addEventListener(name, act, { signal });
-  const withApp = () => ({ ...account, app: client.getConnection().app ?? account.app ?? "main" });
-  on(at("me"), "click", () =>
-    withExtras(async ({ own }) => {
-      const { policy } = account.service ? await appNotice(withApp().app, account.service) : {};
-      own(client, at("dialog"), { alerts, account: { ...withApp(), policy } });
-    }),
-  );
+  on(at("me"), "click", () => withExtras(({ showOwn }) => showOwn()));
   for (const button of [at("new"), at("begin").querySelector("button")])
-    on(button, "click", () => withExtras(({ newConversation }) => newConversation(client, at("dialog"), open)));
-  const inDetails = { open: only ? undefined : open, jumpTo: conversation.jumpTo, pickEmoji };
+    on(button, "click", () => withExtras(({ showNew }) => showNew()));
   for (const button of [at("about"), at("details")])
-    on(button, "click", () => withExtras(({ details }) => id && details(client, at("dialog"), id, inDetails)));
+    on(button, "click", () => withExtras(({ showDetails }) => showDetails()));
   on(at("back"), "click", () => open(undefined));
   on(at("again"), "click", () => again());
   for (const root of [views.chat, ...Object.values(parts)])
@@ -273,10 +247,8 @@ export function startChat(client, { views, account, stored, only, emit, again, s
     else if (connection.status !== "connecting" || Date.now() >= patientUntil) drawLine();
     set(at("again"), "hidden", !isClosed || !again);
     if (isClosed && status !== "closed") emit("closed", { reason: connection.reason, error: connection.error });
+    if (connection.status === "online" && status !== "online") preloadExtras();
     status = connection.status;
-    if (status !== "online" || hasAsked) return;
-    hasAsked = true;
-    withExtras(({ ask }) => only || ask(client, withApp(), { box: at("asks"), dialog: at("dialog") }));
   }
 
   const drawSoon = onceAFrame(draw);
@@ -297,6 +269,8 @@ export function startChat(client, { views, account, stored, only, emit, again, s
   views.chat.classList.toggle("only", Boolean(only));
   turnTo(only);
   drawConnection();
+  // Beside the login, so that they are usually there before the first messages.
+  if (navigator.onLine) preloadExtras();
 
   return {
     open,

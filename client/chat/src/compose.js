@@ -4,7 +4,6 @@
 import { icon, make, set, tell } from "./dom.js";
 import { emoji, loadEmoji, mayHaveShortcode, withEmoji } from "./emoji/shortcodes.js";
 import { isFile } from "./files/about.js";
-import { makeTray } from "./files/tray.js";
 import { parts, t } from "./language.js";
 import { ALL, findMentions } from "./mentions.js";
 import { inShort } from "./message.js";
@@ -19,7 +18,7 @@ export const isPhone = () => matchMedia("(pointer: coarse)").matches;
 const canRecord = () => Boolean(globalThis.MediaRecorder && navigator.mediaDevices?.getUserMedia);
 
 /** `memory` keeps texts over a reload; the service keeps them for the user's other devices. */
-export function makeCompose(client, { form, about, memory, members, wrote, pickEmoji, withExtras, signal }) {
+export function makeCompose(client, { form, about, memory, members, wrote, withExtras, signal }) {
   const field = form.elements.text;
   const problem = form.querySelector(".problem");
   const [, smile, speak, send] = form.querySelectorAll(".field button");
@@ -28,11 +27,8 @@ export function makeCompose(client, { form, about, memory, members, wrote, pickE
   const kept = Object.entries(memory.get("drafts") ?? {});
   const desks = new Map(kept.map(([id, text]) => [id, { text, typed: true }]));
   let id;
-  const tray = makeTray(client, {
-    box: form.querySelector(".tray"),
-    changed: () => draw(),
-    refuse: (sentence) => set(problem, "textContent", sentence),
-  });
+  /** It comes with extras.js. */
+  let tray;
   let recorder;
   const recording = {
     box: form.querySelector(".recording"),
@@ -77,7 +73,7 @@ export function makeCompose(client, { form, about, memory, members, wrote, pickE
     if (id && id !== next) leave();
     recorder?.finish("keep");
     id = next;
-    tray.show(id);
+    tray?.show(id);
     if (!id) return;
     set(problem, "textContent", "");
     field.value = desk().text ?? "";
@@ -98,7 +94,7 @@ export function makeCompose(client, { form, about, memory, members, wrote, pickE
     const { title, draft } = client.getConversation(id);
     // Begun on another device.
     if (!typed && !edits) set(field, "value", draft);
-    const files = edits ? 0 : tray.count();
+    const files = !edits && tray?.count();
     form.classList.toggle("editing", Boolean(edits));
     const prompt = isPhone() ? t("Message") : t("Message to {title}", { title });
     set(field, "placeholder", files || isFile(edits?.body) ? t("Add a caption") : prompt);
@@ -202,7 +198,7 @@ export function makeCompose(client, { form, about, memory, members, wrote, pickE
 
   /** The text stands below the last of the files, so it is read after all of them. */
   function sendAll(where, text, { replyTo, mentions }) {
-    const files = tray.take();
+    const files = tray?.take() ?? [];
     if (!files.length) client.send(where, text, { replyTo, mentions });
     for (const [place, file] of files.entries()) {
       const options = { replyTo: place ? undefined : replyTo };
@@ -236,13 +232,12 @@ export function makeCompose(client, { form, about, memory, members, wrote, pickE
     client.setDraft(id, field.value);
     if (field.value) client.typing(id);
   });
-  smile.addEventListener("click", () =>
-    pickEmoji(smile, (sign) => {
-      field.setRangeText(sign, field.selectionStart, field.selectionEnd, "end");
-      field.dispatchEvent(new InputEvent("input"));
-      focusUnlessPhone();
-    }),
-  );
+  function insert(sign) {
+    field.setRangeText(sign, field.selectionStart, field.selectionEnd, "end");
+    field.dispatchEvent(new InputEvent("input"));
+    focusUnlessPhone();
+  }
+  smile.addEventListener("click", () => withExtras(({ pickEmoji }) => pickEmoji(smile, insert)));
   // The microphone must not stay on when the chat leaves the page.
   signal.addEventListener("abort", () => recorder?.finish("drop"));
   speak.addEventListener("click", () =>
@@ -259,12 +254,19 @@ export function makeCompose(client, { form, about, memory, members, wrote, pickE
 
   function attach(files) {
     if (desk().edits) stop();
-    tray.add(files);
+    const where = id;
+    withExtras(() => tray.add(files, where));
     focusUnlessPhone();
   }
 
+  function extend({ makeTray }) {
+    const refuse = (sentence) => set(problem, "textContent", sentence);
+    tray = makeTray(client, { box: form.querySelector(".tray"), changed: draw, refuse });
+    tray.show(id);
+  }
+
   const picked = (user) => change({ picked: [user, ...(desk().picked ?? [])] });
-  return { show, draw, edit, answer, attach, picked, focus: () => field.focus() };
+  return { show, draw, edit, answer, attach, extend, picked, focus: () => field.focus() };
 }
 
 /** Of a file that is its caption. */

@@ -2,11 +2,9 @@
 // and what one reads stays where it is. A message is read when it has been on the screen.
 
 import { focused, icon, make, onceAFrame, set, tell } from "./dom.js";
-import { isOnItsWay, makeAttachments, shapeOf } from "./files/attachments.js";
 import { counted, t } from "./language.js";
-import { changeContents, messageContents } from "./message.js";
+import { changeContents, fileToCome, messageContents } from "./message.js";
 import { nameOf, peopleIn } from "./people.js";
-import { makePreviews } from "./previews.js";
 import { isAtEnd, onScreen, placeOf } from "./scrolling.js";
 import { makeStreams } from "./streams.js";
 import { dayName, dayOf } from "./time.js";
@@ -47,9 +45,10 @@ export function makeConversation(client, { scroller, list, newest, act, signal }
   let stop;
 
   const drawSoon = onceAFrame(draw);
-  const files = makeAttachments(client, { scroller, messages: () => client.getMessages(id).items });
   const growing = makeStreams(client, { changed: drawSoon, signal });
-  const previews = makePreviews(client, drawSoon);
+  /** These two come with extras.js. */
+  let files;
+  let previews;
 
   const looking = () => inView && !document.hidden && document.hasFocus();
   const itemOf = (node) => rows.get(node?.dataset.id)?.item;
@@ -59,7 +58,7 @@ export function makeConversation(client, { scroller, list, newest, act, signal }
     id = next;
     rows = new Map();
     list.replaceChildren();
-    files.clear();
+    files?.clear();
     newAfter = undefined;
     loading = false;
     moving = false;
@@ -109,7 +108,7 @@ export function makeConversation(client, { scroller, list, newest, act, signal }
   function settle({ unread }, messages) {
     if (!scroller.clientHeight) return;
     const seen = onScreen(scroller, list).seen.map(itemOf);
-    for (const item of seen) previews.ask(item);
+    for (const item of seen) previews?.ask(item);
     const last = seen.findLast((item) => item.seq)?.seq;
     if (unread > 0 && looking() && !fresh && !moving) {
       if (atEnd && !messages.loading) client.markRead(id);
@@ -181,14 +180,20 @@ export function makeConversation(client, { scroller, list, newest, act, signal }
         grouped: previous?.from === item.from && item.time - previous.time < GROUP_MS,
         quoted: item.replyTo && client.getMessage(id, item.replyTo),
         read: item.from === client.user && conversation.peerRead >= item.seq,
-        preview: previews.of(item),
+        preview: previews?.of(item),
         isGroup: conversation.kind === "group",
       };
       // While its bytes flow, only what shows that is drawn: buttons stay under the finger.
-      const shape = isOnItsWay(item) ? `${shapeOf(item.attachment)} ${item.error?.name}` : item;
+      const shape = files?.shapeOnItsWay(item);
+      const file = item.attachment && files;
       const people = [client.getProfile(item.from), namesIn(item), context.quoted && namesIn(context.quoted)];
-      put(item.id, [shape, ...Object.values(context), ...people], (node) => message(node, item, context), item);
-      if (isOnItsWay(item)) files.update(item);
+      put(
+        item.id,
+        [shape || item, file, ...Object.values(context), ...people],
+        (node) => message(node, item, context),
+        item,
+      );
+      if (shape) files.update(item);
       previous = item;
     }
     if (hasLater || !reach.last) waiting("later");
@@ -221,7 +226,7 @@ export function makeConversation(client, { scroller, list, newest, act, signal }
     };
     node.className = ["message", ...Object.keys(marks).filter((mark) => marks[mark])].join(" ");
     if (!node.hasAttribute("tabindex")) node.tabIndex = -1;
-    const file = files.node(item);
+    const file = files ? files.node(item) : fileToCome(item);
     node.replaceChildren(...messageContents(client, item, { ...context, file }));
     if (!held) return;
     const { act, reaction } = held.dataset;
@@ -379,13 +384,17 @@ export function makeConversation(client, { scroller, list, newest, act, signal }
   signal.addEventListener("abort", () => {
     resized.disconnect();
     viewed.disconnect();
-    files.clear();
+    files?.clear();
   });
 
   return {
     show,
     draw,
     jumpTo,
+    extend({ makeAttachments, makePreviews }) {
+      files = makeAttachments(client, { scroller, messages: () => client.getMessages(id).items });
+      previews = makePreviews(client, drawSoon);
+    },
     /** One wrote something: the line has done its work. */
     wrote() {
       newAfter = undefined;

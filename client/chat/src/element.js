@@ -2,8 +2,8 @@
 // <campanile-chat>: makes a client of its attributes, and a chat of the client. How sites use it: docs/build/kit.md.
 
 import { createClient } from "@campanile/client";
-import { deviceName } from "./account.js";
 import { startChat } from "./app.js";
+import { deviceName } from "./device-name.js";
 import { bestLanguage, language, setLanguage } from "./language.js";
 import { memory } from "./memory.js";
 import { Base, setViews } from "./parts.js";

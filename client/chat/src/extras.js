@@ -1,13 +1,103 @@
 // @ts-check
-// What the first paint does not need, but most visits do. It is loaded as one file once the client is online.
+// What the first paint does not need, but most visits do. app.js asks for it right after the first paint, so it is there when the
+// network goes away. Without it, texts can be read and written.
 
+import { appNotice } from "./account.js";
+import { makeAlerts } from "./alerts.js";
+import { ask } from "./dialogs/asks.js";
+import { details } from "./dialogs/details.js";
+import { newConversation, own } from "./dialogs/dialogs.js";
+import { make } from "./dom.js";
 import css from "./extras.css";
+import { makeAttachments } from "./files/attachments.js";
+import files from "./files/files.css";
+import { makeRecorder } from "./files/recorder.js";
+import { makeTray } from "./files/tray.js";
+import forms from "./forms.css";
+import { t } from "./language.js";
+import { later } from "./later.js";
+import { makeMenu } from "./menu.js";
+import { makePreviews } from "./previews.js";
+import { makeSearch } from "./search.js";
 import { addStyles } from "./styles.js";
+import { makeSuggestions } from "./suggestions.js";
 
-export { ask } from "./dialogs/asks.js";
-export { details } from "./dialogs/details.js";
-export { newConversation, own } from "./dialogs/dialogs.js";
-export { makeRecorder } from "./files/recorder.js";
-export { makeMenu } from "./menu.js";
+/** @import { ChatClient, Message, Target } from "@campanile/client" */
+/**
+ * What the first paint has made of a chat. `account`, `stored` and `only` are those of `startChat`.
+ * @typedef {object} Chat
+ * @property {(id: string) => any} at The elements of views.js.
+ * @property {any} account
+ * @property {ReturnType<typeof import("./memory.js").memory>} stored
+ * @property {string | undefined} only
+ * @property {(target: Target | undefined, seq?: number) => void} open
+ * @property {{ id: () => string | undefined, members: () => string[] }} opened The open conversation.
+ * @property {ReturnType<typeof import("./list.js").makeList>} list
+ * @property {ReturnType<typeof import("./compose.js").makeCompose>} compose
+ * @property {ReturnType<typeof import("./conversation.js").makeConversation>} conversation
+ * @property {AbortSignal} signal
+ */
 
-addStyles(css);
+addStyles(forms + files + css);
+
+/** Adds all of this to a chat. Returns what its buttons call. @param {ChatClient} client @param {Chat} chat */
+export function makeExtras(client, { at, account, stored, only, open, opened, list, compose, conversation, signal }) {
+  const dialog = at("dialog");
+  const menu = make("div", { id: "menu", popover: "auto", role: "menu", "aria-label": t("Message") });
+  const viewerDialog = make("dialog", { id: "viewer", "aria-label": t("Photos and videos") });
+  const emojiDialog = make("dialog", { id: "emoji", "aria-label": t("Emoji") });
+  const said = make("p", { className: "unseen", "aria-live": "polite" });
+  dialog.after(menu, viewerDialog, emojiDialog, said);
+
+  const alerts = makeAlerts(client, { memory: stored, said, openId: opened.id, open, signal });
+  makeSuggestions(client, {
+    field: at("compose").elements.text,
+    box: at("suggestions"),
+    opened,
+    picked: compose.picked,
+  });
+  list.extend({ makeSearch });
+  compose.extend({ makeTray });
+  conversation.extend({ makeAttachments, makePreviews });
+
+  const withApp = () => ({ ...account, app: /** @type {any} */ (client.getConnection()).app ?? account.app ?? "main" });
+  if (!only) whenOnline(client, signal, () => ask(client, withApp(), { box: at("asks"), dialog }));
+
+  /** @param {HTMLElement} source @param {(sign: string) => void} take */
+  const pickEmoji = (source, take) => later(import("./emoji/picker.js"), ({ pick }) => pick(emojiDialog, source, take));
+  /** @type {ReturnType<typeof import("./files/viewer.js").makeViewer> | undefined} */
+  let viewer;
+  return {
+    pickEmoji,
+    makeRecorder,
+    openMenu: makeMenu(client, { menu, dialog, compose, pickEmoji }).open,
+    /** @param {Message} message @param {HTMLElement} source */
+    view: (message, source) =>
+      later(import("./files/viewer.js"), ({ makeViewer }) => {
+        if (signal.aborted) return;
+        viewer ??= makeViewer(client, viewerDialog, signal);
+        viewer.open(message, source);
+      }),
+    showNew: () => newConversation(client, dialog, open),
+    showDetails() {
+      const id = opened.id();
+      if (id) details(client, dialog, id, { open: only ? undefined : open, jumpTo: conversation.jumpTo, pickEmoji });
+    },
+    async showOwn() {
+      const policy = account.service && (await appNotice(withApp().app, account.service)).policy;
+      if (!signal.aborted) own(client, dialog, { alerts, account: { ...withApp(), policy } });
+    },
+  };
+}
+
+/** Calls `act` once, now or later. @param {ChatClient} client @param {AbortSignal} signal @param {() => void} act */
+function whenOnline(client, signal, act) {
+  const check = () => {
+    if (client.getConnection().status !== "online") return;
+    unsubscribe();
+    act();
+  };
+  const unsubscribe = client.subscribe(check);
+  signal.addEventListener("abort", unsubscribe);
+  check();
+}

@@ -2,7 +2,6 @@
 // The listbox (or the search field) keeps the focus and names its active row: rows may come and go.
 
 import { icon, make, set } from "./dom.js";
-import { makeFinder } from "./finder.js";
 import { number, parts, t } from "./language.js";
 import { fileIcon, inShort } from "./message.js";
 import { face, isolated, nameOf, peopleIn } from "./people.js";
@@ -13,7 +12,6 @@ import { dayOf, shortTime } from "./time.js";
 const ROW_EM = 4.5;
 /** Rows above and below the visible ones. */
 const SPARE = 6;
-const FOUND_MOST = 30;
 const PAGE_ROWS = 8;
 const REST_MS = 150;
 
@@ -33,34 +31,20 @@ export function makeList(client, { box, search, open, drawn, signal }) {
   let endWatch = () => {};
   let watchTimer;
   const learnt = new Set();
-  /** Whom the service found for what is searched now. */
-  let people = [];
-  let isSearching = false;
-  const find = makeFinder(client, (found, text) => {
-    isSearching = false;
-    people = found.map((person) => ({ id: `person ${person.user}`, ...person }));
-    // Without a text there is no search for users, and the list is being drawn.
-    if (text) draw();
-    if (text && entered) choose(shown[0]?.id);
-  });
+  /** What finds people and messages. It comes with extras.js. */
+  let searcher;
 
   /** Conversations are shown as they are; what a search adds are {id, user, name} and {id, message}. */
   function entries() {
     const { items } = client.getConversations();
     const wanted = search.value.trim();
-    isSearching = find(wanted.replace(/^@/, ""));
-    if (!wanted) return items;
     const small = fold(wanted);
     const has = (text) => text && fold(text).includes(small);
-    const found = items.filter((item) => has(item.title) || has(item.peer));
-    const peers = new Set(found.map((item) => item.peer));
-    const messages = wanted.length > 1 ? client.search(wanted).slice(0, FOUND_MOST) : [];
-    return [
-      ...found,
-      ...people.filter(({ user }) => !peers.has(user)),
-      ...messages.map((message) => ({ id: `found ${message.id}`, message })),
-    ];
+    const found = wanted ? items.filter((item) => has(item.title) || has(item.peer)) : items;
+    return searcher?.withFound(found, wanted) ?? found;
   }
+
+  const isSearching = () => searcher?.isWaiting();
 
   function draw() {
     shown = entries();
@@ -102,7 +86,8 @@ export function makeList(client, { box, search, open, drawn, signal }) {
     const isOpen = entry.id === selected;
     const drawn = [entry, presence, people.map((user) => nameOf(client, user)).join(), dayOf(now), isOpen];
     if (!row.drawn || drawn.some((value, place) => value !== row.drawn[place])) {
-      row.node.replaceChildren(...contents(client, entry, { presence, isOpen, now }));
+      const nodes = entry.kind ? contents(client, entry, { presence, isOpen, now }) : searcher.contents(entry, now);
+      row.node.replaceChildren(...nodes);
       row.node.classList.toggle("unread", entry.unread > 0);
       row.drawn = drawn;
     }
@@ -171,7 +156,7 @@ export function makeList(client, { box, search, open, drawn, signal }) {
     else if (event.key === "Enter" || (event.key === " " && event.target === box)) {
       const isSearch = search.value.trim() !== "";
       // People stand above messages, so the first row is not known yet.
-      if (isSearch && !active && isSearching && !shown[0]?.kind) entered = true;
+      if (isSearch && !active && isSearching() && !shown[0]?.kind) entered = true;
       else choose(active ?? (isSearch ? shown[0]?.id : selected));
     } else return;
     event.preventDefault();
@@ -197,7 +182,6 @@ export function makeList(client, { box, search, open, drawn, signal }) {
   signal.addEventListener("abort", () => {
     resized.disconnect();
     clearTimeout(watchTimer);
-    find("");
     endWatch();
   });
 
@@ -209,18 +193,18 @@ export function makeList(client, { box, search, open, drawn, signal }) {
     },
     isEmpty: () => shown.length === 0,
     /** The service is still looking for people. */
-    isSearching: () => isSearching,
+    isSearching,
+    extend({ makeSearch }) {
+      const answered = () => {
+        draw();
+        if (entered) choose(shown[0]?.id);
+      };
+      searcher = makeSearch(client, { answered, signal });
+    },
   };
 }
 
 function contents(client, entry, { presence, isOpen, now }) {
-  if (entry.user) {
-    const text = [t("Begin a private chat"), entry.about].filter(Boolean).join(" · ");
-    const about = make("span", { className: "line" }, make("span", { className: "last" }, text));
-    const name = make("span", { className: "line" }, isolatedTitle(entry.name));
-    return [face(entry.user, entry.name, entry.avatar), lines(name, about)];
-  }
-  if (entry.message) return foundMessage(client, entry.message, now);
   const { id, title, avatar, activeAt, unread, mentions, pinned, mutedUntil } = entry;
   const muted = mutedUntil > now;
   const top = make(
@@ -248,20 +232,8 @@ function contents(client, entry, { presence, isOpen, now }) {
   return [face(entry.peer ?? id, title, avatar, presence), lines(top, bottom)];
 }
 
-const lines = (...children) => make("span", { className: "lines" }, ...children);
-const isolatedTitle = (title) => make("bdi", { className: "name" }, title);
-
-function foundMessage(client, message, now) {
-  const { title, avatar, peer } = client.getConversation(message.conversation);
-  const top = make(
-    "span",
-    { className: "line" },
-    isolatedTitle(title),
-    make("span", { className: "when" }, shortTime(message.time, now)),
-  );
-  const bottom = make("span", { className: "line" }, said(client, message));
-  return [face(peer ?? message.conversation, title, avatar), lines(top, bottom)];
-}
+export const lines = (...children) => make("span", { className: "lines" }, ...children);
+export const isolatedTitle = (title) => make("bdi", { className: "name" }, title);
 
 /** The draft of the open conversation stands in its field already. */
 function lastLine(client, { draft, typing, lastMessage, kind }, isOpen) {
@@ -275,7 +247,7 @@ function lastLine(client, { draft, typing, lastMessage, kind }, isOpen) {
   return lastMessage ? said(client, lastMessage, kind) : make("span", { className: "last" });
 }
 
-function said(client, message, kind = "group") {
+export function said(client, message, kind = "group") {
   const author = message.from === client.user ? t("You") : kind === "group" && nameOf(client, message.from);
   const text = inShort(client, message);
   return make("span", { className: "last" }, author && [isolated(author), ": "], fileIcon(message), isolated(text));

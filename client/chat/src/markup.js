@@ -105,12 +105,3 @@ export const plain = (pieces) =>
       return /^(li|pre|blockquote)$/.test(piece.tag) ? ` ${plain(piece.children)} ` : plain(piece.children);
     })
     .join("");
-
-/** The first link to a web page. @param {Piece[]} pieces @returns {string | undefined} */
-export function firstLink(pieces) {
-  for (const piece of pieces) {
-    const found =
-      typeof piece !== "string" && (/^http/i.test(piece.href ?? "") ? piece.href : firstLink(piece.children));
-    if (found) return found;
-  }
-}

@@ -1,9 +1,9 @@
 // One message, or one change of a group, as elements.
 
 import { icon, make } from "./dom.js";
-import { fileLabel, isFile } from "./files/about.js";
+import { fileLabel, frameOf, isFile } from "./files/about.js";
 import { number, parts, t } from "./language.js";
-import { firstLink, parse, plain } from "./markup.js";
+import { parse, plain } from "./markup.js";
 import { face, isolated, mentioned, nameOf, sentenceNodes } from "./people.js";
 import { isBigEmoji, textNodes, toneOf } from "./text.js";
 import { clock, inFull } from "./time.js";
@@ -18,15 +18,23 @@ export function inShort(client, message) {
 /** A long text costs a long time to lay out, and one line shows its beginning alone. */
 const withoutMarks = (client, message) => plain(parse(saidIn(message).slice(0, 400), mentioned(client, message)));
 
-/** The link that a preview is shown of. */
-export const linkIn = (body) => (body.kind === "text" ? firstLink(parse(body.text)) : undefined);
-
 /** Of a file that is its caption, else "Photo" and the like. */
 export const saidIn = ({ body, text }) => (isFile(body) ? body.text || fileLabel(body) : text);
 
 const FILE_ICONS = { image: "photo", video: "film", audio: "microphone", file: "file" };
 /** Stands before what `saidIn` says of a file. */
 export const fileIcon = ({ body }) => isFile(body) && icon(FILE_ICONS[body.kind]);
+
+/** Stands for a message's file until the code that shows files is here. A picture has its size already, so that little moves then. */
+export function fileToCome(message) {
+  const { attachment } = message;
+  if (!attachment) return undefined;
+  const properties = { className: "file-to-come", type: "button", "data-act": "load" };
+  const node = make("button", properties, fileIcon(message), isolated(fileLabel(attachment)));
+  const { width, height } = frameOf(attachment);
+  if (/image|video/.test(attachment.kind)) Object.assign(node.style, { width: `${width}px`, height: `${height}px` });
+  return node;
+}
 
 export function changeContents(client, change) {
   const sentence = changeParts(change.event);
@@ -36,7 +44,7 @@ export function changeContents(client, change) {
 /**
  * The contents of a message's row. `grouped`: the one before is of the same author, a moment ago. `quoted`: the message that this one
  * answers, if it is here. `read`: the other one has read it. `file`: the element of its file, if there is one.
- * `preview`: of its link. Buttons have a `data-act`, which conversation.js carries out.
+ * `preview`: the card of its link. Buttons have a `data-act`, which conversation.js carries out.
  */
 export function messageContents(client, message, { grouped, quoted, read, isGroup, file, preview }) {
   const own = message.from === client.user;
@@ -59,13 +67,7 @@ export function messageContents(client, message, { grouped, quoted, read, isGrou
     message.replyTo && quote(client, message.replyTo, quoted),
     file,
     // Beside the text if there is room, else below it.
-    make(
-      "div",
-      { className: "line" },
-      body(client, message),
-      preview && linkCard(preview),
-      foot(message, { own, read, time }),
-    ),
+    make("div", { className: "line" }, body(client, message), preview, foot(message, { own, read, time })),
   );
   // Screen readers hear who speaks, also where it is only seen from the place.
   const speaker = (grouped || own || !isGroup) && make("span", { className: "unseen" }, `${own ? t("You") : name}: `);
@@ -126,22 +128,6 @@ function body(client, message) {
     "div",
     { className: "text other", dir: "auto" },
     text || t("A newer version of this page can show this message"),
-  );
-}
-
-/** It leads where the text leads, and names that host: the other page may call itself anything. */
-function linkCard({ link, title, description, image }) {
-  return make(
-    "a",
-    { className: "preview", href: link, target: "_blank", rel: "noopener noreferrer" },
-    make(
-      "span",
-      {},
-      make("small", {}, new URL(link).host),
-      make("b", { dir: "auto" }, title),
-      description && make("span", { dir: "auto" }, description),
-    ),
-    image?.startsWith("data:image/") && make("img", { src: image, alt: "" }),
   );
 }
 

@@ -13,7 +13,8 @@ export function makeStreams(client, { changed, signal }) {
   const growing = new Map();
 
   const endParts = client.on("stream", ({ conversation, from, id, offset, text: part }) => {
-    const known = growing.get(id);
+    // A writer may begin again.
+    const known = offset ? growing.get(id) : undefined;
     // A part was missed: the message itself brings the rest.
     if (offset !== (known?.bytes ?? 0)) return;
     const text = (known?.message.text ?? "") + part;

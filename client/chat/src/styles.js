@@ -3,10 +3,9 @@
 
 import base from "./base.css";
 import conversation from "./conversation.css";
-import files from "./files/files.css";
 import frame from "./style.css";
 
-let text = base + frame + conversation + files;
+let text = base + frame + conversation;
 /** @type {CSSStyleSheet | undefined} */
 let sheet;
 

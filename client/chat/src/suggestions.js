@@ -10,8 +10,8 @@ import { fold } from "./text.js";
 const MOST = 6;
 const BEGUN = /(?<![\w.@/])@[\p{L}\p{N}._-]*(?: [\p{L}\p{N}]+)?$|^\/[\p{L}\p{N}_-]*$|(?<!\S):[a-z+][\w+-]+$/u;
 
-/** Goes before the field's other listeners: Enter chooses here before it sends. `picked(user)` hears who was meant by a name. */
-export function makeSuggestions(client, { field, box, members, commands, picked }) {
+/** `opened` has the open conversation's `id()` and `members()`. `picked(user)` hears who was meant by a name. */
+export function makeSuggestions(client, { field, box, opened, picked }) {
   /** {text: what is put into the field, nodes: what is shown, user} */
   let found = [];
   let chosen = 0;
@@ -19,7 +19,7 @@ export function makeSuggestions(client, { field, box, members, commands, picked 
   const begun = () => field.value.slice(0, field.selectionStart).match(BEGUN)?.[0] ?? "";
 
   function people(wanted) {
-    const others = members().filter((user) => user !== client.user);
+    const others = opened.members().filter((user) => user !== client.user);
     const fits = ({ user, name }) => ` ${fold(name)} ${fold(user)}`.includes(` ${wanted}`);
     const fitting = others.map((user) => ({ user, name: nameOf(client, user) })).filter(fits);
     const rows = withIds(fitting.slice(0, MOST)).map(({ user, name, about }) => ({
@@ -33,6 +33,13 @@ export function makeSuggestions(client, { field, box, members, commands, picked 
     if (!others.length || !"all".startsWith(wanted)) return rows;
     const all = [face("all", "@"), make("div", {}, t("Everybody"), make("small", { dir: "ltr" }, "@all"))];
     return [...rows.slice(0, MOST - 1), { text: "@all", nodes: all }];
+  }
+
+  /** Of the bots here: docs/build/bots.md. */
+  function commands() {
+    const users = [client.getConversation(opened.id()).peer, ...opened.members()];
+    const fields = users.flatMap((user) => Object.entries(client.getProfile(user)?.fields ?? {}));
+    return fields.filter(([name]) => name.startsWith("/"));
   }
 
   function find() {
@@ -84,7 +91,7 @@ export function makeSuggestions(client, { field, box, members, commands, picked 
     found = [];
     draw();
   });
-  field.addEventListener("keydown", (event) => {
+  function pressed(event) {
     if (!found.length || event.isComposing || event.keyCode === 229) return;
     const step = { ArrowDown: 1, ArrowUp: found.length - 1 }[event.key];
     if (step) chosen = (chosen + step) % found.length;
@@ -94,11 +101,15 @@ export function makeSuggestions(client, { field, box, members, commands, picked 
     event.preventDefault();
     event.stopImmediatePropagation();
     draw();
-  });
+  }
+  // Before the field's other listeners: Enter chooses here before it sends.
+  field.addEventListener("keydown", pressed, { capture: true });
   // Before the field loses the focus.
   box.addEventListener("pointerdown", (event) => {
     event.preventDefault();
     const row = event.target.closest("[role=option]");
     if (row) take(found[[...box.children].indexOf(row)]);
   });
+  // The user may have been quicker than this code.
+  if (field.matches(":focus")) update();
 }

@@ -139,12 +139,8 @@ function frame() {
       make("div", { id: "empty" }, slot("empty", begin)),
       make("div", { id: "pane", tabIndex: -1 }, part("header"), part("conversation"), part("composer")),
     ),
-    make("div", { id: "menu", popover: "auto", role: "menu", "aria-label": t("Message") }),
     make("dialog", { id: "dialog", "aria-labelledby": "dialog-title" }),
-    make("dialog", { id: "viewer", "aria-label": t("Photos and videos") }),
-    make("dialog", { id: "emoji", "aria-label": t("Emoji") }),
     make("div", { id: "toast", role: "alert", popover: "manual" }),
-    make("p", { id: "said", className: "unseen", "aria-live": "polite" }),
   );
 }
 

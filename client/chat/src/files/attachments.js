@@ -4,7 +4,8 @@
 import { icon, make, set, tell } from "../dom.js";
 import { t } from "../language.js";
 import { refusal } from "../words.js";
-import { isVoice, lengthText, plainName, shortName, sizeText } from "./about.js";
+import { isVoice, plainName } from "./about.js";
+import { lengthText, shortName, sizeText } from "./labels.js";
 import { makePictures } from "./pictures.js";
 import { makePlayer } from "./player.js";
 import { save } from "./save.js";
@@ -13,10 +14,10 @@ const STEPS = 1_000;
 /** How far an arrow key goes in a sound. */
 const KEY_MS = 2_000;
 
-export const isOnItsWay = ({ status, attachment }) => status === "sending" && attachment?.progress !== undefined;
+const isOnItsWay = ({ status, attachment }) => status === "sending" && attachment?.progress !== undefined;
 
 /** With another one the file is drawn anew. A photo on this device is as good as its thumbnail, a film needs one. */
-export const shapeOf = ({ kind, name, width, height, duration, preview, hasThumbnail }) =>
+const shapeOf = ({ kind, name, width, height, duration, preview, hasThumbnail }) =>
   [kind, name, width, height, duration, preview, kind === "video" && hasThumbnail].join("\n");
 
 export function makeAttachments(client, { scroller, messages }) {
@@ -140,6 +141,8 @@ export function makeAttachments(client, { scroller, messages }) {
 
   return {
     node,
+    /** All that draws a message anew while its file is on its way. False for other messages. */
+    shapeOnItsWay: (message) => isOnItsWay(message) && `${shapeOf(message.attachment)} ${message.error?.name}`,
     /** What changes at a file while its bytes flow. The rest of the message stays as it is drawn. */
     update(message) {
       const row = known.get(message.id);

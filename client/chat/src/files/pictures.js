@@ -3,7 +3,8 @@
 import { previewPixels } from "@campanile/client";
 import { icon, make } from "../dom.js";
 import { t } from "../language.js";
-import { frameOf, lengthText, sizeText } from "./about.js";
+import { frameOf } from "./about.js";
+import { lengthText, sizeText } from "./labels.js";
 
 /** Larger pictures without a thumbnail are loaded when the user opens them. */
 const BYTES_UNASKED = 500_000;

@@ -3,7 +3,7 @@
 
 import { icon, make, set, tell } from "../dom.js";
 import { t } from "../language.js";
-import { lengthText } from "./about.js";
+import { lengthText } from "./labels.js";
 
 /** Those that most devices play come first. */
 const TYPES = ["audio/mp4;codecs=mp4a.40.2", "audio/webm;codecs=opus", "audio/ogg;codecs=opus", "audio/mp4"];

@@ -2,7 +2,8 @@
 
 import { icon, make, set } from "../dom.js";
 import { t } from "../language.js";
-import { plainName, shortName, sizeText } from "./about.js";
+import { plainName } from "./about.js";
+import { shortName, sizeText } from "./labels.js";
 
 /** `changed` is called when there are more or fewer. `refuse(sentence)` says why one is not taken. */
 export function makeTray(client, { box, changed, refuse }) {

@@ -149,7 +149,7 @@ test("everybody can manage their account", { skip }, async () => {
   const page = await newPage(browser, { bypassCSP: true });
   await page.goto(`${server.url}/?policy#user=alice`);
   await page.getByRole("button", { name: "Log in" }).waitFor();
-  await inspect(page, "the first screen");
+  await inspect(page, "the first screen", { ownColours: true });
   await page.getByLabel("Password").fill("first");
   await page.keyboard.press("Enter");
   await page.getByLabel("New password").waitFor();
@@ -169,5 +169,5 @@ test("everybody can manage their account", { skip }, async () => {
   await page.goto(`${server.url}/my-data?policy&questions`);
   await page.getByRole("button", { name: "Log out: Safari on iPhone" }).waitFor();
   await page.getByRole("button", { name: "Yes, it was me" }).waitFor();
-  await inspect(page, "my data");
+  await inspect(page, "my data", { ownColours: true });
 });

@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { createRequire } from "node:module";
+import { isFullSize } from "../node.js";
 
 /** Enough for a machine that does much else: what is broken fails by it, what is slow does not. */
 export const PATIENCE_MS = Number(process.env.PATIENCE_MS ?? 120_000);
@@ -44,19 +45,21 @@ export async function enter(browser, { url, user = "alice", password, token = "a
     await page.getByLabel("Password").fill(password);
     await page.getByRole("button", { name: "Log in" }).click();
   }
-  await page.locator("#chat").waitFor();
+  // It comes with extras.js.
+  await page.locator("#menu").waitFor({ state: "attached" });
   return { page, problems };
 }
 
 const AXE = readFileSync(createRequire(import.meta.url).resolve("axe-core/axe.min.js"), "utf8");
 
 /**
- * Fails if axe-core finds anything on the page as it is now. In the dark only the colours are other ones.
+ * Fails if axe-core finds anything on the page as it is now. In the dark only the colours are other ones, so it is usually
+ * enough to look at the screens that have `ownColours`.
  * @param {import("playwright-core").Page} page @param {string} place
  */
-export async function inspect(page, place) {
+export async function inspect(page, place, { ownColours = false } = {}) {
   if (!(await page.evaluate(() => "axe" in window))) await page.evaluate(AXE);
-  for (const colorScheme of /** @type {const} */ (["dark", "light"])) {
+  for (const colorScheme of ownColours || isFullSize ? ["dark", "light"] : ["light"]) {
     await page.emulateMedia({ colorScheme });
     const options = { resultTypes: ["violations"], ...(colorScheme === "dark" && { runOnly: ["color-contrast"] }) };
     const { violations } = await page.evaluate((how) => window.axe.run(how), options);

@@ -127,8 +127,6 @@ const withBob = [
   { ...message("p:alice:bob", 0, "alice", 0, "Or seven"), id: "sending", seq: undefined, status: "sending" },
 ];
 
-export { previewPixels } from "../../src/preview.js";
-
 export function createClient(options) {
   const { user } = options;
   const ask = makeAccount(wanted, PEOPLE);

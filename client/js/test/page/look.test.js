@@ -279,6 +279,7 @@ test("names, marks, emoji, previews and growing text", { skip }, async () => {
       offset,
       text,
     });
+  await stream(0, "A false start");
   await stream(0, "Grüße ");
   await stream(99, "after a hole");
   await stream(8, "*grow*");
@@ -290,6 +291,33 @@ test("names, marks, emoji, previews and growing text", { skip }, async () => {
     .waitFor();
   assert.equal(await page.locator(".growing").count(), 0);
   assert.deepEqual(problems, []);
+});
+
+test("texts need only the first paint's code, and the rest stays when the network goes", { skip }, async () => {
+  const page = await newPage(browser);
+  await page.route("**/page/extras-*.js", (route) => route.abort("connectionreset"));
+  await page.goto(`${server.url}/#user=alice&token=any&chat=p:alice:layla`);
+  const field = page.getByRole("textbox", { name: "Message" });
+  await field.fill("Lovely :)");
+  await field.press("Enter");
+  await page.locator(".own", { hasText: "Lovely 🙂" }).waitFor();
+  const photo = page.locator("#messages").getByRole("button", { name: "Photo", exact: true }).first();
+  const { width, height } = await photo.boundingBox();
+  assert.deepEqual([width, height], [320, 240]);
+  await photo.click();
+  await page.getByText("This did not load.").waitFor();
+
+  await page.unrouteAll();
+  await photo.click();
+  await page.getByRole("button", { name: "Open the photo" }).first().waitFor();
+  await page.context().setOffline(true);
+  await page
+    .locator("input[type=file]")
+    .setInputFiles({ name: "plan.txt", mimeType: "text/plain", buffer: Buffer.from(".") });
+  await field.press("Enter");
+  await page.getByRole("progressbar", { name: "Sending" }).waitFor();
+  await page.locator(".own", { hasText: "Lovely" }).click({ button: "right" });
+  await page.getByRole("menuitem", { name: "Edit" }).waitFor();
 });
 
 test("large text enlarges messages and rows, and Arabic runs from right to left", { skip }, async () => {
@@ -362,7 +390,7 @@ test("everybody can use it", { skip }, async () => {
   await row(page, "Bell ringers").click();
   await page.getByText("See you at the door").waitFor();
   await page.getByRole("textbox", { name: "Message" }).fill("@");
-  await inspect(page, "a group, and whom to mention");
+  await inspect(page, "a group, and whom to mention", { ownColours: true });
   await page.getByRole("button", { name: "Emoji" }).click();
   await page.getByRole("heading", { name: "Smileys" }).waitFor();
   await page.getByRole("searchbox").fill("bell");
@@ -370,7 +398,7 @@ test("everybody can use it", { skip }, async () => {
   await page.getByRole("dialog").getByTitle(":bell:").click();
   await page.getByRole("button", { name: "Details of the conversation" }).click();
   await page.getByRole("list", { name: "Members" }).getByRole("button", { name: "Manage Carol" }).click();
-  await inspect(page, "its details");
+  await inspect(page, "its details", { ownColours: true });
   await page.getByRole("button", { name: "Close" }).click();
   await row(page, "Bob Okafor").click();
   await page.locator(".message", { hasText: "Shall we go up" }).click({ button: "right" });
@@ -384,12 +412,12 @@ test("everybody can use it", { skip }, async () => {
   await page.getByRole("button", { name: "Send", exact: true }).click();
   await page.getByRole("progressbar", { name: "Sending" }).first().waitFor();
   await page.locator("input[type=file]").setInputFiles(text);
-  await inspect(page, "files on their way, and one to send");
+  await inspect(page, "files on their way, and one to send", { ownColours: true });
   await row(page, "ليلى حداد").click();
   // What is out of sight has no colours that can be compared.
   await page.locator("#scroller").evaluate((node) => node.scrollTo(0, 0));
   await page.locator(".picture .loaded").first().waitFor();
-  await inspect(page, "pictures, sound and files");
+  await inspect(page, "pictures, sound and files", { ownColours: true });
   await page.getByRole("button", { name: "Open the photo" }).first().click();
   await page.getByRole("dialog").getByRole("img").first().waitFor();
   await inspect(page, "a picture on the whole screen");

@@ -3,9 +3,11 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
-import { broughtBy, deviceName } from "../../../chat/src/account.js";
+import { broughtBy } from "../../../chat/src/account.js";
+import { deviceName } from "../../../chat/src/device-name.js";
 import { withEmoji } from "../../../chat/src/emoji/shortcodes.js";
-import { frameOf, lengthText, shortName, sizeText } from "../../../chat/src/files/about.js";
+import { frameOf } from "../../../chat/src/files/about.js";
+import { lengthText, shortName, sizeText } from "../../../chat/src/files/labels.js";
 import { findLinks } from "../../../chat/src/links.js";
 import { parse } from "../../../chat/src/markup.js";
 import { saidIn } from "../../../chat/src/message.js";

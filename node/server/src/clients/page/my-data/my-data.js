@@ -1,7 +1,8 @@
 // Where users manage their account and their data. Apps link to it, or show it in a frame: docs/build/my-data.md.
 
 import { createClient } from "@campanile/client";
-import { appNotice, broughtBy, deviceName, setStaying, staying } from "#chat/account.js";
+import { appNotice, broughtBy, setStaying, staying } from "#chat/account.js";
+import { deviceName } from "#chat/device-name.js";
 import { at, tellIn } from "#chat/dom.js";
 import { frameRefusal, isFramed } from "#chat/framing.js";
 import { bestLanguage, setLanguage, t, translate } from "#chat/language.js";

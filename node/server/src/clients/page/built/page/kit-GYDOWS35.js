@@ -1,1 +1,0 @@
-import{q as e}from"./chunk-PK4REGQG.js";import"./chunk-ZD6KW47O.js";import"./chunk-SDU6S6OW.js";import"./chunk-TEXUQM4S.js";import"./chunk-PJ2WM23Z.js";e.usualService=new URL("..",import.meta.url).href;
