@@ -7,8 +7,6 @@ import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { WebSocket } from "ws";
 import { createClient } from "../src/index.js";
-import { drawNoise, openTab, servePages } from "./browser.js";
-import { launch, noBrowser } from "./chromium.js";
 import { noNode, startNode, startWay, until } from "./node.js";
 
 const MIB = 1 << 20;
@@ -112,38 +110,4 @@ test("a film goes on where a cut stopped it", { skip: noNode }, async (t) => {
   assert.ok((await download(bob, seen)).bytes.equals(content));
   const part = await fetch(await bob.getFileUrl(seen), { headers: { range: "bytes=1000003-1000010" } });
   assert.deepEqual([part.status, Buffer.from(await part.arrayBuffer())], [206, content.subarray(1_000_003, 1_000_011)]);
-});
-
-test("a page sends and shows a picture", { skip: noNode || noBrowser }, async (t) => {
-  const [pages, browser] = await Promise.all([servePages(), launch()]);
-  t.after(() => {
-    pages.close();
-    return browser.close();
-  });
-  const { token } = node.users.alice;
-  const tab = await openTab(await browser.newContext(), pages, { url: way.url, user: "alice", peer: "bob", token });
-  await drawNoise(tab);
-  const shown = await tab.evaluate(async () => {
-    const { chat, peer } = window;
-    const { status, seq } = await chat.send(peer, { file: window.noise, name: "noise.png" });
-    let message;
-    while (!message?.attachment?.size || message.body.file.startsWith("/")) {
-      message = chat.getMessages(peer).items.find((item) => item.seq === seq);
-      await new Promise((resolve) => setTimeout(resolve, 20));
-    }
-    const images = [{ thumbnail: true }, {}].map(async (which) => {
-      const image = Object.assign(new Image(), { src: await chat.getFileUrl(message, which) });
-      await image.decode();
-      return [image.naturalWidth, image.naturalHeight];
-    });
-    return { status, sizes: await Promise.all(images), hasThumbnail: message.attachment.hasThumbnail };
-  });
-  assert.deepEqual(shown, {
-    status: "acked",
-    sizes: [
-      [480, 240],
-      [1200, 600],
-    ],
-    hasThumbnail: true,
-  });
 });

@@ -52,7 +52,9 @@ test("the package has types that a strict project accepts", (t) => {
   t.after(() => rmSync(directory, { recursive: true }));
   const installed = join(directory, "node_modules/@campanile/client");
   mkdirSync(installed, { recursive: true });
-  const pack = ["pack", "--json", "--pack-destination", directory];
+  // Of what packing makes, only these types are needed here. Other tests run all of it.
+  execFileSync(process.execPath, ["scripts/protocol-types.js"], { cwd: package_ });
+  const pack = ["pack", "--ignore-scripts", "--json", "--pack-destination", directory];
   const [{ filename }] = JSON.parse(execFileSync("npm", pack, { cwd: package_, encoding: "utf8", stdio: "pipe" }));
   execFileSync("tar", ["-xzf", join(directory, filename), "-C", installed, "--strip-components", "1"]);
   writeFileSync(join(directory, "package.json"), '{"type": "module"}');

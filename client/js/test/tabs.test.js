@@ -9,7 +9,9 @@ let node, way, pages, browser;
 
 before(async () => {
   if (skip) return;
-  [node, pages, browser] = await Promise.all([startNode(), servePages(), launch()]);
+  node = await startNode();
+  pages = await servePages();
+  browser = await launch();
   way = await startWay(node.client);
 });
 after(async () => {

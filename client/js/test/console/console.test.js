@@ -7,6 +7,7 @@ import { createRequire } from "node:module";
 import { join } from "node:path";
 import { after, afterEach, before, test } from "node:test";
 import { launch, noBrowser } from "../chromium.js";
+import { isFullSize } from "../node.js";
 import { logIn, startCluster, tryPassword } from "./cluster.js";
 import { DESKS, written } from "./officer.js";
 
@@ -28,7 +29,8 @@ async function newCluster() {
 
 before(async () => {
   if (skip) return;
-  [browser] = await Promise.all([launch(), newCluster()]);
+  await newCluster();
+  browser = await launch();
 });
 // A page that is left open goes on asking for news.
 afterEach(async () => {
@@ -350,7 +352,7 @@ task("a leak pauses a copy that waited, and users get the notice that two office
 });
 
 // Usually each task is done at one desk. With JOURNEY_SCALE=10 the day is repeated on new nodes until each was done at all.
-const days = Number(process.env.JOURNEY_SCALE) >= 10 ? DESKS.length : 1;
+const days = isFullSize ? DESKS.length : 1;
 for (let day = 0; day < days; day++) {
   for (const [place, { name, run }] of DAY.entries()) {
     const desk = DESKS[(day + place) % DESKS.length];
@@ -391,14 +393,15 @@ for (const [role, expected] of Object.entries(PAGES)) {
 
 const axe = createRequire(import.meta.url).resolve("axe-core/axe.min.js");
 
-for (const options of [
-  { colorScheme: "light", locale: "en" },
-  { colorScheme: "dark", locale: "zh-CN", viewport: { width: 390, height: 844 } },
-]) {
-  test(`everybody can use it: ${options.colorScheme}, ${options.locale}`, { skip }, async () => {
+const SCHEMES = /** @type {const} */ (["dark", "light"]);
+const SCREENS = [{ locale: "zh-CN", viewport: { width: 390, height: 844 } }, { locale: "en" }];
+
+// Pages take turns at being dark and light. At full size a second round, on a wide screen, gives each page the other colours.
+for (const [round, options] of SCREENS.slice(0, isFullSize ? 2 : 1).entries()) {
+  test(`everybody can use it: ${options.locale}`, { skip }, async () => {
     const { page } = await signIn(cluster.token, /** @type {any} */ ({ ...options, bypassCSP: true }));
     await page.evaluate(await readFile(axe, "utf8"));
-    for (const path of [
+    for (const [place, path] of [
       "",
       "incidents",
       "incidents/1",
@@ -412,7 +415,8 @@ for (const options of [
       "apps/main",
       "cluster",
       "staff",
-    ]) {
+    ].entries()) {
+      await page.emulateMedia({ colorScheme: SCHEMES[(round + place) % 2] });
       await open(page, path);
       await page.locator("main details").evaluateAll((folds) => {
         for (const fold of folds) fold.setAttribute("open", "");

@@ -9,11 +9,10 @@ import { after, before, test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { blockWith, codeBlocks } from "../../../react/test/guide/page.js";
 import { launch, noBrowser } from "../chromium.js";
-import { noNode, startNode } from "../node.js";
+import { isFullSize, noNode, startNode } from "../node.js";
 import { newPage, problemsOf } from "./browser.js";
 
 const skip = noNode || noBrowser;
-const isFullSize = Number(process.env.JOURNEY_SCALE ?? 1) >= 10;
 const CLIENT = fileURLToPath(new URL("../../../", import.meta.url));
 const INSTALLED = join(CLIENT, "node_modules");
 const manual = codeBlocks(new URL("../../../../docs/build/kit.md", import.meta.url));
@@ -31,9 +30,9 @@ let browser;
 
 before(async () => {
   if (skip) return;
-  const started = Promise.all([startNode(), launch()]);
   install();
-  [dev, browser] = await started;
+  dev = await startNode();
+  browser = await launch();
 });
 after(async () => {
   await browser?.close();

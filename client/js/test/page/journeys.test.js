@@ -4,22 +4,23 @@ import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { readFile } from "node:fs/promises";
-import { request as ask } from "node:http";
-import { connect } from "node:net";
 import { after, before, test } from "node:test";
+import { WebSocket } from "ws";
 import { Server, signToken } from "../../../node/src/index.js";
 import { blockWith, codeBlocks } from "../../../react/test/guide/page.js";
+import { createClient } from "../../src/index.js";
 import { launch, noBrowser } from "../chromium.js";
 import { noFirefox } from "../firefox.js";
-import { noNode, startNode, until } from "../node.js";
+import { isFullSize, noNode, startNode, until } from "../node.js";
 import { enter, newPage, row } from "./browser.js";
 import { photograph } from "./photograph.js";
-import { listen, serveFiles } from "./server.js";
+import { serveFiles, underPath } from "./server.js";
 import { visit } from "./visitor.js";
 
 const skip = noNode || noBrowser;
-const isFullSize = Number(process.env.JOURNEY_SCALE ?? 1) >= 10;
 const manual = codeBlocks(new URL("../../../../docs/build/kit.md", import.meta.url));
+
+const OAK = `<title>Oak chair &lt;b&gt;</title><meta name="description" content="Made by hand"><meta property="og:image" content="oak.jpg">`;
 
 let dev;
 let backend;
@@ -32,10 +33,20 @@ const shopFiles = new Map();
 let shop;
 /** The service as the shop has it: under a path. */
 let proxy;
+/** Another site, which the node may make previews of, and the paths that it was asked for. */
+let catalogue;
+const fetched = [];
+/** The shop's side of the chat. */
+let support;
 
 before(async () => {
   if (skip) return;
-  [dev, browser] = await Promise.all([startNode(), launch()]);
+  const catalogueFiles = new Map([["chairs/oak.html", OAK]]);
+  catalogue = await serveFiles(catalogueFiles, () => "default-src 'none'");
+  catalogue.server.on("request", ({ url }) => fetched.push(url));
+  const settings = `[outbound]\nlink_previews = true\npreview_sites = ["${new URL(catalogue.url).host}"]`;
+  dev = await startNode({ settings });
+  browser = await launch();
   backend = new Server({ url: new URL(dev.api).origin, apiKey: dev.api_key });
   proxy = await underPath(dev.page);
   const policy = blockWith(manual, "text", "script-src")
@@ -51,43 +62,23 @@ before(async () => {
     });
   const darkroom = await browser.newPage();
   chair = await photograph(darkroom, 640, 480);
+  catalogueFiles.set("chairs/oak.jpg", await photograph(darkroom, 160, 120));
   await darkroom.close();
   await backend.importUsers([{ user: "support" }]);
   for (const [user, name] of Object.entries({ alice: "Alice Moreau", bob: "Bob Okafor", support: "The Chair Shop" }))
     await backend.setProfile(user, { name });
+  support = createClient({ url: dev.client, user: "support", getToken: () => tokenOf("support"), WebSocket });
+  support.connect();
 });
 
 after(async () => {
   await browser?.close();
+  support?.close();
+  catalogue?.close();
   shop?.close();
   proxy?.close();
   await dev?.stop();
 });
-
-/** A proxy that has the node at /chat/, and nothing anywhere else. */
-async function underPath(node) {
-  const inner = ({ url }) => (url.startsWith("/chat/") ? url.slice("/chat".length) : "/nothing");
-  const way = await listen((request, response) => {
-    const through = ask(
-      new URL(inner(request), node),
-      { method: request.method, headers: request.headers },
-      (answer) => {
-        answer.pipe(response.writeHead(answer.statusCode, answer.headers));
-      },
-    );
-    request.pipe(through.on("error", () => response.destroy()));
-  });
-  way.server.on("upgrade", (request, socket) => {
-    const through = connect(Number(new URL(node).port), "127.0.0.1");
-    const headers = Object.entries(request.headers).map(([name, value]) => `${name}: ${value}\r\n`);
-    through.write(`GET ${inner(request)} HTTP/1.1\r\n${headers.join("")}\r\n`);
-    socket
-      .on("error", () => through.destroy())
-      .pipe(through.on("error", () => socket.destroy()))
-      .pipe(socket);
-  });
-  return way;
-}
 
 const tokenOf = (user) => signToken({ key: readFileSync(dev.token_key_file, "utf8"), app: "main", user });
 
@@ -115,10 +106,12 @@ async function groupWith(user, name) {
   };
 }
 
-/** A journey runs in both browsers and in both ways at full size, and else as `usual` says. */
+/** A journey runs in both browsers and in both ways at full size, and else in Chromium, in the `usual` way. */
 function journey(name, usual, story) {
   for (const program of ["Chromium", "Firefox"]) {
-    for (const way of ["by keyboard", "on a phone"].filter((one) => isFullSize || usual[program] === one)) {
+    for (const way of ["by keyboard", "on a phone"].filter(
+      (one) => isFullSize || (program === "Chromium" && one === usual),
+    )) {
       test(`${name}: ${program}, ${way}`, { skip: skip || (program === "Firefox" && noFirefox) }, async (t) => {
         const visitor = await visit(program === "Firefox" ? program : browser, way === "on a phone");
         t.after(() => visitor.close());
@@ -131,7 +124,7 @@ function journey(name, usual, story) {
 
 const SENT = '.own [aria-label="sent"]';
 
-journey("back on Monday to 300 unread messages", { Chromium: "on a phone" }, async (she) => {
+journey("back on Monday to 300 unread messages", "on a phone", async (she) => {
   const { user, token } = await newUser();
   const group = await groupWith(user, "Warehouse");
   const { seq: old, conversation } = await group.send("The pallet truck is broken.");
@@ -192,7 +185,7 @@ journey("back on Monday to 300 unread messages", { Chromium: "on a phone" }, asy
   assert.equal(await she.draft(), "");
 });
 
-/** A customer asks, reloads the shop's page, and gets an answer with a picture. */
+/** A customer asks, reloads the shop's page, and gets answers: with a picture, and one that grows and has a link. */
 async function asksAboutAnOrder(she, user) {
   await she.see("#title", "The Chair Shop");
   await she.write("Which colour has order 1042?");
@@ -206,6 +199,35 @@ async function asksAboutAnOrder(she, user) {
   await she.press(".picture .loaded");
   assert.equal(await she.see('#viewer img[alt="This one."]', "", (image) => image.naturalWidth), 640);
   await she.press('#viewer [aria-label="Close"]');
+  await seesAnAnswerGrow(she, user);
+}
+
+async function seesAnAnswerGrow(she, user) {
+  const link = `${catalogue.url}/chairs/oak`;
+  const message = { to: { user }, client_msg_id: crypto.randomUUID() };
+  let text = "";
+  async function write(part) {
+    await support.request({ type: "stream", ...message, offset: Buffer.byteLength(text), text: part });
+    text += part;
+  }
+  await write("Grüße! It is **oak");
+  await she.see(".growing", "Grüße! It is **oak");
+  // The screen follows a text that outgrows it.
+  await write(`**:${"\nsolid".repeat(40)}\n${link}`);
+  // The node holds back a part that follows another within 100 ms, until the next one comes.
+  const hasLink = (node) => Boolean(node.querySelector("a"));
+  await until(() => write(" ").then(() => she.see(".growing", "", hasLink)), "the second part");
+  await she.see(".growing strong", "oak");
+  await she.assertOnScreen(".growing a", link);
+
+  await support.request({ type: "send", ...message, body: { kind: "text", text } });
+  const shown = (node) => [node.href, ...[...node.firstChild.children].map((line) => line.textContent)];
+  assert.deepEqual(await she.see(".preview", "", shown), [link, new URL(link).host, "Oak chair <b>", "Made by hand"]);
+  await until(() => she.see(".preview img", "", (image) => image.naturalWidth === 160), "the preview's picture");
+  await she.assertOnScreen(".preview");
+  const copies = (node) => [...node.parentNode.children].filter((one) => one.textContent.includes("Grüße")).length;
+  assert.equal(await she.see(".message:not(.growing)", "Grüße", copies), 1);
+  assert.deepEqual(fetched, ["/chairs/oak", "/chairs/oak.jpg"], "the node asks once, and no browser does");
 }
 
 /** The shop's page with lines of the manual. */
@@ -221,14 +243,14 @@ function shopPage(words, { user, token }, more = "") {
   return shop.url;
 }
 
-journey("a customer asks in the shop's frame", { Chromium: "by keyboard", Firefox: "on a phone" }, async (she) => {
+journey("a customer asks in the shop's frame", "by keyboard", async (she) => {
   const customer = await newUser();
   await she.open(shopPage("<iframe", customer, 'width="370" height="600" frameborder="0"'));
   await asksAboutAnOrder(she, customer.user);
   assert.equal(await she.run("location.hash"), "#peer=support", "the token has left the address");
 });
 
-journey("two lines in the shop's page, under a strict policy", { Chromium: "on a phone" }, async (she) => {
+journey("two lines in the shop's page, under a strict policy", "on a phone", async (she) => {
   const customer = await newUser();
   await she.open(shopPage("kit.js", customer, 'peer="support"'));
   await asksAboutAnOrder(she, customer.user);
@@ -311,6 +333,7 @@ test("two people chat, send files, and run a group", { skip }, async (t) => {
   const picture = bob.page.getByRole("button", { name: "Open the photo" });
   await bob.page.locator(".picture .loaded").waitFor();
   assert.equal(await picture.evaluate((node) => node.clientWidth / node.clientHeight), 320 / 180);
+  assert.equal(await picture.locator("img").evaluate((thumbnail) => thumbnail.naturalWidth), 480);
   await picture.click();
   const whole = bob.page.getByRole("dialog").getByRole("img", { name: "tower.jpg" });
   assert.equal(await whole.evaluate((/** @type {HTMLImageElement} */ image) => image.naturalWidth), 1600);

@@ -17,7 +17,9 @@ let dev;
 let browser;
 
 before(async () => {
-  if (!skip) [dev, browser] = await Promise.all([startNode(), launch()]);
+  if (skip) return;
+  dev = await startNode();
+  browser = await launch();
 });
 after(async () => {
   await browser?.close();

@@ -1,6 +1,7 @@
 // Serves the chat page as a node does, but made of the sources and with a client that has sample data alone.
 
-import { createServer } from "node:http";
+import { request as ask, createServer } from "node:http";
+import { connect } from "node:net";
 import { extname } from "node:path";
 import { fileURLToPath } from "node:url";
 import { buildNodeFiles } from "../../../chat/scripts/bundle.js";
@@ -35,6 +36,31 @@ export const serveFiles = (files, policy) =>
     const headers = { "content-type": TYPES[extname(name)] ?? "text/plain", "content-security-policy": policy() };
     response.writeHead(200, headers).end(files.get(name));
   });
+
+/** A proxy that has the node at /chat/, and nothing anywhere else. @param {string} node */
+export async function underPath(node) {
+  const inner = ({ url }) => (url.startsWith("/chat/") ? url.slice("/chat".length) : "/nothing");
+  const way = await listen((request, response) => {
+    const through = ask(
+      new URL(inner(request), node),
+      { method: request.method, headers: request.headers },
+      (answer) => {
+        answer.pipe(response.writeHead(answer.statusCode, answer.headers));
+      },
+    );
+    request.pipe(through.on("error", () => response.destroy()));
+  });
+  way.server.on("upgrade", (request, socket) => {
+    const through = connect(Number(new URL(node).port), "127.0.0.1");
+    const headers = Object.entries(request.headers).map(([name, value]) => `${name}: ${value}\r\n`);
+    through.write(`GET ${inner(request)} HTTP/1.1\r\n${headers.join("")}\r\n`);
+    socket
+      .on("error", () => through.destroy())
+      .pipe(through.on("error", () => socket.destroy()))
+      .pipe(socket);
+  });
+  return way;
+}
 
 /** @param {Record<string, string>} [more] other files */
 export async function servePage(more = {}) {
