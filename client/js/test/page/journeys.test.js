@@ -214,9 +214,6 @@ async function seesAnAnswerGrow(she, user) {
   await she.see(".growing", "Grüße! It is **oak");
   // The screen follows a text that outgrows it.
   await write(`**:${"\nsolid".repeat(40)}\n${link}`);
-  // The node holds back a part that follows another within 100 ms, until the next one comes.
-  const hasLink = (node) => Boolean(node.querySelector("a"));
-  await until(() => write(" ").then(() => she.see(".growing", "", hasLink)), "the second part");
   await she.see(".growing strong", "oak");
   await she.assertOnScreen(".growing a", link);
 

@@ -338,6 +338,10 @@ impl SessionContext {
                 self.spawn_then(read, move |core, now, events| core.backfilled(now, &conversation, events));
             }
             SessionEffect::Ephemeral(re, action) => self.ephemeral(reader, re, action),
+            SessionEffect::StreamTimer { id, after_ms } => {
+                let timer = tokio::time::sleep(Duration::from_millis(after_ms));
+                self.spawn_then(timer, move |core, now, ()| core.stream_timer_ended(now, id));
+            }
             SessionEffect::FindUnknownUser { re, users } => {
                 let found = first_unknown_user(reader.cluster, reader.caller.app.clone(), users);
                 let found = within_deadline(async { Ok(found.await.ok().flatten()) });

@@ -115,8 +115,8 @@ pub(super) struct EphemeralRequests {
     pending_subscriptions: Vec<u64>,
     /// The newest presence of each user that did not fit into the outgoing queue.
     pending_presence: BTreeMap<UserId, ByteString>,
-    /// The first one is being carried out.
-    waiting: VecDeque<(u64, EphemeralRequest)>,
+    /// The first one is being carried out. Text of a stream that a timer sends has no id: its requests are answered.
+    waiting: VecDeque<(Option<u64>, EphemeralRequest)>,
     /// Time of the last typing notice in each conversation.
     typing_sent_ms: BTreeMap<ConversationId, u64>,
     /// Start of the current second, and the number of signals in it.
@@ -192,23 +192,42 @@ impl SessionCore {
                 self.send_error(Some(re), ErrorCode::Overloaded, &message, Some(1_000));
             }
             EphemeralRequest::Stream(conversation, chunk) => {
+                let id = chunk.id;
                 match self.ephemeral_requests.outgoing_streams.add(now_ms, &conversation, chunk) {
-                    Ok(Some(chunk)) => self.enqueue_ephemeral(re, EphemeralRequest::Stream(conversation, chunk)),
-                    Ok(None) => self.write(&ServerFrame::Done { re }),
+                    Ok(Some(chunk)) => self.enqueue_ephemeral(Some(re), EphemeralRequest::Stream(conversation, chunk)),
+                    Ok(None) => {
+                        self.write(&ServerFrame::Done { re });
+                        self.start_stream_timer(now_ms, id);
+                    }
                     Err(code) => {
                         let message = format!("at most {} messages can be streamed at once", limits::STREAMS);
                         self.send_error(Some(re), code, &message, None);
                     }
                 }
             }
-            EphemeralRequest::Typing(_) | EphemeralRequest::Signal(..) | EphemeralRequest::SetPrivacy(..) => {
-                self.enqueue_ephemeral(re, request)
-            }
-            EphemeralRequest::UpdateUserData(_) | EphemeralRequest::Privacy(_) => self.enqueue_ephemeral(re, request),
+            EphemeralRequest::Typing(_)
+            | EphemeralRequest::Signal(..)
+            | EphemeralRequest::SetPrivacy(..)
+            | EphemeralRequest::UpdateUserData(_)
+            | EphemeralRequest::Privacy(_) => self.enqueue_ephemeral(Some(re), request),
         }
     }
 
-    fn enqueue_ephemeral(&mut self, re: u64, request: EphemeralRequest) {
+    fn start_stream_timer(&mut self, now_ms: u64, id: ClientMsgId) {
+        if let Some(after_ms) = self.ephemeral_requests.outgoing_streams.start_timer(now_ms, id) {
+            self.effects.push(SessionEffect::StreamTimer { id, after_ms });
+        }
+    }
+
+    /// Sends text that was held back, so that readers do not miss the last words before a pause.
+    pub(in crate::clients::session) fn stream_timer_ended(&mut self, now_ms: u64, id: ClientMsgId) {
+        match self.ephemeral_requests.outgoing_streams.end_timer(now_ms, id) {
+            Some((conversation, part)) => self.enqueue_ephemeral(None, EphemeralRequest::Stream(conversation, part)),
+            None => self.start_stream_timer(now_ms, id),
+        }
+    }
+
+    fn enqueue_ephemeral(&mut self, re: Option<u64>, request: EphemeralRequest) {
         self.ephemeral_requests.waiting.push_back((re, request));
         if self.ephemeral_requests.waiting.len() == 1 {
             self.start_next_ephemeral();
@@ -231,12 +250,16 @@ impl SessionCore {
 
     fn start_next_ephemeral(&mut self) {
         if let Some((re, request)) = self.ephemeral_requests.waiting.front() {
-            self.effects.push(SessionEffect::Ephemeral(*re, request.clone()));
+            self.effects.push(SessionEffect::Ephemeral(re.unwrap_or_default(), request.clone()));
         }
     }
 
     pub(in crate::clients::session) fn ephemeral_done(&mut self, done: Result<EphemeralDone, ErrorCode>) {
         let Some((re, request)) = self.ephemeral_requests.waiting.pop_front() else { return };
+        if let (Err(_), EphemeralRequest::Stream(_, part)) = (&done, &request) {
+            self.ephemeral_requests.break_stream(part.id);
+        }
+        let Some(re) = re else { return self.start_next_ephemeral() };
         match done {
             Ok(EphemeralDone::Sent) => self.write(&ServerFrame::Done { re }),
             Ok(EphemeralDone::Privacy(Privacy { last_seen, online }, read)) => {
@@ -252,9 +275,6 @@ impl SessionCore {
                 // No notice was sent, so the next one is the first.
                 if let EphemeralRequest::Typing(conversation) = &request {
                     self.ephemeral_requests.typing_sent_ms.remove(conversation);
-                }
-                if let EphemeralRequest::Stream(_, part) = &request {
-                    self.ephemeral_requests.break_stream(part.id);
                 }
                 let message = match code {
                     ErrorCode::NotAMember => "no such conversation, or you are not a member of it",

@@ -17,7 +17,7 @@ use bytestring::ByteString;
 use chat::command::{ConversationAction, UserCommand};
 use chat::errors::{CloseCode, ErrorCode};
 use chat::event::Receipt;
-use chat::ids::{AppId, ConversationId, NodeId, UserId};
+use chat::ids::{AppId, ClientMsgId, ConversationId, NodeId, UserId};
 use chat::limits;
 use chat::render::parse_frame;
 use chat::wire::{ClientFrame, Credentials, Device, Limits, Position, RecentConversation, Request, ServerFrame, Token};
@@ -112,6 +112,11 @@ pub(super) enum SessionEffect {
         command: UserCommand,
     },
     Ephemeral(u64, EphemeralRequest),
+    /// Call `stream_timer_ended` after this time.
+    StreamTimer {
+        id: ClientMsgId,
+        after_ms: u64,
+    },
     /// The result arrives in `preview_fetched`.
     FetchPreview {
         re: u64,

@@ -43,6 +43,19 @@ struct OutgoingStream {
     conversation: ConversationId,
     unsent: StreamedText,
     sent_ms: u64,
+    /// A timer will send the text, in case no further part comes.
+    has_timer: bool,
+}
+
+impl OutgoingStream {
+    fn take_due(&mut self, now_ms: u64) -> Option<StreamedText> {
+        if now_ms < self.sent_ms + limits::STREAM_EVERY_MS && self.unsent.text.len() < limits::STREAM_BYTES {
+            return None;
+        }
+        self.sent_ms = now_ms;
+        let rest = self.unsent.next_part();
+        Some(std::mem::replace(&mut self.unsent, rest))
+    }
 }
 
 /// At most [`limits::STREAMS`].
@@ -64,7 +77,12 @@ impl OutgoingStreams {
             }
             let first = chunk.restarted();
             let unsent = first.next_part();
-            self.0.push(OutgoingStream { conversation: conversation.clone(), unsent, sent_ms: now_ms });
+            self.0.push(OutgoingStream {
+                conversation: conversation.clone(),
+                unsent,
+                sent_ms: now_ms,
+                has_timer: false,
+            });
             return Ok(Some(first));
         };
         let unsent = &mut stream.unsent;
@@ -74,12 +92,26 @@ impl OutgoingStreams {
             stream.conversation = conversation.clone();
             *unsent = chunk.restarted();
         }
-        if now_ms < stream.sent_ms + limits::STREAM_EVERY_MS && unsent.text.len() < limits::STREAM_BYTES {
-            return Ok(None);
+        Ok(stream.take_due(now_ms))
+    }
+
+    /// Returns the time until the stream's unsent text is due, if a timer has to be started for it.
+    pub(super) fn start_timer(&mut self, now_ms: u64, id: ClientMsgId) -> Option<u64> {
+        let stream = self.0.iter_mut().find(|stream| stream.unsent.id == id)?;
+        if stream.unsent.text.is_empty() || std::mem::replace(&mut stream.has_timer, true) {
+            return None;
         }
-        stream.sent_ms = now_ms;
-        let rest = unsent.next_part();
-        Ok(Some(std::mem::replace(unsent, rest)))
+        Some((stream.sent_ms + limits::STREAM_EVERY_MS).saturating_sub(now_ms))
+    }
+
+    /// The stream's timer has ended. Returns the text that is due.
+    pub(super) fn end_timer(&mut self, now_ms: u64, id: ClientMsgId) -> Option<(ConversationId, StreamedText)> {
+        let stream = self.0.iter_mut().find(|stream| stream.unsent.id == id)?;
+        stream.has_timer = false;
+        if stream.unsent.text.is_empty() {
+            return None;
+        }
+        Some((stream.conversation.clone(), stream.take_due(now_ms)?))
     }
 
     /// A part has not reached the readers, so the parts after it do not continue what they see. `waiting` are the parts

@@ -96,6 +96,28 @@ fn what_is_written_is_told_now_and_then_and_nothing_of_it_is_missing() {
 }
 
 #[test]
+fn the_last_words_before_a_pause_are_sent_without_a_further_part() {
+    let mut core = live(1);
+    let id = ClientMsgId(uuid::Uuid::from_u128(7));
+    let part = |re: u64, offset: u64| {
+        json!({"id": re, "type": "stream", "to": {"user": "bob"}, "client_msg_id": id, "offset": offset, "text": "ab"})
+            .to_string()
+    };
+    core.on_text(0, &part(3, 0));
+    core.ephemeral_done(Ok(EphemeralDone::Sent));
+    take_effects(&mut core);
+    core.on_text(10, &part(4, 2));
+    core.on_text(20, &part(5, 4));
+    let (_, timers) = take_effects(&mut core);
+    assert!(matches!(timers[..], [SessionEffect::StreamTimer { after_ms: 90, .. }]));
+    core.stream_timer_ended(limits::STREAM_EVERY_MS, id);
+    core.ephemeral_done(Ok(EphemeralDone::Sent));
+    let (answers, requests) = take_requests(&mut core);
+    assert!(matches!(&requests[..], [EphemeralRequest::Stream(_, part)] if part.offset == 2 && part.text == "abab"));
+    assert!(answers.is_empty(), "{answers:?}");
+}
+
+#[test]
 fn signals_keep_their_order_and_are_few() {
     let mut core = live(1);
     let frame = |id: u64| json!({"id": id, "type": "signal", "to": {"user": "bob"}, "body": {"n": id}}).to_string();
