@@ -77,7 +77,7 @@ impl<'a> Variable<'a> {
     }
 
     /// Puts the value into the document. Nothing is quoted in the environment, so the type is that of the default.
-    /// Only texts have no default.
+    /// Texts and lists may have no default. A list is written as in the file: `["a", "b"]`.
     fn set<'d>(&'d self, document: &mut DeTable<'d>, defaults: &DeTable<'_>, at: usize) -> Result<(), String> {
         let Self { section, key, text, .. } = self;
         let defaults = defaults.get(section.as_str()).and_then(|defaults| defaults.get_ref().as_table());
@@ -91,7 +91,7 @@ impl<'a> Variable<'a> {
                 Ok(value) => DeValue::Boolean(value),
                 Err(_) => return Err(format!("{section}.{key}: expected true or false, without quotes")),
             },
-            _ => DeValue::String((*text).into()),
+            _ => text_list(text, at).unwrap_or_else(|| DeValue::String((*text).into())),
         };
         let span = at..at;
         let table = || Spanned::new(span.clone(), DeValue::Table(DeTable::new()));
@@ -102,6 +102,15 @@ impl<'a> Variable<'a> {
         }
         Ok(())
     }
+}
+
+/// Reads a list of texts. An address such as `[::1]:7411` is none.
+fn text_list(text: &str, at: usize) -> Option<DeValue<'_>> {
+    let DeValue::Array(mut items) = DeValue::parse(text.trim()).ok()?.into_inner() else { return None };
+    for item in items.iter_mut() {
+        *item = Spanned::new(at..at, Some(item.get_ref().clone()).filter(DeValue::is_str)?);
+    }
+    Some(DeValue::Array(items))
 }
 
 fn cannot_be_set(path: &str) -> String {
@@ -132,8 +141,10 @@ impl Report<'_> {
 
     fn add_entry(&mut self, WrongEntry { path, at, value, message }: &WrongEntry<'_>) {
         let is_unknown = message.starts_with("unknown field");
-        let needs_structure = message.starts_with("invalid type") || message.starts_with("expected a list");
-        if *at > self.text.len() && (is_unknown || needs_structure) {
+        let needs_structure = message.starts_with("invalid type");
+        if *at > self.text.len() && message.starts_with("expected a list") {
+            self.add(Some(*at), format!("{path}: expected a list such as [\"one\", \"two\"]"), None);
+        } else if *at > self.text.len() && (is_unknown || needs_structure) {
             self.add(Some(*at), cannot_be_set(path), None);
         } else if is_unknown {
             let (message, help) = explain_unknown_key(path, message);

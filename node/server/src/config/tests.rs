@@ -124,12 +124,15 @@ fn the_environment_overrides_the_file_and_is_checked_like_it() {
         ("CAMPANILE_LOG__FORMAT", "json"),
         ("CAMPANILE_CLUSTER__SHARDS", "4"),
         ("CAMPANILE_NODE__DATA_DIR", "/srv/chat"),
+        ("CAMPANILE_CLIENT__LISTEN", "[::1]:7411"),
+        ("CAMPANILE_OUTBOUND__PREVIEW_SITES", r#"["wiki.example.org:8443", "docs.example.org:8443"]"#),
         ("CAMPANILE_BIN", "not a key"),
         ("HOME", "/root"),
     ]);
     let config = NodeConfig::parse(text, &good, Path::new("/etc/campanile")).unwrap();
     assert_eq!((config.log.level.as_str(), config.log.format, config.cluster.shards), ("debug", LogFormat::Json, 4));
     assert_eq!(config.node.data_dir, Path::new("/srv/chat"));
+    assert_eq!(config.outbound.preview_sites.len(), 2);
     assert_eq!(config.client.certificate, Path::new("/etc/campanile/node.pem"));
 
     let bad = environment(&[("CAMPANILE_LOG__LEVLE", "debug"), ("CAMPANILE_CLUSTER__HEARTBEAT", "soon")]);
