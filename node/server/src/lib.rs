@@ -32,6 +32,7 @@ mod poll_eagerly;
 pub mod quoting;
 mod refusal_log;
 mod run;
+mod shared_barrier;
 mod started_cluster;
 pub mod tls;
 

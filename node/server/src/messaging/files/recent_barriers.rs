@@ -2,8 +2,6 @@
 //! barrier, and it counts for a while. A node that is cut off passes none, and stops serving files whose rights may
 //! have ended.
 
-mod shared_barrier;
-
 use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::Duration;
@@ -16,7 +14,7 @@ use futures_util::future::try_join_all;
 use parking_lot::Mutex;
 
 use super::{DownloadGrant, FileService};
-use shared_barrier::SharedBarrier;
+use crate::shared_barrier::SharedBarrier;
 
 const MAX_AGE: Duration = Duration::from_millis(limits::FILE_RIGHTS_AGE_MS);
 
