@@ -270,7 +270,7 @@ export function makeCompose(client, { form, about, memory, members, wrote, withE
 }
 
 /** Of a file that is its caption. */
-export function canEdit(client, { type, from, seq, body }) {
+export function canEdit(client, { type, from, seq, body, poll }) {
   const hasText = ["text", "action"].includes(body?.kind) || isFile(body);
-  return type === "message" && from === client.user && Boolean(seq) && hasText;
+  return type === "message" && from === client.user && Boolean(seq) && hasText && !poll;
 }

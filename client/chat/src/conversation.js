@@ -46,8 +46,9 @@ export function makeConversation(client, { scroller, list, newest, act, signal }
 
   const drawSoon = onceAFrame(draw);
   const growing = makeStreams(client, { changed: drawSoon, signal });
-  /** These two come with extras.js. */
+  /** These come with extras.js. */
   let files;
+  let polls;
   let previews;
 
   const looking = () => inView && !document.hidden && document.hasFocus();
@@ -58,6 +59,7 @@ export function makeConversation(client, { scroller, list, newest, act, signal }
     id = next;
     rows = new Map();
     list.replaceChildren();
+    polls?.clear();
     files?.clear();
     newAfter = undefined;
     loading = false;
@@ -109,6 +111,7 @@ export function makeConversation(client, { scroller, list, newest, act, signal }
     if (!scroller.clientHeight) return;
     const seen = onScreen(scroller, list).seen.map(itemOf);
     for (const item of seen) previews?.ask(item);
+    for (const item of seen) polls?.refresh(item);
     const last = seen.findLast((item) => item.seq)?.seq;
     if (unread > 0 && looking() && !fresh && !moving) {
       if (atEnd && !messages.loading) client.markRead(id);
@@ -181,6 +184,7 @@ export function makeConversation(client, { scroller, list, newest, act, signal }
         quoted: item.replyTo && client.getMessage(id, item.replyTo),
         read: item.from === client.user && conversation.peerRead >= item.seq,
         preview: previews?.of(item),
+        poll: polls?.of(item),
         isGroup: conversation.kind === "group",
       };
       // While its bytes flow, only what shows that is drawn: buttons stay under the finger.
@@ -391,7 +395,8 @@ export function makeConversation(client, { scroller, list, newest, act, signal }
     show,
     draw,
     jumpTo,
-    extend({ makeAttachments, makePreviews }) {
+    extend({ makeAttachments, makePreviews, makePolls }) {
+      polls = makePolls();
       files = makeAttachments(client, { scroller, messages: () => client.getMessages(id).items });
       previews = makePreviews(client, drawSoon);
     },

@@ -13,10 +13,16 @@ import { makeAttachments } from "./files/attachments.js";
 import files from "./files/files.css";
 import { makeRecorder } from "./files/recorder.js";
 import { makeTray } from "./files/tray.js";
+import { makeArranging } from "./folders/arrange.js";
+import folders from "./folders/folders.css";
+import { makeTabs } from "./folders/tabs.js";
 import forms from "./forms.css";
 import { t } from "./language.js";
 import { later } from "./later.js";
 import { makeMenu } from "./menu.js";
+import { offerPolls } from "./polls/new-poll.js";
+import polls from "./polls/polls.css";
+import { makePolls } from "./polls/polls.js";
 import { makePreviews } from "./previews.js";
 import { makeSearch } from "./search.js";
 import { addStyles } from "./styles.js";
@@ -38,7 +44,7 @@ import { makeSuggestions } from "./suggestions.js";
  * @property {AbortSignal} signal
  */
 
-addStyles(forms + files + css);
+addStyles(forms + files + css + polls + folders);
 
 /** Adds all of this to a chat. Returns what its buttons call. @param {ChatClient} client @param {Chat} chat */
 export function makeExtras(client, { at, account, stored, only, open, opened, list, compose, conversation, signal }) {
@@ -58,7 +64,10 @@ export function makeExtras(client, { at, account, stored, only, open, opened, li
   });
   list.extend({ makeSearch });
   compose.extend({ makeTray });
-  conversation.extend({ makeAttachments, makePreviews });
+  conversation.extend({ makeAttachments, makePreviews, makePolls: () => makePolls(client, { dialog, signal }) });
+  offerPolls(client, { at, opened, conversation, signal });
+  if (!only) makeTabs(client, { at, stored, list, signal });
+  const arranging = only ? undefined : makeArranging(client, { at, open, opened });
 
   const withApp = () => ({ ...account, app: /** @type {any} */ (client.getConnection()).app ?? account.app ?? "main" });
   if (!only) whenOnline(client, signal, () => ask(client, withApp(), { box: at("asks"), dialog }));
@@ -81,7 +90,13 @@ export function makeExtras(client, { at, account, stored, only, open, opened, li
     showNew: () => newConversation(client, dialog, open),
     showDetails() {
       const id = opened.id();
-      if (id) details(client, dialog, id, { open: only ? undefined : open, jumpTo: conversation.jumpTo, pickEmoji });
+      if (id)
+        details(client, dialog, id, {
+          open: only ? undefined : open,
+          jumpTo: conversation.jumpTo,
+          pickEmoji,
+          arranging,
+        });
     },
     async showOwn() {
       const policy = account.service && (await appNotice(withApp().app, account.service)).policy;

@@ -61,7 +61,7 @@ export function form(act, button, ...fields) {
   return element;
 }
 
-/** A box to tick. `act` may say by a promise what holds then. @param {string} label @param {boolean} checked @param {(on: boolean) => any} act */
+/** A box to tick. `act` may say by a promise what holds then. @param {string | Node} label @param {boolean} checked @param {(on: boolean) => any} act */
 export function choice(label, checked, act) {
   const box = make("input", { type: "checkbox", checked });
   box.addEventListener("change", async () => {

@@ -15,6 +15,8 @@ const SPARE = 6;
 const PAGE_ROWS = 8;
 const REST_MS = 150;
 
+const isInMain = ({ shelf = "main" }) => shelf === "main";
+
 /** `open(target, seq)` shows a conversation, at a message if there is a seq. `drawn` is called whenever other rows may be there. */
 export function makeList(client, { box, search, open, drawn, signal }) {
   const sheet = box.firstElementChild;
@@ -33,6 +35,8 @@ export function makeList(client, { box, search, open, drawn, signal }) {
   const learnt = new Set();
   /** What finds people and messages. It comes with extras.js. */
   let searcher;
+  /** Says which conversations the shown folder or shelf has. It is missing for the main list. */
+  let inPart;
 
   /** Conversations are shown as they are; what a search adds are {id, user, name} and {id, message}. */
   function entries() {
@@ -40,7 +44,7 @@ export function makeList(client, { box, search, open, drawn, signal }) {
     const wanted = search.value.trim();
     const small = fold(wanted);
     const has = (text) => text && fold(text).includes(small);
-    const found = wanted ? items.filter((item) => has(item.title) || has(item.peer)) : items;
+    const found = wanted ? items.filter((item) => has(item.title) || has(item.peer)) : items.filter(inPart ?? isInMain);
     return searcher?.withFound(found, wanted) ?? found;
   }
 
@@ -73,7 +77,8 @@ export function makeList(client, { box, search, open, drawn, signal }) {
     watch(peers);
     learn(people);
     const more = client.getConversations();
-    if (more.hasMore && !more.loading && last >= shown.length - SPARE) client.loadMoreConversations().catch(() => {});
+    const isNear = last >= shown.length - SPARE && (!inPart || search.value);
+    if (more.hasMore && !more.loading && isNear) client.loadMoreConversations().catch(() => {});
     drawn();
   }
 
@@ -189,6 +194,12 @@ export function makeList(client, { box, search, open, drawn, signal }) {
     draw,
     select(id) {
       selected = id;
+      draw();
+    },
+    showPart(has) {
+      inPart = has;
+      active = undefined;
+      box.scrollTop = 0;
       draw();
     },
     isEmpty: () => shown.length === 0,

@@ -19,7 +19,8 @@ export function inShort(client, message) {
 const withoutMarks = (client, message) => plain(parse(saidIn(message).slice(0, 400), mentioned(client, message)));
 
 /** Of a file that is its caption, else "Photo" and the like. */
-export const saidIn = ({ body, text }) => (isFile(body) ? body.text || fileLabel(body) : text);
+export const saidIn = ({ body, text, poll }) =>
+  poll ? `📊 ${poll.question}` : isFile(body) ? body.text || fileLabel(body) : text;
 
 const FILE_ICONS = { image: "photo", video: "film", audio: "microphone", file: "file" };
 /** Stands before what `saidIn` says of a file. */
@@ -44,9 +45,9 @@ export function changeContents(client, change) {
 /**
  * The contents of a message's row. `grouped`: the one before is of the same author, a moment ago. `quoted`: the message that this one
  * answers, if it is here. `read`: the other one has read it. `file`: the element of its file, if there is one.
- * `preview`: the card of its link. Buttons have a `data-act`, which conversation.js carries out.
+ * `preview`, `poll`: the cards of its link and its poll. Buttons have a `data-act`, which conversation.js carries out.
  */
-export function messageContents(client, message, { grouped, quoted, read, isGroup, file, preview }) {
+export function messageContents(client, message, { grouped, quoted, read, isGroup, file, preview, poll }) {
   const own = message.from === client.user;
   const name = nameOf(client, message.from);
   const time = make(
@@ -67,7 +68,7 @@ export function messageContents(client, message, { grouped, quoted, read, isGrou
     message.replyTo && quote(client, message.replyTo, quoted),
     file,
     // Beside the text if there is room, else below it.
-    make("div", { className: "line" }, body(client, message), preview, foot(message, { own, read, time })),
+    make("div", { className: "line" }, poll ?? body(client, message), preview, foot(message, { own, read, time })),
   );
   // Screen readers hear who speaks, also where it is only seen from the place.
   const speaker = (grouped || own || !isGroup) && make("span", { className: "unseen" }, `${own ? t("You") : name}: `);

@@ -15,6 +15,8 @@ const REFUSALS = {
   banned: "This person is banned from the group.",
   slow_mode: "This group is in slow mode. Wait a little before the next message.",
   group_dissolved: "This group has ended.",
+  poll_closed: "This poll is closed.",
+  already_voted: "Your vote cannot be changed.",
   too_late: "This message is too old for that.",
   message_recalled: "This message was deleted.",
   event_not_found: "This message is no longer kept.",
@@ -123,6 +125,10 @@ export function changeParts(event) {
       return event.change?.name
         ? parts("{by} named the group {name}", { by, name })
         : parts("{by} changed the group's settings", { by });
+    case "findable_changed":
+      return event.findable
+        ? parts("{by} added the group to the search", { by })
+        : parts("{by} removed the group from the search", { by });
     case "dissolved":
       return parts("{by} ended the group", { by });
     default:

@@ -18,6 +18,8 @@ const SENTENCES = {
     nickname ? `${user} is now called ${nickname}` : `${user} no longer has a nickname`,
   group_changed: ({ by }, { change }) =>
     change?.name ? `${by} named the group ${change.name}` : `${by} changed the group`,
+  findable_changed: ({ by }, { findable }) =>
+    `${by} ${findable ? "added the group to" : "removed the group from"} the search`,
   dissolved: ({ by }) => `${by} ended the group`,
 };
 

@@ -1,7 +1,9 @@
 /** @import { Body, ChatClient, ClientOptions, FileContent } from "./types.js" */
+import * as folders from "./core/folders.js";
 import * as groups from "./core/groups.js";
 import * as marks from "./core/marks.js";
 import { isFile } from "./core/message.js";
+import * as polls from "./core/polls.js";
 import * as reading from "./core/reading.js";
 import * as writing from "./core/writing.js";
 import { Engine } from "./engine.js";
@@ -82,6 +84,18 @@ export function createClient(options) {
         store().request({ type: "report", conversation: store().conversationId(target), seq, text }),
       ),
     pin: (target, seq, on) => engine.settled(() => writing.pin(store(), target, seq, on)),
+
+    vote: (target, seq, choices) => engine.settled(() => polls.vote(store(), target, seq, choices)),
+    closePoll: (target, seq) => engine.settled(() => store().change("close_poll", target, { seq })),
+    loadPoll: (target, seq, page) => engine.settled(() => polls.loadPoll(store(), target, seq, page)),
+
+    // The service announces them together with threads.
+    supports: () => Boolean(/** @type {any} */ (store().limits).followed_threads),
+    getFolders: () => store().list.folders,
+    arrange: (target, arrangement) => engine.settled(() => folders.arrange(store(), target, plain(arrangement))),
+    setFolder: (folder) => engine.settled(() => folders.setFolder(store(), folder)),
+    removeFolder: (folder) => engine.settled(() => store().ask({ type: "remove_folder", folder })),
+    loadConversations: (filter) => engine.settled(() => folders.loadConversations(store(), filter)),
 
     markRead: (target, seq) => engine.act(() => reading.markRead(store(), target, seq)),
     typing: (target) => engine.act(() => writing.typing(store(), target)),

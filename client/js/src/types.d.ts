@@ -107,9 +107,36 @@ export interface Conversation {
   members: number;
   pinned: boolean;
   mutedUntil: number;
+  /** Where the user keeps it. `getConversations` has all of them: filter by this. */
+  shelf: Shelf;
+  /** The ids of the folders that it is in. */
+  folders: string[];
   draft: string;
   /** Who is writing now, without this user. */
   typing: string[];
+}
+
+export type Shelf = "main" | "archive" | "hidden";
+
+export interface Folder {
+  id: string;
+  name: string;
+  order: number;
+}
+
+/** What is missing stays as it is. */
+export interface Arrangement {
+  shelf?: Shelf;
+  /** Whether it stays archived or hidden when a message comes. If this is missing, only muted conversations stay. */
+  stay?: boolean;
+  /** All folders that it is to be in. */
+  folders?: string[];
+}
+
+/** A folder without a shelf has its conversations in the main list and in the archive. */
+export interface ListFilter {
+  shelf?: Shelf | undefined;
+  folder?: string | undefined;
 }
 
 export interface ConversationList {
@@ -134,6 +161,8 @@ export interface Message {
   text: string;
   /** Of a picture, a film, a voice message or another file. */
   attachment?: Attachment;
+  /** Show this in place of `text`, which has the same for apps without polls. Such a message cannot be edited. */
+  poll?: Poll;
   /** Missing if the message was recalled, or its author erased. */
   body?: Body;
   status: "sending" | "sent" | "failed";
@@ -147,6 +176,35 @@ export interface Message {
   /** Those named, and whether everybody is. */
   mentions?: { users: string[]; all: boolean };
   forwardedFrom?: string;
+}
+
+/** Made by `send` with a body of the kind `poll`. Options are named by their places, from 0. */
+export interface Poll {
+  question: string;
+  options: string[];
+  /** Several options may be chosen. */
+  multiple: boolean;
+  /** The service does not say who voted. */
+  secret: boolean;
+  /** A vote cannot be changed or taken back. */
+  voteOnce: boolean;
+  /** It takes no votes from then on, by `getServiceTime()`. `closed` follows within a minute. */
+  endsAt?: number;
+  /** One for each option. */
+  counts: number[];
+  voters: number;
+  /** Grows with each vote. */
+  version: number;
+  closed: boolean;
+  /** What this user chose. */
+  mine: number[];
+}
+
+export interface PollVotes {
+  poll: Poll;
+  /** In the order of the users' ids. Empty if the poll is secret. */
+  votes: { user: string; choices: number[]; time: number }[];
+  hasMore: boolean;
 }
 
 /** A file in a message. `getFileUrl` gives its address. */
@@ -336,6 +394,29 @@ export interface ChatClient {
 
   /** Null if the page has none, or the service makes no previews. Each address is asked for once. */
   linkPreview(url: string): Promise<LinkPreview | null>;
+
+  /** Replaces the user's vote. An empty array takes it back. Without a connection it waits. */
+  vote(target: Target, seq: number, choices: number[]): Promise<void>;
+  /** For the poll's author and the group's admins. */
+  closePoll(target: Target, seq: number): Promise<void>;
+  /**
+   * Who voted, after the user `after`. It also brings the message's `poll` up to date: call it for polls on the screen when a
+   * conversation is opened and after a lost connection. Counts that were missed do not come again.
+   */
+  loadPoll(target: Target, seq: number, page?: { after?: string; limit?: number }): Promise<PollVotes>;
+
+  /** False with an older service, and until the client has been online. `folders` includes the archive. */
+  supports(feature: "polls" | "folders" | "findableGroups"): boolean;
+  /** In their order. */
+  getFolders(): Folder[];
+  /** Archives or hides a conversation, brings it back, or puts it into folders: for all devices of the user. */
+  arrange(target: Target, arrangement: Arrangement): Promise<void>;
+  /** Without an `id` it is a new one, behind the others. Resolves to the id. */
+  setFolder(folder: { id?: string; name: string; order?: number }): Promise<string>;
+  /** Its conversations stay. */
+  removeFolder(id: string): Promise<void>;
+  /** Adds all conversations of a shelf or a folder to `getConversations`, however old they are. */
+  loadConversations(filter: ListFilter): Promise<void>;
 
   /** Everything up to `seq` is read; without it, everything. Told to the service at most once a second. */
   markRead(target: Target, seq?: number): void;

@@ -11,7 +11,7 @@ import { build } from "esbuild";
 const package_ = fileURLToPath(new URL("../", import.meta.url));
 const typescript = fileURLToPath(new URL("../../node_modules/.bin/tsc", import.meta.url));
 
-test("a page that chats loads at most 17.75 KiB of it, and the rest with the first file", async () => {
+test("a page that chats loads at most 19 KiB of it, and the rest with the first file", async () => {
   const { outputFiles } = await build({
     stdin: { contents: 'export { createClient } from "./src/index.js";', resolveDir: package_ },
     bundle: true,
@@ -24,7 +24,7 @@ test("a page that chats loads at most 17.75 KiB of it, and the rest with the fir
   });
   const start = outputFiles.find(({ path }) => path.endsWith("stdin.js"));
   const bytes = brotliCompressSync(start.contents).length;
-  assert.ok(bytes <= 18_176, `${bytes} bytes`);
+  assert.ok(bytes <= 19_456, `${bytes} bytes`);
   assert.ok(!start.text.includes("image/webp"));
 });
 

@@ -11,5 +11,7 @@ export {
   useUnread,
 } from "./chat.js";
 export { MessageImage, useFileUrl, useUpload } from "./files.js";
+export { useConversationsIn, useFolders } from "./folders.js";
 export { usePresence, useProfile } from "./people.js";
+export { usePoll } from "./polls.js";
 export { ChatProvider, useChat } from "./provider.js";

@@ -33,6 +33,8 @@ export function emptyConversation(id, user) {
     members: 0,
     pinned: false,
     mutedUntil: 0,
+    shelf: "main",
+    folders: [],
     draft: "",
     typing: [],
   };

@@ -75,6 +75,19 @@ for (const [version, alias] of Object.entries(REACTS)) {
       assert.deepEqual(asked, ["pause m", "continue m", "discard m"]);
     });
 
+    await t.test("a poll is loaded anew after a lost connection, and is over at its end", async () => {
+      assert.deepEqual(await run("poll"), [
+        "connect",
+        "poll p:alice:bob 4",
+        "poll p:alice:bob 4",
+        "vote p:alice:bob 4 1",
+      ]);
+    });
+
+    await t.test("a folder is loaded whole, and the main list in pages", async () => {
+      assert.deepEqual(await run("parts"), { text: "main true;main,archive false;", asked: ["load work", "connect"] });
+    });
+
     await t.test("a page of the server is taken over without a complaint", async () => {
       const { served, shown, complaints } = await run("hydration");
       assert.deepEqual(

@@ -8,13 +8,14 @@ import { face, isolated, nameOf } from "../people.js";
 import { refusal } from "../words.js";
 import { show } from "./dialogs.js";
 import { peopleField } from "./find-people.js";
+import { newcomers } from "./findable.js";
 import { memberList, twoSteps } from "./members.js";
 
 /** Until the user unmutes it: the year 2100. */
 const FOREVER_MS = 4_102_444_800_000;
 
 /** `open` shows another conversation, if the page has others. `jumpTo` is called with the seq of a pinned message. */
-export function details(client, dialog, id, { open, jumpTo, pickEmoji }) {
+export function details(client, dialog, id, { open, jumpTo, pickEmoji, arranging }) {
   const { kind, peer, pinned, mutedUntil, role } = client.getConversation(id);
   const group = kind === "group" ? id.slice(2) : undefined;
   const about = make("div", { className: "person large" });
@@ -34,6 +35,8 @@ export function details(client, dialog, id, { open, jumpTo, pickEmoji }) {
     choice(t("Mute: no sound, no notifications"), mutedUntil > Date.now(), (on) =>
       client.mark(id, { mutedUntil: on ? FOREVER_MS : 0 }),
     ),
+    arranging?.(id),
+    group && newcomers(client, id),
   ];
   const pins = make("div", { hidden: true });
   fillPins(client, pins, id, (seq) => {

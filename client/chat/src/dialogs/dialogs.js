@@ -6,6 +6,7 @@ import { choice, form, passwordForm, rename } from "../forms.js";
 import { t } from "../language.js";
 import { face, isolated, nameOf } from "../people.js";
 import { peopleField } from "./find-people.js";
+import { foundGroups } from "./findable.js";
 
 /** Opens the dialog, or shows something else in it. */
 export function show(dialog, title, ...contents) {
@@ -97,7 +98,7 @@ export function newConversation(client, dialog, open) {
 
   draw();
   const toGroup = make("label", { className: "choice" }, asGroup, t("As a group"));
-  show(dialog, t("New conversation"), chosen, people.nodes, toGroup, group);
+  show(dialog, t("New conversation"), chosen, people.nodes, foundGroups(client, people.field, begin), toGroup, group);
   people.field.focus();
 }
 

@@ -6,6 +6,7 @@
  * @type {Record<string, string>}
  */
 const SENTENCES = {
+  already_voted: "Your vote cannot be changed.",
   bad_credentials: "The login was refused.",
   event_not_found: "This message no longer exists.",
   file_not_found: "This file is no longer there.",
@@ -22,6 +23,7 @@ const SENTENCES = {
   not_accepted: "This person does not accept your messages.",
   outcome_unknown: "No answer came. Please try again.",
   overloaded: "The service is busy. Please try again.",
+  poll_closed: "This poll is closed.",
   rate_limited: "That was too fast. Please wait a moment.",
   reload_needed: "Please reload the page to send this file.",
   slow_mode: "Please wait before your next message here.",

@@ -1,3 +1,4 @@
+import { shelfOf } from "./folders.js";
 import { countBefore, peerOf, stable } from "./ids.js";
 import { changed, shown } from "./message.js";
 
@@ -30,6 +31,8 @@ function entry(id, peer) {
     members: 0,
     pinned: false,
     mutedUntil: 0,
+    shelf: "main",
+    folders: [],
     draft: "",
     typing: [],
   };
@@ -44,6 +47,8 @@ function entry(id, peer) {
     unread: 0,
     /** It is to look unread. */
     marked: false,
+    /** @type {import("./folders.js").Arranged | undefined} */
+    arranged: undefined,
     drafts: {
       /** The service has one of these. @type {string[]} */
       saved: [],
@@ -92,6 +97,8 @@ export class List {
   #view;
   loading = true;
   hasMore = false;
+  /** @type {import("../types.js").Folder[]} */
+  folders = [];
   /** @type {string | undefined} */
   cursor = undefined;
   /** Unread in conversations that are not loaded, and in all. */
@@ -124,7 +131,13 @@ export class List {
   update(conversation, changes, listed = conversation.listed) {
     const { view: before, last, unread, marked, pending } = conversation;
     const lastMessage = pending.length ? pending[pending.length - 1].view : last;
-    const after = { ...before, lastMessage, unread: unread || Number(marked), ...changes };
+    const after = {
+      ...before,
+      lastMessage,
+      unread: unread || Number(marked),
+      shelf: shelfOf(conversation),
+      ...changes,
+    };
     if (listed === conversation.listed && isSame(before, after)) return;
     if (conversation.listed) this.order.splice(this.#at(conversation), 1);
     conversation.view = after;
@@ -144,6 +157,8 @@ export class List {
     const { view } = conversation;
     const { name = "", avatar, role, members, head } = item;
     if (view.peer) this.#store.people.called(view.peer, name, avatar);
+    // Until `sync` has answered, so that the main list does not show it for a moment.
+    conversation.arranged ??= item.shelf && { shelf: item.shelf };
     /** @type {Partial<Conversation>} */
     const changes = view.peer ? { members } : { title: name, avatar, role, members };
     // Otherwise an event has overtaken it.
@@ -195,10 +210,13 @@ export class List {
 
   /** Counts what is unread in the conversations that are not here. */
   total() {
-    this.#elsewhere = { messages: 0, mentions: 0, conversations: 0 };
+    const none = { messages: 0, mentions: 0, conversations: 0 };
+    this.#elsewhere = none;
     if (!this.hasMore) return;
     this.#store.requests.ask({ type: "unread_total" }, (answer) => {
       if (!answer) return;
+      // An earlier request may have been answered meanwhile.
+      this.#elsewhere = none;
       const here = this.unread();
       this.#elsewhere = {
         messages: answer.unread - here.messages,

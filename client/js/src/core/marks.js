@@ -1,11 +1,12 @@
 // What the service keeps the same on all devices of the user: marks of conversations, and the user's profile.
+import { keepFolders } from "./folders.js";
 
 /** @import { Profile, Target } from "../types.js" */
 /** @import { Store } from "./store.js" */
 
 /** Asks what changed. @param {Store} store */
 export function sync(store, after = 0) {
-  store.requests.ask({ type: "sync", after, limit: 200 }, (answer) => {
+  store.requests.ask({ type: "sync", after, limit: 200, list: true }, (answer) => {
     keep(store, answer?.items ?? []);
     if (answer?.more) sync(store, answer.version);
   });
@@ -13,6 +14,7 @@ export function sync(store, after = 0) {
 
 /** @param {Store} store @param {any[]} items */
 export function keep(store, items) {
+  keepFolders(store, items);
   let isMissing = false;
   for (const { item, conversation: id, marks, profile } of items) {
     if (item === "profile") store.people.know(store.user, profile);

@@ -1,9 +1,11 @@
+import { pollOf, recounted } from "./polls.js";
+
 /** @import { Attachment, Body, Change, FileContent, Message } from "../types.js" */
 /** @typedef {any} Wire An event of the service, perhaps a newer one. */
 
 /** Changes of the group and its members: they have a place of their own between the messages. */
 const CHANGES =
-  /^(group_created|joined|left|kicked|banned|unbanned|muted|unmuted|role_changed|nickname_changed|group_changed|dissolved)$/;
+  /^(group_created|joined|left|kicked|banned|unbanned|muted|unmuted|role_changed|nickname_changed|group_changed|findable_changed|dissolved)$/;
 
 /**
  * What a person reads of a body.
@@ -11,8 +13,8 @@ const CHANGES =
  * @returns {string}
  */
 function textOf(body) {
-  const { kind, text, title, name, label, latitude, longitude } = body ?? {};
-  return text || title || name || (kind === "location" ? label || `${latitude}, ${longitude}` : "");
+  const { kind, text, question, title, name, label, latitude, longitude } = body ?? {};
+  return text || question || title || name || (kind === "location" ? label || `${latitude}, ${longitude}` : "");
 }
 
 /**
@@ -52,6 +54,7 @@ export function shown(event, user) {
   const { conversation, seq, time_ms: time, from, body, recalled, mentions } = event;
   if (CHANGES.test(event.event)) return { type: "change", id: String(seq), conversation, seq, time, event };
   if (event.event !== "message" || recalled?.expired) return undefined;
+  const poll = body?.kind === "poll" ? body : event.poll;
   return {
     type: "message",
     id: messageId(user, from, event.client_msg_id),
@@ -61,6 +64,7 @@ export function shown(event, user) {
     time,
     text: textOf(body),
     attachment: attachmentOf(body),
+    poll: poll && pollOf(poll),
     body,
     status: "sent",
     edited: Boolean(event.edited_seq),
@@ -88,6 +92,7 @@ export function changed(message, change, user) {
     return { ...message, body, text: textOf(body), attachment: attachmentOf(body), edited: true };
   }
   if (event === "pinned" || event === "unpinned") return { ...message, pinned: event === "pinned" };
+  if (event === "poll_closed") return recounted(message, { ...change, closed: true });
   if (event === "reacted") return { ...message, reactions: reacted(message.reactions, change, user) };
   if (event !== "recalled") return message;
   // Nothing of what it said stays in memory.

@@ -1,6 +1,7 @@
 // Frames that answer no request.
 import { keep, sync } from "./marks.js";
 import { messageId } from "./message.js";
+import { recount } from "./polls.js";
 import { readBy } from "./reading.js";
 
 /** @import { Store } from "./store.js" */
@@ -38,6 +39,9 @@ export const PUSHED = {
   items_changed(store, { items }) {
     if (items.length) keep(store, items);
     else sync(store);
+  },
+  poll_changed(store, frame) {
+    recount(store, frame.conversation, frame.seq, frame);
   },
   presence(store, { users }) {
     store.people.seen(users);

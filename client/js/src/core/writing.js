@@ -2,6 +2,7 @@
 import { groupOf } from "./ids.js";
 import { serviceError } from "./link-error.js";
 import { isFile } from "./message.js";
+import { pollBody } from "./polls.js";
 
 /** @import { Body, FileContent, Message, SendOptions, Target } from "../types.js" */
 /** @import { Outbox } from "./outbox.js" */
@@ -29,9 +30,10 @@ function queue(store, target, frame, more) {
 }
 
 /** @param {Store} store @param {Target} target @param {Message} message */
-export function forward(store, target, { conversation, seq, from, body }) {
+export function forward(store, target, { conversation, seq, from, body, poll }) {
   if (!body || !seq) return notFound(store);
   const forwarded = { from };
+  if (poll) return queue(store, target, { body: pollBody(poll), forwarded });
   if (!("file" in body)) return queue(store, target, { body, forwarded });
   const { file, thumbnail, size = 0, ...rest } = body;
   const upload = { size, from: { conversation, seq, file, thumbnail } };

@@ -5,6 +5,7 @@
 
 import { makeAccount, refusalOf } from "./fake-account.js";
 import { bodyOf, FILES, fileUrl } from "./fake-files.js";
+import { addPollsAndFolders } from "./fake-polls.js";
 
 const wanted = new URLSearchParams(location.search);
 const MINUTE_MS = 60_000;
@@ -172,6 +173,8 @@ export function createClient(options) {
     members: 2,
     pinned: false,
     mutedUntil: 0,
+    shelf: "main",
+    folders: [],
     draft: "",
     typing: [],
   });
@@ -428,5 +431,6 @@ export function createClient(options) {
         more: false,
       },
   };
+  addPollsAndFolders(client, { wanted, alter, update, changed });
   return client;
 }

@@ -13,6 +13,7 @@ import { launch, noBrowser } from "../chromium.js";
 import { noFirefox } from "../firefox.js";
 import { isFullSize, noNode, startNode, until } from "../node.js";
 import { enter, newPage, row } from "./browser.js";
+import { pollsAndTidies } from "./journey-polls.js";
 import { photograph } from "./photograph.js";
 import { serveFiles, underPath } from "./server.js";
 import { visit } from "./visitor.js";
@@ -184,6 +185,10 @@ journey("back on Monday to 300 unread messages", "on a phone", async (she) => {
   assert.equal(await she.see(`.message:has([aria-label="sent"])`, "Thank you all", copies), 1);
   assert.equal(await she.draft(), "");
 });
+
+journey("a poll, the archive and a folder", "on a phone", async (she) =>
+  pollsAndTidies(she, { dev, backend, support, ...(await newUser()) }),
+);
 
 /** A customer asks, reloads the shop's page, and gets answers: with a picture, and one that grows and has a link. */
 async function asksAboutAnOrder(she, user) {

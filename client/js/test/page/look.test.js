@@ -6,6 +6,7 @@ import { after, afterEach, before, test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { launch, noBrowser as skip } from "../chromium.js";
 import { enter, inspect, newPage, PHONE, problemsOf, row } from "./browser.js";
+import { looksAtPollsAndFolders } from "./look-polls.js";
 import { listen, servePage } from "./server.js";
 
 const TEAM = "g:01936f3e-7c00-7000-8000-00000000000a";
@@ -191,6 +192,8 @@ test("a message's menu works by keyboard alone", { skip }, async () => {
   await page.keyboard.press("Enter");
   await page.locator(".message", { hasText: "Yes, at six" }).locator(".quote", { hasText: "Shall we go up" }).waitFor();
 });
+
+test("polls, folders and groups that are found", { skip }, () => looksAtPollsAndFolders(browser, server.url));
 
 test("a long conversation has rows only where one looks, and nothing jumps", { skip }, async () => {
   const { page } = await enter(browser, { url: server.url, query: "?messages=300" });

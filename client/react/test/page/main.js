@@ -8,7 +8,10 @@ import {
   MessageImage,
   useConnection,
   useConversation,
+  useConversationsIn,
+  useFolders,
   useMessages,
+  usePoll,
   usePresence,
   useSend,
   useTyping,
@@ -170,6 +173,33 @@ const scenarios = {
     for (const button of place.querySelectorAll("button")) button.click();
     const asked = client.asked.filter((one) => one.endsWith(" m"));
     return { text: place.querySelector("button")?.textContent, asked, sent: show("sent", {}).text() };
+  },
+
+  async poll() {
+    const client = fakeClient("alice");
+    const message = { conversation: BOB, seq: 4, poll: { closed: false, endsAt: 1_000 } };
+    const Poll = () => {
+      const { isOver, vote } = usePoll(message);
+      return h("button", { type: "button", onClick: () => vote([1]) }, `${isOver}`);
+    };
+    const { place, text } = draw(h(ChatProvider, { client }, h(Poll)));
+    for (const status of ["online", "recovering", "online"]) flushSync(() => client.put({ connection: { status } }));
+    place.querySelector("button").click();
+    while (text() !== "true") await aMoment();
+    return client.asked;
+  },
+
+  async parts() {
+    const client = fakeClient("alice");
+    const items = ["main", "archive", "hidden"].map((shelf) => ({ shelf, folders: ["work"] }));
+    client.put({ conversations: { items, hasMore: true }, folders: [{ id: "work" }] });
+    const shelves = (list) => `${list.items.map(({ shelf }) => shelf)} ${list.hasMore};`;
+    const Parts = () => [
+      shelves(useConversationsIn({ shelf: "main" })),
+      shelves(useConversationsIn({ folder: useFolders()[0].id })),
+    ];
+    const { text } = draw(h(ChatProvider, { client }, h(Parts)));
+    return { text: text(), asked: client.asked };
   },
 
   /** The server knew nothing; the browser's client has everything before the page is taken over. */

@@ -1,0 +1,128 @@
+// @ts-check
+// Groups that are found by name: the search for them, the owner's switch, and the requests of those who want to join.
+
+import { make, tell } from "../dom.js";
+import { choice } from "../forms.js";
+import { counted, t } from "../language.js";
+import { face, isolated, nameOf } from "../people.js";
+import { refusal } from "../words.js";
+
+/** @import { ChatClient } from "@campanile/client" */
+/** @typedef {{ group: string, name: string, members: number, join: string, avatar?: string, member?: boolean, asked?: boolean }} Found */
+
+/** After the last key. */
+const REST_MS = 150;
+const MOST = 20;
+
+/** @param {ChatClient} client @param {any} frame @returns {Promise<any>} */
+const ask = (client, frame) => client.request(frame);
+
+/** The groups that have the text of a field in their names. @param {ChatClient} client @param {HTMLInputElement} field @param {(id: string) => void} open */
+export function foundGroups(client, field, open) {
+  if (!client.supports("findableGroups")) return undefined;
+  const list = make("ul", { "aria-label": t("Groups") });
+  const node = make("div", { className: "found-groups", hidden: true }, make("h3", {}, t("Groups")), list);
+  /** @type {ReturnType<typeof setTimeout> | undefined} */
+  let timer;
+
+  async function find() {
+    const text = field.value.trim();
+    // The search for people says what went wrong.
+    const answer = text && (await ask(client, { type: "find_groups", text, limit: MOST }).catch(() => undefined));
+    if (text !== field.value.trim()) return;
+    list.replaceChildren(...(answer?.groups ?? []).map((/** @type {Found} */ group) => groupRow(client, group, open)));
+    node.hidden = !list.children.length;
+  }
+
+  field.addEventListener("input", () => {
+    clearTimeout(timer);
+    timer = setTimeout(find, REST_MS);
+  });
+  return node;
+}
+
+/** @param {ChatClient} client @param {Found} found @param {(id: string) => void} open */
+function groupRow(client, { group, name, members, join, avatar, member, asked }, open) {
+  const id = `g:${group}`;
+  const button = make("button", { className: "quiet", type: "button" });
+  /** @param {string} text */
+  function label(text) {
+    button.textContent = text;
+    button.setAttribute("aria-label", `${text}: ${name}`);
+  }
+  label(member ? t("Open the group") : asked ? t("Request sent") : join === "open" ? t("Join") : t("Ask to join"));
+  button.onclick = async () => {
+    try {
+      if (member || (await ask(client, { type: "join", group })).seq) return open(id);
+      label(t("Request sent"));
+      tell(t("“{name}” appears in your list once an admin lets you in.", { name }));
+    } catch (error) {
+      if (/** @type {Error} */ (error).name === "already_member") open(id);
+      else tell(refusal(error));
+    }
+  };
+  const size = make("small", {}, counted(members, "1 member", "{count} members"));
+  return make("li", { className: "person" }, face(id, name, avatar), make("div", {}, isolated(name), size), button);
+}
+
+/** The part of a group's details that is about those who are no members yet. @param {ChatClient} client @param {string} id */
+export function newcomers(client, id) {
+  const { role } = client.getConversation(id);
+  if (role === "member" || !client.supports("findableGroups")) return undefined;
+  const group = id.slice(2);
+  const node = make("div", { className: "findable", hidden: true });
+  async function fill() {
+    const { findable = false, join } = await ask(client, { type: "group", group });
+    if (role === "owner") node.append(...ownerSwitch(client, group, findable, join));
+    if (join === "approval") node.append(...(await joinRequests(client, group)));
+  }
+  fill()
+    .catch((error) => tell(refusal(error)))
+    .then(() => {
+      node.hidden = !node.children.length;
+    });
+  return node;
+}
+
+/** @param {ChatClient} client @param {string} group @param {boolean} findable @param {string} join */
+function ownerSwitch(client, group, findable, join) {
+  const change = async (/** @type {boolean} */ on) => {
+    await ask(client, { type: "change_group", group, change: { findable: on } });
+  };
+  /** @type {{ [join: string]: string }} */
+  const effects = {
+    open: t("All users can then join it."),
+    approval: t("All users can then ask to join it."),
+    invite: t("This has no effect while the group is by invitation only."),
+  };
+  return [choice(t("Let users find this group by its name"), findable, change), make("small", {}, effects[join])];
+}
+
+/** @param {ChatClient} client @param {string} group */
+async function joinRequests(client, group) {
+  /** @type {{ requests: { user: string, text?: string }[] }} */
+  const { requests } = await ask(client, { type: "join_requests", group, limit: MOST });
+  if (!requests.length) return [];
+  const users = requests.map(({ user }) => user);
+  const { profiles } = await ask(client, { type: "profiles", users });
+  const list = make("ul", { tabIndex: -1, "aria-label": t("Requests to join") });
+  const rows = requests.map(({ user, text }) => {
+    const profile = profiles.find((/** @type {{ user: string }} */ one) => one.user === user);
+    const name = profile?.name || nameOf(client, user);
+    const answer = (/** @type {string} */ label, /** @type {boolean} */ accept) => {
+      const done = () => {
+        list.focus();
+        row.remove();
+      };
+      const onclick = () =>
+        ask(client, { type: "answer_join", group, user, accept }).then(done, (error) => tell(refusal(error)));
+      return make("button", { className: "quiet", type: "button", "aria-label": `${label}: ${name}`, onclick }, label);
+    };
+    const about = make("div", {}, isolated(name), text && make("small", { dir: "auto" }, text));
+    const buttons = [answer(t("Let in"), true), answer(t("Decline"), false)];
+    const row = make("li", { className: "person" }, face(user, name, profile?.avatar), about, buttons);
+    return row;
+  });
+  list.append(...rows);
+  return [make("div", { className: "join-requests" }, make("h3", {}, t("Requests to join")), list)];
+}

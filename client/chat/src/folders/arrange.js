@@ -1,0 +1,147 @@
+// @ts-check
+// Puts one conversation away or into folders: in its details, and in the menu at its row.
+
+import { show } from "../dialogs/dialogs.js";
+import { focused, icon, make, placeAt, tell } from "../dom.js";
+import { choice } from "../forms.js";
+import { t } from "../language.js";
+import { isolated } from "../people.js";
+import { refusal } from "../words.js";
+import { newFolderForm } from "./manage.js";
+
+/** @import { ChatClient, Shelf } from "@campanile/client" */
+
+/** @param {ChatClient} client @param {Pick<import("../extras.js").Chat, "at" | "open" | "opened">} chat */
+export function makeArranging(client, { at, open, opened }) {
+  const dialog = at("dialog");
+
+  /** A conversation that has not begun has no place in the list. @param {string} id */
+  const canArrange = (id) => client.supports("folders") && client.getConversations().items.some((one) => one.id === id);
+
+  /** @param {string} id @param {Shelf} shelf */
+  async function move(id, shelf) {
+    const { title, mutedUntil } = client.getConversation(id);
+    dialog.close();
+    if (shelf !== "main" && opened.id() === id) open(undefined);
+    try {
+      await client.arrange(id, { shelf });
+    } catch (error) {
+      return tell(refusal(error));
+    }
+    if (shelf === "main") return tell(t("“{title}” is back in the list.", { title }));
+    const isArchived = shelf === "archive";
+    const where = t(isArchived ? "“{title}” is in the archive." : "“{title}” is hidden.", { title });
+    tell(mutedUntil > Date.now() ? where : `${where} ${t("A new message brings it back.")}`);
+  }
+
+  /** @param {string} id */
+  function moves(id) {
+    /** @type {{ to: Shelf, drawing: string, label: string }[]} */
+    const all = [
+      { to: "main", drawing: "go-on", label: t("Back to the list") },
+      { to: "archive", drawing: "archive", label: t("Move to the archive") },
+      { to: "hidden", drawing: "hidden", label: t("Hide") },
+    ];
+    return all
+      .filter(({ to }) => to !== client.getConversation(id).shelf)
+      .map(({ to, ...look }) => ({ ...look, act: () => move(id, to) }));
+  }
+
+  /** @param {string} id @param {string} folder @param {boolean} isIn @param {string[]} [before] */
+  function file(id, folder, isIn, before = client.getConversation(id).folders) {
+    const others = before.filter((one) => one !== folder);
+    return client.arrange(id, { folders: isIn ? [...others, folder] : others });
+  }
+
+  /** @param {string} id */
+  function newFolder(id) {
+    const fields = newFolderForm(client, (folder) => file(id, folder, true).then(() => dialog.close()));
+    show(dialog, t("New folder"), fields);
+    fields.elements[0].focus();
+  }
+
+  /** @param {string} id @returns {Item[]} */
+  const menuItems = (id) => [
+    ...moves(id),
+    ...client.getFolders().map(({ id: folder, name }) => {
+      const checked = client.getConversation(id).folders.includes(folder);
+      const act = () => file(id, folder, !checked).catch((error) => tell(refusal(error)));
+      return { drawing: "folder", label: name, checked, act };
+    }),
+    { drawing: "plus", label: t("New folder"), act: () => newFolder(id) },
+  ];
+  makeRowMenu(at, (id) => (canArrange(id) ? menuItems(id) : []));
+
+  /** The part of a conversation's details. @param {string} id */
+  return function section(id) {
+    if (!canArrange(id)) return undefined;
+    const folders = client.getFolders();
+    // By the boxes: the client does not know yet of a press a moment ago.
+    const ticked = () => folders.filter((_, place) => boxes[place].firstChild.checked).map((folder) => folder.id);
+    /** @type {any[]} */
+    const boxes = folders.map((folder) =>
+      choice(isolated(folder.name), client.getConversation(id).folders.includes(folder.id), (on) =>
+        file(id, folder.id, on, ticked()),
+      ),
+    );
+    const buttons = [...moves(id), { label: t("New folder"), act: () => newFolder(id) }].map(({ label, act }) =>
+      make("button", { className: "quiet", type: "button", onclick: act }, label),
+    );
+    return make(
+      "div",
+      { className: "arranging" },
+      boxes.length > 0 && [make("h3", {}, t("Folders")), ...boxes],
+      make("div", { className: "buttons" }, buttons),
+    );
+  };
+}
+
+/** @typedef {{ drawing: string, label: string, checked?: boolean, act: () => unknown }} Item */
+
+/** By a right click, a long press, or the menu key. @param {(id: string) => any} at @param {(id: string) => Item[]} itemsOf */
+function makeRowMenu(at, itemsOf) {
+  const box = at("conversations");
+  const menu = make("div", { id: "row-menu", popover: "auto", role: "menu", "aria-label": t("Actions") });
+  at("dialog").after(menu);
+
+  function close() {
+    menu.hidePopover();
+    box.focus({ preventScroll: true });
+  }
+
+  /** @param {Item} item */
+  function button({ drawing, label, checked, act }) {
+    const onclick = () => {
+      close();
+      act();
+    };
+    const role =
+      checked === undefined ? { role: "menuitem" } : { role: "menuitemcheckbox", "aria-checked": `${checked}` };
+    return make("button", { ...role, tabIndex: -1, onclick }, icon(drawing), isolated(label), checked && icon("sent"));
+  }
+
+  box.addEventListener("contextmenu", (/** @type {any} */ event) => {
+    // The menu key is pressed in the list, which has the focus for its rows.
+    const isKey = event.target === box;
+    const row = isKey
+      ? (box.querySelector(".active") ?? box.querySelector("[aria-selected=true]"))
+      : event.target.closest("[role=option]");
+    const items = row ? itemsOf(row.dataset.id) : [];
+    if (!items.length) return;
+    event.preventDefault();
+    menu.replaceChildren(...items.map(button));
+    menu.showPopover();
+    const { left, bottom } = row.getBoundingClientRect();
+    placeAt(menu, isKey ? { x: left, y: bottom } : { x: event.clientX, y: event.clientY });
+    menu.firstChild.focus({ preventScroll: true });
+  });
+  menu.addEventListener("keydown", (/** @type {KeyboardEvent} */ event) => {
+    const all = [...menu.children];
+    const from = all.indexOf(focused());
+    const next = { ArrowDown: (from + 1) % all.length, ArrowUp: from - 1, Home: 0, End: -1 }[event.key];
+    if (next !== undefined) all.at(next).focus();
+    else if (event.key === "Escape" || event.key === "Tab") close();
+    else return;
+    event.preventDefault();
+  });
+}

@@ -1,0 +1,28 @@
+// @ts-check
+// The parts of the list: the main one, folders, the archive, and what is hidden. A part's key is a shelf or a folder's id.
+
+/** @import { Conversation, ListFilter, Shelf } from "@campanile/client" */
+
+/** @param {string} key @returns {key is Shelf} */
+export const isShelf = (key) => /^(main|archive|hidden)$/.test(key);
+
+/** @param {string} key @returns {ListFilter} */
+export const filterOf = (key) => (isShelf(key) ? { shelf: key } : { folder: key });
+
+/** A folder has its archived conversations too, but no hidden ones. @param {Conversation} conversation */
+export const partsOf = ({ shelf, folders }) => (shelf === "hidden" ? [shelf] : [shelf, ...folders]);
+
+/**
+ * How many conversations of each part are unread and not muted. Parts without conversations are missing.
+ * @param {readonly Conversation[]} conversations @param {number} now
+ */
+export function unreadByPart(conversations, now) {
+  /** @type {Map<string, number>} */
+  const counts = new Map();
+  for (const conversation of conversations) {
+    const { unread, mentions, mutedUntil } = conversation;
+    const isNew = mentions > 0 || (unread > 0 && mutedUntil <= now);
+    for (const key of partsOf(conversation)) counts.set(key, (counts.get(key) ?? 0) + Number(isNew));
+  }
+  return counts;
+}

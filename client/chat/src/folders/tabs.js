@@ -1,0 +1,97 @@
+// @ts-check
+// The buttons above the list that choose a part of it. They appear with the first folder or archived conversation.
+
+import { focused, iconButton, make, onceAFrame, set } from "../dom.js";
+import { number, t } from "../language.js";
+import { isolated } from "../people.js";
+import { manageFolders } from "./manage.js";
+import { filterOf, isShelf, partsOf, unreadByPart } from "./parts.js";
+
+/** @import { ChatClient, Conversation } from "@campanile/client" */
+
+/** @param {ChatClient} client @param {Pick<import("../extras.js").Chat, "at" | "stored" | "list" | "signal">} chat */
+export function makeTabs(client, { at, stored, list, signal }) {
+  /** What the user chose. A folder may not be known yet, or be gone. @type {string} */
+  let wanted = stored.get("part") ?? "main";
+  let shown = "main";
+  /** The part whose old conversations were asked for. */
+  let loaded = "main";
+  /** @type {unknown[]} */
+  let seen = [];
+  let drawn = "";
+
+  const tabs = make("div");
+  const manage = iconButton("folder", t("Edit folders"), { "aria-haspopup": "dialog" });
+  manage.onclick = () => manageFolders(client, at("dialog"), { showHidden: () => choose("hidden") });
+  const bar = make("div", { id: "folders", role: "group", "aria-label": t("Folders"), hidden: true }, tabs, manage);
+  const hint = make("p", { id: "empty-part", className: "hint", hidden: true });
+  at("conversations").before(bar, hint);
+
+  /** @param {string} key */
+  function choose(key) {
+    wanted = key;
+    stored.set("part", key);
+    draw();
+    tabs.querySelector("[aria-pressed=true]")?.scrollIntoView({ block: "nearest", inline: "nearest" });
+  }
+
+  function draw() {
+    if (signal.aborted) return;
+    const { items, hasMore, loading } = client.getConversations();
+    const folders = client.getFolders();
+    const isOffered = client.supports("folders");
+    const now = [items, folders, isOffered, wanted];
+    if (now.every((value, place) => value === seen[place])) return;
+    seen = now;
+    show(isOffered && (isShelf(wanted) || folders.some(({ id }) => id === wanted)) ? wanted : "main", hasMore);
+    const unread = unreadByPart(items, Date.now());
+    const parts = [{ id: "main", name: t("All") }, ...folders];
+    // Archived conversations may be among those that are not loaded.
+    if (unread.has("archive") || hasMore || shown === "archive") parts.push({ id: "archive", name: t("Archive") });
+    if (shown === "hidden") parts.push({ id: "hidden", name: t("Hidden") });
+    set(bar, "hidden", !isOffered || (parts.length === 1 && !unread.has("hidden")));
+    set(hint, "hidden", bar.hidden || loading || unread.has(shown));
+    const sentence = t(
+      isShelf(shown) ? "No conversations here." : "This folder is empty. Add a conversation in its details.",
+    );
+    set(hint, "textContent", sentence);
+    drawTabs(parts.map(({ id, name }) => ({ id, name, unread: unread.get(id) ?? 0, isShown: id === shown })));
+  }
+
+  /** @param {string} key @param {boolean} hasMore */
+  function show(key, hasMore) {
+    if (hasMore && key !== loaded) {
+      loaded = key;
+      if (key !== "main") client.loadConversations(filterOf(key)).catch(() => {});
+    }
+    if (key === shown) return;
+    shown = key;
+    list.showPart(key === "main" ? undefined : (/** @type {Conversation} */ one) => partsOf(one).includes(key));
+  }
+
+  /** @param {{ id: string, name: string, unread: number, isShown: boolean }[]} parts */
+  function drawTabs(parts) {
+    if (JSON.stringify(parts) === drawn) return;
+    drawn = JSON.stringify(parts);
+    const held = tabs.contains(focused()) && focused().value;
+    const buttons = parts.map(({ id, name, unread, isShown }) =>
+      make(
+        "button",
+        { type: "button", value: id, "aria-pressed": `${isShown}`, onclick: () => choose(id) },
+        isolated(name),
+        unread > 0 &&
+          make(
+            "span",
+            { className: "badge" },
+            number(unread),
+            make("span", { className: "unseen" }, ` ${t("unread")}`),
+          ),
+      ),
+    );
+    tabs.replaceChildren(...buttons);
+    if (held) (buttons.find(({ value }) => value === held) ?? buttons[0]).focus({ preventScroll: true });
+  }
+
+  signal.addEventListener("abort", client.subscribe(onceAFrame(draw)));
+  draw();
+}

@@ -1,0 +1,63 @@
+// @ts-check
+// Who voted for what.
+
+import { show } from "../dialogs/dialogs.js";
+import { make } from "../dom.js";
+import { withIds } from "../finder.js";
+import { answerLine, run } from "../forms.js";
+import { t } from "../language.js";
+import { face, isolated, nameOf } from "../people.js";
+import { votesText } from "./card.js";
+
+/** @import { ChatClient, Message, Poll, PollVotes } from "@campanile/client" */
+
+const PAGE = 100;
+
+/** @param {ChatClient} client @param {HTMLDialogElement} dialog @param {Message} message */
+export function showVotes(client, dialog, message) {
+  let poll = /** @type {Poll} */ (message.poll);
+  /** @type {PollVotes["votes"]} */
+  const votes = [];
+  let drawn = "";
+  const box = make("div", { className: "votes", role: "group", "aria-label": t("Votes"), tabIndex: 0 });
+  const line = answerLine();
+  const more = make("button", { className: "link", type: "button" }, t("Show more"));
+  more.onclick = () => run(more, line, load);
+
+  async function load() {
+    const after = votes.at(-1)?.user;
+    const page = await client.loadPoll(message.conversation, message.seq ?? 0, { after, limit: PAGE });
+    poll = page.poll;
+    votes.push(...page.votes);
+    more.hidden = !page.hasMore;
+    client.loadProfiles(page.votes.map(({ user }) => user));
+    draw();
+  }
+
+  /** Names arrive later than the votes. */
+  function draw() {
+    const named = votes.map((vote) => ({ ...vote, name: nameOf(client, vote.user) }));
+    const shown = JSON.stringify([named, poll.counts]);
+    if (shown === drawn) return;
+    drawn = shown;
+    /** @type {(typeof named[0] & { about: string })[]} */
+    const people = withIds(named.sort((a, b) => a.name.localeCompare(b.name)));
+    const sections = poll.options.map((text, place) => {
+      const rows = people.filter(({ choices }) => choices.includes(place)).map(row);
+      const head = make("h3", {}, isolated(text), make("small", {}, votesText(poll.counts[place])));
+      return make("div", {}, head, rows.length > 0 && make("ul", {}, rows));
+    });
+    box.replaceChildren(...sections);
+  }
+
+  /** @param {{ user: string, name: string, about: string }} voter */
+  function row({ user, name, about }) {
+    const names = make("div", {}, isolated(name), about && make("small", {}, about));
+    return make("li", { className: "person" }, face(user, name, client.getProfile(user)?.avatar), names);
+  }
+
+  draw();
+  show(dialog, t("Votes"), make("p", { className: "question", dir: "auto" }, poll.question), box, line.nodes, more);
+  run(more, line, load);
+  const unsubscribe = client.subscribe(() => (box.isConnected && dialog.open ? draw() : unsubscribe()));
+}

@@ -1,0 +1,76 @@
+// Polls. A vote is no event: counts come with the message, in frames of their own and in answers, and their `version` orders them.
+import { stable } from "./ids.js";
+
+/** @import { Message, Poll, Target } from "../types.js" */
+/** @import { Store } from "./store.js" */
+
+/** What the app sees of a poll of the service, or of the body of one that is not sent yet. @param {any} poll @returns {Poll} */
+export function pollOf(poll) {
+  const {
+    question,
+    options = [],
+    multiple = false,
+    secret = false,
+    vote_once: voteOnce = false,
+    ends_ms: endsAt,
+  } = poll;
+  const { counts = options.map(() => 0), voters = 0, version = 0, closed = false, mine = [] } = poll;
+  return { question, options, multiple, secret, voteOnce, endsAt, counts, voters, version, closed, mine };
+}
+
+/** A new poll that asks the same. @param {Poll} poll */
+export function pollBody({ question, options, multiple, secret, voteOnce }) {
+  return { kind: "poll", question, options, multiple, secret, vote_once: voteOnce };
+}
+
+/** A message with what is new of its poll. @param {Message} message @param {Partial<Poll>} news @returns {Message} */
+export function recounted(message, news) {
+  const before = message.poll;
+  if (!before) return message;
+  const { counts, voters, version, closed, mine } = { ...before, ...news };
+  if (version < before.version) return message;
+  // The counts of the end are final.
+  const poll = stable(before, { ...before, ...(!before.closed && { counts, voters, closed }), version, mine });
+  return poll === before ? message : { ...message, poll };
+}
+
+/** Wherever the message is held. @param {Store} store @param {Target} target @param {number} seq @param {Partial<Poll>} news */
+export function recount(store, target, seq, news) {
+  const conversation = store.find(target);
+  for (const holder of [store.timelines.line(conversation, seq), conversation.timeline?.quotes.get(seq)]) {
+    if (holder?.view?.type !== "message") continue;
+    const before = holder.view;
+    holder.view = recounted(before, news);
+    if (holder.view !== before) store.said(conversation);
+  }
+  if (conversation.last?.seq !== seq) return;
+  conversation.last = recounted(conversation.last, news);
+  store.list.update(conversation);
+}
+
+/** @param {Store} store @param {Target} target @param {number} seq @param {{ after?: string, limit?: number }} [page] */
+export function loadPoll(store, target, seq, page) {
+  return store.ask({ type: "get_poll", conversation: store.conversationId(target), seq, ...page }, (answer) => {
+    const poll = pollOf(answer.poll);
+    recount(store, target, seq, poll);
+    const votes = answer.votes.map((/** @type {any} */ { user, choices, time_ms }) => ({
+      user,
+      choices,
+      time: time_ms,
+    }));
+    return { poll, votes, hasMore: answer.more };
+  });
+}
+
+/** @param {Store} store @param {Target} target @param {number} seq @param {number[]} choices */
+export function vote(store, target, seq, choices) {
+  const mine = [...choices].sort((a, b) => a - b);
+  const about = { conversation: store.conversationId(target), seq };
+  return store.ask({ type: "vote", ...about, choices: mine }, () => {
+    recount(store, target, seq, { mine });
+    // The frame with the new counts may get lost, and none follows a repeated request.
+    store.requests.ask({ type: "get_poll", ...about, limit: 1 }, (answer) => {
+      if (answer) recount(store, target, seq, pollOf(answer.poll));
+    });
+  });
+}

@@ -1,0 +1,74 @@
+// What look.test.js checks of polls, the parts of the list, and groups that are found by name.
+
+import assert from "node:assert/strict";
+import { enter, inspect, row } from "./browser.js";
+
+/** @param {import("playwright-core").Browser} browser @param {string} url */
+export async function looksAtPollsAndFolders(browser, url) {
+  const { page, problems } = await enter(browser, { url, context: { bypassCSP: true } });
+  const button = (name) => page.getByRole("button", { name, exact: true });
+  const keys = async (...names) => {
+    for (const name of names) await page.keyboard.press(name);
+  };
+
+  // A vote that cannot be changed takes two presses.
+  await row(page, "Dávid Szabó").click();
+  await button("New poll").click();
+  await page.keyboard.type("Which <b>day</b>?\nMonday\nMonday\n\n");
+  await page.getByText("at least two options, all different").waitFor();
+  await page.getByLabel("Option 2").fill("Friday");
+  await page.getByLabel("Votes cannot be changed").check();
+  await inspect(page, "a new poll");
+  await button("Send the poll").press("Enter");
+  await page.locator(".poll", { hasText: "Which <b>day</b>?" }).waitFor();
+  await page.getByRole("textbox", { name: "Message" }).press("ArrowUp");
+  assert.equal(await page.locator(".editing").count(), 0, "a poll is not edited");
+  await button("Friday 0 votes").press("Enter");
+  await button("Vote").press("Enter");
+  await page.getByRole("button", { name: "Friday 1 vote", pressed: true, disabled: true }).waitFor();
+  await page.locator(".message:focus").waitFor();
+
+  // The menu at a row, by keyboard.
+  await page.locator("#conversations").focus();
+  await keys("Home", "ContextMenu", "ArrowDown", "Enter");
+  await page.locator('[role=option][data-id^="g:"]').waitFor({ state: "detached" });
+  await keys("Home", "ContextMenu", "End", "Enter");
+  await page.keyboard.type("Work\n");
+  await page.locator("#folders").getByRole("button", { name: "Work" }).waitFor();
+  await row(page, "Bob Okafor").click({ button: "right" });
+  await inspect(page, "a poll, folders, and the menu at a row", { ownColours: true });
+  await keys("Escape");
+
+  await button("Edit folders").click();
+  await page.getByLabel("New folder").fill("Club");
+  await keys("Enter");
+  await button("Move “Club” up").click();
+  await page.getByLabel("Name of the folder").first().fill("Choir");
+  await keys("Enter");
+  await button("Remove the folder “Work”").click();
+  await button("Remove “Work”?").click();
+  await inspect(page, "folders");
+  await button("Hidden conversations").click();
+  assert.deepEqual(await page.locator("#folders bdi").allTextContents(), ["All", "Choir", "Hidden"]);
+  await row(page, "Bell ringers").click();
+  await button("Details of the conversation").click();
+  await button("Let in: 佐藤 由紀").click();
+  await button("Back to the list").click();
+  await page.getByText("No conversations here.").waitFor();
+
+  await page.locator("#new").click();
+  await page.getByLabel("With whom?").fill("bell");
+  await button("Ask to join: Bell founders").click();
+  await button("Request sent: Bell founders").waitFor();
+  await inspect(page, "groups that are found");
+  await button("Join: Bell choir").click();
+  await page.locator("#title", { hasText: "Bell choir" }).waitFor();
+
+  await page.goto(`${url}/?old#user=alice&token=any&chat=p:alice:bob`);
+  await page.locator("#row-menu").waitFor({ state: "attached" });
+  assert.equal(await button("New poll").count(), 0);
+  await button("Details of the conversation").click();
+  await page.getByLabel("Mute:").waitFor();
+  assert.equal(await button("Move to the archive").count(), 0, "an older service has no archive");
+  assert.deepEqual(problems, []);
+}
