@@ -97,6 +97,7 @@ fn request_name(request: &Request) -> &'static str {
         Request::GetAccount => "get_account",
         Request::SetMailAddress { .. } => "set_mail_address",
         Request::LinkPreview { .. } => "link_preview",
+        Request::Search { .. } => "search",
     }
 }
 
@@ -178,6 +179,7 @@ const REQUESTS: &[&str] = &[
     "get_account",
     "set_mail_address",
     "link_preview",
+    "search",
 ];
 
 fn answer_name(frame: &ServerFrame) -> &'static str {
@@ -235,6 +237,7 @@ fn answer_name(frame: &ServerFrame) -> &'static str {
         ServerFrame::LoginQuestions { .. } => "login_questions",
         ServerFrame::Account { .. } => "account",
         ServerFrame::LinkPreview { .. } => "link_preview",
+        ServerFrame::SearchResults { .. } => "search_results",
         ServerFrame::Typing { .. } => "typing",
         ServerFrame::Signal { .. } => "signal",
         ServerFrame::Synced { .. } => "synced",
@@ -312,6 +315,7 @@ const ANSWERS: &[&str] = &[
     "login_questions",
     "account",
     "link_preview",
+    "search_results",
     "error",
 ];
 

@@ -34,6 +34,9 @@ pub trait ApplyListener: Send + Sync + 'static {
     }
     /// The state jumped to `log_index`. Events up to there are not passed on one by one.
     fn jumped(&self, shard: ShardId, log_index: u64);
+    /// The shard is read from the local replica from now on. Until now, only the events that this node had subscribed to
+    /// were passed on.
+    fn switched_to_local(&self, _shard: ShardId) {}
     /// This node has gained or lost the leadership of the shard.
     fn leadership(&self, shard: ShardId, leading: bool);
 }

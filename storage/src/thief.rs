@@ -60,7 +60,8 @@ impl Thief {
             }
             let texts = texts(&piece);
             let sealed = heads(&piece).chain(texts.iter().map(|text| text.get(HEAD..).unwrap_or_default()));
-            for at in sealed {
+            // Bodies lie directly in a record.
+            for at in sealed.chain(bodies(if depth == 1 { &piece[..] } else { &[] })) {
                 pending.extend(self.others.iter().map(|sealer| (sealer.read_unchecked(at), depth + 1)));
             }
         }
@@ -75,6 +76,18 @@ const HEAD: usize = 5;
 fn heads(bytes: &[u8]) -> impl Iterator<Item = &[u8]> {
     let looks_so = |at: &usize| matches!(bytes[*at..], [SEAL_FORMAT, 0, 0, 0, id, ..] if id > 0);
     (0..bytes.len()).filter(looks_so).map(|at| &bytes[at + HEAD..bytes.len().min(at + HEAD + MAX_READ_BYTES)])
+}
+
+/// Returns everything that looks like the body of a message. It has no header: the record has a small key id, the kind
+/// and the length before it, as variable-length integers.
+fn bodies(bytes: &[u8]) -> impl Iterator<Item = &[u8]> {
+    (0..bytes.len()).filter_map(|at| match &bytes[at..] {
+        [1..=3, 0..=15, 251, low, high, rest @ ..] => {
+            Some(&rest[..rest.len().min(usize::from(u16::from_le_bytes([*low, *high])))])
+        }
+        [1..=3, 0..=15, length @ 41..=250, rest @ ..] => rest.get(..usize::from(*length)),
+        _ => None,
+    })
 }
 
 fn texts(bytes: &[u8]) -> Vec<Vec<u8>> {

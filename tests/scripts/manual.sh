@@ -96,7 +96,7 @@ follow operate/outbound
 follow build/backend-api 1
 stands 'cak_…' "$(campanile app api-key create main --name all --all-scopes --json | jq -r .key)"
 follow build/backend-api
-for page in backend-users backend-messages find-people hand-over-groups webhooks account-events; do follow build/$page; done
+for page in backend-users backend-messages find-people search hand-over-groups webhooks account-events; do follow build/$page; done
 cursor=$(api "$API/events" | jq -r .cursor)
 group=01936f3e-7c00-7000-8000-00000000000a
 api "$API/groups" -d "{\"group\": \"$group\", \"name\": \"Team\", \"owner\": \"alice\"}"

@@ -13,6 +13,7 @@ pub mod outside;
 pub mod person;
 pub mod places;
 pub mod raw;
+pub mod sentences;
 pub mod slow_mail;
 pub mod volume;
 mod waiting;

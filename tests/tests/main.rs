@@ -91,6 +91,8 @@ mod returns;
 mod rights;
 mod scripts;
 mod sdks;
+mod search;
+mod search_speed;
 mod server_api;
 mod staff;
 mod staff_list;

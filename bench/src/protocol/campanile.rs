@@ -231,6 +231,7 @@ impl Campanile {
             | ServerFrame::LoginQuestions { re, .. }
             | ServerFrame::Account { re, .. }
             | ServerFrame::LinkPreview { re, .. }
+            | ServerFrame::SearchResults { re, .. }
             | ServerFrame::Pong { re } => events(DriverEvent::Answered { ask: re as u32 }),
             ServerFrame::Error { re, error } => refused(re, &error, events),
             ServerFrame::MustResync { conversation, .. } => {

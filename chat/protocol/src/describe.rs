@@ -93,6 +93,7 @@ const ANSWERS: &[(&str, Option<&str>)] = &[
     ("get_account", Some("account")),
     ("set_mail_address", Some("done")),
     ("link_preview", Some("link_preview")),
+    ("search", Some("search_results")),
 ];
 
 /// Frames that are pushed, whether or not they answer requests as well.

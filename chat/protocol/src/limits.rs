@@ -101,6 +101,24 @@ pub const FIND_PEOPLE: usize = 50;
 pub const FIND_USERS: u64 = 1_000_000;
 /// Users that a user knows from contacts and conversations. In apps without a directory, search finds only these.
 pub const FIND_KNOWN: usize = 5_000;
+/// Bytes of a text to find messages by.
+pub const SEARCH_TEXT_BYTES: usize = 256;
+/// Messages in one page of a search: the default and the maximum.
+pub const SEARCH_HITS: usize = 20;
+pub const SEARCH_HITS_MAX: usize = 50;
+/// Marked parts of one message that was found.
+pub const SEARCH_MARKS: usize = 32;
+/// Conversations of a user that are searched at once, besides those in the user's list.
+pub const SEARCH_CONVERSATIONS: usize = 10_000;
+/// The time for which a node reads messages for one request, in milliseconds. Then it answers with a cursor.
+pub const SEARCH_WORK_MS: u64 = 300;
+/// Searches that run or wait on a node: for each of its threads that search, and of one user.
+pub const SEARCHES_PER_THREAD: usize = 32;
+pub const SEARCHES_PER_USER: usize = 4;
+/// Searches of one user on one node per second. The burst is twice that.
+pub const SEARCHES_PER_S: u32 = 20;
+/// Signatures of messages that no search has used for this time leave the memory, in milliseconds (a week).
+pub const SEARCH_KEPT_MS: u64 = 7 * 24 * 3_600 * 1_000;
 /// Bytes of an app-signed token.
 pub const TOKEN_BYTES: usize = 4 * 1024;
 /// Bytes of an app's public key (PEM).
@@ -793,6 +811,11 @@ const _: () = {
     assert!(TEXT_BYTES * 3 < FRAME_BYTES, "escaped text must fit one frame in ordinary cases");
     assert!(PREVIEW_IMAGE_BYTES * 4 < SERVER_FRAME_BYTES && PREVIEW_DEADLINE_MS < REQUEST_TIMEOUT_MS);
     assert!(HISTORY_PAGE_BYTES * 2 <= SERVER_FRAME_BYTES);
+    assert!(
+        (SEARCH_CONVERSATIONS + LISTED_AT_ONCE) * (2 * ID_BYTES + 8) < PEER_FRAME_BYTES / 2,
+        "one message names them"
+    );
+    assert!(SEARCHES_PER_THREAD as u64 * SEARCH_WORK_MS < REQUEST_TIMEOUT_MS, "a search that waits gets its turn");
     assert!(PINS * (BODY_BYTES + 12 * 1024) <= SERVER_FRAME_BYTES, "all pins fit one frame");
     assert!(ENTRY_BYTES < PEER_FRAME_BYTES);
     assert!(LEASE_WAIT_MS < PEER_TIMEOUT_MS, "refused before the request times out");

@@ -17,6 +17,7 @@ mod logins;
 mod mend;
 mod privacy;
 mod problem;
+mod search;
 pub(crate) mod strict;
 mod user;
 
@@ -123,7 +124,7 @@ fn parse_request(fields: &mut Fields) -> Result<Request, Problem> {
     })
 }
 
-/// Parses a request about an existing message.
+/// Parses a request about existing messages.
 fn parse_message_request(kind: &str, fields: &mut Fields) -> Result<Request, Problem> {
     Ok(match kind {
         "edit" => Request::Edit {
@@ -150,6 +151,7 @@ fn parse_message_request(kind: &str, fields: &mut Fields) -> Result<Request, Pro
             last: fields.required("last")?,
         },
         "pins" => Request::Pins { conversation: fields.required("conversation")?, read: fields.or_default("read")? },
+        "search" => search::parse_request(fields)?,
         _ => return Err(Problem::UnknownType { found: kind.chars().take(limits::ID_BYTES).collect() }),
     })
 }
@@ -191,6 +193,7 @@ fn validate(request: Request) -> Result<Request, Problem> {
             check_count("mentions", &mentions.roles, limits::MENTION_ROLES)?;
         }
         Request::Edit { body, .. } => check_message_body(body)?,
+        Request::Search { query, .. } => in_field("text", query.check_text())?,
         Request::React { reaction, .. } => in_field("reaction", text::check_reaction(reaction))?,
         Request::CreateGroup { name, members, .. } => {
             in_field("name", text::check_name(name))?;

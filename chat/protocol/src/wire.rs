@@ -15,6 +15,7 @@ pub mod privacy;
 mod push;
 mod recent;
 mod request;
+mod search;
 mod user;
 
 pub use answer::{ConversationItem, Limits, Member, Resumption, ResyncReason, ServerFrame};
@@ -29,6 +30,7 @@ pub use presence::{Appearance, Audience, PresenceState, ReadAudience, SignalBody
 pub use push::{PushCarrier, PushKeys, PushTarget, QuietHours};
 pub use recent::RecentConversation;
 pub use request::{ClientFrame, Position, ReadMode, Request, Target};
+pub use search::{MessageQuery, SearchHit};
 pub use user::{Kept, Person, Reader, UserItem, UserProfile};
 
 /// The WebSocket subprotocol that a client must offer.

@@ -247,6 +247,7 @@ impl<T> Core<T> {
             | ServerFrame::LoginQuestions { re, .. }
             | ServerFrame::Account { re, .. }
             | ServerFrame::LinkPreview { re, .. }
+            | ServerFrame::SearchResults { re, .. }
             | ServerFrame::Hello { re, .. }
             | ServerFrame::Resumed { re, .. } => {
                 let settled = self.requests.answered(re, frame);

@@ -124,6 +124,9 @@ impl EventStreams {
             }
         }
         *through = applied.max(*through);
+        if !streamed.reads_locally.load(Ordering::Acquire) {
+            self.listener.switched_to_local(shard);
+        }
         streamed.reads_locally.store(true, Ordering::Release);
         true
     }

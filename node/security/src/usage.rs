@@ -44,6 +44,7 @@ impl RequestGroup {
             | R::Delivered { .. }
             | R::Download { .. }
             | R::LinkPreview { .. }
+            | R::Search { .. }
             | R::Mark { .. } => Self::Reads,
             R::CreateGroup { .. } | R::Join { .. } | R::Leave { .. } | R::Invite { .. } | R::Kick { .. } => {
                 Self::Groups

@@ -34,10 +34,12 @@ pub(crate) enum Topic {
     Search,
     /// Only for clusters at feature level 6.
     Acme,
+    /// Only for clusters at feature level 6.
+    MessageSearch,
 }
 
 impl Topic {
-    const COUNT: usize = Self::Acme as usize + 1;
+    const COUNT: usize = Self::MessageSearch as usize + 1;
 
     /// Encodes a message for other nodes.
     pub(crate) fn encode(self, message: &impl Serialize) -> Bytes {

@@ -9,6 +9,7 @@ use super::login::{DeviceItem, LoginQuestion};
 use super::presence::{Audience, ReadAudience, SignalBody, UserPresence};
 use super::recent::RecentConversation;
 use super::request::{ReadMode, is_default};
+use super::search::SearchHit;
 use super::user::{Person, Reader, UserItem, UserProfile};
 use super::{group, privacy};
 use crate::group::Role;
@@ -260,6 +261,17 @@ pub enum ServerFrame {
         /// Missing if previews are switched off, or the page cannot be fetched or has no title.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         preview: Option<Box<LinkPreview>>,
+    },
+    /// The response to `search`, the newest message first.
+    SearchResults {
+        re: u64,
+        hits: Vec<SearchHit>,
+        /// The search is not finished, even if there are no hits: repeat the request with this cursor.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        cursor: Option<String>,
+        /// The user has too many conversations to search them all. The others are searched with `conversation`.
+        #[serde(default, skip_serializing_if = "is_default")]
+        partial: bool,
     },
     /// A member is typing.
     Typing { conversation: ConversationId, user: UserId },

@@ -7,6 +7,7 @@ use super::body::{Body, Forwarded, Mentions};
 use super::login::{Credentials, Device, Password, Revoked, Token};
 use super::presence::{Appearance, Audience, ReadAudience, SignalBody};
 use super::push::PushTarget;
+use super::search::MessageQuery;
 use crate::group::{GroupChange, GroupKind, Role};
 use crate::ids::{ClientMsgId, ConversationId, DeviceId, GroupId, UserId};
 #[cfg(doc)]
@@ -369,6 +370,15 @@ pub enum Request {
     /// Returns the title, description and picture of the web page at `url`, which begins with `https://` or `http://`.
     /// The service fetches the page, if its operator has switched that on.
     LinkPreview { url: String },
+    /// Finds messages that the user can read, the newest first. `cursor` is that of the previous response.
+    Search {
+        #[serde(flatten)]
+        query: MessageQuery,
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        cursor: Option<String>,
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        limit: Option<usize>,
+    },
 }
 
 pub(super) fn is_default<T: Default + PartialEq>(value: &T) -> bool {

@@ -22,6 +22,7 @@ use crate::messaging::history::HistoryReader;
 use crate::messaging::presence::PresenceHandle;
 use crate::messaging::rates::RateLimits;
 use crate::messaging::router::Router;
+use crate::messaging::search::MessageSearch;
 use crate::people::actions::questions::LoginQuestions;
 use crate::people::containment::Containments;
 use crate::people::notify::Notifier;
@@ -63,6 +64,7 @@ pub(crate) struct Services {
     pub(crate) connected_devices: ConnectedDevices,
     /// Finds users by name.
     pub(crate) user_search: UserSearch,
+    pub(crate) message_search: MessageSearch,
     pub(crate) link_previews: LinkPreviews,
     /// Sends mail to users.
     pub notifier: Notifier,

@@ -184,6 +184,8 @@ pub struct AdminSection {
 pub struct StorageSection {
     #[serde(rename = "cache", deserialize_with = "values::size")]
     pub cache_bytes: u64,
+    #[serde(rename = "search_cache", deserialize_with = "values::size")]
+    pub search_cache_bytes: u64,
     /// Zero: only on request.
     #[serde(deserialize_with = "values::duration")]
     pub scrub_every: Duration,

@@ -81,6 +81,8 @@ fn check_listeners(config: &NodeConfig, report: &mut Report<'_>) {
 fn check_storage(config: &NodeConfig, report: &mut Report<'_>) {
     let storage = &config.storage;
     report.value("storage.cache", storage.cache_bytes >= 1 << 20, "the cache needs at least 1 MiB");
+    // A search needs signatures of all its conversations at once.
+    report.value("storage.search_cache", storage.search_cache_bytes >= 16 << 20, "searches need at least 16 MiB");
     for (key, bytes_per_s) in
         [("storage.scrub_rate", storage.scrub_bytes_per_s), ("storage.copy_rate", storage.copy_bytes_per_s)]
     {

@@ -1,4 +1,4 @@
-//! Conversations: their actors, the delivery of events, history, presence and files.
+//! Conversations: their actors, the delivery of events, history, search, presence and files.
 //!
 //! Each active conversation has an actor on the node that leads its shard; `directory` finds it. `rates` limits
 //! requests, `filters` checks messages before they are stored, and `history` reads committed events.
@@ -19,5 +19,6 @@ pub(crate) mod lists;
 pub mod presence;
 pub mod rates;
 pub mod router;
+pub(crate) mod search;
 pub(crate) mod sent_texts;
 pub(crate) mod shard_level;

@@ -96,6 +96,7 @@ pub struct RateLimits {
     ephemeral_kib: PerKey<(AppId, UserId)>,
     /// Web pages that are fetched for users' previews of links.
     previews: PerKey<(AppId, UserId)>,
+    searches: PerKey<(AppId, UserId)>,
     apps: AppRates,
     per_device: u32,
     /// Lower rates during an incident.
@@ -167,6 +168,7 @@ impl RateLimits {
             conversations: PerKey::new(config.messages_per_conversation),
             ephemeral_kib: PerKey::new(limits::ASIDE_KIB_PER_S),
             previews: PerKey::per_minute(limits::PREVIEWS_PER_MINUTE),
+            searches: PerKey::new(limits::SEARCHES_PER_S),
             apps: AppRates::new(config.messages_per_app),
             per_device: config.requests_per_device,
             throttles: Throttles::default(),
@@ -209,6 +211,10 @@ impl RateLimits {
         self.previews.check(&(app.clone(), user.clone()))
     }
 
+    pub(crate) fn search(&self, app: &AppId, user: &UserId) -> Result<(), RateExceeded> {
+        self.searches.check(&(app.clone(), user.clone()))
+    }
+
     /// `app_per_second` returns the app's own rate. It is called at intervals.
     pub(crate) fn message(
         &self,
@@ -238,6 +244,7 @@ impl RateLimits {
             self.conversations.remove_unused();
             self.ephemeral_kib.remove_unused();
             self.previews.remove_unused();
+            self.searches.remove_unused();
         }
     }
 }

@@ -133,7 +133,7 @@ async fn find_same_file(
     .await
 }
 
-fn author_of(event: &WireEvent) -> Option<&UserId> {
+pub(super) fn author_of(event: &WireEvent) -> Option<&UserId> {
     match &event.content {
         EventContent::Message { from, .. } => Some(from),
         _ => None,

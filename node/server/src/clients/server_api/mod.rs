@@ -2,7 +2,7 @@
 //!
 //! - `call`: authentication, scopes and limits of a request, and the way to the conversation actors.
 //! - `problem`: errors as HTTP responses.
-//! - `users`, `passwords`, `devices`, `profiles`, `memberships`, `messages`, `events`, `files`, `reviews`, `groups`, `moderation`, `settings`,
+//! - `users`, `passwords`, `devices`, `profiles`, `memberships`, `messages`, `search`, `events`, `files`, `reviews`, `groups`, `moderation`, `settings`,
 //!   `privacy`: the endpoints with their descriptions. [`document`] combines these, and `endpoint` reads them.
 //! - `input`: bodies and parameters of requests. `forms`: descriptions of types from `chat`.
 //!
@@ -27,6 +27,7 @@ mod privacy;
 mod problem;
 mod profiles;
 mod reviews;
+mod search;
 mod settings;
 mod user_lists;
 mod users;
@@ -129,6 +130,7 @@ endpoints! {
     messages::history,
     messages::edit_message,
     messages::recall_message,
+    search::search_messages,
     events::events,
     reviews::list_reviews,
     reviews::approve_message,

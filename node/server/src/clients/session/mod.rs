@@ -31,6 +31,7 @@ mod recent;
 mod requests;
 mod resume;
 mod roster;
+mod search;
 mod strangers;
 mod user_reads;
 

@@ -171,7 +171,11 @@ impl SessionReader {
 
     /// The encoded answer to a page request. Frames that the client needs first come before it.
     pub(super) async fn page(self, re: u64, page: PageRequest) -> Result<Vec<ByteString>, ErrorCode> {
-        let _permit = self.services.pages.acquire(&self.caller.app, self.cluster.is_pressed()).await?;
+        let _permit = match page {
+            // Searches wait for turns of their own, and must not keep other pages waiting meanwhile.
+            PageRequest::Search(_) => None,
+            _ => Some(self.services.pages.acquire(&self.caller.app, self.cluster.is_pressed()).await?),
+        };
         match page {
             PageRequest::History { conversation, after, before, limit, read } => {
                 self.await_shards(std::slice::from_ref(&conversation), read).await?;
@@ -220,6 +224,7 @@ impl SessionReader {
             PageRequest::Devices => self.devices(re).await.map(|frame| vec![frame]),
             PageRequest::Account => self.account(re).await.map(|frame| vec![frame]),
             PageRequest::FindPeople { text, limit } => self.find_people(re, text, limit).await.map(|frame| vec![frame]),
+            PageRequest::Search(wanted) => self.search(re, *wanted).await.map(|frame| vec![frame]),
             PageRequest::LoginQuestions => self.login_questions(re).await.map(|frame| vec![frame]),
             PageRequest::Group { group, read } => {
                 self.await_shards(&[group.into()], read).await?;
@@ -253,7 +258,7 @@ impl SessionReader {
     }
 
     /// Reports the number of events that were read to detection.
-    fn report_reads(&self, events: usize) {
+    pub(super) fn report_reads(&self, events: usize) {
         if events > 0 {
             let read = self.signal(Kind::HistoryRead);
             let facts = SignalFacts { amount: events as u64, ..read.facts };

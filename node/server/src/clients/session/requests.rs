@@ -18,6 +18,7 @@ use super::privacy::PrivacyRequest;
 use super::recent::parse_cursor;
 use crate::messaging::conversation::ActionFailure;
 use crate::messaging::lists::ListPosition;
+use crate::messaging::search::WantedHits;
 use crate::names::{NamedBy, profile_name};
 use crate::people::privacy::service::ConsentInput;
 
@@ -52,6 +53,8 @@ pub(crate) enum PageRequest {
         text: String,
         limit: usize,
     },
+    /// Messages by their words.
+    Search(Box<WantedHits>),
     Group {
         group: GroupId,
         read: ReadMode,
@@ -346,6 +349,11 @@ pub(super) fn route(user: &UserId, mut request: Request) -> Result<Route, Reques
         }
         Request::FindPeople { text, limit } => {
             Route::Page(PageRequest::FindPeople { text, limit: page_limit(limit, limits::FIND_PEOPLE)? })
+        }
+        Request::Search { query, cursor, limit } => {
+            let wanted = WantedHits::new(query, cursor.as_deref(), limit);
+            let wanted = wanted.map_err(|message| RequestRefusal(ErrorCode::InvalidField, message))?;
+            Route::Page(PageRequest::Search(Box::new(wanted)))
         }
     })
 }

@@ -187,7 +187,7 @@ impl EventEncoder {
         if !viewer.may_see(&shown.event) {
             return Ok(hidden_event(&shown.event.conversation, shown.event.seq, shown.event.time_ms));
         }
-        if shown.state.is_none() && is_expired(&shown.event, viewer.now_ms) {
+        if is_expired(&shown.event, viewer.now_ms) {
             let mut event = self.open(&without_body(shown.event.clone()))?;
             if let EventContent::Message { recalled, .. } = &mut event.content {
                 *recalled = Some(Recalled { by: None, expired: true });

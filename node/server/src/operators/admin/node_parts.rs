@@ -25,6 +25,7 @@ use crate::clients::client_metrics::ClientMetrics;
 use crate::messaging::drain::DrainControl;
 use crate::messaging::files::FileService;
 use crate::messaging::presence::PresenceHandle;
+use crate::messaging::search::MessageSearch;
 use crate::operator_error::OperatorRefusal;
 use crate::operators::backup_source::BackupService;
 use crate::operators::compaction::CompactionWatch;
@@ -50,6 +51,7 @@ pub struct NodeParts {
     pub texts: Texts,
     pub proxies: Proxies,
     pub(crate) metrics: Arc<ClientMetrics>,
+    pub(crate) message_search: MessageSearch,
     /// The certificates, with the listeners that use them.
     pub certificates: [(&'static str, Arc<LiveCertificate>); 2],
     /// `None` without `[acme] name`.
@@ -147,6 +149,7 @@ impl NodeParts {
             backups: self.backups.last_copies(),
             files: files.filter(|files| files.known && files.silent.is_empty()),
             questions: self.cluster.questions(),
+            search_cache_bytes: self.message_search.cache_bytes(),
             process: ProcessUse::now(),
         };
         metrics::page(readings, format)

@@ -22,6 +22,7 @@ use cluster::pending_calls::Questions;
 use storage::StorageError;
 use storage::vault::Vault;
 
+use crate::messaging::search::MessageSearch;
 use crate::started_cluster::StartedCluster;
 use core::{KeyStep, LedgerView};
 use parts::VaultPart;
@@ -47,6 +48,8 @@ pub struct KeySync(Arc<KeySyncInner>);
 
 struct KeySyncInner {
     vault: Vault,
+    /// Has signatures of the messages that the keys open.
+    search: MessageSearch,
     cluster: StartedCluster,
     /// Number of subjects in the ledger, from the beginning, whose keys are destroyed in this vault. It is not stored:
     /// after a start all of them are destroyed again.
@@ -57,10 +60,10 @@ struct KeySyncInner {
 }
 
 impl KeySync {
-    pub(crate) fn new(vault: Vault, backup_retention: Duration, cluster: StartedCluster) -> Self {
+    pub(crate) fn new(vault: Vault, search: MessageSearch, backup_retention: Duration, cluster: StartedCluster) -> Self {
         let purged = AtomicU64::new(0);
         let pending_calls = Questions::default();
-        Self(Arc::new(KeySyncInner { vault, cluster, purged, pending_calls, backup_retention }))
+        Self(Arc::new(KeySyncInner { vault, search, cluster, purged, pending_calls, backup_retention }))
     }
 
     fn read_ledger(&self, cluster: &Cluster) -> Result<Option<LedgerView>, StorageError> {
@@ -130,7 +133,10 @@ impl KeySync {
         let Some(meta) = cluster.view(ShardId::META) else { return Ok(()) };
         let subjects = query::ledger(&meta, after, limits::LEDGER_SUBJECTS)?;
         let through = after + subjects.len() as u64;
-        let receipt = self.write(move |vault| vault.destroy(&subjects)).await?;
+        let search = self.0.search.clone();
+        // The signatures go after the keys, so that no search builds them again, and before the node reports.
+        let destroy = move |vault: &Vault| vault.destroy(&subjects).inspect(|_| search.on_keys_destroyed(&subjects));
+        let receipt = self.write(destroy).await?;
         self.0.purged.store(through, Ordering::Release);
         tracing::info!(event = "keys_destroyed", through, epoch = receipt.epoch, "destroyed keys on this node");
         Ok(())

@@ -19,6 +19,7 @@ use crate::messaging::directory::{ConversationRegistry, SessionRegistry};
 use crate::messaging::history::EventEncoder;
 use crate::messaging::presence::PresenceHandle;
 use crate::messaging::presence::message::{PresenceInput, UserKey};
+use crate::messaging::search::MessageSearch;
 use crate::people::containment::{ContainmentSpan, Containments};
 use crate::people::search::UserSearch;
 
@@ -33,6 +34,7 @@ pub(crate) struct NodeListener {
     pub(crate) event_notifier: EventNotifier,
     pub(crate) notified_users: NotifiedUsers,
     pub(crate) user_search: UserSearch,
+    pub(crate) message_search: MessageSearch,
     pub(crate) encoder: EventEncoder,
 }
 
@@ -71,6 +73,7 @@ impl cluster::ApplyListener for NodeListener {
         self.event_notifier.on_applied(shard, events);
         self.notified_users.on_applied(events);
         self.user_search.on_applied(shard, events);
+        self.message_search.on_applied(events);
         self.delivery.on_applied(shard, applied);
         if let Some(proposed_ms) = proposed_ms {
             self.metrics.delivered(Duration::from_millis(unix_ms().saturating_sub(proposed_ms)));
@@ -87,7 +90,13 @@ impl cluster::ApplyListener for NodeListener {
             self.containments.on_snapshot();
         }
         self.user_search.on_snapshot(shard);
+        self.message_search.on_missed_events(shard);
         self.delivery.on_gap(shard);
+    }
+
+    fn switched_to_local(&self, shard: ShardId) {
+        self.user_search.on_snapshot(shard);
+        self.message_search.on_missed_events(shard);
     }
 
     fn leadership(&self, shard: ShardId, leading: bool) {

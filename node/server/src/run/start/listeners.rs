@@ -61,6 +61,7 @@ impl NodeListeners {
             proxies: replicas.rate_limits.proxies.clone(),
             serving: serving.clone(),
             metrics: replicas.metrics.clone(),
+            message_search: replicas.message_search.clone(),
             certificates: [
                 ("clients", replicas.client_certificate.clone()),
                 ("nodes", replicas.peer_certificate.clone()),
@@ -127,6 +128,7 @@ impl NodeListeners {
             epoch,
             connected_devices: replicas.connected_devices.clone(),
             user_search: replicas.user_search.clone(),
+            message_search: replicas.message_search.clone(),
             link_previews: LinkPreviews::new(&replicas.outbound, replicas.rate_limits.clone()),
             notifier: parts.notifier.clone(),
             page_url: config.page_url(),

@@ -123,6 +123,7 @@ fn start_background_tasks(config: &NodeConfig, RunningNode { replicas, parts, ..
     let node = config.node.id;
     let rates = replicas.rate_limits.clone();
     tokio::spawn(async move { rates.run_cleanup().await });
+    tokio::spawn(replicas.message_search.clone().run_cleanup());
     tokio::spawn(nodes::publish_certificate(cluster.clone(), replicas.peer_certificate.clone()));
     if let Some(acme) = &replicas.acme {
         tokio::spawn(acme.clone().run());

@@ -11,6 +11,7 @@ use crate::backends::push::ConnectedDevices;
 use crate::messaging::files::FileService;
 use crate::messaging::presence::PresenceHandle;
 use crate::messaging::presence::message::PresenceInput;
+use crate::messaging::search::MessageSearch;
 use crate::operators::node_reports::NodeReports;
 use crate::peers::{PeerMessages, Topic};
 use crate::people::actions::RemoteActions;
@@ -32,6 +33,7 @@ pub(super) struct PeerServices {
     pub(super) node_reports: NodeReports,
     pub(super) event_notifier: EventNotifier,
     pub(super) user_search: UserSearch,
+    pub(super) message_search: MessageSearch,
 }
 
 impl PeerServices {
@@ -49,6 +51,7 @@ impl PeerServices {
             node_reports,
             event_notifier,
             user_search,
+            message_search,
         } = self;
         let lost_presence = presence.clone();
         peers.on_lost(move |peer| lost_presence.send(PresenceInput::PeerLost { peer }));
@@ -75,5 +78,6 @@ impl PeerServices {
         peers.on(Topic::Reports, move |from, message| node_reports.on_message(from, message));
         peers.on(Topic::Feeds, move |from, message| event_notifier.on_message(from, message));
         peers.on(Topic::Search, move |from, message| user_search.on_message(from, message));
+        peers.on(Topic::MessageSearch, move |from, message| message_search.on_message(from, message));
     }
 }

@@ -36,6 +36,7 @@ use crate::messaging::history::EventEncoder;
 use crate::messaging::presence::PresenceHandle;
 use crate::messaging::rates::RateLimits;
 use crate::messaging::router::RequestForwarding;
+use crate::messaging::search::MessageSearch;
 use crate::net::outbound::Outbound;
 use crate::operators::disk_space::DiskSpace;
 use crate::operators::node_reports::NodeReports;
@@ -73,6 +74,7 @@ pub(super) struct Replicas {
     pub(super) event_notifier: EventNotifier,
     pub(super) connected_devices: ConnectedDevices,
     pub(super) user_search: UserSearch,
+    pub(super) message_search: MessageSearch,
     pub(super) notified_users: NotifiedUsers,
     /// Receives the notified keys that were read. Taken by the task that handles them.
     pub(super) notified_keys: Mutex<Option<Receiver<NotifiedKey>>>,
@@ -147,7 +149,10 @@ pub(super) async fn start(config: &NodeConfig, stored: &Stored) -> anyhow::Resul
         cluster.send_message(node, Topic::Inquiries.encode(&message))
     });
     let (detection_sender, detection_receiver) = response::channel();
-    let key_sync = KeySync::new(vault.clone(), config.retention.keep_copies, started_cluster.clone());
+    let search_cache = config.storage.search_cache_bytes;
+    let message_search = MessageSearch::new(started_cluster.clone(), vault.clone(), search_cache, threads());
+    let keep_copies = config.retention.keep_copies;
+    let key_sync = KeySync::new(vault.clone(), message_search.clone(), keep_copies, started_cluster.clone());
     let metrics = Arc::<ClientMetrics>::default();
     let event_notifier = EventNotifier::new(started_cluster.clone());
     let connected_devices = ConnectedDevices::new(sessions.clone(), started_cluster.clone());
@@ -164,6 +169,7 @@ pub(super) async fn start(config: &NodeConfig, stored: &Stored) -> anyhow::Resul
         event_notifier: event_notifier.clone(),
         notified_users: notified_users.clone(),
         user_search: user_search.clone(),
+        message_search: message_search.clone(),
         encoder,
     });
     let mut peers = PeerMessages::default();
@@ -181,6 +187,7 @@ pub(super) async fn start(config: &NodeConfig, stored: &Stored) -> anyhow::Resul
         node_reports: node_reports.clone(),
         event_notifier: event_notifier.clone(),
         user_search: user_search.clone(),
+        message_search: message_search.clone(),
     };
     services.register(&mut peers, &started_cluster);
     let acme = AcmeService::open(config, &outbound, &started_cluster, &mut peers).await;
@@ -226,6 +233,7 @@ pub(super) async fn start(config: &NodeConfig, stored: &Stored) -> anyhow::Resul
         event_notifier,
         connected_devices,
         user_search,
+        message_search,
         node_reports,
         notified_users,
         notified_keys: Mutex::new(Some(notified_keys)),

@@ -83,6 +83,7 @@ pub(super) struct NodeReadings {
     pub(super) leaving: Vec<(NodeId, u64)>,
     /// Number of requests to other nodes about shards that this node does not have.
     pub(super) questions: u64,
+    pub(super) search_cache_bytes: u64,
     pub(super) process: ProcessUse,
 }
 
@@ -237,6 +238,8 @@ impl NodeReadings {
             bytes(),
             storage.live_bytes,
         )?;
+        let help = "Memory that the search in messages uses, up to `[storage] search_cache`";
+        writer.gauge("campanile_search_cache", help, bytes(), self.search_cache_bytes)?;
         let space = match storage.room {
             DiskSpace::Ample => 0_u64,
             DiskSpace::Low => 1,

@@ -1,0 +1,114 @@
+//! Reads conversations for a search, with the same queries and the same viewers as the history. It blocks on storage, so
+//! it belongs on the blocking pool.
+
+use std::collections::BTreeSet;
+use std::ops::RangeInclusive;
+
+use chat::app::SYSTEM;
+use chat::ids::{AppId, ConversationId, UserId};
+use chat::limits;
+use chat::state::query;
+use chat::state::record::Deleted;
+use chat::wire::WireEvent;
+use cluster::Cluster;
+use storage::vault::Vault;
+
+use super::cache::SignatureCache;
+use super::core::{MessageSource, ReadableRange, ScanRequest};
+use crate::clock::unix_ms;
+use crate::messaging::history::{HistoryError, HistoryReader, Viewer};
+
+/// The conversations that a user is or was a member of, and true if there are more. Those with recent activity are never
+/// left out, nor is the private conversation with the wanted author.
+pub(super) fn conversations_of(
+    cluster: &Cluster,
+    app: &AppId,
+    user: &UserId,
+    author: Option<&UserId>,
+) -> Result<(Vec<ConversationId>, bool), HistoryError> {
+    let home = cluster.view(cluster.home_shard(app, user)).ok_or(HistoryError::NoShard)?;
+    let joined = query::joined_conversations(&home, app, user, None, limits::SEARCH_CONVERSATIONS)?;
+    if !joined.more {
+        return Ok((joined.items, false));
+    }
+    let mut all: BTreeSet<ConversationId> = joined.items.into_iter().collect();
+    all.extend(query::shown_list(&home, app, user)?);
+    all.extend(author.map(|author| ConversationId::private(user.clone(), author.clone())));
+    Ok((all.into_iter().collect(), true))
+}
+
+pub(super) struct ReplicaSource<'a> {
+    history: &'a HistoryReader,
+    vault: &'a Vault,
+    request: &'a ScanRequest,
+    system: UserId,
+}
+
+impl<'a> ReplicaSource<'a> {
+    pub(super) fn new(history: &'a HistoryReader, vault: &'a Vault, request: &'a ScanRequest) -> Self {
+        Self { history, vault, request, system: UserId::new(SYSTEM).expect("it is a valid id") }
+    }
+
+    /// The readable events of those conversations that exist, and that the user is a member of.
+    pub(super) fn ranges(
+        &self,
+        cache: &SignatureCache,
+        conversations: Vec<ConversationId>,
+    ) -> Result<Vec<ReadableRange>, HistoryError> {
+        let app = &self.request.app;
+        let app_number = self.vault.name(app.as_str(), None).app;
+        let cluster = self.history.cluster();
+        let mut ranges = Vec::with_capacity(conversations.len());
+        for conversation in conversations {
+            let shard = cluster.conversation_shard(app, &conversation);
+            let view = cluster.view_here(shard).ok_or(HistoryError::NoShard)?;
+            // Read first: a user who is removed in between must not get the events behind the removal.
+            let Some(record) = query::conversation(&view, app, &conversation)? else { continue };
+            let oldest_seq = query::oldest_seq(&view, app, &conversation)?;
+            let (first_seq, deleted) = match &self.request.user {
+                None => (oldest_seq, Deleted::default()),
+                Some(user) => {
+                    let Some(member) = query::member(&view, app, &conversation, user)? else { continue };
+                    let visible = query::visible_from(&view, app, &conversation, &member)?;
+                    (visible, query::deleted(&view, app, &conversation, user)?)
+                }
+            };
+            let blocks = cache.blocks_of((app.clone(), conversation.clone()), shard, app_number);
+            blocks.forget_before(oldest_seq);
+            ranges.push(ReadableRange { conversation, first_seq, head: record.head, deleted, blocks });
+        }
+        Ok(ranges)
+    }
+
+    fn read(
+        &self,
+        conversation: &ConversationId,
+        seqs: RangeInclusive<u64>,
+        viewer: &Viewer<'_>,
+    ) -> Result<Vec<WireEvent>, HistoryError> {
+        let limit = (seqs.end() + 1 - seqs.start()) as usize;
+        let span = self.history.events(&self.request.app, conversation, *seqs.start(), limit, usize::MAX)?;
+        // If events were deleted a moment ago, later ones are found instead.
+        let events = span.events.iter().filter(|event| seqs.contains(&event.seq()));
+        events.map(|event| self.history.encoder().show(event, viewer)).collect()
+    }
+}
+
+impl MessageSource for ReplicaSource<'_> {
+    fn events(&self, conversation: &ConversationId, seqs: RangeInclusive<u64>) -> Result<Vec<WireEvent>, HistoryError> {
+        // Signatures outlast this moment, so no message counts as expired yet: they know its end.
+        self.read(conversation, seqs, &Viewer::backend(&self.system, 0))
+    }
+
+    fn shown(&self, range: &ReadableRange, seq: u64) -> Result<Option<WireEvent>, HistoryError> {
+        let viewer = match &self.request.user {
+            Some(user) => Viewer::member(user, range.deleted.clone(), unix_ms()),
+            None => Viewer::backend(&self.system, unix_ms()),
+        };
+        Ok(self.read(&range.conversation, seq..=seq, &viewer)?.pop())
+    }
+
+    fn number_of(&self, user: &UserId) -> u64 {
+        self.vault.name(self.request.app.as_str(), Some(user.as_str())).user.unwrap_or_default()
+    }
+}

@@ -1,0 +1,82 @@
+//! The parts of a message that a search sees. Signatures and hits are both made from here, so they always agree.
+
+use chat::body::{BodyKind, kind_of};
+use chat::ids::UserId;
+use chat::wire::{Body, EventContent, WireEvent};
+
+pub(super) struct SearchableMessage<'a> {
+    pub(super) from: &'a UserId,
+    /// Each text with the path of its field in the body.
+    pub(super) texts: Vec<(String, &'a str)>,
+    pub(super) has_file: bool,
+    pub(super) only_to: &'a [UserId],
+    pub(super) expires_ms: Option<u64>,
+}
+
+/// `None` for other events, for messages without their content, and for those that burn: a hit would show such a
+/// message without ending it.
+pub(super) fn searchable(event: &WireEvent) -> Option<SearchableMessage<'_>> {
+    let EventContent::Message { from, body: Some(body), only_to, expires_ms, burn: false, .. } = &event.content else {
+        return None;
+    };
+    let has_file = kind_of(body) == BodyKind::File;
+    Some(SearchableMessage { from, texts: searchable_texts(body), has_file, only_to, expires_ms: *expires_ms })
+}
+
+/// The texts that users read. The recursion is bounded: a frame's nesting depth limits that of merged bodies.
+fn searchable_texts(body: &Body) -> Vec<(String, &str)> {
+    let mut texts = Vec::new();
+    match body {
+        Body::Text { text } | Body::Action { text } | Body::Pressed { text, .. } => {
+            texts.push(("text".to_owned(), text.as_str()));
+        }
+        Body::Location { label, .. } => texts.push(("label".to_owned(), label.as_str())),
+        Body::Contact { name, .. } => texts.push(("name".to_owned(), name.as_str())),
+        Body::Buttons { text, buttons } => {
+            texts.push(("text".to_owned(), text.as_str()));
+            for (index, button) in buttons.iter().enumerate() {
+                texts.push((format!("buttons.{index}.text"), button.text.as_str()));
+            }
+        }
+        Body::Merged { title, items } => {
+            texts.push(("title".to_owned(), title.as_str()));
+            for (index, item) in items.iter().enumerate() {
+                let inner = searchable_texts(&item.body).into_iter();
+                texts.extend(inner.map(|(field, text)| (format!("items.{index}.body.{field}"), text)));
+            }
+        }
+        Body::Image(attachment) | Body::Audio(attachment) | Body::Video(attachment) | Body::File(attachment) => {
+            texts.push(("name".to_owned(), attachment.name.as_str()));
+            texts.push(("text".to_owned(), attachment.text.as_str()));
+        }
+        // Only the app's program knows which parts of it users see.
+        Body::Custom { .. } => {}
+    }
+    texts
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn each_text_has_the_path_of_its_field() {
+        let item = |body| json!({ "from": "bob", "time_ms": 1, "body": body });
+        let json = json!({ "kind": "merged", "title": "Offers", "items": [
+            item(json!({ "kind": "custom", "data": "for the app" })),
+            item(json!({ "kind": "file", "file": "1", "name": "prices.pdf", "type": "application/pdf", "text": "New" })),
+            item(json!({ "kind": "buttons", "text": "Buy?", "buttons": [{ "id": "for the app", "text": "Yes" }] })),
+        ] });
+        let body: Body = serde_json::from_value(json.clone()).unwrap();
+        let texts = searchable_texts(&body);
+        assert_eq!(
+            texts.iter().map(|(_, text)| *text).collect::<Vec<_>>(),
+            ["Offers", "prices.pdf", "New", "Buy?", "Yes"]
+        );
+        for (field, text) in texts {
+            assert_eq!(json.pointer(&format!("/{}", field.replace('.', "/"))), Some(&json!(text)));
+        }
+    }
+}
