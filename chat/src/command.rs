@@ -30,7 +30,7 @@ use crate::user::{AccountKind, Contact, Privacy, Profile, UserSettings};
 
 pub use crate::wire::{ReadAudience, Revoked};
 pub use conversation::{
-    ConversationAction, ConversationCommand, Form, Original, PlainBody, PlainForm, SealTexts, SealedForm,
+    ConversationAction, ConversationCommand, Form, Original, PlainBody, PlainForm, SealTexts, SealedForm, ThreadChange,
 };
 
 /// The payload of one log entry: commands of many conversations, and the time at which they are applied.
@@ -411,7 +411,8 @@ impl Command {
                 | ConversationCommand::Hold { body, relations, .. } => {
                     let named = |relations: &Relations| {
                         let roles = relations.mentions.roles.iter().map(|role| role.len() + 4).sum::<usize>();
-                        IDS + users(&relations.mentions.users) + users(&relations.only_to) + roles
+                        let thread = if relations.thread.is_some() { limits::ID_BYTES + 16 } else { 0 };
+                        IDS + users(&relations.mentions.users) + users(&relations.only_to) + roles + thread
                     };
                     body.bytes.len() + relations.as_deref().map_or(0, named)
                 }

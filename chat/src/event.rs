@@ -14,7 +14,7 @@ use crate::wire::Revoked;
 
 pub use crate::body::BodyKind;
 pub use crate::group::Role;
-pub use crate::wire::{Forwarded, Life, Mentions, Relations};
+pub use crate::wire::{Forwarded, InThread, Life, Mentions, Relations};
 
 /// The encrypted body of a message, as the log, replicas and snapshots have it. The associated data binds app,
 /// conversation, author, `client_msg_id`, key id and kind (`storage::seal`).
@@ -186,4 +186,7 @@ pub enum Committed {
     /// An account was created or removed, or its mail address or status has changed (home shard). Feature level 6. Changes
     /// of the profile are [`Self::ItemChanged`].
     AccountChanged { app: AppId, user: UserId },
+    /// A member followed, read or left a thread. `read` is none unless the member follows it. Only the member's own
+    /// devices receive it. Feature level 6.
+    ThreadMoved { app: AppId, conversation: ConversationId, user: UserId, thread: u64, read: Option<u64> },
 }

@@ -45,6 +45,9 @@ pub const ONE_ATTACK: u16 = 6;
 /// From this level on, a link to a copy of a user's data can be shown again. Before, nodes know only its hash.
 pub const LASTING_LINKS: u16 = 6;
 
+/// From this level on, messages have threads.
+pub const THREADS: u16 = 6;
+
 /// From this level on, users decide who learns what they have read.
 pub const HIDDEN_READS: u16 = 6;
 
@@ -120,6 +123,7 @@ pub const LEVELS: [FeatureLevel; NEWEST as usize] = [
                  addresses of files end with their login or API key, and users have at most 100 unsent uploads; \
                  users and apps decide who sees read receipts; \
                  users find each other by name; \
+                 threads, and more than 500 reactions to one message; \
                  apps list clients by origins such as capacitor://localhost; \
                  nodes sign and share certificates; \
                  a limit for the open reports of each user; \
@@ -144,6 +148,8 @@ pub(crate) mod since {
     pub(crate) const COPIES_ARE_REPLACED: u16 = 6;
     /// An incident can turn out to be a false alarm at every stage, not only until it is contained.
     pub(crate) const LATE_FALSE_ALARMS: u16 = 6;
+    /// Reactions that do not fit into the record of their message have further records.
+    pub(crate) const MORE_REACTIONS: u16 = 6;
     /// A user without a valid invite learns nothing about a group that takes one.
     pub(crate) const INVITES_COME_FIRST: u16 = 6;
     /// Members cannot refer to events from before their time, if the group hides those.
@@ -260,6 +266,8 @@ fn required_level_in_conversation(command: &ConversationCommand) -> u16 {
     match command {
         ConversationCommand::ChangeGroup { change: GroupChange::MuteAllForMs(_) | GroupChange::Permissions { .. } }
         | ConversationCommand::ForgetMember => 4,
+        ConversationCommand::Thread { .. } => THREADS,
+        ConversationCommand::Send { .. } | ConversationCommand::Hold { .. } if command.is_about_thread() => THREADS,
         ConversationCommand::Unlist { .. }
         | ConversationCommand::Hold { .. }
         | ConversationCommand::Report { .. }

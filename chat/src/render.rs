@@ -33,7 +33,10 @@ pub fn wire_event(
         Event::Message { author, client_msg_id, body, relations } => {
             let relations = relations.map(|relations| *relations).unwrap_or_default();
             let expires_ms = relations.expires_ms(event.time_ms);
-            let Relations { reply_to, mentions, forwarded, only_to, life } = relations;
+            let thread = relations.thread_seq();
+            let Relations { reply_to, mentions, forwarded, only_to, life, thread: _ } = relations;
+            // Clients without threads show an answer as a reply to the first message.
+            let reply_to = reply_to.or(thread.filter(|_| body.is_some()));
             let recalled = body.is_none().then_some(Recalled { by: None, expired: false });
             EventContent::Message {
                 from: author,
@@ -49,6 +52,8 @@ pub fn wire_event(
                 only_to,
                 expires_ms,
                 burn: life.burn,
+                thread,
+                answers: None,
             }
         }
         Event::GroupCreated { by, name, members } => EventContent::GroupCreated { by, name, members },

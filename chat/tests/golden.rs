@@ -467,7 +467,7 @@ fn relations() -> Box<Relations> {
     let forwarded = Some(Forwarded { from: user("dave"), conversation: Some(private()), seq: Some(9) });
     let only_to = vec![user("bob")];
     let life = Life { expires_in_ms: Some(60_000), burn: true };
-    Box::new(Relations { reply_to: Some(7), mentions, forwarded, only_to, life })
+    Box::new(Relations { reply_to: Some(7), mentions, forwarded, only_to, life, thread: None })
 }
 
 #[test]
@@ -1028,6 +1028,35 @@ fn logins_at_level_6() {
     let command = AppCommand::Change { changes };
     commands.push(Command::Cluster(ClusterCommand::App { app: app(), command }));
     golden(Kind::Entry, "entry_logins", &EntryBatch { time_ms: TIME_MS, commands });
+}
+
+#[test]
+fn threads() {
+    use chat::command::ThreadChange;
+    use chat::event::InThread;
+    use chat::state::record::{FollowedThread, FollowedThreads, ThreadAnswer, ThreadFollower, ThreadHead, ThreadRun};
+
+    state("thread_head", ThreadHead { count: 300, last: 70_000, last_ms: TIME_MS });
+    state("thread_answer", ThreadAnswer { thread: 300 });
+    state("thread_run", ThreadRun { first: 300, last: 70_000, last_ms: TIME_MS });
+    state("followed_threads", FollowedThreads { threads: vec![FollowedThread { thread: 300, read: 70_000 }] });
+    state("thread_follower", ThreadFollower { since_ms: TIME_MS });
+    let thread = Some(InThread { first: 300, first_author: Some(user("bob")) });
+    let relations = Some(Box::new(Relations { thread, ..*relations() }));
+    let answer = ConversationCommand::Send { client_msg_id: client_msg_id(), digest: [9; 16], body: body(), relations };
+    let changes = [ThreadChange::Follow, ThreadChange::Leave, ThreadChange::Read { seq: 70_000 }];
+    let commands =
+        changes.map(|change| ConversationCommand::Thread { thread: 300, change }).into_iter().chain([answer]);
+    let by_alice = |command| Command::Conversation { app: app(), conversation: group(), actor: user("alice"), command };
+    golden(Kind::Entry, "entry_threads", &EntryBatch { time_ms: TIME_MS, commands: commands.map(by_alice).collect() });
+}
+
+#[test]
+fn further_reactions() {
+    use chat::state::record::{FurtherReactions, ReactorPage};
+
+    state("further_reactions", FurtherReactions { counts: vec![("+1".to_owned(), 300)] });
+    state("reactor_page", ReactorPage { users: [(user("bob"), 0b101)].into() });
 }
 
 #[test]

@@ -90,6 +90,16 @@ pub enum Range {
     Before(u64),
 }
 
+impl Range {
+    /// The fields `after` and `before` of a request.
+    pub(crate) fn bounds(self) -> (u64, Option<u64>) {
+        match self {
+            Self::After(seq) => (seq, None),
+            Self::Before(seq) => (0, Some(seq)),
+        }
+    }
+}
+
 impl Client {
     /// Connects, logs in and resumes. Tries the nodes in turn until `connect_timeout`, unless the login is refused.
     pub async fn connect(options: ClientOptions) -> Result<(Self, Events), ConnectError> {
@@ -139,7 +149,7 @@ impl Client {
         self.send_related(to, client_msg_id, body, Relations::default()).await
     }
 
-    /// Like [`Self::send_with_id`], with relations to other messages and users (replies, mentions, forwarding), a
+    /// Like [`Self::send_with_id`], with relations to other messages and users (replies, threads, mentions, forwarding), a
     /// limited audience, and an expiry.
     pub async fn send_related(
         &self,
@@ -148,7 +158,8 @@ impl Client {
         body: Body,
         relations: Relations,
     ) -> Result<Sent, SendError> {
-        let Relations { reply_to, mentions, forwarded, only_to, life } = relations;
+        let thread = relations.thread_seq();
+        let Relations { reply_to, mentions, forwarded, only_to, life, thread: _ } = relations;
         let Life { expires_in_ms, burn } = life;
         let request = Request::Send {
             to,
@@ -162,6 +173,7 @@ impl Client {
             burn,
             // Set by the core, which knows the previous message.
             after: None,
+            thread,
         };
         self.sent(request, client_msg_id).await
     }
@@ -252,11 +264,12 @@ impl Client {
         range: Range,
         read: ReadMode,
     ) -> Result<HistoryPage, RequestError> {
-        let (after, before) = match range {
-            Range::After(seq) => (seq, None),
-            Range::Before(seq) => (0, Some(seq)),
-        };
-        match *self.ask(&Request::History { conversation, after, before, limit: None, read }).await? {
+        let (after, before) = range.bounds();
+        self.history_page(&Request::History { conversation, after, before, limit: None, read }).await
+    }
+
+    pub(crate) async fn history_page(&self, request: &Request) -> Result<HistoryPage, RequestError> {
+        match *self.ask(request).await? {
             ServerFrame::History { events, head, more, oldest_seq, read, as_of_seq, .. } => {
                 Ok(HistoryPage { events, head, more, oldest_seq, read, as_of_seq })
             }

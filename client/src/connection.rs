@@ -124,6 +124,7 @@ impl Connection {
     pub(crate) fn new(mut options: ClientOptions, rotation: Rotation, ends: TaskChannels) -> Self {
         let mut core = Core::new(std::mem::take(&mut options.have));
         core.stay = options.stay;
+        core.threads = options.threads;
         Self {
             core,
             link: Link::wait(0),

@@ -18,6 +18,7 @@ mod privacy;
 mod search;
 mod session;
 mod socket;
+mod threads;
 mod users;
 
 pub use chat;
@@ -31,4 +32,5 @@ pub use crate::options::{Auth, ClientOptions, CredentialsFuture, Encoding, Tls};
 pub use crate::privacy::AskedRight;
 pub use crate::search::SearchPage;
 pub use crate::session::{Session, Stats};
+pub use crate::threads::{ThreadList, ThreadPage};
 pub use crate::users::{Mark, Readers, RecentPage, Synced, UnreadTotal};

@@ -84,6 +84,8 @@ pub struct ClientOptions {
     /// After a login with a password, [`crate::Session::stay`] has a secret for later logins of this device with
     /// [`Credentials::Stay`].
     pub stay: bool,
+    /// The program shows threads. Answers then count neither as unread nor as activity of their conversation.
+    pub threads: bool,
 }
 
 /// The encoding of frames. Both have the same content.
@@ -112,6 +114,7 @@ impl ClientOptions {
             request_timeout: Duration::from_secs(30),
             encoding: Encoding::default(),
             stay: false,
+            threads: false,
         }
     }
 }

@@ -96,6 +96,7 @@ mod search_speed;
 mod server_api;
 mod staff;
 mod staff_list;
+mod threads;
 mod tidy;
 mod upgrade;
 mod web_views;

@@ -255,6 +255,7 @@ impl Person {
             expires_in_ms: None,
             burn: false,
             after: None,
+            thread: None,
         };
         let purpose = Purpose::Caller(PersonTicket::Send(client_msg_id, other), None);
         self.ask(&request, purpose);

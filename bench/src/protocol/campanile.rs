@@ -222,6 +222,8 @@ impl Campanile {
             | ServerFrame::JoinRequests { re, .. }
             | ServerFrame::Bans { re, .. }
             | ServerFrame::Pins { re, .. }
+            | ServerFrame::Thread { re, .. }
+            | ServerFrame::Threads { re, .. }
             | ServerFrame::Synced { re, .. }
             | ServerFrame::Profiles { re, .. }
             | ServerFrame::Readers { re, .. }
@@ -242,6 +244,7 @@ impl Campanile {
             }
             // The close that follows a goaway counts as a lost connection.
             ServerFrame::ReadMoved { .. }
+            | ServerFrame::ThreadMoved { .. }
             | ServerFrame::DeliveredMoved { .. }
             | ServerFrame::ItemsChanged { .. }
             | ServerFrame::DeletedForMe { .. }

@@ -156,6 +156,7 @@ impl ReplayRun {
             ClientEvent::MustResync { .. }
             | ClientEvent::ConversationRemoved { .. }
             | ClientEvent::ReadMoved { .. }
+            | ClientEvent::ThreadMoved { .. }
             | ClientEvent::DeliveredMoved { .. }
             | ClientEvent::ItemsChanged { .. }
             | ClientEvent::DeletedForMe { .. }

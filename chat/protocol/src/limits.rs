@@ -60,11 +60,22 @@ pub const EDITS: usize = 20;
 pub const REACTION_BYTES: usize = 64;
 /// The limit for reactions before feature level 5.
 pub const REACTION_BYTES_ONCE: usize = 32;
-/// Different reactions to one message, and all reactions of all users to it.
+/// Different reactions to one message, and the reactions of all users that its own record holds. Before feature level 6
+/// it can have no more.
 pub const REACTION_KINDS: usize = 20;
 pub const REACTIONS: usize = 500;
 /// Users that are listed with each reaction to a message.
 pub const REACTION_USERS_SHOWN: usize = 5;
+/// Records for further users who react to a message, and the users in each.
+pub const REACTOR_PAGES: u8 = 64;
+pub const REACTOR_PAGE_USERS: usize = 800;
+/// Threads that a user follows in one conversation, and in all conversations of one list.
+pub const FOLLOWED_THREADS: usize = 200;
+pub const LISTED_THREADS: usize = 2_000;
+/// Threads in one page of that list.
+pub const THREADS_PAGE: usize = 50;
+/// Events among which unread messages are counted, in a thread or in the main stream beside threads.
+pub const THREAD_UNREAD_EVENTS: usize = 2_000;
 /// Pinned messages of one conversation.
 pub const PINS: usize = 20;
 /// Bytes of one client frame, after reassembly.
@@ -803,7 +814,10 @@ const _: () = {
     );
     assert!(FILES_PAGE * 64 < PEER_FRAME_BYTES / 2 && FILE_NAMES_PAGE_BYTES < PEER_FRAME_BYTES / 4);
     assert!(FILE_PARTS_AT_ONCE * FILE_PART_BYTES * 4 < PEER_FRAME_BYTES * 2, "files leave room for everything else");
-    assert!(REACTIONS * (ID_BYTES + 1) + REACTION_KINDS * (REACTION_BYTES + 4) + EDITS * 48 + 512 < VALUE_BYTES);
+    let reacting = REACTIONS + REACTION_KINDS * REACTION_USERS_SHOWN;
+    assert!(reacting * (ID_BYTES + 1) + REACTION_KINDS * (REACTION_BYTES + 4) + EDITS * 48 + 512 < VALUE_BYTES);
+    assert!(REACTOR_PAGE_USERS * (ID_BYTES + 6) + 16 < VALUE_BYTES && REACTION_KINDS <= u32::BITS as usize);
+    assert!(REACTOR_PAGES as usize * REACTOR_PAGE_USERS > 4 * GROUP_MEMBERS, "every member can react");
     assert!(INVITE_USERS * (ID_BYTES + 16) < ENTRY_BYTES, "one invite must fit one entry");
     assert!(INVITE_USERS * (ID_BYTES + 8) < FRAME_BYTES, "one invite must fit one frame");
     assert!(UNLISTED * (ID_BYTES + 1) + 16 < VALUE_BYTES);

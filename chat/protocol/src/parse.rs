@@ -19,6 +19,7 @@ mod privacy;
 mod problem;
 mod search;
 pub(crate) mod strict;
+mod thread;
 mod user;
 
 use checks::{check_count, check_message_body, check_secret, in_field};
@@ -55,6 +56,7 @@ fn parse_request(fields: &mut Fields) -> Result<Request, Problem> {
             device: fields.required("device")?,
             proof: fields.optional("proof")?,
             stay: fields.or_default("stay")?,
+            threads: fields.or_default("threads")?,
         },
         "resume" => Request::Resume {
             have: fields.or_default("have")?,
@@ -72,6 +74,7 @@ fn parse_request(fields: &mut Fields) -> Result<Request, Problem> {
             expires_in_ms: fields.optional("expires_in_ms")?,
             burn: fields.or_default("burn")?,
             after: fields.optional("after")?,
+            thread: fields.optional("thread")?,
         },
         "create_group" => Request::CreateGroup {
             group: fields.required("group")?,
@@ -110,6 +113,9 @@ fn parse_request(fields: &mut Fields) -> Result<Request, Problem> {
         "logout" => Request::Logout,
         other => {
             if let Some(request) = logins::parse_request(other, fields)? {
+                return Ok(request);
+            }
+            if let Some(request) = thread::parse_request(other, fields)? {
                 return Ok(request);
             }
             match (
@@ -174,7 +180,7 @@ fn normalize(mut request: Request) -> Request {
 /// Checks values beyond their types.
 fn validate(request: Request) -> Result<Request, Problem> {
     match &request {
-        Request::Login { auth, device, proof, stay: _ } => {
+        Request::Login { auth, device, proof, .. } => {
             check_secret("auth", auth)?;
             checks::check_proof(proof.as_deref())?;
             in_field("device", text::check_label(&device.platform))?;

@@ -16,11 +16,13 @@ mod push;
 mod recent;
 mod request;
 mod search;
+mod stored_relations;
+mod thread;
 mod user;
 
 pub use answer::{ConversationItem, Limits, Member, Resumption, ResyncReason, ServerFrame};
 pub use body::{
-    Attachment, Body, Button, Degrees, Forwarded, Life, Mentions, MergedItem, Reaction, Recalled, Relations,
+    Attachment, Body, Button, Degrees, Forwarded, InThread, Life, Mentions, MergedItem, Reaction, Recalled, Relations,
 };
 pub use error::WireError;
 pub use event::{EventContent, WireEvent};
@@ -31,6 +33,7 @@ pub use push::{PushCarrier, PushKeys, PushTarget, QuietHours};
 pub use recent::RecentConversation;
 pub use request::{ClientFrame, Position, ReadMode, Request, Target};
 pub use search::{MessageQuery, SearchHit};
+pub use thread::{ThreadItem, ThreadSummary};
 pub use user::{Kept, Person, Reader, UserItem, UserProfile};
 
 /// The WebSocket subprotocol that a client must offer.

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::body::plain_body;
 use crate::codec::{self, Kind};
-use crate::event::{BodyKind, Relations, Role, SealedBody};
+use crate::event::{BodyKind, InThread, Relations, Role, SealedBody};
 use crate::group::{GroupChange, GroupKind};
 use crate::ids::{ClientMsgId, UserId};
 use crate::sealed::SealedText;
@@ -216,6 +216,22 @@ pub enum ConversationCommand<F: Form = SealedForm> {
         seq: u64,
         viewers: Vec<UserId>,
     },
+    /// Feature level 6: changes the actor's part in the thread of the message at `thread`.
+    Thread {
+        thread: u64,
+        change: ThreadChange,
+    },
+}
+
+/// A change of a member's part in a thread.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub enum ThreadChange {
+    Follow,
+    Leave,
+    /// The member has read the answers up to `seq`.
+    Read {
+        seq: u64,
+    },
 }
 
 impl<F: Form> ConversationCommand<F> {
@@ -245,6 +261,7 @@ impl<F: Form> ConversationCommand<F> {
                 | Self::EndHold { .. }
                 | Self::EndReport { .. }
                 | Self::MarkReadFor { .. }
+                | Self::Thread { .. }
         )
     }
 
@@ -265,12 +282,24 @@ impl<F: Form> ConversationCommand<F> {
                 | Self::EndHold { .. }
                 | Self::EndReport { .. }
                 | Self::MarkReadFor { .. }
+                | Self::Thread { .. }
         )
     }
 
     /// Returns true if the command only moves a read or delivery position.
     pub fn is_receipt(&self) -> bool {
         matches!(self, Self::MarkRead { .. } | Self::MarkReadFor { .. } | Self::MarkDelivered { .. })
+            || matches!(self, Self::Thread { change: ThreadChange::Read { .. }, .. })
+    }
+
+    /// Returns true for an answer in a thread, and for a change of a member's part in one.
+    pub fn is_about_thread(&self) -> bool {
+        match self {
+            Self::Send { relations: Some(relations), .. } | Self::Hold { relations: Some(relations), .. } => {
+                relations.thread.is_some()
+            }
+            other => matches!(other, Self::Thread { .. }),
+        }
     }
 
     /// Returns true if the command may change the members or their roles.
@@ -340,7 +369,15 @@ impl ConversationAction {
     pub fn digested_context(&self) -> Bytes {
         match self {
             Self::Send { relations: Some(relations), .. } | Self::Hold { relations: Some(relations), .. } => {
-                codec::encode(Kind::Entry, relations).expect("relations are smaller than the entry they go into")
+                let encoded = match relations.thread_seq() {
+                    // Only the first attempt may name the author of the first message.
+                    Some(first) => {
+                        let thread = Some(InThread::new(first));
+                        codec::encode(Kind::Entry, &Relations { thread, ..Relations::clone(relations) })
+                    }
+                    None => codec::encode(Kind::Entry, relations),
+                };
+                encoded.expect("relations are smaller than the entry they go into")
             }
             Self::Edit { original, .. } => Bytes::copy_from_slice(&original.to_be_bytes()),
             _ => Bytes::new(),
@@ -389,6 +426,7 @@ impl ConversationAction {
             Self::Block { on } => C::Block { on },
             Self::MarkDelivered { seq } => C::MarkDelivered { seq },
             Self::MarkReadFor { seq, viewers } => C::MarkReadFor { seq, viewers },
+            Self::Thread { thread, change } => C::Thread { thread, change },
             Self::DeleteForMe { first, last } => C::DeleteForMe { first, last },
             Self::Hold { client_msg_id, digest: (), body, relations, filter } => {
                 let (digest, body) = sealer.seal_body(client_msg_id, &body)?;
@@ -437,6 +475,17 @@ mod tests {
         client_msg_id: ClientMsgId,
         kind: BodyKind,
         plain: Bytes,
+    }
+
+    #[test]
+    fn a_repeated_first_answer_is_the_same_message_and_one_in_another_thread_is_not() {
+        let context = |first, first_author| {
+            let relations = Relations { thread: Some(InThread { first, first_author }), ..Relations::default() };
+            let body = Body::Text { text: "yes".to_owned() };
+            ConversationAction::send(ClientMsgId(Uuid::nil()), body, Some(Box::new(relations))).digested_context()
+        };
+        assert_eq!(context(7, UserId::new("bob").ok()), context(7, None));
+        assert_ne!(context(7, None), context(8, None));
     }
 
     #[test]

@@ -8,6 +8,7 @@ use crate::state::messages::review::HeldContent;
 use crate::state::messages::{annotate, life, message, read, retention, review};
 use crate::state::overlay::{ApplyError, ApplyResult, CommandScope, Overlay, done};
 use crate::state::privacy::erasure;
+use crate::state::threads::following;
 use crate::state::users::{account, items, list};
 use crate::state::view::{Delta, View};
 use crate::state::{feed, outbox, query, sequence};
@@ -89,6 +90,7 @@ fn apply_to_conversation<V: View>(
         ConversationCommand::SetRole { user, role } => group::set_role(overlay, scope, user, *role),
         ConversationCommand::MarkRead { seq } => read::mark(overlay, scope, *seq),
         ConversationCommand::MarkReadFor { seq, viewers } => read::mark_for(overlay, scope, *seq, viewers),
+        ConversationCommand::Thread { thread, change } => following::change(overlay, scope, *thread, *change),
         ConversationCommand::ChangeGroup { change } => group::change(overlay, scope, change),
         ConversationCommand::Ban { user, duration_ms } => moderation::ban(overlay, scope, user, *duration_ms),
         ConversationCommand::Unban { user } => moderation::unban(overlay, scope, user),

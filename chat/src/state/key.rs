@@ -18,9 +18,11 @@ mod list;
 mod login;
 mod notice;
 mod privacy;
+mod reaction;
 mod review;
 mod space;
 mod staff;
+mod thread;
 mod user;
 
 use space::{Space, of_app, of_cluster};
@@ -47,6 +49,7 @@ pub(crate) use notice::{draft_part, drafts, mail_address, mail_addresses, mailed
 pub(crate) use privacy::{
     consent, consent_line, consent_lines, parse_request_due, policies, request, request_due, requests, requests_due,
 };
+pub(crate) use reaction::{further_reactions, reactor_page, reactor_pages};
 pub(crate) use review::{
     all_held, all_reports, filter, filters, held, held_from_backend, held_from_backend_of, held_of, open_report,
     open_reports, open_reports_in, parse_held, parse_report, parse_review_order, report, reports_of, review_indexing,
@@ -54,6 +57,10 @@ pub(crate) use review::{
 };
 pub(crate) use space::{ConversationPart, conversation_of};
 pub(crate) use staff::{all_staff, mute, mutes, staff, trial, trials};
+pub(crate) use thread::{
+    SeqOrder, followed_threads, last_thread_run, thread, thread_answer, thread_follower, thread_followers,
+    thread_order, thread_run, thread_runs, threads,
+};
 pub(crate) use user::{
     all_expiring, all_mentioned, app_push, burning, deleted, expiring, hidden_read, hidden_reads, mentioned, pair,
     parse_expiring, push, pushes, user_change, user_changes, user_item, user_items, user_items_head,

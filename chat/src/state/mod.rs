@@ -1,7 +1,7 @@
 //! The replicated state machine of a shard: pure and deterministic.
 //!
 //! [`apply()`] takes one log entry and returns its writes, events and outcomes. [`query`] and [`apps`] read the state.
-//! Each topic has a folder with one file per family of commands: [`messages`], [`groups`], [`users`], [`privacy`],
+//! Each topic has a folder with one file per family of commands: [`messages`], [`threads`], [`groups`], [`users`], [`privacy`],
 //! [`incidents`], [`cluster`]. They share [`overlay`], through which commands read and write, [`sequence`], which
 //! assigns seqs to events, [`outbox`] for other shards, and [`feed`] for consumers outside the cluster.
 //!
@@ -24,6 +24,7 @@ pub mod query;
 pub mod record;
 mod roster;
 mod sequence;
+mod threads;
 mod users;
 mod view;
 pub mod walk;

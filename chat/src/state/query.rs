@@ -28,8 +28,10 @@ mod login;
 mod messages;
 mod nodes;
 mod privacy;
+mod reaction;
 mod review;
 mod standing;
+mod thread;
 mod user;
 
 use load::{last_part, load, page_by_user};
@@ -53,13 +55,18 @@ pub use messages::{
 };
 pub use nodes::{builds, cluster_settings, has_join_token, level, node_certificates, nodes, placements, roster, turn};
 pub use privacy::{consent, consent_lines, known_conversations, policies, request, requests, requests_due};
+pub use reaction::reactions;
 pub use review::{
     ReviewPosition, ScannedReviews, StoredReview, filters, held_message, is_held_from_backend, reviews, scan_reviews,
 };
 pub use standing::{member_since_ms, refused_until_ms};
+pub use thread::{
+    SeqWindow, answer_seqs, followed_threads, last_main_message, last_main_seq, last_thread_run, last_unread_answer,
+    last_unread_message, main_mentions, main_seqs, messages_among, thread, thread_followers, thread_of, threads,
+};
 pub use user::{
     Items, account_kind, deleted, expired, hidden_read, hidden_reads, item, items, mail_address, mail_addresses,
-    mailed_ms, mentions, pair, pushes,
+    mailed_ms, mentions, mentions_after, pair, pushes,
 };
 
 pub fn account<V: View>(view: &V, app: &AppId, user: &UserId) -> Result<Option<Account>, V::Error> {

@@ -29,9 +29,11 @@ mod list;
 mod login;
 mod notice;
 mod privacy;
+mod reaction;
 mod receipt;
 mod review;
 mod staff;
+mod thread;
 mod user;
 
 pub use crate::stored::Record;
@@ -52,9 +54,11 @@ pub use privacy::{
     Agreement, ArchiveLink, Consent, ConsentLine, GroupKey, Policies, PublishedPolicy, RequestDue, RequestStep,
     RightRequest,
 };
+pub use reaction::{FurtherReactions, ReactorPage};
 pub use receipt::HiddenRead;
 pub use review::{AppFilter, HeldFromBackend, HeldMessage, MessageReport, OpenReport, ReviewIndexing, ReviewOrder};
 pub use staff::StaffAccount;
+pub use thread::{FollowedThread, FollowedThreads, ThreadAnswer, ThreadFollower, ThreadHead, ThreadRun};
 pub use user::{
     Burning, Deleted, Expiring, ItemPlace, ItemsHead, MailedUser, Mentioned, Pair, PushRegistration, StoredItem,
 };
@@ -183,7 +187,12 @@ impl Member {
 
     /// The number of events after the read position, except deleted ones and those from before the user joined.
     pub fn unread(&self, head: u64, oldest_seq: u64) -> u64 {
-        head.saturating_sub(self.read.max(self.joined.max(oldest_seq).saturating_sub(1)))
+        head.saturating_sub(self.seen(oldest_seq))
+    }
+
+    /// No event up to this seq is unread: it is read, deleted, or from before the user joined.
+    pub fn seen(&self, oldest_seq: u64) -> u64 {
+        self.read.max(self.joined.max(oldest_seq).saturating_sub(1))
     }
 }
 
@@ -218,7 +227,8 @@ pub struct Annotation {
     pub edits: Vec<Edit>,
     /// Set if the message was recalled or expired.
     pub recalled: Option<Recall>,
-    /// In the order of their first use. At most [`limits::REACTION_KINDS`], and [`limits::REACTIONS`] users in total.
+    /// In the order of their first use. At most [`limits::REACTION_KINDS`]. With [`limits::REACTIONS`] users in total
+    /// there may be [`FurtherReactions`].
     pub reactions: Vec<Reaction>,
     pub pinned: bool,
 }
@@ -471,7 +481,7 @@ impl Default for OutboxHead {
 }
 
 /// The data maps of all files with records.
-pub(crate) fn maps() -> [&'static [StoredType]; 16] {
+pub(crate) fn maps() -> [&'static [StoredType]; 18] {
     [
         MAPS,
         app::MAPS,
@@ -484,9 +494,11 @@ pub(crate) fn maps() -> [&'static [StoredType]; 16] {
         login::MAPS,
         notice::MAPS,
         privacy::MAPS,
+        reaction::MAPS,
         receipt::MAPS,
         review::MAPS,
         staff::MAPS,
+        thread::MAPS,
         user::MAPS,
         crate::files::MAPS,
     ]

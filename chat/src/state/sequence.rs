@@ -11,6 +11,7 @@ use crate::state::key::{self, page_of};
 use crate::state::outbox;
 use crate::state::overlay::{ApplyError, ApplyResult, CommandScope, Overlay, require};
 use crate::state::record::{Conversation, Floor, InlineEvent, Member, Slot, chain_digest};
+use crate::state::threads::runs;
 use crate::state::view::View;
 
 pub(crate) fn conversation<V: View>(
@@ -138,6 +139,7 @@ pub(crate) fn append<V: View>(
     conversation.digest = chain_digest(&conversation.digest, seq, time_ms, &event);
     work.store(key::conversation(scope.app, scope.conversation), &conversation);
     outbox::relist(work, scope, seq)?;
+    runs::record_event(work, scope, seq, &event)?;
     let app = scope.app.clone();
     let conversation = scope.conversation.clone();
     work.emit(Committed::Sequenced(SequencedEvent { app, conversation, seq, time_ms, event }));

@@ -9,6 +9,7 @@
 mod actions;
 mod cached;
 mod changes;
+mod threads;
 mod twin;
 
 use chat::command::{Command, EntryBatch, Original, Outcome, Owed};

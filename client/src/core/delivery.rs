@@ -87,6 +87,7 @@ impl Delivery {
         let momentary = matches!(
             event,
             ClientEvent::ReadMoved { .. }
+                | ClientEvent::ThreadMoved { .. }
                 | ClientEvent::DeliveredMoved { .. }
                 | ClientEvent::Stream { .. }
                 | ClientEvent::Typing { .. }

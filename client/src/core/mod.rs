@@ -70,6 +70,8 @@ pub(crate) struct Core<T> {
     connections: u64,
     /// Asks for a secret for later logins.
     pub(crate) stay: bool,
+    /// Says at each login that the program shows threads.
+    pub(crate) threads: bool,
 }
 
 impl<T> Core<T> {
@@ -86,6 +88,7 @@ impl<T> Core<T> {
             leave_ms: None,
             connections: 0,
             stay: false,
+            threads: false,
         }
     }
 
@@ -140,7 +143,8 @@ impl<T> Core<T> {
         self.last_input_ms = now_ms;
         self.leave_ms = None;
         self.phase = Phase::LoggingIn { id };
-        self.transmit(&ClientFrame { id, request: Request::Login { auth, device, proof, stay } });
+        let threads = self.threads;
+        self.transmit(&ClientFrame { id, request: Request::Login { auth, device, proof, stay, threads } });
     }
 
     /// The connection is lost.
@@ -176,6 +180,9 @@ impl<T> Core<T> {
             ServerFrame::Event { event } => self.delivery.on_event(event),
             ServerFrame::ReadMoved { conversation, user, seq } => {
                 self.delivery.add_notice(ClientEvent::ReadMoved { conversation, user, seq });
+            }
+            ServerFrame::ThreadMoved { conversation, thread, following, read } => {
+                self.delivery.add_notice(ClientEvent::ThreadMoved { conversation, thread, following, read });
             }
             ServerFrame::DeliveredMoved { conversation, user, seq } => {
                 self.delivery.add_notice(ClientEvent::DeliveredMoved { conversation, user, seq });
@@ -231,6 +238,8 @@ impl<T> Core<T> {
             | ServerFrame::JoinRequests { re, .. }
             | ServerFrame::Bans { re, .. }
             | ServerFrame::Pins { re, .. }
+            | ServerFrame::Thread { re, .. }
+            | ServerFrame::Threads { re, .. }
             | ServerFrame::Synced { re, .. }
             | ServerFrame::Profiles { re, .. }
             | ServerFrame::Readers { re, .. }

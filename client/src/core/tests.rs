@@ -25,6 +25,7 @@ fn send_request(n: u128) -> Request {
         expires_in_ms: None,
         burn: false,
         after: None,
+        thread: None,
     }
 }
 

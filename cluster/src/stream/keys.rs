@@ -48,6 +48,7 @@ pub(super) fn for_each_key(event: &Committed, mut visit: impl FnMut(u64)) {
         Committed::Sequenced(event) => visit(of_conversation(&event.app, &event.conversation)),
         Committed::ReadMoved { app, conversation, to_all: true, .. } => visit(of_conversation(app, conversation)),
         Committed::ReadMoved { app, conversation, user, .. }
+        | Committed::ThreadMoved { app, conversation, user, .. }
         | Committed::DeletedForMe { app, conversation, user, .. } => visit(of_participant(app, conversation, user)),
         Committed::ReadMovedFor { app, conversation, user, viewers, .. } => {
             std::iter::once(user).chain(viewers).for_each(|user| visit(of_participant(app, conversation, user)));

@@ -37,6 +37,8 @@ impl RequestGroup {
             R::Send { .. } | R::Edit { .. } | R::Recall { .. } | R::React { .. } | R::Pin { .. } => Self::Messages,
             R::Stream { .. } | R::DeleteForMe { .. } | R::Upload { .. } | R::Report { .. } => Self::Messages,
             R::History { .. } | R::Conversations { .. } | R::Read { .. } | R::Readers { .. } => Self::Reads,
+            R::MainHistory { .. } | R::Thread { .. } | R::Threads { .. } => Self::Reads,
+            R::FollowThread { .. } | R::ReadThread { .. } => Self::Reads,
             R::Pins { .. }
             | R::Sync { .. }
             | R::UnreadTotal
@@ -202,7 +204,9 @@ impl SessionUsage {
             _ => {}
         }
         let operation = match request {
-            Request::History { conversation, .. } => self.count_history_page(conversation),
+            Request::History { conversation, .. }
+            | Request::MainHistory { conversation, .. }
+            | Request::Thread { conversation, .. } => self.count_history_page(conversation),
             request => operation_record(request),
         };
         // Above the limit, operations are counted but not recorded singly.

@@ -99,6 +99,7 @@ fn follow(event: ClientEvent, as_json: bool) -> Result<(), CommandFailure> {
             eprint(format_args!("{user} asks to join {}: {text}", ConversationId::from(group)));
         }
         ClientEvent::ReadMoved { .. }
+        | ClientEvent::ThreadMoved { .. }
         | ClientEvent::DeliveredMoved { .. }
         | ClientEvent::ItemsChanged { .. }
         | ClientEvent::DeletedForMe { .. }

@@ -10,6 +10,7 @@ use super::presence::{Audience, ReadAudience, SignalBody, UserPresence};
 use super::recent::RecentConversation;
 use super::request::{ReadMode, is_default};
 use super::search::SearchHit;
+use super::thread::ThreadItem;
 use super::user::{Person, Reader, UserItem, UserProfile};
 use super::{group, privacy};
 use crate::group::Role;
@@ -131,6 +132,28 @@ pub enum ServerFrame {
         #[serde(default)]
         as_of_seq: u64,
     },
+    /// The response to `thread`: the thread, and a page of its answers in their current form.
+    Thread {
+        re: u64,
+        item: Box<ThreadItem>,
+        events: Vec<WireEvent>,
+        /// There are more answers in the requested direction.
+        more: bool,
+        /// The last event of the conversation that the page includes.
+        as_of_seq: u64,
+    },
+    /// The response to `threads`.
+    Threads {
+        re: u64,
+        items: Vec<ThreadItem>,
+        /// The cursor of the next page. Missing on the last page.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        cursor: Option<String>,
+        /// The number of threads with unread answers, on all pages.
+        unread_threads: u64,
+    },
+    /// The user has followed, read or left a thread. The user's own sessions receive this, if they know threads.
+    ThreadMoved { conversation: ConversationId, thread: u64, following: bool, read: u64 },
     /// A member has read up to `seq`. The member's own devices, the other user of a private conversation and the
     /// members of a small group receive this.
     ReadMoved { conversation: ConversationId, user: UserId, seq: u64 },
@@ -369,6 +392,9 @@ pub struct Limits {
     /// The maximum size of a file. 0 if the service accepts no files.
     #[serde(default)]
     pub file_bytes: u64,
+    /// The threads that a user can follow in one conversation. 0 if the service has no threads yet.
+    #[serde(default)]
+    pub followed_threads: usize,
 }
 
 impl Default for Limits {
@@ -386,6 +412,7 @@ impl Default for Limits {
             edit_window_ms: limits::EDIT_WINDOW_MS,
             recall_window_ms: limits::RECALL_WINDOW_MS,
             file_bytes: limits::FILE_BYTES,
+            followed_threads: limits::FOLLOWED_THREADS,
         }
     }
 }

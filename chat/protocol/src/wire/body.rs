@@ -176,14 +176,14 @@ pub struct Recalled {
 pub struct Reaction {
     pub reaction: String,
     pub count: u64,
-    /// The first users with this reaction.
+    /// Some of the users with this reaction.
     pub users: Vec<UserId>,
     /// The caller has reacted so.
     pub mine: bool,
 }
 
 /// Relations of a message to other messages and to users.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Relations {
     /// The seq of the event that this message replies to.
     pub reply_to: Option<u64>,
@@ -193,9 +193,36 @@ pub struct Relations {
     pub only_to: Vec<UserId>,
     /// The message's lifetime.
     pub life: Life,
+    /// Makes the message an answer in a thread.
+    pub thread: Option<InThread>,
+}
+
+/// The thread of an answer.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct InThread {
+    /// The seq of the thread's first message.
+    pub first: u64,
+    /// The author of that message. The service sets it for the first answer, because only the log has authors.
+    pub first_author: Option<UserId>,
+}
+
+impl InThread {
+    pub fn new(first: u64) -> Self {
+        Self { first, first_author: None }
+    }
 }
 
 impl Relations {
+    /// The relations of an answer in this thread that has no others.
+    pub fn in_thread(first: u64) -> Self {
+        Self { thread: Some(InThread::new(first)), ..Self::default() }
+    }
+
+    /// The seq of the thread's first message, if this message is an answer.
+    pub fn thread_seq(&self) -> Option<u64> {
+        self.thread.as_ref().map(|thread| thread.first)
+    }
+
     /// Returns true if the message cannot be changed, because it has selected recipients or a limited lifetime.
     pub fn is_fixed(&self) -> bool {
         !self.only_to.is_empty() || self.life != Life::default()

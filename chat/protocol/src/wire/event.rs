@@ -3,6 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::body::{Body, Forwarded, Mentions, Reaction, Recalled};
+use super::thread::ThreadSummary;
 use crate::group::{GroupChange, Role};
 use crate::ids::{ClientMsgId, ConversationId, UserId};
 
@@ -51,6 +52,12 @@ pub enum EventContent {
         /// The message expires once the other user has read it.
         #[serde(default, skip_serializing_if = "std::ops::Not::not")]
         burn: bool,
+        /// The message is an answer in the thread of the message with this `seq`.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        thread: Option<u64>,
+        /// The answers in this message's thread. Only pages of history and pins have it.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        answers: Option<Box<ThreadSummary>>,
     },
     /// A message that the caller may not read or has hidden. The event only keeps its `seq`.
     Hidden,
@@ -161,6 +168,8 @@ impl EventContent {
             only_to: Vec::new(),
             expires_ms: None,
             burn: false,
+            thread: None,
+            answers: None,
         }
     }
 }

@@ -37,6 +37,9 @@ pub enum Request {
         /// After a login with a password, `hello` has a secret with which this device can log in later.
         #[serde(default, skip_serializing_if = "is_default")]
         stay: bool,
+        /// The client shows threads. Answers then count neither as unread nor as activity of their conversation.
+        #[serde(default, skip_serializing_if = "is_default")]
+        threads: bool,
     },
     /// Starts live delivery, once per connection after the login. `have` lists the events that the client has.
     Resume {
@@ -75,6 +78,9 @@ pub enum Request {
         /// too, so the order stays.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         after: Option<ClientMsgId>,
+        /// Makes the message an answer in the thread of the message with this `seq`.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        thread: Option<u64>,
     },
     /// Creates a group with the caller as its owner. The client chooses the id.
     CreateGroup {
@@ -218,6 +224,42 @@ pub enum Request {
         #[serde(default, skip_serializing_if = "ReadMode::is_linearizable")]
         read: ReadMode,
     },
+    /// Like `history`, without the answers in threads and without the changes of those.
+    MainHistory {
+        conversation: ConversationId,
+        #[serde(default)]
+        after: u64,
+        before: Option<u64>,
+        limit: Option<usize>,
+        #[serde(default, skip_serializing_if = "ReadMode::is_linearizable")]
+        read: ReadMode,
+    },
+    /// Lists the answers to the message at `thread` after `after`, oldest first. With `before`, it lists the last
+    /// answers before that `seq` instead.
+    Thread {
+        conversation: ConversationId,
+        thread: u64,
+        #[serde(default)]
+        after: u64,
+        before: Option<u64>,
+        limit: Option<usize>,
+        #[serde(default, skip_serializing_if = "ReadMode::is_linearizable")]
+        read: ReadMode,
+    },
+    /// Lists the threads that the user follows in one conversation or in all, the latest answer first. `cursor` is that
+    /// of the previous page.
+    Threads {
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        conversation: Option<ConversationId>,
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        cursor: Option<String>,
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        limit: Option<usize>,
+    },
+    /// Follows a thread, or leaves it.
+    FollowThread { conversation: ConversationId, thread: u64, on: bool },
+    /// Marks the answers of a followed thread as read, up to `seq`.
+    ReadThread { conversation: ConversationId, thread: u64, seq: u64 },
     /// Replaces the user's profile, which other users can see.
     SetProfile { profile: Profile },
     /// Returns the profiles of these users. Users without a profile are missing.

@@ -5,6 +5,7 @@ use crate::event::Role;
 use crate::ids::UserId;
 use crate::state::overlay::{ApplyResult, CommandScope, Overlay};
 use crate::state::record::{Conversation, HiddenRead, JoinRequest, Member, MutedLeaver, Nickname};
+use crate::state::threads::following;
 use crate::state::view::View;
 use crate::state::{key, outbox, sequence};
 
@@ -57,6 +58,7 @@ pub(crate) fn remove_member<V: View>(
     if overlay.load::<HiddenRead>(&hidden_read_key)?.is_some() {
         overlay.remove(hidden_read_key);
     }
+    following::leave_all(overlay, scope, user)?;
     overlay.remove(key::member(scope.app, scope.conversation, user));
     conversation.members = conversation.members.saturating_sub(1);
     outbox::remove_unlisted(overlay, scope, user)?;

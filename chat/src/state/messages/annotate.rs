@@ -5,16 +5,18 @@
 //! body any more, and the log record that contains it can be deleted.
 
 use super::ids::first_use;
+use super::reactions;
 use crate::app::is_system;
 use crate::command::{Original, Outcome};
 use crate::errors::ErrorCode;
-use crate::event::{BodyKind, Event, Role, SealedBody};
+use crate::event::{BodyKind, Event, Relations, Role, SealedBody};
 use crate::ids::{AppId, ClientMsgId, ConversationId, UserId};
 use crate::level::since;
 use crate::permission::Permission;
 use crate::state::groups::{group, moderation};
 use crate::state::overlay::{ApplyError, ApplyResult, CommandScope, Overlay, done, made, require};
-use crate::state::record::{Annotation, Conversation, Edit, InlineEvent, Member, Pins, Reaction, Recall, Slot};
+use crate::state::record::{Annotation, Conversation, Edit, InlineEvent, Member, Pins, Recall, Record, Slot};
+use crate::state::threads::runs;
 use crate::state::view::View;
 use crate::state::{key, sequence};
 use crate::{limits, text};
@@ -105,6 +107,7 @@ fn remove_content<V: View>(
         pins.seqs.retain(|seq| *seq != original.seq);
         overlay.store(key::pins(scope.app, scope.conversation), &pins);
     }
+    reactions::remove_further(overlay, scope.app, scope.conversation, original.seq, &annotation)?;
     annotation.recalled = Some(recall);
     annotation.reactions = Vec::new();
     annotation.pinned = false;
@@ -130,42 +133,12 @@ pub(crate) fn react<V: View>(
     }
     let mut annotation = load_annotation(overlay, scope, target)?;
     require(annotation.recalled.is_none(), ErrorCode::MessageRecalled)?;
-    let index = annotation.reactions.iter().position(|known| known.reaction == reaction);
-    let users = index.and_then(|place| annotation.reactions.get(place)).map_or(&[][..], |known| &known.users);
-    if users.contains(scope.actor) == on {
+    if !reactions::change(overlay, scope, target, &mut annotation, reaction, on)? {
         return Ok(done(true));
-    }
-    if on {
-        let all: usize = annotation.reactions.iter().map(|known| known.users.len()).sum();
-        require(all < limits::REACTIONS, ErrorCode::LimitReached)?;
-        set_reaction(&mut annotation, index, reaction, scope.actor)?;
-    } else {
-        annotation.reactions.iter_mut().for_each(|known| {
-            if known.reaction == reaction {
-                known.users.retain(|user| user != scope.actor);
-            }
-        });
-        annotation.reactions.retain(|known| !known.users.is_empty());
     }
     store(overlay, scope, target, &annotation);
     let event = Event::Reacted { target, by: scope.actor.clone(), reaction: reaction.to_owned(), on };
     append_event(overlay, scope, conversation, member, event).map(made)
-}
-
-fn set_reaction<E>(
-    annotation: &mut Annotation,
-    index: Option<usize>,
-    reaction: &str,
-    user: &UserId,
-) -> Result<(), ApplyError<E>> {
-    match index.and_then(|place| annotation.reactions.get_mut(place)) {
-        Some(known) => known.users.push(user.clone()),
-        None => {
-            require(annotation.reactions.len() < limits::REACTION_KINDS, ErrorCode::LimitReached)?;
-            annotation.reactions.push(Reaction { reaction: reaction.to_owned(), users: vec![user.clone()] });
-        }
-    }
-    Ok(())
 }
 
 /// Both users can pin in a private conversation. In a group it needs a permission.
@@ -213,11 +186,14 @@ pub(crate) fn trim<V: View>(
     let prefix = key::annotations(app, conversation);
     loop {
         let records = overlay.scan(&prefix, TRIM_STEP)?;
-        let is_old = |key: &[u8]| key::parse_annotation(key, &prefix).is_some_and(|seq| seq < oldest_seq);
-        let old_keys: Vec<_> = records.into_iter().map(|(key, _)| key).take_while(|key| is_old(key)).collect();
-        let is_last = old_keys.len() < TRIM_STEP;
-        old_keys.into_iter().for_each(|key| overlay.remove(key));
-        if is_last {
+        let mut removed = 0;
+        for (key, value) in records {
+            let Some(seq) = key::parse_annotation(&key, &prefix).filter(|seq| *seq < oldest_seq) else { break };
+            reactions::remove_further(overlay, app, conversation, seq, &Annotation::from_bytes(&value))?;
+            overlay.remove(key);
+            removed += 1;
+        }
+        if removed < TRIM_STEP {
             break;
         }
     }
@@ -277,7 +253,9 @@ fn remove_bodies<V: View>(
     edits: &[Edit],
 ) -> ApplyResult<(), V> {
     let Original { seq, author, client_msg_id, time_ms, .. } = original.clone();
-    let message = Event::Message { author: author.clone(), client_msg_id, body: None, relations: None };
+    // An answer keeps its place in its thread.
+    let relations = runs::thread_of(overlay, scope, seq)?.map(|thread| Box::new(Relations::in_thread(thread)));
+    let message = Event::Message { author: author.clone(), client_msg_id, body: None, relations };
     replace(overlay, scope, seq, InlineEvent { time_ms, event: message })?;
     for Edit { seq: edited, time_ms, client_msg_id } in edits.iter().copied() {
         let event = Event::Edited { target: seq, by: author.clone(), client_msg_id, body: None };

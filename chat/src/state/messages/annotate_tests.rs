@@ -7,6 +7,7 @@ use super::*;
 use crate::command::ConversationCommand::{Leave, Pin, React, SetRole};
 use crate::command::{Command, ConversationCommand, EntryBatch, RetentionCommand};
 use crate::state::query::{self, Located};
+use crate::state::record::Reaction;
 use crate::state::testing::{Shard, app, by, create, duplicate, group, ok, private, rejected, send, user};
 use crate::state::walk;
 

@@ -12,13 +12,13 @@ use crate::state::view::View;
 use crate::state::{key, sequence};
 
 /// Records the users whom the message at `seq` mentions. This needs one write for each, independent of the number of
-/// members.
+/// members. Returns the other members whom it mentions by name or role.
 pub(crate) fn record_mentions<V: View>(
     overlay: &mut Overlay<'_, V>,
     scope: &CommandScope<'_>,
     mentions: &Mentions,
     seq: u64,
-) -> ApplyResult<(), V> {
+) -> ApplyResult<Vec<UserId>, V> {
     if mentions.all {
         push(overlay, key::all_mentioned(scope.app, scope.conversation), seq)?;
     }
@@ -28,12 +28,14 @@ pub(crate) fn record_mentions<V: View>(
         mentioned_users
             .extend(mentions.roles.iter().filter_map(|role| settings.users_with_role(role)).flatten().cloned());
     }
-    for user in mentioned_users.iter().filter(|user| *user != scope.actor) {
-        if sequence::member(overlay, scope, user)?.is_some() {
-            push(overlay, key::mentioned(scope.app, scope.conversation, user), seq)?;
+    let mut members = Vec::new();
+    for user in mentioned_users.into_iter().filter(|user| user != scope.actor) {
+        if sequence::member(overlay, scope, &user)?.is_some() {
+            push(overlay, key::mentioned(scope.app, scope.conversation, &user), seq)?;
+            members.push(user);
         }
     }
-    Ok(())
+    Ok(members)
 }
 
 fn push<V: View>(overlay: &mut Overlay<'_, V>, key: bytes::Bytes, seq: u64) -> ApplyResult<(), V> {

@@ -11,6 +11,7 @@ use crate::limits;
 use crate::state::groups::{moderation, pair};
 use crate::state::overlay::{ApplyError, ApplyResult, CommandScope, Overlay, made, require};
 use crate::state::record::{Conversation, Member};
+use crate::state::threads::answers;
 use crate::state::view::View;
 use crate::state::{outbox, sequence};
 
@@ -31,6 +32,7 @@ pub(crate) fn send<V: View>(
     if let Some(relations) = relations {
         require_valid_relations(overlay, scope, relations)?;
         life::require_valid_life(overlay, scope, relations)?;
+        answers::require_valid(overlay, scope, relations)?;
     }
     let (conversation, mut author) = load_or_create(overlay, scope)?;
     moderation::require_may_send(overlay, scope, &conversation, &mut author)?;
@@ -45,7 +47,10 @@ pub(crate) fn send<V: View>(
     };
     let seq = sequence::append(overlay, scope, conversation, event)?;
     if let Some(relations) = relations {
-        mention::record_mentions(overlay, scope, &relations.mentions, seq)?;
+        let mentioned = mention::record_mentions(overlay, scope, &relations.mentions, seq)?;
+        if let Some(thread) = &relations.thread {
+            answers::add(overlay, scope, thread, &mentioned, seq)?;
+        }
         let author = scope.actor.clone();
         let time_ms = overlay.time_ms;
         let kind = body.kind;
@@ -62,12 +67,12 @@ pub(crate) fn send<V: View>(
 
 /// The last seq that the author has certainly seen: the message that this one replies to. Other messages may have
 /// arrived while the author was writing or offline. Before [`since::READ_IS_SEEN`], all earlier messages counted as
-/// seen.
+/// seen. An answer in a thread says nothing about the main stream.
 fn seen_up_to<V: View>(overlay: &Overlay<'_, V>, conversation: &Conversation, relations: Option<&Relations>) -> u64 {
     if overlay.level < since::READ_IS_SEEN {
         return conversation.head;
     }
-    relations.and_then(|relations| relations.reply_to).unwrap_or(0)
+    relations.filter(|relations| relations.thread.is_none()).and_then(|relations| relations.reply_to).unwrap_or(0)
 }
 
 /// Checks replies and mentions. The first message of a conversation cannot be a reply.

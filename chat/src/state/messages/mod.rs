@@ -5,6 +5,7 @@ pub(crate) mod ids;
 pub(crate) mod life;
 pub(crate) mod mention;
 pub(crate) mod message;
+pub(crate) mod reactions;
 pub(crate) mod read;
 pub(crate) mod retention;
 pub(crate) mod review;

@@ -12,6 +12,7 @@ use crate::retention::Retention;
 use crate::state::key::{self, PAGE_SLOTS, page_of};
 use crate::state::overlay::{ApplyError, ApplyResult, Overlay, done, require};
 use crate::state::record::{App, Conversation, Dedupe, Floor, IdWindow, Slot};
+use crate::state::threads::answers;
 use crate::state::view::View;
 use crate::state::walk;
 
@@ -127,6 +128,7 @@ fn trim<V: View>(
         }
     }
     annotate::trim(overlay, app, conversation, oldest_seq)?;
+    answers::trim(overlay, app, conversation, before..oldest_seq)?;
     floor.raise(oldest_seq, overlay.time_ms, window_ms);
     overlay.store(floor_key, &floor);
     Ok(Outcome::Applied { seq: oldest_seq, duplicate: false })

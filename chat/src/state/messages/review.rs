@@ -12,6 +12,7 @@ use crate::sealed::SealedText;
 use crate::state::groups::{moderation, pair};
 use crate::state::overlay::{ApplyError, ApplyResult, CommandScope, Overlay, done, require};
 use crate::state::record::{HeldFromBackend, HeldMessage, MessageReport, OpenReport, Record};
+use crate::state::threads::answers;
 use crate::state::view::View;
 use crate::state::{key, sequence};
 
@@ -33,6 +34,9 @@ pub(crate) fn hold<V: View>(
     let CommandScope { app, conversation, actor } = scope;
     if let Err(outcome) = first_use(overlay, scope, id, content.digest)? {
         return Ok(outcome);
+    }
+    if let Some(relations) = content.relations {
+        answers::require_valid(overlay, scope, relations)?;
     }
     match sequence::conversation(overlay, scope)? {
         None if matches!(conversation, ConversationId::Private(..)) => {

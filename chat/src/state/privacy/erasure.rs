@@ -17,6 +17,7 @@ use crate::state::groups::{group, members, pair};
 use crate::state::messages::review;
 use crate::state::overlay::{ApplyError, ApplyResult, CommandScope, Overlay, done, made, require};
 use crate::state::record::{Conversation, Erasure, Member, Record, RightRequest};
+use crate::state::threads::following;
 use crate::state::users::account;
 use crate::state::view::View;
 use crate::state::{counts, key, outbox, sequence};
@@ -208,6 +209,7 @@ fn remove_traces<V: View>(work: &mut Overlay<'_, V>, scope: &CommandScope<'_>) -
         key::mentioned(app, conversation, actor),
     ];
     let mut removed = outbox::remove_unlisted(work, scope, actor)? | review::remove_all_of(work, scope, actor)?;
+    removed |= following::leave_all(work, scope, actor)?;
     for key in keys {
         if View::get(work, &key).map_err(ApplyError::View)?.is_some() {
             work.remove(key);

@@ -24,18 +24,29 @@ pub fn mentions<V: View>(
     member: &Member,
     oldest_seq: u64,
 ) -> Result<u64, V::Error> {
-    let seen = member.read.max(member.joined.max(oldest_seq).saturating_sub(1));
+    Ok(mentions_after(view, app, conversation, user, member.seen(oldest_seq))?.len() as u64)
+}
+
+/// The messages after `seen` that mention the user or all members, without recalled ones.
+pub fn mentions_after<V: View>(
+    view: &V,
+    app: &AppId,
+    conversation: &ConversationId,
+    user: &UserId,
+    seen: u64,
+) -> Result<Vec<u64>, V::Error> {
     let mut unread = BTreeSet::new();
     for key in [key::mentioned(app, conversation, user), key::all_mentioned(app, conversation)] {
         let mentioned: Mentioned = load(view, &key)?.unwrap_or_default();
         unread.extend(mentioned.seqs.into_iter().filter(|seq| *seq > seen));
     }
-    let mut count = 0;
+    let mut seqs = Vec::new();
     for seq in unread {
-        let annotation = annotation(view, app, conversation, seq)?;
-        count += u64::from(annotation.is_none_or(|annotation| annotation.recalled.is_none()));
+        if annotation(view, app, conversation, seq)?.is_none_or(|annotation| annotation.recalled.is_none()) {
+            seqs.push(seq);
+        }
     }
-    Ok(count)
+    Ok(seqs)
 }
 
 /// The events that a member deleted for themselves.

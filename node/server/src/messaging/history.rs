@@ -22,10 +22,12 @@ use crate::net::frames::encode;
 mod kept;
 mod nickname;
 mod now;
+mod threads;
 mod unread;
 
 pub(crate) use nickname::nickname;
 pub(crate) use now::{ShownEvent, Viewer};
+pub(crate) use threads::{AnswerPage, PageBounds};
 
 /// Reason why events cannot be shown. Wrong data is never shown instead.
 #[derive(Debug, thiserror::Error)]
@@ -325,7 +327,11 @@ fn fitting(mut events: Vec<ShownEvent>, max_bytes: usize) -> Vec<ShownEvent> {
 /// The event after a recall of its message.
 fn without_body(mut event: SequencedEvent) -> SequencedEvent {
     match &mut event.event {
-        Event::Message { body, relations, .. } => (*body, *relations) = (None, None),
+        Event::Message { body, relations, .. } => {
+            *body = None;
+            // An answer keeps its place in its thread.
+            *relations = relations.as_ref().and_then(|old| old.thread_seq()).map(Relations::in_thread).map(Box::new);
+        }
         Event::Edited { body, .. } => *body = None,
         _ => {}
     }

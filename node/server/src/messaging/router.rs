@@ -12,8 +12,9 @@ use std::time::Duration;
 
 use bytestring::ByteString;
 use chat::command::ConversationAction;
+use chat::errors::ErrorCode;
 use chat::ids::{AppId, ConversationId, NodeId, UserId};
-use chat::limits;
+use chat::{level, limits};
 use cluster::{CallError, Cluster};
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
@@ -111,6 +112,10 @@ impl Router {
     /// Sends a request to the conversation's actor once, wherever that is. This does not wait: `reply` receives the
     /// answer. If the other node hangs, no answer comes, so the caller needs a timeout.
     pub(crate) fn post_to_leader(&self, request: ConversationRequest, reply: AnswerSender) {
+        // A leader of an earlier release could not decode the request.
+        if request.action.is_about_thread() && self.cluster.level() < level::THREADS {
+            return reply.send(Err(ActionFailure::Rejected(ErrorCode::NotSwitchedOn)));
+        }
         let leader = self.cluster.leader(self.cluster.conversation_shard(&request.caller.app, &request.conversation));
         let ConversationRequest { caller, conversation, mut action, order } = request;
         let Identity { app, user: actor } = caller.into();

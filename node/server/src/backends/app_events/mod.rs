@@ -79,6 +79,11 @@ impl AppEvent {
         }
     }
 
+    /// The thread, if the event is an answer.
+    pub(crate) fn thread(&self) -> Option<u64> {
+        if let EventContent::Message { thread, .. } = self.content() { *thread } else { None }
+    }
+
     /// The conversation, or the account's key in the feed.
     pub(crate) fn conversation(&self) -> &ConversationId {
         match &self.data {

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use chat::ids::{AppId, ConversationId, DeviceId, ShardId, UserId};
 use chat::limits;
 use chat::sealed::SealedText;
-use chat::state::record::Member;
+use chat::state::record::{FollowedThreads, Member};
 use chat::state::{apps, query};
 use chat::user::{ItemKey, ItemValue};
 use chat::wire::{Body, EventContent, PushTarget};
@@ -35,6 +35,8 @@ pub(super) struct UnreadMessage {
     only_to: Vec<UserId>,
     pub(super) mentioned: BTreeSet<UserId>,
     mentions_all: bool,
+    /// The thread, if the message is an answer.
+    pub(super) thread: Option<u64>,
 }
 
 /// A user who has not read the message.
@@ -45,11 +47,21 @@ pub(super) struct PushRecipient {
 }
 
 impl UnreadMessage {
+    /// Returns the message to notify of in the main stream, and that in each thread, oldest first. They have different
+    /// recipients.
+    pub(super) fn by_thread(events: &[AppEvent]) -> Vec<Self> {
+        let threads: BTreeSet<Option<u64>> = events.iter().map(AppEvent::thread).collect();
+        let newest_in = |thread| Self::from_events(events.iter().filter(move |event| event.thread() == thread));
+        let mut messages: Vec<Self> = threads.into_iter().filter_map(newest_in).collect();
+        messages.sort_by_key(|message| message.seq);
+        messages
+    }
+
     /// Returns `None` if these events need no notification.
-    pub(super) fn from_events(events: &[AppEvent]) -> Option<Self> {
+    pub(super) fn from_events<'a>(events: impl IntoIterator<Item = &'a AppEvent>) -> Option<Self> {
         let now_ms = unix_ms();
         let mut newest: Option<Self> = None;
-        for event in events.iter().filter(|event| event.time_ms() + limits::PUSH_AGE_MS > now_ms) {
+        for event in events.into_iter().filter(|event| event.time_ms() + limits::PUSH_AGE_MS > now_ms) {
             let Some(mut message) = Self::from_event(event) else { continue };
             if let Some(before) = newest {
                 message.mentioned.extend(before.mentioned);
@@ -75,6 +87,7 @@ impl UnreadMessage {
             only_to: only_to.clone(),
             mentioned: mentions.users.iter().cloned().collect(),
             mentions_all: mentions.all,
+            thread: event.thread(),
         })
     }
 
@@ -89,6 +102,7 @@ impl UnreadMessage {
             only_to: Vec::new(),
             mentioned: BTreeSet::new(),
             mentions_all: false,
+            thread: None,
         }
     }
 
@@ -115,16 +129,17 @@ pub(super) struct MemberFilter {
     pub(super) muted_until_ms: u64,
     /// The group is large: only messages that mention the member notify them.
     pub(super) only_mentions: bool,
+    pub(super) followed: FollowedThreads,
 }
 
 impl MemberFilter {
     /// Returns true if the member has not read the message and was to be notified of it.
     pub(super) fn accepts(&self, message: &UnreadMessage, PushRecipient { user, devices }: &PushRecipient) -> bool {
-        let is_wanted = match self.only_mentions {
-            true => message.mentioned.contains(user),
-            false => message.mentions(user) || self.muted_until_ms <= message.notified_ms,
-        };
-        let is_unread = message.seq > self.read && message.is_for(user);
+        let thread_read = message.thread.and_then(|thread| self.followed.read(thread));
+        let is_mentioned = if self.only_mentions { message.mentioned.contains(user) } else { message.mentions(user) };
+        let takes_part = if message.thread.is_some() { thread_read.is_some() } else { !self.only_mentions };
+        let is_wanted = is_mentioned || takes_part && self.muted_until_ms <= message.notified_ms;
+        let is_unread = message.seq > self.read.max(thread_read.unwrap_or(0)) && message.is_for(user);
         is_unread && is_wanted && devices.iter().any(|(_, device)| message.wakes(user, device))
     }
 }
@@ -224,19 +239,26 @@ impl Audience {
         Ok(recipients)
     }
 
-    /// Returns the members who may see the message and have not read it. In a large group only those who are mentioned.
+    /// Returns the members who may see the message and have not read it. In a large group only those who are mentioned,
+    /// and of an answer only those and the followers of its thread.
     fn unread_members(&self, app: &AppId, message: &UnreadMessage) -> Result<Vec<UserId>, StorageError> {
         let conversation = &message.conversation;
         let shard = self.cluster.conversation_shard(app, conversation);
         let Some(view) = self.cluster.view(shard) else { return Ok(Vec::new()) };
         let is_unread = |member: &Member| member.read < message.seq;
         let mut users = Vec::new();
-        if query::conversation(&view, app, conversation)?.map_or(0, |known| known.members) > limits::PUSH_MEMBERS {
-            let mentioned = read_each(&message.mentioned, |user| {
-                query::member(&view, app, conversation, user).map(|member| (user, member))
+        let members = query::conversation(&view, app, conversation)?.map_or(0, |known| known.members);
+        if members > limits::PUSH_MEMBERS || message.thread.is_some() && !message.mentions_all {
+            let mut named = message.mentioned.clone();
+            if let Some(thread) = message.thread {
+                let followers = query::thread_followers(&view, app, conversation, thread, None, limits::GROUP_MEMBERS)?;
+                named.extend(followers.items.into_iter().map(|(user, _)| user));
+            }
+            let unread = read_each(named, |user| {
+                let has_read = has_read_in(&view, (app, conversation), &user, message.seq, message.thread)?;
+                Ok::<_, StorageError>((!has_read).then_some(user))
             })?;
-            let unread = mentioned.into_iter().filter(|(_, member)| member.as_ref().is_some_and(is_unread));
-            users.extend(unread.map(|(user, _)| user.clone()));
+            users.extend(unread.into_iter().flatten());
         } else {
             let mut after: Option<UserId> = None;
             loop {
@@ -290,9 +312,10 @@ impl Audience {
 
     pub(super) async fn has_read(&self, app: &AppId, user: &UserId, conversation: &ConversationId, seq: u64) -> bool {
         let shard = self.cluster.conversation_shard(app, conversation);
-        let member = self.cluster.reading(shard, |view| query::member(view, app, conversation, user)).await;
-        // Former members are not notified either.
-        matches!(member, Some(Ok(member)) if member.is_none_or(|member| member.read >= seq))
+        let read = self.cluster.reading(shard, |view| {
+            has_read_in(view, (app, conversation), user, seq, query::thread_of(view, app, conversation, seq)?)
+        });
+        matches!(read.await, Some(Ok(true)))
     }
 
     /// Returns true if a notification about the message needs no further attempt: the user has read it, or it was
@@ -329,11 +352,12 @@ impl Audience {
             let members = read_each(&users, |user| {
                 let member = query::member(&view, &app, &conversation, user);
                 let muted_until_ms = audience.muted_until_ms(&app, user, &conversation);
-                Ok::<_, StorageError>((user, member?, muted_until_ms?))
+                let followed = query::followed_threads(&view, &app, &conversation, user);
+                Ok::<_, StorageError>((user, member?, muted_until_ms?, followed?))
             });
             let only_mentions = record?.is_some_and(|known| known.members > limits::PUSH_MEMBERS);
-            let filters = members?.into_iter().filter_map(|(user, member, muted_until_ms)| {
-                Some((user.clone(), MemberFilter { read: member?.read, muted_until_ms, only_mentions }))
+            let filters = members?.into_iter().filter_map(|(user, member, muted_until_ms, followed)| {
+                Some((user.clone(), MemberFilter { read: member?.read, muted_until_ms, only_mentions, followed }))
             });
             Ok(filters.collect())
         });
@@ -384,12 +408,15 @@ impl Audience {
         let record = query::conversation(&view, app, conversation);
         if view.is_elsewhere() {
             // Read below, too: this way all missing data is requested together.
-            let _ = query::oldest_seq(&view, app, conversation);
+            let _ = (query::oldest_seq(&view, app, conversation), query::last_thread_run(&view, app, conversation));
         }
         let Some((member, record)) = member?.zip(record?) else { return Ok(false) };
         let next = next_unread(&member);
         if next > record.head {
             return Ok(false);
+        }
+        if query::last_thread_run(&view, app, conversation)?.is_some_and(|run| run.last >= next) {
+            return Ok(query::last_unread_message(&view, app, conversation, user, (next, record.head))?.is_some());
         }
         // The last message is nearly always in the last page.
         match query::last_message(&view, app, conversation, record.head + 1)? {
@@ -409,6 +436,23 @@ impl Audience {
         let record = self.cluster.view(ShardId::META).and_then(|meta| query::app(&meta, app).ok().flatten());
         record.map_or_else(|| app.to_string(), |known| known.name)
     }
+}
+
+/// Returns true if the user has read the message at `seq`, or is no member. An answer may have been read in its thread,
+/// or in the conversation by a client without threads.
+fn has_read_in(
+    view: &ShardView,
+    (app, conversation): (&AppId, &ConversationId),
+    user: &UserId,
+    seq: u64,
+    thread: Option<u64>,
+) -> Result<bool, StorageError> {
+    let member = query::member(view, app, conversation, user);
+    let thread_read = match thread {
+        Some(thread) => query::followed_threads(view, app, conversation, user)?.read(thread),
+        None => None,
+    };
+    Ok(member?.is_none_or(|member| member.read.max(thread_read.unwrap_or(0)) >= seq))
 }
 
 fn devices(

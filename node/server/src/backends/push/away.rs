@@ -132,11 +132,9 @@ fn has_news(
     let member = query::member(&view, app, conversation, user);
     let record = query::conversation(&view, app, conversation);
     let Some((member, record)) = member?.zip(record?) else { return Ok(false) };
-    // Recalled and expired messages are no news.
-    let Some(last) = query::last_message(&view, app, conversation, record.head + 1)? else { return Ok(false) };
-    if last < next_unread(&member) {
-        return Ok(false);
-    }
+    // Recalled and expired messages are no news, nor are answers in threads that the user does not follow.
+    let unread = (next_unread(&member), record.head);
+    let Some(last) = query::last_unread_message(&view, app, conversation, user, unread)? else { return Ok(false) };
     let newest = FeedItem { conversation: conversation.clone(), first: last, last };
     let newest = events.read(app, &newest, 1, false)?.events;
     // A lost connection may have been noticed this much later.

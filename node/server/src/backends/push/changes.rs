@@ -165,7 +165,11 @@ impl PushSink {
         if event.time_ms() + TTL_S * 1_000 < unix_ms() {
             return Ok(Vec::new());
         }
-        let removed = || UnreadMessage::removed(conversation.clone(), seq, from.clone(), event.time_ms());
+        let removed = || {
+            let mut removed = UnreadMessage::removed(conversation.clone(), seq, from.clone(), event.time_ms());
+            removed.thread = event.thread();
+            removed
+        };
         self.absent_recipients(&Arc::new(UnreadMessage::from_event(event).unwrap_or_else(removed))).await
     }
 
@@ -283,6 +287,7 @@ impl PushSink {
 #[cfg(test)]
 mod tests {
     use chat::ids::DeviceId;
+    use chat::state::record::{FollowedThread, FollowedThreads};
     use chat::wire::{PushCarrier, PushTarget};
 
     use super::*;
@@ -329,6 +334,19 @@ mod tests {
         assert_eq!(shown(MessageChange::Expired, false, &[message(4)], &all), Some(Ok(4)));
         let has_read = MemberFilter { read: 5, ..all };
         assert_eq!(shown(MessageChange::Edited, false, &[message(5)], &has_read), None);
+    }
+
+    #[test]
+    fn an_answer_replaces_a_notification_only_for_those_who_have_not_read_it_in_a_thread_they_follow() {
+        let mut answer = message(4);
+        answer.thread = Some(2);
+        let shown_to = |threads| {
+            let filter = MemberFilter { followed: FollowedThreads { threads }, ..MemberFilter::default() };
+            shown(MessageChange::Recalled, false, &[message(3), answer.clone()], &filter)
+        };
+        assert_eq!(shown_to(Vec::new()), Some(Ok(3)));
+        assert_eq!(shown_to(vec![FollowedThread { thread: 2, read: 2 }]), Some(Ok(4)));
+        assert_eq!(shown_to(vec![FollowedThread { thread: 2, read: 4 }]), Some(Ok(3)));
     }
 
     #[test]

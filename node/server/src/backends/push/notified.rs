@@ -2,6 +2,7 @@
 //! removed.
 
 use std::collections::{BTreeSet, HashMap};
+use std::ops::RangeInclusive;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
@@ -86,7 +87,9 @@ impl NotifiedUsers {
             if state.entries == 0 {
                 return;
             }
-            if state.remove_up_to(app, conversation, user, seq) {
+            // Reading a thread says nothing about earlier messages of the conversation.
+            let first = if matches!(event, Committed::ThreadMoved { .. }) { seq } else { 0 };
+            if state.remove_among(app, conversation, user, first..=seq) {
                 // Best effort: if the queue is full, the notification stays.
                 let _ = self.0.read.try_send((app.clone(), user.clone(), conversation.clone()));
             }
@@ -138,6 +141,7 @@ fn ended(event: &Committed) -> Option<(&AppId, &ConversationId, &UserId, u64)> {
     match event {
         Committed::ReadMoved { app, conversation, user, receipt: Receipt::Read, seq, .. }
         | Committed::ReadMovedFor { app, conversation, user, seq, .. }
+        | Committed::ThreadMoved { app, conversation, user, read: Some(seq), .. }
         | Committed::DeletedForMe { app, conversation, user, last: seq, .. } => Some((app, conversation, user, *seq)),
         Committed::Sequenced(SequencedEvent {
             app,
@@ -190,9 +194,15 @@ impl NotifiedState {
         Some(notice)
     }
 
-    fn remove_up_to(&mut self, app: &AppId, conversation: &ConversationId, user: &UserId, seq: u64) -> bool {
+    fn remove_among(
+        &mut self,
+        app: &AppId,
+        conversation: &ConversationId,
+        user: &UserId,
+        seqs: RangeInclusive<u64>,
+    ) -> bool {
         let Some(known) = self.conversations.get_mut(&(app.clone(), conversation.clone())) else { return false };
-        if known.users.get(user).is_none_or(|notice| notice.seq > seq) {
+        if known.users.get(user).is_none_or(|notice| !seqs.contains(&notice.seq)) {
             return false;
         }
         if let Some(notice) = known.users.remove(user) {

@@ -20,6 +20,8 @@ use crate::backends::consumers::{Consumer, EventSink, JobFailure, JobResult};
 
 /// Number of events at the end of a feed item that are searched for a message.
 const MAX_EVENTS_READ: u64 = 16;
+/// The same if there are answers among them. Those have other recipients than the messages before them.
+const MAX_EVENTS_WITH_ANSWERS: u64 = 256;
 /// Maximum time that the next message of a conversation waits until notifications are in the queues of their carriers.
 pub(super) const START_TIMEOUT: Duration = Duration::from_secs(2);
 /// Notifications have a badge if the message has at most this many recipients.
@@ -57,6 +59,9 @@ impl PushSink {
         let mut content = json!({
             "type": "message", "conversation": message.conversation, "seq": message.seq, "from": message.from,
         });
+        if let Some(thread) = message.thread {
+            content["thread"] = json!(thread);
+        }
         if let Some(name) = &origin.name {
             content["name"] = json!(name);
         }
@@ -171,9 +176,13 @@ impl PushSink {
     }
 
     async fn process(&self, item: &FeedItem, texts: bool) -> Result<(), String> {
-        let newest = FeedItem { first: item.first.max(item.last.saturating_sub(MAX_EVENTS_READ - 1)), ..item.clone() };
-        let events = self.read_events(&newest).await?;
-        if let Some(message) = UnreadMessage::from_events(&events) {
+        let newest =
+            |count: u64| FeedItem { first: item.first.max(item.last.saturating_sub(count - 1)), ..item.clone() };
+        let mut events = self.read_events(&newest(MAX_EVENTS_READ)).await?;
+        if item.last - item.first >= MAX_EVENTS_READ && events.iter().any(|event| event.thread().is_some()) {
+            events = self.read_events(&newest(MAX_EVENTS_WITH_ANSWERS)).await?;
+        }
+        for message in UnreadMessage::by_thread(&events) {
             let message = Arc::new(message);
             let recipients = self.notifier.0.audience.recipients(&self.app, &message).await;
             let recipients = recipients.map_err(|error| error.to_string())?;

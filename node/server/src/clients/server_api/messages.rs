@@ -4,7 +4,7 @@ use actix_web::{get, post, web};
 use chat::app::{SYSTEM, is_system};
 use chat::body::{check_body, tidy_body};
 use chat::errors::ErrorCode;
-use chat::event::{Mentions, Relations};
+use chat::event::{InThread, Mentions, Relations};
 use chat::ids::{ClientMsgId, ConversationId, UserId};
 use chat::state::query;
 use chat::wire::{Body, EventContent, Target, WireEvent};
@@ -19,7 +19,7 @@ use super::input::{ConversationParameter, JsonBody, Parameters, null_as_default}
 use super::problem::{ApiProblem, Refusals};
 use crate::clock::unix_ms;
 use crate::messaging::files::Grant;
-use crate::messaging::history::{EventSpan, HistoryError, ShownEvent, Viewer};
+use crate::messaging::history::{EventSpan, HistoryError, PageBounds, ShownEvent, Viewer};
 use chat::command::ConversationAction;
 
 #[derive(Deserialize, ToSchema)]
@@ -40,6 +40,8 @@ pub(crate) struct NewMessage {
     #[serde(default, deserialize_with = "null_as_default")]
     #[schema(value_type = Mentioned, required = false)]
     mentions: Mentions,
+    /// Makes the message an answer in the thread of the message with this number.
+    thread: Option<u64>,
 }
 
 /// A message that is committed on the durable disks of a majority.
@@ -56,7 +58,7 @@ pub(crate) struct Sent {
 #[utoipa::path(tag = "messages", request_body = NewMessage, responses((status = 200, description = "The message is stored", body = Sent), Refusals), security(("api_key" = ["messages:send"])))]
 #[post("/messages")]
 pub(super) async fn send_message(call: ApiCall, body: JsonBody<NewMessage>) -> Result<web::Json<Sent>, ApiProblem> {
-    let NewMessage { from, to, client_msg_id, body, reply_to, mentions } = body.into_inner();
+    let NewMessage { from, to, client_msg_id, body, reply_to, mentions, thread } = body.into_inner();
     let body = tidied(body)?;
     let invalid = |message: &str| ApiProblem::new(ErrorCode::InvalidField, message);
     let is_to_system = matches!(&to, Target::User(user) if is_system(user));
@@ -67,7 +69,7 @@ pub(super) async fn send_message(call: ApiCall, body: JsonBody<NewMessage>) -> R
         return Err(invalid(&format!("mentions: at most {} users", limits::MENTION_USERS)));
     }
     call.check_actor(&from).await?;
-    let relations = Relations { reply_to, mentions, ..Relations::default() };
+    let relations = Relations { reply_to, mentions, thread: thread.map(InThread::new), ..Relations::default() };
     let relations = (relations != Relations::default()).then(|| Box::new(relations));
     let conversation = to.conversation(&from);
     let action = ConversationAction::send(client_msg_id, body.clone(), relations);
@@ -160,19 +162,26 @@ pub(super) struct HistoryRange {
     limit: Option<usize>,
 }
 
+impl HistoryRange {
+    pub(super) fn bounds(self) -> Result<PageBounds, ApiProblem> {
+        let limit = super::page_limit(self.limit, limits::HISTORY_PAGE)?;
+        Ok(PageBounds { after: self.after.unwrap_or(0), before: self.before, limit })
+    }
+}
+
 #[derive(Serialize, ToSchema)]
 pub(crate) struct History {
     #[schema(value_type = ConversationName)]
-    conversation: ConversationId,
+    pub(super) conversation: ConversationId,
     /// As in docs/reference/events.md.
     #[schema(value_type = Vec<Object>)]
-    events: Vec<WireEvent>,
+    pub(super) events: Vec<WireEvent>,
     /// The number of the conversation's last event.
-    head: u64,
+    pub(super) head: u64,
     /// Events below it are deleted.
-    oldest_seq: u64,
+    pub(super) oldest_seq: u64,
     /// There are more events in the requested direction.
-    more: bool,
+    pub(super) more: bool,
 }
 
 /// Returns events of a conversation. Messages have their current content.
@@ -183,15 +192,14 @@ pub(super) async fn history(
     conversation: web::Path<ConversationParameter>,
     span: Parameters<HistoryRange>,
 ) -> Result<web::Json<History>, ApiProblem> {
-    let HistoryRange { after, before, limit } = span.into_inner();
-    let limit = super::page_limit(limit, limits::HISTORY_PAGE)?;
+    let PageBounds { after, before, limit } = span.into_inner().bounds()?;
     let ConversationParameter(conversation) = conversation.into_inner();
     let view = call.fresh_conversation_view(&conversation).await?;
     let _turn = call.services().pages.acquire(&call.app, call.services().cluster.is_pressed()).await?;
     blocking(move || {
         let record = query::conversation(&view, &call.app, &conversation).map_err(storage_problem)?;
         let head = record.ok_or(ErrorCode::NotAMember)?.head;
-        let after = after.unwrap_or(0).min(head);
+        let after = after.min(head);
         let (from, limit) = match before {
             None => (after + 1, limit),
             Some(before) => {
@@ -212,8 +220,7 @@ pub(super) async fn history(
         };
         let reader = UserId::new(SYSTEM).expect("it is a valid id");
         let viewer = Viewer::backend(&reader, unix_ms());
-        let encoded = events.iter().map(|event| history.encoder().show(event, &viewer));
-        let events = encoded.collect::<Result<Vec<_>, _>>().map_err(history_problem)?;
+        let events = history.show_with_answers(&call.app, &conversation, &viewer, &events).map_err(history_problem)?;
         call.count_rows(events.len());
         call.show_people(events.iter().filter_map(author_of));
         Ok(web::Json(History { conversation, events, head, oldest_seq, more }))

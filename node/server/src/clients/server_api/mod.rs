@@ -2,7 +2,7 @@
 //!
 //! - `call`: authentication, scopes and limits of a request, and the way to the conversation actors.
 //! - `problem`: errors as HTTP responses.
-//! - `users`, `passwords`, `devices`, `profiles`, `memberships`, `messages`, `search`, `events`, `files`, `reviews`, `groups`, `moderation`, `settings`,
+//! - `users`, `passwords`, `devices`, `profiles`, `memberships`, `messages`, `search`, `threads`, `events`, `files`, `reviews`, `groups`, `moderation`, `settings`,
 //!   `privacy`: the endpoints with their descriptions. [`document`] combines these, and `endpoint` reads them.
 //! - `input`: bodies and parameters of requests. `forms`: descriptions of types from `chat`.
 //!
@@ -29,6 +29,7 @@ mod profiles;
 mod reviews;
 mod search;
 mod settings;
+mod threads;
 mod user_lists;
 mod users;
 mod uses;
@@ -131,6 +132,10 @@ endpoints! {
     messages::edit_message,
     messages::recall_message,
     search::search_messages,
+    threads::main_history,
+    threads::thread_history,
+    threads::follow_thread,
+    threads::leave_thread,
     events::events,
     reviews::list_reviews,
     reviews::approve_message,

@@ -479,6 +479,7 @@ impl SessionContext {
             token: token.get(),
             is_new_device: *is_new_device,
             with_items: self.with_items.get(),
+            knows_threads: self.core.borrow().knows_threads,
         })
     }
 

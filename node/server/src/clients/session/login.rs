@@ -101,7 +101,8 @@ pub(super) async fn login(
         stay = None;
     }
     let AppSettings { edit_window_ms, recall_window_ms, .. } = settings;
-    let limits = Limits { edit_window_ms, recall_window_ms, ..Limits::default() };
+    let followed_threads = if services.cluster.level() >= level::THREADS { limits::FOLLOWED_THREADS } else { 0 };
+    let limits = Limits { edit_window_ms, recall_window_ms, followed_threads, ..Limits::default() };
     Ok(CompletedLogin { login, slot, limits, kind, is_new_device: visitor.new_device == Some(true), stay })
 }
 

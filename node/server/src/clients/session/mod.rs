@@ -33,6 +33,7 @@ mod resume;
 mod roster;
 mod search;
 mod strangers;
+mod threads;
 mod user_reads;
 
 use std::rc::Rc;

@@ -54,6 +54,8 @@ pub(super) struct SessionReader {
     pub(super) is_new_device: bool,
     /// The status of a conversation is read with its chat list item.
     pub(super) with_items: bool,
+    /// Answers in threads are no activity of their conversation, and not among its unread messages.
+    pub(super) knows_threads: bool,
 }
 
 /// Limits the time that a client waits.
@@ -193,6 +195,7 @@ impl SessionReader {
                 self.recent(re, after, limit, read).await.map(|frame| vec![frame])
             }
             PageRequest::UnreadTotal => self.unread_total(re).await.map(|frame| vec![frame]),
+            PageRequest::Threads(read) => self.thread_page(re, read).await.map(|frame| vec![frame]),
             PageRequest::Upload { size } => {
                 let holder = file_holders::of_login(&self.services, &self.caller, &self.device, self.token).await?;
                 let address = self.services.files.begin_upload(&self.caller, &holder, size).await?;
@@ -317,8 +320,7 @@ impl SessionReader {
             oldest_seq,
         });
         let viewer = self.viewer(conversation)?;
-        let shown = events.iter().map(|event| history.encoder().show(event, &viewer));
-        let events: Vec<_> = shown.collect::<Result<_, _>>().map_err(internal)?;
+        let events = history.show_with_answers(&self.caller.app, conversation, &viewer, &events).map_err(internal)?;
         self.report_reads(events.len());
         let conversation = conversation.clone();
         let page = ServerFrame::History { re, conversation, events, head, more, oldest_seq, read, as_of_seq: head };
@@ -333,10 +335,10 @@ impl SessionReader {
         let viewer = self.viewer(conversation)?;
         let seqs = query::pins(&view, &self.caller.app, conversation).map_err(internal)?;
         let events = read_all(seqs.into_iter().filter(|seq| *seq >= visible), |seq| {
-            let span = history.events(&self.caller.app, conversation, seq, 1, usize::MAX).map_err(internal)?;
+            let mut span = history.events(&self.caller.app, conversation, seq, 1, usize::MAX).map_err(internal)?;
             // A pinned event may have been deleted a moment ago. Then another one is found instead.
-            let pinned = span.events.iter().find(|event| event.seq() == seq);
-            pinned.map(|event| history.encoder().show(event, &viewer)).transpose().map_err(internal)
+            span.events.retain(|event| event.seq() == seq);
+            history.show_with_answers(&self.caller.app, conversation, &viewer, &span.events).map_err(internal)
         })?;
         let events = events.into_iter().flatten().collect();
         let conversation = conversation.clone();
@@ -348,7 +350,7 @@ impl SessionReader {
         let view = self.view(self.shard(conversation))?;
         let Identity { app, user } = &*self.caller;
         let deleted = query::deleted(&view, app, conversation, user).map_err(internal)?;
-        Ok(Viewer::member(user, deleted, unix_ms()))
+        Ok(Viewer::member(user, deleted, unix_ms()).with_threads(self.knows_threads))
     }
 
     /// The user's membership, and the conversation. `None` if the user is not a member.
@@ -394,7 +396,11 @@ impl SessionReader {
         let Identity { app, user } = &*self.caller;
         let Some((member, record)) = self.membership(&view, &conversation)? else { return Ok(None) };
         let oldest_seq = query::visible_from(&view, app, &conversation, &member).map_err(internal)?;
-        let mentions = query::mentions(&view, app, &conversation, user, &member, oldest_seq).map_err(internal)?;
+        let mentions = match self.knows_threads {
+            true => query::main_mentions(&view, app, &conversation, user, member.seen(oldest_seq)),
+            false => query::mentions(&view, app, &conversation, user, &member, oldest_seq),
+        };
+        let mentions = mentions.map_err(internal)?;
         let unread = self.unread(&conversation, &member, oldest_seq)?;
         Ok(Some(ConversationItem {
             mentions,

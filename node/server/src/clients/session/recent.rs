@@ -13,7 +13,7 @@ use storage::TextKind;
 use super::reads::{SessionReader, internal, read_all};
 use crate::auth::Identity;
 use crate::messaging::history::{HistoryError, ShownEvent};
-use crate::messaging::lists::{ListPosition, newest, read_listed};
+use crate::messaging::lists::{ListPosition, newest, read_listed, read_listed_without_threads};
 use crate::net::frames::encode;
 
 /// An attribute of a group that clients show as its picture.
@@ -61,9 +61,10 @@ impl SessionReader {
     ) -> Result<(Vec<RecentConversation>, Option<String>), ErrorCode> {
         let app = &self.caller.app;
         let cluster = &self.cluster;
+        let read_activity = if self.knows_threads { read_listed_without_threads } else { read_listed };
         let all = read_all(listed, |conversation| {
             let shard = self.shard(conversation);
-            read_listed(&self.view(shard)?, shard, app, conversation.clone()).map_err(internal)
+            read_activity(&self.view(shard)?, shard, app, conversation.clone()).map_err(internal)
         })?;
         let all = all.into_iter().flatten().collect();
         // A conversation that cannot be read counts as the newest until the others are read, too.

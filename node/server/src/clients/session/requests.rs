@@ -1,8 +1,8 @@
 //! Finds the part of the server that handles a request, and the error that the client gets for a failure.
 
-use chat::command::{ConversationAction, MarksChange, UserCommand};
+use chat::command::{ConversationAction, MarksChange, ThreadChange, UserCommand};
 use chat::errors::ErrorCode;
-use chat::event::{Life, Relations};
+use chat::event::{InThread, Life, Relations};
 use chat::group::{GroupChange, code_hash};
 use chat::ids::{ClientMsgId, ConversationId, GroupId, UserId};
 use chat::limits;
@@ -16,7 +16,9 @@ use super::core::ephemeral::{EphemeralRequest, StreamedText};
 use super::keep::UserDataUpdate;
 use super::privacy::PrivacyRequest;
 use super::recent::parse_cursor;
+use super::threads::{ThreadPlace, ThreadRead};
 use crate::messaging::conversation::ActionFailure;
+use crate::messaging::history::PageBounds;
 use crate::messaging::lists::ListPosition;
 use crate::messaging::search::WantedHits;
 use crate::names::{NamedBy, profile_name};
@@ -93,6 +95,7 @@ pub(crate) enum PageRequest {
         read: ReadMode,
     },
     UnreadTotal,
+    Threads(ThreadRead),
     /// An address for the upload of a file.
     Upload {
         size: u64,
@@ -141,6 +144,7 @@ impl Route {
             Self::Page(
                 PageRequest::History { conversation, .. }
                 | PageRequest::Pins { conversation, .. }
+                | PageRequest::Threads(ThreadRead::Main { conversation, .. } | ThreadRead::Answers { conversation, .. })
                 | PageRequest::Readers { conversation, .. },
             )
             | Self::Conversation(
@@ -199,9 +203,11 @@ pub(super) fn route(user: &UserId, mut request: Request) -> Result<Route, Reques
             expires_in_ms,
             burn,
             after: _,
+            thread,
         } => {
             let life = Life { expires_in_ms, burn };
-            let relations = Relations { reply_to, mentions, forwarded, only_to, life };
+            let thread = thread.map(InThread::new);
+            let relations = Relations { reply_to, mentions, forwarded, only_to, life, thread };
             let relations = (relations != Relations::default()).then(|| Box::new(relations));
             Route::Conversation(to.conversation(user), ConversationAction::send(client_msg_id, body, relations))
         }
@@ -219,6 +225,26 @@ pub(super) fn route(user: &UserId, mut request: Request) -> Result<Route, Reques
             Route::Conversation(conversation, ConversationAction::Pin { seq, on })
         }
         Request::Pins { conversation, read } => Route::Page(PageRequest::Pins { conversation, read }),
+        Request::MainHistory { conversation, after, before, limit, read } => {
+            let bounds = PageBounds { after, before, limit: page_limit(limit, limits::HISTORY_PAGE)? };
+            Route::Page(PageRequest::Threads(ThreadRead::Main { conversation, bounds, read }))
+        }
+        Request::Thread { conversation, thread, after, before, limit, read } => {
+            let bounds = PageBounds { after, before, limit: page_limit(limit, limits::HISTORY_PAGE)? };
+            Route::Page(PageRequest::Threads(ThreadRead::Answers { conversation, thread, bounds, read }))
+        }
+        Request::Threads { conversation, cursor, limit } => {
+            let after = cursor.map(|cursor| ThreadPlace::parse(&cursor).ok_or_else(unknown_cursor)).transpose()?;
+            let limit = page_limit(limit, limits::THREADS_PAGE)?;
+            Route::Page(PageRequest::Threads(ThreadRead::Followed { conversation, after, limit }))
+        }
+        Request::FollowThread { conversation, thread, on } => {
+            let change = if on { ThreadChange::Follow } else { ThreadChange::Leave };
+            Route::Conversation(conversation, ConversationAction::Thread { thread, change })
+        }
+        Request::ReadThread { conversation, thread, seq } => {
+            Route::Conversation(conversation, ConversationAction::Thread { thread, change: ThreadChange::Read { seq } })
+        }
         Request::CreateGroup { group: id, name, members, kind } => {
             group(id, ConversationAction::CreateGroup { name, members, kind })
         }
@@ -303,12 +329,7 @@ pub(super) fn route(user: &UserId, mut request: Request) -> Result<Route, Reques
             Route::Page(PageRequest::Readers { conversation, seq, after, limit })
         }
         Request::RecentConversations { cursor, limit, read } => {
-            let parse_position = |cursor: String| {
-                parse_cursor(&cursor).ok_or_else(|| {
-                    RequestRefusal(ErrorCode::InvalidField, "cursor: use the value of an earlier answer".to_owned())
-                })
-            };
-            let after = cursor.map(parse_position).transpose()?;
+            let after = cursor.map(|cursor| parse_cursor(&cursor).ok_or_else(unknown_cursor)).transpose()?;
             let limit = page_limit(limit, limits::LIST_PAGE)?;
             Route::Page(PageRequest::Recent { after, limit, read })
         }
@@ -356,6 +377,10 @@ pub(super) fn route(user: &UserId, mut request: Request) -> Result<Route, Reques
             Route::Page(PageRequest::Search(Box::new(wanted)))
         }
     })
+}
+
+fn unknown_cursor() -> RequestRefusal {
+    RequestRefusal(ErrorCode::InvalidField, "cursor: use the value of an earlier answer".to_owned())
 }
 
 /// A limit above the maximum gives a full page. Zero is an error.
@@ -450,6 +475,7 @@ mod tests {
             expires_in_ms: None,
             burn: false,
             after: None,
+            thread: None,
         };
         let Ok(Route::Conversation(conversation, ConversationAction::Send { body, .. })) = route(&alice(), request)
         else {

@@ -14,6 +14,7 @@ mod quota;
 mod receipts;
 mod request_order;
 mod target;
+mod threads;
 
 use std::sync::Arc;
 use std::time::Duration;

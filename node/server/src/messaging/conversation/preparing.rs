@@ -19,7 +19,7 @@ use super::message::is_backend_session;
 use super::target::TargetEvent;
 use super::{
     ActionAnswer, ActionDone, ActionFailure, ActorRequest, AnswerSender, ConversationKey, RequestOrder, checks,
-    receipts,
+    receipts, threads,
 };
 use crate::messaging::files::FileService;
 use crate::messaging::filters::{AppFilters, FilterVerdict, MessageDraft, MessageFilters, TextRefused};
@@ -104,6 +104,7 @@ impl MessagePreparer {
     pub(super) fn is_needed(&self, author: &UserId, action: &ConversationAction) -> bool {
         TargetEvent::of(&self.key.conversation, author, action).is_some()
             || has_files(action)
+            || threads::is_answer(action)
             || self.is_filtered(author, action)
     }
 
@@ -119,6 +120,12 @@ impl MessagePreparer {
         let id = action.client_msg_id();
         if let Some(target) = TargetEvent::of(&self.key.conversation, &actor, &action)
             && let Err(failure) = Box::pin(target.check(&self.cluster, &self.history, &self.key, &actor, order)).await
+        {
+            return PreparedRequest::Answer(reply, self.find_sent(&actor, id).ok_or(failure));
+        }
+        if threads::is_answer(&action)
+            && let Err(failure) =
+                Box::pin(threads::name_first_author(&self.history, &self.key, &actor, &mut action)).await
         {
             return PreparedRequest::Answer(reply, self.find_sent(&actor, id).ok_or(failure));
         }

@@ -164,6 +164,10 @@ impl DeliveryCore {
                 Committed::ReadMovedFor { app, conversation, user, seq, viewers } => {
                     self.deliver_hidden_read(now_ms, app, conversation, HiddenPosition { user, seq: *seq, viewers });
                 }
+                Committed::ThreadMoved { app, conversation, user, thread, read } => {
+                    let live = LiveDelivery::ThreadMoved { conversation, thread: *thread, read: *read };
+                    deliver(self.sessions_of(app, user), now_ms, live);
+                }
                 Committed::DeletedForMe { app, conversation, user, first, last } => {
                     let live = LiveDelivery::DeletedForMe { conversation, first: *first, last: *last };
                     deliver(self.sessions_of(app, user), now_ms, live);

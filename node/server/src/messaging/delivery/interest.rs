@@ -75,6 +75,7 @@ fn workers_for_event(apps: &HashMap<AppId, InterestedWorkers>, event: &Committed
         Committed::ReadMoved { app, conversation, user: reader, .. } => {
             user(app, reader) | conversation.peer_of(reader).map_or(0, |peer| user(app, peer))
         }
+        Committed::ThreadMoved { app, user: of, .. } => user(app, of),
         Committed::ReadMovedFor { app, user: reader, viewers, .. } => {
             viewers.iter().fold(user(app, reader), |workers, viewer| workers | user(app, viewer))
         }

@@ -90,6 +90,12 @@ pub(crate) enum LiveDelivery<'a> {
         receipt: Receipt,
         seq: u64,
     },
+    /// The user followed, read or left a thread. `read` is none unless the user follows it.
+    ThreadMoved {
+        conversation: &'a ConversationId,
+        thread: u64,
+        read: Option<u64>,
+    },
     /// The user deleted these events for themselves.
     DeletedForMe {
         conversation: &'a ConversationId,

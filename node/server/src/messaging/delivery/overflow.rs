@@ -83,6 +83,8 @@ impl OverflowedEvents {
             }
             // The event that removed the user also notifies the user's sessions.
             Committed::ConversationUnlisted { .. } => {}
+            // Clients see it when they read the list of their threads.
+            Committed::ThreadMoved { .. } => {}
             // Clients see these when they read the list of join requests, or history.
             Committed::JoinAsked { .. } | Committed::DeletedForMe { .. } => {}
             // The session registry and the presence actor handle these events.

@@ -6,8 +6,8 @@ use chat::event::{BodyKind, Event, SealedBody, SequencedEvent};
 use chat::ids::{AppId, ConversationId, ShardId, UserId};
 use chat::limits;
 use chat::state::query;
-use chat::state::record::{Annotation, Deleted, Edit, Reaction};
-use chat::wire::{self, EventContent, Recalled, WireEvent};
+use chat::state::record::{Annotation, Deleted, Edit};
+use chat::wire::{EventContent, Recalled, WireEvent};
 use cluster::ShardView;
 use storage::BodyContext;
 
@@ -25,11 +25,18 @@ pub(crate) struct ShownEvent {
     state: Option<Box<MessageState>>,
 }
 
-#[derive(Debug)]
 struct MessageState {
     annotation: Annotation,
+    /// For reactions beyond those in the annotation. Which of them are read depends on the viewer.
+    view: ShardView,
     /// The newest edit. Its body is sealed for its own id.
     edit: Option<(Edit, SealedBody)>,
+}
+
+impl std::fmt::Debug for MessageState {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("MessageState").field("annotation", &self.annotation).finish_non_exhaustive()
+    }
 }
 
 impl ShownEvent {
@@ -67,6 +74,17 @@ impl HistoryReader {
         let seqs = (events.first().map_or(1, ShownEvent::seq), events.last().map_or(0, ShownEvent::seq));
         // Read after the events, so that it includes every recall of them.
         let annotations = query::annotations(view, app, conversation, seqs, events.len())?;
+        self.with_annotations(view, shard, events, annotations)
+    }
+
+    /// Adds the current state to events. Both they and their annotations are in the order of their seqs.
+    pub(super) fn with_annotations(
+        &self,
+        view: &ShardView,
+        shard: ShardId,
+        events: Vec<ShownEvent>,
+        annotations: Vec<(u64, Annotation)>,
+    ) -> Result<Vec<ShownEvent>, HistoryError> {
         let mut annotations = annotations.into_iter().peekable();
         let mut shown = Vec::with_capacity(events.len());
         for read in events {
@@ -101,7 +119,8 @@ impl HistoryReader {
             },
         };
         let event = if annotation.recalled.is_some() { without_body(event) } else { event };
-        Ok(ShownEvent { event, from_backend, state: Some(Box::new(MessageState { annotation, edit })) })
+        let state = MessageState { annotation, view: view.clone(), edit };
+        Ok(ShownEvent { event, from_backend, state: Some(Box::new(state)) })
     }
 
     fn edited_body(
@@ -144,16 +163,22 @@ pub(crate) struct Viewer<'a> {
     /// `None` for the app's backend, which sees all messages.
     deleted: Option<Deleted>,
     now_ms: u64,
+    /// Answers in threads are neither unread messages of the conversation nor its last message.
+    pub(super) knows_threads: bool,
 }
 
 impl<'a> Viewer<'a> {
     /// A member. `deleted` are the messages that they deleted for themselves.
     pub(crate) fn member(user: &'a UserId, deleted: Deleted, now_ms: u64) -> Self {
-        Self { user, deleted: Some(deleted), now_ms }
+        Self { user, deleted: Some(deleted), now_ms, knows_threads: false }
     }
 
     pub(crate) fn backend(user: &'a UserId, now_ms: u64) -> Self {
-        Self { user, deleted: None, now_ms }
+        Self { user, deleted: None, now_ms, knows_threads: false }
+    }
+
+    pub(crate) fn with_threads(self, knows_threads: bool) -> Self {
+        Self { knows_threads, ..self }
     }
 
     pub(super) fn may_see(&self, event: &SequencedEvent) -> bool {
@@ -217,7 +242,8 @@ impl EventEncoder {
             let by = (!recall.expired).then(|| recall.by.clone());
             *recalled = Some(Recalled { by, expired: recall.expired });
         }
-        *reactions = state.annotation.reactions.iter().map(|reaction| reaction_summary(reaction, reader)).collect();
+        let SequencedEvent { app, conversation, seq, .. } = &shown.event;
+        *reactions = query::reactions(&state.view, app, conversation, (*seq, &state.annotation), reader)?;
         *pinned = state.annotation.pinned;
         Ok(event)
     }
@@ -241,14 +267,5 @@ impl EventEncoder {
         let plain = self.plain(*seq, &BodyContext { app, conversation, author, client_msg_id }, body)?;
         let files = plain.map_or(Ok(Vec::new()), |plain| files_of(&plain));
         files.map_err(|source| HistoryError::Unreadable { seq: *seq, source })
-    }
-}
-
-fn reaction_summary(Reaction { reaction, users }: &Reaction, reader: &UserId) -> wire::Reaction {
-    wire::Reaction {
-        reaction: reaction.clone(),
-        count: users.len() as u64,
-        users: users.iter().take(limits::REACTION_USERS_SHOWN).cloned().collect(),
-        mine: users.contains(reader),
     }
 }

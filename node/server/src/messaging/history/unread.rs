@@ -2,7 +2,8 @@
 
 use chat::event::Event;
 use chat::ids::{AppId, ConversationId};
-use chat::state::query;
+use chat::limits;
+use chat::state::query::{self, SeqWindow};
 
 use super::now::{ShownEvent, Viewer};
 use super::{HistoryError, HistoryReader};
@@ -24,6 +25,14 @@ impl HistoryReader {
     ) -> Result<u64, HistoryError> {
         let view =
             self.cluster.view(self.cluster.conversation_shard(app, conversation)).ok_or(HistoryError::NoShard)?;
+        if viewer.knows_threads
+            && query::last_thread_run(&view, app, conversation)?.is_some_and(|run| run.last >= from_seq)
+        {
+            let last = query::conversation(&view, app, conversation)?.map_or(0, |record| record.head);
+            let window = SeqWindow { first: from_seq, last, limit: limits::THREAD_UNREAD_EVENTS, newest: false };
+            let seqs = query::main_seqs(&view, app, conversation, window)?.items;
+            return self.unread_among(app, conversation, viewer, &seqs);
+        }
         if query::count_messages_from(&view, app, conversation, from_seq)? == 0 {
             return Ok(0);
         }
@@ -31,6 +40,21 @@ impl HistoryReader {
         let Some(last) = events.last().map(ShownEvent::seq) else { return Ok(0) };
         let others = events.iter().filter(|shown| viewer.can_read(shown) && !viewer.is_author(&shown.event));
         Ok(others.count() as u64 + query::count_messages_from(&view, app, conversation, last + 1)?)
+    }
+
+    /// Number of messages of other users among these events that the viewer can read.
+    pub(crate) fn unread_among(
+        &self,
+        app: &AppId,
+        conversation: &ConversationId,
+        viewer: &Viewer<'_>,
+        seqs: &[u64],
+    ) -> Result<u64, HistoryError> {
+        let messages = query::messages_among(&self.view_of(app, conversation)?, app, conversation, seqs)?;
+        let (checked, rest) = messages.split_at(messages.len().min(EXACT_EVENTS));
+        let events = self.events_at(app, conversation, checked)?;
+        let others = events.iter().filter(|shown| viewer.can_read(shown) && !viewer.is_author(&shown.event));
+        Ok((others.count() + rest.len()) as u64)
     }
 
     /// The last message that the viewer can read. `None` if too many unreadable ones follow it.
@@ -45,8 +69,11 @@ impl HistoryReader {
             self.cluster.view(self.cluster.conversation_shard(app, conversation)).ok_or(HistoryError::NoShard)?;
         let mut before = head + 1;
         for _ in 0..LAST_MESSAGE_ATTEMPTS {
-            let last_seq = query::last_message(&view, app, conversation, before)?.filter(|seq| *seq >= from_seq);
-            let Some(seq) = last_seq else { return Ok(None) };
+            let last_seq = match viewer.knows_threads {
+                true => query::last_main_message(&view, app, conversation, before)?,
+                false => query::last_message(&view, app, conversation, before)?,
+            };
+            let Some(seq) = last_seq.filter(|seq| *seq >= from_seq) else { return Ok(None) };
             let shown = self.events(app, conversation, seq, 1, usize::MAX)?.events.pop();
             if let Some(shown) = shown.filter(|shown| shown.seq() == seq && viewer.can_read(shown)) {
                 return Ok(Some(shown));

@@ -122,13 +122,35 @@ pub(crate) fn read_listed(
     conversation: ConversationId,
 ) -> Result<Option<ListedConversation>, StorageError> {
     let Some(record) = query::conversation(view, app, &conversation)? else { return Ok(None) };
-    let last = match query::locate(view, app, &conversation, record.head, 1)?.pop() {
+    let last = activity_at(view, shard, (app, &conversation), record.head)?;
+    Ok(Some(ListedConversation { conversation, shard, head: record.head, last }))
+}
+
+/// The same without the activity in threads.
+pub(crate) fn read_listed_without_threads(
+    view: &ShardView,
+    shard: ShardId,
+    app: &AppId,
+    conversation: ConversationId,
+) -> Result<Option<ListedConversation>, StorageError> {
+    let Some(record) = query::conversation(view, app, &conversation)? else { return Ok(None) };
+    let seq = query::last_main_seq(view, app, &conversation, record.head)?;
+    let last = activity_at(view, shard, (app, &conversation), seq)?;
+    Ok(Some(ListedConversation { conversation, shard, head: record.head, last }))
+}
+
+fn activity_at(
+    view: &ShardView,
+    shard: ShardId,
+    (app, conversation): (&AppId, &ConversationId),
+    seq: u64,
+) -> Result<LastActivity, StorageError> {
+    Ok(match query::locate(view, app, conversation, seq, 1)?.pop().filter(|found| found.seq() == seq) {
         Some(Located::Message { log_index, .. }) => LastActivity::With(shard, log_index),
         Some(Located::Inline(_, time_ms, _)) => LastActivity::At(time_ms),
-        // Retention has deleted all events.
+        // Retention has deleted the event.
         None => LastActivity::At(0),
-    };
-    Ok(Some(ListedConversation { conversation, shard, head: record.head, last }))
+    })
 }
 
 /// Returns true if the conversation can leave the list. A group remembers only a limited number of members whose lists

@@ -142,6 +142,9 @@ impl SessionCore {
             LiveDelivery::ReadMoved { conversation, user, receipt, seq } => {
                 self.on_read_moved((conversation.clone(), user.clone(), receipt), seq);
             }
+            LiveDelivery::ThreadMoved { conversation, thread, read } => {
+                self.on_thread_moved(conversation, thread, read)
+            }
             LiveDelivery::ItemsChanged { version, frame } => self.on_items_changed(version, frame),
             LiveDelivery::DeletedForMe { conversation, first, last } => {
                 self.on_deleted_for_me(conversation, first, last)
@@ -256,6 +259,15 @@ impl SessionCore {
     fn on_read_moved(&mut self, key: (ConversationId, UserId, Receipt), seq: u64) {
         if self.phase == SessionPhase::Live {
             self.pending_receipts.insert(key, seq);
+        }
+    }
+
+    /// Dropped if the client is slow: the list of threads shows it.
+    fn on_thread_moved(&mut self, conversation: &ConversationId, thread: u64, read: Option<u64>) {
+        if self.knows_threads && self.phase == SessionPhase::Live && self.has_space() {
+            let conversation = conversation.clone();
+            let following = read.is_some();
+            self.write(&ServerFrame::ThreadMoved { conversation, thread, following, read: read.unwrap_or(0) });
         }
     }
 

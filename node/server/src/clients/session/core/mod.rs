@@ -196,6 +196,8 @@ pub(super) struct SessionCore {
     login_request_pending: bool,
     /// Actions that containment forbids.
     restraint: Restraint,
+    /// The client said at its login that it shows threads.
+    pub(super) knows_threads: bool,
     cursors: Cursors,
     adding: BTreeMap<ConversationId, AddingConversation>,
     /// The newest seqs of conversations whose events arrived before the answer to `resume`.
@@ -240,6 +242,7 @@ impl SessionCore {
             expires_at_ms: None,
             login_request_pending: false,
             restraint: Restraint::default(),
+            knows_threads: false,
             cursors: Cursors::default(),
             adding: BTreeMap::new(),
             early_heads: BTreeMap::new(),
@@ -317,7 +320,8 @@ impl SessionCore {
     fn on_request(&mut self, now_ms: u64, re: u64, request: Request) {
         self.usage.count(now_ms, &request);
         match (&self.phase, request) {
-            (SessionPhase::Connected, Request::Login { auth, device, proof, stay }) => {
+            (SessionPhase::Connected, Request::Login { auth, device, proof, stay, threads }) => {
+                self.knows_threads = threads;
                 self.phase = SessionPhase::LoggingIn;
                 self.effects.push(SessionEffect::Login { re, auth, device, proof, stay });
             }

@@ -247,6 +247,7 @@ fn groups(archives: &Archives, identity: &Identity) -> JsonLines {
             "role": member.role,
             "joined": member.joined,
             "read": member.read,
+            "followed_threads": query::followed_threads(&view, app, &conversation, user)?.threads,
             "nickname": nickname(&archives.texts, &view, (app, &conversation, user))?,
         }));
     }

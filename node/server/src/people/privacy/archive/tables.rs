@@ -54,7 +54,7 @@ pub(super) const LABELS: &[(&str, &str)] = &[
     ("id", "Device"),
 ];
 /// Fields that only programs use.
-const HIDDEN: [&str; 6] = ["version", "sha256", "joined", "read", "request", "archive"];
+const HIDDEN: [&str; 7] = ["version", "sha256", "joined", "read", "followed_threads", "request", "archive"];
 /// Fields whose values are words of the service, and not of the user.
 const CHOICES: [&str; 9] =
     ["right", "state", "role", "item", "last_seen", "online", "privacy.read", "strangers", "kind"];
