@@ -307,10 +307,13 @@ pub enum Scope {
     PrivacyRead,
     #[serde(rename = "privacy:write")]
     PrivacyWrite,
+    /// Feature level 6.
+    #[serde(rename = "broadcasts:write")]
+    BroadcastsWrite,
 }
 
 impl Scope {
-    pub const ALL: [Self; 9] = [
+    pub const ALL: [Self; 10] = [
         Self::UsersRead,
         Self::UsersWrite,
         Self::MessagesSend,
@@ -320,6 +323,7 @@ impl Scope {
         Self::LoginsWrite,
         Self::PrivacyRead,
         Self::PrivacyWrite,
+        Self::BroadcastsWrite,
     ];
 
     pub fn name(self) -> &'static str {
@@ -333,6 +337,7 @@ impl Scope {
             Self::LoginsWrite => "logins:write",
             Self::PrivacyRead => "privacy:read",
             Self::PrivacyWrite => "privacy:write",
+            Self::BroadcastsWrite => "broadcasts:write",
         }
     }
 }

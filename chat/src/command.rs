@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use crate::app::{AppCommand, LoginPolicy};
+use crate::broadcast::BroadcastCommand;
 use crate::checkpoint::Checkpoint;
 use crate::containment::SecurityCommand;
 use crate::disclosure::DisclosureCommand;
@@ -17,6 +18,7 @@ use crate::event::Relations;
 use crate::feed::FeedCommand;
 use crate::ids::{AppId, ConversationId, DeviceId, NodeId, ShardId, UserId};
 use crate::incident::IncidentCommand;
+use crate::later::LaterCommand;
 use crate::ledger::KeysCommand;
 use crate::limits;
 use crate::login::LoginCommand;
@@ -74,6 +76,8 @@ pub enum Command {
     /// Feature level 6, the conversation's shard: [`Self::Conversation`] for a message or an edit that came from the
     /// app's backend. Only the log has this mark: it costs other messages nothing.
     FromBackend { app: AppId, conversation: ConversationId, actor: UserId, command: ConversationCommand },
+    /// Feature level 6, metadata shard: a broadcast of an app.
+    Broadcast { app: AppId, id: Uuid, command: BroadcastCommand },
 }
 
 /// Retention: the settings of operators, and the deletions that a shard's leader proposes.
@@ -285,6 +289,10 @@ pub enum UserCommand {
     SetReadPrivacy {
         read: ReadAudience,
     },
+    /// Feature level 6: changes the user's scheduled messages and reminders.
+    Later {
+        command: LaterCommand,
+    },
 }
 
 /// Changes of a user's marks on a conversation. Fields that are none stay unchanged.
@@ -383,6 +391,7 @@ impl Command {
                 UserCommand::SeeDevice { platform, name, .. } => platform.len() + name.len(),
                 UserCommand::RevokeLogins { .. } => 0,
                 UserCommand::Consent { .. } => 128,
+                UserCommand::Later { command } => command.size_bound(),
                 UserCommand::Right { command } => command.size_bound(),
                 UserCommand::BeginSession { platform, .. } => 16 + platform.len(),
                 UserCommand::BeginSessionOn { device, platform, .. } => 16 + device.as_str().len() + platform.len(),
@@ -433,6 +442,7 @@ impl Command {
             Self::Retention(_) => 2 * IDS,
             Self::ListChanges { changes } | Self::ListsRestored { entries: changes } => changes.len() * IDS,
             Self::PairNews { news } => news.len() * (IDS + sealed_len(limits::REQUEST_TEXT_BYTES, 1)),
+            Self::Broadcast { command, .. } => command.size_bound(),
             Self::Security(command) => command.size_bound(),
             Self::Feed { command, .. } => command.size_bound(),
         }
@@ -451,8 +461,10 @@ impl Command {
     pub fn repeatable(&self) -> bool {
         match self {
             Self::Conversation { command, .. } | Self::FromBackend { command, .. } => command.repeatable(),
+            Self::User { command: UserCommand::Later { command }, .. } => command.repeatable(),
             Self::User { command, .. } => !matches!(command, UserCommand::CreateAccount { password: Some(_) }),
             Self::Cluster(_)
+            | Self::Broadcast { .. }
             | Self::OutboxDelivered { .. }
             | Self::ListChanges { .. }
             | Self::Compare

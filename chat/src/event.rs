@@ -189,4 +189,6 @@ pub enum Committed {
     /// A member followed, read or left a thread. `read` is none unless the member follows it. Only the member's own
     /// devices receive it. Feature level 6.
     ThreadMoved { app: AppId, conversation: ConversationId, user: UserId, thread: u64, read: Option<u64> },
+    /// The user's scheduled messages or reminders have changed (home shard). Feature level 6.
+    LaterChanged { app: AppId, user: UserId },
 }

@@ -2,7 +2,7 @@
 //! raises the level once every node runs a release that supports it, and the level never goes down. Until then every
 //! node can return to the previous release. ADR 22.
 
-use crate::app::{AppChange, AppCommand};
+use crate::app::{AppChange, AppCommand, Scope};
 use crate::app_client::AppClientKind;
 use crate::command::{ClusterCommand, Command, ConversationCommand, RetentionCommand, UserCommand};
 use crate::event::BodyKind;
@@ -47,6 +47,9 @@ pub const LASTING_LINKS: u16 = 6;
 
 /// From this level on, messages have threads.
 pub const THREADS: u16 = 6;
+
+/// From this level on, users schedule messages and set reminders, and apps send broadcasts.
+pub const LATER: u16 = 6;
 
 /// From this level on, users decide who learns what they have read.
 pub const HIDDEN_READS: u16 = 6;
@@ -122,6 +125,7 @@ pub const LEVELS: [FeatureLevel; NEWEST as usize] = [
                  questions to users about unusual logins; \
                  addresses of files end with their login or API key, and users have at most 100 unsent uploads; \
                  users and apps decide who sees read receipts; \
+                 scheduled messages, reminders and broadcasts; \
                  users find each other by name; \
                  threads, and more than 500 reactions to one message; \
                  apps list clients by origins such as capacitor://localhost; \
@@ -152,6 +156,8 @@ pub(crate) mod since {
     pub(crate) const MORE_REACTIONS: u16 = 6;
     /// A user without a valid invite learns nothing about a group that takes one.
     pub(crate) const INVITES_COME_FIRST: u16 = 6;
+    /// A note to oneself can be recalled at any time. That is how a saved message is removed.
+    pub(crate) const NOTES_STAY_RECALLABLE: u16 = 6;
     /// Members cannot refer to events from before their time, if the group hides those.
     pub(crate) const ONLY_VISIBLE_EVENTS: u16 = 6;
     /// The limit of a user's reports counts all conversations of the shard, and notes to oneself cannot be reported.
@@ -193,6 +199,12 @@ pub fn required_level(command: &Command) -> u16 {
                     AppCommand::PublishPolicy { .. } | AppCommand::AddClient { .. } | AppCommand::RemoveClient { .. },
                 ..
             } => 4,
+            // Older releases cannot decode this scope.
+            ClusterCommand::App { command: AppCommand::AddApiKey { key, .. }, .. }
+                if key.scopes.contains(&Scope::BroadcastsWrite) =>
+            {
+                LATER
+            }
             ClusterCommand::App { command: AppCommand::Change { changes }, .. } => {
                 changes.iter().map(AppChange::required_level).max().unwrap_or(OLDEST)
             }
@@ -231,6 +243,7 @@ pub fn required_level(command: &Command) -> u16 {
             | UserCommand::Mark { .. }
             | UserCommand::SetActive { .. }
             | UserCommand::BeginSession { .. } => 1,
+            UserCommand::Later { .. } => LATER,
             UserCommand::SetMailAddress { .. } => 4,
             UserCommand::Consent { .. } | UserCommand::Right { .. } | UserCommand::Erase { .. } => 4,
             UserCommand::SetKind { .. }
@@ -257,6 +270,7 @@ pub fn required_level(command: &Command) -> u16 {
         | Command::Compare
         | Command::ListsRestored { .. }
         | Command::PairNews { .. } => 1,
+        Command::Broadcast { .. } => LATER,
         Command::Security(_) => 4,
         Command::Upgrade { .. } | Command::Feed { .. } => 5,
     }

@@ -11,6 +11,7 @@
 //! - [`feed`]: an index of an app's events for consumers outside the cluster; [`webhook`]: one kind of consumer.
 //! - [`filter`]: message filters of apps.
 //! - [`group`]: settings of groups.
+//! - [`later`]: scheduled messages and reminders; [`broadcast`]: messages of an app to many users.
 //! - [`level`]: feature levels, which decide about the commands that a cluster's log may have.
 //! - [`login`]: passwords, devices that stay logged in or out, and the spelling of user ids.
 //! - [`privacy`]: privacy policies, consent and data protection requests.
@@ -23,6 +24,7 @@
 
 pub mod app;
 pub mod app_client;
+pub mod broadcast;
 pub mod checkpoint;
 pub mod codec;
 pub mod command;
@@ -36,6 +38,7 @@ pub mod files;
 pub mod filter;
 pub mod group;
 pub mod incident;
+pub mod later;
 pub mod ledger;
 pub mod level;
 pub mod login;

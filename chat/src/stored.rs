@@ -222,6 +222,24 @@ pub mod uses {
             "reveals accusations against a user",
             "sealed with the user's key, visible only to the app",
         );
+    pub const LATER: Use = new_use(
+        "sending scheduled messages, and reminding users",
+        "until it is sent or withdrawn, and thirty days after it was due at most",
+        "the user in the key",
+        "messages",
+    )
+    .with_impact(
+        "the user provides it",
+        "reveals what a user plans to write",
+        "sealed with the user's key, visible only to the user",
+    );
+    pub const BROADCAST: Use = new_use(
+        "sending a broadcast to each user once",
+        "as long as the app, and the position until the broadcast ends",
+        "position",
+        "",
+    )
+    .with_impact("contract: the app informs its users", "reveals that one account exists", "shown to no caller");
     pub const DELIVERY: Use = new_use("sending changes to other shards", "until it is delivered", "user", "")
         .with_impact(
             "contract: other shards need the changes",

@@ -1068,6 +1068,66 @@ fn hidden_read_positions() {
 }
 
 #[test]
+fn scheduled_messages_and_reminders() {
+    use chat::later::{LaterCommand, LaterStage};
+    use chat::state::record::{LaterCount, LaterDue, StoredLater};
+
+    let id = client_msg_id();
+    let error = Some(ErrorCode::Muted);
+    let stage = LaterStage::Notifying { since_ms: TIME_MS, error };
+    let content = sealed("Happy birthday");
+    let item = StoredLater { version: 300, at_ms: TIME_MS, due_ms: TIME_MS + 1, stage, from_backend: true, content };
+    state("stored_later", item);
+    state("later_count", LaterCount { items: 300 });
+    state("later_due", LaterDue { due_ms: TIME_MS, app: app(), user: user("alice"), id });
+    let stages = [LaterStage::Waiting, LaterStage::Sending { since_ms: TIME_MS }, stage, LaterStage::Ended { error }];
+    let advances = stages.map(|stage| LaterCommand::Advance { id, version: 300, stage, due_ms: TIME_MS });
+    let others = [
+        LaterCommand::Set { id, at_ms: TIME_MS, content: sealed("Happy birthday"), from_backend: true, replace: false },
+        LaterCommand::Withdraw { id, from_backend: true },
+        LaterCommand::Remove { id, version: 300 },
+    ];
+    let of_alice = |command| Command::User { app: app(), user: user("alice"), command: UserCommand::Later { command } };
+    let commands = others.into_iter().chain(advances).map(of_alice).collect();
+    golden(Kind::Entry, "entry_later", &EntryBatch { time_ms: TIME_MS, commands });
+}
+
+#[test]
+fn broadcasts() {
+    use chat::broadcast::{BroadcastCommand, BroadcastCounts, BroadcastPosition, BroadcastState, message_id};
+    use chat::state::record::{Broadcast, BroadcastContent, BroadcastQuota, OpenBroadcast};
+
+    let id = client_msg_id().0;
+    let digest = [9; 16];
+    let counts = BroadcastCounts { checked: 300, sent: 200, refused: 1 };
+    let position = Some(BroadcastPosition { shard: ShardId(3), after: Some(user("bob")) });
+    let broadcast = |state| Broadcast {
+        digest,
+        state,
+        started_ms: TIME_MS,
+        ended_ms: Some(TIME_MS + 1),
+        accounts: 70_000,
+        counts,
+        pages: 2,
+        position: position.clone(),
+    };
+    let states = [BroadcastState::Running, BroadcastState::Stopping, BroadcastState::Stopped, BroadcastState::Finished];
+    state("broadcasts", states.map(broadcast));
+    state("broadcast_content", BroadcastContent { content: sealed("News"), per_second: 300 });
+    state("broadcast_quota", BroadcastQuota { open: 1, since_ms: TIME_MS, started: 2 });
+    state("open_broadcast", OpenBroadcast { app: app(), id });
+    state("broadcast_message_id", message_id(id));
+    state("broadcast_scope", Scope::BroadcastsWrite);
+    let commands = [
+        BroadcastCommand::Start { digest, content: sealed("News"), per_second: 300, accounts: 70_000 },
+        BroadcastCommand::Advance { page: 2, counts, next: position },
+        BroadcastCommand::Stop,
+    ];
+    let commands = commands.map(|command| Command::Broadcast { app: app(), id, command }).to_vec();
+    golden(Kind::Entry, "entry_broadcasts", &EntryBatch { time_ms: TIME_MS, commands });
+}
+
+#[test]
 fn case_sensitive_ids() {
     state("app_ids", AppIds { are_case_sensitive: true });
     let command = AppCommand::Change { changes: vec![AppChange::CaseSensitiveIds(true)] };

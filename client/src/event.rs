@@ -25,6 +25,9 @@ pub enum ClientEvent {
     /// The user's own data has changed, up to `version`. If `items` is empty, and after a reconnect, request the
     /// changes with `Client::sync`.
     ItemsChanged { items: Vec<UserItem>, version: u64 },
+    /// The user's scheduled messages or reminders have changed. Request them with `Client::later`, also after a
+    /// reconnect.
+    LaterChanged,
     /// A user asks to join a group in which this user is an admin. May be left out if the events are read slowly, so
     /// call `Client::join_requests` from time to time.
     JoinAsked { group: GroupId, user: UserId, text: String },

@@ -11,6 +11,7 @@ mod error;
 mod event;
 mod files;
 mod groups;
+mod later;
 mod logins;
 mod moment;
 mod options;
@@ -27,6 +28,7 @@ pub use crate::client::{Changed, Client, ConversationPage, HistoryPage, MemberPa
 pub use crate::error::{ConnectError, RequestError, SendError, TlsError};
 pub use crate::event::{ClientEvent, Events};
 pub use crate::files::FileAddress;
+pub use crate::later::SavedPage;
 pub use crate::moment::Privacy;
 pub use crate::options::{Auth, ClientOptions, CredentialsFuture, Encoding, Tls};
 pub use crate::privacy::AskedRight;

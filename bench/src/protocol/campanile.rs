@@ -230,6 +230,9 @@ impl Campanile {
             | ServerFrame::RecentConversations { re, .. }
             | ServerFrame::UnreadTotal { re, .. }
             | ServerFrame::People { re, .. }
+            | ServerFrame::LaterItem { re, .. }
+            | ServerFrame::Later { re, .. }
+            | ServerFrame::Saved { re, .. }
             | ServerFrame::LoginQuestions { re, .. }
             | ServerFrame::Account { re, .. }
             | ServerFrame::LinkPreview { re, .. }
@@ -247,6 +250,7 @@ impl Campanile {
             | ServerFrame::ThreadMoved { .. }
             | ServerFrame::DeliveredMoved { .. }
             | ServerFrame::ItemsChanged { .. }
+            | ServerFrame::LaterChanged
             | ServerFrame::DeletedForMe { .. }
             | ServerFrame::Stream { .. }
             | ServerFrame::JoinAsked { .. }

@@ -159,6 +159,7 @@ impl ReplayRun {
             | ClientEvent::ThreadMoved { .. }
             | ClientEvent::DeliveredMoved { .. }
             | ClientEvent::ItemsChanged { .. }
+            | ClientEvent::LaterChanged
             | ClientEvent::DeletedForMe { .. }
             | ClientEvent::Stream { .. }
             | ClientEvent::JoinAsked { .. }

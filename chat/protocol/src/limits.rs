@@ -785,6 +785,32 @@ pub const PREVIEW_CACHE_BYTES: usize = 16 * 1024 * 1024;
 pub const PREVIEW_KEPT_MS: u64 = 3_600_000;
 pub const PREVIEW_FAILURE_KEPT_MS: u64 = 60_000;
 
+/// Scheduled messages and reminders of one user, and scheduled messages of an app itself.
+pub const LATER_ITEMS: u32 = 200;
+pub const LATER_ITEMS_OF_APP: u32 = 10_000;
+/// Bytes of a scheduled message, or of a broadcast with its filter, as JSON.
+pub const LATER_BYTES: usize = 40 * 1024;
+/// Bytes of the note of a reminder or a saved message.
+pub const LATER_NOTE_BYTES: usize = 512;
+/// Items, or saved messages, in one page.
+pub const LATER_PAGE: usize = 100;
+/// How far ahead an item can be due, in milliseconds (two years).
+pub const LATER_AHEAD_MS: u64 = 732 * 24 * 3_600_000;
+/// A message that is later than this is not sent, in milliseconds (a day).
+pub const LATER_LATE_MS: u64 = 24 * 3_600_000;
+/// The time for which a message that is refused for now is tried again, in milliseconds (an hour).
+pub const LATER_RETRY_MS: u64 = 3_600_000;
+/// The time for which due reminders and failed messages stay, in milliseconds (30 days).
+pub const LATER_KEPT_MS: u64 = 30 * 24 * 3_600_000;
+
+/// Broadcasts of one app that run at once, that start in a day, and in one page of their list.
+pub const BROADCASTS_OPEN: u32 = 8;
+pub const BROADCASTS_PER_DAY: u32 = 100;
+pub const BROADCASTS_PAGE: usize = 100;
+/// Messages that a broadcast sends in a second, unless the backend sets another rate, and the highest rate.
+pub const BROADCAST_PER_S: u32 = 2_000;
+pub const BROADCAST_PER_S_MAX: u32 = 10_000;
+
 /// Muted detection rules, and the longest mute, in milliseconds (90 days).
 pub const RULE_MUTES: usize = 200;
 pub const RULE_MUTE_MS_MAX: u64 = 90 * 24 * 3_600 * 1_000;
@@ -804,6 +830,7 @@ const _: () = {
     );
     assert!(INCIDENT_TEXT_BYTES + INCIDENT_EVIDENCE * 32 + 1024 < ENTRY_BYTES);
     assert!(PLAYBOOK_STEPS * (PLAYBOOK_APPROVERS * (ID_BYTES + 4) + 64) + 1024 < VALUE_BYTES, "a run is one value");
+    assert!((LATER_BYTES + TEXT_SEAL_BYTES).div_ceil(3) * 4 + 1024 < ENTRY_BYTES, "a sealed item fits one entry");
     assert!(FILTER_BYTES + 1024 <= VALUE_BYTES && REFUSAL_BYTES == 3 * 32);
     assert!(ENTRY_BYTES + 1024 <= VALUE_BYTES && 4 * PUSH_CREDENTIALS_BYTES + 1024 < VALUE_BYTES);
     assert!(FEED_BEHIND * (2 * ID_BYTES + 40) + 512 < ENTRY_BYTES && FOLLOWED_TRIED_MS < FEED_KEPT_MS);

@@ -13,6 +13,7 @@ use crate::wire::{ClientFrame, Credentials, Request};
 mod checks;
 mod fields;
 mod group;
+mod later;
 mod logins;
 mod mend;
 mod privacy;
@@ -22,7 +23,7 @@ pub(crate) mod strict;
 mod thread;
 mod user;
 
-use checks::{check_count, check_message_body, check_secret, in_field};
+use checks::{check_count, check_expiry, check_message_body, check_secret, in_field};
 use fields::{Fields, without_secret};
 
 pub use problem::{ParseError, Problem};
@@ -112,6 +113,9 @@ fn parse_request(fields: &mut Fields) -> Result<Request, Problem> {
         "ping" => Request::Ping,
         "logout" => Request::Logout,
         other => {
+            if let Some(request) = later::parse_request(other, fields)? {
+                return Ok(request);
+            }
             if let Some(request) = logins::parse_request(other, fields)? {
                 return Ok(request);
             }
@@ -190,11 +194,7 @@ fn validate(request: Request) -> Result<Request, Problem> {
         Request::Send { body, mentions, only_to, expires_in_ms, .. } => {
             check_message_body(body)?;
             check_count("only_to", only_to, limits::TARGET_USERS)?;
-            let allowed = limits::EXPIRY_MS_MIN..=limits::EXPIRY_MS_MAX;
-            if expires_in_ms.is_some_and(|ms| !allowed.contains(&ms)) {
-                let message = format!("it is between {} and {}", allowed.start(), allowed.end());
-                return Err(Problem::Field { field: "expires_in_ms", message });
-            }
+            check_expiry(*expires_in_ms)?;
             check_count("mentions", &mentions.users, limits::MENTION_USERS)?;
             check_count("mentions", &mentions.roles, limits::MENTION_ROLES)?;
         }

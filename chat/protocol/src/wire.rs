@@ -8,6 +8,7 @@ mod body;
 mod error;
 mod event;
 pub mod group;
+mod later;
 mod link_preview;
 mod login;
 mod presence;
@@ -26,6 +27,7 @@ pub use body::{
 };
 pub use error::WireError;
 pub use event::{EventContent, WireEvent};
+pub use later::{DueTime, LaterItem, LaterState, Reminder, SavedMessage, ScheduledMessage};
 pub use link_preview::LinkPreview;
 pub use login::{Credentials, Device, DeviceItem, LoginQuestion, LoginQuestionKind, Password, Revoked, Token};
 pub use presence::{Appearance, Audience, PresenceState, ReadAudience, SignalBody, UserPresence};

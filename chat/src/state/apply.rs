@@ -1,11 +1,11 @@
 //! Applies one log entry. Each command is dispatched to the module of its family.
 
 use crate::command::{Command, ConversationCommand, EntryBatch, Outcome};
-use crate::state::cluster::{founding, level};
+use crate::state::cluster::{self, founding, level};
 use crate::state::groups::{group, joining, membership, moderation, pair};
 use crate::state::incidents::containment;
 use crate::state::messages::review::HeldContent;
-use crate::state::messages::{annotate, life, message, read, retention, review};
+use crate::state::messages::{annotate, broadcast, life, message, read, retention, review};
 use crate::state::overlay::{ApplyError, ApplyResult, CommandScope, Overlay, done};
 use crate::state::privacy::erasure;
 use crate::state::threads::following;
@@ -51,6 +51,7 @@ fn apply_command<V: View>(overlay: &mut Overlay<'_, V>, command: &Command) -> Ap
         Command::ListsRestored { entries } => list::restore(overlay, entries),
         Command::PairNews { news } => items::apply_pair_news(overlay, news),
         Command::Security(command) => containment::apply(overlay, command),
+        Command::Broadcast { app, id, command } => cluster::broadcast::apply(overlay, app, *id, command),
         Command::Upgrade { level } => level::upgrade(overlay, *level),
         Command::Feed { app, command } => feed::apply(overlay, app, command),
         Command::FromBackend { app, conversation, actor, command } => {
@@ -65,6 +66,9 @@ fn apply_from_backend<V: View>(
     scope: &CommandScope<'_>,
     command: &ConversationCommand,
 ) -> ApplyResult<Outcome, V> {
+    if broadcast::is_message(scope, command) {
+        return broadcast::send(overlay, scope, |overlay| apply_to_conversation(overlay, scope, command));
+    }
     let outcome = apply_to_conversation(overlay, scope, command)?;
     if let (ConversationCommand::Hold { client_msg_id, .. }, true) = (command, outcome == done(false)) {
         review::mark_from_backend(overlay, scope, *client_msg_id);

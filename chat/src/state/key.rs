@@ -13,6 +13,7 @@ mod disclosure;
 mod erasure;
 mod feed;
 mod incident;
+pub(crate) mod later;
 mod ledger;
 mod list;
 mod login;

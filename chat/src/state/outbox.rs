@@ -25,6 +25,9 @@ pub(crate) fn push_list_change<V: View>(
     seq: u64,
     listed: bool,
 ) -> ApplyResult<(), V> {
+    if overlay.keeps_actor_unlisted && user == scope.actor {
+        return Ok(());
+    }
     let app = scope.app.clone();
     let user = user.clone();
     let conversation = scope.conversation.clone();

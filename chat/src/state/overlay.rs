@@ -91,13 +91,27 @@ pub(crate) struct Overlay<'v, V> {
     pub(crate) level: u16,
     /// The index of the current command in the entry.
     pub(crate) position: u32,
+    /// Set while a message of a broadcast is applied whose conversation must not enter the app's list.
+    pub(crate) keeps_actor_unlisted: bool,
 }
 
 impl<'v, V: View> Overlay<'v, V> {
     pub(crate) fn new(view: &'v V, log_index: u64, time_ms: u64) -> Self {
         let (writes, pages, ids, events, account_events) = Default::default();
         let level = crate::level::OLDEST;
-        Self { view, writes, pages, ids, events, account_events, time_ms, log_index, level, position: 0 }
+        Self {
+            view,
+            writes,
+            pages,
+            ids,
+            events,
+            account_events,
+            time_ms,
+            log_index,
+            level,
+            position: 0,
+            keeps_actor_unlisted: false,
+        }
     }
 
     pub(crate) fn load<T: Record>(&self, key: &[u8]) -> ApplyResult<Option<T>, V> {

@@ -21,6 +21,7 @@ use crate::wire::Audience;
 mod erasure;
 mod feed;
 mod incident;
+mod later;
 mod ledger;
 mod list;
 mod load;
@@ -39,6 +40,7 @@ use load::{last_part, load, page_by_user};
 pub use erasure::{certificate, conversations_that_know, count_messages_by, erasure, erasures};
 pub use feed::{account_events, consumer, consumers, feed, feed_head, feed_since, webhook, webhook_options, webhooks};
 pub use incident::{incident, incident_lines, incident_runs, incidents, lowering};
+pub use later::{broadcast, broadcast_content, broadcasts, later_due, later_item, later_items, open_broadcasts};
 pub use ledger::{ledger, ledger_head, vaults};
 pub use list::{
     conversations, crowded_lists, has_left_list, joined_conversations, joining_conversations, listed, shown_list,

@@ -24,6 +24,7 @@ mod disclosure;
 mod erasure;
 mod feed;
 mod incident;
+mod later;
 mod ledger;
 mod list;
 mod login;
@@ -46,6 +47,7 @@ pub use disclosure::{DisclosedCopy, Disclosure, DisclosureHead};
 pub use erasure::{Certificate, CertificateOpen, Erasure, ErasureDue};
 pub use feed::{FeedHead, FeedPage, StoredAccountEvent, SwitchedOff, Webhook, WebhookSecret};
 pub use incident::{Gravity, Incident, IncidentHead, IncidentLine, IncidentOpen, Line, Lowering, Owing, Run, Step};
+pub use later::{Broadcast, BroadcastContent, BroadcastQuota, LaterCount, LaterDue, OpenBroadcast, StoredLater};
 pub use ledger::{DestroyedSubject, LedgerHead, LedgerPlace, NodeVault};
 pub use list::{CrowdedList, Unlisted};
 pub use login::{AskedLogin, DevicePlace, FirstPassword, LoggedOutDevice, ReadPrivacy, Spelling};
@@ -481,7 +483,7 @@ impl Default for OutboxHead {
 }
 
 /// The data maps of all files with records.
-pub(crate) fn maps() -> [&'static [StoredType]; 18] {
+pub(crate) fn maps() -> [&'static [StoredType]; 19] {
     [
         MAPS,
         app::MAPS,
@@ -489,6 +491,7 @@ pub(crate) fn maps() -> [&'static [StoredType]; 18] {
         erasure::MAPS,
         feed::MAPS,
         incident::MAPS,
+        later::MAPS,
         ledger::MAPS,
         list::MAPS,
         login::MAPS,

@@ -434,6 +434,7 @@ impl Twin {
                 | UserCommand::SetSettings { .. }
                 | UserCommand::DescribeContact { .. }
                 | UserCommand::SetPush { .. }
+                | UserCommand::Later { .. }
                 | UserCommand::Mailed { .. }
                 | UserCommand::Login { .. }
                 | UserCommand::SetReadPrivacy { .. }

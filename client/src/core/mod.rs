@@ -196,6 +196,7 @@ impl<T> Core<T> {
             ServerFrame::ItemsChanged { items, version } => {
                 self.delivery.add_notice(ClientEvent::ItemsChanged { items, version });
             }
+            ServerFrame::LaterChanged => self.delivery.add_notice(ClientEvent::LaterChanged),
             ServerFrame::JoinAsked { group, user, text } => {
                 self.delivery.add_notice(ClientEvent::JoinAsked { group, user, text });
             }
@@ -253,6 +254,9 @@ impl<T> Core<T> {
             | ServerFrame::Rights { re, .. }
             | ServerFrame::FileAddress { re, .. }
             | ServerFrame::People { re, .. }
+            | ServerFrame::LaterItem { re, .. }
+            | ServerFrame::Later { re, .. }
+            | ServerFrame::Saved { re, .. }
             | ServerFrame::LoginQuestions { re, .. }
             | ServerFrame::Account { re, .. }
             | ServerFrame::LinkPreview { re, .. }

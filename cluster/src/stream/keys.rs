@@ -61,6 +61,7 @@ pub(super) fn for_each_key(event: &Committed, mut visit: impl FnMut(u64)) {
         | Committed::ConversationUnlisted { app, user, .. }
         | Committed::PrivacySet { app, user }
         | Committed::ItemChanged { app, user, .. }
+        | Committed::LaterChanged { app, user }
         | Committed::AccountChanged { app, user }
         | Committed::SessionBegan { app, user, .. } => visit(of_user(app, user)),
         // These events belong to the metadata shard, which every node holds.

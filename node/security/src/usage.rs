@@ -67,6 +67,8 @@ impl RequestGroup {
             R::ChangePassword { .. } | R::AllowDevice { .. } => Self::Account,
             R::LoginQuestions | R::AnswerLoginQuestion { .. } => Self::Account,
             R::GetAccount | R::SetMailAddress { .. } => Self::Account,
+            R::Schedule { .. } | R::Remind { .. } | R::WithdrawLater { .. } | R::Save { .. } => Self::Messages,
+            R::Later { .. } | R::Saved { .. } => Self::Reads,
             R::FindPeople { .. } => Self::Contacts,
             R::Login { .. } | R::Resume { .. } | R::Ping | R::Logout | R::Refresh { .. } => Self::Session,
         }
@@ -196,7 +198,10 @@ impl SessionUsage {
         self.requests[RequestGroup::of(request) as usize] += 1;
         match request {
             Request::Send { to, body, mentions, .. } if self.texts.inspect(now_ms, to, body, mentions) => {}
-            Request::Send { .. } => {
+            // Detection sees a scheduled message when it is written, because no session sends it.
+            Request::Schedule { message, replace: false, .. }
+                if self.texts.inspect(now_ms, &message.to, &message.body, &message.mentions) => {}
+            Request::Send { .. } | Request::Schedule { replace: false, .. } => {
                 self.messages += 1;
                 self.messages_since_ms = if self.messages == 1 { now_ms } else { self.messages_since_ms };
             }

@@ -9,6 +9,7 @@ mod clients;
 pub mod clock;
 pub mod config;
 mod fair_limit;
+mod fresh_read;
 #[cfg(test)]
 mod golden;
 #[cfg(test)]

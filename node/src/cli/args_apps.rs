@@ -316,7 +316,7 @@ pub(crate) enum ApiKeyCommand {
     /// Create a key. It is shown only once
     #[command(after_help = "\
 Scopes: users:read users:write messages:send messages:read groups:read groups:write logins:write
-        privacy:read privacy:write
+        privacy:read privacy:write broadcasts:write
 
 Examples:
   campanile app api-key create --config chat/node-1/campanile.toml shop --name orders --scope messages:send

@@ -102,6 +102,7 @@ fn follow(event: ClientEvent, as_json: bool) -> Result<(), CommandFailure> {
         | ClientEvent::ThreadMoved { .. }
         | ClientEvent::DeliveredMoved { .. }
         | ClientEvent::ItemsChanged { .. }
+        | ClientEvent::LaterChanged
         | ClientEvent::DeletedForMe { .. }
         | ClientEvent::Stream { .. }
         | ClientEvent::Presence { .. }

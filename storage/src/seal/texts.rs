@@ -33,6 +33,10 @@ pub enum TextKind<'a> {
     MailAddress,
     /// The address for push notifications to a device.
     Push(&'a DeviceId),
+    /// The scheduled message or the reminder with this id.
+    Later(Uuid),
+    /// The message and the filter of the broadcast with this id.
+    Broadcast(Uuid),
     /// The city and country of a device's last login.
     Place(&'a DeviceId),
     /// The city and country in the question with this id about an unusual act.
@@ -54,6 +58,8 @@ impl TextKind<'_> {
             Self::Password => "text password".to_owned(),
             Self::MailAddress => "text mail address".to_owned(),
             Self::Push(device) => format!("text push {device}"),
+            Self::Later(id) => format!("text later {id}"),
+            Self::Broadcast(id) => format!("text broadcast {id}"),
             Self::Place(device) => format!("text place {device}"),
             Self::QuestionPlace(id) => format!("text question place {id}"),
         }

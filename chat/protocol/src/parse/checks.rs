@@ -22,6 +22,15 @@ pub(super) fn check_message_body(body: &Body) -> Result<(), Problem> {
     check_body(body).map_err(|error| Problem::Field { field: "body", message: error.to_string() })
 }
 
+pub(super) fn check_expiry(expires_in_ms: Option<u64>) -> Result<(), Problem> {
+    let allowed = limits::EXPIRY_MS_MIN..=limits::EXPIRY_MS_MAX;
+    if expires_in_ms.is_none_or(|ms| allowed.contains(&ms)) {
+        return Ok(());
+    }
+    let message = format!("it is between {} and {}", allowed.start(), allowed.end());
+    Err(Problem::Field { field: "expires_in_ms", message })
+}
+
 pub(super) fn check_count(field: &'static str, items: &[impl Sized], max: usize) -> Result<(), Problem> {
     let len = items.len();
     if len > max { Err(Problem::TooMany { field, len, max }) } else { Ok(()) }

@@ -4,6 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use super::error::WireError;
 use super::event::WireEvent;
+use super::later::{LaterItem, SavedMessage};
 use super::link_preview::LinkPreview;
 use super::login::{DeviceItem, LoginQuestion};
 use super::presence::{Audience, ReadAudience, SignalBody, UserPresence};
@@ -267,6 +268,20 @@ pub enum ServerFrame {
     FileAddress { re: u64, url: String, until_ms: u64 },
     /// The response to `find_people`, the best match first.
     People { re: u64, people: Vec<Person> },
+    /// The response to `schedule` and `remind`.
+    LaterItem { re: u64, item: Box<LaterItem> },
+    /// The response to `later`.
+    Later { re: u64, items: Vec<LaterItem>, more: bool },
+    /// The user's scheduled messages or reminders have changed. The client fetches them with `later`.
+    LaterChanged,
+    /// The response to `saved`.
+    Saved {
+        re: u64,
+        items: Vec<SavedMessage>,
+        /// The `before` of the next page. Missing on the last page.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        before: Option<u64>,
+    },
     /// The response to `login_questions`, the newest first.
     LoginQuestions { re: u64, questions: Vec<LoginQuestion> },
     /// The response to `get_account`.

@@ -4,6 +4,7 @@ use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use super::body::{Body, Forwarded, Mentions};
+use super::later::{DueTime, ScheduledMessage};
 use super::login::{Credentials, Device, Password, Revoked, Token};
 use super::presence::{Appearance, Audience, ReadAudience, SignalBody};
 use super::push::PushTarget;
@@ -393,6 +394,41 @@ pub enum Request {
         #[serde(default, skip_serializing_if = "Option::is_none")]
         limit: Option<usize>,
     },
+    /// Sends a message at a later time, with `later_id` as its `client_msg_id`. If the id is known, nothing changes.
+    Schedule {
+        later_id: ClientMsgId,
+        when: DueTime,
+        message: Box<ScheduledMessage>,
+        /// Changes the item with this id, if it still waits.
+        #[serde(default, skip_serializing_if = "is_default")]
+        replace: bool,
+    },
+    /// Reminds the user of a message at a later time. If `later_id` is known, nothing changes.
+    Remind {
+        later_id: ClientMsgId,
+        when: DueTime,
+        conversation: ConversationId,
+        seq: u64,
+        #[serde(default, skip_serializing_if = "String::is_empty")]
+        note: String,
+        /// Changes the item with this id, if it still waits.
+        #[serde(default, skip_serializing_if = "is_default")]
+        replace: bool,
+    },
+    /// Removes a scheduled message or a reminder.
+    WithdrawLater { later_id: ClientMsgId },
+    /// Lists the user's scheduled messages and reminders after the id `after`, in the order of their ids.
+    Later { after: Option<ClientMsgId>, limit: Option<usize> },
+    /// Saves a message: it sends a reference to it to the user's notes.
+    Save {
+        client_msg_id: ClientMsgId,
+        conversation: ConversationId,
+        seq: u64,
+        #[serde(default, skip_serializing_if = "String::is_empty")]
+        note: String,
+    },
+    /// Lists the user's saved messages, the newest first. `before` is that of the previous page.
+    Saved { before: Option<u64>, limit: Option<usize> },
     /// Lists unusual acts in the user's account that the user has not confirmed yet.
     LoginQuestions,
     /// Tells whether the user did it. If not, the service protects the account.

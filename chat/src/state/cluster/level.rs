@@ -14,7 +14,10 @@ use crate::{level, limits};
 pub(crate) fn require_level<V: View>(overlay: &Overlay<'_, V>, command: &Command) -> ApplyResult<(), V> {
     let knows_level = matches!(
         command,
-        Command::Cluster(_) | Command::Security(_) | Command::Retention(RetentionCommand::SetIdWindow { .. })
+        Command::Cluster(_)
+            | Command::Security(_)
+            | Command::Broadcast { .. }
+            | Command::Retention(RetentionCommand::SetIdWindow { .. })
     );
     if !knows_level || level::is_allowed(command, level::OLDEST) {
         return Ok(());

@@ -1,6 +1,7 @@
 //! The cluster: nodes, feature levels, apps and staff (metadata shard).
 
 pub(crate) mod app;
+pub(crate) mod broadcast;
 pub mod checkpoint;
 pub(crate) mod filter;
 pub(crate) mod founding;

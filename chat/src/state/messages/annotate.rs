@@ -68,7 +68,9 @@ pub(crate) fn recall<V: View>(
     }
     if !has_group_permission(overlay, scope, &member, Permission::Moderate)? && !is_system(scope.actor) {
         require(original.author == *scope.actor, ErrorCode::Forbidden)?;
-        require(age(overlay, original) <= limits::RECALL_WINDOW_MS.min(original.window_ms), ErrorCode::TooLate)?;
+        let is_note = scope.conversation.peer_of(scope.actor) == Some(scope.actor);
+        let is_recent = age(overlay, original) <= limits::RECALL_WINDOW_MS.min(original.window_ms);
+        require(is_recent || is_note && overlay.level >= since::NOTES_STAY_RECALLABLE, ErrorCode::TooLate)?;
     }
     let by = scope.actor.clone();
     let recall = Recall { seq: conversation.head + 1, by: by.clone(), expired: false };

@@ -1,6 +1,7 @@
 //! Messages: sending, changes, receipts and deletion.
 
 pub(crate) mod annotate;
+pub(crate) mod broadcast;
 pub(crate) mod ids;
 pub(crate) mod life;
 pub(crate) mod mention;

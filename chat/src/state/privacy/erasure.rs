@@ -18,7 +18,7 @@ use crate::state::messages::review;
 use crate::state::overlay::{ApplyError, ApplyResult, CommandScope, Overlay, done, made, require};
 use crate::state::record::{Conversation, Erasure, Member, Record, RightRequest};
 use crate::state::threads::following;
-use crate::state::users::account;
+use crate::state::users::{account, later};
 use crate::state::view::View;
 use crate::state::{counts, key, outbox, sequence};
 
@@ -83,7 +83,7 @@ fn restart<V: View>(overlay: &mut Overlay<'_, V>, app: &AppId, user: &UserId) ->
 }
 
 /// Keys of single records of a user.
-fn single_keys(app: &AppId, user: &UserId) -> [Bytes; 13] {
+fn single_keys(app: &AppId, user: &UserId) -> [Bytes; 14] {
     [
         key::last_seen(app, user),
         key::privacy(app, user),
@@ -94,6 +94,7 @@ fn single_keys(app: &AppId, user: &UserId) -> [Bytes; 13] {
         key::user_items_head(app, user),
         key::deactivated(app, user),
         key::mail_address(app, user),
+        key::later::count(app, user),
         key::mailed(app, user),
         key::account_kind(app, user),
         key::consent(app, user),
@@ -102,7 +103,7 @@ fn single_keys(app: &AppId, user: &UserId) -> [Bytes; 13] {
 }
 
 /// Prefixes of keys for which a user has many records.
-fn key_prefixes(app: &AppId, user: &UserId) -> [Bytes; 12] {
+fn key_prefixes(app: &AppId, user: &UserId) -> [Bytes; 13] {
     [
         key::devices(app, user),
         key::pushes(app, user),
@@ -110,6 +111,7 @@ fn key_prefixes(app: &AppId, user: &UserId) -> [Bytes; 12] {
         key::logged_out_devices(app, user),
         key::device_places(app, user),
         key::asked_logins(app, user),
+        key::later::items(app, user),
         key::list_entries(app, user),
         key::list_orders(app, user),
         key::user_changes(app, user),
@@ -137,10 +139,14 @@ fn has_records<V: View>(overlay: &Overlay<'_, V>, app: &AppId, user: &UserId) ->
 fn remove<V: View>(overlay: &mut Overlay<'_, V>, app: &AppId, user: &UserId) -> ApplyResult<u64, V> {
     let mut removed = 0;
     let requests = key::requests(app, user);
+    let later_items = key::later::items(app, user);
     for prefix in key_prefixes(app, user).into_iter().chain([key::account_events(app, user)]) {
         for (key, value) in overlay.scan(&prefix, limits::ERASED_AT_ONCE - removed)? {
             if prefix == requests {
                 requests::remove_due(overlay, app, &key, &prefix, &RightRequest::from_bytes(&value));
+            }
+            if prefix == later_items {
+                later::remove_due(overlay, app, user, (&key[..], &value[..]));
             }
             overlay.remove(key);
             removed += 1;

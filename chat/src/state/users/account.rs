@@ -2,7 +2,7 @@
 
 use uuid::Uuid;
 
-use super::{items, login, presence, push};
+use super::{items, later, login, presence, push};
 use crate::app::{LoginPolicy, is_reserved};
 use crate::command::{Outcome, Revoked, UserCommand};
 use crate::errors::ErrorCode;
@@ -53,6 +53,7 @@ pub(crate) fn apply<V: View>(
         UserCommand::Consent { change } => consent::change_consent(work, app, user, change),
         UserCommand::Right { command } => requests::apply(work, app, user, command),
         UserCommand::SetKind { kind } => set_kind(work, app, user, *kind),
+        UserCommand::Later { command } => later::apply(work, app, user, command),
         UserCommand::Mailed { at_ms } => push::set_mailed(work, app, user, *at_ms),
         UserCommand::SetPush { device, target } => push::register(work, app, user, device, target.as_ref()),
         UserCommand::Login { command } => login::apply(work, app, user, command),

@@ -2,6 +2,7 @@
 
 pub(crate) mod account;
 pub(crate) mod items;
+pub(crate) mod later;
 pub(crate) mod list;
 pub(crate) mod login;
 pub(crate) mod presence;

@@ -4,6 +4,7 @@
 
 use std::collections::BTreeMap;
 
+use crate::app::is_system;
 use crate::command::ListChange;
 use crate::ids::{AppId, ConversationId, ShardId, UserId};
 use crate::level::since;
@@ -82,6 +83,8 @@ impl<V: View> Repairs<'_, V> {
             Some(entry) if entry.seq >= joined && entry.seq <= head(view, app, conversation)? => {
                 Ok(entry.order.is_some() || query::unlisted(view, app, conversation)?.contains(user))
             }
+            // The conversation has had only broadcasts.
+            None if is_system(user) => Ok(query::unlisted(view, app, conversation)?.contains(user)),
             _ => Ok(false),
         }
     }

@@ -53,6 +53,11 @@ impl Caller {
         Self(identity)
     }
 
+    /// The owner of a scheduled message, whose credentials were verified when it was stored.
+    pub(crate) fn of_scheduled(owner: Identity) -> Self {
+        Self(owner)
+    }
+
     /// The service itself, as the sender of notices to users of an app.
     pub(crate) fn service(app: AppId) -> Self {
         Self(Identity { app, user: UserId::new(SYSTEM).expect("a valid id") })

@@ -10,6 +10,7 @@ use storage::Texts;
 use crate::apps::clients::AllClients;
 use crate::auth::Authenticator;
 use crate::backends::app_events::EventNotifier;
+use crate::backends::broadcasts::Broadcasts;
 use crate::backends::consumers::PollingBackends;
 use crate::backends::push::ConnectedDevices;
 use crate::clients::client_metrics::ClientMetrics;
@@ -25,6 +26,7 @@ use crate::messaging::router::Router;
 use crate::messaging::search::MessageSearch;
 use crate::people::actions::questions::LoginQuestions;
 use crate::people::containment::Containments;
+use crate::people::later::LaterService;
 use crate::people::notify::Notifier;
 use crate::people::privacy::{Archives, ErasureService, PrivacyService};
 use crate::people::search::UserSearch;
@@ -56,6 +58,9 @@ pub(crate) struct Services {
     /// Notified when something has happened in a conversation.
     pub(crate) event_notifier: EventNotifier,
     pub(crate) polling_backends: PollingBackends,
+    /// Scheduled messages and reminders.
+    pub(crate) later: LaterService,
+    pub(crate) broadcasts: Broadcasts,
     /// Copies of users' data.
     pub archives: Arc<Archives>,
     /// Changes when the service was restored from a backup.

@@ -6,11 +6,12 @@
 //! Imports: `messaging`, `net`, and the modules at the crate's root. No other room.
 //!
 //! Start with `privacy` for requests about personal data, `containment` for what incident response withholds, `notify`
-//! for notices, `search` for finding users by name.
+//! for notices, `search` for finding users by name, `later` for scheduled messages and reminders.
 
 pub mod actions;
 pub mod containment;
 pub mod html;
+pub(crate) mod later;
 pub mod notify;
 pub mod privacy;
 pub mod search;

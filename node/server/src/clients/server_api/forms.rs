@@ -117,6 +117,41 @@ pub(super) struct Mentioned {
     roles: Vec<String>,
 }
 
+/// An instant (`at_ms`), or a local time in a zone (`local` and `zone`). Responses always have `at_ms`.
+#[derive(Serialize, ToSchema)]
+pub(super) struct When {
+    /// Unix milliseconds, at most two years ahead.
+    at_ms: Option<u64>,
+    /// A date and time without an offset.
+    #[schema(example = "2027-03-28T03:00")]
+    local: Option<String>,
+    /// The IANA name of a time zone.
+    #[schema(example = "Europe/Berlin")]
+    zone: Option<String>,
+}
+
+/// A scheduled message that is not sent.
+#[derive(Serialize, ToSchema)]
+pub(super) struct ScheduledForm {
+    later_id: Uuid,
+    when: When,
+    /// `waiting`, `sending` or `failed`.
+    state: String,
+    /// The name of the error because of which the message was not sent.
+    error: Option<String>,
+    from_backend: bool,
+    message: ScheduledMessageForm,
+}
+
+#[derive(Serialize, ToSchema)]
+pub(super) struct ScheduledMessageForm {
+    to: To,
+    body: Content,
+    reply_to: Option<u64>,
+    thread: Option<u64>,
+    mentions: Option<Mentioned>,
+}
+
 /// A change of a group.
 #[derive(Serialize, ToSchema)]
 #[serde(rename_all = "snake_case")]

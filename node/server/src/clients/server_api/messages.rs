@@ -94,7 +94,7 @@ pub(super) async fn send_message(call: ApiCall, body: JsonBody<NewMessage>) -> R
 }
 
 /// The body as it is stored, if it is a valid one.
-fn tidied(mut body: Body) -> Result<Body, ApiProblem> {
+pub(super) fn tidied(mut body: Body) -> Result<Body, ApiProblem> {
     tidy_body(&mut body);
     check_body(&body).map_err(|error| ApiProblem::new(ErrorCode::InvalidField, format!("body: {error}")))?;
     Ok(body)

@@ -3,13 +3,15 @@
 //! - `call`: authentication, scopes and limits of a request, and the way to the conversation actors.
 //! - `problem`: errors as HTTP responses.
 //! - `users`, `passwords`, `devices`, `profiles`, `memberships`, `messages`, `search`, `threads`, `events`, `files`, `reviews`, `groups`, `moderation`, `settings`,
-//!   `privacy`: the endpoints with their descriptions. [`document`] combines these, and `endpoint` reads them.
+//!   `scheduled`, `broadcasts`, `privacy`: the endpoints with their descriptions. [`document`] combines these, and
+//!   `endpoint` reads them.
 //! - `input`: bodies and parameters of requests. `forms`: descriptions of types from `chat`.
 //!
 //! **Invariant:** a request reaches only the app that its key belongs to. The app is never part of an address or a
 //! body.
 
 mod account;
+mod broadcasts;
 mod call;
 mod devices;
 mod endpoint;
@@ -27,6 +29,7 @@ mod privacy;
 mod problem;
 mod profiles;
 mod reviews;
+mod scheduled;
 mod search;
 mod settings;
 mod threads;
@@ -137,6 +140,13 @@ endpoints! {
     threads::follow_thread,
     threads::leave_thread,
     events::events,
+    scheduled::schedule_message,
+    scheduled::list_scheduled,
+    scheduled::withdraw_scheduled,
+    broadcasts::start_broadcast,
+    broadcasts::list_broadcasts,
+    broadcasts::get_broadcast,
+    broadcasts::stop_broadcast,
     reviews::list_reviews,
     reviews::approve_message,
     reviews::end_review,

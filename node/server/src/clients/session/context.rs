@@ -370,6 +370,10 @@ impl SessionContext {
             EphemeralRequest::Appear(appearance) => {
                 presence.send(PresenceInput::AppearanceChanged { session, appearance })
             }
+            EphemeralRequest::Later(request) => {
+                let answer = within_deadline(Box::pin(reader.change_later(re, request)));
+                self.spawn_then(answer, |core, _, answer| core.ephemeral_done(answer.map(EphemeralDone::Answer)));
+            }
             EphemeralRequest::Privacy(action) => {
                 let context = Rc::downgrade(self);
                 let visitor = self.visitor.borrow().clone();

@@ -72,8 +72,8 @@ pub(super) async fn run(reader: SessionReader, request: EphemeralRequest) -> Res
         EphemeralRequest::Subscribe(_) | EphemeralRequest::Unsubscribe(_) | EphemeralRequest::Appear(_) => {
             Ok(EphemeralDone::Sent)
         }
-        // `SessionContext` handles privacy requests, because they need data of the connection.
-        EphemeralRequest::Privacy(_) => Err(ErrorCode::Internal),
+        // `SessionContext` handles these, because they need data of the connection or of the request.
+        EphemeralRequest::Privacy(_) | EphemeralRequest::Later(_) => Err(ErrorCode::Internal),
     }
 }
 

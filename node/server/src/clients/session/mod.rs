@@ -7,7 +7,8 @@
 //!   thread, and their timer. `answers`: receives the answers of conversation actors.
 //! - [`message`]: messages to the actor. `ephemeral`: messages that no log stores.
 //! - `login`, `resume`, `reads`: work that takes time. `logins`: the user's devices. `account`: the user's own data.
-//!   `passwords`: changes the password. `people`: finds users by name.
+//!   `passwords`: changes the password. `people`: finds users by name. `later`: scheduled and saved messages, and
+//!   reminders.
 
 mod account;
 mod answers;
@@ -17,6 +18,7 @@ mod cursors;
 mod ephemeral;
 mod group_reads;
 mod keep;
+mod later;
 mod login;
 mod logins;
 pub(crate) mod message;

@@ -224,6 +224,12 @@ impl SessionReader {
                 let members = move |reader: &Self| reader.members(re, group, after.as_ref(), limit, read);
                 self.gather(members).await.map(|frame| vec![frame])
             }
+            PageRequest::Later { after, limit } => {
+                Box::pin(self.later(re, after, limit)).await.map(|frame| vec![frame])
+            }
+            PageRequest::Saved { before, limit } => {
+                Box::pin(self.saved(re, before, limit)).await.map(|frame| vec![frame])
+            }
             PageRequest::Devices => self.devices(re).await.map(|frame| vec![frame]),
             PageRequest::Account => self.account(re).await.map(|frame| vec![frame]),
             PageRequest::FindPeople { text, limit } => self.find_people(re, text, limit).await.map(|frame| vec![frame]),

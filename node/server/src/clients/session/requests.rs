@@ -9,11 +9,12 @@ use chat::limits;
 use chat::login::LoginCommand;
 use chat::state::record::Privacy;
 use chat::wire::privacy::parse_hash;
-use chat::wire::{ReadMode, Request, Token};
+use chat::wire::{DueTime, ReadMode, Reminder, Request, SavedMessage, Token};
 use uuid::Uuid;
 
 use super::core::ephemeral::{EphemeralRequest, StreamedText};
 use super::keep::UserDataUpdate;
+use super::later::LaterRequest;
 use super::privacy::PrivacyRequest;
 use super::recent::parse_cursor;
 use super::threads::{ThreadPlace, ThreadRead};
@@ -22,6 +23,7 @@ use crate::messaging::history::PageBounds;
 use crate::messaging::lists::ListPosition;
 use crate::messaging::search::WantedHits;
 use crate::names::{NamedBy, profile_name};
+use crate::people::later::{LaterDraft, LaterTask, resolve_time};
 use crate::people::privacy::service::ConsentInput;
 
 /// A page that is read on this node, after a read barrier or without one.
@@ -46,6 +48,15 @@ pub(crate) enum PageRequest {
         read: ReadMode,
     },
     Devices,
+    /// Scheduled messages and reminders.
+    Later {
+        after: Option<ClientMsgId>,
+        limit: usize,
+    },
+    Saved {
+        before: Option<u64>,
+        limit: usize,
+    },
     /// Questions about unusual logins.
     LoginQuestions,
     /// Data of the account that no other user sees.
@@ -333,6 +344,25 @@ pub(super) fn route(user: &UserId, mut request: Request) -> Result<Route, Reques
             let limit = page_limit(limit, limits::LIST_PAGE)?;
             Route::Page(PageRequest::Recent { after, limit, read })
         }
+        Request::Schedule { later_id, when, message, replace } => {
+            set_later(later_id, when, LaterTask::Message(message), replace)?
+        }
+        Request::Remind { later_id, when, conversation, seq, note, replace } => {
+            set_later(later_id, when, LaterTask::Reminder(Reminder { conversation, seq, note, event: None }), replace)?
+        }
+        Request::WithdrawLater { later_id } => {
+            Route::Ephemeral(EphemeralRequest::Later(LaterRequest::Withdraw(later_id)))
+        }
+        Request::Later { after, limit } => {
+            Route::Page(PageRequest::Later { after, limit: page_limit(limit, limits::LATER_PAGE)? })
+        }
+        Request::Save { client_msg_id, conversation, seq, note } => {
+            let (body, relations) = SavedMessage::note(user, conversation, seq, &note);
+            pair(user.clone(), ConversationAction::send(client_msg_id, body, Some(Box::new(relations))))
+        }
+        Request::Saved { before, limit } => {
+            Route::Page(PageRequest::Saved { before, limit: page_limit(limit, limits::LATER_PAGE)? })
+        }
         Request::UnreadTotal => Route::Page(PageRequest::UnreadTotal),
         Request::SetPush { push } => update_user_data(UserDataUpdate::Push(push)),
         Request::Report { conversation, seq, text } => {
@@ -381,6 +411,12 @@ pub(super) fn route(user: &UserId, mut request: Request) -> Result<Route, Reques
 
 fn unknown_cursor() -> RequestRefusal {
     RequestRefusal(ErrorCode::InvalidField, "cursor: use the value of an earlier answer".to_owned())
+}
+
+fn set_later(id: ClientMsgId, when: DueTime, task: LaterTask, replace: bool) -> Result<Route, RequestRefusal> {
+    let when = resolve_time(when).map_err(|message| RequestRefusal(ErrorCode::InvalidField, message.to_owned()))?;
+    let draft = Box::new(LaterDraft { id, when, task, replace, from_backend: false });
+    Ok(Route::Ephemeral(EphemeralRequest::Later(LaterRequest::Set(draft))))
 }
 
 /// A limit above the maximum gives a full page. Zero is an error.

@@ -2,12 +2,12 @@
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
-use chat::body::{BodyKind, FileKey, for_each_file, open_body, plain_files};
+use chat::body::{BodyKind, FileKey, files_of, for_each_file, kind_of, open_body, plain_files};
 use chat::command::{ConversationAction, PlainBody};
 use chat::errors::ErrorCode;
 use chat::ids::{ClientMsgId, UserId};
 use chat::limits::MESSAGE_FILES;
-use chat::wire::Attachment;
+use chat::wire::{Attachment, Body};
 use storage::files::NamedBy;
 use uuid::Uuid;
 
@@ -28,11 +28,11 @@ pub(super) fn has_files(action: &ConversationAction) -> bool {
 }
 
 /// Finds the files that a user attaches to messages of a conversation.
-pub(super) struct FileResolver {
-    pub(super) files: FileService,
-    pub(super) history: HistoryReader,
-    pub(super) key: ConversationKey,
-    pub(super) author: UserId,
+pub(crate) struct FileResolver {
+    pub(crate) files: FileService,
+    pub(crate) history: HistoryReader,
+    pub(crate) key: ConversationKey,
+    pub(crate) author: UserId,
 }
 
 impl FileResolver {
@@ -45,6 +45,20 @@ impl FileResolver {
             *body = self.resolve_files(*client_msg_id, body.clone()).await?;
         }
         Ok(action)
+    }
+
+    /// For a message that is sent later: replaces the addresses in its body by ids, and returns the keys of the files.
+    pub(crate) async fn keep_files(
+        &self,
+        message: ClientMsgId,
+        body: &mut Body,
+    ) -> Result<Vec<FileKey>, ActionFailure> {
+        if kind_of(body) != BodyKind::File {
+            return Ok(Vec::new());
+        }
+        let resolved = self.resolve_files(message, body.clone().into()).await?;
+        *body = open_body(resolved.kind, &resolved.bytes).map_err(|_| ActionFailure::Internal)?;
+        files_of(&resolved.bytes).map_err(|_| ActionFailure::Internal)
     }
 
     async fn resolve_files(&self, message: ClientMsgId, body: PlainBody) -> Result<PlainBody, ActionFailure> {

@@ -83,7 +83,7 @@ pub(super) async fn check_peer_accepts(
     }
     users_exist(cluster.clone(), app.clone(), vec![peer.clone()]).await?;
     let kind = cluster.reading(cluster.home_shard(&app, &user), |own| query::account_kind(own, &app, &user)).await;
-    if kind.ok_or(ActionFailure::Internal)?.map_err(read_failure)?.works_for_app() {
+    if is_system(&user) || kind.ok_or(ActionFailure::Internal)?.map_err(read_failure)?.works_for_app() {
         return Ok(());
     }
     let home = cluster.home_shard(&app, &peer);

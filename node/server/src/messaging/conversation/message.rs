@@ -91,6 +91,19 @@ impl RefusalReason {
 }
 
 impl ActionFailure {
+    /// The error code, for callers that show no text of their own.
+    pub(crate) fn code(self) -> ErrorCode {
+        match self {
+            Self::Rejected(code) => code,
+            Self::Refused(_) => ErrorCode::MessageRefused,
+            Self::Overloaded { .. } => ErrorCode::Overloaded,
+            Self::TooOften { .. } => ErrorCode::RateLimited,
+            Self::NotLeader { .. } | Self::Unavailable | Self::OutOfTurn => ErrorCode::Unavailable,
+            Self::Unknown => ErrorCode::OutcomeUnknown,
+            Self::Internal => ErrorCode::Internal,
+        }
+    }
+
     /// Returns true if the log or a check has decided. A repetition gets the same answer.
     pub(crate) fn is_decided(self) -> bool {
         match self {

@@ -42,6 +42,7 @@ use crate::messaging::history::{EventEncoder, HistoryReader};
 use crate::messaging::rates::RateLimits;
 use crate::messaging::shard_level;
 use crate::poll_eagerly::poll_eagerly;
+pub(crate) use attach::FileResolver;
 pub(crate) use checks::first_unknown_user;
 pub use message::ConversationActorState;
 pub(crate) use message::{

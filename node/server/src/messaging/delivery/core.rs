@@ -184,6 +184,9 @@ impl DeliveryCore {
                         );
                     }
                 }
+                Committed::LaterChanged { app, user } => {
+                    deliver(self.sessions_of(app, user), now_ms, LiveDelivery::LaterChanged);
+                }
                 Committed::JoinAsked { app, conversation, user, text, admins } => {
                     let text = encoder.join_text(app, conversation, user, text);
                     let live = LiveDelivery::JoinAsked { conversation, user, text: &text };
@@ -218,6 +221,9 @@ impl DeliveryCore {
         }
         for ((app, conversation, user), (seq, viewers)) in &overflow.hidden_reads {
             self.deliver_hidden_read(now_ms, app, conversation, HiddenPosition { user, seq: *seq, viewers });
+        }
+        for (app, user) in &overflow.later {
+            deliver(self.sessions_of(app, user), now_ms, LiveDelivery::LaterChanged);
         }
         for ((app, user), version) in &overflow.items {
             deliver(self.sessions_of(app, user), now_ms, LiveDelivery::ItemsChanged { version: *version, frame: None });

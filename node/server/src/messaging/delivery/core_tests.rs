@@ -55,6 +55,7 @@ impl Listener for RecordingListener {
             LiveDelivery::JoinAsked { user, .. } => format!("{user} asks"),
             LiveDelivery::ItemsChanged { version, frame } => format!("items {version} {}", frame.is_some()),
             LiveDelivery::DeletedForMe { first, last, .. } => format!("deleted {first} to {last}"),
+            LiveDelivery::LaterChanged => "later".to_owned(),
             LiveDelivery::Reconnect => "reconnect".to_owned(),
             LiveDelivery::PresenceChanged { frame, .. }
             | LiveDelivery::PresenceAnswer { frame, .. }

@@ -67,6 +67,7 @@ fn workers_for_event(apps: &HashMap<AppId, InterestedWorkers>, event: &Committed
             let audience = apps.get(&event.app);
             audience.and_then(|audience| audience.conversations.get(&event.conversation)).copied().unwrap_or(0)
         }
+        Committed::LaterChanged { app, user: of } => user(app, of),
         Committed::ConversationListed { app, user: of, .. } => user(app, of),
         Committed::ItemChanged { app, user: of, .. } | Committed::DeletedForMe { app, user: of, .. } => user(app, of),
         Committed::ReadMoved { app, conversation: at @ ConversationId::Group(_), to_all: true, .. } => {

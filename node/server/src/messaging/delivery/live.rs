@@ -107,6 +107,8 @@ pub(crate) enum LiveDelivery<'a> {
         version: u64,
         frame: Option<&'a ByteString>,
     },
+    /// The user's scheduled messages or reminders have changed.
+    LaterChanged,
     /// A user asks to join a group in which the receiver is an admin.
     JoinAsked {
         conversation: &'a ConversationId,

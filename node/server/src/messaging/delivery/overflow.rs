@@ -20,6 +20,8 @@ pub(super) struct OverflowedEvents {
     pub(super) hidden_reads: BTreeMap<(AppId, ConversationId, UserId), (u64, Vec<UserId>)>,
     /// Versions of the items that users store.
     pub(super) items: BTreeMap<(AppId, UserId), u64>,
+    /// Users whose scheduled messages or reminders have changed.
+    pub(super) later: BTreeSet<(AppId, UserId)>,
     /// Shards of which the node itself missed events.
     pub(super) gaps: BTreeSet<ShardId>,
     /// There was too much to record, so the other fields are incomplete.
@@ -54,7 +56,7 @@ impl Overflow {
 impl OverflowedEvents {
     fn entries(&self) -> usize {
         let reads = self.reads.len() + self.hidden_reads.len();
-        self.heads.len() + self.listed.len() + reads + self.items.len()
+        self.heads.len() + self.listed.len() + self.later.len() + reads + self.items.len()
     }
 
     fn add(&mut self, event: &Committed) {
@@ -77,6 +79,9 @@ impl OverflowedEvents {
             Committed::ReadMovedFor { app, conversation, user, seq, viewers } => {
                 let key = (app.clone(), conversation.clone(), user.clone());
                 self.hidden_reads.insert(key, (*seq, viewers.clone()));
+            }
+            Committed::LaterChanged { app, user } => {
+                self.later.insert((app.clone(), user.clone()));
             }
             Committed::ItemChanged { app, user, item } => {
                 self.items.insert((app.clone(), user.clone()), item.version);

@@ -1,11 +1,14 @@
 //! Addresses of files. They are sealed, so that they reveal nothing, and every node can check what an address permits.
 
+use std::convert::Infallible;
+
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
+use chat::body::{FileKey, for_each_file};
 use chat::codec::{self, Kind};
 use chat::ids::{AppId, ConversationId, DeviceId, KeyId, UserId};
-use chat::level;
-use chat::wire::FILES_PATH;
+use chat::wire::{Attachment, Body, FILES_PATH};
+use chat::{level, limits};
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
@@ -124,9 +127,31 @@ impl FileService {
             true => codec::encode(Kind::Peer, &(grant, holder)),
             false => codec::encode(Kind::Peer, grant),
         };
+        FileAddress { url: self.url(&plain.expect("ids are short")), until_ms: grant.until_ms() }
+    }
+
+    /// Gives addresses back to the files of a stored message, so that `owner` can send it. Other names stay as they are.
+    pub(crate) fn restore_addresses(&self, owner: &Identity, body: &mut Body, files: &[FileKey]) {
+        let restore = |name: &mut String| {
+            if let Some(file) = files.iter().find(|file| file.id.to_string() == *name) {
+                let Identity { app, user } = owner.clone();
+                let until_ms = unix_ms() + limits::FILE_ADDRESS_MS;
+                let grant = UploadGrant { file: file.id, key: file.key, app, user, size: file.size, until_ms };
+                let plain = codec::encode(Kind::Peer, &Grant::Upload(grant)).expect("ids are short");
+                *name = self.url(&plain);
+            }
+        };
+        let each = &mut |attachment: &mut Attachment| {
+            restore(&mut attachment.file);
+            attachment.thumbnail.iter_mut().for_each(restore);
+            Ok::<(), Infallible>(())
+        };
+        let Ok(()) = for_each_file(body, each);
+    }
+
+    fn url(&self, plain: &[u8]) -> String {
         // Deterministic, so that browsers can cache the file by its address.
-        let sealed = self.0.addresses.seal_same(PURPOSE, &plain.expect("ids are short"));
-        FileAddress { url: format!("{FILES_PATH}/{}", URL_SAFE_NO_PAD.encode(sealed)), until_ms: grant.until_ms() }
+        format!("{FILES_PATH}/{}", URL_SAFE_NO_PAD.encode(self.0.addresses.seal_same(PURPOSE, plain)))
     }
 
     /// Decodes an address, with or without the service's own address before it. `None` if it is invalid or has expired.

@@ -9,6 +9,7 @@ use std::collections::BTreeSet;
 use chat::ids::{AppId, NodeId, ShardId};
 use chat::limits::{FILE_NAMES_INLINE, FILE_UNNAMED_MS};
 use chat::state::query;
+use cluster::Cluster;
 use futures_util::future::join_all;
 use storage::files::{FileFacts, NamedBy};
 use uuid::Uuid;
@@ -126,12 +127,14 @@ impl FileCollector {
     /// Returns the names whose messages certainly do not have the file. Reads after a barrier, because a message may
     /// not have arrived here yet.
     async fn unused_names(&self, named: &NamedFile, names: Vec<NamedBy>) -> Result<Vec<NamedBy>, FileFailure> {
+        // This comes first: a scheduled message enters its conversation before it leaves its owner's items.
+        let names = self.without_scheduled(named, names).await?;
         let cluster = self.files.cluster()?;
-        let shards: BTreeSet<ShardId> =
-            names.iter().map(|name| cluster.conversation_shard(&named.app, &name.conversation)).collect();
-        for barrier in join_all(shards.into_iter().map(|shard| cluster.read_barrier(shard))).await {
-            barrier.map_err(|_| FileFailure::Unavailable)?;
-        }
+        await_shards(
+            cluster,
+            names.iter().map(|name| cluster.conversation_shard(&named.app, &name.conversation)).collect(),
+        )
+        .await?;
         let history = self.history.clone();
         let named = named.clone();
         let gone = move || {
@@ -144,6 +147,25 @@ impl FileCollector {
             Ok(gone)
         };
         tokio::task::spawn_blocking(gone).await.map_err(|_| FileFailure::Unavailable)?
+    }
+
+    /// Leaves out the names of messages that are scheduled.
+    async fn without_scheduled(&self, named: &NamedFile, names: Vec<NamedBy>) -> Result<Vec<NamedBy>, FileFailure> {
+        let cluster = self.files.cluster()?.clone();
+        let app = named.app.clone();
+        await_shards(&cluster, names.iter().map(|name| cluster.home_shard(&app, &name.author)).collect()).await?;
+        let others = move || {
+            let mut others = Vec::new();
+            for name in names {
+                let home = cluster.view(cluster.home_shard(&app, &name.author)).ok_or(FileFailure::Unavailable)?;
+                let item = query::later_item(&home, &app, &name.author, name.message);
+                if item.map_err(|_| FileFailure::Unavailable)?.is_none() {
+                    others.push(name);
+                }
+            }
+            Ok(others)
+        };
+        tokio::task::spawn_blocking(others).await.map_err(|_| FileFailure::Unavailable)?
     }
 
     /// Removes old names of a file that another message keeps, once there are many.
@@ -206,6 +228,12 @@ impl FileService {
             _ => Ok(()),
         }
     }
+}
+
+/// Waits until this node shows everything that was committed in these shards before now.
+async fn await_shards(cluster: &Cluster, shards: BTreeSet<ShardId>) -> Result<(), FileFailure> {
+    let barriers = join_all(shards.into_iter().map(|shard| cluster.read_barrier(shard))).await;
+    if barriers.iter().all(Result::is_ok) { Ok(()) } else { Err(FileFailure::Unavailable) }
 }
 
 /// True if the message has the file, or is being sent. Blocks on storage.

@@ -386,6 +386,10 @@ async fn make_api_key(
     };
     scopes.sort_unstable();
     scopes.dedup();
+    // A key for everything gets what the cluster has: older nodes do not know this scope.
+    if scopes == Scope::ALL && node.cluster.level() < chat::level::LATER {
+        scopes.retain(|scope| *scope != Scope::BroadcastsWrite);
+    }
     let expires_ms = lifetime_ms.map(|ms| unix_ms() + ms);
     let new = NewApiKey { name, scopes, hash: secret.hash(), expires_ms, last4: secret.last4() };
     let id = secret.id.clone();

@@ -125,6 +125,8 @@ impl NodeListeners {
             filters: replicas.filters.clone(),
             event_notifier: replicas.event_notifier.clone(),
             polling_backends: PollingBackends::default(),
+            later: parts.later.clone(),
+            broadcasts: parts.broadcasts.clone(),
             epoch,
             connected_devices: replicas.connected_devices.clone(),
             user_search: replicas.user_search.clone(),

@@ -142,11 +142,15 @@ fn start_background_tasks(config: &NodeConfig, RunningNode { replicas, parts, ..
     let teller = parts.notifier.clone();
     let webhooks = parts.webhooks.clone();
     let push = parts.push.clone();
+    let later = parts.later.clone();
+    let broadcasts = parts.broadcasts.clone();
     let read = replicas.notified_keys.lock().take();
-    // Tasks that call other servers have a thread of their own, which may wait for disks.
+    // Tasks that call other servers or send messages by themselves have a thread of their own, which may wait for disks.
     Arbiter::new().spawn_fn(move || {
         actix::spawn(filters.run(security));
         actix::spawn(webhooks.run());
+        actix::spawn(later.run());
+        actix::spawn(broadcasts.run());
         actix::spawn(push.clone().run_away_mail(teller));
         if let Some(read) = read {
             actix::spawn(push.run(read));

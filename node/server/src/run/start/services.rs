@@ -15,6 +15,7 @@ use super::storage::Stored;
 use crate::apps::quota;
 use crate::auth::{Authenticator, ClusterAccounts, Passwords};
 use crate::backends::app_events::AppEvents;
+use crate::backends::broadcasts::Broadcasts;
 use crate::backends::push::{AwayLimits, PushNotifier, PushParts};
 use crate::backends::webhooks::{WebhookParts, WebhookService};
 use crate::config::NodeConfig;
@@ -27,6 +28,7 @@ use crate::operators::compaction::CompactionWatch;
 use crate::peers::Topic;
 use crate::people::actions::ActionRunner;
 use crate::people::actions::questions::LoginQuestions;
+use crate::people::later::LaterService;
 use crate::people::notify::{Notifier, NotifyParts};
 use crate::people::privacy::claims::ProbeParts;
 use crate::people::privacy::{
@@ -54,6 +56,8 @@ pub(super) struct NodeServices {
     pub(super) drain_control: DrainControl,
     pub(super) webhooks: WebhookService,
     pub(super) push: PushNotifier,
+    pub(super) later: LaterService,
+    pub(super) broadcasts: Broadcasts,
     /// Works once the cluster is founded.
     pub(super) eraser: Eraser,
 }
@@ -144,6 +148,21 @@ pub(super) fn start(
         notified: replicas.notified_users.clone(),
         away_limits: AwayLimits::new(config),
     });
+    let later = LaterService {
+        cluster: cluster.clone(),
+        texts: texts.clone(),
+        files: replicas.files.clone(),
+        history: history.clone(),
+        router: router.clone(),
+        containments: replicas.containments.clone(),
+    };
+    let broadcasts = Broadcasts {
+        cluster: cluster.clone(),
+        sealer: BodySealer::new(vault.clone()),
+        files: replicas.files.clone(),
+        history: history.clone(),
+        containments: replicas.containments.clone(),
+    };
     let notifications = push.clone();
     let copies = ArchiveCopies::new(stored.engine.spools());
     let archives = {
@@ -185,6 +204,8 @@ pub(super) fn start(
         drain_control,
         webhooks,
         push,
+        later,
+        broadcasts,
         eraser: Eraser {
             cluster: cluster.clone(),
             vault: vault.clone(),

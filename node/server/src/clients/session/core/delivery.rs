@@ -149,6 +149,7 @@ impl SessionCore {
             LiveDelivery::DeletedForMe { conversation, first, last } => {
                 self.on_deleted_for_me(conversation, first, last)
             }
+            LiveDelivery::LaterChanged => self.has_later_changed = true,
             LiveDelivery::JoinAsked { conversation, user, text } => self.on_join_asked(conversation, user, text),
             LiveDelivery::PresenceChanged { user, frame } => self.presence_changed(user, frame),
             LiveDelivery::PresenceAnswer { re, frame } => self.presence_answer(re, frame),
@@ -308,6 +309,10 @@ impl SessionCore {
 
     pub(super) fn flush_receipts(&mut self) {
         while self.has_space() && self.phase == SessionPhase::Live {
+            if std::mem::take(&mut self.has_later_changed) {
+                self.write(&ServerFrame::LaterChanged);
+                continue;
+            }
             if let Some(version) = self.pending_items_version.take() {
                 self.write(&ServerFrame::ItemsChanged { items: Vec::new(), version });
                 continue;

@@ -23,8 +23,10 @@ use self::streams::OutgoingStreams;
 pub(in crate::clients::session) use self::streams::StreamedText;
 use super::{SessionCore, SessionEffect, SessionPhase};
 use crate::clients::session::keep::UserDataUpdate;
+use crate::clients::session::later::LaterRequest;
 use crate::clients::session::privacy::PrivacyRequest;
 use crate::people::containment::{BlockedHosts, Restraint};
+use crate::people::later;
 
 /// A request that the rest of the node carries out.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -44,6 +46,8 @@ pub(in crate::clients::session) enum EphemeralRequest {
     UpdateUserData(Box<UserDataUpdate>),
     /// A request about the user's consent or personal data.
     Privacy(Box<PrivacyRequest>),
+    /// Changes the user's scheduled messages and reminders.
+    Later(LaterRequest),
 }
 
 impl EphemeralRequest {
@@ -52,6 +56,7 @@ impl EphemeralRequest {
         match self {
             Self::Typing(_) | Self::Signal(..) | Self::Stream(..) => true,
             Self::UpdateUserData(update) => matches!(**update, UserDataUpdate::Profile(_)),
+            Self::Later(request) => request.schedules_message(),
             Self::Subscribe(_) | Self::Unsubscribe(_) | Self::Appear(_) | Self::SetPrivacy(..) | Self::Privacy(_) => {
                 false
             }
@@ -209,6 +214,7 @@ impl SessionCore {
             | EphemeralRequest::Signal(..)
             | EphemeralRequest::SetPrivacy(..)
             | EphemeralRequest::UpdateUserData(_)
+            | EphemeralRequest::Later(_)
             | EphemeralRequest::Privacy(_) => self.enqueue_ephemeral(Some(re), request),
         }
     }
@@ -307,6 +313,8 @@ impl SessionCore {
                     ErrorCode::RateLimited => "too much data for so many receivers",
                     _ => "the request failed",
                 };
+                let is_later = matches!(request, EphemeralRequest::Later(_));
+                let message = later::explain(code).filter(|_| is_later).unwrap_or(message);
                 match request.conversation() {
                     Some(conversation) => self.refuse_in_conversation(re, conversation.clone(), (code, message), None),
                     None => self.send_error(Some(re), code, message, None),

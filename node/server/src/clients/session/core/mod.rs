@@ -208,6 +208,8 @@ pub(super) struct SessionCore {
     pending_receipts: BTreeMap<(ConversationId, UserId, Receipt), u64>,
     /// The user's items have changed up to this version, and the client does not know it yet.
     pending_items_version: Option<u64>,
+    /// The same for the user's scheduled messages and reminders.
+    has_later_changed: bool,
     /// At most [`limits::SESSION_IN_FLIGHT`], together with the pages.
     pending: PendingRequests,
     ephemeral_requests: EphemeralRequests,
@@ -249,6 +251,7 @@ impl SessionCore {
             early_listed: BTreeMap::new(),
             pending_receipts: BTreeMap::new(),
             pending_items_version: None,
+            has_later_changed: false,
             pending: PendingRequests::default(),
             ephemeral_requests: EphemeralRequests::default(),
             previews: PreviewRequests::default(),
@@ -284,7 +287,7 @@ impl SessionCore {
             }
         }
         let has_pending = !self.pending_receipts.is_empty() || self.pending_items_version.is_some();
-        !self.effects.is_empty() || has_pending || self.cursors.lagging() > 0
+        !self.effects.is_empty() || has_pending || self.has_later_changed || self.cursors.lagging() > 0
     }
 
     pub(super) fn set_queued_bytes(&mut self, bytes: usize) {
@@ -295,7 +298,8 @@ impl SessionCore {
     pub(super) fn waits_for_space(&self) -> bool {
         let has_requests = !self.pending_pages.is_empty() || self.previews.has_waiting();
         let has_pending = self.cursors.lagging() > 0 || has_requests || !self.pending_receipts.is_empty();
-        (has_pending || self.pending_items_version.is_some() || self.ephemeral_requests.has_pending_presence())
+        let has_news = self.pending_items_version.is_some() || self.has_later_changed;
+        (has_pending || has_news || self.ephemeral_requests.has_pending_presence())
             && !self.read_in_flight
             && !self.has_space()
             && !self.is_closing()

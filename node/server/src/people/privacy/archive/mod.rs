@@ -7,6 +7,7 @@
 
 mod index;
 mod kept;
+mod later;
 mod names;
 mod parts;
 mod reading;

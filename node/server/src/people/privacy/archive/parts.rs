@@ -81,7 +81,7 @@ impl ArchivePart {
     ) -> Result<(), ArchiveAborted> {
         let read = match self {
             Self::Messages => {
-                summary.chapters = messages(archives, order, archive).await?;
+                summary.chapters = messages(archives, order, archive, &mut summary.tables).await?;
                 return Ok(());
             }
             Self::Records => return records(archives, order, archive, summary).await,
@@ -299,6 +299,7 @@ async fn messages(
     archives: &Arc<Archives>,
     order: &CopyOrder,
     archive: &mut ArchiveWriter,
+    tables: &mut Vec<TableEntry>,
 ) -> Result<Vec<Chapter>, ArchiveAborted> {
     let language = order.language;
     let owned_archives = archives.clone();
@@ -336,6 +337,7 @@ async fn messages(
         }
     }
     file.finish(archive).await?;
+    tables.push(Box::pin(super::later::write(archives, order, archive, &mut names)).await?);
     reading.finish(archive).await
 }
 

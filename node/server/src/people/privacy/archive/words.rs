@@ -95,6 +95,7 @@ const CHINESE: &[(&str, &str)] = &[
     ("Requests about the data", "数据相关请求"),
     ("Logins", "登录记录"),
     ("Use", "使用记录"),
+    ("Scheduled messages and reminders", "定时消息与提醒"),
     ("Who looked at the data", "谁查看过数据"),
     // Names of columns.
     ("Account since", "注册时间"),
@@ -166,6 +167,12 @@ const CHINESE: &[(&str, &str)] = &[
     ("delivered", "已答复"),
     ("refused", "已拒绝"),
     ("closed", "已结束"),
+    ("scheduled message", "定时消息"),
+    ("reminder", "提醒"),
+    ("waiting", "等待中"),
+    ("sending", "发送中"),
+    ("due", "已到时间"),
+    ("failed", "发送失败"),
     // Logins and use.
     ("logged in", "登录"),
     ("login refused", "登录被拒绝"),

@@ -17,6 +17,7 @@ const SCOPES = [
   "logins:write",
   "privacy:read",
   "privacy:write",
+  "broadcasts:write",
 ];
 
 /** @param {string} text @param {string} secret */

@@ -1,0 +1,152 @@
+//! Broadcasts: one message of the app itself to all users, or to those of a filter (ADR 118). This file starts and
+//! stops them.
+//!
+//! - `core`: the filter and the pace. `recipients`: reads a page of accounts.
+//! - `runner`: sends the pages, on the leader of the metadata shard.
+
+mod core;
+mod recipients;
+mod runner;
+
+use std::convert::Infallible;
+
+use chat::body::{FileKey, for_each_file, kind_of};
+use chat::broadcast::{BroadcastCommand, message_id};
+use chat::command::Command;
+use chat::errors::ErrorCode;
+use chat::ids::{AppId, ConversationId, ShardId};
+use chat::state::query;
+use chat::state::record::Broadcast;
+use chat::wire::{Attachment, Body};
+use chat::{level, limits};
+use cluster::Cluster;
+use cluster::outcome::propose;
+use serde::{Deserialize, Serialize};
+use storage::{BodyContext, BodySealer, TextKind};
+use uuid::Uuid;
+
+pub(crate) use self::core::BroadcastFilter;
+use crate::apps::quota;
+use crate::auth::Caller;
+use crate::fresh_read::{read_failure, read_fresh};
+use crate::messaging::conversation::{ConversationKey, FileResolver};
+use crate::messaging::files::FileService;
+use crate::messaging::history::HistoryReader;
+use crate::people::containment::Containments;
+
+/// What a broadcast sends, and to whom. It is stored as sealed JSON: new fields must be optional.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub(crate) struct BroadcastMessage {
+    body: Body,
+    filter: BroadcastFilter,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    files: Vec<FileKey>,
+}
+
+impl BroadcastMessage {
+    pub(crate) fn new(body: Body, filter: BroadcastFilter) -> Self {
+        Self { body, filter, files: Vec::new() }
+    }
+
+    fn to_json(&self) -> String {
+        serde_json::to_string(self).expect("plain fields serialize")
+    }
+
+    /// The part that a repetition has, too. A job that runs again uploads its files again, and gets other addresses.
+    fn without_addresses(&self) -> Self {
+        let mut same = self.clone();
+        let clear = &mut |attachment: &mut Attachment| {
+            attachment.file.clear();
+            attachment.thumbnail = None;
+            Ok::<(), Infallible>(())
+        };
+        let Ok(()) = for_each_file(&mut same.body, clear);
+        same
+    }
+}
+
+/// Cheap to clone.
+#[derive(Clone)]
+pub(crate) struct Broadcasts {
+    pub(crate) cluster: Cluster,
+    pub(crate) sealer: BodySealer,
+    pub(crate) files: FileService,
+    pub(crate) history: HistoryReader,
+    pub(crate) containments: Containments,
+}
+
+impl Broadcasts {
+    /// Starts a broadcast. Returns true if it was started before.
+    pub(crate) async fn start(
+        &self,
+        app: &AppId,
+        id: Uuid,
+        mut message: BroadcastMessage,
+        per_second: u32,
+    ) -> Result<bool, ErrorCode> {
+        if self.cluster.level() < level::LATER {
+            return Err(ErrorCode::NotSwitchedOn);
+        }
+        let author = Caller::service(app.clone()).user.clone();
+        // No message is ever sent there. It stands for the broadcast itself.
+        let conversation = ConversationId::private(author.clone(), author.clone());
+        let context = BodyContext { app, conversation: &conversation, author: &author, client_msg_id: message_id(id) };
+        let same = message.without_addresses().to_json();
+        let digest = self.sealer.digest(&context, kind_of(&message.body), b"", same.as_bytes());
+        let digest = digest.map_err(|_| ErrorCode::UserErased)?;
+        // This comes first: the file of an old broadcast may be gone.
+        if let Some(known) = self.get(app, id).await? {
+            return if known.digest == digest { Ok(true) } else { Err(ErrorCode::IdConflict) };
+        }
+        if let Some(group) = message.filter.group.map(ConversationId::Group) {
+            let shard = self.cluster.conversation_shard(app, &group);
+            let found = read_fresh(&self.cluster, shard, |view| query::conversation(view, app, &group)).await?;
+            found.ok_or(ErrorCode::NotAMember)?;
+        }
+        let key = ConversationKey { app: app.clone(), conversation };
+        let resolver = FileResolver { files: self.files.clone(), history: self.history.clone(), key, author };
+        let files = Box::pin(resolver.keep_files(message_id(id), &mut message.body)).await;
+        message.files = files.map_err(|failure| failure.code())?;
+        let json = message.to_json();
+        if json.len() > limits::LATER_BYTES {
+            return Err(ErrorCode::LimitReached);
+        }
+        let content = self.sealer.texts().seal(app, &resolver.author, TextKind::Broadcast(id), &json);
+        let content = content.map_err(|_| ErrorCode::UserErased)?;
+        quota::load_remote_counts(&self.cluster, app).await;
+        let accounts = quota::users(&self.cluster, app).map_err(read_failure)?;
+        self.submit(app, id, BroadcastCommand::Start { digest, content, per_second, accounts }).await
+    }
+
+    pub(crate) async fn stop(&self, app: &AppId, id: Uuid) -> Result<bool, ErrorCode> {
+        self.submit(app, id, BroadcastCommand::Stop).await
+    }
+
+    pub(crate) async fn get(&self, app: &AppId, id: Uuid) -> Result<Option<Broadcast>, ErrorCode> {
+        read_fresh(&self.cluster, ShardId::META, |meta| query::broadcast(meta, app, id)).await
+    }
+
+    /// Returns true if the command has changed nothing.
+    async fn submit(&self, app: &AppId, id: Uuid, command: BroadcastCommand) -> Result<bool, ErrorCode> {
+        Box::pin(propose(&self.cluster, ShardId::META, Command::Broadcast { app: app.clone(), id, command })).await
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The digest of a broadcast is made of this text, and a repetition may come in any later release.
+    #[test]
+    fn a_repetition_with_another_upload_is_the_same_broadcast() {
+        let sent = |address: &str| {
+            let body =
+                serde_json::json!({ "kind": "file", "file": address, "name": "a.pdf", "type": "application/pdf" });
+            let filter = BroadcastFilter { seen_after_ms: Some(5), ..BroadcastFilter::default() };
+            BroadcastMessage::new(serde_json::from_value(body).unwrap(), filter).without_addresses().to_json()
+        };
+        let body = r#"{"kind":"file","file":"","name":"a.pdf","type":"application/pdf","size":0}"#;
+        let expected = format!(r#"{{"body":{body},"filter":{{"seen_after_ms":5}}}}"#);
+        assert_eq!([sent("/v1/files/one"), sent("/v1/files/two")], [expected.clone(), expected]);
+    }
+}

@@ -1,0 +1,154 @@
+//! Scheduled messages, reminders and saved messages of the session's user. The last two are references: their messages
+//! are read each time, with the user's present rights.
+
+use bytestring::ByteString;
+use chat::errors::ErrorCode;
+use chat::ids::{ClientMsgId, ConversationId};
+use chat::limits;
+use chat::state::query::Page;
+use chat::wire::{EventContent, LaterItem, ReadMode, SavedMessage, ServerFrame, WireEvent};
+use serde::Serialize;
+
+use super::reads::{SessionReader, internal, read_all};
+use crate::net::frames::encode;
+use crate::people::later::{LaterDraft, LaterTask};
+
+/// A change of the user's items.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) enum LaterRequest {
+    Set(Box<LaterDraft>),
+    Withdraw(ClientMsgId),
+}
+
+impl LaterRequest {
+    pub(super) fn schedules_message(&self) -> bool {
+        matches!(self, Self::Set(draft) if matches!(draft.task, LaterTask::Message(_)))
+    }
+}
+
+/// A message in a conversation.
+type MessageReference = (ConversationId, u64);
+
+impl SessionReader {
+    /// Returns the encoded answer.
+    pub(super) async fn change_later(self, re: u64, request: LaterRequest) -> Result<ByteString, ErrorCode> {
+        let draft = match request {
+            LaterRequest::Set(draft) => *draft,
+            LaterRequest::Withdraw(id) => {
+                self.services.later.withdraw(&self.caller, id, false).await?;
+                return Ok(encode(&ServerFrame::Done { re }));
+            }
+        };
+        if let LaterTask::Reminder(reminder) = &draft.task {
+            let found = self.referenced(vec![(reminder.conversation.clone(), reminder.seq)]).await?;
+            found.into_iter().flatten().next().ok_or(ErrorCode::EventNotFound)?;
+        }
+        let mut item = self.services.later.set(&self.caller, draft).await?;
+        self.add_reminded(std::slice::from_mut(&mut item)).await?;
+        Ok(encode(&ServerFrame::LaterItem { re, item: Box::new(item) }))
+    }
+
+    pub(super) async fn later(
+        self,
+        re: u64,
+        after: Option<ClientMsgId>,
+        limit: usize,
+    ) -> Result<ByteString, ErrorCode> {
+        let Page { mut items, more } = self.services.later.list(&self.caller, after, limit, false).await?;
+        self.add_reminded(&mut items).await?;
+        let more = cut_to_page(&mut items) || more;
+        Ok(encode(&ServerFrame::Later { re, items, more }))
+    }
+
+    async fn add_reminded(&self, items: &mut [LaterItem]) -> Result<(), ErrorCode> {
+        let reminders: Vec<_> = items.iter_mut().filter_map(|item| item.reminder.as_mut()).collect();
+        let references = reminders.iter().map(|reminder| (reminder.conversation.clone(), reminder.seq)).collect();
+        let events = self.referenced(references).await?;
+        reminders.into_iter().zip(events).for_each(|(reminder, event)| reminder.event = event);
+        Ok(())
+    }
+
+    pub(super) async fn saved(self, re: u64, before: Option<u64>, limit: usize) -> Result<ByteString, ErrorCode> {
+        let notes = ConversationId::private(self.caller.user.clone(), self.caller.user.clone());
+        self.await_shards(std::slice::from_ref(&notes), ReadMode::Linearizable).await?;
+        let (mut items, earlier) = self.gather(move |reader| reader.saved_in(&notes, before)).await?;
+        let is_full = items.len() > limit;
+        items.truncate(limit);
+        let references = items.iter().map(|saved| (saved.conversation.clone(), saved.seq)).collect();
+        let events = self.referenced(references).await?;
+        items.iter_mut().zip(events).for_each(|(saved, event)| saved.event = event);
+        let before = if cut_to_page(&mut items) || is_full { items.last().map(|last| last.note_seq) } else { earlier };
+        Ok(encode(&ServerFrame::Saved { re, items, before }))
+    }
+
+    /// The saved messages in one page of the notes, the newest first, and the `before` of the next page.
+    fn saved_in(
+        &self,
+        notes: &ConversationId,
+        before: Option<u64>,
+    ) -> Result<(Vec<SavedMessage>, Option<u64>), ErrorCode> {
+        let (head, visible) = match self.readable_range(notes) {
+            Err(ErrorCode::NotAMember) => return Ok((Vec::new(), None)),
+            range => range?,
+        };
+        let end = before.unwrap_or(u64::MAX).min(head + 1);
+        let from = end.saturating_sub(limits::HISTORY_PAGE as u64).max(visible);
+        let count = end.saturating_sub(from) as usize;
+        let span = self.history.events(&self.caller.app, notes, from, count, usize::MAX).map_err(internal)?;
+        let viewer = self.viewer(notes)?;
+        let newest_first = span.events.iter().rev().filter(|event| event.seq() < end);
+        let shown = read_all(newest_first, |event| self.history.encoder().show(event, &viewer).map_err(internal))?;
+        Ok((shown.iter().filter_map(SavedMessage::from_note).collect(), (from > visible).then_some(from)))
+    }
+
+    /// The messages as they are now. None for each one that is gone, or that the user may not read.
+    async fn referenced(&self, references: Vec<MessageReference>) -> Result<Vec<Option<Box<WireEvent>>>, ErrorCode> {
+        if references.is_empty() {
+            return Ok(Vec::new());
+        }
+        let conversations: Vec<_> = references.iter().map(|(conversation, _)| conversation.clone()).collect();
+        self.await_shards(&conversations, ReadMode::Linearizable).await?;
+        let read = move |reader: &Self| read_all(&references, |reference| reader.readable_message(reference));
+        let events = Box::pin(self.gather(read)).await?;
+        self.report_reads(events.iter().flatten().count());
+        Ok(events)
+    }
+
+    fn readable_message(&self, (conversation, seq): &MessageReference) -> Result<Option<Box<WireEvent>>, ErrorCode> {
+        match self.readable_range(conversation) {
+            Ok((head, visible)) if (visible..=head).contains(seq) => {}
+            Ok(_) | Err(ErrorCode::NotAMember) => return Ok(None),
+            Err(code) => return Err(code),
+        }
+        let span = self.history.events(&self.caller.app, conversation, *seq, 1, usize::MAX).map_err(internal)?;
+        let Some(shown) = span.events.iter().find(|event| event.seq() == *seq) else { return Ok(None) };
+        let event = self.history.encoder().show(shown, &self.viewer(conversation)?).map_err(internal)?;
+        Ok(matches!(event.content, EventContent::Message { body: Some(_), .. }).then(|| Box::new(event)))
+    }
+}
+
+/// Drops the items at the end that do not fit into a page. Returns true if there were any. One always stays.
+fn cut_to_page(items: &mut Vec<impl Serialize>) -> bool {
+    let mut bytes = 0;
+    let fitting = items.iter().take_while(|item| {
+        bytes += serde_json::to_vec(item).map_or(0, |json| json.len());
+        bytes <= limits::HISTORY_PAGE_BYTES
+    });
+    let kept = fitting.count().max(1);
+    let is_cut = kept < items.len();
+    items.truncate(kept);
+    is_cut
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_page_of_long_messages_fits_a_frame() {
+        let mut items = vec!["x".repeat(limits::LATER_BYTES); limits::LATER_PAGE];
+        assert!(cut_to_page(&mut items));
+        assert_eq!(items.len(), limits::HISTORY_PAGE_BYTES / limits::LATER_BYTES);
+        assert!(!cut_to_page(&mut items) && !cut_to_page(&mut Vec::<String>::new()));
+    }
+}

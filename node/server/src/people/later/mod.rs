@@ -1,0 +1,249 @@
+//! Scheduled messages and reminders (ADR 117). This file stores and lists them, for sessions and the server API.
+//!
+//! - `time`: local times and zones. `core`: the decisions.
+//! - `runner`: carries out what is due, on the leader of the owner's home shard.
+
+mod core;
+mod runner;
+mod time;
+
+use chat::app::is_system;
+use chat::body::FileKey;
+use chat::command::UserCommand;
+use chat::errors::ErrorCode;
+use chat::ids::{ClientMsgId, ConversationId, ShardId};
+use chat::later::{LaterCommand, LaterStage};
+use chat::state::query::{self, Page};
+use chat::state::record::StoredLater;
+use chat::wire::{DueTime, LaterItem, Reminder, ScheduledMessage};
+use chat::{level, limits};
+use cluster::outcome::propose_for;
+use cluster::{Cluster, ShardView};
+use serde::{Deserialize, Serialize};
+use storage::{StorageError, TextKind, Texts};
+
+pub(crate) use self::time::resolve as resolve_time;
+use crate::auth::Identity;
+use crate::clock::unix_ms;
+use crate::fresh_read::read_fresh;
+use crate::messaging::conversation::{ConversationKey, FileResolver, first_unknown_user};
+use crate::messaging::files::FileService;
+use crate::messaging::history::HistoryReader;
+use crate::messaging::router::Router;
+use crate::people::containment::Containments;
+
+/// What happens when an item is due.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum LaterTask {
+    Message(Box<ScheduledMessage>),
+    Reminder(Reminder),
+}
+
+/// The sealed part of an item. It is stored as JSON: new fields must be optional.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct LaterContent {
+    when: DueTime,
+    task: LaterTask,
+    /// The files of the message. Their keys are nowhere else until it is sent.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) files: Vec<FileKey>,
+}
+
+impl LaterContent {
+    /// None if the owner's key does not open it.
+    pub(crate) fn open(texts: &Texts, owner: &Identity, id: ClientMsgId, stored: &StoredLater) -> Option<Self> {
+        serde_json::from_str(&texts.open(&owner.app, &owner.user, TextKind::Later(id.0), &stored.content)).ok()
+    }
+
+    /// The item as its owner sees it.
+    pub(crate) fn into_item(self, later_id: ClientMsgId, stage: LaterStage, from_backend: bool) -> LaterItem {
+        let (message, reminder) = match self.task {
+            LaterTask::Message(message) => (Some(*message), None),
+            LaterTask::Reminder(reminder) => (None, Some(reminder)),
+        };
+        let error = stage.error().map(|code| code.name().to_owned());
+        LaterItem { later_id, when: self.when, state: stage.state(), error, from_backend, message, reminder }
+    }
+}
+
+/// A new or changed item, as its owner or the app's backend has sent it.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct LaterDraft {
+    pub(crate) id: ClientMsgId,
+    /// The result of [`resolve_time`].
+    pub(crate) when: DueTime,
+    pub(crate) task: LaterTask,
+    pub(crate) replace: bool,
+    pub(crate) from_backend: bool,
+}
+
+/// Cheap to clone.
+#[derive(Clone)]
+pub(crate) struct LaterService {
+    pub(crate) cluster: Cluster,
+    pub(crate) texts: Texts,
+    pub(crate) files: FileService,
+    pub(crate) history: HistoryReader,
+    pub(crate) router: Router,
+    pub(crate) containments: Containments,
+}
+
+impl LaterService {
+    /// Stores an item, and returns it. A repetition returns the stored one, even if its time has passed.
+    pub(crate) async fn set(&self, owner: &Identity, draft: LaterDraft) -> Result<LaterItem, ErrorCode> {
+        let LaterDraft { id, when, mut task, replace, from_backend } = draft;
+        self.require_level()?;
+        let stored = self.read_home(owner, |home| query::later_item(home, &owner.app, &owner.user, id)).await?;
+        let known_files = match stored {
+            Some(stored) if from_backend && !stored.from_backend => return Err(ErrorCode::IdConflict),
+            Some(stored) => {
+                let content = LaterContent::open(&self.texts, owner, id, &stored).ok_or(ErrorCode::Internal)?;
+                if !replace {
+                    return Ok(content.into_item(id, stored.stage, stored.from_backend));
+                }
+                content.files
+            }
+            None if replace => return Err(ErrorCode::TooLate),
+            None => Vec::new(),
+        };
+        let at_ms = when.at_ms.ok_or(ErrorCode::InvalidField)?;
+        self::core::check_time(at_ms, unix_ms())?;
+        let files = match &mut task {
+            LaterTask::Message(message) => Box::pin(self.prepare(owner, id, message, &known_files)).await?,
+            LaterTask::Reminder(_) => Vec::new(),
+        };
+        let content = LaterContent { when, task, files };
+        let json = serde_json::to_string(&content).expect("plain fields serialize");
+        if json.len() > limits::LATER_BYTES {
+            return Err(ErrorCode::LimitReached);
+        }
+        let sealed = self.texts.seal(&owner.app, &owner.user, TextKind::Later(id.0), &json);
+        let sealed = sealed.map_err(|_| ErrorCode::UserErased)?;
+        self.submit(owner, LaterCommand::Set { id, at_ms, content: sealed, from_backend, replace }).await?;
+        Ok(content.into_item(id, LaterStage::Waiting, from_backend))
+    }
+
+    pub(crate) async fn withdraw(
+        &self,
+        owner: &Identity,
+        id: ClientMsgId,
+        from_backend: bool,
+    ) -> Result<(), ErrorCode> {
+        self.submit(owner, LaterCommand::Withdraw { id, from_backend }).await
+    }
+
+    /// A page of the owner's items, in the order of their ids. A backend gets only those that a backend has made.
+    pub(crate) async fn list(
+        &self,
+        owner: &Identity,
+        after: Option<ClientMsgId>,
+        limit: usize,
+        for_backend: bool,
+    ) -> Result<Page<LaterItem>, ErrorCode> {
+        self.require_level()?;
+        // Any of a user's items may be left out, so all are read. The app itself has none that would be.
+        let read = if for_backend && !is_system(&owner.user) { limits::LATER_ITEMS as usize } else { limit };
+        let page = self.read_home(owner, |home| query::later_items(home, &owner.app, &owner.user, after, read)).await?;
+        let mut stored = page.items;
+        stored.retain(|(_, stored)| stored.from_backend || !for_backend);
+        let more = page.more || stored.len() > limit;
+        let open = |(id, stored): (ClientMsgId, StoredLater)| {
+            Some(LaterContent::open(&self.texts, owner, id, &stored)?.into_item(id, stored.stage, stored.from_backend))
+        };
+        Ok(Page { items: stored.into_iter().take(limit).filter_map(open).collect(), more })
+    }
+
+    /// Checks that the conversation is there, and finds the message's files. Rights and filters count when it is sent.
+    async fn prepare(
+        &self,
+        owner: &Identity,
+        id: ClientMsgId,
+        message: &mut ScheduledMessage,
+        known_files: &[FileKey],
+    ) -> Result<Vec<FileKey>, ErrorCode> {
+        let conversation = message.to.conversation(&owner.user);
+        self.check_conversation(owner, &conversation).await?;
+        self.files.restore_addresses(owner, &mut message.body, known_files);
+        let key = ConversationKey { app: owner.app.clone(), conversation };
+        let author = owner.user.clone();
+        let resolver = FileResolver { files: self.files.clone(), history: self.history.clone(), key, author };
+        resolver.keep_files(id, &mut message.body).await.map_err(|failure| failure.code())
+    }
+
+    async fn check_conversation(&self, owner: &Identity, conversation: &ConversationId) -> Result<(), ErrorCode> {
+        let Identity { app, user } = owner;
+        match conversation.peer_of(user) {
+            Some(peer) if is_system(peer) => Ok(()),
+            Some(peer) => {
+                let unknown = first_unknown_user(self.cluster.clone(), app.clone(), vec![peer.clone()]).await;
+                unknown.map_err(|failure| failure.code())?.map_or(Ok(()), |_| Err(ErrorCode::UserNotFound))
+            }
+            None => {
+                let is_member = |view: &ShardView| match is_system(user) {
+                    true => query::conversation(view, app, conversation).map(|group| group.is_some()),
+                    false => query::member(view, app, conversation, user).map(|member| member.is_some()),
+                };
+                let shard = self.cluster.conversation_shard(app, conversation);
+                if read_fresh(&self.cluster, shard, is_member).await? { Ok(()) } else { Err(ErrorCode::NotAMember) }
+            }
+        }
+    }
+
+    fn require_level(&self) -> Result<(), ErrorCode> {
+        if self.cluster.level() >= level::LATER { Ok(()) } else { Err(ErrorCode::NotSwitchedOn) }
+    }
+
+    fn home(&self, owner: &Identity) -> ShardId {
+        self.cluster.home_shard(&owner.app, &owner.user)
+    }
+
+    async fn read_home<T>(
+        &self,
+        owner: &Identity,
+        read: impl Fn(&ShardView) -> Result<T, StorageError>,
+    ) -> Result<T, ErrorCode> {
+        read_fresh(&self.cluster, self.home(owner), read).await
+    }
+
+    async fn submit(&self, owner: &Identity, command: LaterCommand) -> Result<(), ErrorCode> {
+        let command = UserCommand::Later { command };
+        Box::pin(propose_for(&self.cluster, &owner.app, &owner.user, command)).await.map(drop)
+    }
+}
+
+/// Explains an error of [`LaterService`]. None if it means what it usually does.
+pub(crate) fn explain(code: ErrorCode) -> Option<&'static str> {
+    Some(match code {
+        ErrorCode::TooLate => "the time has passed, or the item is being sent, is gone or no longer waits",
+        ErrorCode::InvalidField => "when: at most two years ahead",
+        ErrorCode::LimitReached => "too many scheduled messages and reminders, or this one is too large",
+        ErrorCode::IdConflict => "the user has an item of their own with this id",
+        ErrorCode::UserNotFound => "no such user",
+        ErrorCode::EventNotFound => "no such message, or it is deleted",
+        ErrorCode::FileNotFound => "file not found, incomplete or expired: upload it again",
+        ErrorCode::NotSwitchedOn => "the cluster does not use this feature yet: an operator can upgrade it",
+        _ => return None,
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn stored_contents_stay_readable_and_are_written_the_same() {
+        let key = "07".repeat(32);
+        let file = format!(r#"{{"id":"00000000-0000-0000-0000-000000000007","key":"{key}","size":5}}"#);
+        let message = r#"{"to":{"user":"bob"},"body":{"kind":"text","text":"hi"},"reply_to":3}"#;
+        let reminder = r#"{"conversation":"p:alice:bob","seq":42,"note":"answer"}"#;
+        let when = r#"{"at_ms":60000,"local":"1970-01-01T00:01","zone":"UTC"}"#;
+        for stored in [
+            format!(r#"{{"when":{when},"task":{{"message":{message}}},"files":[{file}]}}"#),
+            format!(r#"{{"when":{when},"task":{{"reminder":{reminder}}}}}"#),
+        ] {
+            let content: LaterContent = serde_json::from_str(&stored).unwrap();
+            assert_eq!(serde_json::to_string(&content).unwrap(), stored);
+        }
+    }
+}

@@ -1,0 +1,74 @@
+//! The user's scheduled messages and reminders in an archive. Saved messages are among the notes to oneself.
+
+use chat::limits;
+use chat::state::query;
+use chat::wire::LaterItem;
+use serde_json::{Value, json};
+
+use super::names::FileNames;
+use super::tables::{TableEntry, TablePages};
+use super::writer::{ArchiveAborted, ArchiveWriter};
+use super::{Archives, CopyOrder};
+use crate::auth::Identity;
+use crate::clock::unix_ms;
+use crate::fresh_read::read_fresh;
+use crate::people::later::LaterContent;
+
+const TITLE: &str = "Scheduled messages and reminders";
+
+/// Writes the items, with the files of their messages. Returns their page.
+pub(super) async fn write(
+    archives: &Archives,
+    order: &CopyOrder,
+    archive: &mut ArchiveWriter,
+    names: &mut FileNames,
+) -> Result<TableEntry, ArchiveAborted> {
+    let Identity { app, user } = &order.identity;
+    let home = archives.cluster.home_shard(app, user);
+    let all = limits::LATER_ITEMS as usize;
+    let page = read_fresh(&archives.cluster, home, |view| query::later_items(view, app, user, None, all)).await;
+    let mut lines = String::new();
+    let mut rows = Vec::new();
+    for (id, stored) in page.map_err(|_| ArchiveAborted)?.items {
+        let Some(content) = LaterContent::open(&archives.texts, &order.identity, id, &stored) else { continue };
+        let keys = content.files.clone();
+        let item = content.into_item(id, stored.stage, stored.from_backend);
+        let mut line = json!(item);
+        if let Some(file) = item.message.as_ref().and_then(|message| message.body.attachment())
+            && let Some(key) = keys.into_iter().find(|key| key.id.to_string() == file.file)
+        {
+            if names.get(key.id).is_none()
+                && let Ok(reader) = archives.files.reader(key.clone()).await
+            {
+                let path = names.add(archive.format(), key.id, &file.name, &file.media_type);
+                archive.stream_file(&path, (key.size, unix_ms()), Box::pin(reader.bytes(0, key.size))).await?;
+            }
+            line["archived_file"] = json!(names.get(key.id));
+        }
+        lines += &format!("{line}\n");
+        rows.push(row(&order.identity, &item));
+    }
+    let path = archive.data_path("later.ndjson");
+    archive.add_file(&path, lines.into_bytes()).await?;
+    let mut pages = TablePages::new("later", TITLE, order.language);
+    pages.add(archive, &rows).await?;
+    pages.finish(archive).await
+}
+
+/// What people read of an item.
+fn row(owner: &Identity, item: &LaterItem) -> Value {
+    let mut row = json!({ "time_ms": item.when.at_ms, "state": item.state });
+    if let Some(message) = &item.message {
+        let body = json!(message.body);
+        row["item"] = "scheduled message".into();
+        row["conversation"] = json!(message.to.conversation(&owner.user));
+        row["name"] = body["name"].clone();
+        row["text"] = body["text"].clone();
+    }
+    if let Some(reminder) = &item.reminder {
+        row["item"] = "reminder".into();
+        row["conversation"] = json!(reminder.conversation);
+        row["text"] = json!(reminder.note);
+    }
+    row
+}
