@@ -1,5 +1,6 @@
 // @ts-check
-// Each conversation has an address: `#chat=` and its id. The browser's way back leads to the list.
+// Each conversation has an address: `#chat=` and its id, and for a thread `&thread=` and its first message. The browser's way back
+// leads from a thread to its conversation, and from there to the list.
 
 import { broughtBy } from "../src/account.js";
 import { isFramed } from "../src/framing.js";
@@ -7,8 +8,10 @@ import { isFramed } from "../src/framing.js";
 /** @typedef {ReturnType<typeof broughtBy>} Link */
 
 /** What of a link may stay in the address and in the browser's history: no password, no token. @param {Link} link */
-export function cleanAddress({ chat, peer, group }) {
-  const kept = Object.entries({ chat, peer, group }).flatMap(([name, value]) => (value ? [[name, value]] : []));
+export function cleanAddress({ chat, thread, peer, group }) {
+  const kept = Object.entries({ chat, thread: chat && thread, peer, group }).flatMap(([name, value]) =>
+    value ? [[name, value]] : [],
+  );
   const hash = `${new URLSearchParams(kept)}`.replaceAll("%3A", ":");
   return location.pathname + location.search + (hash && `#${hash}`);
 }
@@ -22,18 +25,30 @@ export function followAddress(chat, isSameLogin) {
     const link = broughtBy(location.hash);
     if (link.user && !isSameLogin(link)) return location.reload();
     // A link that only brings a new token leaves the user where they are.
-    if (link.token) link.chat ??= chat.conversation;
-    Object.assign(chat, { conversation: link.chat ?? "", peer: link.peer, group: link.group });
+    if (link.token && !link.chat) Object.assign(link, { chat: chat.conversation, thread: chat.thread });
+    Object.assign(chat, {
+      conversation: link.chat ?? "",
+      thread: link.thread ?? "",
+      peer: link.peer,
+      group: link.group,
+    });
+    const [thread, seq] = [link.thread, link.at].map((text) =>
+      /^[1-9]\d{0,14}$/.test(text ?? "") ? Number(text) : undefined,
+    );
+    if (link.chat && seq) chat.open({ conversation: link.chat, thread }, seq);
     history.replaceState(history.state, "", cleanAddress(link));
   }
 
-  chat.addEventListener("campanile-open", ({ detail: { conversation } }) => {
-    const address = cleanAddress({ chat: conversation });
-    const before = broughtBy(location.hash).chat ?? "";
+  chat.addEventListener("campanile-open", ({ detail: { conversation, thread } }) => {
+    const { chat: before = "", thread: threadBefore, ...alone } = broughtBy(location.hash);
+    const address = cleanAddress({ ...alone, chat: conversation, thread: thread?.toString() });
+    const isSame = conversation === before;
     // A frame shares the history of its site, whose way back is not the chat's.
     if (conversation && !before && !isFramed()) history.pushState({ afterList: true }, "", address);
     else if (!conversation && history.state?.afterList) history.back();
-    else history.replaceState(history.state, "", address);
+    else if (isSame && thread && !threadBefore && !isFramed()) history.pushState({ afterChat: true }, "", address);
+    else if (isSame && !thread && history.state?.afterChat) history.back();
+    else history.replaceState(isSame || history.state?.afterList ? history.state : null, "", address);
   });
   addEventListener("hashchange", read);
   history.replaceState(history.state, "", cleanAddress(broughtBy(location.hash)));

@@ -46,6 +46,7 @@ async function begin(login, chat, start) {
     user,
     app,
     deviceName: deviceName(navigator.userAgent),
+    threads: true,
     ...(token ? { getToken: () => account.token } : { password, newPassword, stay }),
   });
   const drawConnection = makeConnectionLine(client, at("login-state"));

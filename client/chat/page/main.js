@@ -51,7 +51,8 @@ async function show(client, login) {
     if (token) remember(Object.assign(login, { token }));
     return true;
   });
-  chat.addEventListener("campanile-unread", (/** @type {CustomEvent} */ { detail: { messages } }) => {
+  chat.addEventListener("campanile-unread", (/** @type {CustomEvent} */ { detail }) => {
+    const messages = detail.messages + detail.threads;
     document.title = messages ? `(${messages > 999 ? `${number(999)}+` : number(messages)}) Campanile` : "Campanile";
   });
   chat.addEventListener("campanile-closed", (/** @type {CustomEvent} */ { detail }) => {

@@ -83,9 +83,12 @@ const madeModules = {
 const fewFiles = {
   name: "few files",
   setup(esbuild) {
-    esbuild.onLoad({ filter: /src.(extras|files.viewer|emoji.picker|push)\.js$/ }, async ({ path }) => ({
-      contents: `import "#chat/index.js";\n${await readFile(path, "utf8")}`,
-    }));
+    esbuild.onLoad(
+      { filter: /src.(extras|files.viewer|emoji.picker|push|core.thread-views)\.js$/ },
+      async ({ path }) => ({
+        contents: `import "#chat/index.js";\n${await readFile(path, "utf8")}`,
+      }),
+    );
   },
 };
 

@@ -34,9 +34,9 @@ export function setStaying({ user, app }, on) {
 
 /**
  * What stands behind `#`, which no server sees: `user=alice&password=…` from the office, `user=alice&token=…` from an app, or `alice` in the demo.
- * `chat` is the open conversation. With `peer` or `group` the page shows that conversation alone.
+ * `chat` is the open conversation, `thread` its open thread, and `at` a message to show. With `peer` or `group` the page shows that conversation alone.
  * @param {string} hash
- * @returns {{ user?: string, app?: string, password?: string, token?: string, chat?: string, peer?: string, group?: string }}
+ * @returns {{ user?: string, app?: string, password?: string, token?: string, chat?: string, thread?: string, at?: string, peer?: string, group?: string }}
  */
 export function broughtBy(hash) {
   const text = hash.replace(/^#/, "");

@@ -3,8 +3,9 @@
 import { t } from "./language.js";
 import { inShort } from "./message.js";
 import { nameOf } from "./people.js";
+import { whereIs } from "./place.js";
 
-export function makeAlerts(client, { memory, said, openId, open, signal }) {
+export function makeAlerts(client, { memory, said, isOpen, open, signal }) {
   const settings = { sound: true, notifications: false, ...memory.get("alerts") };
   let audio;
 
@@ -41,9 +42,9 @@ export function makeAlerts(client, { memory, said, openId, open, signal }) {
 
   const end = client.on("message", (message) => {
     const looking = !document.hidden && document.hasFocus();
-    const { id, title, kind, mutedUntil } = client.getConversation(message.conversation);
+    const { id, title, kind, mutedUntil } = client.getConversation(whereIs(client, message));
     const name = nameOf(client, message.from);
-    if (looking && openId() === id) {
+    if (looking && isOpen(id)) {
       said.textContent = `${name}: ${inShort(client, message)}`;
       return;
     }

@@ -10,6 +10,7 @@ import { t } from "./language.js";
 import { later } from "./later.js";
 import { makeList } from "./list.js";
 import { face, isolated, nameOf } from "./people.js";
+import { whereIs } from "./place.js";
 import { refusal } from "./words.js";
 
 const MINUTE_MS = 60_000;
@@ -25,6 +26,8 @@ const GROUP = /^g:[\da-f-]{36}$/;
 export function startChat(client, { views, account, stored, only, emit, again, signal }) {
   const { at, parts } = views;
   let id;
+  /** The open thread of that conversation, by its first message. */
+  let thread;
   let closeConversation = () => {};
   let endPresence = () => {};
   /** Of the open group: who can be mentioned. */
@@ -40,8 +43,8 @@ export function startChat(client, { views, account, stored, only, emit, again, s
   async function loadExtras() {
     const { makeExtras } = await import("./extras.js");
     if (signal.aborted || extras) return;
-    const opened = { id: () => id, members: () => members };
-    extras = makeExtras(client, { at, account, stored, only, open, opened, list, compose, conversation, signal });
+    const opened = { id: () => id, thread: () => thread, members: () => members };
+    extras = makeExtras(client, { act, at, account, stored, only, open, opened, list, compose, conversation, signal });
     draw();
   }
   /** If they do not arrive, the next connection or the user's next need asks again. */
@@ -63,7 +66,7 @@ export function startChat(client, { views, account, stored, only, emit, again, s
   const head = { title: at("title"), state: at("state"), about: at("about"), typing: at("typing") };
   const drawHead = makeHead(client, head);
   const takesFiles = (event) => {
-    if (!id || at("chat").querySelector("dialog[open]")) return false;
+    if (!id || at("chat").querySelector("dialog[open]") || extras?.threads.takes(event)) return false;
     return event.type === "paste" ? isOurs(event) : isInside(event, [parts.header, parts.conversation, parts.composer]);
   };
   makeIntake({ button: at("attach"), cover: at("drop"), isHere: takesFiles, take: compose.attach, signal });
@@ -75,7 +78,7 @@ export function startChat(client, { views, account, stored, only, emit, again, s
       client.react(message.conversation, message.seq, reaction, !mine).catch((error) => tell(refusal(error)));
     },
     press(message, { dataset: { button }, textContent: text }) {
-      client.send(message.conversation, { kind: "pressed", button, text }, { replyTo: message.seq });
+      client.send(whereIs(client, message), { kind: "pressed", button, text }, { replyTo: message.seq });
     },
     resend: (message) => client.resend(message.id),
     discard: (message) => client.discard(message.id),
@@ -83,26 +86,35 @@ export function startChat(client, { views, account, stored, only, emit, again, s
     continue: (message) => client.continueUpload(message.id),
     view: (message, source) => withExtras(({ view }) => view(message, source)),
     load: () => withExtras(() => {}),
+    thread: ({ conversation, seq }) => open({ conversation, thread: seq }),
+    elsewhere: (message) => open(whereIs(client, message), message.seq),
   };
+  const act = (name, message, source, point) => acts[name](message, source, point);
   const conversation = makeConversation(client, {
     scroller: at("scroller"),
     list: at("messages"),
     newest: at("newest"),
-    act: (name, message, source, point) => acts[name](message, source, point),
+    act,
     signal,
   });
   const list = makeList(client, { box: at("conversations"), search: at("search"), open, drawn: drawBeginning, signal });
 
-  /** The user goes to a conversation, or back to the list. */
+  /** The user goes to a conversation or a thread, or back to the list. */
   function open(target, seq) {
-    const next = target && client.conversationId(target);
-    if (only && next !== only) return;
+    const place = target && client.getConversation(target);
+    const next = place?.conversation ?? place?.id;
+    // Only the connection tells whether the service has threads.
+    const inside = status !== "online" || client.hasThreads?.() ? place?.thread : undefined;
+    if ((only && next !== only) || (seq && !canOpen(next))) return;
     at("dialog").close();
-    if (next !== id) {
-      turnTo(next, seq);
-      emit("open", { conversation: next ?? "" });
+    if (next !== id || inside !== thread) {
+      thread = inside;
+      if (next === id) draw();
+      else turnTo(next, inside ? undefined : seq);
+      emit("open", { conversation: next ?? "", ...(thread && { thread }) });
     }
-    if (seq) conversation.jumpTo(seq);
+    if (thread) withExtras(({ threads }) => threads.enter(seq));
+    else if (seq) conversation.jumpTo(seq);
     else if (!next) at(isPhone() ? "conversations" : "search").focus({ preventScroll: true });
     // On a phone the field would bring the keyboard.
     else if (isPhone()) at("pane").focus({ preventScroll: true });
@@ -150,11 +162,12 @@ export function startChat(client, { views, account, stored, only, emit, again, s
 
   function draw() {
     if (signal.aborted) return;
-    const counts = client.getUnread();
+    const counts = { ...client.getUnread(), threads: client.hasThreads?.() ? client.getThreads().unread : 0 };
     if (JSON.stringify(counts) !== unread) emit("unread", counts);
     unread = JSON.stringify(counts);
     if (!only) list.draw();
     drawOwn();
+    extras?.threads.draw();
     if (!id) return;
     const { kind, members: count, title } = client.getConversation(id);
     const isHere = kind === "private" || client.getConversations().items.some((one) => one.id === id);
@@ -275,9 +288,12 @@ export function startChat(client, { views, account, stored, only, emit, again, s
   return {
     open,
     /** The site names the conversation: the focus stays where it is. */
-    show(wanted) {
+    show(wanted, inside) {
       const next = only ?? (canOpen(wanted) ? wanted : undefined);
+      const before = thread;
+      thread = next && Number.isSafeInteger(inside) && inside > 0 ? inside : undefined;
       if (next !== id) turnTo(next);
+      else if (thread !== before) draw();
     },
   };
 }

@@ -91,13 +91,14 @@ export function makeCompose(client, { form, about, memory, members, wrote, withE
   function draw() {
     if (!id) return;
     const { answers, edits, typed } = desk();
-    const { title, draft } = client.getConversation(id);
+    const { title, draft, thread } = client.getConversation(id);
     // Begun on another device.
     if (!typed && !edits) set(field, "value", draft);
     const files = !edits && tray?.count();
     form.classList.toggle("editing", Boolean(edits));
     const prompt = isPhone() ? t("Message") : t("Message to {title}", { title });
-    set(field, "placeholder", files || isFile(edits?.body) ? t("Add a caption") : prompt);
+    const usual = thread ? t("Answer in the thread") : prompt;
+    set(field, "placeholder", files || isFile(edits?.body) ? t("Add a caption") : usual);
     const nothing = !field.value.trim() && !files && !isFile(edits?.body);
     set(send, "disabled", nothing);
     set(speak, "hidden", !nothing || Boolean(edits) || !canRecord());

@@ -3,7 +3,7 @@
 
 import { focused, icon, make, onceAFrame, set, tell } from "./dom.js";
 import { counted, t } from "./language.js";
-import { changeContents, fileToCome, messageContents } from "./message.js";
+import { answersIn, changeContents, fileToCome, messageContents } from "./message.js";
 import { nameOf, peopleIn } from "./people.js";
 import { isAtEnd, onScreen, placeOf } from "./scrolling.js";
 import { makeStreams } from "./streams.js";
@@ -51,7 +51,9 @@ export function makeConversation(client, { scroller, list, newest, act, signal }
   let polls;
   let previews;
 
-  const looking = () => inView && !document.hidden && document.hasFocus();
+  // In a narrow chat, a thread covers its conversation.
+  const isCovered = () => getComputedStyle(scroller).visibility === "hidden";
+  const looking = () => inView && !document.hidden && document.hasFocus() && !isCovered();
   const itemOf = (node) => rows.get(node?.dataset.id)?.item;
   const isAfter = (seq) => (item) => item.type === "message" && item.seq > seq && item.from !== client.user;
 
@@ -179,9 +181,15 @@ export function makeConversation(client, { scroller, list, newest, act, signal }
         previous = undefined;
         continue;
       }
+      const { thread } = conversation;
+      const replyTo = item.replyTo !== thread && item.replyTo;
       const context = {
-        grouped: previous?.from === item.from && item.time - previous.time < GROUP_MS,
-        quoted: item.replyTo && client.getMessage(id, item.replyTo),
+        grouped: previous?.from === item.from && item.time - previous.time < GROUP_MS && !previous.answers,
+        replyTo,
+        quoted: replyTo && client.getMessage(id, replyTo),
+        unreadAnswers:
+          item.answers && client.getConversation({ conversation: item.conversation, thread: item.seq }).unread,
+        isInThread: Boolean(thread),
         read: item.from === client.user && conversation.peerRead >= item.seq,
         preview: previews?.of(item),
         poll: polls?.of(item),
@@ -199,6 +207,10 @@ export function makeConversation(client, { scroller, list, newest, act, signal }
       );
       if (shape) files.update(item);
       previous = item;
+      if (!thread || item.seq !== thread) continue;
+      const answers = item.answers ? answersIn(item.answers) : t("No answers yet");
+      put("answers", [answers], (node) => note(node, "answers", answers));
+      previous = undefined;
     }
     if (hasLater || !reach.last) waiting("later");
     return place(next);
@@ -218,7 +230,7 @@ export function makeConversation(client, { scroller, list, newest, act, signal }
     // A button that has the focus is found again in the new contents.
     const held = node.contains(focused()) && focused() !== node ? focused() : undefined;
     // Without the quoted message the answer says "An earlier message".
-    if (item.replyTo && !context.quoted) client.loadMessage(id, item.replyTo).catch(() => {});
+    if (context.replyTo && !context.quoted) client.loadMessage(id, item.replyTo).catch(() => {});
     const own = item.from === client.user;
     const named = item.mentions?.all || item.mentions?.users.includes(client.user);
     const marks = {
@@ -283,8 +295,22 @@ export function makeConversation(client, { scroller, list, newest, act, signal }
     client.markRead(id);
   }
 
+  /** A message may be in a thread, or outside of this one. Returns true if the user has gone there, or elsewhere meanwhile. */
+  async function leavesFor(seq) {
+    const here = id;
+    moving = true;
+    const found = await client.loadMessage(id, seq).catch(() => {});
+    if (here !== id) return true;
+    moving = false;
+    const { thread } = client.getConversation(id);
+    if (!found || found.thread === thread || seq === thread) return false;
+    act("elsewhere", found);
+    return true;
+  }
+
   async function jumpTo(seq) {
     const find = () => client.getMessages(id).items.find((item) => item.seq === seq);
+    if (!find() && client.hasThreads?.() && (await leavesFor(seq))) return;
     if (!(await moveTo(seq, !find() && client.loadAround(id, seq)))) return;
     const node = rows.get(find()?.id)?.node;
     if (!node) return tell(t("This message is no longer here."));

@@ -22,6 +22,7 @@ const ATTRIBUTES = {
   peer: "peer",
   group: "group",
   conversation: "conversation",
+  thread: "thread",
 };
 
 /** Those in the document: they speak one language. @type {Set<ChatElement>} */
@@ -45,7 +46,7 @@ export class ChatElement extends Base {
   #running;
   #hasLanguage = false;
   #isDue = false;
-  /** What `open` was asked for before there was a chat. @type {Target | undefined} */
+  /** What `open` was asked for before there was a chat. @type {{ target: Target, seq?: number } | undefined} */
   #wanted;
 
   static {
@@ -80,9 +81,9 @@ export class ChatElement extends Base {
     this.#updateSoon();
   }
 
-  /** Shows a conversation, and puts the focus there. @param {Target} target */
-  open(target) {
-    this.#wanted = target;
+  /** Shows a conversation or a thread, and puts the focus there. @param {Target} target @param {number} [seq] of a message to show */
+  open(target, seq) {
+    this.#wanted = target ? { target, seq } : undefined;
     this.#updateSoon();
   }
 
@@ -143,8 +144,10 @@ export class ChatElement extends Base {
     if (!client) return;
     this.#running ??= this.#start(client, { service, only, shows });
     const { chat, stored } = this.#running;
-    chat.show(this.getAttribute("conversation") ?? stored.get("open") ?? "");
-    if (this.#wanted) chat.open(this.#wanted);
+    const open = this.getAttribute("conversation") ?? stored.get("open") ?? "";
+    const thread = this.getAttribute("thread") ?? ((only ?? open) === stored.get("open") && stored.get("thread"));
+    chat.show(open, Number(thread));
+    if (this.#wanted) chat.open(this.#wanted.target, this.#wanted.seq);
     this.#wanted = undefined;
   }
 
@@ -168,6 +171,7 @@ export class ChatElement extends Base {
         user,
         getToken: () => this.#token(),
         deviceName: deviceName(navigator.userAgent),
+        threads: true,
       });
       this.#made = { client, login, token };
       client.connect();
@@ -192,6 +196,8 @@ export class ChatElement extends Base {
     const emit = (/** @type {string} */ name, /** @type {any} */ detail) => {
       if (name === "open") {
         stored.set("open", detail.conversation);
+        stored.set("thread", detail.thread);
+        if (this.hasAttribute("thread")) this.setAttribute("thread", detail.thread ?? "");
         if (this.hasAttribute("conversation")) this.setAttribute("conversation", detail.conversation);
       }
       this.dispatchEvent(new CustomEvent(`campanile-${name}`, { detail, bubbles: true }));

@@ -27,17 +27,19 @@ import { makePreviews } from "./previews.js";
 import { makeSearch } from "./search.js";
 import { addStyles } from "./styles.js";
 import { makeSuggestions } from "./suggestions.js";
+import { makeThreads } from "./threads/threads.js";
 
 /** @import { ChatClient, Message, Target } from "@campanile/client" */
 /**
  * What the first paint has made of a chat. `account`, `stored` and `only` are those of `startChat`.
  * @typedef {object} Chat
+ * @property {(name: string, message: Message, source?: HTMLElement) => void} act What the buttons of a message do.
  * @property {(id: string) => any} at The elements of views.js.
  * @property {any} account
  * @property {ReturnType<typeof import("./memory.js").memory>} stored
  * @property {string | undefined} only
  * @property {(target: Target | undefined, seq?: number) => void} open
- * @property {{ id: () => string | undefined, members: () => string[] }} opened The open conversation.
+ * @property {{ id: () => string | undefined, thread: () => number | undefined, members: () => string[] }} opened The open conversation.
  * @property {ReturnType<typeof import("./list.js").makeList>} list
  * @property {ReturnType<typeof import("./compose.js").makeCompose>} compose
  * @property {ReturnType<typeof import("./conversation.js").makeConversation>} conversation
@@ -47,7 +49,8 @@ import { makeSuggestions } from "./suggestions.js";
 addStyles(forms + files + css + polls + folders);
 
 /** Adds all of this to a chat. Returns what its buttons call. @param {ChatClient} client @param {Chat} chat */
-export function makeExtras(client, { at, account, stored, only, open, opened, list, compose, conversation, signal }) {
+export function makeExtras(client, chat) {
+  const { at, account, stored, only, open, opened, list, compose, conversation, signal } = chat;
   const dialog = at("dialog");
   const menu = make("div", { id: "menu", popover: "auto", role: "menu", "aria-label": t("Message") });
   const viewerDialog = make("dialog", { id: "viewer", "aria-label": t("Photos and videos") });
@@ -55,7 +58,8 @@ export function makeExtras(client, { at, account, stored, only, open, opened, li
   const said = make("p", { className: "unseen", "aria-live": "polite" });
   dialog.after(menu, viewerDialog, emojiDialog, said);
 
-  const alerts = makeAlerts(client, { memory: stored, said, openId: opened.id, open, signal });
+  const isOpen = (/** @type {string} */ id) => id === opened.id() || id === threads.openId();
+  const alerts = makeAlerts(client, { memory: stored, said, isOpen, open, signal });
   makeSuggestions(client, {
     field: at("compose").elements.text,
     box: at("suggestions"),
@@ -63,11 +67,16 @@ export function makeExtras(client, { at, account, stored, only, open, opened, li
     picked: compose.picked,
   });
   list.extend({ makeSearch });
-  compose.extend({ makeTray });
-  conversation.extend({ makeAttachments, makePreviews, makePolls: () => makePolls(client, { dialog, signal }) });
-  offerPolls(client, { at, opened, conversation, signal });
+  /** For the open conversation, and for the open thread. @param {Pick<Chat, "at" | "opened" | "compose" | "conversation">} parts */
+  function extend({ at, opened, compose, conversation }) {
+    compose.extend({ makeTray });
+    conversation.extend({ makeAttachments, makePreviews, makePolls: () => makePolls(client, { dialog, signal }) });
+    offerPolls(client, { at, opened, conversation, signal });
+  }
+  extend(chat);
   if (!only) makeTabs(client, { at, stored, list, signal });
   const arranging = only ? undefined : makeArranging(client, { at, open, opened });
+  const threads = makeThreads(client, { ...chat, extend, withExtras: (use) => use(extras) });
 
   const withApp = () => ({ ...account, app: /** @type {any} */ (client.getConnection()).app ?? account.app ?? "main" });
   if (!only) whenOnline(client, signal, () => ask(client, withApp(), { box: at("asks"), dialog }));
@@ -76,16 +85,17 @@ export function makeExtras(client, { at, account, stored, only, open, opened, li
   const pickEmoji = (source, take) => later(import("./emoji/picker.js"), ({ pick }) => pick(emojiDialog, source, take));
   /** @type {ReturnType<typeof import("./files/viewer.js").makeViewer> | undefined} */
   let viewer;
-  return {
+  const extras = {
+    threads,
     pickEmoji,
     makeRecorder,
-    openMenu: makeMenu(client, { menu, dialog, compose, pickEmoji }).open,
+    openMenu: makeMenu(client, { menu, dialog, compose, pickEmoji, threads }).open,
     /** @param {Message} message @param {HTMLElement} source */
     view: (message, source) =>
       later(import("./files/viewer.js"), ({ makeViewer }) => {
         if (signal.aborted) return;
         viewer ??= makeViewer(client, viewerDialog, signal);
-        viewer.open(message, source);
+        viewer.open(message, source, threads.composeAt(source) && threads.openId());
       }),
     showNew: () => newConversation(client, dialog, open),
     showDetails() {
@@ -103,6 +113,7 @@ export function makeExtras(client, { at, account, stored, only, open, opened, li
       if (!signal.aborted) own(client, dialog, { alerts, account: { ...withApp(), policy } });
     },
   };
+  return extras;
 }
 
 /** Calls `act` once, now or later. @param {ChatClient} client @param {AbortSignal} signal @param {() => void} act */

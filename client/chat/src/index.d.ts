@@ -20,19 +20,22 @@ export interface ChatOptions {
   group?: string;
   /** The id of the open conversation; empty for none. Once it is set, it follows the user. */
   conversation?: string;
+  /** The open thread of that conversation, by the seq of its first message; empty for none. Once it is set, it follows the user. */
+  thread?: number | string;
 }
 
 /** The `detail` of each event. */
 export interface ChatEvents {
-  open: { conversation: string };
-  unread: { messages: number; mentions: number; conversations: number };
+  open: { conversation: string; thread?: number };
+  /** `threads`: those that the user follows and that have unread answers. The other numbers are without answers. */
+  unread: { messages: number; mentions: number; conversations: number; threads: number };
   /** The connection has ended for good. */
   closed: { reason: string; error?: ServiceError };
 }
 
 export interface ChatElement extends HTMLElement, ChatOptions {
-  /** Shows a conversation, and puts the focus there. */
-  open(target: Target): void;
+  /** Shows a conversation or a thread, and puts the focus there: with `seq`, on that message. */
+  open(target: Target, seq?: number): void;
 }
 export const ChatElement: { new (): ChatElement };
 

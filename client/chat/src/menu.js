@@ -10,7 +10,7 @@ import { refusal } from "./words.js";
 
 const REACTIONS = ["👍", "❤️", "😂", "🎉", "😮", "😢", "🙏", "👀", "✅", "🔥", "👏"];
 
-export function makeMenu(client, { menu, dialog, compose, pickEmoji }) {
+export function makeMenu(client, { menu, dialog, compose, pickEmoji, threads }) {
   let back;
 
   /** `point` is where it was asked for; without it the menu stands at `source`. */
@@ -67,11 +67,18 @@ export function makeMenu(client, { menu, dialog, compose, pickEmoji }) {
     const text = isFile(body) ? body.text : message.text;
     const { kind, role } = client.getConversation(conversation);
     const rules = kind === "private" || role !== "member";
+    const field = threads.composeAt(back) ?? compose;
     return [
       item("answer", t("Answer"), () => {
         close(null);
-        compose.answer(message);
+        field.answer(message);
       }),
+      field === compose &&
+        threads.canBeginAt(message) &&
+        item("thread", t("Answer in a thread"), () => {
+          close();
+          threads.openAt(message);
+        }),
       item("forward", t("Forward"), () => {
         close(null);
         forward(client, dialog, message);
@@ -84,7 +91,7 @@ export function makeMenu(client, { menu, dialog, compose, pickEmoji }) {
       canEdit(client, message) &&
         item("edit", t(isFile(body) ? "Edit the caption" : "Edit"), () => {
           close(null);
-          compose.edit(message);
+          field.edit(message);
         }),
       text &&
         item("copy", t("Copy text"), () => {

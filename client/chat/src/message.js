@@ -2,11 +2,11 @@
 
 import { icon, make } from "./dom.js";
 import { fileLabel, frameOf, isFile } from "./files/about.js";
-import { number, parts, t } from "./language.js";
+import { counted, number, parts, t } from "./language.js";
 import { parse, plain } from "./markup.js";
 import { face, isolated, mentioned, nameOf, sentenceNodes } from "./people.js";
 import { isBigEmoji, textNodes, toneOf } from "./text.js";
-import { clock, inFull } from "./time.js";
+import { clock, inFull, shortTime } from "./time.js";
 import { changeParts, refusal } from "./words.js";
 
 /** What a message says in one line: in answers and for screen readers. */
@@ -45,9 +45,10 @@ export function changeContents(client, change) {
 /**
  * The contents of a message's row. `grouped`: the one before is of the same author, a moment ago. `quoted`: the message that this one
  * answers, if it is here. `read`: the other one has read it. `file`: the element of its file, if there is one.
+ * `replyTo`: the seq to quote. `unreadAnswers`: in the message's thread. `isInThread`: it is shown there.
  * `preview`, `poll`: the cards of its link and its poll. Buttons have a `data-act`, which conversation.js carries out.
  */
-export function messageContents(client, message, { grouped, quoted, read, isGroup, file, preview, poll }) {
+export function messageContents(client, message, { grouped, quoted, read, isGroup, file, preview, poll, ...more }) {
   const own = message.from === client.user;
   const name = nameOf(client, message.from);
   const time = make(
@@ -65,7 +66,7 @@ export function messageContents(client, message, { grouped, quoted, read, isGrou
         { className: "origin" },
         parts("Forwarded from {name}", { name: isolated(nameOf(client, message.forwardedFrom)) }),
       ),
-    message.replyTo && quote(client, message.replyTo, quoted),
+    more.replyTo && quote(client, more.replyTo, quoted),
     file,
     // Beside the text if there is room, else below it.
     make("div", { className: "line" }, poll ?? body(client, message), preview, foot(message, { own, read, time })),
@@ -85,6 +86,7 @@ export function messageContents(client, message, { grouped, quoted, read, isGrou
       bubble,
       buttons(message),
       reactions(client, message),
+      message.answers && !more.isInThread && threadButton(client, message.answers, more.unreadAnswers),
       message.status === "failed" && failure(message),
       message.status === "sending" && message.error && make("div", { className: "failure" }, refusal(message.error)),
     ),
@@ -172,6 +174,25 @@ function reactions(client, message) {
     );
   });
   return make("div", { className: "chips" }, chips);
+}
+
+export const answersIn = ({ count }) => counted(count, "1 answer", "{count} answers");
+
+/** Under a thread's first message. */
+function threadButton(client, answers, unread) {
+  const { lastFrom, lastTime } = answers;
+  const name = lastFrom && (lastFrom === client.user ? t("You") : nameOf(client, lastFrom));
+  return make(
+    "button",
+    { className: "to-thread", type: "button", "data-act": "thread", title: t("Open the thread") },
+    icon("thread"),
+    make("b", {}, answersIn(answers)),
+    make("span", { className: "unseen" }, ` ${t("Last answer:")} `),
+    name && isolated(name),
+    make("time", {}, shortTime(lastTime, Date.now())),
+    unread > 0 &&
+      make("span", { className: "badge" }, number(unread), make("span", { className: "unseen" }, ` ${t("unread")}`)),
+  );
 }
 
 /** What a bot offers. A press sends it as the user's answer. */

@@ -33,10 +33,10 @@ export function mentioned(client, { mentions }) {
 }
 
 /** Everyone whose name a message or a change shows. */
-export function peopleIn({ event, from, forwardedFrom, mentions, reactions = [] }) {
+export function peopleIn({ event, from, forwardedFrom, mentions, answers, reactions = [] }) {
   const users = event
     ? [event.by, event.user, ...(event.users?.slice(0, 4) ?? [])]
-    : [from, forwardedFrom, ...(mentions?.users ?? []), ...reactions.flatMap((one) => one.users)];
+    : [from, forwardedFrom, answers?.lastFrom, ...(mentions?.users ?? []), ...reactions.flatMap((one) => one.users)];
   return users.filter(Boolean);
 }
 

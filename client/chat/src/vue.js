@@ -19,7 +19,7 @@ export const Chat = defineComponent(
   },
   {
     name: "CampanileChat",
-    props: ["service", "user", "getToken", "tokenUrl", "token", "client", "peer", "group", "conversation"],
+    props: ["service", "user", "getToken", "tokenUrl", "token", "client", "peer", "group", "conversation", "thread"],
     emits: EVENTS,
   },
 );

@@ -63,6 +63,11 @@ export function createClient(options) {
     loadMessage: (target, seq) => engine.settled(() => reading.loadMessage(store(), target, seq)),
     loadMoreConversations: () => engine.settled(() => reading.loadMoreConversations(store())),
 
+    hasThreads: () => store().threads.areApart && store().limits.followed_threads > 0,
+    getThreads: () => store().threads.shown(),
+    loadMoreThreads: () => engine.settled(() => store().threads.more()),
+    followThread: (target, on) => engine.settled(() => store().threads.follow(target, on)),
+
     send: (target, content, more) => engine.settled(() => writing.send(store(), target, copied(content), plain(more))),
     forward: (target, message) => engine.settled(() => writing.forward(store(), target, plain(message))),
     resend: (id) => engine.settled(() => writing.resend(store(), id)),
@@ -80,9 +85,7 @@ export function createClient(options) {
     recall: (target, seq) => engine.settled(() => writing.recall(store(), target, seq)),
     react: (target, seq, reaction, on) => engine.settled(() => writing.react(store(), target, seq, reaction, on)),
     report: (target, seq, text) =>
-      engine.settled(() =>
-        store().request({ type: "report", conversation: store().conversationId(target), seq, text }),
-      ),
+      engine.settled(() => store().request({ type: "report", conversation: store().find(target).id, seq, text })),
     pin: (target, seq, on) => engine.settled(() => writing.pin(store(), target, seq, on)),
 
     vote: (target, seq, choices) => engine.settled(() => polls.vote(store(), target, seq, choices)),
@@ -90,7 +93,7 @@ export function createClient(options) {
     loadPoll: (target, seq, page) => engine.settled(() => polls.loadPoll(store(), target, seq, page)),
 
     // The service announces them together with threads.
-    supports: () => Boolean(/** @type {any} */ (store().limits).followed_threads),
+    supports: () => Boolean(store().limits.followed_threads),
     getFolders: () => store().list.folders,
     arrange: (target, arrangement) => engine.settled(() => folders.arrange(store(), target, plain(arrangement))),
     setFolder: (folder) => engine.settled(() => folders.setFolder(store(), folder)),

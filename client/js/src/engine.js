@@ -81,8 +81,8 @@ export class Engine {
   }
 
   #newStore() {
-    const { user, positions, epoch } = this.options;
-    return new Store({ user, makeId, random: Math.random, positions, epoch });
+    const { user, positions, epoch, threads } = this.options;
+    return new Store({ user, makeId, random: Math.random, positions, epoch, threads });
   }
 
   #storage() {
@@ -112,6 +112,7 @@ export class Engine {
       user,
       device,
       stay: options.stay ?? false,
+      threads: options.threads,
       WebSocket,
       random: Math.random,
       positions: (epoch, now) => this.store.getPositions(epoch, now),
@@ -191,6 +192,11 @@ export class Engine {
   loadFailed() {
     this.#loadFailures = this.store.online ? this.#loadFailures + 1 : 0;
     if (this.#loadFailures >= LOAD_FAILURES) this.act(() => this.store.uploads.stalled());
+  }
+
+  async #loadThreads() {
+    const code = await import("./core/thread-views.js").catch(() => undefined);
+    if (code) this.act(() => this.store.threads.loaded(code.ThreadViews));
   }
 
   serviceTime() {
@@ -279,8 +285,8 @@ export class Engine {
     } else if ("files" in effect) {
       this.files();
       this.#tellFiles(effect.files, effect.value);
-    } else if ("emit" in effect)
-      for (const handler of this.handlers.get(effect.emit) ?? []) call(handler, effect.value);
+    } else if ("threads" in effect) this.#loadThreads();
+    else if ("emit" in effect) for (const handler of this.handlers.get(effect.emit) ?? []) call(handler, effect.value);
     else {
       const promise = this.#promises.get(effect.settle);
       this.#promises.delete(effect.settle);

@@ -180,7 +180,10 @@ export class Files {
   #newest(message) {
     const { conversation, id, body } = message;
     if (isTold(body)) return message;
-    return this.#engine.store.getMessages(conversation).items.find((item) => item.id === id) ?? message;
+    const { store } = this.#engine;
+    return (
+      store.getMessages(store.threads.areApart ? message : conversation).items.find((item) => item.id === id) ?? message
+    );
   }
 
   /** @param {string} id @param {Blob} file */

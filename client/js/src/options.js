@@ -12,6 +12,7 @@ const TYPES = {
   deviceFeatures: "object",
   platform: "string",
   shareTabs: "boolean",
+  threads: "boolean",
   WebSocket: "function",
   positions: "object",
   since: "number",

@@ -1,7 +1,9 @@
 // What an app sees of the client. Names of the service's own fields are in docs/build; here they are as JavaScript writes them.
 import type { AskFrame, Body, TellFrame, WireEvent } from "./protocol.js";
+import type { ThreadFields, ThreadList } from "./thread-types.js";
 
 export type { AskFrame, Body, TellFrame, WireEvent } from "./protocol.js";
+export type { Thread, ThreadList } from "./thread-types.js";
 
 /** Where the connection stands. `retryAt` is in milliseconds, as `Date.now()` has them. */
 export type Connection =
@@ -59,6 +61,11 @@ export interface ClientOptions {
   storage?: KeyValueStorage | false;
   /** Tabs of one browser use one connection. `true` if it is missing. */
   shareTabs?: boolean;
+  /**
+   * Answers in threads are kept out of their conversation: of its messages, its unread count and its place in the list. Without this
+   * they are plain replies. Tabs that share a connection need the same value.
+   */
+  threads?: boolean;
   /** For Node before version 22: the class of the package `ws`. */
   WebSocket?: unknown;
   /** For programs that must see every event: where an earlier run stopped, as `getPositions()` said. */
@@ -83,10 +90,15 @@ export interface KeyValueStorage {
   keys(prefix: string): Promise<string[]>;
 }
 
-/** Whom a message is for: a user, a group, or a conversation's id (`p:alice:bob`, `g:…`). */
-export type Target = { user: string } | { group: string } | string;
+/**
+ * Whom a message is for: a user, a group, a conversation's id (`p:alice:bob`, `g:…`), or a thread by the seq of its first message.
+ * So a `Message` is a target, too: its thread if it is in one, else its conversation.
+ */
+export type Target =
+  { user: string } | { group: string } | { conversation: string; thread?: number | undefined } | string;
 
-export interface Conversation {
+/** Of a thread it has the fields of `Thread`, too. */
+export interface Conversation extends Partial<ThreadFields> {
   id: string;
   kind: "private" | "group";
   /** The other user of a private conversation. */
@@ -173,6 +185,12 @@ export interface Message {
   pinned: boolean;
   reactions: { reaction: string; count: number; users: string[]; mine: boolean }[];
   replyTo?: number;
+  /** Of an answer in a thread: the seq of its first message. `replyTo` is the same, unless the answer quotes another message. */
+  thread?: number;
+  /** Of a thread's first message, with the option `threads`. */
+  answers?: { count: number; lastSeq: number; lastTime: number; lastFrom?: string };
+  /** No thread can begin at it: it is only for some members, or is deleted once it is read. With the option `threads`. */
+  threadless?: boolean;
   /** Those named, and whether everybody is. */
   mentions?: { users: string[]; all: boolean };
   forwardedFrom?: string;
@@ -305,7 +323,10 @@ export interface PushOptions {
 }
 
 export interface ClientEvents {
-  /** A new message of somebody else, once: for sounds, notifications and bots. Not for what was there before. */
+  /**
+   * A new message of somebody else, once: for sounds, notifications and bots. Not for what was there before.
+   * With the option `threads`, an answer only if the user follows its thread.
+   */
   message: Message;
   /** Every event of every conversation, each once and in order, as the service tells it. */
   event: WireEvent;
@@ -363,6 +384,16 @@ export interface ChatClient {
   loadMoreConversations(): Promise<void>;
   /** Messages held here that contain the text, newest first. */
   search(text: string, target?: Target): Message[];
+
+  /**
+   * Whether the app has the option `threads` and the service has threads. Known once the client has been online. A thread is a target
+   * like any other: its `getMessages` begin with its first message, and `send` answers in it.
+   */
+  hasThreads(): boolean;
+  getThreads(): ThreadList;
+  loadMoreThreads(): Promise<void>;
+  /** With `false` the user leaves it. Its first message's author, and those who answer or are mentioned, follow without asking. */
+  followThread(target: Target, on?: boolean): Promise<void>;
 
   /**
    * Resolves when it is known what became of the message; the message is in `getMessages` at once. Messages of a conversation leave in

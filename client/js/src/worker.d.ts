@@ -4,6 +4,8 @@ export interface PushContent {
   type: "message" | "recalled" | "expired" | "read" | "test";
   conversation?: string;
   seq?: number;
+  /** Of an answer in a thread: the seq of its first message. */
+  thread?: number;
   from?: string;
   /** The author's, if there is one. */
   name?: string;
@@ -20,6 +22,8 @@ export interface PushContent {
 export interface WorkerOptions {
   /** What a click on a notification opens; "/" unless it is given. */
   url?: (conversation: string | undefined) => string;
+  /** What a click on the notification of an answer in a thread opens; `url` unless it is given. */
+  threadUrl?: (answer: { conversation: string; thread: number; seq?: number }) => string;
   /** What is to be otherwise in a notification: other words, an icon. */
   notification?: (content: PushContent) => NotificationOptions & { title?: string };
 }

@@ -9,13 +9,17 @@
 const worker = /** @type {Worker_} */ (/** @type {unknown} */ (globalThis));
 
 /** @param {WorkerOptions} [options] */
-export function showNotifications({ url = () => "/", notification = () => ({}) } = {}) {
+export function showNotifications({ url = () => "/", threadUrl, notification = () => ({}) } = {}) {
   worker.addEventListener("push", (event) => {
-    event.waitUntil(receive(contentOf(event), notification));
+    const content = contentOf(event);
+    const { conversation, thread, seq } = content;
+    const answerUrl = conversation && thread && threadUrl?.({ conversation, thread, seq });
+    event.waitUntil(receive(content, { ...(answerUrl && { data: { answerUrl } }), ...notification(content) }));
   });
   worker.addEventListener("notificationclick", (event) => {
     event.notification.close();
-    event.waitUntil(open(new URL(url(event.notification.data), worker.registration.scope).href));
+    const { data } = event.notification;
+    event.waitUntil(open(new URL(data?.answerUrl ?? url(data), worker.registration.scope).href));
   });
 }
 
@@ -30,10 +34,10 @@ function contentOf(event) {
 
 /**
  * Each push shows something: Safari withdraws the permission from pages that show nothing.
- * @param {PushContent} content @param {NonNullable<WorkerOptions["notification"]>} notification
+ * @param {PushContent} content @param {NotificationOptions & { title?: string }} wanted
  */
-async function receive(content, notification) {
-  await show(content, notification(content));
+async function receive(content, wanted) {
+  await show(content, wanted);
   const { type, conversation, unread } = content;
   // Older releases of the service report in this way that a conversation was read on another device.
   if (type === "read") await close((tag) => tag === conversation);

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { basename, join } from "node:path";
 import { test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { brotliCompressSync } from "node:zlib";
@@ -11,7 +11,7 @@ import { build } from "esbuild";
 const package_ = fileURLToPath(new URL("../", import.meta.url));
 const typescript = fileURLToPath(new URL("../../node_modules/.bin/tsc", import.meta.url));
 
-test("a page that chats loads at most 19 KiB of it, and the rest with the first file", async () => {
+test("a page that chats loads at most 22 KiB of it, and the rest with the first file", async () => {
   const { outputFiles } = await build({
     stdin: { contents: 'export { createClient } from "./src/index.js";', resolveDir: package_ },
     bundle: true,
@@ -23,8 +23,10 @@ test("a page that chats loads at most 19 KiB of it, and the rest with the first 
     write: false,
   });
   const start = outputFiles.find(({ path }) => path.endsWith("stdin.js"));
-  const bytes = brotliCompressSync(start.contents).length;
-  assert.ok(bytes <= 19_456, `${bytes} bytes`);
+  // What it shares with code that is loaded later is in files of their own.
+  const needed = outputFiles.filter((file) => file === start || start.text.includes(`from"./${basename(file.path)}"`));
+  const bytes = needed.reduce((sum, { contents }) => sum + brotliCompressSync(contents).length, 0);
+  assert.ok(bytes <= 22_528, `${bytes} bytes`);
   assert.ok(!start.text.includes("image/webp"));
 });
 

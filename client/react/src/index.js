@@ -15,3 +15,4 @@ export { useConversationsIn, useFolders } from "./folders.js";
 export { usePresence, useProfile } from "./people.js";
 export { usePoll } from "./polls.js";
 export { ChatProvider, useChat } from "./provider.js";
+export { useThread, useThreads } from "./threads.js";

@@ -16,7 +16,8 @@ export const NOTHING_UNREAD = { messages: 0, mentions: 0, conversations: 0 };
  * @returns {Conversation}
  */
 export function emptyConversation(id, user) {
-  const [kind, first, second] = id.split(":");
+  const [, seq, conversation = id] = id.match(/^t:(\d+):(.*)/) ?? [];
+  const [kind, first, second] = conversation.split(":");
   const peer = kind === "p" ? (first === user ? second : first) : undefined;
   return {
     id,
@@ -37,5 +38,6 @@ export function emptyConversation(id, user) {
     folders: [],
     draft: "",
     typing: [],
+    ...(seq && { conversation, thread: Number(seq), count: 0, following: false }),
   };
 }

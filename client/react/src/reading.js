@@ -28,7 +28,9 @@ export function readWhileVisible(client, id) {
     const { items, hasEarlier, hasLater, loading } = client.getMessages(id);
     if (unread === 0 || head === readUpTo || loading || hasLater || isHidden()) return;
     const first = items[0]?.seq ?? head + 1;
-    if (hasEarlier && first > read + 1 && head - read <= LOADED_BACK) {
+    // Where threads are apart, many seqs belong to other timelines.
+    const behind = client.hasThreads() ? unread : head - read;
+    if (hasEarlier && first > read + 1 && behind <= LOADED_BACK) {
       if (askedBefore !== first) client.loadEarlier(id);
       askedBefore = first;
       return;

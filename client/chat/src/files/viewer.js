@@ -19,6 +19,8 @@ const isVisual = ({ attachment }) => ["image", "video"].includes(attachment?.kin
 
 export function makeViewer(client, dialog, signal) {
   let message;
+  /** The conversation or thread that it was opened in. */
+  let where;
   let back;
   const stage = make("div", { className: "stage" });
   const about = make("div", { className: "names" });
@@ -41,10 +43,11 @@ export function makeViewer(client, dialog, signal) {
     caption,
   );
 
-  const all = () => client.getMessages(message.conversation).items.filter(isVisual);
+  const all = () => client.getMessages(where).items.filter(isVisual);
   const placeOf = (list) => list.findIndex((item) => item.id === message.id);
 
-  function open(wanted, source) {
+  function open(wanted, source, place = wanted.conversation) {
+    where = place;
     back = source;
     show(wanted);
     dialog.showModal();
@@ -65,7 +68,7 @@ export function makeViewer(client, dialog, signal) {
   function drawSteps() {
     const list = all();
     const place = placeOf(list);
-    set(earlier, "disabled", place <= 0 && !client.getMessages(message.conversation).hasEarlier);
+    set(earlier, "disabled", place <= 0 && !client.getMessages(where).hasEarlier);
     set(later, "disabled", place === list.length - 1);
   }
 
@@ -120,13 +123,13 @@ export function makeViewer(client, dialog, signal) {
     if (next) return show(next);
     if (by > 0) return;
     // Further back than what is loaded.
-    while (message === from && dialog.open && client.getMessages(from.conversation).hasEarlier) {
-      const before = client.getMessages(from.conversation).items.length;
-      await client.loadEarlier(from.conversation).catch(() => {});
+    while (message === from && dialog.open && client.getMessages(where).hasEarlier) {
+      const before = client.getMessages(where).items.length;
+      await client.loadEarlier(where).catch(() => {});
       const longer = all();
       const place = placeOf(longer);
       if (place > 0 && message === from) return show(longer[place - 1]);
-      if (client.getMessages(from.conversation).items.length === before) break;
+      if (client.getMessages(where).items.length === before) break;
     }
     if (dialog.open) drawSteps();
   }

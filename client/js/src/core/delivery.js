@@ -97,9 +97,10 @@ export class Delivery {
     store.out.push({ emit: "event", value });
     store.list.event(conversation, event);
     store.timelines.add(conversation, event);
+    store.threads.event(conversation, event);
     store.outbox.seen(conversation, event);
     store.outbox.held(conversation);
-    if (event.event !== "message" || event.from === store.user || !event.body) return;
+    if (event.event !== "message" || event.from === store.user || !event.body || !store.threads.belongs(event)) return;
     store.out.push({ emit: "message", value: shown(event, store.user) });
   }
 }

@@ -8,6 +8,8 @@
 export function conversationId(user, target) {
   if (typeof target === "string") return target;
   if ("group" in target) return `g:${groupOf(target.group)}`;
+  // The thread stands first, so that no user's name can look like one.
+  if (!("user" in target)) return target.thread ? `t:${target.thread}:${target.conversation}` : target.conversation;
   return user <= target.user ? `p:${user}:${target.user}` : `p:${target.user}:${user}`;
 }
 

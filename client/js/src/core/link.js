@@ -36,6 +36,7 @@ const REFUSED_TOKENS = 3;
  * @property {string} user
  * @property {Device} device
  * @property {boolean} [stay] A login with a password is to last on this device: `secret` is what the next one needs.
+ * @property {boolean} [threads] The client knows threads. Its `hello` says so to all tabs.
  * @property {() => number} random From 0 to below 1.
  * @property {(epoch: number, now: number) => Positions} positions What the client holds, the most recently active first.
  * @property {() => number | undefined} since When the client last resumed, by the service's clock.
@@ -248,9 +249,9 @@ export class Link {
   #login(now, proof) {
     if (!this.#credentials) return;
     this.#enter("login", now + ANSWER_MS);
-    const { device, stay } = this.options;
+    const { device, stay, threads } = this.options;
     const asksToStay = stay && ("password" in this.#credentials || "new_password" in this.#credentials);
-    const more = { ...(proof && { proof }), ...(asksToStay && { stay }) };
+    const more = { ...(proof && { proof }), ...(asksToStay && { stay }), ...(threads && { threads }) };
     this.#asked.phase = this.#transmit({ type: "login", auth: this.#credentials, device, ...more });
   }
 
@@ -281,7 +282,7 @@ export class Link {
 
   /** @param {Hello} hello @param {number} now */
   #welcomed({ stay: secret, ...hello }, now) {
-    const { user } = this.options;
+    const { user, threads } = this.options;
     if (hello.user !== user) {
       const message = `The login is of "${hello.user}", but this client is for "${user}".`;
       return this.#end({ name: "wrong_user", message, user: hello.user });
@@ -289,7 +290,7 @@ export class Link {
     this.#effects.push({ secret });
     // A password may change meanwhile, so the next login asks for it again.
     if (this.#credentials && !("token" in this.#credentials)) this.#credentials = undefined;
-    this.#session = hello;
+    this.#session = { ...hello, ...(threads && { threads }) };
     this.#clockOffsetMs = hello.time_ms - now;
     this.#refusedTokens = 0;
     this.#requests.limit = hello.limits.in_flight - 2;

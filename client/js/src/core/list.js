@@ -14,7 +14,7 @@ const LOOK_MS = 1_000;
  * @param {string} id
  * @param {string | undefined} peer
  */
-function entry(id, peer) {
+export function entry(id, peer) {
   /** @type {Conversation} */
   const view = {
     id,
@@ -72,6 +72,8 @@ function entry(id, peer) {
     timeline: undefined,
     /** @type {import("../types.js").MessageList | undefined} */
     messages: undefined,
+    /** By their first messages. Each is an entry, too. @type {Map<number, any>} */
+    threads: new Map(),
 
     /** @type {import("./outbox.js").Pending[]} */
     pending: [],
@@ -129,7 +131,8 @@ export class List {
 
   /** Shows what has changed. @param {Entry} conversation @param {Partial<Conversation>} [changes] */
   update(conversation, changes, listed = conversation.listed) {
-    const { view: before, last, unread, marked, pending } = conversation;
+    const { view: before, last, unread, marked } = conversation;
+    const pending = conversation.pending.filter(({ view }) => this.#store.threads.belongs(view));
     const lastMessage = pending.length ? pending[pending.length - 1].view : last;
     const after = {
       ...before,
@@ -143,6 +146,7 @@ export class List {
     conversation.view = after;
     conversation.listed = listed;
     if (listed) this.order.splice(this.#at(conversation), 0, conversation);
+    this.#store.threads.inherit(conversation, before);
     this.changed();
   }
 
@@ -203,8 +207,9 @@ export class List {
     if (this.hasMore) this.load(MOST, this.cursor, () => this.whole());
   }
 
-  /** Some line of the list may be out of date: such a one is among the newest. */
-  look() {
+  /** Some line of the list may be out of date: such a one is among the newest. @param {Entry} [place] or this thread is */
+  look(place) {
+    if (place?.view.thread) return this.#store.threads.views?.refresh(place);
     this.#store.sparingly("look", LOOK_MS, () => this.load(PAGE));
   }
 
@@ -245,12 +250,15 @@ export class List {
     const { seq, target } = event;
     // The line of the list knows of it.
     if (seq <= view.head) return;
+    const isAside = this.#store.threads.isAside(conversation, event);
+    if (isAside && !conversation.listed) return;
     // What was said in a hole is not counted.
     let isKnown = seq === view.head + 1;
     if (last && last.seq === target) conversation.last = changed(last, event, user);
     // It may have been unread, or the last one.
     if (/^(recalled|expired)$/.test(event.event)) isKnown &&= target <= view.read && target !== last?.seq;
     if (!isKnown) this.look();
+    if (isAside) return this.update(conversation, { head: seq });
     const changes = event.event === "message" ? this.#message(conversation, event) : this.#member(view, event);
     this.update(conversation, { ...changes, head: seq, activeAt: event.time_ms }, true);
   }
@@ -286,7 +294,7 @@ export class List {
     if (seq <= read) return;
     const left = Math.max(0, head - seq);
     // Not all of what is left need be messages of others: the service knows.
-    if (left && conversation.unread) this.look();
+    if (left && conversation.unread) this.look(conversation);
     conversation.unread = Math.min(conversation.unread, left);
     this.update(conversation, { read: seq, mentions: Math.min(mentions, left) });
   }

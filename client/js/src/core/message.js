@@ -72,6 +72,7 @@ export function shown(event, user) {
     pinned: Boolean(event.pinned),
     reactions: event.reactions ?? [],
     replyTo: event.reply_to,
+    thread: event.thread,
     mentions: mentions && { users: [], all: false, ...mentions },
     forwardedFrom: event.forwarded?.from,
   };
@@ -86,19 +87,29 @@ export function shown(event, user) {
  */
 export function changed(message, change, user) {
   const { event, by, body } = change;
+  const { thread, answers } = message;
+  if (event === "message") return answered(message, change);
   if (message.recalledBy) return message;
-  if (event === "expired") return undefined;
+  // A message with answers stays as the way to them.
+  if (event === "expired" && !answers) return undefined;
   if (event === "edited" && body) {
     return { ...message, body, text: textOf(body), attachment: attachmentOf(body), edited: true };
   }
   if (event === "pinned" || event === "unpinned") return { ...message, pinned: event === "pinned" };
   if (event === "poll_closed") return recounted(message, { ...change, closed: true });
   if (event === "reacted") return { ...message, reactions: reacted(message.reactions, change, user) };
-  if (event !== "recalled") return message;
+  if (event !== "recalled" && event !== "expired") return message;
   // Nothing of what it said stays in memory.
   const { type, id, conversation, seq, from, time, status } = message;
   const nothing = { text: "", edited: false, pinned: false, reactions: [] };
-  return { type, id, conversation, seq, from, time, status, ...nothing, recalledBy: by };
+  return { type, id, conversation, seq, from, time, status, thread, answers, ...nothing, recalledBy: by };
+}
+
+/** A thread's first message after another answer. @param {Message} message @param {Wire} answer @returns {Message} */
+function answered(message, { seq, time_ms, from }) {
+  const { count = 0, lastSeq = 0 } = message.answers ?? {};
+  if (seq <= lastSeq) return message;
+  return { ...message, answers: { count: count + 1, lastSeq: seq, lastTime: time_ms, lastFrom: from } };
 }
 
 /**

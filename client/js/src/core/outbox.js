@@ -60,7 +60,7 @@ export class Outbox {
     if (error) this.show(pending, { attachment, status: "failed", error: serviceError(error) });
     else this.show(pending, { attachment, status: "sending" });
     const activeAt = Math.max(conversation.view.activeAt, time);
-    this.#store.list.update(conversation, { activeAt }, true);
+    if (this.#store.threads.belongs(frame)) this.#store.list.update(conversation, { activeAt }, true);
     return conversation;
   }
 

@@ -37,6 +37,11 @@ export function recounted(message, news) {
 /** Wherever the message is held. @param {Store} store @param {Target} target @param {number} seq @param {Partial<Poll>} news */
 export function recount(store, target, seq, news) {
   const conversation = store.find(target);
+  for (const place of [conversation, ...conversation.threads.values()]) recountIn(store, place, seq, news);
+}
+
+/** @param {Store} store @param {import("./list.js").Entry} conversation or a thread @param {number} seq @param {Partial<Poll>} news */
+function recountIn(store, conversation, seq, news) {
   for (const holder of [store.timelines.line(conversation, seq), conversation.timeline?.quotes.get(seq)]) {
     if (holder?.view?.type !== "message") continue;
     const before = holder.view;
@@ -50,7 +55,7 @@ export function recount(store, target, seq, news) {
 
 /** @param {Store} store @param {Target} target @param {number} seq @param {{ after?: string, limit?: number }} [page] */
 export function loadPoll(store, target, seq, page) {
-  return store.ask({ type: "get_poll", conversation: store.conversationId(target), seq, ...page }, (answer) => {
+  return store.ask({ type: "get_poll", conversation: store.find(target).id, seq, ...page }, (answer) => {
     const poll = pollOf(answer.poll);
     recount(store, target, seq, poll);
     const votes = answer.votes.map((/** @type {any} */ { user, choices, time_ms }) => ({
@@ -65,7 +70,7 @@ export function loadPoll(store, target, seq, page) {
 /** @param {Store} store @param {Target} target @param {number} seq @param {number[]} choices */
 export function vote(store, target, seq, choices) {
   const mine = [...choices].sort((a, b) => a - b);
-  const about = { conversation: store.conversationId(target), seq };
+  const about = { conversation: store.find(target).id, seq };
   return store.ask({ type: "vote", ...about, choices: mine }, () => {
     recount(store, target, seq, { mine });
     // The frame with the new counts may get lost, and none follows a repeated request.

@@ -29,7 +29,14 @@ export const PUSHED = {
   read_moved(store, { user, seq }, conversation) {
     readBy(store, conversation, user, seq);
   },
+  thread_moved(store, { thread, following, read }, conversation) {
+    if (store.threads.areApart) store.threads.views?.moved(store.threads.get(conversation, thread), following, read);
+  },
   deleted_for_me(store, { first, last }, conversation) {
+    for (const thread of conversation.threads.values()) {
+      store.timelines.hide(thread, first, last);
+      store.threads.views?.missed(thread);
+    }
     store.timelines.hide(conversation, first, last);
     const { seq = 0 } = conversation.last ?? {};
     if (seq >= first && seq <= last) conversation.last = undefined;

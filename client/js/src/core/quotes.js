@@ -39,7 +39,8 @@ export class Quotes {
     const quote = { asOf: 0, waiting, late: [] };
     quotes.set(seq, quote);
     if (quotes.size > MOST) quotes.delete(quotes.keys().next().value);
-    const frame = { type: "history", conversation: conversation.id, after: seq - 1, before: seq + 1, limit: 1 };
+    const id = conversation.view.conversation ?? conversation.id;
+    const frame = { type: "history", conversation: id, after: seq - 1, before: seq + 1, limit: 1 };
     this.#store.requests.ask(frame, (answer, error) => {
       quote.waiting = undefined;
       if (answer) this.#loaded(quote, answer);

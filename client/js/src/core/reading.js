@@ -1,5 +1,6 @@
 // How far users have read, and what an app loads to read on.
 import { mark } from "./marks.js";
+import { addressOf } from "./threads.js";
 
 /** @import { Message, Target } from "../types.js" */
 /** @import { Store } from "./store.js" */
@@ -9,8 +10,8 @@ const READ_MS = 1_000;
 
 /** @param {Store} store @param {Target} target */
 export function markRead(store, target, seq = Infinity) {
-  const conversation = store.find(target);
-  const { read, head } = conversation.view;
+  const conversation = store.place(target);
+  const { read, head, thread } = conversation.view;
   if (conversation.marked) {
     conversation.marked = false;
     store.list.update(conversation);
@@ -20,9 +21,10 @@ export function markRead(store, target, seq = Infinity) {
   if (!(upTo > read)) return;
   store.list.readUpTo(conversation, upTo);
   store.sparingly(`read ${conversation.id}`, READ_MS, () => {
-    store.requests.ask({ type: "read", conversation: conversation.id, seq: conversation.view.read }, () => {
+    const type = thread ? "read_thread" : "read";
+    store.requests.ask({ type, ...addressOf(conversation), seq: conversation.view.read }, () => {
       // What came meanwhile was counted by a service that did not know this yet.
-      if (conversation.unread) store.list.look();
+      if (conversation.unread) store.list.look(conversation);
     });
   });
 }
@@ -45,7 +47,7 @@ export const loadAround = (store, target, seq) => load(store, target, "around", 
 
 /** @param {Store} store @param {Target} target @param {import("./timeline.js").Way} way @param {number} [goal] */
 function load(store, target, way, goal) {
-  const conversation = store.find(target);
+  const conversation = store.place(target);
   const { id, settle } = store.promise();
   if (conversation.timeline) conversation.timeline.waiting.push({ way, done: settle });
   else settle();
@@ -56,7 +58,7 @@ function load(store, target, way, goal) {
 /** @param {Store} store @param {Target} target @param {number} seq */
 export function loadMessage(store, target, seq) {
   const { id, settle } = store.promise();
-  store.quotes.load(store.find(target), seq, settle);
+  store.quotes.load(store.place(target), seq, settle);
   return id;
 }
 
@@ -70,8 +72,10 @@ export function loadMoreConversations(store) {
 /** Among the messages that are loaded. @param {Store} store @param {string} text @param {Target} [target] */
 export function search(store, text, target) {
   const words = text.toLowerCase();
-  const where = target === undefined ? [...store.timelines.all] : [store.find(target)];
-  const all = where.flatMap((conversation) => store.timelines.show(conversation).items);
+  const where = target === undefined ? [...store.timelines.all] : [store.place(target)];
+  // A message may be in a thread and in its conversation.
+  const items = where.flatMap((conversation) => store.timelines.show(conversation).items);
+  const all = [...new Map(items.map((item) => [item.conversation + item.id, item])).values()];
   const found = /** @type {Message[]} */ (
     all.filter((item) => item.type === "message" && item.text.toLowerCase().includes(words))
   );

@@ -11,6 +11,7 @@ import { People } from "./people.js";
 import { PUSHED } from "./pushed.js";
 import { Quotes } from "./quotes.js";
 import { Requests } from "./requests.js";
+import { Threads } from "./threads.js";
 import { Timelines } from "./timeline.js";
 import { Uploads } from "./uploads.js";
 
@@ -19,13 +20,14 @@ import { Uploads } from "./uploads.js";
 /**
  * What the shell is to do. A promise's id is what the action returned.
  * @typedef {{ ask: any } | { save: import("./outbox.js").Stored } | { drop: string } | { settle: string, value?: any, error?: ServiceError }
- *   | { emit: string, value: any } | { files: "upload" | "stop" | "abandon", value: any }} Effect
+ *   | { emit: string, value: any } | { files: "upload" | "stop" | "abandon", value: any } | { threads: true }} Effect
  */
 
 /** Until `hello` tells them. */
 const LIMITS = {
   in_flight: 64,
   history_page: 200,
+  followed_threads: 0,
   dedupe_window_ms: 604_800_000,
   /** @type {number | undefined} */
   file_bytes: undefined,
@@ -34,6 +36,8 @@ const LIMITS = {
 const ABSENCE_MS = 600_000;
 /** Repeating these late, or twice, would mislead. */
 const ONCE = ["signal", "stream", "typing", "logout", "refresh"];
+/** How the id of a thread begins. The id of its conversation follows. */
+const THREAD = /^t:(\d+):/;
 
 export class Store {
   /** The shell sets it before each call, in milliseconds. */
@@ -51,9 +55,9 @@ export class Store {
 
   /**
    * @param {{ user: string, makeId: () => string, random?: () => number, outbox?: import("./outbox.js").Stored[],
-   *   positions?: Record<string, number>, epoch?: number }} options `epoch`: that of the positions, as `hello` had it.
+   *   positions?: Record<string, number>, epoch?: number, threads?: boolean }} options `epoch`: that of the positions, as `hello` had it.
    */
-  constructor({ user, makeId, random = Math.random, outbox = [], positions, epoch }) {
+  constructor({ user, makeId, random = Math.random, outbox = [], positions, epoch, threads = false }) {
     this.user = user;
     this.makeId = makeId;
     this.random = random;
@@ -64,6 +68,7 @@ export class Store {
     this.list = new List(this);
     this.people = new People(this);
     this.timelines = new Timelines(this);
+    this.threads = new Threads(this, threads);
     this.quotes = new Quotes(this);
     this.drafts = new Drafts(this);
     this.delivery = new Delivery(this);
@@ -91,6 +96,7 @@ export class Store {
     this.now = now;
     this.getPositions(session.epoch);
     this.limits = { ...LIMITS, ...session.limits };
+    this.threads.connected(Boolean(session.threads));
     this.online = true;
     const { conversations } = resumed;
     const here = new Set();
@@ -110,6 +116,7 @@ export class Store {
     this.#listed(conversations);
     this.requests.pump();
     for (const conversation of this.timelines.all) this.timelines.begin(conversation);
+    this.threads.up();
     this.drafts.up();
     this.outbox.up();
     this.uploads.next();
@@ -184,14 +191,20 @@ export class Store {
     return this.list.get(id);
   }
 
-  /** @param {Target} target */
+  /** The conversation, also of a thread. @param {Target} target */
   find(target) {
-    return this.conversation(conversationId(this.user, target));
+    return this.conversation(conversationId(this.user, target).replace(THREAD, ""));
+  }
+
+  /** The thread, if the target is one. Else the conversation. @param {Target} target */
+  place(target) {
+    const [, seq] = conversationId(this.user, target).match(THREAD) ?? [];
+    return seq ? this.threads.get(this.find(target), Number(seq)) : this.find(target);
   }
 
   /** Its messages are different. @param {Conversation} conversation */
   said(conversation) {
-    conversation.messages = undefined;
+    for (const place of [conversation, ...conversation.threads.values()]) place.messages = undefined;
     this.version += 1;
   }
 
@@ -215,6 +228,7 @@ export class Store {
   removed(conversation) {
     conversation.held = undefined;
     conversation.filling = undefined;
+    this.threads.views?.left(conversation);
     this.list.update(conversation, {}, false);
   }
 
@@ -235,7 +249,7 @@ export class Store {
 
   /** A request about one conversation. @param {string} type @param {Target} target @param {object} details */
   change(type, target, details) {
-    return this.ask({ type, conversation: conversationId(this.user, target), ...details });
+    return this.ask({ type, conversation: this.find(target).id, ...details });
   }
 
   // ---- what the app does ----
@@ -257,17 +271,17 @@ export class Store {
 
   /** @param {Target} target @param {string} draft */
   setDraft(target, draft) {
-    this.drafts.set(this.find(target), draft);
+    if (!this.place(target).view.thread) this.drafts.set(this.find(target), draft);
   }
 
   /** @param {Target} target @param {{ at?: number | "unread" }} [options] */
   open(target, { at } = {}) {
-    this.timelines.open(this.find(target), at);
+    this.timelines.open(this.place(target), at);
   }
 
   /** The end of `open`. @param {Target} target */
   unopen(target) {
-    this.timelines.close(this.find(target));
+    this.timelines.close(this.place(target));
   }
 
   /** @param {string[]} users */
@@ -293,17 +307,18 @@ export class Store {
 
   /** @param {Target} target */
   getConversation(target) {
-    return this.find(target).view;
+    return this.place(target).view;
   }
 
   /** @param {Target} target */
   getMessages(target) {
-    return this.timelines.show(this.find(target));
+    return this.timelines.show(this.place(target));
   }
 
   /** @param {Target} target @param {number} seq */
   getMessage(target, seq) {
-    return this.quotes.get(this.find(target), seq);
+    const place = this.place(target);
+    return [place, ...place.threads.values()].map((one) => this.quotes.get(one, seq)).find(Boolean);
   }
 
   /** @param {string} user */

@@ -1,5 +1,5 @@
 import { countBefore } from "./ids.js";
-import { changed, shown } from "./message.js";
+import { changed } from "./message.js";
 import { readBy } from "./reading.js";
 
 /** @import { Change, Message, MessageList } from "../types.js" */
@@ -38,8 +38,9 @@ const begun = (first, last) => ({
 /**
  * All events of a conversation from `first` to `last`, who looks at them, and who waits for more. `goal` is where it has yet to move:
  * to a seq, to the first unread message, or there once the list says where that is. `keepsPlace`: the app knows of `hasLater`.
+ * Where threads are apart, the timelines of a conversation and of each `thread` have only their own events: their seqs have gaps.
  * @typedef {ReturnType<typeof begun> & { viewers: number, waiting: { way: Way, done: () => void }[], goal?: number | "unread" | "list",
- *   keepsPlace?: boolean, quotes: Map<number, import("./quotes.js").Quote> }} Timeline
+ *   keepsPlace?: boolean, thread?: number, quotes: Map<number, import("./quotes.js").Quote> }} Timeline
  */
 /** @typedef {"earlier" | "later" | "around"} Way */
 
@@ -57,7 +58,8 @@ export class Timelines {
   /** @param {Conversation} conversation @param {number | "unread"} [at] */
   open(conversation, at) {
     const { held = Number.MAX_SAFE_INTEGER - 1 } = conversation;
-    conversation.timeline ??= { ...begun(held + 1), viewers: 0, waiting: [], quotes: new Map() };
+    const { thread } = conversation.view;
+    conversation.timeline ??= { ...begun(held + 1), thread, viewers: 0, waiting: [], quotes: new Map() };
     conversation.timeline.viewers += 1;
     this.all.delete(conversation);
     this.all.add(conversation);
@@ -117,7 +119,9 @@ export class Timelines {
     if (timeline.hasEarlier && (isWanted("earlier") || timeline.first > timeline.needed)) {
       return this.#load(conversation, timeline, "earlier");
     }
-    if (timeline.last && isWanted("later")) return this.#load(conversation, timeline, "later");
+    // Behind a gap, the first unread message may be far from where the user has read.
+    const isReached = timeline.needed === Infinity || timeline.lines.some((line) => seqOf(line) >= timeline.needed);
+    if (timeline.last && (isWanted("later") || !isReached)) return this.#load(conversation, timeline, "later");
     if (timeline.fresh) this.#store.said(conversation);
     timeline.fresh = false;
     timeline.needed = Infinity;
@@ -127,7 +131,10 @@ export class Timelines {
   /** @param {Conversation} conversation @param {Timeline} timeline */
   #reachGoal(conversation, timeline) {
     const { held = conversation.view.head } = conversation;
-    if (timeline.goal === "unread" && held && !conversation.view.head) return this.#askList(conversation, timeline);
+    const isKnown = timeline.thread
+      ? this.#store.threads.views?.isExact(conversation)
+      : !held || conversation.view.head;
+    if (timeline.goal === "unread" && !isKnown) return this.#askList(conversation, timeline);
     const seq = timeline.goal === "unread" ? firstUnread(conversation) : timeline.goal;
     if (typeof seq !== "number") return;
     timeline.goal = undefined;
@@ -142,15 +149,21 @@ export class Timelines {
   /** Only the list says how far the user has read. @param {Conversation} conversation @param {Timeline} timeline */
   #askList(conversation, timeline) {
     timeline.goal = "list";
-    this.#store.list.load(Infinity, undefined, () => {
+    const done = () => {
       if (timeline.goal === "list") timeline.goal = firstUnread(conversation);
       this.begin(conversation);
-    });
+    };
+    if (timeline.thread) this.#store.threads.page(conversation, { limit: 1 }, done);
+    else this.#store.list.load(Infinity, undefined, done);
   }
 
   /** What is held no longer continues: `first` comes next. @param {Conversation} conversation @param {number} first */
   reset(conversation, first) {
     const { timeline, view } = conversation;
+    for (const thread of conversation.threads.values()) {
+      this.#store.threads.views?.missed(thread);
+      this.reset(thread, first);
+    }
     if (!timeline) return;
     if (!timeline.viewers) return this.#drop(conversation);
     const { last, needed } = timeline;
@@ -167,14 +180,14 @@ export class Timelines {
     this.#store.said(conversation);
     const { first, last, late } = timeline;
     const from = way === "earlier" ? { before: first } : { after: last };
-    const frame = { type: "history", conversation: conversation.id, ...from, limit: PAGE };
-    this.#store.requests.ask(frame, (answer, error) => {
+    this.#store.threads.page(conversation, { ...from, limit: PAGE }, (answer, error) => {
       // It began anew meanwhile.
       if (conversation.timeline !== timeline || timeline.late !== late) return;
-      if (answer && timeline.fresh) this.#readers(conversation, answer.events[0]?.seq);
+      if (answer && timeline.fresh && !timeline.thread) this.#readers(conversation, answer.events[0]?.seq);
       Object.assign(timeline, { fresh: false, loading: false, late: [] });
       if (answer) this.#take(conversation, timeline, way, answer, late);
-      else if (error?.name === "not_a_member") Object.assign(timeline, { hasEarlier: false, last: undefined });
+      else if (error?.name === "not_a_member" || conversation.view.error)
+        Object.assign(timeline, { hasEarlier: false, last: undefined });
       this.release(conversation, answer && way);
       this.#store.said(conversation);
       if (answer) this.begin(conversation);
@@ -203,12 +216,12 @@ export class Timelines {
     // Nobody had said where it stands.
     conversation.held ??= head;
     if (way === "earlier") {
-      timeline.lines = [...this.#lines(events, as_of_seq), ...timeline.lines];
+      timeline.lines = [...this.#lines(timeline, events, as_of_seq), ...timeline.lines];
       timeline.first = events[0]?.seq ?? 1;
       timeline.hasEarlier = more && events.length > 0;
     } else this.#later(timeline, conversation.held ?? 0, answer, late);
     for (const event of late) this.#change(timeline, event);
-    for (const event of events) this.#store.outbox.seen(conversation, event);
+    for (const event of events) this.#store.outbox.seen(this.#store.find(conversation.id), event);
     this.#store.people.met(conversation);
   }
 
@@ -216,20 +229,20 @@ export class Timelines {
   #later(timeline, held, { events, more, head, as_of_seq }, late) {
     // Events beyond `held` still come as live ones.
     const due = events.filter((/** @type {any} */ { seq }) => seq <= held);
-    timeline.lines.push(...this.#lines(due, as_of_seq));
+    timeline.lines.push(...this.#lines(timeline, due, as_of_seq));
     const last = more && events.length ? events[events.length - 1].seq : head;
     timeline.last = last < Math.min(head, held) ? last : undefined;
     // Live events may have overtaken the last page.
     for (const event of timeline.last ? [] : late) {
-      if (event.seq > last) timeline.lines.push(...this.#lines([event], event.as_of));
+      if (event.seq > last) timeline.lines.push(...this.#lines(timeline, [event], event.as_of));
     }
     trim(timeline);
   }
 
-  /** Those of the events that have a place of their own. @param {any[]} events @param {number} asOf @returns {Line[]} */
-  #lines(events, asOf) {
+  /** Those of the events that have a place of their own. @param {Timeline} timeline @param {any[]} events @param {number} asOf @returns {Line[]} */
+  #lines({ thread }, events, asOf) {
     return events.flatMap((event) => {
-      const view = shown(event, this.#store.user);
+      const view = this.#store.threads.line(event, thread);
       return view ? [{ view, asOf }] : [];
     });
   }
@@ -241,7 +254,7 @@ export class Timelines {
     if (timeline.loading) timeline.late.push(event);
     this.#change(timeline, event);
     this.#store.quotes.change(timeline.quotes.get(event.target), event);
-    if (!timeline.last) timeline.lines.push(...this.#lines([event], event.as_of));
+    if (!timeline.last) timeline.lines.push(...this.#lines(timeline, [event], event.as_of));
     if (!timeline.viewers && timeline.lines.length > IDLE_LINES) return this.#drop(conversation);
     if (!timeline.loading) trim(timeline);
     this.#store.said(conversation);
@@ -249,7 +262,7 @@ export class Timelines {
 
   /** Applies an event that changes a message, once. @param {Timeline} timeline @param {any} change */
   #change({ lines }, change) {
-    const place = placeOf(lines, change.target);
+    const place = placeOf(lines, change.target ?? (this.#store.threads.areApart && change.thread));
     const line = lines[place];
     if (!line || change.seq <= line.asOf || line.view.type !== "message") return;
     const view = changed(line.view, change, this.#store.user);
@@ -278,10 +291,12 @@ export class Timelines {
 
   /** @param {Conversation} conversation @returns {MessageList} */
   show(conversation) {
-    const { timeline, pending } = conversation;
+    const { timeline, id, view } = conversation;
+    const pending = () =>
+      this.#store.find(id).pending.filter((one) => this.#store.threads.belongs(one.view, view.thread));
     const hasLater = Boolean(timeline?.last);
     conversation.messages ??= {
-      items: [...(timeline?.lines ?? []), ...(hasLater ? [] : pending)].map(({ view }) => view),
+      items: [...(timeline?.lines ?? []), ...(hasLater ? [] : pending())].map(({ view }) => view),
       hasEarlier: timeline?.hasEarlier ?? false,
       hasLater,
       loading: !timeline || timeline.fresh || timeline.loading,
@@ -300,8 +315,8 @@ function placeOf(lines, seq) {
 }
 
 /** Infinity if everything is read, or nothing is known of it. @param {Conversation} conversation */
-function firstUnread({ view: { head, read }, unread, held = 0 }) {
-  return head && (unread || head < held) ? read + 1 : Infinity;
+function firstUnread({ view: { head, read, thread }, unread, held = 0 }) {
+  return head && (unread || (head < held && !thread)) ? read + 1 : Infinity;
 }
 
 /** @param {Timeline} timeline */

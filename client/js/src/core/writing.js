@@ -23,9 +23,13 @@ function queue(store, target, frame, more) {
   const conversation = store.find(target);
   const { id, view } = conversation;
   const to = view.peer === undefined ? { group: groupOf(id) } : { user: view.peer };
-  const drafts = store.drafts.sending(conversation, frame.body?.text);
+  const place = store.place(target);
+  const { thread } = place.view;
+  // A node without threads makes a plain reply of it.
+  if (thread) Object.assign(frame, { thread, reply_to: frame.reply_to ?? thread });
+  const drafts = thread ? [] : store.drafts.sending(conversation, frame.body?.text);
   // The message stands at the end, and its author expects to see it.
-  if (conversation.timeline?.last) store.timelines.move(conversation, Infinity);
+  if (place.timeline?.last) store.timelines.move(place, Infinity);
   return store.outbox.send(id, { to, ...frame }, drafts.length ? { ...more, drafts } : more);
 }
 
@@ -77,8 +81,8 @@ export const pin = (store, target, seq, on = true) => store.change("pin", target
 
 /** @param {Store} store @param {Target} target */
 export function typing(store, target) {
-  const { id: conversation } = store.find(target);
-  if (!store.online || store.timers.has(`writes ${conversation}`)) return;
+  const { id: conversation, thread } = store.getConversation(target);
+  if (thread || !store.online || store.timers.has(`writes ${conversation}`)) return;
   store.after(`writes ${conversation}`, TYPING_MS, () => {});
   store.requests.ask({ type: "typing", conversation }, undefined, false);
 }

@@ -1,11 +1,12 @@
 // A client without a service, with sample data: for tests of what the page draws, and to look at it.
-// The address says what is there: ?many=10000 conversations, ?messages=500, ?state=recovering, ?empty, ?policy, ?questions
+// The address says what is there: ?many=10000 conversations, ?messages=500, ?state=recovering, ?empty, ?policy, ?questions, ?threads
 // A test lets others write by window.service.
 // Files that the page sends stay on their way until a test says how far they are: window.uploads.
 
 import { makeAccount, refusalOf } from "./fake-account.js";
 import { bodyOf, FILES, fileUrl } from "./fake-files.js";
 import { addPollsAndFolders } from "./fake-polls.js";
+import { addThreads } from "./fake-threads.js";
 
 const wanted = new URLSearchParams(location.search);
 const MINUTE_MS = 60_000;
@@ -235,9 +236,11 @@ export function createClient(options) {
   const idOf = (target) =>
     typeof target === "string"
       ? target
-      : target.group
-        ? `g:${target.group}`
-        : `p:${[user, target.user].sort().join(":")}`;
+      : target.conversation
+        ? `${target.thread ? `t:${target.thread}:` : ""}${target.conversation}`
+        : target.group
+          ? `g:${target.group}`
+          : `p:${[user, target.user].sort().join(":")}`;
   const items = (id) =>
     histories.get(id) ?? (conversations.get(id)?.lastMessage ? [conversations.get(id).lastMessage] : []);
   const put = (id, next) => {
@@ -432,5 +435,6 @@ export function createClient(options) {
       },
   };
   addPollsAndFolders(client, { wanted, alter, update, changed });
+  if (wanted.has("threads")) addThreads(client, { group: TEAM, histories, message, update });
   return client;
 }

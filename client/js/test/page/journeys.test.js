@@ -16,6 +16,7 @@ import { enter, newPage, row } from "./browser.js";
 import { pollsAndTidies } from "./journey-polls.js";
 import { photograph } from "./photograph.js";
 import { serveFiles, underPath } from "./server.js";
+import { releaseInThread } from "./threads-journey.js";
 import { visit } from "./visitor.js";
 
 const skip = noNode || noBrowser;
@@ -124,6 +125,10 @@ function journey(name, usual, story) {
 }
 
 const SENT = '.own [aria-label="sent"]';
+
+journey("a release is discussed in a thread while the group talks on", "by keyboard", (she) =>
+  releaseInThread(she, { dev, backend, browser, support, newUser, shop, shopFiles }),
+);
 
 journey("back on Monday to 300 unread messages", "on a phone", async (she) => {
   const { user, token } = await newUser();

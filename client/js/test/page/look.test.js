@@ -8,6 +8,7 @@ import { launch, noBrowser as skip } from "../chromium.js";
 import { enter, inspect, newPage, PHONE, problemsOf, row } from "./browser.js";
 import { looksAtPollsAndFolders } from "./look-polls.js";
 import { listen, servePage } from "./server.js";
+import { looksOfThreads } from "./threads-look.js";
 
 const TEAM = "g:01936f3e-7c00-7000-8000-00000000000a";
 /** A site with two chats, and styles that would spoil them if they got in. */
@@ -371,6 +372,10 @@ test("a site arranges two chats as it likes, and takes them out again", { skip }
   assert.equal(await page.locator("body > campanile-list nav").count(), 0);
   assert.deepEqual(problems, []);
 });
+
+test("a thread beside its conversation, and in its place on a phone", { skip }, () =>
+  looksOfThreads(browser, server.url),
+);
 
 test("the picture of the README", {
   skip: skip || (process.env.GOLDEN !== "write" && "GOLDEN=write makes it"),

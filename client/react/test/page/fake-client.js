@@ -53,6 +53,7 @@ export function fakeClient(user) {
     loadPoll: async (/** @type {any[]} */ ...[id, seq]) => ask("poll", id, seq),
     vote: async (/** @type {any[]} */ ...words) => ask("vote", ...words),
     getUnread: () => held.unread,
+    hasThreads: () => false,
     loadProfiles: (/** @type {string[]} */ users) => ask("profiles", users),
     open: (/** @type {string} */ id) => begin(`open ${id}`),
     watchPresence: (/** @type {string[]} */ users) => begin(`watch ${users}`),

@@ -1,0 +1,9 @@
+// @ts-check
+/** @import { ChatClient, Target } from "@campanile/client" */
+
+/**
+ * Where the chat shows a message: in its thread, or in its conversation. A site's own client may be older than threads.
+ * @param {ChatClient} client @param {{ conversation: string, thread?: number }} message @returns {Target}
+ */
+export const whereIs = (client, { conversation, thread }) =>
+  thread && client.hasThreads?.() ? { conversation, thread } : conversation;
