@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use crate::app::{AppCommand, LoginPolicy};
+use crate::arrangement::ArrangeCommand;
 use crate::broadcast::BroadcastCommand;
 use crate::checkpoint::Checkpoint;
 use crate::containment::SecurityCommand;
@@ -293,6 +294,10 @@ pub enum UserCommand {
     Later {
         command: LaterCommand,
     },
+    /// Feature level 6: archives or hides a conversation, or changes the user's folders.
+    Arrange {
+        command: ArrangeCommand,
+    },
 }
 
 /// Changes of a user's marks on a conversation. Fields that are none stay unchanged.
@@ -404,6 +409,7 @@ impl Command {
                 | UserCommand::SetReadPrivacy { .. }
                 | UserCommand::Erase { .. } => 16,
                 UserCommand::Login { command } => command.size_bound(),
+                UserCommand::Arrange { command } => command.size_bound(),
                 UserCommand::SetProfile { profile } => {
                     let fields = profile.fields.iter().map(|(key, value)| key.len() + value.len() + 8);
                     profile.name.len() + profile.avatar.len() + fields.sum::<usize>()
@@ -423,10 +429,12 @@ impl Command {
                         let thread = if relations.thread.is_some() { limits::ID_BYTES + 16 } else { 0 };
                         IDS + users(&relations.mentions.users) + users(&relations.only_to) + roles + thread
                     };
-                    body.bytes.len() + relations.as_deref().map_or(0, named)
+                    let rules = if body.kind.is_poll() { 16 } else { 0 };
+                    body.bytes.len() + rules + relations.as_deref().map_or(0, named)
                 }
                 ConversationCommand::Edit { body, .. } => body.bytes.len() + IDS,
                 ConversationCommand::Recall { .. } => IDS,
+                ConversationCommand::Poll { .. } => limits::POLL_OPTIONS,
                 ConversationCommand::React { reaction, .. } => reaction.len(),
                 ConversationCommand::CreateGroup { name, members, .. } => name.len() + users(members),
                 ConversationCommand::Join { text, .. }

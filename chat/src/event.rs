@@ -8,6 +8,7 @@ use crate::app::LoginPolicy;
 use crate::containment::Contained;
 use crate::group::GroupChange;
 use crate::ids::{AppId, ClientMsgId, ConversationId, DeviceId, UserId};
+use crate::poll::CountedVote;
 use crate::sealed::SealedText;
 use crate::user::Item;
 use crate::wire::Revoked;
@@ -118,6 +119,13 @@ pub enum Event {
     Expired {
         target: u64,
     },
+    /// Feature level 6: the poll at `target` ended with these counts. `by` is none if its time was over.
+    PollClosed {
+        target: u64,
+        by: Option<UserId>,
+        counts: Vec<u64>,
+        voters: u64,
+    },
 }
 
 /// An event with its position in the conversation. Delivery and history use it.
@@ -191,4 +199,7 @@ pub enum Committed {
     ThreadMoved { app: AppId, conversation: ConversationId, user: UserId, thread: u64, read: Option<u64> },
     /// The user's scheduled messages or reminders have changed (home shard). Feature level 6.
     LaterChanged { app: AppId, user: UserId },
+    /// A vote changed the counts of a poll. It has no sequence number, because only the newest counts matter. Feature
+    /// level 6.
+    Voted(Box<CountedVote>),
 }

@@ -97,6 +97,8 @@ impl GroupSettings {
         match change {
             // The name is stored with the conversation.
             GroupChange::Name(_) => {}
+            // It has a record of its own.
+            GroupChange::Findable(_) => {}
             GroupChange::Announcement(text) => self.announcement.clone_from(text),
             GroupChange::Attribute { key, value: Some(value) } => {
                 self.attributes.insert(key.clone(), value.clone());

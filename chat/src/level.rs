@@ -4,7 +4,7 @@
 
 use crate::app::{AppChange, AppCommand, Scope};
 use crate::app_client::AppClientKind;
-use crate::command::{ClusterCommand, Command, ConversationCommand, RetentionCommand, UserCommand};
+use crate::command::{ClusterCommand, Command, ConversationAction, ConversationCommand, RetentionCommand, UserCommand};
 use crate::event::BodyKind;
 use crate::group::GroupChange;
 use crate::webhook::WebhookCommand;
@@ -38,6 +38,12 @@ pub const LOGINS: u16 = 6;
 
 /// From this level on, events say whose account has changed, and users are found by name.
 pub const DIRECTORY: u16 = 6;
+
+/// From this level on, there are polls.
+pub const POLLS: u16 = 6;
+
+/// From this level on, owners can allow users to find their groups by name.
+pub const FINDABLE_GROUPS: u16 = 6;
 
 /// From this level on, the alerts of one attack join one incident. Before, each address was an incident of its own.
 pub const ONE_ATTACK: u16 = 6;
@@ -128,6 +134,8 @@ pub const LEVELS: [FeatureLevel; NEWEST as usize] = [
                  scheduled messages, reminders and broadcasts; \
                  users find each other by name; \
                  threads, and more than 500 reactions to one message; \
+                 polls; \
+                 archived and hidden conversations, folders, and groups that users find by name; \
                  apps list clients by origins such as capacitor://localhost; \
                  nodes sign and share certificates; \
                  a limit for the open reports of each user; \
@@ -169,6 +177,17 @@ pub(crate) mod since {
 /// Returns true if the log of a cluster at `level` may have the command.
 pub fn is_allowed(command: &Command, level: u16) -> bool {
     required_level(command) <= level
+}
+
+/// The level that an action needs before it is sent to the leader, whose release may not be able to decode it.
+pub fn required_to_forward(action: &ConversationAction) -> u16 {
+    match action {
+        ConversationAction::Send { body, .. } | ConversationAction::Edit { body, .. } if body.kind.is_poll() => POLLS,
+        ConversationAction::Poll { .. } => POLLS,
+        ConversationAction::ChangeGroup { change: GroupChange::Findable(_) } => FINDABLE_GROUPS,
+        _ if action.is_about_thread() => THREADS,
+        _ => OLDEST,
+    }
 }
 
 /// The level that introduced the command. Long because it lists every variant, so that new ones need a decision.
@@ -251,6 +270,7 @@ pub fn required_level(command: &Command) -> u16 {
             | UserCommand::SetPush { .. }
             | UserCommand::Mailed { .. } => 5,
             UserCommand::Login { .. } | UserCommand::SetReadPrivacy { .. } => 6,
+            UserCommand::Arrange { .. } => 6,
         },
         Command::Conversation { command, .. } => required_level_in_conversation(command),
         Command::FromBackend { command, .. } => required_level_in_conversation(command).max(6),
@@ -282,6 +302,15 @@ fn required_level_in_conversation(command: &ConversationCommand) -> u16 {
         | ConversationCommand::ForgetMember => 4,
         ConversationCommand::Thread { .. } => THREADS,
         ConversationCommand::Send { .. } | ConversationCommand::Hold { .. } if command.is_about_thread() => THREADS,
+        ConversationCommand::ChangeGroup { change: GroupChange::Findable(_) } => FINDABLE_GROUPS,
+        ConversationCommand::Poll { .. } => POLLS,
+        ConversationCommand::Send { body, .. }
+        | ConversationCommand::Edit { body, .. }
+        | ConversationCommand::Hold { body, .. }
+            if body.kind.is_poll() =>
+        {
+            POLLS
+        }
         ConversationCommand::Unlist { .. }
         | ConversationCommand::Hold { .. }
         | ConversationCommand::Report { .. }

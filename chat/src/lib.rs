@@ -14,16 +14,18 @@
 //! - [`later`]: scheduled messages and reminders; [`broadcast`]: messages of an app to many users.
 //! - [`level`]: feature levels, which decide about the commands that a cluster's log may have.
 //! - [`login`]: passwords, devices that stay logged in or out, and the spelling of user ids.
+//! - [`poll`]: polls and their votes.
 //! - [`privacy`]: privacy policies, consent and data protection requests.
 //! - [`push`]: carriers of push notifications.
 //! - [`retention`]: retention policies for messages.
 //! - [`sealed`]: sealed user texts in the log and the state.
 //! - [`staff`]: staff accounts; [`muting`]: muted detection rules.
-//! - [`user`]: profiles, settings, contacts and marks of users.
+//! - [`user`]: profiles, settings, contacts and marks of users; [`arrangement`]: their archive and folders.
 //! - [`codec`]: the envelope of everything that is stored or sent between nodes. It is the only user of bincode.
 
 pub mod app;
 pub mod app_client;
+pub mod arrangement;
 pub mod broadcast;
 pub mod checkpoint;
 pub mod codec;
@@ -47,6 +49,7 @@ pub mod login;
 mod mangled;
 pub mod muting;
 pub mod notice;
+pub mod poll;
 pub mod privacy;
 pub mod push;
 pub mod render;

@@ -3,13 +3,14 @@
 use uuid::Uuid;
 
 use crate::event::{Event, Relations, SealedBody, SequencedEvent};
+use crate::group::GroupChange;
 use crate::ids::UserId;
 use crate::privacy::PolicyDocument;
 use crate::sealed::SealedText;
 use crate::state::record::{Consent, Policies, RequestStep, RightRequest};
 use crate::user::{Item, ItemKey, ItemValue};
 use crate::wire::privacy::{Agreed, ConsentOnRecord, ConsentState, Policy, RightItem, RightOnRecord, Step};
-use crate::wire::{Body, EventContent, Kept, Recalled, UserItem, WireEvent};
+use crate::wire::{Body, EventContent, Kept, Recalled, ShownPoll, UserItem, WireEvent};
 
 pub use crate::parse::{ParseError, Problem, frame_id, frame_message, parse_frame};
 
@@ -38,10 +39,12 @@ pub fn wire_event(
             // Clients without threads show an answer as a reply to the first message.
             let reply_to = reply_to.or(thread.filter(|_| body.is_some()));
             let recalled = body.is_none().then_some(Recalled { by: None, expired: false });
+            let (body, poll) = split_poll(require_body(body)?, event.time_ms);
             EventContent::Message {
                 from: author,
                 client_msg_id,
-                body: require_body(body)?,
+                body,
+                poll,
                 reply_to,
                 mentions,
                 forwarded,
@@ -61,6 +64,10 @@ pub fn wire_event(
         Event::Left { user } => EventContent::Left { user },
         Event::Kicked { user, by } => EventContent::Kicked { user, by },
         Event::RoleChanged { user, role, by } => EventContent::RoleChanged { user, role, by },
+        // Released clients skip an unknown event, but cannot read a frame with an unknown change.
+        Event::GroupChanged { change: GroupChange::Findable(findable), by } => {
+            EventContent::FindableChanged { findable, by }
+        }
         Event::GroupChanged { change, by } => EventContent::GroupChanged { change, by },
         Event::Banned { user, until_ms, by } => EventContent::Banned { user, until_ms, by },
         Event::Unbanned { user, by } => EventContent::Unbanned { user, by },
@@ -79,9 +86,20 @@ pub fn wire_event(
         Event::Pinned { target, by } => EventContent::Pinned { target, by },
         Event::Unpinned { target, by } => EventContent::Unpinned { target, by },
         Event::Expired { target } => EventContent::Expired { target },
+        Event::PollClosed { target, by, counts, voters } => EventContent::PollClosed { target, by, counts, voters },
     };
     let SequencedEvent { conversation, seq, time_ms, .. } = event;
     Ok(WireEvent { conversation: conversation.clone(), seq: *seq, time_ms: *time_ms, content })
+}
+
+/// Replaces a poll by its text, because released clients cannot read a frame with an unknown kind of body.
+fn split_poll(body: Option<Body>, sent_ms: u64) -> (Option<Body>, Option<Box<ShownPoll>>) {
+    match body {
+        Some(Body::Poll(poll)) => {
+            (Some(Body::Text { text: poll.to_text() }), Some(Box::new(ShownPoll::new(*poll, sent_ms))))
+        }
+        body => (body, None),
+    }
 }
 
 impl From<Item> for UserItem {
@@ -103,6 +121,12 @@ impl From<Item> for UserItem {
                 Kept::Marks { conversation, marks: Some(marks) }
             }
             (ItemKey::Marks(conversation), _) => Kept::Marks { conversation, marks: None },
+            (ItemKey::Folder(id), Some(ItemValue::Folder(folder))) => Kept::Folder { id, folder: Some(folder) },
+            (ItemKey::Folder(id), _) => Kept::Folder { id, folder: None },
+            (ItemKey::Arrangement(conversation), Some(ItemValue::Arrangement(arrangement))) => {
+                Kept::Arrangement { conversation, arrangement: Some(arrangement) }
+            }
+            (ItemKey::Arrangement(conversation), _) => Kept::Arrangement { conversation, arrangement: None },
         };
         Self { version, what }
     }

@@ -173,7 +173,7 @@ pub mod uses {
                 "reveals when a user is awake",
                 "visible only to users whom the user allows",
             );
-    /// Profile, settings, contacts, blocked users and marks on conversations.
+    /// Profile, settings, contacts, blocked users, folders, and marks on conversations.
     pub const KEPT: Use = new_use("storing the user's own data", ACCOUNT_LIFE, "the user in the key", "contacts")
         .with_impact("the user provides it", "reveals private notes and contacts", "sealed with the user's key");
     pub const LIST: Use = new_use("showing users their conversations", ACCOUNT_LIFE, "the user in the key", "groups")
@@ -203,6 +203,23 @@ pub mod uses {
                 "reveals what users write",
                 "sealed before it is replicated, read by staff only after a second approval",
             );
+    /// A user's choices in a poll.
+    pub const VOTE: Use =
+        new_use("counting one vote a person", "as long as the poll", "the user in the key", "messages").with_impact(
+            "the user provides it",
+            "reveals a user's opinion",
+            "sealed on the disk; in a secret poll visible only to the user",
+        );
+    pub const GROUP_DIRECTORY: Use = Use {
+        purpose: "finding groups by name",
+        retention: "as long as the owner allows it",
+        impact: Impact {
+            basis: "the owner's choice",
+            harm: "reveals that a group exists",
+            guard: "off by default, shows no members",
+        },
+        ..CONVERSATION
+    };
     /// The owner of a message's file, and references by messages. Only readers of these messages can read the file.
     pub const FILE: Use = new_use("carrying files", "as long as a message has the file", "owner", "messages")
         .with_impact(

@@ -4,7 +4,9 @@
 //! Texts are `String` for clients and [`SealedText`](crate::sealed::SealedText) in the log and the state.
 
 use serde::{Deserialize, Serialize};
+use uuid::Uuid;
 
+use crate::arrangement::{Arrangement, Folder};
 use crate::ids::{ConversationId, UserId};
 use crate::wire::Audience;
 
@@ -40,6 +42,17 @@ pub enum ItemKey {
     Contact(UserId),
     Blocked(UserId),
     Marks(ConversationId),
+    /// Feature level 6.
+    Folder(Uuid),
+    /// Feature level 6.
+    Arrangement(ConversationId),
+}
+
+impl ItemKey {
+    /// Returns true for the items that arrange the list. `sync` has them only for clients that ask for them.
+    pub fn is_of_list(&self) -> bool {
+        matches!(self, Self::Folder(_) | Self::Arrangement(_))
+    }
 }
 
 /// The value of an item. It is stored: new variants go last.
@@ -52,6 +65,8 @@ pub enum ItemValue<T = String> {
     /// The start of the block, Unix milliseconds.
     Blocked(u64),
     Marks(Marks<T>),
+    Folder(Folder<T>),
+    Arrangement(Arrangement),
 }
 
 /// The role of a text within an item, which determines the user that it belongs to.
@@ -67,6 +82,7 @@ pub enum ItemText<'a> {
     Remark,
     Tag,
     Draft,
+    FolderName,
 }
 
 /// The current state of an item. The value is none if it was removed.
@@ -85,6 +101,10 @@ impl<T> ItemValue<T> {
             Self::Profile(profile) => ItemValue::Profile(profile.map(|name, it| text(ItemText::Profile(name), it))),
             Self::Settings(settings) => ItemValue::Settings(settings),
             Self::Blocked(since_ms) => ItemValue::Blocked(since_ms),
+            Self::Folder(Folder { name, order }) => {
+                ItemValue::Folder(Folder { name: text(ItemText::FolderName, name), order })
+            }
+            Self::Arrangement(arrangement) => ItemValue::Arrangement(arrangement),
             Self::Contact(Contact { state, since_ms, text: asked, remark, tags }) => {
                 let asked = text(ItemText::Asked { by_other: state != ContactState::Asked }, asked);
                 let remark = text(ItemText::Remark, remark);

@@ -17,6 +17,7 @@ use chat::app::{
     Registration, Scope,
 };
 use chat::app_client::AppClient;
+use chat::arrangement::{ArrangeCommand, Arrangement, ArrangementChange, Folder, Shelf};
 use chat::codec::{self, Kind};
 use chat::command::{
     ClusterCommand, Command, ConversationCommand, EntryBatch, ListChange, MarksChange, NodeFacts, Original, Outcome,
@@ -39,6 +40,7 @@ use chat::login::{KeptLogin, LoginCommand, LoginQuestionKind};
 use chat::muting::{MuteCommand, RuleMute, RuleTrial};
 use chat::notice::NoticeCommand;
 use chat::permission::{Permission, PermissionSet};
+use chat::poll::{PollCommand, PollRules, PollTally};
 use chat::privacy::{ConsentChange, FieldGroup, FieldGroups, PolicyDocument, RequestState, Right, RightCommand};
 use chat::push::{AppPush, AwayMail, PushCarrier, PushCommand};
 use chat::retention::Retention;
@@ -67,6 +69,7 @@ use chat::state::record::{
     AppDirectory, AppIds, AppMailAddresses, AppReceipts, AskedLogin, DevicePlace, FirstPassword, HiddenRead,
     LoggedOutDevice, ReadPrivacy, Spelling,
 };
+use chat::state::record::{Ballot, FindableGroup, FindableHead, PollDue, StoredPoll};
 use chat::user::{AccountKind, Contact, ContactState, ItemKey, ItemValue, Marks, Profile, Strangers, UserSettings};
 use chat::webhook::{NewWebhook, WebhookCommand, WebhookOff, WebhookOptions};
 use chat::wire::{Audience, ReadAudience};
@@ -1298,6 +1301,51 @@ fn records_and_commands_of_erasures() {
     commands.push(Command::Conversation { app: app(), conversation, actor, command });
     commands.push(Command::Cluster(ClusterCommand::Erased { erased: Box::new(erased) }));
     golden(Kind::Entry, "entry_erasure", &EntryBatch { time_ms: TIME_MS, commands });
+}
+
+#[test]
+fn polls() {
+    let rules = PollRules { options: 3, multiple: true, secret: false, vote_once: true, ends_in_ms: 60_000 };
+    let tally = PollTally { counts: vec![300, 0, 7], voters: 301, version: 400 };
+    let ends_ms = Some(TIME_MS);
+    state("poll", StoredPoll { author: user("bob"), rules, ends_ms, expires_ms: None, tally, closed_seq: Some(300) });
+    state("poll_ballot", Ballot { choices: vec![0, 2], time_ms: TIME_MS });
+    state("poll_due", PollDue { at_ms: TIME_MS, app: app(), conversation: group(), seq: 300 });
+    let event = Event::PollClosed { target: 300, by: Some(user("bob")), counts: vec![300, 0, 7], voters: 301 };
+    state("event_poll_closed", InlineEvent { time_ms: TIME_MS, event });
+    let body = SealedBody { kind: BodyKind::Poll(rules), ..body() };
+    let commands = [
+        ConversationCommand::Send { client_msg_id: client_msg_id(), digest: [9; 16], body, relations: None },
+        ConversationCommand::Poll { command: PollCommand::Vote { seq: 300, choices: vec![0, 2] } },
+        ConversationCommand::Poll { command: PollCommand::Close { seq: 300 } },
+        ConversationCommand::Poll { command: PollCommand::Due { seq: 300, at_ms: TIME_MS } },
+    ];
+    let of_bob = |command| Command::Conversation { app: app(), conversation: group(), actor: user("bob"), command };
+    golden(Kind::Entry, "entry_polls", &EntryBatch { time_ms: TIME_MS, commands: commands.map(of_bob).to_vec() });
+}
+
+#[test]
+fn folders_and_findable_groups() {
+    let id = Uuid::from_u128(7);
+    let folder = Folder { name: sealed("Work"), order: 300 };
+    let arrangement = Arrangement { shelf: Shelf::Archive, returns_after: Some(300), folders: vec![id] };
+    let item = |value| StoredItem { version: 300, stamp: 2, value: Some(value) };
+    state("item_folder", item(ItemValue::Folder(folder.clone())));
+    state("item_arrangement", item(ItemValue::Arrangement(arrangement)));
+    state("item_keys_of_list", [ItemKey::Folder(id), ItemKey::Arrangement(private())]);
+    state("findable_group", FindableGroup { name: "Team".to_owned(), needs_invite: true });
+    state("findable_head", FindableHead { version: 300, groups: 7 });
+    let change = ArrangementChange { shelf: Some(Shelf::Hidden), returns_after: Some(300), folders: Some(vec![id]) };
+    let commands = [
+        ArrangeCommand::Conversation { conversation: private(), change },
+        ArrangeCommand::SetFolder { id, folder },
+        ArrangeCommand::RemoveFolder { id },
+    ];
+    let of_bob = |command| Command::User { app: app(), user: user("bob"), command: UserCommand::Arrange { command } };
+    let mut commands = commands.map(of_bob).to_vec();
+    let command = ConversationCommand::ChangeGroup { change: GroupChange::Findable(true) };
+    commands.push(Command::Conversation { app: app(), conversation: group(), actor: user("bob"), command });
+    golden(Kind::Entry, "entry_arrangement", &EntryBatch { time_ms: TIME_MS, commands });
 }
 
 #[test]

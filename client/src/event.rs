@@ -44,6 +44,16 @@ pub enum ClientEvent {
     Typing { conversation: ConversationId, user: UserId },
     /// A signal from a member's app to all members that are online. May be left out if the events are read slowly.
     Signal { conversation: ConversationId, from: UserId, body: SignalBody },
+    /// The counts of the poll at `seq` have changed. `mine` is present after the user's own vote. Changes are left
+    /// out in large groups, while offline, and if the events are read slowly: `Client::poll` has exact counts.
+    PollChanged {
+        conversation: ConversationId,
+        seq: u64,
+        counts: Vec<u64>,
+        voters: u64,
+        version: u64,
+        mine: Option<Vec<u8>>,
+    },
     /// The connection is lost. The client reconnects automatically.
     Disconnected { why: String },
     /// The client has reconnected and resumed. No events were lost.

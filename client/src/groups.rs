@@ -3,7 +3,7 @@
 use protocol::errors::ErrorCode;
 use protocol::group::GroupChange;
 use protocol::ids::{GroupId, UserId};
-use protocol::wire::group::{Ban, GroupInfo, JoinRequest};
+use protocol::wire::group::{Ban, FoundGroup, GroupInfo, JoinRequest};
 use protocol::wire::{ReadMode, Request, ServerFrame};
 
 use crate::client::{Changed, Client};
@@ -20,6 +20,15 @@ impl Client {
 
     pub async fn change_group(&self, group: GroupId, change: GroupChange) -> Result<Changed, RequestError> {
         self.change(Request::ChangeGroup { group, change }, group, None).await
+    }
+
+    /// Finds groups by the beginnings of words in their names, the best match first. Only groups whose owners allow it
+    /// are found ([`GroupChange::Findable`]).
+    pub async fn find_groups(&self, text: impl Into<String>) -> Result<Vec<FoundGroup>, RequestError> {
+        match *self.ask(&Request::FindGroups { text: text.into(), limit: None }).await? {
+            ServerFrame::Groups { groups, .. } => Ok(groups),
+            _ => Err(RequestError::UnexpectedAnswer),
+        }
     }
 
     /// Joins a group with the code of an invite.

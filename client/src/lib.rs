@@ -4,6 +4,7 @@
 //! thin shell transfers the bytes (`connection`, `socket`). Each client has one task, every queue is bounded, and one
 //! process can run thousands of clients. The crate's README has an example.
 
+mod arrangement;
 mod client;
 mod connection;
 mod core;
@@ -15,6 +16,7 @@ mod later;
 mod logins;
 mod moment;
 mod options;
+mod polls;
 mod privacy;
 mod search;
 mod session;
@@ -31,6 +33,7 @@ pub use crate::files::FileAddress;
 pub use crate::later::SavedPage;
 pub use crate::moment::Privacy;
 pub use crate::options::{Auth, ClientOptions, CredentialsFuture, Encoding, Tls};
+pub use crate::polls::PollPage;
 pub use crate::privacy::AskedRight;
 pub use crate::search::SearchPage;
 pub use crate::session::{Session, Stats};

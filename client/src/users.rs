@@ -3,7 +3,7 @@
 use protocol::ids::{ConversationId, UserId};
 use protocol::user::{Profile, UserSettings};
 use protocol::wire::{
-    LinkPreview, Person, PushTarget, ReadMode, Reader, RecentConversation, Request, ServerFrame, UserItem, UserProfile,
+    LinkPreview, Person, PushTarget, Reader, RecentConversation, Request, ServerFrame, UserItem, UserProfile,
 };
 
 use crate::client::Client;
@@ -106,7 +106,7 @@ impl Client {
 
     /// Returns the user's own data that has changed since version `after`. 0 returns all of it.
     pub async fn sync(&self, after: u64) -> Result<Synced, RequestError> {
-        match *self.ask(&Request::Sync { after, limit: None }).await? {
+        match *self.ask(&Request::Sync { after, limit: None, list: true }).await? {
             ServerFrame::Synced { items, version, more, reset, .. } => Ok(Synced { items, version, more, reset }),
             _ => Err(RequestError::UnexpectedAnswer),
         }
@@ -177,11 +177,7 @@ impl Client {
     /// Returns the data for a list of chats, the newest first: each with its name, its last message and its unread
     /// count.
     pub async fn recent_conversations(&self, cursor: Option<String>) -> Result<RecentPage, RequestError> {
-        let request = Request::RecentConversations { cursor, limit: None, read: ReadMode::default() };
-        match *self.ask(&request).await? {
-            ServerFrame::RecentConversations { items, cursor, .. } => Ok(RecentPage { items, cursor }),
-            _ => Err(RequestError::UnexpectedAnswer),
-        }
+        self.recent_conversations_in(None, None, cursor).await
     }
 
     pub async fn unread_total(&self) -> Result<UnreadTotal, RequestError> {

@@ -214,7 +214,7 @@ const POLLERS: &[(&str, &str)] = &[
     ("tests/src/lib.rs", "real processes are watched from outside: ports, status, logs"),
     ("tests/src/slow_mail.rs", "stands for a mail server that is slow"),
     ("tests/tests/many_files.rs", "measures the CPU time that idle nodes use in a fixed time"),
-    ("tests/tests/polls.rs", "the same"),
+    ("tests/tests/event_polling.rs", "the same"),
 ];
 
 #[test]

@@ -227,6 +227,8 @@ impl Campanile {
             | ServerFrame::Synced { re, .. }
             | ServerFrame::Profiles { re, .. }
             | ServerFrame::Readers { re, .. }
+            | ServerFrame::Poll { re, .. }
+            | ServerFrame::Groups { re, .. }
             | ServerFrame::RecentConversations { re, .. }
             | ServerFrame::UnreadTotal { re, .. }
             | ServerFrame::People { re, .. }
@@ -254,6 +256,7 @@ impl Campanile {
             | ServerFrame::DeletedForMe { .. }
             | ServerFrame::Stream { .. }
             | ServerFrame::JoinAsked { .. }
+            | ServerFrame::PollChanged { .. }
             | ServerFrame::Goaway { .. } => {}
             // The run requests none of these.
             ServerFrame::Presence { .. }

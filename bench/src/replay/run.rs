@@ -166,6 +166,7 @@ impl ReplayRun {
             | ClientEvent::Presence { .. }
             | ClientEvent::Typing { .. }
             | ClientEvent::Signal { .. }
+            | ClientEvent::PollChanged { .. }
             | ClientEvent::Reconnected
             | ClientEvent::Goaway { .. } => {}
         }

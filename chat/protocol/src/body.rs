@@ -5,6 +5,7 @@ use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use crate::limits;
+use crate::poll::{PollRefused, PollRules};
 use crate::text::{self, TextError};
 use crate::wire::{Attachment, Body};
 
@@ -25,6 +26,14 @@ pub enum BodyKind {
     Buttons,
     /// Feature level 5.
     Pressed,
+    /// Feature level 6. The rules are here because the kind goes wherever a sealed body goes: ADR 115.
+    Poll(PollRules),
+}
+
+impl BodyKind {
+    pub fn is_poll(self) -> bool {
+        matches!(self, Self::Poll(_))
+    }
 }
 
 /// The key of a file. It is stored in the sealed body and nowhere else: recall, expiry, retention and erasure of the
@@ -88,6 +97,8 @@ pub enum BodyRefused {
     Items { len: usize, max: usize },
     #[error("it has {len} bytes as JSON, at most {max} are allowed")]
     TooLong { len: usize, max: usize },
+    #[error(transparent)]
+    Poll(#[from] PollRefused),
 }
 
 pub fn kind_of(body: &Body) -> BodyKind {
@@ -101,6 +112,7 @@ pub fn kind_of(body: &Body) -> BodyKind {
         Body::Merged { .. } => BodyKind::Merged,
         Body::Buttons { .. } => BodyKind::Buttons,
         Body::Pressed { .. } => BodyKind::Pressed,
+        Body::Poll(poll) => BodyKind::Poll(poll.rules()),
         Body::Image(_) | Body::Audio(_) | Body::Video(_) | Body::File(_) => BodyKind::File,
     }
 }
@@ -163,6 +175,7 @@ pub fn tidy_body(body: &mut Body) {
         }
         Body::Action { .. } | Body::Custom { .. } | Body::Location { .. } | Body::Contact { .. } => {}
         Body::Pressed { .. } => {}
+        Body::Poll(poll) => text::tidy(&mut poll.question),
     }
 }
 
@@ -201,6 +214,7 @@ fn check_parts(body: &Body) -> Result<(), BodyRefused> {
             buttons.iter().try_for_each(|button| check_button(&button.id, &button.text))?;
         }
         Body::Pressed { button, text } => check_button(button, text)?,
+        Body::Poll(poll) => poll.check()?,
         Body::Location { latitude, label, .. } => {
             if !latitude.is_latitude() {
                 return Err(BodyRefused::Latitude);
@@ -214,6 +228,10 @@ fn check_parts(body: &Body) -> Result<(), BodyRefused> {
             let max = limits::MERGED_ITEMS;
             if len == 0 || len > max {
                 return Err(BodyRefused::Items { len, max });
+            }
+            // Released clients could not read the page of history that has it.
+            if items.iter().any(|item| matches!(item.body, Body::Poll(_))) {
+                return Err(PollRefused::Merged.into());
             }
             items.iter().try_for_each(|item| check_parts(&item.body))?;
         }
@@ -311,6 +329,17 @@ mod tests {
         assert!(matches!(open_body(BodyKind::Custom, b"{"), Err(BodyUnreadable::NotJson(_))));
         let (_, plain) = plain_body(location(0.0, ""));
         assert!(matches!(open_body(BodyKind::Contact, &plain), Err(BodyUnreadable::OtherKind { .. })));
+    }
+
+    #[test]
+    fn a_poll_opens_only_with_its_own_rules_and_is_never_merged() {
+        let sent = json!({"kind": "poll", "question": "Lunch?", "options": ["Pizza", "Sushi"], "secret": true});
+        let body: Body = serde_json::from_value(sent).unwrap();
+        let (kind, plain) = plain_body(body.clone());
+        assert_eq!(open_body(kind, &plain).unwrap(), body);
+        let BodyKind::Poll(rules) = kind else { panic!("{kind:?}") };
+        assert!(open_body(BodyKind::Poll(PollRules { secret: false, ..rules }), &plain).is_err());
+        assert_eq!(check_body(&merged(merged(body, 1), 1)), Err(PollRefused::Merged.into()));
     }
 
     #[test]

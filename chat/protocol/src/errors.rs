@@ -215,6 +215,11 @@ catalogue! {
     // 15xx: the service
     /// The service cannot store anything now, because its disks are full. Nothing was done.
     StorageFull = 1506, "storage_full", true, None;
+    // 13xx: polls
+    /// The poll has ended.
+    PollClosed = 1361, "poll_closed", false, None;
+    /// The user has voted, and the poll allows no change.
+    AlreadyVoted = 1362, "already_voted", false, None;
 }
 
 impl ErrorCode {

@@ -105,6 +105,8 @@ pub enum GroupChange {
         may: BTreeSet<Permission>,
         users: BTreeSet<UserId>,
     },
+    /// Feature level 6: users can find the group by its name. Members receive the event `findable_changed`.
+    Findable(bool),
 }
 
 impl GroupKind {
@@ -181,6 +183,7 @@ impl GroupChange {
             | Self::History(_)
             | Self::MuteAll(_)
             | Self::MuteAllForMs(_)
+            | Self::Findable(_)
             | Self::Rights(_) => Ok(()),
         }
     }
@@ -190,7 +193,7 @@ impl GroupChange {
         match self {
             Self::Name(_) | Self::Announcement(_) | Self::Attribute { .. } => rights.change_info,
             Self::MuteAll(_) | Self::MuteAllForMs(_) | Self::SlowModeMs(_) | Self::Join(_) => Role::Admin,
-            Self::History(_) | Self::Rights(_) | Self::Permissions { .. } => Role::Owner,
+            Self::History(_) | Self::Rights(_) | Self::Permissions { .. } | Self::Findable(_) => Role::Owner,
         }
     }
 
@@ -212,6 +215,7 @@ impl GroupChange {
             | Self::MuteAll(_)
             | Self::MuteAllForMs(_)
             | Self::SlowModeMs(_)
+            | Self::Findable(_)
             | Self::Rights(_) => 0,
         }
     }

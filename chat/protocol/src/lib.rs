@@ -8,9 +8,12 @@
 //! - [`text`]: rules for texts that users write.
 //! - [`group`], [`permission`]: settings of groups, and permissions of their members.
 //! - [`user`]: profiles, settings, contacts and marks of users.
+//! - [`arrangement`]: the archive, hidden conversations and folders of users.
+//! - [`poll`]: polls and their rules.
 //! - [`privacy`]: consent groups and data protection requests.
 //! - [`proof`]: the proof of work that a login may need.
 
+pub mod arrangement;
 pub mod body;
 #[cfg(test)]
 mod describe;
@@ -26,6 +29,7 @@ mod mangled;
 pub mod packed;
 pub mod parse;
 pub mod permission;
+pub mod poll;
 pub mod privacy;
 pub mod proof;
 pub mod text;

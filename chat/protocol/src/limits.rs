@@ -130,6 +130,12 @@ pub const SEARCHES_PER_USER: usize = 4;
 pub const SEARCHES_PER_S: u32 = 20;
 /// Signatures of messages that no search has used for this time leave the memory, in milliseconds (a week).
 pub const SEARCH_KEPT_MS: u64 = 7 * 24 * 3_600 * 1_000;
+/// Groups in one answer to a search.
+pub const FIND_GROUPS: usize = 50;
+/// Groups of one app in one shard that users can find by name.
+pub const FINDABLE_GROUPS: usize = 10_000;
+/// Groups whose names a node keeps in memory for searches, about 150 bytes each.
+pub const FIND_GROUP_NAMES: usize = 500_000;
 /// Bytes of an app-signed token.
 pub const TOKEN_BYTES: usize = 4 * 1024;
 /// Bytes of an app's public key (PEM).
@@ -245,6 +251,8 @@ pub const UNLISTED: usize = 500;
 pub const DEVICE_SEEN_MS: u64 = 10 * 60 * 1_000;
 /// Items of one user: contacts, blocked users, marks on conversations, and recently removed items.
 pub const USER_ITEMS: usize = 10_000;
+/// Folders of one user.
+pub const FOLDERS: usize = 50;
 /// Items in one page of changes, and bytes of them.
 pub const ITEMS_PAGE: usize = 200;
 /// Fields of a profile, with the limits of a group's attributes; and bytes of the avatar's address.
@@ -271,6 +279,15 @@ pub const EXPIRY_MS_MAX: u64 = 365 * 24 * 3_600 * 1_000;
 pub const BURNING: usize = 200;
 /// Expired messages that are removed in one step.
 pub const EXPIRE_AT_ONCE: usize = 128;
+/// Bytes of a poll's question and of one option, and the options of a poll.
+pub const POLL_QUESTION_BYTES: usize = 1_024;
+pub const POLL_OPTION_BYTES: usize = 256;
+pub const POLL_OPTIONS: usize = 20;
+/// Members of a group in which all members receive a poll's counts after every vote.
+pub const POLL_LIVE_MEMBERS: u64 = 100;
+/// Polls that are ended or cleared in one step, and votes of a removed poll that one command deletes.
+pub const POLLS_DUE_AT_ONCE: usize = 16;
+pub const BALLOTS_AT_ONCE: usize = 512;
 /// Ranges of one conversation that one member has deleted for themselves.
 pub const DELETED_RANGES: usize = 500;
 /// Members of a group in which all members receive the read and delivery receipts of the others.

@@ -10,12 +10,14 @@ use crate::limits;
 use crate::text::{self, TextError};
 use crate::wire::{ClientFrame, Credentials, Request};
 
+mod arrangement;
 mod checks;
 mod fields;
 mod group;
 mod later;
 mod logins;
 mod mend;
+mod polls;
 mod privacy;
 mod problem;
 mod search;
@@ -122,6 +124,12 @@ fn parse_request(fields: &mut Fields) -> Result<Request, Problem> {
             if let Some(request) = thread::parse_request(other, fields)? {
                 return Ok(request);
             }
+            if let Some(request) = polls::parse_request(other, fields)? {
+                return Ok(request);
+            }
+            if let Some(request) = arrangement::parse_request(other, fields)? {
+                return Ok(request);
+            }
             match (
                 user::parse_request(other, fields)?,
                 group::parse_request(other, fields)?,
@@ -218,6 +226,7 @@ fn validate(request: Request) -> Result<Request, Problem> {
             in_field("body", if len > max { Err(TextError::TooLong { len, max }) } else { Ok(()) })?;
         }
         other if user::check(other)? || privacy::check(other)? || logins::check(other)? => {}
+        other if arrangement::check(other)? => {}
         other => group::check(other)?,
     }
     Ok(request)

@@ -12,6 +12,7 @@ use crate::codec::{self, Kind};
 use crate::event::{BodyKind, InThread, Relations, Role, SealedBody};
 use crate::group::{GroupChange, GroupKind};
 use crate::ids::{ClientMsgId, UserId};
+use crate::poll::PollCommand;
 use crate::sealed::SealedText;
 use crate::wire::Body;
 
@@ -221,6 +222,10 @@ pub enum ConversationCommand<F: Form = SealedForm> {
         thread: u64,
         change: ThreadChange,
     },
+    /// Feature level 6.
+    Poll {
+        command: PollCommand,
+    },
 }
 
 /// A change of a member's part in a thread.
@@ -243,6 +248,7 @@ impl<F: Form> ConversationCommand<F> {
                 | Self::CreateGroup { .. }
                 | Self::MarkRead { .. }
                 | Self::ChangeGroup { .. }
+                | Self::Poll { .. }
                 | Self::Unban { .. }
                 | Self::Unmute { .. }
                 | Self::SetNickname { .. }
@@ -427,6 +433,8 @@ impl ConversationAction {
             Self::MarkDelivered { seq } => C::MarkDelivered { seq },
             Self::MarkReadFor { seq, viewers } => C::MarkReadFor { seq, viewers },
             Self::Thread { thread, change } => C::Thread { thread, change },
+            Self::Poll { command: PollCommand::Due { .. } } => return None,
+            Self::Poll { command } => C::Poll { command },
             Self::DeleteForMe { first, last } => C::DeleteForMe { first, last },
             Self::Hold { client_msg_id, digest: (), body, relations, filter } => {
                 let (digest, body) = sealer.seal_body(client_msg_id, &body)?;

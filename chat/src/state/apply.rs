@@ -5,7 +5,7 @@ use crate::state::cluster::{self, founding, level};
 use crate::state::groups::{group, joining, membership, moderation, pair};
 use crate::state::incidents::containment;
 use crate::state::messages::review::HeldContent;
-use crate::state::messages::{annotate, broadcast, life, message, read, retention, review};
+use crate::state::messages::{annotate, broadcast, life, message, poll, read, retention, review};
 use crate::state::overlay::{ApplyError, ApplyResult, CommandScope, Overlay, done};
 use crate::state::privacy::erasure;
 use crate::state::threads::following;
@@ -113,6 +113,7 @@ fn apply_to_conversation<V: View>(
         ConversationCommand::Recall { original } => annotate::recall(overlay, scope, original),
         ConversationCommand::React { seq, reaction, on } => annotate::react(overlay, scope, *seq, reaction, *on),
         ConversationCommand::Pin { seq, on } => annotate::pin(overlay, scope, *seq, *on),
+        ConversationCommand::Poll { command } => poll::apply(overlay, scope, command),
         ConversationCommand::AskContact { text } => pair::ask(overlay, scope, text),
         ConversationCommand::AnswerContact { accept } => pair::answer(overlay, scope, *accept),
         ConversationCommand::RemoveContact => pair::remove_contact(overlay, scope),

@@ -12,12 +12,14 @@ mod app;
 mod disclosure;
 mod erasure;
 mod feed;
+mod findable;
 mod incident;
 pub(crate) mod later;
 mod ledger;
 mod list;
 mod login;
 mod notice;
+mod poll;
 mod privacy;
 mod reaction;
 mod review;
@@ -36,6 +38,7 @@ pub(crate) use erasure::{certificate, certificate_open, certificates_open, erasu
 pub(crate) use feed::{
     account_event, account_events, consumer, consumers, feed_head, feed_page, webhook, webhook_options, webhooks,
 };
+pub(crate) use findable::{findable_group, findable_groups, findable_head};
 pub(crate) use incident::{
     incident, incident_head, incident_line, incident_lines, incident_lowering, incident_open, incident_run,
     incident_runs, incidents,
@@ -47,6 +50,7 @@ pub(crate) use login::{
     first_password, kept_login, kept_logins, logged_out_device, logged_out_devices, read_privacy, spelling,
 };
 pub(crate) use notice::{draft_part, drafts, mail_address, mail_addresses, mailed, notice, notice_count, notices};
+pub(crate) use poll::{ballot, ballots, parse_poll, poll, poll_due, polls, polls_due};
 pub(crate) use privacy::{
     consent, consent_line, consent_lines, parse_request_due, policies, request, request_due, requests, requests_due,
 };
@@ -66,6 +70,7 @@ pub(crate) use user::{
     all_expiring, all_mentioned, app_push, burning, deleted, expiring, hidden_read, hidden_reads, mentioned, pair,
     parse_expiring, push, pushes, user_change, user_changes, user_item, user_items, user_items_head,
 };
+pub(crate) use user::{arrangements, folders};
 
 /// Slots of one index page.
 pub(crate) const PAGE_SLOTS: u64 = 64;

@@ -18,8 +18,10 @@ use crate::state::record::{
 use crate::state::view::{Delta, View};
 use crate::wire::Audience;
 
+mod arrangement;
 mod erasure;
 mod feed;
+mod findable;
 mod incident;
 mod later;
 mod ledger;
@@ -28,6 +30,7 @@ mod load;
 mod login;
 mod messages;
 mod nodes;
+mod poll;
 mod privacy;
 mod reaction;
 mod review;
@@ -37,8 +40,10 @@ mod user;
 
 use load::{last_part, load, page_by_user};
 
+pub use arrangement::{arrangement, arrangements};
 pub use erasure::{certificate, conversations_that_know, count_messages_by, erasure, erasures};
 pub use feed::{account_events, consumer, consumers, feed, feed_head, feed_since, webhook, webhook_options, webhooks};
+pub use findable::{findable_names, findable_version, has_asked_to_join, is_findable};
 pub use incident::{incident, incident_lines, incident_runs, incidents, lowering};
 pub use later::{broadcast, broadcast_content, broadcasts, later_due, later_item, later_items, open_broadcasts};
 pub use ledger::{ledger, ledger_head, vaults};
@@ -56,6 +61,7 @@ pub use messages::{
     seq_of_message, was_sent,
 };
 pub use nodes::{builds, cluster_settings, has_join_token, level, node_certificates, nodes, placements, roster, turn};
+pub use poll::{ballot, open_ballots, poll, polls, polls_due};
 pub use privacy::{consent, consent_lines, known_conversations, policies, request, requests, requests_due};
 pub use reaction::reactions;
 pub use review::{

@@ -23,12 +23,14 @@ mod app;
 mod disclosure;
 mod erasure;
 mod feed;
+mod findable;
 mod incident;
 mod later;
 mod ledger;
 mod list;
 mod login;
 mod notice;
+mod poll;
 mod privacy;
 mod reaction;
 mod receipt;
@@ -46,12 +48,14 @@ pub use app::{
 pub use disclosure::{DisclosedCopy, Disclosure, DisclosureHead};
 pub use erasure::{Certificate, CertificateOpen, Erasure, ErasureDue};
 pub use feed::{FeedHead, FeedPage, StoredAccountEvent, SwitchedOff, Webhook, WebhookSecret};
+pub use findable::{FindableGroup, FindableHead};
 pub use incident::{Gravity, Incident, IncidentHead, IncidentLine, IncidentOpen, Line, Lowering, Owing, Run, Step};
 pub use later::{Broadcast, BroadcastContent, BroadcastQuota, LaterCount, LaterDue, OpenBroadcast, StoredLater};
 pub use ledger::{DestroyedSubject, LedgerHead, LedgerPlace, NodeVault};
 pub use list::{CrowdedList, Unlisted};
 pub use login::{AskedLogin, DevicePlace, FirstPassword, LoggedOutDevice, ReadPrivacy, Spelling};
 pub use notice::{DraftPart, MailAddress, Notice, NoticeCount};
+pub use poll::{Ballot, PollDue, StoredPoll};
 pub use privacy::{
     Agreement, ArchiveLink, Consent, ConsentLine, GroupKey, Policies, PublishedPolicy, RequestDue, RequestStep,
     RightRequest,
@@ -483,19 +487,21 @@ impl Default for OutboxHead {
 }
 
 /// The data maps of all files with records.
-pub(crate) fn maps() -> [&'static [StoredType]; 19] {
+pub(crate) fn maps() -> [&'static [StoredType]; 21] {
     [
         MAPS,
         app::MAPS,
         disclosure::MAPS,
         erasure::MAPS,
         feed::MAPS,
+        findable::MAPS,
         incident::MAPS,
         later::MAPS,
         ledger::MAPS,
         list::MAPS,
         login::MAPS,
         notice::MAPS,
+        poll::MAPS,
         privacy::MAPS,
         reaction::MAPS,
         receipt::MAPS,

@@ -7,6 +7,7 @@ use crate::event::{Committed, Event, Role, SequencedEvent};
 use crate::group::{GroupSettings, Visibility};
 use crate::ids::{ConversationId, UserId};
 use crate::level::{APP_EDITS_IN_GROUPS, since};
+use crate::poll::PollCommand;
 use crate::state::key::{self, page_of};
 use crate::state::outbox;
 use crate::state::overlay::{ApplyError, ApplyResult, CommandScope, Overlay, require};
@@ -59,6 +60,7 @@ pub(crate) fn require_allowed_for_app<E>(
     let is_group = matches!(scope.conversation, ConversationId::Group(_));
     let is_allowed = match command {
         ConversationCommand::Recall { .. } => true,
+        ConversationCommand::Poll { command } => !matches!(command, PollCommand::Vote { .. }),
         ConversationCommand::Send { .. }
         | ConversationCommand::Invite { .. }
         | ConversationCommand::Kick { .. }

@@ -9,6 +9,7 @@
 mod actions;
 mod cached;
 mod changes;
+mod polls;
 mod threads;
 mod twin;
 

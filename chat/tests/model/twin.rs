@@ -438,6 +438,7 @@ impl Twin {
                 | UserCommand::Mailed { .. }
                 | UserCommand::Login { .. }
                 | UserCommand::SetReadPrivacy { .. }
+                | UserCommand::Arrange { .. }
                 | UserCommand::Mark { .. },
                 _,
             ) => repeated(0),

@@ -92,6 +92,7 @@ impl Delivery {
                 | ClientEvent::Stream { .. }
                 | ClientEvent::Typing { .. }
                 | ClientEvent::Signal { .. }
+                | ClientEvent::PollChanged { .. }
                 | ClientEvent::Disconnected { .. }
                 | ClientEvent::Reconnected
                 | ClientEvent::Goaway { .. }

@@ -197,6 +197,9 @@ impl<T> Core<T> {
                 self.delivery.add_notice(ClientEvent::ItemsChanged { items, version });
             }
             ServerFrame::LaterChanged => self.delivery.add_notice(ClientEvent::LaterChanged),
+            ServerFrame::PollChanged { conversation, seq, counts, voters, version, mine } => {
+                self.delivery.add_notice(ClientEvent::PollChanged { conversation, seq, counts, voters, version, mine });
+            }
             ServerFrame::JoinAsked { group, user, text } => {
                 self.delivery.add_notice(ClientEvent::JoinAsked { group, user, text });
             }
@@ -244,6 +247,8 @@ impl<T> Core<T> {
             | ServerFrame::Synced { re, .. }
             | ServerFrame::Profiles { re, .. }
             | ServerFrame::Readers { re, .. }
+            | ServerFrame::Poll { re, .. }
+            | ServerFrame::Groups { re, .. }
             | ServerFrame::RecentConversations { re, .. }
             | ServerFrame::UnreadTotal { re, .. }
             | ServerFrame::Pong { re }

@@ -6,6 +6,7 @@ pub(crate) mod key_hiding;
 pub(crate) mod log_gc;
 pub(crate) mod log_purge;
 pub(crate) mod maintenance_slot;
+mod polls;
 pub(crate) mod repair;
 pub(crate) mod retention;
 pub(crate) mod scrub;

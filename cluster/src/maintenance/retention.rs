@@ -19,6 +19,7 @@ use storage::{LogStore, StorageError};
 use tokio::time::{MissedTickBehavior, interval};
 
 use super::housekeeping::Housekeeping;
+use super::polls;
 use crate::clock::Clock;
 use crate::clock::stamps::LogTimes;
 use crate::context::ClusterInner;
@@ -144,6 +145,7 @@ async fn sweep(inner: &ClusterInner, replica: &Replica) -> Result<(), StorageErr
     let Some(meta) = inner.replica(ShardId::META).map(|meta| meta.view()) else { return Ok(()) };
     let kept = Arc::new(containment::legal_holds(&meta)?);
     expire(inner, replica, &meta, &kept).await?;
+    polls::sweep(inner, replica).await?;
     let view = replica.view();
     let policies = AppPolicies { meta, apps: BTreeMap::new(), kept };
     let asked = policies.clone();

@@ -53,6 +53,8 @@ pub(super) fn for_each_key(event: &Committed, mut visit: impl FnMut(u64)) {
         Committed::ReadMovedFor { app, conversation, user, viewers, .. } => {
             std::iter::once(user).chain(viewers).for_each(|user| visit(of_participant(app, conversation, user)));
         }
+        Committed::Voted(vote) if vote.to_all => visit(of_conversation(&vote.app, &vote.conversation)),
+        Committed::Voted(vote) => visit(of_participant(&vote.app, &vote.conversation, &vote.user)),
         Committed::JoinAsked { app, conversation, admins, .. } => {
             admins.iter().for_each(|admin| visit(of_member(app, conversation, admin)));
         }

@@ -70,6 +70,10 @@ impl RequestGroup {
             R::Schedule { .. } | R::Remind { .. } | R::WithdrawLater { .. } | R::Save { .. } => Self::Messages,
             R::Later { .. } | R::Saved { .. } => Self::Reads,
             R::FindPeople { .. } => Self::Contacts,
+            // A vote has no record of its own: it may be secret.
+            R::Vote { .. } | R::ClosePoll { .. } => Self::Messages,
+            R::GetPoll { .. } | R::Arrange { .. } | R::SetFolder { .. } | R::RemoveFolder { .. } => Self::Reads,
+            R::FindGroups { .. } => Self::Groups,
             R::Login { .. } | R::Resume { .. } | R::Ping | R::Logout | R::Refresh { .. } => Self::Session,
         }
     }

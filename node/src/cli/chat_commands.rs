@@ -108,6 +108,7 @@ fn follow(event: ClientEvent, as_json: bool) -> Result<(), CommandFailure> {
         | ClientEvent::Presence { .. }
         | ClientEvent::Typing { .. }
         | ClientEvent::Signal { .. }
+        | ClientEvent::PollChanged { .. }
         | ClientEvent::ConversationAdded { .. }
         | ClientEvent::ConversationRemoved { .. }
         | ClientEvent::Goaway { .. } => {}
@@ -168,6 +169,10 @@ fn line(event: &WireEvent) -> String {
         }
         EventContent::Pinned { target, by } => format!("-- {by} pinned #{target}"),
         EventContent::Unpinned { target, by } => format!("-- {by} unpinned #{target}"),
+        EventContent::PollClosed { target, counts, .. } => format!("-- poll #{target} has ended: {counts:?}"),
+        EventContent::FindableChanged { findable, by } => {
+            format!("-- {by} changed the group: {}", describe_change(&GroupChange::Findable(*findable)))
+        }
         EventContent::GroupCreated { by, name, members } => {
             format!("-- {by} created \"{name}\" with {} members", members.len() + 1)
         }
@@ -206,6 +211,7 @@ fn describe_change(change: &GroupChange) -> String {
             let users: Vec<&str> = users.iter().map(|user| user.as_str()).collect();
             format!("{set} are {}", users.join(", "))
         }
+        GroupChange::Findable(on) => format!("users find it by name: {on}"),
         GroupChange::SlowModeMs(ms) => format!("slow mode is {ms} ms"),
         GroupChange::Rights(rights) => {
             format!("{:?}s send, {:?}s invite, {:?}s change it", rights.send, rights.invite, rights.change_info)
@@ -230,6 +236,7 @@ fn describe_body(from: &UserId, body: &Body) -> String {
             format!("<{from}> {} {}", indent(text), buttons.join(" "))
         }
         Body::Pressed { text, .. } => format!("<{from}> [{text}]"),
+        Body::Poll(poll) => format!("<{from}> {}", indent(&poll.to_text())),
         Body::Merged { title, items } => format!("<{from}> [{} messages: {title}]", items.len()),
         Body::Image(file) | Body::Audio(file) | Body::Video(file) | Body::File(file) => {
             let text = if file.text.is_empty() { String::new() } else { format!(" {}", indent(&file.text)) };

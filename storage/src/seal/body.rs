@@ -130,6 +130,8 @@ fn kind_number(kind: BodyKind) -> u8 {
         BodyKind::File => 6,
         BodyKind::Buttons => 7,
         BodyKind::Pressed => 8,
+        // The sealed body has the rules, too, and opens only if they are the same.
+        BodyKind::Poll(_) => 9,
     }
 }
 

@@ -23,6 +23,8 @@ pub enum TextKind<'a> {
     /// A user's tag for a contact.
     Tag,
     Draft(&'a ConversationId),
+    /// The name of the user's folder with this id.
+    Folder(Uuid),
     DeviceName(&'a DeviceId),
     Platform(&'a DeviceId),
     Nickname(&'a ConversationId),
@@ -51,6 +53,7 @@ impl TextKind<'_> {
             Self::Remark => "text remark".to_owned(),
             Self::Tag => "text tag".to_owned(),
             Self::Draft(conversation) => format!("text draft {conversation}"),
+            Self::Folder(id) => format!("text folder {id}"),
             Self::DeviceName(device) => format!("text device {device}"),
             Self::Platform(device) => format!("text platform {device}"),
             Self::Nickname(conversation) => format!("text nickname {conversation}"),

@@ -1,4 +1,4 @@
-//! Requests about passwords, devices and unusual logins, and the search for users.
+//! Requests about passwords, devices and unusual logins, and the search for users and groups.
 
 use super::checks::{check_proof, check_secret, in_field};
 use super::fields::{Fields, without_secret};
@@ -18,6 +18,7 @@ pub(super) fn parse_request(kind: &str, fields: &mut Fields) -> Result<Option<Re
         },
         "allow_device" => Request::AllowDevice { device: fields.required("device")? },
         "find_people" => Request::FindPeople { text: fields.required("text")?, limit: fields.optional("limit")? },
+        "find_groups" => Request::FindGroups { text: fields.required("text")?, limit: fields.optional("limit")? },
         "login_questions" => Request::LoginQuestions,
         "answer_login_question" => {
             Request::AnswerLoginQuestion { question: fields.required("question")?, mine: fields.required("mine")? }
@@ -40,7 +41,7 @@ pub(super) fn check(request: &Request) -> Result<bool, Problem> {
             check_password("password", password)?;
             check_password("new", new)?;
         }
-        Request::FindPeople { text, .. } => {
+        Request::FindPeople { text, .. } | Request::FindGroups { text, .. } => {
             in_field("text", if text.trim().is_empty() { Err(TextError::Empty) } else { Ok(()) })?;
             in_field("text", text::check_long(text, limits::FIND_TEXT_BYTES))?;
         }

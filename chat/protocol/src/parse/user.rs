@@ -39,7 +39,11 @@ pub(super) fn parse_request(kind: &str, fields: &mut Fields) -> Result<Option<Re
         "set_profile" => Request::SetProfile { profile: fields.required("profile")? },
         "profiles" => Request::Profiles { users: fields.required("users")? },
         "set_settings" => Request::SetSettings { settings: fields.required("settings")? },
-        "sync" => Request::Sync { after: fields.or_default("after")?, limit: fields.optional("limit")? },
+        "sync" => Request::Sync {
+            after: fields.or_default("after")?,
+            limit: fields.optional("limit")?,
+            list: fields.or_default("list")?,
+        },
         "ask_contact" => Request::AskContact { user: fields.required("user")?, text: fields.or_default("text")? },
         "answer_contact" => {
             Request::AnswerContact { user: fields.required("user")?, accept: fields.required("accept")? }
@@ -76,6 +80,8 @@ pub(super) fn parse_request(kind: &str, fields: &mut Fields) -> Result<Option<Re
         },
         "recent_conversations" => Request::RecentConversations {
             cursor: fields.optional("cursor")?,
+            shelf: fields.optional("shelf")?,
+            folder: fields.optional("folder")?,
             limit: fields.optional("limit")?,
             read: fields.or_default("read")?,
         },

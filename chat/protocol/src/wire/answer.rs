@@ -7,6 +7,7 @@ use super::event::WireEvent;
 use super::later::{LaterItem, SavedMessage};
 use super::link_preview::LinkPreview;
 use super::login::{DeviceItem, LoginQuestion};
+use super::poll::{PollVote, ShownPoll};
 use super::presence::{Audience, ReadAudience, SignalBody, UserPresence};
 use super::recent::RecentConversation;
 use super::request::{ReadMode, is_default};
@@ -281,6 +282,21 @@ pub enum ServerFrame {
         /// The `before` of the next page. Missing on the last page.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         before: Option<u64>,
+    },
+    /// The response to `find_groups`, the best match first.
+    Groups { re: u64, groups: Vec<group::FoundGroup> },
+    /// The response to `get_poll`. A secret poll has no `votes`.
+    Poll { re: u64, conversation: ConversationId, seq: u64, poll: Box<ShownPoll>, votes: Vec<PollVote>, more: bool },
+    /// The counts of the poll at `seq` have changed. In large groups not every change is sent.
+    PollChanged {
+        conversation: ConversationId,
+        seq: u64,
+        counts: Vec<u64>,
+        voters: u64,
+        version: u64,
+        /// The user's new choices. Only the voter's own devices receive them.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        mine: Option<Vec<u8>>,
     },
     /// The response to `login_questions`, the newest first.
     LoginQuestions { re: u64, questions: Vec<LoginQuestion> },

@@ -6,6 +6,7 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use serde_json::Value;
 
 use crate::ids::{ConversationId, UserId};
+use crate::poll::Poll;
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
@@ -50,6 +51,8 @@ pub enum Body {
     Audio(Box<Attachment>),
     Video(Box<Attachment>),
     File(Box<Attachment>),
+    /// Clients send this kind and never receive it: the event has a text, and the field `poll`.
+    Poll(Box<Poll>),
 }
 
 /// A button below a message.

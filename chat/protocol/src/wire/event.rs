@@ -3,6 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::body::{Body, Forwarded, Mentions, Reaction, Recalled};
+use super::poll::ShownPoll;
 use super::thread::ThreadSummary;
 use crate::group::{GroupChange, Role};
 use crate::ids::{ClientMsgId, ConversationId, UserId};
@@ -58,6 +59,9 @@ pub enum EventContent {
         /// The answers in this message's thread. Only pages of history and pins have it.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         answers: Option<Box<ThreadSummary>>,
+        /// Present if the message is a poll. Its body is then a text with the question and the options.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        poll: Option<Box<ShownPoll>>,
     },
     /// A message that the caller may not read or has hidden. The event only keeps its `seq`.
     Hidden,
@@ -145,6 +149,19 @@ pub enum EventContent {
     Dissolved {
         by: UserId,
     },
+    /// The poll at `target` has ended with these counts. `by` is missing if its time was over.
+    PollClosed {
+        target: u64,
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        by: Option<UserId>,
+        counts: Vec<u64>,
+        voters: u64,
+    },
+    /// Users can now find the group by its name, or no longer.
+    FindableChanged {
+        findable: bool,
+        by: UserId,
+    },
     /// An event of a later version of the service. Clients skip it. It is never sent.
     #[serde(other)]
     #[cfg_attr(test, schemars(skip))]
@@ -170,6 +187,7 @@ impl EventContent {
             burn: false,
             thread: None,
             answers: None,
+            poll: None,
         }
     }
 }

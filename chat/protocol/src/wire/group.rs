@@ -40,6 +40,29 @@ pub struct GroupInfo {
     /// The caller cannot send messages until this time.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub muted_until_ms: Option<u64>,
+    /// The owner allows users to find the group by its name.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub findable: bool,
+}
+
+/// A group that was found by its name.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+pub struct FoundGroup {
+    pub group: GroupId,
+    pub name: String,
+    pub kind: GroupKind,
+    pub members: u64,
+    pub join: JoinMode,
+    /// The group's attribute `avatar`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub avatar: Option<String>,
+    /// The caller is a member.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub member: bool,
+    /// The caller has asked to join, and has no answer yet.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub asked: bool,
 }
 
 /// A user's request to join.

@@ -4,6 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use super::event::WireEvent;
 use super::request::is_default;
+use crate::arrangement::Shelf;
 use crate::group::Role;
 use crate::ids::ConversationId;
 
@@ -31,4 +32,7 @@ pub struct RecentConversation {
     pub read: u64,
     pub role: Role,
     pub members: u64,
+    /// The part of the list that the conversation is in now.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub shelf: Shelf,
 }

@@ -9,6 +9,7 @@ use super::login::{Credentials, Device, Password, Revoked, Token};
 use super::presence::{Appearance, Audience, ReadAudience, SignalBody};
 use super::push::PushTarget;
 use super::search::MessageQuery;
+use crate::arrangement::Shelf;
 use crate::group::{GroupChange, GroupKind, Role};
 use crate::ids::{ClientMsgId, ConversationId, DeviceId, GroupId, UserId};
 #[cfg(doc)]
@@ -273,6 +274,9 @@ pub enum Request {
         #[serde(default, skip_serializing_if = "is_default")]
         after: u64,
         limit: Option<usize>,
+        /// The response includes folders and arrangements, which older clients cannot read.
+        #[serde(default, skip_serializing_if = "is_default")]
+        list: bool,
     },
     /// Asks a user to become a contact.
     AskContact {
@@ -318,6 +322,12 @@ pub enum Request {
     RecentConversations {
         #[serde(default, skip_serializing_if = "Option::is_none")]
         cursor: Option<String>,
+        /// Only conversations on this shelf.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        shelf: Option<Shelf>,
+        /// Only conversations in this folder. Without a `shelf`, hidden ones are left out.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        folder: Option<Uuid>,
         #[serde(default, skip_serializing_if = "Option::is_none")]
         limit: Option<usize>,
         #[serde(default, skip_serializing_if = "ReadMode::is_linearizable")]
@@ -454,6 +464,39 @@ pub enum Request {
         query: MessageQuery,
         #[serde(default, skip_serializing_if = "Option::is_none")]
         cursor: Option<String>,
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        limit: Option<usize>,
+    },
+    /// Replaces the user's vote in the poll at `seq`. `choices` are options, counted from 0. None take the vote back.
+    Vote { conversation: ConversationId, seq: u64, choices: Vec<u8> },
+    /// Returns the poll at `seq` with its counts. Unless it is secret, also the votes after the user `after`.
+    GetPoll { conversation: ConversationId, seq: u64, after: Option<UserId>, limit: Option<usize> },
+    /// Ends the poll at `seq`.
+    ClosePoll { conversation: ConversationId, seq: u64 },
+    /// Archives or hides a conversation, brings it back, or puts it into folders. Missing fields stay as they are.
+    Arrange {
+        conversation: ConversationId,
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        shelf: Option<Shelf>,
+        /// With `shelf`: the conversation returns to the main list with the first message after this seq.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        returns_after: Option<u64>,
+        /// All folders that the conversation is in.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        folders: Option<Vec<Uuid>>,
+    },
+    /// Creates or changes a folder of the user. The client chooses the id.
+    SetFolder {
+        folder: Uuid,
+        name: String,
+        #[serde(default)]
+        order: u32,
+    },
+    /// Removes a folder. Its conversations stay in the list.
+    RemoveFolder { folder: Uuid },
+    /// Finds groups by the beginnings of words in their names, if their owners allow that.
+    FindGroups {
+        text: String,
         #[serde(default, skip_serializing_if = "Option::is_none")]
         limit: Option<usize>,
     },

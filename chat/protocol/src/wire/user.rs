@@ -1,7 +1,9 @@
 //! Items, profiles and receipts of users in the form that clients receive.
 
 use serde::{Deserialize, Serialize};
+use uuid::Uuid;
 
+use crate::arrangement::{Arrangement, Folder};
 use crate::ids::{ConversationId, UserId};
 use crate::user::{Contact, Marks, Profile, UserSettings};
 
@@ -41,6 +43,16 @@ pub enum Kept {
         conversation: ConversationId,
         #[serde(default, skip_serializing_if = "Option::is_none")]
         marks: Option<Marks>,
+    },
+    Folder {
+        id: Uuid,
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        folder: Option<Folder>,
+    },
+    Arrangement {
+        conversation: ConversationId,
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        arrangement: Option<Arrangement>,
     },
 }
 

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use super::findable;
 use crate::command::Outcome;
 use crate::errors::ErrorCode;
 use crate::event::{Event, Role};
@@ -128,6 +129,11 @@ pub(crate) fn change<V: View>(
         changed = conversation.name.as_ref() != Some(name);
         conversation.name = Some(name.clone());
     }
+    match change {
+        GroupChange::Findable(on) => changed = findable::set(overlay, scope, &conversation, &settings, *on)?,
+        GroupChange::Name(_) | GroupChange::Join(_) => findable::update(overlay, scope, &conversation, &settings)?,
+        _ => {}
+    }
     if !changed {
         return Ok(done(true));
     }
@@ -147,6 +153,7 @@ pub(crate) fn dissolve<V: View>(overlay: &mut Overlay<'_, V>, scope: &CommandSco
         return Ok(done(true));
     }
     settings.dissolved = true;
+    findable::remove(overlay, scope)?;
     conversation.guarded = true;
     store_settings(overlay, scope, &settings);
     sequence::append(overlay, scope, conversation, Event::Dissolved { by: scope.actor.clone() }).map(made)

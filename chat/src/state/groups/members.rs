@@ -1,6 +1,6 @@
 //! Updates the records when a user becomes a member or stops being one. The caller appends the event.
 
-use super::group;
+use super::{findable, group};
 use crate::event::Role;
 use crate::ids::UserId;
 use crate::state::overlay::{ApplyResult, CommandScope, Overlay};
@@ -61,6 +61,9 @@ pub(crate) fn remove_member<V: View>(
     following::leave_all(overlay, scope, user)?;
     overlay.remove(key::member(scope.app, scope.conversation, user));
     conversation.members = conversation.members.saturating_sub(1);
+    if conversation.members == 0 {
+        findable::remove(overlay, scope)?;
+    }
     outbox::remove_unlisted(overlay, scope, user)?;
     outbox::push_list_change(overlay, scope, user, conversation.head + 1, false)
 }

@@ -141,6 +141,11 @@ pub(crate) enum Space {
     AppMailAddresses = 200,
     AppIds = 201,
     HiddenRead = 199,
+    Poll = 202,
+    Ballot = 203,
+    PollDue = 204,
+    FindableGroup = 205,
+    FindableHead = 206,
 }
 
 /// Allocates exactly the required bytes at once, because every message needs several keys.

@@ -62,6 +62,18 @@ pub(crate) fn user_items(app: &AppId, user: &UserId) -> Bytes {
     of_app(app, Space::UserItem, &[user.as_str().as_bytes()], b"")
 }
 
+/// The first byte of these kinds of items.
+const FOLDER: &[u8] = b"f";
+const ARRANGEMENT: &[u8] = b"a";
+
+pub(crate) fn folders(app: &AppId, user: &UserId) -> Bytes {
+    of_app(app, Space::UserItem, &[user.as_str().as_bytes()], FOLDER)
+}
+
+pub(crate) fn arrangements(app: &AppId, user: &UserId) -> Bytes {
+    of_app(app, Space::UserItem, &[user.as_str().as_bytes()], ARRANGEMENT)
+}
+
 pub(crate) fn user_item(app: &AppId, user: &UserId, item: &ItemKey) -> Bytes {
     let item: Cow<'_, [u8]> = match item {
         ItemKey::Profile => Cow::Borrowed(b"p"),
@@ -69,6 +81,8 @@ pub(crate) fn user_item(app: &AppId, user: &UserId, item: &ItemKey) -> Bytes {
         ItemKey::Contact(of) => Cow::Owned([b"c", of.as_str().as_bytes()].concat()),
         ItemKey::Blocked(of) => Cow::Owned([b"b", of.as_str().as_bytes()].concat()),
         ItemKey::Marks(of) => Cow::Owned([b"m", ConversationPart::new(of).get()].concat()),
+        ItemKey::Folder(id) => Cow::Owned([FOLDER, &id.as_bytes()[..]].concat()),
+        ItemKey::Arrangement(of) => Cow::Owned([ARRANGEMENT, ConversationPart::new(of).get()].concat()),
     };
     of_app(app, Space::UserItem, &[user.as_str().as_bytes()], &item)
 }

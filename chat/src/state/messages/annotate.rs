@@ -5,7 +5,7 @@
 //! body any more, and the log record that contains it can be deleted.
 
 use super::ids::first_use;
-use super::reactions;
+use super::{poll, reactions};
 use crate::app::is_system;
 use crate::command::{Original, Outcome};
 use crate::errors::ErrorCode;
@@ -41,7 +41,7 @@ pub(crate) fn edit<V: View>(
     let mut annotation = load_annotation(overlay, scope, original.seq)?;
     require(original.author == *scope.actor, ErrorCode::Forbidden)?;
     require(annotation.recalled.is_none(), ErrorCode::MessageRecalled)?;
-    let same_kind = body.kind == original.kind && body.kind != BodyKind::Merged;
+    let same_kind = body.kind == original.kind && body.kind != BodyKind::Merged && !body.kind.is_poll();
     require(same_kind && !original.fixed, ErrorCode::InvalidField)?;
     require(age(overlay, original) <= limits::EDIT_WINDOW_MS.min(original.window_ms), ErrorCode::TooLate)?;
     require(annotation.edits.len() < limits::EDITS, ErrorCode::LimitReached)?;
@@ -95,7 +95,7 @@ pub(crate) fn expire<V: View>(
     sequence::append(overlay, scope, conversation, Event::Expired { target: original.seq }).map(drop)
 }
 
-/// Removes the message together with its reactions and its pin.
+/// Removes the message together with its reactions, its pin and its votes.
 fn remove_content<V: View>(
     overlay: &mut Overlay<'_, V>,
     scope: &CommandScope<'_>,
@@ -104,6 +104,7 @@ fn remove_content<V: View>(
     recall: Recall,
 ) -> ApplyResult<(), V> {
     remove_bodies(overlay, scope, original, &annotation.edits)?;
+    poll::recall(overlay, scope, original.seq, original.kind)?;
     if annotation.pinned {
         let mut pins = pins(overlay, scope)?;
         pins.seqs.retain(|seq| *seq != original.seq);
@@ -231,7 +232,7 @@ fn pins<V: View>(overlay: &Overlay<'_, V>, scope: &CommandScope<'_>) -> ApplyRes
 }
 
 /// Returns true if the actor is an admin of the group or has this permission.
-fn has_group_permission<V: View>(
+pub(super) fn has_group_permission<V: View>(
     overlay: &Overlay<'_, V>,
     scope: &CommandScope<'_>,
     member: &Member,
@@ -281,7 +282,7 @@ fn replace<V: View>(
 }
 
 /// Appends an event. If the actor had read everything before, the actor's own event also counts as read.
-fn append_event<V: View>(
+pub(super) fn append_event<V: View>(
     overlay: &mut Overlay<'_, V>,
     scope: &CommandScope<'_>,
     conversation: Conversation,

@@ -1,7 +1,7 @@
 //! Sends messages. Each `client_msg_id` takes effect once.
 
 use super::ids::first_use;
-use super::{life, mention, read};
+use super::{life, mention, poll, read};
 use crate::command::{Original, Outcome};
 use crate::errors::ErrorCode;
 use crate::event::{Event, Relations, Role, SealedBody};
@@ -33,6 +33,7 @@ pub(crate) fn send<V: View>(
         require_valid_relations(overlay, scope, relations)?;
         life::require_valid_life(overlay, scope, relations)?;
         answers::require_valid(overlay, scope, relations)?;
+        poll::require_valid(body.kind, relations)?;
     }
     let (conversation, mut author) = load_or_create(overlay, scope)?;
     moderation::require_may_send(overlay, scope, &conversation, &mut author)?;
@@ -46,6 +47,7 @@ pub(crate) fn send<V: View>(
         relations: relations.cloned().map(Box::new),
     };
     let seq = sequence::append(overlay, scope, conversation, event)?;
+    poll::begin(overlay, scope, seq, body.kind, relations);
     if let Some(relations) = relations {
         let mentioned = mention::record_mentions(overlay, scope, &relations.mentions, seq)?;
         if let Some(thread) = &relations.thread {

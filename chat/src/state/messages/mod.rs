@@ -6,6 +6,7 @@ pub(crate) mod ids;
 pub(crate) mod life;
 pub(crate) mod mention;
 pub(crate) mod message;
+pub(crate) mod poll;
 pub(crate) mod reactions;
 pub(crate) mod read;
 pub(crate) mod retention;

@@ -14,7 +14,7 @@ use crate::feed::AccountEvent;
 use crate::ids::{AppId, ConversationId, UserId};
 use crate::limits;
 use crate::state::groups::{group, members, pair};
-use crate::state::messages::review;
+use crate::state::messages::{poll, review};
 use crate::state::overlay::{ApplyError, ApplyResult, CommandScope, Overlay, done, made, require};
 use crate::state::record::{Conversation, Erasure, Member, Record, RightRequest};
 use crate::state::threads::following;
@@ -216,6 +216,7 @@ fn remove_traces<V: View>(work: &mut Overlay<'_, V>, scope: &CommandScope<'_>) -
     ];
     let mut removed = outbox::remove_unlisted(work, scope, actor)? | review::remove_all_of(work, scope, actor)?;
     removed |= following::leave_all(work, scope, actor)?;
+    removed |= poll::forget_voter(work, scope)?;
     for key in keys {
         if View::get(work, &key).map_err(ApplyError::View)?.is_some() {
             work.remove(key);

@@ -56,6 +56,7 @@ pub fn conversations_that_know<V: View>(
         all.extend(page.items.into_iter().filter_map(|item| match item.key {
             ItemKey::Contact(peer) | ItemKey::Blocked(peer) => Some(ConversationId::private(user.clone(), peer)),
             ItemKey::Profile | ItemKey::Settings | ItemKey::Marks(_) => None,
+            ItemKey::Folder(_) | ItemKey::Arrangement(_) => None,
         }));
         if !page.more {
             return Ok(all);

@@ -13,6 +13,7 @@ fn changed_message(event: &Event) -> Option<u64> {
         Event::Edited { target, .. }
         | Event::Recalled { target, .. }
         | Event::Reacted { target, .. }
+        | Event::PollClosed { target, .. }
         | Event::Expired { target } => Some(*target),
         _ => None,
     }

@@ -2,7 +2,7 @@
 
 use uuid::Uuid;
 
-use super::{items, later, login, presence, push};
+use super::{arrangement, items, later, login, presence, push};
 use crate::app::{LoginPolicy, is_reserved};
 use crate::command::{Outcome, Revoked, UserCommand};
 use crate::errors::ErrorCode;
@@ -42,6 +42,7 @@ pub(crate) fn apply<V: View>(
             items::describe_contact(work, app, user, of, remark, tags)
         }
         UserCommand::Mark { conversation, change } => items::mark(work, app, user, conversation, change),
+        UserCommand::Arrange { command } => arrangement::apply(work, app, user, command),
         UserCommand::SetActive { active } => set_active(work, app, user, *active),
         UserCommand::BeginSession { session, platform, policy } => {
             begin_session(work, app, user, None, (*session, platform, *policy))

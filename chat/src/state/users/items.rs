@@ -124,7 +124,7 @@ pub(crate) fn load_value<V: View>(
     Ok(work.load::<StoredItem>(&key::user_item(app, user, key))?.and_then(|item| item.value))
 }
 
-fn set<V: View>(
+pub(super) fn set<V: View>(
     work: &mut Overlay<'_, V>,
     app: &AppId,
     user: &UserId,

@@ -39,5 +39,6 @@ pub(crate) fn group_info(
         attributes: settings.attributes,
         dissolved: settings.dissolved,
         muted_until_ms: None,
+        findable: query::is_findable(view, app, &conversation)?,
     }))
 }

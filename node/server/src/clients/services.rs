@@ -29,7 +29,7 @@ use crate::people::containment::Containments;
 use crate::people::later::LaterService;
 use crate::people::notify::Notifier;
 use crate::people::privacy::{Archives, ErasureService, PrivacyService};
-use crate::people::search::UserSearch;
+use crate::people::search::{GroupNames, UserSearch};
 
 /// Shared by all listeners for clients.
 pub(crate) struct Services {
@@ -70,6 +70,8 @@ pub(crate) struct Services {
     /// Finds users by name.
     pub(crate) user_search: UserSearch,
     pub(crate) message_search: MessageSearch,
+    /// Finds groups by name.
+    pub(crate) group_names: GroupNames,
     pub(crate) link_previews: LinkPreviews,
     /// Sends mail to users.
     pub notifier: Notifier,

@@ -22,11 +22,13 @@ use crate::net::frames::encode;
 mod kept;
 mod nickname;
 mod now;
+mod polls;
 mod threads;
 mod unread;
 
 pub(crate) use nickname::nickname;
 pub(crate) use now::{ShownEvent, Viewer};
+pub(crate) use polls::{PollPage, PollQuery};
 pub(crate) use threads::{AnswerPage, PageBounds};
 
 /// Reason why events cannot be shown. Wrong data is never shown instead.
@@ -288,7 +290,9 @@ pub(crate) fn json_bound(event: &Event) -> usize {
         Event::Message { body, relations, .. } => {
             let named = |relations: &Relations| relations.mentions.users.len() + relations.only_to.len();
             let mentioned = relations.as_deref().map_or(0, named);
-            FIELDS + sealed(body) + mentioned * (limits::ID_BYTES + 3)
+            // A poll is there twice, as a text and with its counts.
+            let copies = if body.as_ref().is_some_and(|body| body.kind.is_poll()) { 2 } else { 1 };
+            copies * (FIELDS + sealed(body)) + mentioned * (limits::ID_BYTES + 3)
         }
         Event::Edited { body, .. } => FIELDS + sealed(body),
         Event::GroupCreated { members: users, .. } | Event::Joined { users, .. } => {
@@ -308,6 +312,7 @@ pub(crate) fn json_bound(event: &Event) -> usize {
         | Event::Pinned { .. }
         | Event::Unpinned { .. }
         | Event::Expired { .. }
+        | Event::PollClosed { .. }
         | Event::Dissolved { .. } => FIELDS,
     }
 }

@@ -113,7 +113,7 @@ impl Router {
     /// answer. If the other node hangs, no answer comes, so the caller needs a timeout.
     pub(crate) fn post_to_leader(&self, request: ConversationRequest, reply: AnswerSender) {
         // A leader of an earlier release could not decode the request.
-        if request.action.is_about_thread() && self.cluster.level() < level::THREADS {
+        if level::required_to_forward(&request.action) > self.cluster.level().max(level::OLDEST) {
             return reply.send(Err(ActionFailure::Rejected(ErrorCode::NotSwitchedOn)));
         }
         let leader = self.cluster.leader(self.cluster.conversation_shard(&request.caller.app, &request.conversation));

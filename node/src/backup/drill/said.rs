@@ -102,6 +102,9 @@ impl ConversationSample {
         let plain = sealer.open(&context, found.body).ok();
         let files = plain.as_ref().filter(|_| found.has_file()).and_then(|plain| files_of(plain).ok());
         let body = plain.and_then(|plain| open_body(found.body.kind, &plain).ok());
+        // History has a poll as its text.
+        let body =
+            body.map(|body| if let Body::Poll(poll) = body { Body::Text { text: poll.to_text() } } else { body });
         let body = body.map(|body| hash(&self.hasher, &body));
         let key = (found.app.clone(), found.conversation.clone());
         let conversation = self.chosen.entry((rank, key)).or_default();

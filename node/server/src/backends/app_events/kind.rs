@@ -5,7 +5,7 @@ use chat::limits;
 use chat::wire::EventContent;
 
 /// The types of events in conversations.
-const KINDS: [&str; 19] = [
+const KINDS: [&str; 21] = [
     "message.sent",
     "message.edited",
     "message.recalled",
@@ -14,6 +14,7 @@ const KINDS: [&str; 19] = [
     "message.pinned",
     "message.unpinned",
     "group.created",
+    "group.findable_changed",
     "group.changed",
     "group.dissolved",
     "member.joined",
@@ -25,6 +26,7 @@ const KINDS: [&str; 19] = [
     "member.unmuted",
     "member.role_changed",
     "member.nickname_changed",
+    "poll.closed",
 ];
 
 /// The types of events about accounts.
@@ -60,6 +62,8 @@ pub(crate) fn of(content: &EventContent) -> &'static str {
         EventContent::Unmuted { .. } => "member.unmuted",
         EventContent::RoleChanged { .. } => "member.role_changed",
         EventContent::NicknameChanged { .. } => "member.nickname_changed",
+        EventContent::PollClosed { .. } => "poll.closed",
+        EventContent::FindableChanged { .. } => "group.findable_changed",
         // Backends never receive these.
         EventContent::Hidden | EventContent::Unknown => "message.hidden",
     }

@@ -227,6 +227,9 @@ fn to_app_event(epoch: u32, event: &SequencedEvent, mut data: WireEvent, texts: 
     {
         *body = None;
     }
+    if let (false, EventContent::Message { poll, .. }) = (texts, &mut data.content) {
+        *poll = None;
+    }
     let id = event_id(epoch, app, conversation, *seq);
     let kind = kind::of(&data.content);
     let data = EventData::Conversation(Box::new(data));

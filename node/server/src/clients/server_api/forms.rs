@@ -64,6 +64,25 @@ pub(super) enum Content {
         #[schema(max_items = 24)]
         buttons: Vec<ButtonForm>,
     },
+    #[schema(title = "PollContent")]
+    Poll {
+        #[schema(min_length = 1, max_length = 1024)]
+        question: String,
+        #[schema(min_items = 2, max_items = 20)]
+        options: Vec<String>,
+        /// A voter can choose several options.
+        #[schema(required = false)]
+        multiple: bool,
+        /// Members and backends see the counts, and not who voted.
+        #[schema(required = false)]
+        secret: bool,
+        /// A vote cannot be changed or taken back.
+        #[schema(required = false)]
+        vote_once: bool,
+        /// The poll ends this long after it was sent.
+        #[schema(minimum = 1000)]
+        ends_in_ms: Option<u64>,
+    },
     #[schema(title = "ImageContent")]
     Image(FileForm),
     #[schema(title = "AudioContent")]
@@ -193,6 +212,18 @@ pub(super) enum Change {
         #[schema(max_items = 50)]
         users: Vec<UserName>,
     },
+    /// Users can find the group by its name.
+    #[schema(title = "FindableChange")]
+    Findable(bool),
+}
+
+/// The part of a user's list that a conversation is in.
+#[derive(Serialize, ToSchema)]
+#[serde(rename_all = "snake_case")]
+pub(super) enum ShelfForm {
+    Main,
+    Archive,
+    Hidden,
 }
 
 #[derive(Serialize, ToSchema)]

@@ -150,6 +150,8 @@ pub(crate) struct Group {
     announcement: String,
     attributes: BTreeMap<String, String>,
     dissolved: bool,
+    /// The owner allows users to find the group by its name.
+    findable: bool,
 }
 
 impl Group {
@@ -186,6 +188,7 @@ impl Group {
             announcement: info.announcement,
             attributes: info.attributes,
             dissolved: info.dissolved,
+            findable: info.findable,
         }
     }
 }

@@ -2,6 +2,7 @@
 
 use actix_web::{get, web};
 use chat::app::is_system;
+use chat::arrangement::{Arrangement, Shelf};
 use chat::event::Role;
 use chat::ids::{ConversationId, UserId};
 use chat::limits;
@@ -13,7 +14,7 @@ use storage::StorageError;
 use utoipa::{IntoParams, ToSchema};
 
 use super::call::{ApiCall, read_all, view};
-use super::forms::{ConversationName, Rank, UserName};
+use super::forms::{ConversationName, Rank, ShelfForm, UserName};
 use super::groups::{Group, GroupWindow};
 use super::input::{ConversationParameter, Parameters};
 use super::problem::{ApiProblem, Refusals};
@@ -72,6 +73,13 @@ pub(crate) struct UserConversation {
     read: u64,
     /// The seq of the event that made the user a member.
     joined: u64,
+    /// Where the conversation was put. Missing for the main list.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<ShelfForm>)]
+    shelf: Option<Shelf>,
+    /// The user sees it in the main list again once it has a message after this seq.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    returns_after: Option<u64>,
 }
 
 #[derive(Serialize, ToSchema)]
@@ -104,12 +112,16 @@ pub(super) async fn user_conversations(
     let ConversationWindow { after, limit } = window.into_inner();
     let limit = super::page_limit(limit, limits::API_GROUPS)?;
     let after = after.map(|ConversationParameter(after)| after);
-    let wanted = Wanted { user: user.into_inner(), after, limit, only_groups: false };
-    let to_conversation = |_: &ApiCall, _: &Cluster, membership: Membership| {
+    let user = user.into_inner();
+    let wanted = Wanted { user: user.clone(), after, limit, only_groups: false };
+    let to_conversation = move |call: &ApiCall, cluster: &Cluster, membership: Membership| {
         let Membership { conversation, member, record } = membership;
         let record::Conversation { name, members, head, .. } = record;
         let record::Member { read, joined, .. } = member;
-        Ok(Some(UserConversation { conversation, name, members, head, read, joined }))
+        let home = view(cluster, cluster.home_shard(&call.app, &user))?;
+        let Arrangement { shelf, returns_after, .. } = query::arrangement(&home, &call.app, &user, &conversation)?;
+        let shelf = (shelf != Shelf::Main).then_some(shelf);
+        Ok(Some(UserConversation { conversation, name, members, head, read, joined, shelf, returns_after }))
     };
     let Page { items: conversations, more } = read_memberships(&call, wanted, to_conversation).await?;
     Ok(web::Json(UserConversations { conversations, more }))

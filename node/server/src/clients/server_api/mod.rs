@@ -2,9 +2,9 @@
 //!
 //! - `call`: authentication, scopes and limits of a request, and the way to the conversation actors.
 //! - `problem`: errors as HTTP responses.
-//! - `users`, `passwords`, `devices`, `profiles`, `memberships`, `messages`, `search`, `threads`, `events`, `files`, `reviews`, `groups`, `moderation`, `settings`,
-//!   `scheduled`, `broadcasts`, `privacy`: the endpoints with their descriptions. [`document`] combines these, and
-//!   `endpoint` reads them.
+//! - `users`, `passwords`, `devices`, `profiles`, `memberships`, `shelves`, `messages`, `polls`, `search`, `threads`,
+//!   `events`, `files`, `reviews`, `groups`, `moderation`, `settings`, `scheduled`, `broadcasts`, `privacy`: the
+//!   endpoints with their descriptions. [`document`] combines these, and `endpoint` reads them.
 //! - `input`: bodies and parameters of requests. `forms`: descriptions of types from `chat`.
 //!
 //! **Invariant:** a request reaches only the app that its key belongs to. The app is never part of an address or a
@@ -25,6 +25,7 @@ mod memberships;
 mod messages;
 mod moderation;
 mod passwords;
+mod polls;
 mod privacy;
 mod problem;
 mod profiles;
@@ -32,6 +33,7 @@ mod reviews;
 mod scheduled;
 mod search;
 mod settings;
+mod shelves;
 mod threads;
 mod user_lists;
 mod users;
@@ -139,6 +141,8 @@ endpoints! {
     threads::thread_history,
     threads::follow_thread,
     threads::leave_thread,
+    polls::get_poll,
+    polls::close_poll,
     events::events,
     scheduled::schedule_message,
     scheduled::list_scheduled,
@@ -163,6 +167,7 @@ endpoints! {
     groups::set_role,
     memberships::user_groups,
     memberships::user_conversations,
+    shelves::set_shelf,
     moderation::list_bans,
     moderation::ban_user,
     moderation::unban_user,

@@ -206,6 +206,8 @@ pub(crate) fn status_of(code: ErrorCode) -> StatusCode {
         | ErrorCode::OwnerMustStay
         | ErrorCode::GroupDissolved
         | ErrorCode::MessageRecalled
+        | ErrorCode::PollClosed
+        | ErrorCode::AlreadyVoted
         | ErrorCode::LimitReached
         | ErrorCode::TooLate
         | ErrorCode::OutOfOrder

@@ -59,10 +59,7 @@ pub(super) async fn run(reader: SessionReader, request: EphemeralRequest) -> Res
                 }
                 Box::pin(check_profile_changes(&reader, profile)).await?;
             }
-            let marked_conversation = match &*update {
-                UserDataUpdate::Mark { conversation, .. } => Some(conversation.clone()),
-                _ => None,
-            };
+            let marked_conversation = update.conversation().cloned();
             let command = update
                 .command(&reader.services.texts, &reader.caller, &reader.device)
                 .map_err(|_| ErrorCode::UserErased)?;

@@ -1,5 +1,6 @@
 //! Changes of the data that a user stores, as the client sent them. Their texts are sealed before they enter the log.
 
+use chat::arrangement::ArrangeCommand;
 use chat::command::{MarksChange, UserCommand};
 use chat::ids::{ConversationId, DeviceId, UserId};
 use chat::user::{Profile, UserSettings};
@@ -25,9 +26,20 @@ pub(crate) enum UserDataUpdate {
     },
     /// The address for push notifications to the device.
     Push(Option<PushTarget>),
+    Arrange(ArrangeCommand<String>),
 }
 
 impl UserDataUpdate {
+    /// The conversation that has to be in the user's list for this change.
+    pub(super) fn conversation(&self) -> Option<&ConversationId> {
+        match self {
+            Self::Mark { conversation, .. } | Self::Arrange(ArrangeCommand::Conversation { conversation, .. }) => {
+                Some(conversation)
+            }
+            _ => None,
+        }
+    }
+
     pub(super) fn command(
         self,
         texts: &Texts,
@@ -47,6 +59,9 @@ impl UserDataUpdate {
                 let tags = tags.iter().map(|tag| seal(TextKind::Tag, tag)).collect::<Result<_, _>>()?;
                 UserCommand::DescribeContact { user, remark, tags }
             }
+            Self::Arrange(command) => UserCommand::Arrange {
+                command: command.seal(|id, name| texts.seal(app, own, TextKind::Folder(id), name))?,
+            },
             Self::Push(target) => {
                 let to_json = |target| serde_json::to_string(&target).expect("plain fields serialize");
                 let seal = |target| texts.seal(app, own, TextKind::Push(device), &to_json(target));

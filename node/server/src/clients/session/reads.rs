@@ -189,10 +189,12 @@ impl SessionReader {
                 self.gather(move |reader| reader.conversations(re, &listed, more, read)).await.map(|frame| vec![frame])
             }
             PageRequest::Privacy => self.privacy(re).await,
-            PageRequest::Items { after, limit } => self.items(re, after, limit).await.map(|frame| vec![frame]),
+            PageRequest::Items { after, limit, list } => {
+                self.items(re, after, limit, list).await.map(|frame| vec![frame])
+            }
             PageRequest::Profiles { users } => self.profiles(re, users).await.map(|frame| vec![frame]),
-            PageRequest::Recent { after, limit, read } => {
-                self.recent(re, after, limit, read).await.map(|frame| vec![frame])
+            PageRequest::Recent { after, limit, filter, read } => {
+                self.recent(re, after, limit, filter, read).await.map(|frame| vec![frame])
             }
             PageRequest::UnreadTotal => self.unread_total(re).await.map(|frame| vec![frame]),
             PageRequest::Threads(read) => self.thread_page(re, read).await.map(|frame| vec![frame]),
@@ -234,6 +236,8 @@ impl SessionReader {
             PageRequest::Account => self.account(re).await.map(|frame| vec![frame]),
             PageRequest::FindPeople { text, limit } => self.find_people(re, text, limit).await.map(|frame| vec![frame]),
             PageRequest::Search(wanted) => self.search(re, *wanted).await.map(|frame| vec![frame]),
+            PageRequest::FindGroups { text, limit } => self.find_groups(re, text, limit).await.map(|frame| vec![frame]),
+            PageRequest::Poll(query) => self.poll(re, query).await.map(|frame| vec![frame]),
             PageRequest::LoginQuestions => self.login_questions(re).await.map(|frame| vec![frame]),
             PageRequest::Group { group, read } => {
                 self.await_shards(&[group.into()], read).await?;
@@ -484,11 +488,10 @@ impl SessionReader {
             let EventSpan { oldest_seq, events } = span;
             let viewer = reader.viewer(&conversation)?;
             let live = |shown: &ShownEvent| {
-                let event = history.encoder().show(shown, &viewer)?;
+                let event = history.encoder().show(shown, &viewer).map_err(internal)?;
                 Ok(LiveEvent::new(&shown.event, encode(&ServerFrame::Event { event })))
             };
-            let events = events.iter().map(live).collect::<Result<_, _>>();
-            events.map(|events| Backfill { oldest_seq, events }).map_err(|error: HistoryError| internal(error))
+            Ok(Backfill { oldest_seq, events: read_all(&events, live)? })
         })
         .await
     }

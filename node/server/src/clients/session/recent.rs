@@ -11,13 +11,14 @@ use cluster::Cluster;
 use storage::TextKind;
 
 use super::reads::{SessionReader, internal, read_all};
+use super::shelves::ListFilter;
 use crate::auth::Identity;
 use crate::messaging::history::{HistoryError, ShownEvent};
 use crate::messaging::lists::{ListPosition, newest, read_listed, read_listed_without_threads};
 use crate::net::frames::encode;
 
 /// An attribute of a group that clients show as its picture.
-const AVATAR: &str = "avatar";
+pub(super) const AVATAR: &str = "avatar";
 
 /// Encodes the position after which the next page begins.
 fn cursor(position: &ListPosition) -> String {
@@ -41,11 +42,13 @@ impl SessionReader {
         re: u64,
         after: Option<ListPosition>,
         limit: usize,
+        filter: ListFilter,
         read: ReadMode,
     ) -> Result<ByteString, ErrorCode> {
         let listed = self.listed_as(read).await?;
         self.await_shards(&listed, read).await?;
         self.gather(move |reader| {
+            let listed = reader.filter_list(&listed, filter)?;
             let (items, cursor) = reader.recent_items(&listed, after.as_ref(), limit)?;
             Ok(encode(&ServerFrame::RecentConversations { re, items, cursor, read }))
         })
@@ -111,6 +114,7 @@ impl SessionReader {
         let viewer = self.viewer(&conversation)?;
         let last = history.last_message(app, &conversation, &viewer, (visible, head)).map_err(internal)?;
         let bytes = last.as_ref().map_or(0, ShownEvent::json_bound);
+        let shelf = self.shelf(&conversation, last.as_ref().map(ShownEvent::seq))?;
         let last_message = last.map(|last| history.encoder().show(&last, &viewer)).transpose().map_err(internal)?;
         let (name, avatar) = match conversation.peer_of(user) {
             Some(peer) => self.name_and_avatar(app, peer)?,
@@ -128,6 +132,7 @@ impl SessionReader {
             read: item.read,
             role: item.role,
             members: item.members,
+            shelf,
         };
         Ok(Some((recent, bytes)))
     }

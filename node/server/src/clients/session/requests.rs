@@ -1,5 +1,6 @@
 //! Finds the part of the server that handles a request, and the error that the client gets for a failure.
 
+use chat::arrangement::{ArrangeCommand, ArrangementChange, Folder};
 use chat::command::{ConversationAction, MarksChange, ThreadChange, UserCommand};
 use chat::errors::ErrorCode;
 use chat::event::{InThread, Life, Relations};
@@ -7,6 +8,7 @@ use chat::group::{GroupChange, code_hash};
 use chat::ids::{ClientMsgId, ConversationId, GroupId, UserId};
 use chat::limits;
 use chat::login::LoginCommand;
+use chat::poll::PollCommand;
 use chat::state::record::Privacy;
 use chat::wire::privacy::parse_hash;
 use chat::wire::{DueTime, ReadMode, Reminder, Request, SavedMessage, Token};
@@ -17,9 +19,10 @@ use super::keep::UserDataUpdate;
 use super::later::LaterRequest;
 use super::privacy::PrivacyRequest;
 use super::recent::parse_cursor;
+use super::shelves::ListFilter;
 use super::threads::{ThreadPlace, ThreadRead};
 use crate::messaging::conversation::ActionFailure;
-use crate::messaging::history::PageBounds;
+use crate::messaging::history::{PageBounds, PollQuery};
 use crate::messaging::lists::ListPosition;
 use crate::messaging::search::WantedHits;
 use crate::names::{NamedBy, profile_name};
@@ -68,6 +71,12 @@ pub(crate) enum PageRequest {
     },
     /// Messages by their words.
     Search(Box<WantedHits>),
+    /// Groups by name.
+    FindGroups {
+        text: String,
+        limit: usize,
+    },
+    Poll(PollQuery),
     Group {
         group: GroupId,
         read: ReadMode,
@@ -90,6 +99,8 @@ pub(crate) enum PageRequest {
     Items {
         after: u64,
         limit: usize,
+        /// With folders and arrangements.
+        list: bool,
     },
     Profiles {
         users: Vec<UserId>,
@@ -103,6 +114,7 @@ pub(crate) enum PageRequest {
     Recent {
         after: Option<ListPosition>,
         limit: usize,
+        filter: ListFilter,
         read: ReadMode,
     },
     UnreadTotal,
@@ -156,6 +168,7 @@ impl Route {
                 PageRequest::History { conversation, .. }
                 | PageRequest::Pins { conversation, .. }
                 | PageRequest::Threads(ThreadRead::Main { conversation, .. } | ThreadRead::Answers { conversation, .. })
+                | PageRequest::Poll(PollQuery { conversation, .. })
                 | PageRequest::Readers { conversation, .. },
             )
             | Self::Conversation(
@@ -164,10 +177,7 @@ impl Route {
             )
             | Self::Ephemeral(EphemeralRequest::Typing(conversation)) => Some(conversation.clone()),
             Self::Page(PageRequest::Group { group, .. } | PageRequest::Members { group, .. }) => Some((*group).into()),
-            Self::Ephemeral(EphemeralRequest::UpdateUserData(update)) => match &**update {
-                UserDataUpdate::Mark { conversation, .. } => Some(conversation.clone()),
-                _ => None,
-            },
+            Self::Ephemeral(EphemeralRequest::UpdateUserData(update)) => update.conversation().cloned(),
             _ => None,
         }
     }
@@ -321,8 +331,8 @@ pub(super) fn route(user: &UserId, mut request: Request) -> Result<Route, Reques
             update_user_data(UserDataUpdate::Mark { conversation, marks, draft })
         }
         Request::Profiles { users } => Route::Page(PageRequest::Profiles { users }),
-        Request::Sync { after, limit } => {
-            Route::Page(PageRequest::Items { after, limit: page_limit(limit, limits::ITEMS_PAGE)? })
+        Request::Sync { after, limit, list } => {
+            Route::Page(PageRequest::Items { after, limit: page_limit(limit, limits::ITEMS_PAGE)?, list })
         }
         Request::AskContact { user: peer, text } => pair(peer, ConversationAction::AskContact { text }),
         Request::AnswerContact { user: peer, accept } => pair(peer, ConversationAction::AnswerContact { accept }),
@@ -339,10 +349,33 @@ pub(super) fn route(user: &UserId, mut request: Request) -> Result<Route, Reques
             let limit = page_limit(limit, limits::LIST_PAGE)?;
             Route::Page(PageRequest::Readers { conversation, seq, after, limit })
         }
-        Request::RecentConversations { cursor, limit, read } => {
+        Request::RecentConversations { cursor, shelf, folder, limit, read } => {
             let after = cursor.map(|cursor| parse_cursor(&cursor).ok_or_else(unknown_cursor)).transpose()?;
             let limit = page_limit(limit, limits::LIST_PAGE)?;
-            Route::Page(PageRequest::Recent { after, limit, read })
+            Route::Page(PageRequest::Recent { after, limit, filter: ListFilter { shelf, folder }, read })
+        }
+        Request::Arrange { conversation, shelf, returns_after, folders } => {
+            let change = ArrangementChange { shelf, returns_after, folders };
+            update_user_data(UserDataUpdate::Arrange(ArrangeCommand::Conversation { conversation, change }))
+        }
+        Request::SetFolder { folder: id, name, order } => {
+            update_user_data(UserDataUpdate::Arrange(ArrangeCommand::SetFolder { id, folder: Folder { name, order } }))
+        }
+        Request::RemoveFolder { folder: id } => {
+            update_user_data(UserDataUpdate::Arrange(ArrangeCommand::RemoveFolder { id }))
+        }
+        Request::FindGroups { text, limit } => {
+            Route::Page(PageRequest::FindGroups { text, limit: page_limit(limit, limits::FIND_GROUPS)? })
+        }
+        Request::Vote { conversation, seq, choices } => {
+            Route::Conversation(conversation, ConversationAction::Poll { command: PollCommand::Vote { seq, choices } })
+        }
+        Request::ClosePoll { conversation, seq } => {
+            Route::Conversation(conversation, ConversationAction::Poll { command: PollCommand::Close { seq } })
+        }
+        Request::GetPoll { conversation, seq, after, limit } => {
+            let limit = page_limit(limit, limits::LIST_PAGE)?;
+            Route::Page(PageRequest::Poll(PollQuery { conversation, seq, after, limit }))
         }
         Request::Schedule { later_id, when, message, replace } => {
             set_later(later_id, when, LaterTask::Message(message), replace)?
@@ -468,6 +501,9 @@ fn rejection_message(code: ErrorCode) -> &'static str {
         ErrorCode::FileNotFound => "file not found, incomplete or expired: upload it again",
         ErrorCode::TooLate => "the message is too old for that",
         ErrorCode::MessageRecalled => "the message was recalled",
+        ErrorCode::PollClosed => "the poll has ended",
+        ErrorCode::AlreadyVoted => "you have voted, and this poll allows no change",
+        ErrorCode::NotSwitchedOn => "the service does not use this feature yet: its operator must finish an upgrade",
         ErrorCode::NotAccepted => "the other user does not accept this from you",
         ErrorCode::SeqBeyondHead => "the conversation has no such event yet",
         ErrorCode::Muted => "you are muted in this group",

@@ -23,7 +23,7 @@ use crate::net::frames::encode;
 const MEMBERS_PAGE: usize = 500;
 
 impl SessionReader {
-    pub(super) async fn items(self, re: u64, after: u64, limit: usize) -> Result<ByteString, ErrorCode> {
+    pub(super) async fn items(self, re: u64, after: u64, limit: usize, list: bool) -> Result<ByteString, ErrorCode> {
         let home = self.cluster.home_shard(&self.caller.app, &self.caller.user);
         await_barriers(&self.cluster, [home].into()).await?;
         self.gather(move |reader| {
@@ -31,7 +31,8 @@ impl SessionReader {
             let page = query::items(&reader.view(home)?, app, user, after, limit).map_err(internal)?;
             let query::Items { items, version, more, reset } = page;
             let encoder = reader.history.encoder();
-            let items = items.into_iter().map(|item| encoder.item(app, user, &item)).collect();
+            let wanted = items.into_iter().filter(|item| list || !item.key.is_of_list());
+            let items = wanted.map(|item| encoder.item(app, user, &item)).collect();
             Ok(encode(&ServerFrame::Synced { re, items, version, more, reset }))
         })
         .await

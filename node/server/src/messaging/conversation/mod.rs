@@ -365,6 +365,7 @@ impl ConversationActor {
             ConversationAction::Send { .. }
             | ConversationAction::Edit { .. }
             | ConversationAction::Hold { .. }
+            | ConversationAction::Poll { .. }
             | ConversationAction::React { .. },
             Some(retry_after_ms),
         ) = (&action, self.cluster.refuses(self.shard))

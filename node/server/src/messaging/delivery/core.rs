@@ -187,6 +187,7 @@ impl DeliveryCore {
                 Committed::LaterChanged { app, user } => {
                     deliver(self.sessions_of(app, user), now_ms, LiveDelivery::LaterChanged);
                 }
+                Committed::Voted(vote) => self.deliver_vote(now_ms, vote),
                 Committed::JoinAsked { app, conversation, user, text, admins } => {
                     let text = encoder.join_text(app, conversation, user, text);
                     let live = LiveDelivery::JoinAsked { conversation, user, text: &text };
@@ -374,7 +375,7 @@ impl DeliveryCore {
         audience.and_then(|audience| audience.by_conversation.get(conversation)).map_or(&[], Vec::as_slice)
     }
 
-    fn sessions_of(&self, app: &AppId, user: &UserId) -> &[(SessionNumber, Rc<dyn Listener>)] {
+    pub(super) fn sessions_of(&self, app: &AppId, user: &UserId) -> &[(SessionNumber, Rc<dyn Listener>)] {
         self.audiences.get(app).and_then(|audience| audience.by_user.get(user)).map_or(&[], Vec::as_slice)
     }
 

@@ -80,6 +80,12 @@ fn workers_for_event(apps: &HashMap<AppId, InterestedWorkers>, event: &Committed
         Committed::ReadMovedFor { app, user: reader, viewers, .. } => {
             viewers.iter().fold(user(app, reader), |workers, viewer| workers | user(app, viewer))
         }
+        Committed::Voted(vote) if vote.to_all => apps
+            .get(&vote.app)
+            .and_then(|audience| audience.conversations.get(&vote.conversation))
+            .copied()
+            .unwrap_or(0),
+        Committed::Voted(vote) => user(&vote.app, &vote.user),
         Committed::JoinAsked { app, admins, .. } => admins.iter().fold(0, |workers, admin| workers | user(app, admin)),
         // The event that removed the user also notifies the user's sessions.
         // The session registry and the presence actor handle the other events.

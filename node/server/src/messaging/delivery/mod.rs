@@ -4,7 +4,7 @@
 //! conversation, by a direct call.
 //!
 //! - [`message`]: messages to the actor. `core`: finds the receivers. `batch`: the events of an entry, encoded once.
-//! - `ephemeral`: messages that are not stored. `interest`: the workers that need an event.
+//! - `ephemeral`: messages that are not stored. `votes`: counts of polls. `interest`: the workers that need an event.
 //! - `overflow`: events that did not fit into a queue. `gap`: events that the node missed.
 //! - `recalls`: messages that were recalled while their events waited. `feed`: passes applied events to the workers.
 
@@ -18,6 +18,7 @@ pub(crate) mod live;
 pub(crate) mod message;
 mod overflow;
 mod recalls;
+mod votes;
 
 use std::cell::RefCell;
 use std::rc::Rc;

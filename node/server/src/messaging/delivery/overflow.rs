@@ -92,6 +92,8 @@ impl OverflowedEvents {
             Committed::ThreadMoved { .. } => {}
             // Clients see these when they read the list of join requests, or history.
             Committed::JoinAsked { .. } | Committed::DeletedForMe { .. } => {}
+            // The next vote brings the counts, and so does reading the poll.
+            Committed::Voted(_) => {}
             // The session registry and the presence actor handle these events.
             Committed::LoginsRevoked { .. }
             | Committed::PrivacySet { .. }

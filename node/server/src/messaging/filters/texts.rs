@@ -39,6 +39,10 @@ pub(super) fn in_body(body: &mut Body, each: &mut impl FnMut(&mut String, TextUs
             each(text, TextUse::Prose);
             buttons.iter_mut().for_each(|button| each(&mut button.text, TextUse::Prose));
         }
+        Body::Poll(poll) => {
+            each(&mut poll.question, TextUse::Prose);
+            poll.options.iter_mut().for_each(|option| each(option, TextUse::Prose));
+        }
         Body::Merged { title, items } => {
             each(title, TextUse::Prose);
             items.iter_mut().for_each(|item| in_body(&mut item.body, each));

@@ -20,6 +20,10 @@ impl EventEncoder {
         let open = |text: ItemText<'_>, sealed: SealedText| match text {
             ItemText::Profile(name) => self.texts.open(app, user, TextKind::Profile(name), &sealed),
             ItemText::Draft => self.texts.open(app, user, TextKind::Draft(&conversation), &sealed),
+            ItemText::FolderName => match key {
+                ItemKey::Folder(id) => self.texts.open(app, user, TextKind::Folder(id), &sealed),
+                _ => String::new(),
+            },
             ItemText::Asked { by_other } => {
                 let by = if by_other { &other } else { user };
                 self.texts.open(app, by, TextKind::Asked(&conversation), &sealed)

@@ -13,6 +13,7 @@ use storage::BodyContext;
 
 use crate::net::frames::hidden_event;
 
+use super::polls::{PollState, add_polls};
 use super::{EventEncoder, HistoryError, HistoryReader, deleted_user_id, json_bound, without_body};
 
 /// An event. If it is a message that has changed, it has its current state.
@@ -23,6 +24,7 @@ pub(crate) struct ShownEvent {
     /// 6, and for recalled ones.
     pub(crate) from_backend: bool,
     state: Option<Box<MessageState>>,
+    pub(super) poll: Option<Box<PollState>>,
 }
 
 struct MessageState {
@@ -42,7 +44,7 @@ impl std::fmt::Debug for MessageState {
 impl ShownEvent {
     /// An event without changes.
     pub(super) fn new(event: SequencedEvent, from_backend: bool) -> Self {
-        Self { event, from_backend, state: None }
+        Self { event, from_backend, state: None, poll: None }
     }
 
     pub(crate) fn seq(&self) -> u64 {
@@ -98,6 +100,7 @@ impl HistoryReader {
                 None => read,
             });
         }
+        add_polls(view, &mut shown)?;
         Ok(shown)
     }
 
@@ -119,8 +122,8 @@ impl HistoryReader {
             },
         };
         let event = if annotation.recalled.is_some() { without_body(event) } else { event };
-        let state = MessageState { annotation, view: view.clone(), edit };
-        Ok(ShownEvent { event, from_backend, state: Some(Box::new(state)) })
+        let state = Some(Box::new(MessageState { annotation, view: view.clone(), edit }));
+        Ok(ShownEvent { state, ..ShownEvent::new(event, from_backend) })
     }
 
     fn edited_body(
@@ -162,7 +165,7 @@ pub(crate) struct Viewer<'a> {
     pub(super) user: &'a UserId,
     /// `None` for the app's backend, which sees all messages.
     deleted: Option<Deleted>,
-    now_ms: u64,
+    pub(super) now_ms: u64,
     /// Answers in threads are neither unread messages of the conversation nor its last message.
     pub(super) knows_threads: bool,
 }
@@ -179,6 +182,10 @@ impl<'a> Viewer<'a> {
 
     pub(crate) fn with_threads(self, knows_threads: bool) -> Self {
         Self { knows_threads, ..self }
+    }
+
+    pub(super) fn is_member(&self) -> bool {
+        self.deleted.is_some()
     }
 
     pub(super) fn may_see(&self, event: &SequencedEvent) -> bool {
@@ -220,6 +227,9 @@ impl EventEncoder {
             return Ok(event);
         }
         let mut event = self.open(&shown.event)?;
+        if let (Some(state), EventContent::Message { poll: Some(poll), .. }) = (&shown.poll, &mut event.content) {
+            state.show(&shown.event, viewer, poll)?;
+        }
         let Some(state) = &shown.state else { return Ok(event) };
         let EventContent::Message { from, body, edited_seq, recalled, reactions, pinned, .. } = &mut event.content
         else {

@@ -51,6 +51,8 @@ fn searchable_texts(body: &Body) -> Vec<(String, &str)> {
         }
         // Only the app's program knows which parts of it users see.
         Body::Custom { .. } => {}
+        // Events have a poll as a text, with its question and options.
+        Body::Poll(_) => {}
     }
     texts
 }

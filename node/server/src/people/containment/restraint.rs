@@ -69,6 +69,10 @@ impl Restraint {
         self.quarantined.contains_key(conversation).then_some(ErrorCode::GroupQuarantined)
     }
 
+    pub(crate) fn quarantines(&self, conversation: &ConversationId) -> bool {
+        self.quarantined.contains_key(conversation)
+    }
+
     /// Hosts that messages may not name.
     pub(crate) fn blocked_hosts(&self) -> &BlockedHosts {
         &self.blocked_hosts

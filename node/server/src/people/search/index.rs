@@ -135,7 +135,7 @@ fn fit(text: &str, words: &[String], scope: &SearchScope, user: &UserId, entry: 
     Some(if first { Match::Beginning } else { Match::Words })
 }
 
-fn begins_word(text: &str, word: &str) -> bool {
+pub(super) fn begins_word(text: &str, word: &str) -> bool {
     let is_first = |(at, _): (usize, &str)| at == 0 || !text.as_bytes()[at - 1].is_ascii_alphanumeric();
     text.match_indices(word).any(is_first)
 }

@@ -5,9 +5,11 @@
 //! - [`index`]: the names of a shard, and the search in them. Pure.
 //! - [`fold`]: names in a form in which they are found.
 //! - `changes`: users whose names have to be read again.
+//! - `groups`: the search for groups.
 
 mod changes;
 pub mod fold;
+mod groups;
 mod index;
 
 use std::collections::{BTreeMap, HashMap};
@@ -31,6 +33,7 @@ use crate::auth::{AccountStatus, account_status};
 use crate::peers::Topic;
 use crate::started_cluster::StartedCluster;
 use changes::{Changed, Changes};
+pub(crate) use groups::GroupNames;
 pub(crate) use index::{FoundUser, Match, SearchQuery, SearchScope};
 use index::{SearchedUser, ShardNames};
 

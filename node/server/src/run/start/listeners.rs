@@ -131,6 +131,7 @@ impl NodeListeners {
             connected_devices: replicas.connected_devices.clone(),
             user_search: replicas.user_search.clone(),
             message_search: replicas.message_search.clone(),
+            group_names: Default::default(),
             link_previews: LinkPreviews::new(&replicas.outbound, replicas.rate_limits.clone()),
             notifier: parts.notifier.clone(),
             page_url: config.page_url(),

@@ -12,6 +12,7 @@ mod names;
 mod parts;
 mod reading;
 mod tables;
+mod votes;
 mod words;
 mod writer;
 mod zip;

@@ -82,7 +82,7 @@ impl ArchivePart {
         let read = match self {
             Self::Messages => {
                 summary.chapters = messages(archives, order, archive, &mut summary.tables).await?;
-                return Ok(());
+                return add_votes(archives, order, archive, summary).await;
             }
             Self::Records => return records(archives, order, archive, summary).await,
             Self::Readers => return readers(archives, order, archive, summary).await,
@@ -134,6 +134,25 @@ impl ArchivePart {
             Self::Readers => "readers",
         }
     }
+}
+
+/// Most users have no votes, and then no such files.
+async fn add_votes(
+    archives: &Arc<Archives>,
+    order: &CopyOrder,
+    archive: &mut ArchiveWriter,
+    summary: &mut ArchiveSummary,
+) -> Result<(), ArchiveAborted> {
+    let lines = blocking(archives, &order.identity, super::votes::votes).await?;
+    if lines.is_empty() {
+        return Ok(());
+    }
+    let path = archive.data_path("votes.ndjson");
+    archive.add_file(&path, to_json_lines(&lines)).await?;
+    let mut pages = TablePages::new("votes", "Votes in polls", order.language);
+    pages.add(archive, &lines).await?;
+    summary.tables.push(pages.finish(archive).await?);
+    Ok(())
 }
 
 type JsonLines = Result<Vec<Value>, HistoryError>;
@@ -229,7 +248,7 @@ fn contacts(archives: &Archives, identity: &Identity) -> JsonLines {
 }
 
 /// Includes conversations that the user has left, because the user's messages there are part of the archive.
-fn conversations(archives: &Archives, identity: &Identity) -> Result<Vec<ConversationId>, HistoryError> {
+pub(super) fn conversations(archives: &Archives, identity: &Identity) -> Result<Vec<ConversationId>, HistoryError> {
     Ok(query::known_conversations(&home(archives, identity)?, &identity.app, &identity.user)?)
 }
 

@@ -1,6 +1,6 @@
 //! Tables of an archive's pages, made of the records that programs get as JSON.
 
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use super::index::begin;
 use super::words::Language;
@@ -48,16 +48,22 @@ pub(super) const LABELS: &[(&str, &str)] = &[
     ("pinned", "Pinned"),
     ("muted_until_ms", "Muted until"),
     ("unread", "Unread"),
+    ("shelf", "List"),
+    ("folders", "Folder"),
+    ("poll", "Poll"),
+    ("chosen", "Chosen options"),
+    ("secret", "Secret"),
     ("due_ms", "Due"),
     ("steps", "Steps"),
     ("conversation", "Conversation"),
     ("id", "Device"),
 ];
 /// Fields that only programs use.
-const HIDDEN: [&str; 7] = ["version", "sha256", "joined", "read", "followed_threads", "request", "archive"];
+const HIDDEN: [&str; 8] =
+    ["returns_after", "version", "sha256", "joined", "read", "followed_threads", "request", "archive"];
 /// Fields whose values are words of the service, and not of the user.
-const CHOICES: [&str; 9] =
-    ["right", "state", "role", "item", "last_seen", "online", "privacy.read", "strangers", "kind"];
+const CHOICES: [&str; 10] =
+    ["shelf", "right", "state", "role", "item", "last_seen", "online", "privacy.read", "strangers", "kind"];
 
 /// What the names of requests mean.
 const MEANINGS: [(&str, &str); 4] = [
@@ -251,6 +257,13 @@ fn readable(record: &Value, language: Language) -> Vec<Cell> {
         let object = act["object"].as_str().unwrap_or_default().to_owned();
         let row = vec![when(), named("What", phrase(&act["operation"])), named("Note", object)];
         return row.into_iter().filter(|(_, text)| !text.is_empty()).collect();
+    }
+    // Its id belongs to the column that arrangements name it in.
+    if record["item"] == "folder" {
+        return cells(
+            &json!({ "item": "folder", "name": record["folder"]["name"], "folders": record["id"] }),
+            language,
+        );
     }
     if let Some(verb) = record["verb"].as_str() {
         let who = record["by"].as_str().unwrap_or_default().to_owned();

@@ -1,0 +1,78 @@
+//! Selects a part of the user's list: the main list, the archive, the hidden conversations, or a folder.
+
+use chat::arrangement::{Arrangement, Shelf};
+use chat::errors::ErrorCode;
+use chat::ids::ConversationId;
+use chat::state::query;
+use chat::user::ItemKey;
+use uuid::Uuid;
+
+use super::reads::{SessionReader, internal, read_all};
+use crate::auth::Identity;
+use crate::messaging::history::ShownEvent;
+
+/// The part of the list that a client wants. The default is all of it.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub(crate) struct ListFilter {
+    pub(super) shelf: Option<Shelf>,
+    pub(super) folder: Option<Uuid>,
+}
+
+impl SessionReader {
+    /// Those of the user's conversations that pass the filter.
+    pub(super) fn filter_list(
+        &self,
+        listed: &[ConversationId],
+        filter: ListFilter,
+    ) -> Result<Vec<ConversationId>, ErrorCode> {
+        if filter == ListFilter::default() {
+            return Ok(listed.to_vec());
+        }
+        let Identity { app, user } = &*self.caller;
+        let home = self.view(self.cluster.home_shard(app, user))?;
+        let arrangements = query::arrangements(&home, app, user).map_err(internal)?;
+        if let Some(id) = filter.folder
+            && query::item(&home, app, user, &ItemKey::Folder(id)).map_err(internal)?.is_none()
+        {
+            return Ok(Vec::new());
+        }
+        let untouched = Arrangement::default();
+        let passing = read_all(listed, |conversation| {
+            let arrangement = arrangements.get(conversation).unwrap_or(&untouched);
+            if filter.folder.is_some_and(|id| !arrangement.folders.contains(&id)) {
+                return Ok(None);
+            }
+            let shelf = arrangement.shelf_now(self.returning_message(conversation, arrangement)?);
+            let passes = filter.shelf.map_or(shelf != Shelf::Hidden, |wanted| shelf == wanted);
+            Ok(passes.then(|| conversation.clone()))
+        })?;
+        Ok(passing.into_iter().flatten().collect())
+    }
+
+    /// The seq of the last message, if it brings the conversation back to the main list.
+    fn returning_message(
+        &self,
+        conversation: &ConversationId,
+        arrangement: &Arrangement,
+    ) -> Result<Option<u64>, ErrorCode> {
+        let Some(after) = arrangement.returns_after else { return Ok(None) };
+        let (head, visible) = match self.readable_range(conversation) {
+            // The list may be a moment behind a removal.
+            Err(ErrorCode::NotAMember) => return Ok(None),
+            range => range?,
+        };
+        if head <= after {
+            return Ok(None);
+        }
+        let viewer = self.viewer(conversation)?;
+        let last = self.history.last_message(&self.caller.app, conversation, &viewer, (visible.max(after + 1), head));
+        Ok(last.map_err(internal)?.as_ref().map(ShownEvent::seq))
+    }
+
+    /// The shelf that a conversation with this last message is on.
+    pub(super) fn shelf(&self, conversation: &ConversationId, last_message: Option<u64>) -> Result<Shelf, ErrorCode> {
+        let Identity { app, user } = &*self.caller;
+        let home = self.view(self.cluster.home_shard(app, user))?;
+        Ok(query::arrangement(&home, app, user, conversation).map_err(internal)?.shelf_now(last_message))
+    }
+}
