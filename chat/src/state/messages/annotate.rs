@@ -10,7 +10,7 @@ use crate::app::is_system;
 use crate::command::{Original, Outcome};
 use crate::errors::ErrorCode;
 use crate::event::{BodyKind, Event, Relations, Role, SealedBody};
-use crate::ids::{AppId, ClientMsgId, ConversationId, UserId};
+use crate::ids::{AppId, ClientMsgId, ConversationId};
 use crate::level::since;
 use crate::permission::Permission;
 use crate::state::groups::{group, moderation};

@@ -1,4 +1,4 @@
-//! Records which events belong to threads, as runs. So a reader of the main stream skips any number of them in one step.
+//! Records which events belong to threads, as runs. So a reader of the main stream skips any number of them at once.
 
 use crate::event::Event;
 use crate::ids::{AppId, ConversationId};

@@ -44,8 +44,8 @@ impl HistoryReader {
         self.cluster.view(self.cluster.conversation_shard(app, conversation)).ok_or(HistoryError::NoShard)
     }
 
-    /// The events at these ascending seqs in their current state, without deleted ones. It reads single records, because
-    /// a scan for each event would decrypt its neighbours, too.
+    /// The events at these ascending seqs in their current state, without deleted ones. It reads single records,
+    /// because a scan for each event would decrypt its neighbours, too.
     pub(super) fn events_at(
         &self,
         app: &AppId,
