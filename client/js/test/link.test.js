@@ -348,3 +348,25 @@ test("an older node gets one request for a preview, since it ends connections ov
   link.received({ type: "link_preview", re: sent(does(), "link_preview").id }, MINUTE_MS);
   assert.equal(does().filter(({ type }) => type === "link_preview").length, 2, "the next node knows them");
 });
+
+test("each newer type of request is tried alone, until the node has answered it", () => {
+  const { link, does, logIn } = scripted();
+  const ask = (id, type) => link.ask("tab", { id, type });
+  logIn(0);
+  ask(1, "search");
+  ask(2, "later");
+  link.received({ type: "error", re: sent(does(), "search").id, name: "rate_limited", retryable: true }, 0);
+  link.received({ type: "later", re: sent(does(), "later").id, items: [] }, 0);
+  does();
+  ask(3, "search");
+  ask(4, "later");
+  assert.deepEqual(
+    does().map(({ type }) => type),
+    ["search", "later"],
+  );
+  link.received({ type: "error", code: 1001, name: "malformed_frame", retryable: false }, 0);
+  assert.deepEqual(
+    does().map(({ answer }) => [answer.re, answer.name]),
+    [[3, "malformed_frame"]],
+  );
+});

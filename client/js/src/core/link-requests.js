@@ -1,7 +1,8 @@
-/** @import { AskFrame } from "../types.js" */
+/** @import { AskFrame, TellFrame } from "../types.js" */
 
-/** @param {{ type: string }} frame */
-export const isPreview = ({ type }) => type === "link_preview";
+/** Requests that an older node does not have, and about which `hello` says nothing. */
+const NEWER =
+  /^(link_preview|search|find_groups|schedule|remind|(withdraw_)?later|saved?|vote|\w+_poll|arrange|\w+_folder)$/;
 
 /**
  * The requests of all tabs on their way through one connection: in order, numbered anew, no more at once than the service takes.
@@ -15,12 +16,12 @@ export class Requests {
   /** Pings and new tokens go past this row. */
   limit = 60;
   /**
-   * Whether the node knows `link_preview`. An older one refuses it without saying which request it means, and ends the connection
-   * after a few. So the first one goes alone. @type {boolean | undefined}
+   * Whether the node knows a newer type of request. An older node refuses it without saying which request it means, and ends the
+   * connection after a few. So the first one of each type goes alone. @type {Map<string, boolean>}
    */
-  hasPreviews;
-  /** The id of that first one, while it has no answer. */
-  probe = 0;
+  knows = new Map();
+  /** That first one, while it has no answer. @type {{ id: number, type: string } | undefined} */
+  probe;
 
   /** An id that no other request on this connection has. */
   takeId() {
@@ -35,22 +36,24 @@ export class Requests {
   /** The next one that may be sent now. @returns {AskFrame | undefined} */
   next() {
     if (this.#inFlight.size >= this.limit) return undefined;
-    const place = this.#waiting.findIndex(({ frame }) => !this.probe || !isPreview(frame));
+    const isInDoubt = (/** @type {AskFrame} */ { type }) => NEWER.test(type) && !this.knows.has(type);
+    const place = this.#waiting.findIndex(({ frame }) => !this.probe || !isInDoubt(frame));
     if (place < 0) return undefined;
     const [request] = this.#waiting.splice(place, 1);
     const id = this.takeId();
-    if (this.hasPreviews === undefined && isPreview(request.frame)) this.probe = id;
+    if (isInDoubt(request.frame)) this.probe = { id, type: request.frame.type };
     this.#inFlight.set(id, { tab: request.tab, id: request.frame.id });
     return { ...request.frame, id };
   }
 
-  /** Whose request this was, and its id there. @param {number} re */
-  answered(re) {
+  /** Whose request this was, and its id there. @param {number} re @param {TellFrame} answer */
+  answered(re, answer) {
     const request = this.#inFlight.get(re);
     this.#inFlight.delete(re);
-    if (re === this.probe) {
-      this.probe = 0;
-      this.hasPreviews ??= true;
+    if (re === this.probe?.id) {
+      // A node refuses too many requests before it reads them, so an error proves nothing.
+      if (answer.type !== "error") this.knows.set(this.probe.type, true);
+      this.probe = undefined;
     }
     return request;
   }
@@ -59,7 +62,7 @@ export class Requests {
   clear() {
     this.#waiting = [];
     this.#inFlight.clear();
-    this.probe = 0;
-    this.hasPreviews = undefined;
+    this.probe = undefined;
+    this.knows.clear();
   }
 }

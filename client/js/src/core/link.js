@@ -2,7 +2,7 @@
 /** @import { Challenge, Credentials, Device, Hello, Refusal, Refused, Resumed, State } from "./link-types.js" */
 import { refusalOf } from "./link-error.js";
 import { Live } from "./link-live.js";
-import { isPreview, Requests } from "./link-requests.js";
+import { Requests } from "./link-requests.js";
 
 const FIRST_WAIT_MS = 500;
 const LONGEST_WAIT_MS = 30_000;
@@ -190,8 +190,8 @@ export class Link {
   #refused(refusal, now) {
     const { probe } = this.#requests;
     if (probe && refusal.name === "malformed_frame") {
-      this.#requests.hasPreviews = false;
-      this.#answered(noPreviews(probe), probe, now);
+      this.#requests.knows.set(probe.type, false);
+      this.#answered(unknownType(probe.id), probe.id, now);
     } else this.#refusal = refusal;
   }
 
@@ -207,7 +207,7 @@ export class Link {
       if (frame.type === "refreshed") this.#accepted(frame.expires_ms, now);
       else this.#renewAt = now + RENEW_AGAIN_MS;
     } else {
-      const request = this.#requests.answered(re);
+      const request = this.#requests.answered(re, frame);
       if (request) {
         this.#effects.push({ answer: /** @type {TellFrame} */ ({ ...frame, re: request.id }), tab: request.tab });
         this.#pump();
@@ -368,9 +368,9 @@ export class Link {
     for (let frame = this.#requests.next(); frame; frame = this.#requests.next()) {
       const text = JSON.stringify(frame);
       const isTooLarge = byteLength(text) > (this.#session?.limits.frame_bytes ?? 65_536);
-      const isUnknown = this.#requests.hasPreviews === false && isPreview(frame);
+      const isUnknown = this.#requests.knows.get(frame.type) === false;
       if (isTooLarge) this.#answered(tooLarge(frame.id), frame.id, this.#heardAt);
-      else if (isUnknown) this.#answered(noPreviews(frame.id), frame.id, this.#heardAt);
+      else if (isUnknown) this.#answered(unknownType(frame.id), frame.id, this.#heardAt);
       else this.#effects.push({ transmit: text });
     }
   }
@@ -408,7 +408,7 @@ function byteLength(text) {
 }
 
 /** @param {number} re */
-function noPreviews(re) {
+function unknownType(re) {
   return /** @type {TellFrame} */ ({ type: "error", re, code: 1001, name: "malformed_frame", retryable: false });
 }
 
