@@ -92,16 +92,20 @@ const fewFiles = {
   },
 };
 
+/** Files of the chat, and the one module of the client that each needs. @type {Record<string, string>} */
+const CLIENT_PARTS = { "pictures.js": "preview.js", "search.js": "search.js" };
+
 /**
- * The client's index.js would bring the code for blurred previews into the first paint, although only pictures need it.
+ * The client's index.js would bring these modules into the first paint, which needs none of them.
  * @type {import("esbuild").Plugin}
  */
-const previewAlone = {
-  name: "preview alone",
+const partsAlone = {
+  name: "parts alone",
   setup(esbuild) {
-    esbuild.onResolve({ filter: /^@campanile\/client$/ }, ({ importer }) =>
-      basename(importer) === "pictures.js" ? { path: join(HERE, "../js/src/preview.js") } : undefined,
-    );
+    esbuild.onResolve({ filter: /^@campanile\/client$/ }, ({ importer }) => {
+      const part = CLIENT_PARTS[basename(importer)];
+      return part ? { path: join(HERE, "../js/src", part) } : undefined;
+    });
   },
 };
 
@@ -135,7 +139,7 @@ export async function buildNodeFiles(client = "../js/src/client.js") {
     build({
       ...options,
       ...MODULES,
-      plugins: [madeModules, fewFiles, previewAlone],
+      plugins: [madeModules, fewFiles, partsAlone],
       entryPoints: ["page/kit.js", "page/main.js", join(myData, "my-data.js")],
       write: false,
       metafile: true,

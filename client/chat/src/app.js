@@ -186,9 +186,8 @@ export function startChat(client, { views, account, stored, only, emit, again, s
   function drawBeginning() {
     const { items, loading } = client.getConversations();
     const empty = !items.length && !loading;
-    const isSearch = at("search").value.trim() !== "";
+    const isSearch = at("search").value.trim() !== "" || list.isFiltered();
     set(at("none"), "hidden", !list.isEmpty());
-    set(at("searched"), "hidden", !isSearch);
     set(
       at("none"),
       "textContent",
@@ -196,7 +195,7 @@ export function startChat(client, { views, account, stored, only, emit, again, s
         loading || list.isSearching()
           ? "Loading…"
           : isSearch
-            ? "No people or conversations found."
+            ? "Nothing found."
             : "Your conversations will stand here.",
       ),
     );

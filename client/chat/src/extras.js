@@ -24,7 +24,7 @@ import { offerPolls } from "./polls/new-poll.js";
 import polls from "./polls/polls.css";
 import { makePolls } from "./polls/polls.js";
 import { makePreviews } from "./previews.js";
-import { makeSearch } from "./search.js";
+import { makeSearch } from "./search/search.js";
 import { addStyles } from "./styles.js";
 import { makeSuggestions } from "./suggestions.js";
 import { makeThreads } from "./threads/threads.js";
@@ -66,7 +66,10 @@ export function makeExtras(client, chat) {
     opened,
     picked: compose.picked,
   });
-  list.extend({ makeSearch });
+  list.extend({
+    makeSearch: (/** @type {unknown} */ _, /** @type {any} */ { answered }) =>
+      makeSearch(client, { at, only, open, opened, answered, signal }),
+  });
   /** For the open conversation, and for the open thread. @param {Pick<Chat, "at" | "opened" | "compose" | "conversation">} parts */
   function extend({ at, opened, compose, conversation }) {
     compose.extend({ makeTray });

@@ -15,8 +15,17 @@ export function withIds(people) {
   });
 }
 
-/** `found(people, text, error)` is called with what the service has for the newest text. Returns whether that is still to come. */
-export function makeFinder(client, found) {
+async function findPeople(client, text) {
+  const { people } = await client.request({ type: "find_people", text, limit: MOST });
+  const others = people.filter(({ user }) => user !== client.user);
+  return withIds(others.map(({ user, profile }) => ({ user, name: profile?.name || user, avatar: profile?.avatar })));
+}
+
+/**
+ * `found(people, text, error)` is called with what the service has for the newest text. Returns whether that is still to come.
+ * With `look` it finds something else than people.
+ */
+export function makeFinder(client, found, look = findPeople) {
   let wanted = "";
   let waiting = false;
   let timer;
@@ -37,10 +46,7 @@ export function makeFinder(client, found) {
 
   async function ask(text) {
     try {
-      const { people } = await client.request({ type: "find_people", text, limit: MOST });
-      const others = people.filter(({ user }) => user !== client.user);
-      const known = others.map(({ user, profile }) => ({ user, name: profile?.name || user, avatar: profile?.avatar }));
-      answer(text, withIds(known));
+      answer(text, await look(client, text));
     } catch (error) {
       answer(text, [], error);
     }

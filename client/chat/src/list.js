@@ -38,7 +38,7 @@ export function makeList(client, { box, search, open, drawn, signal }) {
   /** Says which conversations the shown folder or shelf has. It is missing for the main list. */
   let inPart;
 
-  /** Conversations are shown as they are; what a search adds are {id, user, name} and {id, message}. */
+  /** Conversations are shown as they are; what a search adds are {id, user, name}, {id, group, name} and {id, message}. */
   function entries() {
     const { items } = client.getConversations();
     const wanted = search.value.trim();
@@ -76,6 +76,7 @@ export function makeList(client, { box, search, open, drawn, signal }) {
     }
     watch(peers);
     learn(people);
+    if (last === shown.length) searcher?.reachedEnd();
     const more = client.getConversations();
     const isNear = last >= shown.length - SPARE && (!inPart || search.value);
     if (more.hasMore && !more.loading && isNear) client.loadMoreConversations().catch(() => {});
@@ -90,9 +91,11 @@ export function makeList(client, { box, search, open, drawn, signal }) {
     const people = [...(entry.typing ?? []), ...peopleIn(entry.lastMessage ?? entry.message ?? {})];
     const isOpen = entry.id === selected;
     const drawn = [entry, presence, people.map((user) => nameOf(client, user)).join(), dayOf(now), isOpen];
+    drawn.push(searcher?.drawn(entry));
     if (!row.drawn || drawn.some((value, place) => value !== row.drawn[place])) {
       const nodes = entry.kind ? contents(client, entry, { presence, isOpen, now }) : searcher.contents(entry, now);
       row.node.replaceChildren(...nodes);
+      searcher?.mark(row.node, entry);
       row.node.classList.toggle("unread", entry.unread > 0);
       row.drawn = drawn;
     }
@@ -136,10 +139,13 @@ export function makeList(client, { box, search, open, drawn, signal }) {
     entered = false;
     const entry = shown.find((one) => one.id === id);
     if (!entry) return;
-    search.value = "";
-    active = undefined;
+    if (entry.group) return searcher.chooseGroup(entry);
+    // The hits stay, so that the user can look at the next one.
+    active = entry.message && id;
+    if (!entry.message) search.value = "";
     if (entry.message) open(entry.message.conversation, entry.message.seq);
     else open(entry.user ? { user: entry.user } : entry.id);
+    draw();
   }
 
   function move(index) {
@@ -203,12 +209,13 @@ export function makeList(client, { box, search, open, drawn, signal }) {
       draw();
     },
     isEmpty: () => shown.length === 0,
-    /** The service is still looking for people. */
+    /** The service is still looking for the first row. */
     isSearching,
+    isFiltered: () => searcher?.isFiltered(),
     extend({ makeSearch }) {
       const answered = () => {
         draw();
-        if (entered) choose(shown[0]?.id);
+        if (entered && !isSearching()) choose(shown[0]?.id);
       };
       searcher = makeSearch(client, { answered, signal });
     },
@@ -258,7 +265,7 @@ function lastLine(client, { draft, typing, lastMessage, kind }, isOpen) {
   return lastMessage ? said(client, lastMessage, kind) : make("span", { className: "last" });
 }
 
-export function said(client, message, kind = "group") {
+function said(client, message, kind) {
   const author = message.from === client.user ? t("You") : kind === "group" && nameOf(client, message.from);
   const text = inShort(client, message);
   return make("span", { className: "last" }, author && [isolated(author), ": "], fileIcon(message), isolated(text));

@@ -24,7 +24,7 @@ export const saidIn = ({ body, text, poll }) =>
 
 const FILE_ICONS = { image: "photo", video: "film", audio: "microphone", file: "file" };
 /** Stands before what `saidIn` says of a file. */
-export const fileIcon = ({ body }) => isFile(body) && icon(FILE_ICONS[body.kind]);
+export const fileIcon = (message) => isFile(message.body) && icon(FILE_ICONS[message.body.kind]);
 
 /** Stands for a message's file until the code that shows files is here. A picture has its size already, so that little moves then. */
 export function fileToCome(message) {

@@ -20,7 +20,7 @@ function list() {
     type: "search",
     role: "combobox",
     placeholder: t("Search"),
-    "aria-label": t("Search conversations and people"),
+    "aria-label": t("Search people, groups and messages"),
     "aria-keyshortcuts": "Control+K",
     "aria-controls": "conversations",
     "aria-expanded": "true",
@@ -47,11 +47,6 @@ function list() {
       make("div", { role: "none" }),
     ),
     make("p", { id: "none", className: "hint", hidden: true }),
-    make(
-      "p",
-      { id: "searched", className: "hint", hidden: true },
-      t("Only messages that are loaded on this page are searched."),
-    ),
     make("section", { id: "asks", "aria-label": t("A question for you"), hidden: true }),
   );
 }

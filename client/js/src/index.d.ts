@@ -1,4 +1,4 @@
-import type { Change, ChatClient, ClientOptions } from "./types.js";
+import type { Change, ChatClient, ClientOptions, Search } from "./types.js";
 
 export * from "./types.js";
 
@@ -7,6 +7,9 @@ export declare function createClient(options: ClientOptions): ChatClient;
 
 /** An English sentence, such as "Alice added Bob". Users without a name appear by their id. Show it as text. */
 export declare function describeChange(change: Change, nameOf?: (user: string) => string | undefined): string;
+
+/** A search in all messages that the user may read. It works while it has listeners. */
+export declare function createSearch(client: ChatClient): Search;
 
 // `InstanceType` because the array is generic only since TypeScript 5.7.
 /** The pixels of an attachment's `preview`, as `ImageData` takes them: draw them large and smooth. Undefined if it is none. */

@@ -1,9 +1,11 @@
 // What an app sees of the client. Names of the service's own fields are in docs/build; here they are as JavaScript writes them.
 import type { AskFrame, Body, TellFrame, WireEvent } from "./protocol.js";
+import type { Outdated } from "./search-types.js";
 import type { ThreadFields, ThreadList } from "./thread-types.js";
 
 export type { AskFrame, Body, TellFrame, WireEvent } from "./protocol.js";
 export type { Thread, ThreadList } from "./thread-types.js";
+export * from "./search-types.js";
 
 /** Where the connection stands. `retryAt` is in milliseconds, as `Date.now()` has them. */
 export type Connection =
@@ -330,6 +332,8 @@ export interface ClientEvents {
   message: Message;
   /** Every event of every conversation, each once and in order, as the service tells it. */
   event: WireEvent;
+  /** For copies of messages that the app holds itself. It is not told for the time without a connection. */
+  outdated: Outdated;
   signal: { conversation: string; from: string; body: unknown };
   stream: { conversation: string; from: string; id: string; offset: number; text: string };
 }
@@ -382,7 +386,7 @@ export interface ChatClient {
   /** One message, such as the one that `replyTo` names. Undefined if it is gone. `getMessages` stays as it is. */
   loadMessage(target: Target, seq: number): Promise<Message | undefined>;
   loadMoreConversations(): Promise<void>;
-  /** Messages held here that contain the text, newest first. */
+  /** Messages held here that contain the text, newest first. `createSearch` searches all. */
   search(text: string, target?: Target): Message[];
 
   /**

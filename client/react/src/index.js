@@ -16,3 +16,4 @@ export { usePresence, useProfile } from "./people.js";
 export { usePoll } from "./polls.js";
 export { ChatProvider, useChat } from "./provider.js";
 export { useThread, useThreads } from "./threads.js";
+export { useSearch } from "./search.js";

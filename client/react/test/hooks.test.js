@@ -88,6 +88,10 @@ for (const [version, alias] of Object.entries(REACTS)) {
       assert.deepEqual(await run("parts"), { text: "main true;main,archive false;", asked: ["load work", "connect"] });
     });
 
+    await t.test("a search asks once for the newest text, and leaves nothing", async () => {
+      assert.deepEqual(await run("search"), { shown: "pri", asked: ["connect", "search pri"], listeners: 0 });
+    });
+
     await t.test("a page of the server is taken over without a complaint", async () => {
       const { served, shown, complaints } = await run("hydration");
       assert.deepEqual(

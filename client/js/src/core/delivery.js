@@ -100,6 +100,8 @@ export class Delivery {
     store.threads.event(conversation, event);
     store.outbox.seen(conversation, event);
     store.outbox.held(conversation);
+    if (/^(recalled|expired|edited)$/.test(event.event))
+      store.outdated(conversation, event.target, event.target, event.event !== "edited");
     if (event.event !== "message" || event.from === store.user || !event.body || !store.threads.belongs(event)) return;
     store.out.push({ emit: "message", value: shown(event, store.user) });
   }

@@ -38,6 +38,7 @@ export const PUSHED = {
       store.threads.views?.missed(thread);
     }
     store.timelines.hide(conversation, first, last);
+    store.outdated(conversation, first, last);
     const { seq = 0 } = conversation.last ?? {};
     if (seq >= first && seq <= last) conversation.last = undefined;
     store.list.update(conversation);

@@ -230,6 +230,12 @@ export class Store {
     conversation.filling = undefined;
     this.threads.views?.left(conversation);
     this.list.update(conversation, {}, false);
+    this.outdated(conversation, 0, Infinity);
+  }
+
+  /** @param {Conversation} conversation @param {number} first @param {number} last */
+  outdated({ id }, first, last, gone = true) {
+    this.out.push({ emit: "outdated", value: { conversation: id, first, last, gone } });
   }
 
   /** A promise's id, and what settles it. */

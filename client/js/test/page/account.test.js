@@ -80,8 +80,7 @@ test("people are found by name, and nobody is offered who does not exist", { ski
   await page.keyboard.type("muller");
   await page.getByRole("option", { name: /u-8b2c04/ }).waitFor();
   await page.locator("#search").fill("Nobody");
-  await page.getByText("No people or conversations found.").waitFor();
-  await page.getByText("Only messages that are loaded on this page are searched.").waitFor();
+  await page.getByText("Nothing found.").waitFor();
   // Enter waits for the service's answer.
   await page.locator("#search").fill("u-8b2c04");
   await page.keyboard.press("Enter");

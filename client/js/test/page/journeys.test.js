@@ -15,6 +15,7 @@ import { isFullSize, noNode, startNode, until } from "../node.js";
 import { enter, newPage, row } from "./browser.js";
 import { pollsAndTidies } from "./journey-polls.js";
 import { photograph } from "./photograph.js";
+import { findsAnOldOrder } from "./search-stories.js";
 import { serveFiles, underPath } from "./server.js";
 import { releaseInThread } from "./threads-journey.js";
 import { visit } from "./visitor.js";
@@ -273,6 +274,10 @@ journey("two lines in the shop's page, under a strict policy", "on a phone", asy
   await she.send();
   await she.see('.own:has([aria-label="sent"])', "room.txt");
 });
+
+journey("a support desk finds an old order, until its customer is erased", "by keyboard", (she) =>
+  findsAnOldOrder(she, { dev, backend, newUser }),
+);
 
 test("only a registered site may frame the chat, and only for the users of its app", { skip }, async (t) => {
   const policy = async (from) => (await fetch(`${dev.page}?from=${from}`)).headers.get("content-security-policy");

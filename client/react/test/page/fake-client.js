@@ -35,6 +35,13 @@ export function fakeClient(user) {
       listeners.add(listener);
       return () => listeners.delete(listener);
     },
+    on: () => () => {},
+    getServiceTime: Date.now,
+    search: () => [],
+    async request(/** @type {any} */ { type, text = "" }) {
+      ask(type, text);
+      return held[type];
+    },
     connect: () => ask("connect"),
     close: () => ask("close"),
     conversationId(/** @type {any} */ target) {

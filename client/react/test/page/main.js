@@ -13,6 +13,7 @@ import {
   useMessages,
   usePoll,
   usePresence,
+  useSearch,
   useSend,
   useTyping,
   useUnread,
@@ -200,6 +201,19 @@ const scenarios = {
     ];
     const { text } = draw(h(ChatProvider, { client }, h(Parts)));
     return { text: text(), asked: client.asked };
+  },
+
+  async search() {
+    const client = fakeClient("alice");
+    const message = { event: "message", conversation: BOB, seq: 1, body: { kind: "text", text: "price list" } };
+    client.put({ connection: { status: "online" }, search: { hits: [{ message, marks: { text: [[0, 3]] } }] } });
+    const Found = ({ text }) => useSearch({ text }).hits[0]?.parts[0].text;
+    const { root, text } = draw(inChat(client, h(Found, { text: "p" })));
+    flushSync(() => root.render(inChat(client, h(Found, { text: "pri" }))));
+    while (!text()) await aMoment();
+    const shown = text();
+    flushSync(() => root.unmount());
+    return { shown, asked: client.asked, listeners: client.listeners.size };
   },
 
   /** The server knew nothing; the browser's client has everything before the page is taken over. */

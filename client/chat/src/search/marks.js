@@ -1,0 +1,56 @@
+// @ts-check
+// Which part of a found text is shown, and what is marked in a name.
+
+import { fold } from "../text.js";
+
+/** @typedef {import("@campanile/client").SearchHit["parts"]} Parts */
+
+/** Letters before the first mark, and of the whole: a row has two short lines. */
+const LEAD = 18;
+const MOST = 160;
+/** The signs of bold, struck out and code, and those that turn the writing direction. */
+const SIGNS = /\*\*|~~|`|[\u202a-\u202e\u2066-\u2069]/g;
+
+/** One line that begins shortly before the first mark. @param {Parts} parts @returns {Parts} */
+export function excerpt(parts) {
+  let room = MOST;
+  return parts
+    .map(({ text, marked }, place) => {
+      const line = text.replace(SIGNS, "").replace(/\s+/g, " ");
+      const letters = [...(place || marked || parts.length === 1 ? line : endOf(line))].slice(0, room);
+      room -= letters.length;
+      return { text: letters.join(""), marked };
+    })
+    .filter(({ text }) => text);
+}
+
+/** It begins with a whole word, if the language has spaces. @param {string} line */
+function endOf(line) {
+  const letters = [...line];
+  if (letters.length <= LEAD) return line;
+  const end = letters.slice(-LEAD - 1).join("");
+  return `…${end.replace(/^\S* /, "")}`;
+}
+
+/** Marks where each typed word first stands in the name, whatever its capitals and accents. @param {string} name @param {string} typed @returns {Parts} */
+export function nameParts(name, typed) {
+  const letters = name.match(/.\p{M}*/gsu) ?? [];
+  const folded = letters.map((letter) => fold(letter) || " ");
+  const whole = folded.join("");
+  /** For each place in `whole`, the letter that it comes from. */
+  const owners = folded.flatMap((text, place) => Array(text.length).fill(place));
+  const marked = new Set();
+  for (const word of fold(typed).split(/[\s"@]+/)) {
+    const asBeginning = ` ${whole}`.indexOf(` ${word}`);
+    const start = asBeginning < 0 ? whole.indexOf(word) : asBeginning;
+    if (start >= 0) for (const owner of owners.slice(start, start + word.length)) marked.add(owner);
+  }
+  /** @type {Parts} */
+  const parts = [];
+  for (const [place, text] of letters.entries()) {
+    const last = parts.at(-1);
+    if (last?.marked === marked.has(place)) last.text += text;
+    else parts.push({ text, marked: marked.has(place) });
+  }
+  return parts;
+}

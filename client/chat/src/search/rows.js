@@ -1,0 +1,53 @@
+// @ts-check
+// The rows of what a search has found.
+
+import { make } from "../dom.js";
+import { t } from "../language.js";
+import { isolatedTitle, lines } from "../list.js";
+import { fileIcon, inShort } from "../message.js";
+import { face, isolated, nameOf } from "../people.js";
+import { shortTime } from "../time.js";
+import { titleOf } from "../titles.js";
+import { joinLabel, memberCount } from "./groups.js";
+import { excerpt } from "./marks.js";
+
+/** @import { ChatClient, SearchHit } from "@campanile/client" */
+
+const line = (/** @type {any[]} */ ...children) => make("span", { className: "line" }, ...children);
+
+/** @param {SearchHit["parts"]} parts */
+export const partNodes = (parts) => parts.map(({ text, marked }) => (marked ? make("mark", {}, text) : text));
+
+/** @param {string} name @param {(string | undefined)[]} about */
+const named = (name, about) =>
+  lines(
+    line(isolatedTitle(name)),
+    line(make("span", { className: "last" }, isolated(about.filter(Boolean).join(" · ")))),
+  );
+
+/** @param {{ user: string, name: string, avatar?: string, about: string }} person */
+export const foundPerson = ({ user, name, avatar, about }) => [
+  face(user, name, avatar),
+  named(name, [t("Begin a private chat"), about]),
+];
+
+/** @param {import("./groups.js").Group} group */
+export const foundGroup = (group) => [
+  face(`g:${group.group}`, group.name, group.avatar),
+  named(group.name, [joinLabel(group), memberCount(group)]),
+];
+
+/** @param {ChatClient} client @param {SearchHit} hit @param {number} now */
+export function foundMessage(client, { message, parts }, now) {
+  const { avatar, peer } = client.getConversation(message.conversation);
+  const title = titleOf(client, message.conversation);
+  const author = message.from === client.user ? t("You") : !peer && nameOf(client, message.from);
+  const text = parts.some(({ marked }) => marked) ? partNodes(excerpt(parts)) : inShort(client, message);
+  return [
+    face(peer ?? message.conversation, title, avatar),
+    lines(
+      line(isolatedTitle(title), make("span", { className: "when" }, shortTime(message.time, now))),
+      make("span", { className: "excerpt" }, author && [isolated(author), ": "], fileIcon(message), isolated(text)),
+    ),
+  ];
+}

@@ -1,0 +1,168 @@
+// @ts-check
+// What the list's search finds besides the user's conversations: people, other groups and messages.
+
+import { createSearch } from "@campanile/client";
+import { iconButton, make, onceAFrame, set } from "../dom.js";
+import { makeFinder } from "../finder.js";
+import { t } from "../language.js";
+import { addStyles } from "../styles.js";
+import { titleOf } from "../titles.js";
+import { refusal } from "../words.js";
+import { makeFilters } from "./filters.js";
+import { findGroups, offerToJoin } from "./groups.js";
+import { nameParts } from "./marks.js";
+import { foundGroup, foundMessage, foundPerson, partNodes } from "./rows.js";
+import css from "./search.css";
+
+/** @import { ChatClient, Conversation, SearchHit, SearchResults } from "@campanile/client" */
+/** @import { Chat } from "../extras.js" */
+
+addStyles(css);
+
+/**
+ * `answered` is called when there may be other rows.
+ * @param {ChatClient} client @param {Pick<Chat, "at" | "only" | "open" | "opened" | "signal"> & { answered: () => void }} chat
+ */
+export function makeSearch(client, { at, only, open, opened, answered, signal }) {
+  const field = at("search");
+  const drawSoon = onceAFrame(() => signal.aborted || answered());
+  const beginAnew = () => field.dispatchEvent(new InputEvent("input"));
+  const messages = createSearch(client);
+  const people = makeNames(client, drawSoon, signal);
+  const groups = makeNames(client, drawSoon, signal, findGroups);
+  const filters = makeFilters(client, { dialog: at("dialog"), changed: beginAnew, end });
+  const status = makeStatus(messages.loadMore);
+  const loadList = makeListLoader(client);
+  /** A row is drawn again if its entry is another object. @type {WeakMap<SearchHit, object>} */
+  const entries = new WeakMap();
+  let isWaiting = false;
+
+  function end() {
+    field.value = "";
+    filters.clear();
+    field.focus();
+  }
+
+  function searchHere() {
+    const id = opened.id();
+    // A narrow chat shows the list or a conversation.
+    if (!field.offsetWidth) open(undefined);
+    filters.narrowTo(id);
+    field.focus();
+    field.select();
+  }
+
+  /** @param {SearchHit} hit */
+  function entryOf(hit) {
+    const { message } = hit;
+    if (!entries.has(hit)) entries.set(hit, { id: `found ${message.conversation} ${message.seq}`, message, hit });
+    return entries.get(hit);
+  }
+
+  const here = iconButton("search", t("Search in this conversation"), { onclick: searchHere, hidden: true });
+  at("details").before(here);
+  field.parentNode.after(filters.node);
+  at("none").role = "status";
+  at("none").after(status.node);
+  field.addEventListener("keydown", (/** @type {KeyboardEvent} */ { key }) => key === "Escape" && filters.clear());
+  signal.addEventListener("abort", messages.subscribe(drawSoon));
+
+  return {
+    /** The first row is not known yet. */
+    isWaiting: () => isWaiting,
+    isFiltered: filters.isSet,
+    /** The rows of the list for a text. @param {readonly Conversation[]} conversations those that have it @param {string} wanted */
+    withFound(conversations, wanted) {
+      // Filters are about messages.
+      const name = filters.isSet() ? "" : wanted.replace(/^@/, "");
+      const isAsking = [people.find(name), groups.find(name)].includes(true);
+      messages.find({ text: wanted, ...filters.query() });
+      const results = messages.get();
+      const isSearch = Boolean(wanted) || filters.isSet();
+      // A site may leave the list out.
+      set(here, "hidden", Boolean(only) || !field.isConnected);
+      set(filters.node, "hidden", !isSearch);
+      status.draw(results);
+      const own = filters.isSet() ? [] : conversations;
+      const isOther = (/** @type {any} */ { user, group }) =>
+        !own.some(({ id, peer }) => (user ? peer === user : id === `g:${group}`));
+      const named = isSearch ? [...own, ...[...people.found(), ...groups.found()].filter(isOther)] : own;
+      isWaiting = isAsking || (results.loading && !named.length);
+      if (!isSearch) return conversations;
+      loadList();
+      return [...named, ...results.hits.map(entryOf)];
+    },
+    reachedEnd() {
+      // After a refusal it is the user who asks again.
+      if (!messages.get().error) messages.loadMore();
+    },
+    /** What a row shows besides its entry. @param {any} entry */
+    drawn: ({ message }) => (message ? titleOf(client, message.conversation) : field.value),
+    /** @param {any} entry @param {number} now */
+    contents: (entry, now) =>
+      entry.hit ? foundMessage(client, entry.hit, now) : entry.group ? foundGroup(entry) : foundPerson(entry),
+    /** Marks what was typed in the name of a row. @param {HTMLElement} row @param {any} entry */
+    mark(row, { hit }) {
+      const name = !hit && field.value && row.querySelector(".name");
+      if (name) name.replaceChildren(...partNodes(nameParts(name.textContent, field.value)));
+    },
+    /** @param {import("./groups.js").Group} group */
+    chooseGroup(group) {
+      offerToJoin(client, at("dialog"), group, () => {
+        field.value = "";
+        open({ group: group.group });
+      });
+    },
+  };
+}
+
+/** People, or with `look` something else that has a name. @param {ChatClient} client @param {() => void} changed @param {AbortSignal} signal @param {typeof findGroups} [look] */
+function makeNames(client, changed, signal, look) {
+  /** @type {object[]} */
+  let found = [];
+  const answered = (/** @type {any[]} */ all) => {
+    found = all.map((one) => ({ id: one.group ? `group ${one.group}` : `person ${one.user}`, ...one }));
+    changed();
+  };
+  const find = makeFinder(client, answered, look);
+  signal.addEventListener("abort", () => find(""));
+  return {
+    /** Returns whether the answer is still to come. @param {string} text @returns {boolean} */
+    find: (text) => find(client.getConnection().status === "online" ? text : ""),
+    found: () => found,
+  };
+}
+
+/** The user's groups are found, and hits get their titles, only in the part of the list that is loaded. @param {ChatClient} client */
+function makeListLoader(client) {
+  /** It asks once for each length, so a refusal is not repeated. */
+  let askedAt = -1;
+  return () => {
+    const { items, hasMore } = client.getConversations();
+    if (!hasMore || items.length === askedAt) return;
+    askedAt = items.length;
+    client.loadMoreConversations().catch(() => {});
+  };
+}
+
+/** The line below the rows. @param {() => void} again */
+function makeStatus(again) {
+  const words = make("span", { role: "status" });
+  const button = make("button", { className: "link", type: "button", onclick: again }, t("Try again"));
+  const node = make("p", { id: "searched", className: "hint" }, words, button);
+  /** @param {SearchResults} results */
+  function sentence({ hits, loading, onlyLoaded, partial, error }) {
+    if (error) return refusal(error);
+    if (onlyLoaded) return t("Only messages that are loaded on this page are searched.");
+    if (loading && hits.length) return t("Searching…");
+    return partial ? t("Some of your older conversations were not searched.") : "";
+  }
+  return {
+    node,
+    /** @param {SearchResults} results */
+    draw(results) {
+      set(words, "textContent", sentence(results));
+      set(button, "hidden", !results.error);
+    },
+  };
+}

@@ -1,0 +1,59 @@
+// What the search, the later items and the saved messages share: a value that follows the service while it has listeners.
+
+/** @import { ChatClient } from "./types.js" */
+
+/** The node is an older one, or the cluster's upgrade is not finished. @param {any} error */
+export const isLacking = (error) => /^(malformed_frame|not_switched_on)$/.test(error.name);
+
+/** @param {ChatClient} client */
+export const isOnline = (client) => client.getConnection().status === "online";
+
+/** @param {ChatClient} client @param {any} frame @returns {Promise<any>} */
+export const ask = (client, frame) => client.request(frame);
+
+/**
+ * `start` is called with the first listener, and returns what is to be called after the last one.
+ * @template {object} Value @param {Value} initial @param {() => (() => void)[]} start
+ */
+export function watched(initial, start) {
+  let value = initial;
+  /** @type {Set<() => void>} */
+  const listeners = new Set();
+  /** @type {(() => void)[]} */
+  let ends = [];
+  return {
+    get: () => value,
+    isWatched: () => listeners.size > 0,
+    /** @param {Partial<Value>} changes */
+    set(changes) {
+      const next = { ...value, ...changes };
+      if (Object.entries(next).every(([name, field]) => field === value[/** @type {keyof Value} */ (name)])) return;
+      value = next;
+      // As with the client's own listeners, a mistake in one goes to the console, and stops nothing here.
+      for (const listener of [...listeners]) (async () => listener())();
+    },
+    /** @param {() => void} listener */
+    subscribe(listener) {
+      const isFirst = !listeners.size;
+      listeners.add(listener);
+      if (isFirst) ends = start();
+      return () => {
+        if (listeners.delete(listener) && !listeners.size) for (const end of ends) end();
+      };
+    },
+  };
+}
+
+/** Calls `changed` whenever `read` gives another value. @template Value @param {ChatClient} client @param {() => Value} read @param {(value: Value) => void} changed */
+export function onChange(client, read, changed) {
+  let known = read();
+  return client.subscribe(() => {
+    if (known === read()) return;
+    known = read();
+    changed(known);
+  });
+}
+
+/** @param {import("./types.js").Outdated} range @param {{ conversation: string, seq?: number }} place */
+export const covers = (range, { conversation, seq = 0 }) =>
+  conversation === range.conversation && seq >= range.first && seq <= range.last;
