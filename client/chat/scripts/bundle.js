@@ -92,8 +92,12 @@ const fewFiles = {
   },
 };
 
-/** Files of the chat, and the one module of the client that each needs. @type {Record<string, string>} */
-const CLIENT_PARTS = { "pictures.js": "preview.js", "search.js": "search.js" };
+/** Files of the chat, and the modules of the client that each needs. @type {Record<string, string[]>} */
+const CLIENT_PARTS = {
+  "pictures.js": ["preview.js"],
+  "search.js": ["search.js"],
+  "schedule.js": ["later.js", "saved.js"],
+};
 
 /**
  * The client's index.js would bring these modules into the first paint, which needs none of them.
@@ -103,9 +107,13 @@ const partsAlone = {
   name: "parts alone",
   setup(esbuild) {
     esbuild.onResolve({ filter: /^@campanile\/client$/ }, ({ importer }) => {
-      const part = CLIENT_PARTS[basename(importer)];
-      return part ? { path: join(HERE, "../js/src", part) } : undefined;
+      const path = basename(importer);
+      return CLIENT_PARTS[path] ? { path, namespace: "parts" } : undefined;
     });
+    esbuild.onLoad({ filter: /./, namespace: "parts" }, ({ path }) => ({
+      contents: CLIENT_PARTS[path].map((part) => `export * from "./${part}";`).join("\n"),
+      resolveDir: join(HERE, "../js/src"),
+    }));
   },
 };
 

@@ -27,8 +27,9 @@ export function makeCompose(client, { form, about, memory, members, wrote, withE
   const kept = Object.entries(memory.get("drafts") ?? {});
   const desks = new Map(kept.map(([id, text]) => [id, { text, typed: true }]));
   let id;
-  /** It comes with extras.js. */
+  /** These come with extras.js. */
   let tray;
+  let sendLater;
   let recorder;
   const recording = {
     box: form.querySelector(".recording"),
@@ -103,6 +104,7 @@ export function makeCompose(client, { form, about, memory, members, wrote, withE
     set(send, "disabled", nothing);
     set(speak, "hidden", !nothing || Boolean(edits) || !canRecord());
     set(send, "hidden", !speak.hidden);
+    sendLater?.draw(id, !nothing && !edits && !files);
     fit();
     const message = edits ?? answers;
     set(about, "hidden", !message);
@@ -197,6 +199,27 @@ export function makeCompose(client, { form, about, memory, members, wrote, withE
     }
   }
 
+  /** What `submit` would send, for sending it later. The text stays in the field until the service has it. */
+  async function written() {
+    const target = id;
+    const typed = field.value;
+    if (!emoji && mayHaveShortcode(typed)) await loadEmoji();
+    if (target !== id) return undefined;
+    const text = withEmoji(typed.trim());
+    const named = client.getConversation(id).kind === "group" ? mentions(text) : undefined;
+    function done() {
+      if (target === id && field.value !== typed) return;
+      desks.set(target, { text: "", typed: true });
+      client.setDraft(target, "");
+      keep();
+      if (target !== id) return;
+      field.value = "";
+      draw();
+      focusUnlessPhone();
+    }
+    return { target, text, options: { replyTo: desk().answers?.seq, mentions: named }, done };
+  }
+
   /** The text stands below the last of the files, so it is read after all of them. */
   function sendAll(where, text, { replyTo, mentions }) {
     const files = tray?.take() ?? [];
@@ -260,7 +283,8 @@ export function makeCompose(client, { form, about, memory, members, wrote, withE
     focusUnlessPhone();
   }
 
-  function extend({ makeTray }) {
+  function extend({ makeTray, makeSendLater }) {
+    sendLater = makeSendLater({ form, written });
     const refuse = (sentence) => set(problem, "textContent", sentence);
     tray = makeTray(client, { box: form.querySelector(".tray"), changed: draw, refuse });
     tray.show(id);

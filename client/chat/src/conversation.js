@@ -50,6 +50,7 @@ export function makeConversation(client, { scroller, list, newest, act, signal }
   let files;
   let polls;
   let previews;
+  let references;
 
   // In a narrow chat, a thread covers its conversation.
   const isCovered = () => getComputedStyle(scroller).visibility === "hidden";
@@ -191,7 +192,7 @@ export function makeConversation(client, { scroller, list, newest, act, signal }
           item.answers && client.getConversation({ conversation: item.conversation, thread: item.seq }).unread,
         isInThread: Boolean(thread),
         read: item.from === client.user && conversation.peerRead >= item.seq,
-        preview: previews?.of(item),
+        preview: references?.of(item) ?? previews?.of(item),
         poll: polls?.of(item),
         isGroup: conversation.kind === "group",
       };
@@ -421,10 +422,11 @@ export function makeConversation(client, { scroller, list, newest, act, signal }
     show,
     draw,
     jumpTo,
-    extend({ makeAttachments, makePreviews, makePolls }) {
+    extend({ makeAttachments, makePreviews, makePolls, makeReferences }) {
       polls = makePolls();
       files = makeAttachments(client, { scroller, messages: () => client.getMessages(id).items });
       previews = makePreviews(client, drawSoon);
+      references = makeReferences(drawSoon);
     },
     /** One wrote something: the line has done its work. */
     wrote() {

@@ -24,6 +24,7 @@ import { offerPolls } from "./polls/new-poll.js";
 import polls from "./polls/polls.css";
 import { makePolls } from "./polls/polls.js";
 import { makePreviews } from "./previews.js";
+import { makeSchedule } from "./schedule/schedule.js";
 import { makeSearch } from "./search/search.js";
 import { addStyles } from "./styles.js";
 import { makeSuggestions } from "./suggestions.js";
@@ -70,10 +71,11 @@ export function makeExtras(client, chat) {
     makeSearch: (/** @type {unknown} */ _, /** @type {any} */ { answered }) =>
       makeSearch(client, { at, only, open, opened, answered, signal }),
   });
+  const { makeSendLater, makeReferences, actions } = makeSchedule(client, { at, only, open, signal });
   /** For the open conversation, and for the open thread. @param {Pick<Chat, "at" | "opened" | "compose" | "conversation">} parts */
   function extend({ at, opened, compose, conversation }) {
-    compose.extend({ makeTray });
-    conversation.extend({ makeAttachments, makePreviews, makePolls: () => makePolls(client, { dialog, signal }) });
+    compose.extend({ makeTray, makeSendLater });
+    conversation.extend({ makeAttachments, makePreviews, makeReferences, makePolls: () => makePolls(client, { dialog, signal }) });
     offerPolls(client, { at, opened, conversation, signal });
   }
   extend(chat);
@@ -92,7 +94,7 @@ export function makeExtras(client, chat) {
     threads,
     pickEmoji,
     makeRecorder,
-    openMenu: makeMenu(client, { menu, dialog, compose, pickEmoji, threads }).open,
+    openMenu: makeMenu(client, { menu, dialog, compose, pickEmoji, threads, moreActions: actions }).open,
     /** @param {Message} message @param {HTMLElement} source */
     view: (message, source) =>
       later(import("./files/viewer.js"), ({ makeViewer }) => {

@@ -12,6 +12,7 @@ const PATHS = {
   thread: "M4 5h16v11h-9l-4.5 4v-4H4zM8 9h8M8 12.3h5",
   edit: "M4 20l1-4L16 5l3 3L8 19z",
   search: "M10.5 4a6.5 6.5 0 1 0 .01 0M15.5 15.5L20 20",
+  bookmark: "M7 4h10v16l-5-4-5 4z",
   copy: "M9 9h11v11H9zM15 9V4H4v11h5",
   pin: "M9 4h6l-1 7 3 3H7l3-3zM12 14v6",
   poll: "M6 19v-7M12 19V5M18 19v-10",

@@ -10,7 +10,7 @@ import { refusal } from "./words.js";
 
 const REACTIONS = ["👍", "❤️", "😂", "🎉", "😮", "😢", "🙏", "👀", "✅", "🔥", "👏"];
 
-export function makeMenu(client, { menu, dialog, compose, pickEmoji, threads }) {
+export function makeMenu(client, { menu, dialog, compose, pickEmoji, threads, moreActions }) {
   let back;
 
   /** `point` is where it was asked for; without it the menu stands at `source`. */
@@ -101,6 +101,12 @@ export function makeMenu(client, { menu, dialog, compose, pickEmoji, threads }) 
             () => tell(t("The browser did not let the page copy.")),
           );
         }),
+      ...moreActions(message).map(({ drawing, label, act }) =>
+        item(drawing, label, () => {
+          close();
+          act();
+        }),
+      ),
       rules &&
         item("pin", t(message.pinned ? "Unpin" : "Pin"), () => {
           close();

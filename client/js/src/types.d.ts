@@ -3,6 +3,7 @@ import type { AskFrame, Body, TellFrame, WireEvent } from "./protocol.js";
 import type { Outdated } from "./search-types.js";
 import type { ThreadFields, ThreadList } from "./thread-types.js";
 
+export * from "./later-types.js";
 export type { AskFrame, Body, TellFrame, WireEvent } from "./protocol.js";
 export type { Thread, ThreadList } from "./thread-types.js";
 export * from "./search-types.js";
@@ -334,6 +335,8 @@ export interface ClientEvents {
   event: WireEvent;
   /** For copies of messages that the app holds itself. It is not told for the time without a connection. */
   outdated: Outdated;
+  /** A scheduled message or a reminder has changed. `createLater` reads them again by itself. */
+  later: undefined;
   signal: { conversation: string; from: string; body: unknown };
   stream: { conversation: string; from: string; id: string; offset: number; text: string };
 }

@@ -57,3 +57,29 @@ export function onChange(client, read, changed) {
 /** @param {import("./types.js").Outdated} range @param {{ conversation: string, seq?: number }} place */
 export const covers = (range, { conversation, seq = 0 }) =>
   conversation === range.conversation && seq >= range.first && seq <= range.last;
+
+/**
+ * Returns what reads a list again. One reading runs at a time, and one that a change has overtaken is not shown.
+ * @template Read @param {() => Promise<Read>} read @param {(read: Read) => void} show @param {(error: any) => void} refuse
+ */
+export function rereading(read, show, refuse) {
+  let isRunning = false;
+  let isDue = false;
+  return async () => {
+    isDue = true;
+    if (isRunning) return;
+    isRunning = true;
+    while (isDue) {
+      isDue = false;
+      await read().then(
+        (value) => isDue || show(value),
+        (error) => isDue || refuse(error),
+      );
+    }
+    isRunning = false;
+  };
+}
+
+/** The items, without their copies of the messages that are gone. @template {{ conversation: string, seq?: number, message?: unknown }} Item @param {Item[]} items @param {import("./types.js").Outdated} range */
+export const withoutGone = (items, range) =>
+  items.map((item) => (range.gone && covers(range, item) ? { ...item, message: undefined } : item));

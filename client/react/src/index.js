@@ -12,6 +12,7 @@ export {
 } from "./chat.js";
 export { MessageImage, useFileUrl, useUpload } from "./files.js";
 export { useConversationsIn, useFolders } from "./folders.js";
+export { useLater, useSaved } from "./later.js";
 export { usePresence, useProfile } from "./people.js";
 export { usePoll } from "./polls.js";
 export { ChatProvider, useChat } from "./provider.js";

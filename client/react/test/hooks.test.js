@@ -92,6 +92,10 @@ for (const [version, alias] of Object.entries(REACTS)) {
       assert.deepEqual(await run("search"), { shown: "pri", asked: ["connect", "search pri"], listeners: 0 });
     });
 
+    await t.test("all components share one list of later items", async () => {
+      assert.deepEqual(await run("later"), { shown: "pay pay pay ", askedAgain: [] });
+    });
+
     await t.test("a page of the server is taken over without a complaint", async () => {
       const { served, shown, complaints } = await run("hydration");
       assert.deepEqual(

@@ -30,6 +30,9 @@ function Everything() {
     profile: chat.useProfile("bob"),
     file: chat.useFileUrl(PICTURE),
     upload: chat.useUpload(PICTURE),
+    found: chat.useSearch({ text: "price" }).hits,
+    later: chat.useLater().items,
+    saved: chat.useSaved().items,
   };
   return null;
 }
@@ -50,6 +53,9 @@ test("every hook draws on a server, where nothing connects", () => {
     profile: undefined,
     file: undefined,
     upload: undefined,
+    found: [],
+    later: [],
+    saved: [],
   });
   assert.deepEqual(client.asked, []);
 });

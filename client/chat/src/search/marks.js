@@ -6,7 +6,7 @@ import { fold } from "../text.js";
 /** @typedef {import("@campanile/client").SearchHit["parts"]} Parts */
 
 /** Letters before the first mark, and of the whole: a row has two short lines. */
-const LEAD = 18;
+const LEAD = 14;
 const MOST = 160;
 /** The signs of bold, struck out and code, and those that turn the writing direction. */
 const SIGNS = /\*\*|~~|`|[\u202a-\u202e\u2066-\u2069]/g;

@@ -51,6 +51,9 @@ export const PUSHED = {
   poll_changed(store, frame) {
     recount(store, frame.conversation, frame.seq, frame);
   },
+  later_changed(store) {
+    store.out.push({ emit: "later", value: undefined });
+  },
   presence(store, { users }) {
     store.people.seen(users);
   },

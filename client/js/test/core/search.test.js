@@ -120,8 +120,8 @@ test("a query is one that the service takes, and marks are found in any field", 
 test("a row shows the text around the first mark, and names are marked as people type them", () => {
   const around = (before, after) =>
     written(excerpt([before, "88412", after].map((text, place) => ({ text, marked: place === 1 }))));
-  assert.equal(around("Good morning! The chair of my\norder **", "** broke"), "…chair of my order [88412] broke");
-  assert.equal(around("🔔".repeat(30), ""), `…${"🔔".repeat(19)}[88412]`);
+  assert.equal(around("Good morning! The chair of my\norder **", "** broke"), "…of my order [88412] broke");
+  assert.equal(around("🔔".repeat(30), ""), `…${"🔔".repeat(15)}[88412]`);
   assert.equal(around("", " x".repeat(9_000)).length, 162);
   assert.equal(written(nameParts("Jürgen Mu\u0308ller", "mull jur")), "[Jür]gen [Mu\u0308ll]er");
   assert.equal(written(nameParts("Anna Nash", "@na")), "Anna [Na]sh");

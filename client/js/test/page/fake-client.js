@@ -7,6 +7,7 @@ import { makeAccount, refusalOf } from "./fake-account.js";
 import { bodyOf, FILES, fileUrl } from "./fake-files.js";
 import { addPollsAndFolders } from "./fake-polls.js";
 import { addThreads } from "./fake-threads.js";
+import { addLater } from "./fake-later.js";
 import { addSearch } from "./fake-search.js";
 
 const wanted = new URLSearchParams(location.search);
@@ -438,5 +439,6 @@ export function createClient(options) {
   addPollsAndFolders(client, { wanted, alter, update, changed });
   if (wanted.has("threads")) addThreads(client, { group: TEAM, histories, message, update });
   addSearch(client);
+  addLater(client);
   return client;
 }

@@ -14,6 +14,7 @@ import { noFirefox } from "../firefox.js";
 import { isFullSize, noNode, startNode, until } from "../node.js";
 import { enter, newPage, row } from "./browser.js";
 import { pollsAndTidies } from "./journey-polls.js";
+import { putsThingsOff } from "./later-stories.js";
 import { photograph } from "./photograph.js";
 import { findsAnOldOrder } from "./search-stories.js";
 import { serveFiles, underPath } from "./server.js";
@@ -277,6 +278,10 @@ journey("two lines in the shop's page, under a strict policy", "on a phone", asy
 
 journey("a support desk finds an old order, until its customer is erased", "by keyboard", (she) =>
   findsAnOldOrder(she, { dev, backend, newUser }),
+);
+
+journey("send later, a reminder and a saved message", "on a phone", (she) =>
+  putsThingsOff(she, { dev, backend, newUser }),
 );
 
 test("only a registered site may frame the chat, and only for the users of its app", { skip }, async (t) => {

@@ -7,6 +7,7 @@ import { fileURLToPath } from "node:url";
 import { launch, noBrowser as skip } from "../chromium.js";
 import { enter, inspect, newPage, PHONE, problemsOf, row } from "./browser.js";
 import { looksAtPollsAndFolders } from "./look-polls.js";
+import { managesWhatIsPutOff } from "./later-stories.js";
 import { searchesWithFilters } from "./search-stories.js";
 import { listen, servePage } from "./server.js";
 import { looksOfThreads } from "./threads-look.js";
@@ -200,6 +201,8 @@ test("polls, folders and groups that are found", { skip }, () => looksAtPollsAnd
 test("one field finds people, groups and messages, with filters", { skip }, () =>
   searchesWithFilters(browser, server.url),
 );
+
+test("one place has what is scheduled, due and saved", { skip }, () => managesWhatIsPutOff(browser, server.url));
 
 test("a long conversation has rows only where one looks, and nothing jumps", { skip }, async () => {
   const { page } = await enter(browser, { url: server.url, query: "?messages=300" });

@@ -10,6 +10,7 @@ import {
   useConversation,
   useConversationsIn,
   useFolders,
+  useLater,
   useMessages,
   usePoll,
   usePresence,
@@ -214,6 +215,19 @@ const scenarios = {
     const shown = text();
     flushSync(() => root.unmount());
     return { shown, asked: client.asked, listeners: client.listeners.size };
+  },
+
+  async later() {
+    const client = fakeClient("alice");
+    const item = { later_id: "a", when: { at_ms: 1 }, reminder: { conversation: BOB, seq: 1, note: "pay " } };
+    client.put({ connection: { status: "online" }, later: { items: [item] } });
+    const Note = () => useLater().items[0]?.note;
+    const { text } = draw(inChat(client, h(Note), h(Note)));
+    while (!text()) await aMoment();
+    const asked = client.asked.length;
+    const third = draw(inChat(client, h(Note))).text();
+    await aMoment();
+    return { shown: text() + third, askedAgain: client.asked.slice(asked) };
   },
 
   /** The server knew nothing; the browser's client has everything before the page is taken over. */

@@ -1,0 +1,36 @@
+// @ts-check
+// Times in the future, on the user's own clock. `now` comes in, so that all of this is plain arithmetic.
+
+import { locale, t } from "../language.js";
+
+/** @import { When } from "@campanile/client" */
+
+export const HOUR_MS = 3_600_000;
+const MORNING_HOUR = 9;
+
+/** As a field for date and time has it. @param {number} time */
+export const localText = (time) =>
+  new Date(time - new Date(time).getTimezoneOffset() * 60_000).toISOString().slice(0, 16);
+
+/** "Mon, Mar 3, 9:00 AM". @param {number} time @param {number} now */
+export function dueText(time, now) {
+  const year = new Date(time).getFullYear() === new Date(now).getFullYear() ? undefined : "numeric";
+  const date = /** @type {const} */ ({ weekday: "short", day: "numeric", month: "short", year });
+  return new Date(time).toLocaleString(locale, { ...date, hour: "numeric", minute: "2-digit" });
+}
+
+/** What one press chooses. Days are counted on the calendar: one of them may have 23 hours. @param {number} now @returns {{ label: string, time: number, when: When }[]} */
+export function usualTimes(now) {
+  const today = new Date(now);
+  /** @param {string} label @param {number} days */
+  function morning(label, days) {
+    const time = new Date(today.getFullYear(), today.getMonth(), today.getDate() + days, MORNING_HOUR).getTime();
+    return { label, time, when: { local: localText(time) } };
+  }
+  const toMonday = (8 - today.getDay()) % 7 || 7;
+  return [
+    { label: t("In an hour"), time: now + HOUR_MS, when: now + HOUR_MS },
+    morning(t("Tomorrow morning"), 1),
+    ...(toMonday > 1 ? [morning(t("Monday morning"), toMonday)] : []),
+  ];
+}
