@@ -60,7 +60,7 @@ export async function findsAnOldOrder(she, { dev, backend, newUser }) {
   const { seq: last } = await write("Or was it 88413?");
   const group = crypto.randomUUID();
   await backend.createGroup({ group, name: `Returns ${desk.user}`, kind: "public", owner: "bob" });
-  await backend.request("PATCH /groups/{group}", { group, body: { findable: true } });
+  await backend.request("PATCH /groups/{group}", { group, body: { change: { findable: true } } });
   async function search(text) {
     await she.see("#search", "", (field) => {
       field.focus();
