@@ -54,6 +54,8 @@ export interface SearchResults {
 export interface Search extends Watched<SearchResults> {
   /** Call it at every key: the service is asked after a short rest. */
   find(query: SearchQuery): void;
+  /** Searches again, for example when the user comes back to the field. No event tells of new hits, or of an erased author. */
+  refresh(): void;
   /** Twenty more hits, while `hasMore`. After an `error` it tries again. */
   loadMore(): void;
 }

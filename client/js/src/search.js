@@ -49,6 +49,11 @@ class MessageSearch {
     if (this.#results.isWatched()) this.#begin();
   };
 
+  refresh = () => {
+    const { loading, hits } = this.get();
+    if (!loading && this.#results.isWatched() && isOnline(this.#client)) this.#begin(hits.length);
+  };
+
   loadMore = () => {
     const { loading, hasMore, error } = this.get();
     if (loading || !(hasMore || error) || !isOnline(this.#client)) return;

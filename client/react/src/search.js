@@ -10,7 +10,7 @@ import { useChat } from "./provider.js";
  * The messages that match, newest first. Give it the field's text at every key: the service is asked after a short rest.
  *
  * @param {SearchQuery} query
- * @returns {SearchResults & { loadMore: () => void }}
+ * @returns {SearchResults & { loadMore: () => void, refresh: () => void }}
  */
 export function useSearch(query) {
   const client = useChat();
@@ -18,5 +18,5 @@ export function useSearch(query) {
   const results = useSyncExternalStore(search.subscribe, search.get, search.get);
   // After every drawing, since `query` is a new object each time. The same conditions change nothing.
   useEffect(() => search.find(query));
-  return useMemo(() => ({ ...results, loadMore: search.loadMore }), [results, search]);
+  return useMemo(() => ({ ...results, loadMore: search.loadMore, refresh: search.refresh }), [results, search]);
 }

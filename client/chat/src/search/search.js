@@ -65,6 +65,8 @@ export function makeSearch(client, { at, only, open, opened, answered, signal })
   at("none").role = "status";
   at("none").after(status.node);
   field.addEventListener("keydown", (/** @type {KeyboardEvent} */ { key }) => key === "Escape" && filters.clear());
+  // The same text may find something else by now: no event tells that an author was erased.
+  for (const name of ["focus", "input"]) field.addEventListener(name, messages.refresh);
   signal.addEventListener("abort", messages.subscribe(drawSoon));
 
   return {

@@ -60,6 +60,10 @@ test("one request is on its way at a time, and only the newest text is searched"
   node.talk.answer(first, { hits: [hit(1)], cursor: "a" });
   const { text, cursor } = await node.answer("search", { hits: [hit(2)] });
   assert.deepEqual([text, cursor, seqs()], ["price", undefined, [2]]);
+  search.refresh();
+  find("price");
+  await node.answer("search", { hits: [] });
+  assert.deepEqual(seqs(), []);
 });
 
 test("a hit goes when it is recalled, also before its answer, and when it expires, is deleted, edited or left", async (t) => {
