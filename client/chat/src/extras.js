@@ -75,7 +75,12 @@ export function makeExtras(client, chat) {
   /** For the open conversation, and for the open thread. @param {Pick<Chat, "at" | "opened" | "compose" | "conversation">} parts */
   function extend({ at, opened, compose, conversation }) {
     compose.extend({ makeTray, makeSendLater });
-    conversation.extend({ makeAttachments, makePreviews, makeReferences, makePolls: () => makePolls(client, { dialog, signal }) });
+    conversation.extend({
+      makeAttachments,
+      makePreviews,
+      makeReferences,
+      makePolls: () => makePolls(client, { dialog, signal }),
+    });
     offerPolls(client, { at, opened, conversation, signal });
   }
   extend(chat);

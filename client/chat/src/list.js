@@ -5,6 +5,7 @@ import { icon, make, set } from "./dom.js";
 import { number, parts, t } from "./language.js";
 import { fileIcon, inShort } from "./message.js";
 import { face, isolated, nameOf, peopleIn } from "./people.js";
+import { whereIs } from "./place.js";
 import { fold } from "./text.js";
 import { dayOf, shortTime } from "./time.js";
 
@@ -143,7 +144,7 @@ export function makeList(client, { box, search, open, drawn, signal }) {
     // The hits stay, so that the user can look at the next one.
     active = entry.message && id;
     if (!entry.message) search.value = "";
-    if (entry.message) open(entry.message.conversation, entry.message.seq);
+    if (entry.message) open(whereIs(client, entry.message), entry.message.seq);
     else open(entry.user ? { user: entry.user } : entry.id);
     draw();
   }
@@ -265,7 +266,7 @@ function lastLine(client, { draft, typing, lastMessage, kind }, isOpen) {
   return lastMessage ? said(client, lastMessage, kind) : make("span", { className: "last" });
 }
 
-function said(client, message, kind) {
+export function said(client, message, kind = "group") {
   const author = message.from === client.user ? t("You") : kind === "group" && nameOf(client, message.from);
   const text = inShort(client, message);
   return make("span", { className: "last" }, author && [isolated(author), ": "], fileIcon(message), isolated(text));

@@ -54,6 +54,7 @@ function watchItems(client) {
   );
   function reread() {
     if (!list.isWatched() || !isOnline(client)) return;
+    if (!client.supports("later")) return list.set({ ...NOTHING, loading: false });
     isReading = true;
     read();
   }
@@ -74,9 +75,14 @@ export function createLater(client) {
     get: list.get,
     subscribe: list.subscribe,
     schedule(target, content, when, { replyTo, mentions, more } = {}) {
-      const to = recipientOf(client.user, client.conversationId(target));
+      const { id, conversation = id, thread } = client.getConversation(target);
+      const to = recipientOf(client.user, conversation);
       const body = typeof content === "string" ? { kind: "text", text: content } : content;
-      return put({ type: "schedule", when: timeOf(when), message: { to, body, reply_to: replyTo, mentions, ...more } });
+      return put({
+        type: "schedule",
+        when: timeOf(when),
+        message: { to, body, thread, reply_to: replyTo, mentions, ...more },
+      });
     },
     remind: ({ conversation, seq }, when, note) =>
       put({ type: "remind", when: timeOf(when), conversation, seq, note: note || undefined }),

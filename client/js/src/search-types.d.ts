@@ -20,6 +20,7 @@ export interface Outdated {
 export interface SearchQuery {
   /** Beginnings of words, and phrases in quotation marks. */
   text?: string | undefined;
+  /** A conversation, with all its threads. */
   target?: Target | undefined;
   /** The author. */
   from?: string | undefined;

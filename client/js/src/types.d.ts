@@ -5,8 +5,8 @@ import type { ThreadFields, ThreadList } from "./thread-types.js";
 
 export * from "./later-types.js";
 export type { AskFrame, Body, TellFrame, WireEvent } from "./protocol.js";
-export type { Thread, ThreadList } from "./thread-types.js";
 export * from "./search-types.js";
+export type { Thread, ThreadList } from "./thread-types.js";
 
 /** Where the connection stands. `retryAt` is in milliseconds, as `Date.now()` has them. */
 export type Connection =
@@ -444,7 +444,7 @@ export interface ChatClient {
   loadPoll(target: Target, seq: number, page?: { after?: string; limit?: number }): Promise<PollVotes>;
 
   /** False with an older service, and until the client has been online. `folders` includes the archive. */
-  supports(feature: "polls" | "folders" | "findableGroups"): boolean;
+  supports(feature: "polls" | "folders" | "findableGroups" | "later"): boolean;
   /** In their order. */
   getFolders(): Folder[];
   /** Archives or hides a conversation, brings it back, or puts it into folders: for all devices of the user. */

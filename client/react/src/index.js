@@ -16,5 +16,5 @@ export { useLater, useSaved } from "./later.js";
 export { usePresence, useProfile } from "./people.js";
 export { usePoll } from "./polls.js";
 export { ChatProvider, useChat } from "./provider.js";
-export { useThread, useThreads } from "./threads.js";
 export { useSearch } from "./search.js";
+export { useThread, useThreads } from "./threads.js";

@@ -325,10 +325,6 @@ export default {
   "Last 7 days": "Letzte 7 Tage",
   "Last 30 days": "Letzte 30 Tage",
   "Join the group": "Der Gruppe beitreten",
-  "Ask to join": "Beitritt anfragen",
-  "You asked to join": "Beitritt angefragt",
-  "The group appears in your list when an admin agrees.":
-    "Die Gruppe erscheint in Ihrer Liste, sobald ein Admin zustimmt.",
   Later: "Später",
   "Later: {count} due": "Später: {count} fällig",
   Scheduled: "Geplant",

@@ -322,10 +322,6 @@ export default {
   "Last 7 days": "Últimos 7 días",
   "Last 30 days": "Últimos 30 días",
   "Join the group": "Unirse al grupo",
-  "Ask to join": "Pedir unirse",
-  "You asked to join": "Pediste unirte",
-  "The group appears in your list when an admin agrees.":
-    "El grupo aparecerá en tu lista cuando un administrador lo apruebe.",
   Later: "Más tarde",
   "Later: {count} due": "Más tarde: {count} por atender",
   Scheduled: "Programados",

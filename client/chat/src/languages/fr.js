@@ -327,10 +327,6 @@ export default {
   "Last 7 days": "7 derniers jours",
   "Last 30 days": "30 derniers jours",
   "Join the group": "Rejoindre le groupe",
-  "Ask to join": "Demander à rejoindre",
-  "You asked to join": "Demande envoyée",
-  "The group appears in your list when an admin agrees.":
-    "Le groupe apparaîtra dans votre liste dès qu’un administrateur aura accepté.",
   Later: "Plus tard",
   "Later: {count} due": "Plus tard : {count} à traiter",
   Scheduled: "Programmés",

@@ -7,6 +7,7 @@ import { focused, make, set } from "../dom.js";
 import { answerLine, run } from "../forms.js";
 import { number, t } from "../language.js";
 import { isolated } from "../people.js";
+import { whereIs } from "../place.js";
 import { shortTime } from "../time.js";
 import { titleOf } from "../titles.js";
 import { refusal } from "../words.js";
@@ -151,7 +152,7 @@ function makeRows(client, { later, saved, dialog, open }, { line, done }) {
         make("span", { className: "when" }, timeOf(item)),
       ),
       noteOf(item),
-      quoteOf(client, item.message, () => open(item.conversation, item.seq)),
+      quoteOf(client, item.message, () => open(whereIs(client, item.message ?? item), item.seq)),
       !isSaved && item.fromBackend && make("small", {}, t("The app has scheduled it for you.")),
       !isSaved && failureOf(item),
       make("div", { className: "buttons" }, isSaved ? savedActionsOf(item) : actionsOf(item)),

@@ -4,6 +4,7 @@
 import { make } from "../dom.js";
 import { t } from "../language.js";
 import { isolated } from "../people.js";
+import { whereIs } from "../place.js";
 import { titleOf } from "../titles.js";
 import { failureOf, namesIn, noteOf, quoteOf } from "./quotes.js";
 
@@ -39,7 +40,7 @@ export function makeReferences(client, schedule, changed) {
       !isSaved && make("b", {}, item.kind === "reminder" ? t("Reminder") : t("A scheduled message was not sent.")),
       !isSaved && noteOf(item),
       make("small", {}, isolated(titleOf(client, item.conversation))),
-      quoteOf(client, item.message, () => open(item.conversation, item.seq)),
+      quoteOf(client, item.message, () => open(whereIs(client, item.message ?? item), item.seq)),
       !isSaved && failureOf(item),
       manage && make("button", manage, item.kind === "reminder" ? t("Reminders") : t("Scheduled")),
     );

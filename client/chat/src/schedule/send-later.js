@@ -3,10 +3,11 @@
 
 import { icon, iconButton, make, set, tell } from "../dom.js";
 import { counted, t } from "../language.js";
+import { whereIs } from "../place.js";
 import { dueText } from "./times.js";
 import { askWhen } from "./when.js";
 
-/** @import { ChatClient, SendOptions } from "@campanile/client" */
+/** @import { ChatClient, LaterItem, SendOptions } from "@campanile/client" */
 /** @import { Schedule } from "./schedule.js" */
 /** What is in the field, and for whom. `done` empties the field. @typedef {{ target: string, text: string, options: SendOptions, done: () => void }} Written */
 /** @typedef {{ form: HTMLFormElement, written: () => Promise<Written | undefined> }} Field */
@@ -40,7 +41,8 @@ export function makeSendLater(client, schedule, { form, written }) {
 
   function draw() {
     const { available, items } = later.get();
-    const here = items.filter((item) => item.kind === "message" && item.conversation === id);
+    const placeOf = (/** @type {LaterItem} */ item) => client.conversationId(whereIs(client, item.message ?? item));
+    const here = items.filter((item) => item.kind === "message" && placeOf(item) === id);
     const failed = here.some(({ state }) => state === "failed");
     set(clock, "hidden", !available || !canSchedule);
     set(line, "hidden", !here.length);
@@ -53,9 +55,9 @@ export function makeSendLater(client, schedule, { form, written }) {
   form.prepend(line);
   schedule.subscribe(draw);
   return {
-    /** @param {string} conversation @param {boolean} hasText there is a new text, and no file */
-    draw(conversation, hasText) {
-      id = conversation;
+    /** @param {string} place a conversation or a thread @param {boolean} hasText there is a new text, and no file */
+    draw(place, hasText) {
+      id = place;
       canSchedule = hasText;
       draw();
     },

@@ -8,13 +8,14 @@ import { counted, t } from "../language.js";
 import { face, isolated } from "../people.js";
 
 /** @import { ChatClient } from "@campanile/client" */
-/** @typedef {{ group: string, name: string, members: number, join: string, avatar?: string, member?: boolean, asked?: boolean }} Group */
+/** @typedef {import("../dialogs/findable.js").Found} Group */
 
 /** More would push the messages off the screen. */
 const MOST = 5;
 
 /** @param {ChatClient} client @param {string} text @returns {Promise<Group[]>} */
 export async function findGroups(client, text) {
+  if (!client.supports("findableGroups")) return [];
   /** @type {any} */
   const frame = { type: "find_groups", text, limit: 4 * MOST };
   /** @type {any} */
@@ -28,7 +29,7 @@ export const memberCount = ({ members }) => counted(members, "1 member", "{count
 
 /** @param {Group} group */
 export function joinLabel({ join, asked }) {
-  if (asked) return t("You asked to join");
+  if (asked) return t("Request sent");
   return join === "open" ? t("Join the group") : t("Ask to join");
 }
 
@@ -43,7 +44,7 @@ export function offerToJoin(client, dialog, group, joined) {
   const waiting = make(
     "p",
     { role: "status", tabIndex: -1 },
-    t("The group appears in your list when an admin agrees."),
+    t("“{name}” appears in your list once an admin lets you in.", { name: group.name }),
   );
   async function join() {
     /** @type {any} */

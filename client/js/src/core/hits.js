@@ -20,12 +20,13 @@ function fitting(text) {
     .join("");
 }
 
-/** Undefined if there is nothing to search for. @param {Pick<ChatClient, "conversationId">} client @param {SearchQuery} query */
+/** Undefined if there is nothing to search for. @param {Pick<ChatClient, "getConversation">} client @param {SearchQuery} query */
 export function searchFrame(client, { text = "", target, from, since, before, files }) {
   const milliseconds = (/** @type {number | undefined} */ time) => time && Math.max(0, Math.round(time));
+  const place = target ? client.getConversation(target) : undefined;
   const conditions = {
     text: fitting(text.trim()),
-    conversation: target ? client.conversationId(target) : undefined,
+    conversation: place?.conversation ?? place?.id,
     from: from || undefined,
     since_ms: milliseconds(since) || undefined,
     before_ms: milliseconds(before),

@@ -35,6 +35,7 @@ export function answering() {
       getConversation: (target) => store.getConversation(target),
       conversationId: (target) => store.conversationId(target),
       search: () => [],
+      supports: () => true,
     },
     async setStatus(status) {
       connection = { status };

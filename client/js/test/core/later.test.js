@@ -67,6 +67,13 @@ test("a change keeps all other fields, and an item that is over gets a new id be
   await gone;
 });
 
+test("an answer is scheduled in its thread", async () => {
+  const node = answering();
+  const scheduling = createLater(node.client).schedule({ conversation: BOB, thread: 41 }, "hi", 9_000);
+  const { message } = await node.answer("schedule", { item: { ...scheduled, message: { ...greeting, thread: 41 } } });
+  assert.deepEqual([message.to, message.thread, (await scheduling).message.thread], [{ user: "bob" }, 41, 41]);
+});
+
 test("saved messages go on behind empty pages, and follow the notes and recalls", async (t) => {
   const { node, list } = watching(t, createSaved);
   const saved = (note_seq) => ({ note_seq, time_ms: 1, ...about(note_seq) });

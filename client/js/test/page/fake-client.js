@@ -5,10 +5,10 @@
 
 import { makeAccount, refusalOf } from "./fake-account.js";
 import { bodyOf, FILES, fileUrl } from "./fake-files.js";
-import { addPollsAndFolders } from "./fake-polls.js";
-import { addThreads } from "./fake-threads.js";
 import { addLater } from "./fake-later.js";
+import { addPollsAndFolders } from "./fake-polls.js";
 import { addSearch } from "./fake-search.js";
+import { addThreads } from "./fake-threads.js";
 
 const wanted = new URLSearchParams(location.search);
 const MINUTE_MS = 60_000;

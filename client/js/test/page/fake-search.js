@@ -1,9 +1,4 @@
-// What the fake client finds: messages, and groups of others. With ?older in the address the node has neither.
-
-const GROUPS = [
-  { group: "01936f3e-7c00-7000-8000-0000000000b1", name: "Tower guides", kind: "public", members: 12, join: "open" },
-  { group: "01936f3e-7c00-7000-8000-0000000000b2", name: "Tower fund", kind: "public", members: 4, join: "approval" },
-];
+// What the fake client finds in messages. With ?old in the address the node cannot search.
 
 /** @param {import("../../src/types.js").Message} message */
 export const eventOf = ({ conversation, seq, time, from, id, body }) => ({
@@ -19,10 +14,10 @@ export const eventOf = ({ conversation, seq, time, from, id, body }) => ({
 /** Lets a client answer more types of requests. @param {any} client @param {Record<string, (frame: any) => object>} answers */
 export function addAnswers(client, answers) {
   const { request } = client;
-  const isOlder = new URLSearchParams(location.search).has("older");
+  const isOld = new URLSearchParams(location.search).has("old");
   client.request = async (frame) => {
     if (!answers[frame.type]) return request(frame);
-    if (isOlder) throw Object.assign(new Error("unknown"), { name: "malformed_frame" });
+    if (isOld) throw Object.assign(new Error("unknown"), { name: "malformed_frame" });
     return answers[frame.type](frame);
   };
 }
@@ -46,12 +41,5 @@ export function addSearch(client) {
     const end = Number(cursor) + limit;
     return { hits: hits.slice(Number(cursor), end), cursor: end < hits.length ? `${end}` : undefined };
   }
-  client.getServiceTime = Date.now;
-  addAnswers(client, {
-    search,
-    find_groups: ({ text }) => ({
-      groups: GROUPS.filter(({ name }) => name.toLowerCase().includes(text.toLowerCase())),
-    }),
-    join: ({ group }) => ({ seq: group === GROUPS[0].group ? 13 : 0 }),
-  });
+  addAnswers(client, { search });
 }

@@ -28,7 +28,7 @@ export async function managesWhatIsPutOff(browser, url) {
   await page.locator(".reference .quote", { hasText: "The plan of the tower" }).click();
   await page.locator(".message:focus", { hasText: "The plan of the tower" }).waitFor();
 
-  await page.goto(`${url}/?older#user=alice&token=any&chat=p:alice:bob`);
+  await page.goto(`${url}/?old#user=alice&token=any&chat=p:alice:bob`);
   await page.getByRole("textbox", { name: "Message" }).fill("Hello");
   await page.locator("#menu").waitFor({ state: "attached" });
   await page.locator(".message", { hasText: "Shall we go up" }).click({ button: "right" });

@@ -10,13 +10,14 @@ export async function searchesWithFilters(browser, url) {
   const { page, problems } = await enter(browser, { url, query: "?messages=100", context: { bypassCSP: true } });
   const button = (name) => page.getByRole("button", { name, exact: true });
   const rows = (count) => page.locator(`#conversations [aria-setsize="${count}"]`).first().waitFor();
-  await page.locator("#search").fill("tower");
-  await row(page, "Tower guides").locator("mark", { hasText: "Tower" }).waitFor();
-  await page.locator(".excerpt mark", { hasText: "tower" }).waitFor();
+  await page.locator("#search").fill("bell fo");
+  await row(page, "Bell founders").locator("mark", { hasText: "fo" }).waitFor();
+  await page.locator("#search").fill("bell");
+  await page.locator(".excerpt mark", { hasText: "bell" }).first().waitFor();
   await inspect(page, "what a search has found", { ownColours: true });
-  await row(page, "Tower fund").click();
+  await row(page, "Bell founders").click();
   await button("Ask to join").click();
-  await page.getByText("The group appears in your list when an admin agrees.").waitFor();
+  await page.getByText("appears in your list once an admin lets you in.").waitFor();
   await button("Close").click();
 
   // Only pages near the screen are asked for.
@@ -42,7 +43,7 @@ export async function searchesWithFilters(browser, url) {
   await page.locator("#search").press("Escape");
   await row(page, "Bob Okafor").waitFor();
 
-  await page.goto(`${url}/?older#user=alice&token=any`);
+  await page.goto(`${url}/?old#user=alice&token=any`);
   await page.locator("#search").fill("ropes");
   await page.getByText("Only messages that are loaded on this page are searched.").waitFor();
   await page.locator(".excerpt mark", { hasText: "ropes" }).first().waitFor();

@@ -36,7 +36,7 @@ export function fakeClient(user) {
       return () => listeners.delete(listener);
     },
     on: () => () => {},
-    getServiceTime: Date.now,
+    supports: () => true,
     search: () => [],
     async request(/** @type {any} */ { type, text = "" }) {
       ask(type, text);
