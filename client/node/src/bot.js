@@ -1,4 +1,4 @@
-/** @import { Body, ChatClient, Connection, KeyValueStorage, WireEvent } from "@campanile/client" */
+/** @import { Body, ChatClient, Connection, KeyValueStorage, RequestFrame, TellFrame, WireEvent } from "@campanile/client" */
 /** @import { More } from "./sender.js" */
 /** @import { Store } from "./store.js" */
 import { readFileSync } from "node:fs";
@@ -10,6 +10,7 @@ import { Handling } from "./handling.js";
 import { createRequest } from "./http.js";
 import { Message } from "./message.js";
 import { Saving } from "./saving.js";
+import { fullPage } from "./search.js";
 import { Sender } from "./sender.js";
 import { fileStore } from "./store.js";
 import { signToken } from "./token.js";
@@ -32,6 +33,8 @@ const FILE_GIVE_UP_MS = 30_000;
  * @property {Record<string, number>} [positions]
  * @property {Record<string, unknown>} kept
  */
+
+/** @typedef {Omit<Extract<RequestFrame, { type: "search" }>, "type">} Query */
 
 const SIGNALS = /** @type {const} */ (["SIGINT", "SIGTERM"]);
 
@@ -99,11 +102,54 @@ export class Bot {
    *
    * @param {{ user: string } | { group: string }} to
    * @param {string | Partial<Body>} content
-   * @param {More} [more] A `file` to send, and further fields of `send`, such as `client_msg_id`.
+   * @param {More} [more] A `file` to send, and further fields of `send`, such as `client_msg_id` or `thread`.
    */
   async send(to, content, more) {
     if (!this.#sender) throw new Error("send: the bot does not run yet");
     return this.#sender.send(to, content, more);
+  }
+
+  /**
+   * Finds messages that the bot can read, the newest first. The result is as that of `Server.search`.
+   *
+   * @param {Query} query
+   * @param {{ signal?: AbortSignal }} [options] `signal` ends a search that takes long.
+   */
+  search(query, { signal } = {}) {
+    const ask = async (/** @type {Query} */ wanted) => {
+      const page = await this.client.request({ ...wanted, type: "search" });
+      return /** @type {Extract<TellFrame, { type: "search_results" }>} */ (page);
+    };
+    return fullPage(ask, query, signal);
+  }
+
+  /**
+   * Replaces the bot's vote in a poll.
+   *
+   * @param {string} conversation
+   * @param {number} seq
+   * @param {number[]} choices Indexes of options, from 0. An empty list takes the vote back.
+   */
+  async vote(conversation, seq, choices) {
+    await this.client.request({ type: "vote", conversation, seq, choices });
+  }
+
+  /**
+   * A poll with its counts, and a page of its votes. A secret poll shows no votes.
+   *
+   * @param {string} conversation
+   * @param {number} seq
+   * @param {{ after?: string, limit?: number }} [page]
+   */
+  async getPoll(conversation, seq, page) {
+    const answer = await this.client.request({ type: "get_poll", conversation, seq, ...page });
+    const { poll, votes, more } = /** @type {Extract<TellFrame, { type: "poll" }>} */ (answer);
+    return { poll, votes, more };
+  }
+
+  /** Ends a poll. The bot is its author, or moderates the group. @param {string} conversation @param {number} seq */
+  async closePoll(conversation, seq) {
+    await this.client.request({ type: "close_poll", conversation, seq });
   }
 
   /** Resolves after Ctrl-C, SIGTERM or `stop()`. Rejects if the service lets the bot in no more. */

@@ -27,12 +27,16 @@ export class Message {
      * @type {Extract<Body, { file: string }> | undefined}
      */
     this.file = "file" in this.body ? this.body : undefined;
+    /** The seq of the thread's first message, if this one is an answer in a thread. */
+    this.thread = event.thread ?? undefined;
+    /** The question and options, if it is a poll. Its counts are old: `Bot.getPoll` has the present ones. */
+    this.poll = event.poll ?? undefined;
     /** All of it, as docs/reference/events.md has it. @type {MessageEvent} */
     this.event = event;
   }
 
   /**
-   * Answers in the same conversation, and resolves to the answer's seq.
+   * Answers in the same conversation, and in the same thread if there is one. Resolves to the answer's seq.
    *
    * Its id is made of this message: if the handler runs again after a crash, no second answer is sent. The result is
    * `undefined` if the first one had another text.
@@ -45,13 +49,26 @@ export class Message {
     const { conversation, from, seq } = this;
     const client_msg_id = derivedId(conversation, from, this.event.client_msg_id, this.#replies++);
     const to = conversation.startsWith("g:") ? { group: conversation.slice(2) } : { user: from };
+    const thread = fitsThread(more) ? this.thread : undefined;
     try {
-      return await this.#sender.send(to, content, { client_msg_id, reply_to: seq, ...more });
+      return await this.#sender.send(to, content, { client_msg_id, reply_to: seq, thread, ...more });
     } catch (error) {
       if (/** @type {Error} */ (error).name === "id_conflict") return undefined;
       throw error;
     }
   }
+
+  /**
+   * As `reply`, but begins a thread at this message if it is in none.
+   *
+   * @param {string | Partial<Body>} content
+   * @param {More} [more]
+   */
+  replyInThread(content, more) {
+    const thread = fitsThread(this.event) && fitsThread(more) ? (this.thread ?? this.seq) : undefined;
+    return this.reply(content, { thread, ...more });
+  }
+
   /**
    * Fetches the file of this message.
    *
@@ -62,4 +79,9 @@ export class Message {
   download(to, options) {
     return this.#sender.download(this.event, /** @type {To} */ (to), options);
   }
+}
+
+/** The service refuses these messages in a thread, and as the first of one. @param {{ only_to?: unknown, burn?: unknown } | More} [message] */
+function fitsThread({ only_to, burn } = {}) {
+  return !burn && !(Array.isArray(only_to) && only_to.length > 0);
 }

@@ -6,6 +6,7 @@ const WAIT_MS_MAX = 5_000;
 /** POST requests that have one effect however often they come. All other methods are so by themselves. */
 const SAFE_POSTS = new Set([
   "/messages",
+  "/messages/search",
   "/uploads",
   "/users/import",
   "/users/{user}/activate",
@@ -14,6 +15,9 @@ const SAFE_POSTS = new Set([
   "/users/{user}/requests",
   "/conversations/{conversation}/messages/{seq}/edit",
   "/conversations/{conversation}/messages/{seq}/recall",
+  "/conversations/{conversation}/messages/{seq}/poll/close",
+  "/broadcasts",
+  "/broadcasts/{broadcast}/stop",
   "/groups/{group}/members",
   "/reviews/{review}/approve",
   "/privacy/policies",

@@ -16,6 +16,9 @@ const server = new Server({ url: "https://chat.example.org", apiKey: "cak_1" });
 export async function follow(): Promise<void> {
   const { seq } = await server.send({ user: "bob" }, "hello");
   for await (const event of server.events({ store: "events.json" })) console.log(event.id, seq.toFixed(), createClient.name);
+  for await (const { marks } of server.searchAll({ user: "bob", text: "hello" })) console.log(marks.text[0][0].toFixed());
+  const { id } = await server.broadcast("Sale!", { filter: { kinds: ["person"] } });
+  for await (const one of server.all("GET /users/{user}/scheduled", { user: "bob" })) console.log(id, one.later_id.length);
 }
 export const length = (message: Message) => message.text.length;
 // @ts-expect-error There is no such method.

@@ -93,6 +93,53 @@ test("all entries of a list come, however many pages it has", async (t) => {
   await assert.rejects(server.all("GET /app").next(), /GET \/app: it has no pages/);
 });
 
+test("a search goes on over empty pages and lost answers, and can be ended", async (t) => {
+  const pages = [{ hits: [], cursor: "a" }, undefined, { hits: [1], cursor: "a", partial: true }];
+  pages.push({ hits: [2, 3], cursor: "b" }, { hits: [] });
+  const { server, asked } = await service(t, ...pages, ...pages, pages[0]);
+  const query = { user: "desk", text: "4711", limit: 3 };
+  assert.deepEqual(await server.search(query), { hits: [1, 2, 3], cursor: "b", partial: true });
+  assert.deepEqual(JSON.parse(asked[3].body), { ...query, cursor: "a", limit: 2 });
+  assert.deepEqual(await server.search({ ...query, cursor: "b" }), { hits: [], partial: false });
+  const found = [];
+  for await (const hit of server.searchAll(query)) found.push(hit);
+  assert.deepEqual(found, [1, 2, 3]);
+  const ending = new AbortController();
+  const searching = server.search(query, { signal: ending.signal });
+  ending.abort();
+  await assert.rejects(searching, { name: "AbortError" });
+  assert.equal(asked.length, 11);
+});
+
+test("broadcasts, scheduled messages and the end of a poll are repeated unchanged", async (t) => {
+  const calls = [
+    (server) => server.broadcast("Sale!"),
+    (server) => server.stopBroadcast("b"),
+    (server) => server.schedule({ user: "bob" }, "hi", { when: new Date(5_000) }),
+    (server) => server.closePoll("g:1", 2),
+  ];
+  for (const call of calls) {
+    const { server, asked } = await service(t, undefined, {});
+    await call(server);
+    assert.deepEqual(asked[1], asked[0]);
+  }
+});
+
+test("a refusal after a lost answer does not say that nothing was done", async (t) => {
+  const tooLate = { status: 409, name: "too_late", effect: "none", retryable: false };
+  const { server } = await service(t, tooLate, undefined, tooLate);
+  await assert.rejects(server.withdrawScheduled("u1"), { name: "too_late", effect: "none" });
+  await assert.rejects(server.withdrawScheduled("u1"), { name: "too_late", effect: "unknown" });
+});
+
+test("a time that is none is told before anything is sent", async (t) => {
+  const { server, asked } = await service(t);
+  for (const when of [undefined, "tomorrow", 5_000, new Date("tomorrow")]) {
+    await assert.rejects(server.schedule({ user: "bob" }, "hi", { when, file: Buffer.from("hi") }), /when: expected/);
+  }
+  assert.deepEqual(asked, []);
+});
+
 test("any id is one part of a path, and half of a character is no error", async (t) => {
   const { server, asked } = await service(t, {}, {}, {}, {}, {});
   await server.getUser(".");

@@ -19,7 +19,7 @@ def said(seq: int, time_ms: int) -> dict[str, Any]:
 
 
 class OldNode:
-    """Does not know ``since_ms``, and asks for a proof of work."""
+    """Knows neither ``since_ms`` nor ``search``, and asks for a proof of work."""
 
     events = (said(1, BEFORE_MS), said(2, AFTER_MS), said(3, AFTER_MS))
 
@@ -36,6 +36,9 @@ class OldNode:
             challenge = {"nonce": "abc", "bits": 8}
             return {"type": "error", "name": "challenge_required", "retryable": False, "challenge": challenge}
         return {"type": "hello", "epoch": 1, "time_ms": 4_000}
+
+    def search(self, _: dict[str, Any]) -> dict[str, Any]:
+        return {"type": "error", "re": None, "name": "malformed_frame", "retryable": False}
 
     def resume(self, _: dict[str, Any]) -> dict[str, Any]:
         here = {"conversation": "p:alice:echo", "live_after": 3, "head": 3}
@@ -73,6 +76,8 @@ class OldNodes(unittest.IsolatedAsyncioTestCase):
             async def hear(message: Message) -> None:
                 handled.append(message.text)
                 if message.seq == 3:
+                    with self.assertRaisesRegex(ServiceError, "malformed_frame"):
+                        await bot.search("a request that it refuses without its id")
                     bot.stop()
 
             await asyncio.wait_for(bot.serve(), 30)

@@ -6,11 +6,13 @@ import tempfile
 import threading
 import unittest
 import uuid
+from collections.abc import Callable
+from datetime import datetime, timedelta, timezone
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 from typing import Any
 
-from campanile import Server, ServiceError
+from campanile import Server, ServiceError, marked_parts
 
 UNAVAILABLE = {"status": 503, "name": "unavailable", "retryable": True, "effect": "none", "retry_after_ms": 1}
 GONE = {"status": 404, "name": "user_not_found", "retryable": False, "effect": "none"}
@@ -109,6 +111,50 @@ class Servers(unittest.TestCase):
         self.assertEqual(service.asked[1][0], "GET /v1/users/alice/groups?limit=2&after=g2")
         with self.assertRaisesRegex(TypeError, "GET /app: it has no pages"):
             service.server.all("GET /app")
+
+    def test_a_search_goes_on_over_empty_pages_and_lost_answers(self) -> None:
+        pages: list[Any] = [{"hits": [], "cursor": "a"}, None, {"hits": [1], "cursor": "a", "partial": True}]
+        pages += [{"hits": [2, 3], "cursor": "b"}, {"hits": []}]
+        service = Service(self, *pages, *pages)
+        server = service.server
+        self.assertEqual(server.search("47", user="desk", limit=3), {"hits": [1, 2, 3], "cursor": "b", "partial": True})
+        self.assertEqual(service.asked[3][1], {"user": "desk", "text": "47", "files": False, "cursor": "a", "limit": 2})
+        self.assertEqual(server.search("47", user="desk", cursor="b"), {"hits": [], "partial": False})
+        self.assertEqual(list(server.search_all("47", user="desk")), [1, 2, 3])
+
+    def test_the_marks_of_a_hit_are_found_behind_an_emoji_and_in_merged_messages(self) -> None:
+        body = {"title": "Prices", "items": [{"body": {"text": "March 🎉 list"}}]}
+        hit: Any = {"message": {"body": body}, "marks": {"items.0.body.text": [[0, 3], [9, 13]]}}
+        self.assertEqual(marked_parts(hit, "items.0.body.text"), [("Mar", True), ("ch 🎉 ", False), ("list", True)])
+        self.assertEqual((marked_parts(hit, "title"), marked_parts(hit)), ([("Prices", False)], []))
+
+    def test_broadcasts_scheduled_messages_and_the_end_of_a_poll_are_repeated_unchanged(self) -> None:
+        calls: list[Callable[[Server], object]] = [
+            lambda server: server.broadcast("Sale!"),
+            lambda server: server.stop_broadcast("b"),
+            lambda server: server.schedule({"user": "bob"}, "hi", when={"at_ms": 5_000}),
+            lambda server: server.close_poll("g:1", 2),
+        ]
+        for call in calls:
+            service = Service(self, None, {})
+            call(service.server)
+            self.assertEqual(service.asked[1], service.asked[0])
+
+    def test_a_refusal_after_a_lost_answer_does_not_say_that_nothing_was_done(self) -> None:
+        too_late = {"status": 409, "name": "too_late", "effect": "none", "retryable": False}
+        server = Service(self, too_late, None, too_late).server
+        for effect in ("none", "unknown"):
+            with self.assertRaisesRegex(ServiceError, "too_late") as raised:
+                server.withdraw_scheduled("u1")
+            self.assertEqual(raised.exception.effect, effect)
+
+    def test_a_time_needs_its_zone(self) -> None:
+        service = Service(self, {})
+        when = datetime(1970, 1, 1, 2, 0, 5)
+        with self.assertRaisesRegex(ValueError, "no time zone"):
+            service.server.schedule({"user": "bob"}, "hi", when=when)
+        service.server.schedule({"user": "bob"}, "hi", when=when.replace(tzinfo=timezone(timedelta(hours=2))))
+        self.assertEqual([body["when"] for _, body in service.asked], [{"at_ms": 5_000}])
 
     def test_any_id_is_one_part_of_a_path_and_half_of_a_character_is_no_error(self) -> None:
         service = Service(self, {}, {}, {}, {}, {})

@@ -3,6 +3,7 @@
 from .bot import Bot
 from .errors import ServiceError
 from .message import Message
+from .search import marked_parts
 from .server import Server
 from .store import FileStore, Store
 from .tokens import sign_token
@@ -17,6 +18,7 @@ __all__ = [
     "Store",
     "Webhook",
     "WebhookError",
+    "marked_parts",
     "sign_token",
     "verify_webhook",
 ]

@@ -14,6 +14,7 @@ import threading
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from typing import Any
 
+from . import types as t
 from .bot_files import BotFiles
 from .connection import Connection, Frame, client_url
 from .content import body_of
@@ -29,6 +30,7 @@ from .link import Link
 from .message import Message, read_message
 from .progress import Event
 from .saving import Saving
+from .search import Search
 from .store import FileStore, Store
 from .tokens import sign_token
 
@@ -158,7 +160,7 @@ class Bot:
     ) -> int:
         """Returns the message's seq once it is on the disks of a majority.
 
-        ``to`` is ``{"user": …}`` or ``{"group": …}``. ``more`` are further fields of ``send``.
+        ``to`` is ``{"user": …}`` or ``{"group": …}``. ``more`` are further fields of ``send``, such as ``thread``.
 
         ``file`` is a path, bytes or a file object. Its caption is ``content`` then, and ``name`` what it is called if
         it has no name of its own. ``thumbnail`` is as in :meth:`Server.send`.
@@ -168,6 +170,41 @@ class Bot:
         message = {"type": "send", "to": to, "client_msg_id": client_msg_id or new_id(), "body": body, **more}
         seq: int = (await self.request(message))["seq"]
         return seq
+
+    async def search(
+        self,
+        text: str = "",
+        *,
+        conversation: str | None = None,
+        from_: str | None = None,
+        since_ms: int | None = None,
+        before_ms: int | None = None,
+        files: bool = False,
+        cursor: str | None = None,
+        limit: int = 20,
+    ) -> t.SearchResults:
+        """Finds messages that the bot can read, the newest first. Otherwise as :meth:`Server.search`."""
+        query = {"text": text, "conversation": conversation, "from": from_, "files": files}
+        search = Search({**query, "since_ms": since_ms, "before_ms": before_ms}, cursor, limit)
+        while not search.is_done:
+            search.add(await self.request({"type": "search", **search.request()}))
+        return search.results
+
+    async def vote(self, conversation: str, seq: int, choices: Sequence[int]) -> None:
+        """Replaces the bot's vote in a poll. ``choices`` are indexes of options, from 0; ``[]`` takes it back."""
+        await self.request({"type": "vote", "conversation": conversation, "seq": seq, "choices": list(choices)})
+
+    async def get_poll(
+        self, conversation: str, seq: int, *, after: str | None = None, limit: int | None = None
+    ) -> dict[str, Any]:
+        """A ``poll`` with its counts, and a page of its ``votes``. A secret poll shows no votes."""
+        ask = {"type": "get_poll", "conversation": conversation, "seq": seq, "after": after, "limit": limit}
+        answer = await self.request(ask)
+        return {name: answer[name] for name in ("poll", "votes", "more")}
+
+    async def close_poll(self, conversation: str, seq: int) -> None:
+        """Ends a poll. The bot is its author, or moderates the group."""
+        await self.request({"type": "close_poll", "conversation": conversation, "seq": seq})
 
     async def _handle(self, event: Event) -> None:
         if self._handler is not None and event["from"] != self.user and event.get("body"):

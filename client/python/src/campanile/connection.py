@@ -25,6 +25,8 @@ _SUBPROTOCOL = Subprotocol("campanile.v1.json")
 _FRAME_BYTES_MAX = 16 * 1024 * 1024
 # As many requests may be unanswered: docs/build/connect.md.
 _IN_FLIGHT_MAX = 64
+# Nodes of version 0.1 do not know these requests, and refuse them without saying which request they mean.
+_NEWER_REQUESTS = frozenset(["search", "vote", "get_poll", "close_poll"])
 
 
 class Connection:
@@ -35,6 +37,7 @@ class Connection:
         self._on_push = on_push
         self._ids = itertools.count(1)
         self._answers: dict[int, asyncio.Future[Frame]] = {}
+        self._newer: list[int] = []
         self._room = asyncio.Semaphore(_IN_FLIGHT_MAX)
         self._reader = asyncio.create_task(self._read())
 
@@ -76,6 +79,8 @@ class Connection:
             number = next(self._ids)
             answer: asyncio.Future[Frame] = asyncio.get_running_loop().create_future()
             self._answers[number] = answer
+            if frame["type"] in _NEWER_REQUESTS:
+                self._newer.append(number)
             try:
                 await self._socket.send(to_json({**frame, "id": number}).decode())
                 return await answer
@@ -98,7 +103,7 @@ class Connection:
         try:
             async for text in self._socket:
                 frame = json.loads(text)
-                answer = self._answers.get(frame.get("re"))
+                answer = self._answers.get(self._answered(frame))
                 if answer is None or frame["type"] == "resumed":
                     self._on_push(frame)
                 if answer is None or answer.done():
@@ -113,6 +118,15 @@ class Connection:
             for answer in self._answers.values():
                 if not answer.done():
                     answer.set_exception(self._ended())
+
+    def _answered(self, frame: Frame) -> int:
+        """The id of the request that the frame answers, or 0."""
+        number: int = frame.get("re") or 0
+        if not number and frame.get("name") == "malformed_frame" and self._newer:
+            return self._newer.pop(0)
+        if number in self._newer:
+            self._newer.remove(number)
+        return number
 
     def _ended(self) -> ServiceError:
         code, reason = self._socket.protocol.close_code, self._socket.protocol.close_reason

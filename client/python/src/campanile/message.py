@@ -39,10 +39,20 @@ class Message:
         """What the sender says of the picture or other file, if there is one. :meth:`download` fetches it."""
         return self.body if "file" in self.body else None
 
+    @property
+    def thread(self) -> int | None:
+        """The seq of the thread's first message, if this one is an answer in a thread."""
+        return self.event.get("thread")
+
+    @property
+    def poll(self) -> Mapping[str, Any] | None:
+        """The question and options, if it is a poll. Its counts are old: :meth:`Bot.get_poll` has the present ones."""
+        return self.event.get("poll")
+
     async def reply(
         self, content: str | Mapping[str, Any] = "", *, file: FileSource | None = None, **more: Any
     ) -> int | None:
-        """Answers in the same conversation, and returns the answer's seq.
+        """Answers in the same conversation, and in the same thread if there is one. Returns the answer's seq.
 
         Its id is made of this message: if the handler runs again after a crash, no second answer is sent. The result
         is ``None`` if the first one had another text.
@@ -54,6 +64,8 @@ class Message:
         parts = (self.conversation, self.from_, self.event["client_msg_id"], len(self._replies))
         client_msg_id = derived_id(*parts)
         self._replies.append(client_msg_id)
+        if self.thread is not None and _fits_thread(more):
+            more = {"thread": self.thread, **more}
         try:
             more = {"reply_to": self.seq, **more}
             return await self._send(to, content, file=file, client_msg_id=client_msg_id, **more)
@@ -61,6 +73,14 @@ class Message:
             if error.name == "id_conflict":
                 return None
             raise
+
+    async def reply_in_thread(
+        self, content: str | Mapping[str, Any] = "", *, file: FileSource | None = None, **more: Any
+    ) -> int | None:
+        """As :meth:`reply`, but begins a thread at this message if it is in none."""
+        if _fits_thread(self.event) and _fits_thread(more):
+            more = {"thread": self.thread or self.seq, **more}
+        return await self.reply(content, file=file, **more)
 
     @overload
     async def download(self, to: None = None, *, on_progress: Progress = None) -> bytes: ...
@@ -75,6 +95,11 @@ class Message:
         result.
         """
         return await self._download(self.event, to, on_progress)
+
+
+def _fits_thread(message: Mapping[str, Any]) -> bool:
+    """The service refuses the others in a thread, and as the first of one."""
+    return not message.get("only_to") and not message.get("burn")
 
 
 def read_message(event: Mapping[str, Any], send: Send, download: Download) -> Message:

@@ -14,6 +14,7 @@ _WAIT_SECONDS_MAX = 5.0
 _SAFE_POSTS = frozenset(
     [
         "/messages",
+        "/messages/search",
         "/uploads",
         "/users/import",
         "/users/{user}/activate",
@@ -22,6 +23,9 @@ _SAFE_POSTS = frozenset(
         "/users/{user}/requests",
         "/conversations/{conversation}/messages/{seq}/edit",
         "/conversations/{conversation}/messages/{seq}/recall",
+        "/conversations/{conversation}/messages/{seq}/poll/close",
+        "/broadcasts",
+        "/broadcasts/{broadcast}/stop",
         "/groups/{group}/members",
         "/reviews/{review}/approve",
         "/privacy/policies",

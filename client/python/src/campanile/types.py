@@ -36,6 +36,141 @@ class History(TypedDict):
     oldest_seq: int
 
 
+class _ThreadHistory(TypedDict):
+    conversation: str
+    count: int
+    events: list[dict[str, Any]]
+    more: bool
+    thread: int
+
+
+class ThreadHistory(_ThreadHistory, total=False):
+    """A thread with a page of its answers. It has no ``first`` message if that is deleted."""
+
+    first: dict[str, Any]
+
+
+class FoundMessage(TypedDict):
+    """A hit of a search. ``marked_parts`` reads its ``marks``."""
+
+    marks: dict[str, list[list[int]]]
+    message: dict[str, Any]
+
+
+class _SearchResults(TypedDict):
+    hits: list[FoundMessage]
+    partial: bool
+
+
+class SearchResults(_SearchResults, total=False):
+    """``partial`` says that the user has too many conversations to search them all at once."""
+
+    cursor: str
+
+
+class _PollForm(TypedDict):
+    counts: list[int]
+    options: list[str]
+    question: str
+    version: int
+    voters: int
+
+
+class PollForm(_PollForm, total=False):
+    """A poll with the number of votes for each option. Flags that are false are missing."""
+
+    closed: bool
+    ends_ms: int
+    multiple: bool
+    secret: bool
+    vote_once: bool
+
+
+class VoteForm(TypedDict):
+    choices: list[int]
+    time_ms: int
+    user: str
+
+
+class PollResult(TypedDict):
+    more: bool
+    poll: PollForm
+    votes: list[VoteForm]
+
+
+class When(TypedDict, total=False):
+    """``at_ms``, or a ``local`` time in a ``zone``. Answers always have ``at_ms``."""
+
+    at_ms: int
+    local: str
+    zone: str
+
+
+class _ScheduledMessageForm(TypedDict):
+    body: Any
+    to: Any
+
+
+class ScheduledMessageForm(_ScheduledMessageForm, total=False):
+    mentions: Mentioned
+    reply_to: int
+    thread: int
+
+
+class _ScheduledForm(TypedDict):
+    from_backend: bool
+    later_id: str
+    message: ScheduledMessageForm
+    state: str
+    when: When
+
+
+class ScheduledForm(_ScheduledForm, total=False):
+    """A scheduled message that is ``waiting``, is ``sending``, or has ``failed`` with an ``error``."""
+
+    error: str
+
+
+class ScheduledPage(TypedDict):
+    items: list[ScheduledForm]
+    more: bool
+
+
+class BroadcastFilter(TypedDict, total=False):
+    """A user has to meet all conditions."""
+
+    created_after_ms: int
+    created_before_ms: int
+    fields: dict[str, str]
+    group: str
+    kinds: list[str]
+    seen_after_ms: int
+    seen_before_ms: int
+
+
+class _BroadcastProgress(TypedDict):
+    accounts: int
+    checked: int
+    client_msg_id: str
+    id: str
+    refused: int
+    sent: int
+    started_ms: int
+    state: str
+
+
+class BroadcastProgress(_BroadcastProgress, total=False):
+    """A broadcast that is ``running``, ``stopping``, ``stopped`` or ``finished``."""
+
+    duplicate: bool
+    ended_ms: int
+
+
+class BroadcastPage(TypedDict):
+    broadcasts: list[BroadcastProgress]
+    more: bool
+
+
 class _AppEvent(TypedDict):
     data: dict[str, Any]
     id: str
@@ -217,6 +352,7 @@ class _Group(TypedDict):
     created_by: str
     created_ms: int
     dissolved: bool
+    findable: bool
     group: str
     history: str
     join: str
@@ -264,6 +400,8 @@ class UserConversation(_UserConversation, total=False):
     """A conversation of a user."""
 
     name: str
+    returns_after: int
+    shelf: str
 
 
 class UserConversations(TypedDict):

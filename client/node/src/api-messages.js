@@ -1,0 +1,238 @@
+import { isDate } from "node:util/types";
+import { ApiBase } from "./api-base.js";
+import { withFile } from "./content.js";
+import { newId } from "./ids.js";
+import { allHits, fullPage } from "./search.js";
+
+/** @import * as Api from "../types/api.js" */
+/** @import { FileSource } from "./file-source.js" */
+/** @import { UploadOptions } from "./files.js" */
+
+/** @typedef {{ after?: number, before?: number, limit?: number }} Range */
+/**
+ * A moment, or what the clocks of a time zone show: `{ local: "2027-03-28T09:00", zone: "Europe/Berlin" }`.
+ * @typedef {Date | { at_ms: number } | { local: string, zone: string }} When
+ */
+
+/** The part of `Server` for messages: sending and reading, search, threads, polls, scheduled messages and broadcasts. */
+export class MessageApi extends ApiBase {
+  /**
+   * Resolves once the message is on the disks of a majority: it will not be lost.
+   *
+   * @param {{ user: string } | { group: string }} to
+   * @param {string | Partial<Api.Content>} content A text, or another body, such as a poll.
+   * @param {object} [options]
+   * @param {string} [options.from] A user. The app itself, `system`, if it is missing.
+   * @param {string} [options.clientMsgId] A UUID. Give your own if you may repeat the call: the message is sent once.
+   * @param {number} [options.replyTo] The seq of the message that this one answers.
+   * @param {number} [options.thread] The seq of a thread's first message: this one is an answer in that thread.
+   * @param {Api.Mentioned} [options.mentions]
+   * @param {FileSource} [options.file] A path, bytes or a stream. `content` is its caption then, or more fields of its body.
+   * @param {UploadOptions["name"]} [options.name] What the file is called. That of the path, if it is missing.
+   * @param {UploadOptions["thumbnail"]} [options.thumbnail] Your own small picture, or `false`. If it is missing, `sharp` makes one.
+   * @param {UploadOptions["onProgress"]} [options.onProgress] Of the file.
+   */
+  async send(to, content, { from = "system", clientMsgId = newId(), replyTo, thread, mentions, file, ...upload } = {}) {
+    const body = await this.#bodyOf(content, file, upload);
+    const message = { from, to, client_msg_id: clientMsgId, body, reply_to: replyTo, thread, mentions };
+    return this.request("POST /messages", { body: message });
+  }
+
+  /** @param {string | Partial<Api.Content>} content @param {FileSource | undefined} file @param {UploadOptions} upload */
+  async #bodyOf(content, file, upload) {
+    return withFile(content, file === undefined ? undefined : await this.upload(file, upload));
+  }
+
+  /** @param {string} conversation @param {Range} [range] */
+  history(conversation, range) {
+    return this.request("GET /conversations/{conversation}/messages", { conversation, ...range });
+  }
+
+  /** As `history`, without the answers in threads. @param {string} conversation @param {Range} [range] */
+  mainHistory(conversation, range) {
+    return this.request("GET /conversations/{conversation}/main-messages", { conversation, ...range });
+  }
+
+  /**
+   * Gives a message another content, within the app's time for edits.
+   *
+   * @param {string} conversation
+   * @param {number} seq
+   * @param {string | Partial<Api.Content>} content A text, or another body. The kind stays as it is.
+   * @param {object} [options]
+   * @param {string} [options.by] The user who wrote the message. The app itself, if it is missing.
+   * @param {string} [options.clientMsgId] A UUID, another one for each edit. Give your own if you may repeat the call.
+   * @param {FileSource} [options.file] In the place of the message's file.
+   * @param {UploadOptions["name"]} [options.name]
+   * @param {UploadOptions["thumbnail"]} [options.thumbnail]
+   * @param {UploadOptions["onProgress"]} [options.onProgress]
+   */
+  async edit(conversation, seq, content, { by, clientMsgId = newId(), file, ...upload } = {}) {
+    const body = await this.#bodyOf(content, file, upload);
+    return this.request("POST /conversations/{conversation}/messages/{seq}/edit", {
+      conversation,
+      seq,
+      body: { by, client_msg_id: clientMsgId, body },
+    });
+  }
+
+  /** As the app itself, or with the rights of the user `by`. @param {string} conversation @param {number} seq @param {{ by?: string }} [options] */
+  recall(conversation, seq, { by } = {}) {
+    return this.request("POST /conversations/{conversation}/messages/{seq}/recall", {
+      conversation,
+      seq,
+      body: { by },
+    });
+  }
+
+  /**
+   * Finds messages that `user` can read, or those of a `conversation`, the newest first.
+   *
+   * The result has `limit` hits, 20 if that is missing, unless there are no more. If it has a `cursor`, add that to the
+   * query to get the next ones.
+   *
+   * @param {Api.SearchRequest} query
+   * @param {{ signal?: AbortSignal }} [options] `signal` ends a search that takes long.
+   */
+  search(query, { signal } = {}) {
+    return fullPage((body) => this.request("POST /messages/search", { body }), query, signal);
+  }
+
+  /**
+   * All hits of a search, however many there are. `limit` is the size of one request.
+   *
+   * ```js
+   * for await (const { message } of server.searchAll({ user: "desk", text: "4711" })) …
+   * ```
+   *
+   * @param {Api.SearchRequest} query
+   * @param {{ signal?: AbortSignal }} [options] `signal` ends a search that takes long.
+   */
+  searchAll(query, { signal } = {}) {
+    return allHits((body) => this.request("POST /messages/search", { body }), query, signal);
+  }
+
+  /**
+   * A thread's first message, and a page of its answers.
+   * @param {string} conversation
+   * @param {number} thread The seq of the first message.
+   * @param {Range} [range]
+   */
+  getThread(conversation, thread, range) {
+    return this.request("GET /conversations/{conversation}/threads/{thread}", { conversation, thread, ...range });
+  }
+
+  /** The user is notified of the thread's answers from now on. @param {string} conversation @param {number} thread @param {string} user */
+  followThread(conversation, thread, user) {
+    const name = "PUT /conversations/{conversation}/threads/{thread}/followers/{user}";
+    return this.request(name, { conversation, thread, user });
+  }
+
+  /** @param {string} conversation @param {number} thread @param {string} user */
+  leaveThread(conversation, thread, user) {
+    const name = "DELETE /conversations/{conversation}/threads/{thread}/followers/{user}";
+    return this.request(name, { conversation, thread, user });
+  }
+
+  /**
+   * A poll with its counts, and a page of its votes. A secret poll shows no votes.
+   * @param {string} conversation
+   * @param {number} seq
+   * @param {{ after?: string, limit?: number }} [page]
+   */
+  getPoll(conversation, seq, page) {
+    return this.request("GET /conversations/{conversation}/messages/{seq}/poll", { conversation, seq, ...page });
+  }
+
+  /** As the app itself, or with the rights of the user `by`. @param {string} conversation @param {number} seq @param {{ by?: string }} [options] */
+  closePoll(conversation, seq, { by } = {}) {
+    const name = "POST /conversations/{conversation}/messages/{seq}/poll/close";
+    return this.request(name, { conversation, seq, body: { by } });
+  }
+
+  /**
+   * Has the service send a message later. The result's `later_id` names it, and becomes the message's `client_msg_id`.
+   *
+   * @param {{ user: string } | { group: string }} to
+   * @param {string | Partial<Api.Content>} content A text, or another body.
+   * @param {object} options
+   * @param {When} options.when
+   * @param {string} [options.from] A user. The app itself, `system`, if it is missing.
+   * @param {string} [options.laterId] A UUID. Give your own if you may repeat the call: the message is scheduled once.
+   * @param {boolean} [options.replace] Changes the waiting message `laterId`. Give all its fields again.
+   * @param {number} [options.replyTo]
+   * @param {number} [options.thread]
+   * @param {Api.Mentioned} [options.mentions]
+   * @param {FileSource} [options.file] As in `send`.
+   * @param {UploadOptions["name"]} [options.name]
+   * @param {UploadOptions["thumbnail"]} [options.thumbnail]
+   * @param {UploadOptions["onProgress"]} [options.onProgress]
+   */
+  async schedule(to, content, options) {
+    const { when, from = "system", laterId = newId(), replace, replyTo, thread, mentions, file, ...upload } = options;
+    const time = timeOf(when);
+    const body = await this.#bodyOf(content, file, upload);
+    return this.request("PUT /users/{user}/scheduled/{later_id}", {
+      user: from,
+      later_id: laterId,
+      body: { to, body, reply_to: replyTo, thread, mentions, when: time, replace },
+    });
+  }
+
+  /**
+   * Messages that a backend scheduled, and that wait or failed.
+   * @param {{ from?: string, after?: string, limit?: number }} [options] `from` is their sender: the app itself, if it is missing.
+   */
+  listScheduled({ from = "system", ...page } = {}) {
+    return this.request("GET /users/{user}/scheduled", { user: from, ...page });
+  }
+
+  /**
+   * Removes a scheduled message. Rejects with `too_late` if it is sent, or was withdrawn before.
+   * @param {string} laterId
+   * @param {{ from?: string }} [options] `from` is its sender: the app itself, if it is missing.
+   */
+  withdrawScheduled(laterId, { from = "system" } = {}) {
+    return this.request("DELETE /users/{user}/scheduled/{later_id}", { user: from, later_id: laterId });
+  }
+
+  /**
+   * Begins to send a message of the app to all its users, or to those that `filter` selects. `getBroadcast` tells the progress.
+   *
+   * @param {string | Partial<Api.Content>} content A text, or another body.
+   * @param {object} [options]
+   * @param {string} [options.id] A UUID. Give your own if you may repeat the call, however much later: no user gets the message twice.
+   * @param {Api.BroadcastFilter} [options.filter]
+   * @param {number} [options.perSecond] How many messages are sent in a second at most.
+   * @param {FileSource} [options.file] As in `send`.
+   * @param {UploadOptions["name"]} [options.name]
+   * @param {UploadOptions["thumbnail"]} [options.thumbnail]
+   * @param {UploadOptions["onProgress"]} [options.onProgress]
+   */
+  async broadcast(content, { id = newId(), filter, perSecond, file, ...upload } = {}) {
+    const body = await this.#bodyOf(content, file, upload);
+    return this.request("POST /broadcasts", { body: { id, body, filter, per_second: perSecond } });
+  }
+
+  /** @param {string} id */
+  getBroadcast(id) {
+    return this.request("GET /broadcasts/{broadcast}", { broadcast: id });
+  }
+
+  /** @param {{ after?: string, limit?: number }} [page] */
+  listBroadcasts(page) {
+    return this.request("GET /broadcasts", page ?? {});
+  }
+
+  /** It cannot be continued. Messages that are sent stay. @param {string} id */
+  stopBroadcast(id) {
+    return this.request("POST /broadcasts/{broadcast}/stop", { broadcast: id });
+  }
+}
+
+/** @param {When} when */
+function timeOf(when) {
+  const isValid = isDate(when) ? !Number.isNaN(when.getTime()) : typeof when === "object" && when !== null;
+  if (!isValid) throw new TypeError(`when: expected a Date or { local, zone }, not ${when}`);
+  return isDate(when) ? { at_ms: when.getTime() } : when;
+}

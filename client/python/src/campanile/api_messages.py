@@ -1,0 +1,266 @@
+"""The part of :class:`Server` for messages."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from datetime import datetime
+from typing import Any, cast
+
+from . import types as t
+from .api_base import ApiBase, there
+from .content import body_of
+from .file_source import FileSource
+from .files import Progress, Thumbnail
+from .ids import new_id
+from .search import Search
+
+
+class MessageApi(ApiBase):
+    """Sending and reading, search, threads, polls, scheduled messages and broadcasts."""
+
+    def send(
+        self,
+        to: t.To,
+        content: str | Mapping[str, Any] = "",
+        *,
+        file: FileSource | None = None,
+        name: str | None = None,
+        thumbnail: Thumbnail = None,
+        on_progress: Progress = None,
+        from_: str = "system",
+        client_msg_id: str | None = None,
+        reply_to: int | None = None,
+        thread: int | None = None,
+        mentions: t.Mentioned | None = None,
+    ) -> t.Sent:
+        """Returns once the message is on the disks of a majority: it will not be lost.
+
+        ``to`` is ``{"user": "bob"}`` or ``{"group": "…"}``, and ``content`` a text or another body. ``from_`` is a
+        user; ``system`` is the app itself. Give ``client_msg_id``, a UUID, if you may repeat the call: the message is
+        sent once. ``thread`` is the seq of a thread's first message: this one is an answer in that thread.
+
+        ``file`` is a path, bytes or a file object. Its caption is ``content`` then, and ``name`` what it is called if
+        it has no name of its own. A picture gets a thumbnail if Pillow is installed. ``thumbnail`` is your own small
+        picture instead, or ``False`` for none.
+        """
+        uploaded = None if file is None else self.upload(file, name=name, thumbnail=thumbnail, on_progress=on_progress)
+        message = {
+            "from": from_,
+            "to": to,
+            "client_msg_id": client_msg_id or new_id(),
+            "body": body_of(content, uploaded),
+            **there(reply_to=reply_to, thread=thread, mentions=mentions),
+        }
+        return cast(t.Sent, self.request("POST /messages", body=message))
+
+    def history(
+        self, conversation: str, *, after: int | None = None, before: int | None = None, limit: int | None = None
+    ) -> t.History:
+        """Events after ``after``, oldest first, or the last ones before ``before``."""
+        name = "GET /conversations/{conversation}/messages"
+        page = self.request(name, conversation=conversation, after=after, before=before, limit=limit)
+        return cast(t.History, page)
+
+    def main_history(
+        self, conversation: str, *, after: int | None = None, before: int | None = None, limit: int | None = None
+    ) -> t.History:
+        """As :meth:`history`, without the answers in threads."""
+        name = "GET /conversations/{conversation}/main-messages"
+        page = self.request(name, conversation=conversation, after=after, before=before, limit=limit)
+        return cast(t.History, page)
+
+    def edit(
+        self,
+        conversation: str,
+        seq: int,
+        content: str | Mapping[str, Any] = "",
+        *,
+        file: FileSource | None = None,
+        name: str | None = None,
+        thumbnail: Thumbnail = None,
+        on_progress: Progress = None,
+        by: str | None = None,
+        client_msg_id: str | None = None,
+    ) -> t.Done:
+        """Gives a message another content, within the app's time for edits. Its kind stays as it is.
+
+        ``by`` is the user who wrote the message; the app itself, if it is missing. Give ``client_msg_id``, a UUID and
+        another one for each edit, if you may repeat the call. ``file`` is in the place of the message's file.
+        """
+        uploaded = None if file is None else self.upload(file, name=name, thumbnail=thumbnail, on_progress=on_progress)
+        edit = {"client_msg_id": client_msg_id or new_id(), "body": body_of(content, uploaded), **there(by=by)}
+        path = "POST /conversations/{conversation}/messages/{seq}/edit"
+        return cast(t.Done, self.request(path, conversation=conversation, seq=seq, body=edit))
+
+    def recall(self, conversation: str, seq: int, *, by: str | None = None) -> t.Done:
+        """As the app itself, or with the rights of the user ``by``."""
+        name = "POST /conversations/{conversation}/messages/{seq}/recall"
+        return cast(t.Done, self.request(name, conversation=conversation, seq=seq, body=there(by=by)))
+
+    def search(
+        self,
+        text: str = "",
+        *,
+        user: str | None = None,
+        conversation: str | None = None,
+        from_: str | None = None,
+        since_ms: int | None = None,
+        before_ms: int | None = None,
+        files: bool = False,
+        cursor: str | None = None,
+        limit: int = 20,
+    ) -> t.SearchResults:
+        """Finds messages that ``user`` can read, or those of a ``conversation``, the newest first.
+
+        The result has ``limit`` hits, unless there are no more. If it has a ``cursor``, pass that with the same query
+        to get the next ones. ``from_`` is the author, and ``files`` selects messages with a file.
+        """
+        query = there(user=user, conversation=conversation, since_ms=since_ms, before_ms=before_ms)
+        search = Search({**query, "text": text, "from": from_, "files": files}, cursor, limit)
+        while not search.is_done:
+            search.add(self.request("POST /messages/search", body=search.request()))
+        return search.results
+
+    def search_all(
+        self,
+        text: str = "",
+        *,
+        user: str | None = None,
+        conversation: str | None = None,
+        from_: str | None = None,
+        since_ms: int | None = None,
+        before_ms: int | None = None,
+        files: bool = False,
+        limit: int | None = None,
+    ) -> Iterator[t.FoundMessage]:
+        """All hits of a :meth:`search`, however many there are. ``limit`` is the size of one request."""
+        query = there(user=user, conversation=conversation, since_ms=since_ms, before_ms=before_ms, limit=limit)
+        query = {**query, "text": text, "from": from_, "files": files}
+        while True:
+            page = cast(t.SearchResults, self.request("POST /messages/search", body=query))
+            yield from page["hits"]
+            if "cursor" not in page:
+                return
+            query = {**query, "cursor": page["cursor"]}
+
+    def get_thread(
+        self,
+        conversation: str,
+        thread: int,
+        *,
+        after: int | None = None,
+        before: int | None = None,
+        limit: int | None = None,
+    ) -> t.ThreadHistory:
+        """A thread's first message, and a page of its answers. ``thread`` is the seq of the first message."""
+        name = "GET /conversations/{conversation}/threads/{thread}"
+        page = self.request(name, conversation=conversation, thread=thread, after=after, before=before, limit=limit)
+        return cast(t.ThreadHistory, page)
+
+    def follow_thread(self, conversation: str, thread: int, user: str) -> t.Done:
+        """The user is notified of the thread's answers from now on."""
+        name = "PUT /conversations/{conversation}/threads/{thread}/followers/{user}"
+        return cast(t.Done, self.request(name, conversation=conversation, thread=thread, user=user))
+
+    def leave_thread(self, conversation: str, thread: int, user: str) -> t.Done:
+        name = "DELETE /conversations/{conversation}/threads/{thread}/followers/{user}"
+        return cast(t.Done, self.request(name, conversation=conversation, thread=thread, user=user))
+
+    def get_poll(
+        self, conversation: str, seq: int, *, after: str | None = None, limit: int | None = None
+    ) -> t.PollResult:
+        """A poll with its counts, and a page of its votes. A secret poll shows no votes."""
+        name = "GET /conversations/{conversation}/messages/{seq}/poll"
+        return cast(t.PollResult, self.request(name, conversation=conversation, seq=seq, after=after, limit=limit))
+
+    def close_poll(self, conversation: str, seq: int, *, by: str | None = None) -> t.Done:
+        """As the app itself, or with the rights of the user ``by``."""
+        name = "POST /conversations/{conversation}/messages/{seq}/poll/close"
+        return cast(t.Done, self.request(name, conversation=conversation, seq=seq, body=there(by=by)))
+
+    def schedule(
+        self,
+        to: t.To,
+        content: str | Mapping[str, Any] = "",
+        *,
+        when: datetime | t.When,
+        file: FileSource | None = None,
+        name: str | None = None,
+        thumbnail: Thumbnail = None,
+        on_progress: Progress = None,
+        from_: str = "system",
+        later_id: str | None = None,
+        replace: bool = False,
+        reply_to: int | None = None,
+        thread: int | None = None,
+        mentions: t.Mentioned | None = None,
+    ) -> t.ScheduledForm:
+        """Has the service :meth:`send` a message later. The result's ``later_id`` becomes its ``client_msg_id``.
+
+        ``when`` is a ``datetime`` with a time zone, or ``{"local": "2027-03-28T09:00", "zone": "Europe/Berlin"}``.
+
+        Give ``later_id``, a UUID, if you may repeat the call: the message is scheduled once. With ``replace``, the
+        call changes that waiting message. Give all its fields again.
+        """
+        time = _time_of(when)
+        uploaded = None if file is None else self.upload(file, name=name, thumbnail=thumbnail, on_progress=on_progress)
+        message = {
+            "to": to,
+            "body": body_of(content, uploaded),
+            "when": time,
+            **there(replace=replace or None, reply_to=reply_to, thread=thread, mentions=mentions),
+        }
+        path = "PUT /users/{user}/scheduled/{later_id}"
+        return cast(t.ScheduledForm, self.request(path, user=from_, later_id=later_id or new_id(), body=message))
+
+    def list_scheduled(
+        self, *, from_: str = "system", after: str | None = None, limit: int | None = None
+    ) -> t.ScheduledPage:
+        """Messages of ``from_`` that a backend scheduled, and that wait or failed."""
+        return cast(t.ScheduledPage, self.request("GET /users/{user}/scheduled", user=from_, after=after, limit=limit))
+
+    def withdraw_scheduled(self, later_id: str, *, from_: str = "system") -> t.Done:
+        """Removes a scheduled message of ``from_``. Raises ``too_late`` if it is sent, or was withdrawn before."""
+        return cast(t.Done, self.request("DELETE /users/{user}/scheduled/{later_id}", user=from_, later_id=later_id))
+
+    def broadcast(
+        self,
+        content: str | Mapping[str, Any] = "",
+        *,
+        file: FileSource | None = None,
+        name: str | None = None,
+        thumbnail: Thumbnail = None,
+        on_progress: Progress = None,
+        id_: str | None = None,
+        filter_: t.BroadcastFilter | None = None,
+        per_second: int | None = None,
+    ) -> t.BroadcastProgress:
+        """Begins to send a message of the app to all its users, or to those that ``filter_`` selects.
+
+        Give ``id_``, a UUID, if you may repeat the call, however much later: no user gets the message twice.
+        :meth:`get_broadcast` tells the progress.
+        """
+        uploaded = None if file is None else self.upload(file, name=name, thumbnail=thumbnail, on_progress=on_progress)
+        new = there(id=id_ or new_id(), body=body_of(content, uploaded), filter=filter_, per_second=per_second)
+        return cast(t.BroadcastProgress, self.request("POST /broadcasts", body=new))
+
+    def get_broadcast(self, id_: str) -> t.BroadcastProgress:
+        return cast(t.BroadcastProgress, self.request("GET /broadcasts/{broadcast}", broadcast=id_))
+
+    def list_broadcasts(self, *, after: str | None = None, limit: int | None = None) -> t.BroadcastPage:
+        return cast(t.BroadcastPage, self.request("GET /broadcasts", after=after, limit=limit))
+
+    def stop_broadcast(self, id_: str) -> t.BroadcastProgress:
+        """It cannot be continued. Messages that are sent stay."""
+        return cast(t.BroadcastProgress, self.request("POST /broadcasts/{broadcast}/stop", broadcast=id_))
+
+
+def _time_of(when: datetime | t.When) -> t.When:
+    if isinstance(when, dict):
+        return when
+    if not isinstance(when, datetime):
+        raise TypeError(f"when: expected a datetime, or local and zone, not {when!r}")
+    if when.utcoffset() is None:
+        # It would be read in the zone of whichever machine runs this.
+        raise ValueError("when: the datetime has no time zone")
+    return {"at_ms": round(when.timestamp() * 1_000)}
