@@ -8,8 +8,8 @@ import { isFramed } from "../src/framing.js";
 /** @typedef {ReturnType<typeof broughtBy>} Link */
 
 /** What of a link may stay in the address and in the browser's history: no password, no token. @param {Link} link */
-export function cleanAddress({ chat, thread, peer, group }) {
-  const kept = Object.entries({ chat, thread: chat && thread, peer, group }).flatMap(([name, value]) =>
+export function cleanAddress({ chat, thread, at, peer, group }) {
+  const kept = Object.entries({ chat, thread: chat && thread, at, peer, group }).flatMap(([name, value]) =>
     value ? [[name, value]] : [],
   );
   const hash = `${new URLSearchParams(kept)}`.replaceAll("%3A", ":");
@@ -36,7 +36,8 @@ export function followAddress(chat, isSameLogin) {
       /^[1-9]\d{0,14}$/.test(text ?? "") ? Number(text) : undefined,
     );
     if (link.chat && seq) chat.open({ conversation: link.chat, thread }, seq);
-    history.replaceState(history.state, "", cleanAddress(link));
+    // A reload is not to jump there again.
+    history.replaceState(history.state, "", cleanAddress({ ...link, at: undefined }));
   }
 
   chat.addEventListener("campanile-open", ({ detail: { conversation, thread } }) => {

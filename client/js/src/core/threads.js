@@ -81,9 +81,9 @@ export class Threads {
   }
 
   /** Whether an event leaves its conversation's line in the list as it is. @param {Conversation} conversation @param {any} event */
-  isAside(conversation, { thread, target }) {
+  isAside(conversation, { event, thread, target }) {
     const isInMain = () => target === conversation.last?.seq || this.#store.timelines.line(conversation, target);
-    return this.areApart && Boolean(thread || (target && !isInMain()));
+    return this.areApart && Boolean(thread || (target && !/pinned/.test(event) && !isInMain()));
   }
 
   /** What a timeline shows of an event. @param {any} event @param {number} [thread] */

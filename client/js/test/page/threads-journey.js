@@ -49,7 +49,6 @@ export async function releaseInThread(she, world) {
 
   // She begins the thread.
   await she.open(`${dev.page}#${new URLSearchParams({ ...her, chat: conversation })}`);
-  await she.see("#threads");
   await she.press(she.isPhone ? ".message .more" : ".message", she.isPhone ? "" : "Shall we release");
   await she.press("[role=menuitem]", "Answer in a thread");
   await she.see("#thread .note", "No answers yet");
@@ -85,7 +84,13 @@ export async function releaseInThread(she, world) {
   // More than a page of answers moves nothing in her list, but counts as one unread thread.
   await backend.send({ user: her.user }, "Lunch at one?", { from: "bob" });
   const { seq: early } = await answer("The changelog is missing.");
-  await Promise.all(Array.from({ length: 55 }, (_, place) => answer(`Check ${place + 1} is done.`)));
+  const check = (number) => {
+    const said = { body: { kind: "text", text: `Check ${number} is done.` }, client_msg_id: crypto.randomUUID() };
+    return support.request({ type: "send", to: { group }, thread, ...said });
+  };
+  // Past the outbox, which sends one after the other.
+  await Promise.all(Array.from({ length: 54 }, (_, place) => check(place + 1)));
+  await check(55);
   await she.see(".to-thread", "58 answers");
   await she.see(".to-thread .badge", "56");
   if (she.isPhone) await she.press("#back");
