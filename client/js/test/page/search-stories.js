@@ -59,6 +59,8 @@ export async function findsAnOldOrder(she, { dev, backend, newUser }) {
   const { conversation } = await write("Good morning! The chair of my order ORD88412 has a crack.");
   await Promise.all(Array.from({ length: 60 }, (_, line) => write(`Line ${line}.`)));
   const { seq: last } = await write("Or was it 88413?");
+  const answer = { to: { user: desk.user }, from: customer, client_msg_id: crypto.randomUUID(), thread: 2 };
+  await backend.request("POST /messages", { body: { ...answer, body: { kind: "text", text: "It is the oak one." } } });
   const group = crypto.randomUUID();
   await backend.createGroup({ group, name: `Returns ${desk.user}`, kind: "public", owner: "bob" });
   await backend.request("PATCH /groups/{group}", { group, body: { change: { findable: true } } });
@@ -83,6 +85,11 @@ export async function findsAnOldOrder(she, { dev, backend, newUser }) {
   await until(() => she.see("#conversations", "88412", (box) => !box.textContent.includes("88413")), "the hit goes");
   await choose(".excerpt mark", "8841");
   await she.assertOnScreen(".message:focus", "ORD88412 has a crack");
+  if (she.isPhone) await she.press("#back");
+  await search("oak");
+  await choose(".excerpt mark", "oak");
+  await she.see("#thread .message:focus", "It is the oak one.");
+  await she.press('#thread [aria-label="Close the thread"]');
   if (she.isPhone) await she.press("#back");
 
   for (const words of [
