@@ -55,6 +55,7 @@ async fn give_watches(stage: &TestStage, service: &HookReceiver, names: &[&str])
     let url = format!("http://127.0.0.1:{}/backend", service.port);
     let secret = format!("whsec_{}", STANDARD.encode([7; 32]));
     stage.cluster.admin(1)?.set_push(&app(), &PushCredentials::Backend { url, secret }).await?;
+    done(&["push", "texts", "--config", &stage.config_file(1), "main", "on"]).await?;
     for name in names {
         let mut watch = stage.logged_in(name, "watch", 1).await?;
         let answer = ask(&mut watch, 2, json!({ "type": "set_push", "push": { "carrier": "backend", "token": name } }));
