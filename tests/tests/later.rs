@@ -212,7 +212,8 @@ impl Night {
         assert_eq!(has_message().await?, [(recipe.seq, true)]);
 
         let (carol, _carols) = self.device("carol", "phone").await?;
-        ensure!(carol.save(talk.clone(), recipe.seq, "").await.is_err());
+        carol.save(talk.clone(), recipe.seq, "").await?;
+        ensure!(carol.saved(None).await?.items[0].event.is_none(), "a reference gives no right to read");
         ensure!(carol.remind(new_id(), self.three_in_the_morning(), talk, recipe.seq, "").await.is_err());
         Ok(())
     }
