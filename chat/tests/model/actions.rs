@@ -17,6 +17,7 @@ use uuid::Uuid;
 const USERS: [&str; 5] = ["ann", "bob", "cid", "dan", "eve"];
 
 #[derive(Debug, Clone)]
+#[expect(clippy::large_enum_variant, reason = "nearly all actions are commands")]
 pub(crate) enum Action {
     Do(Command),
     /// Delivers outbox items to the home shard.

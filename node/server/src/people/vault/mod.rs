@@ -60,7 +60,12 @@ struct KeySyncInner {
 }
 
 impl KeySync {
-    pub(crate) fn new(vault: Vault, search: MessageSearch, backup_retention: Duration, cluster: StartedCluster) -> Self {
+    pub(crate) fn new(
+        vault: Vault,
+        search: MessageSearch,
+        backup_retention: Duration,
+        cluster: StartedCluster,
+    ) -> Self {
         let purged = AtomicU64::new(0);
         let pending_calls = Questions::default();
         Self(Arc::new(KeySyncInner { vault, search, cluster, purged, pending_calls, backup_retention }))

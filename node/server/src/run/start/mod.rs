@@ -114,7 +114,7 @@ async fn serve(config: NodeConfig, disk_failed: FailureHook) -> anyhow::Result<N
     print_ready(&config);
     node.supervisor.ready(&config.client.listen.to_string());
     start_background_tasks(&config, &node);
-    run_until_end(node, signals, &config.node.data_dir).await
+    Box::pin(run_until_end(node, signals, &config.node.data_dir)).await
 }
 
 /// Starts the background tasks, which run as long as the node does.

@@ -1,5 +1,5 @@
-import "./page/kit-A3JZKEUU.js";
-import "./page/chunk-INETRCGR.js";
-import "./page/chunk-YCPDNKD2.js";
-import "./page/chunk-F7K2OYKK.js";
-import "./page/chunk-MDGNCSMC.js";
+import "./page/kit-ZBNPUW5X.js";
+import "./page/chunk-PR5OQXU4.js";
+import "./page/chunk-OP75X65L.js";
+import "./page/chunk-MU2GVOI2.js";
+import "./page/chunk-KXSGAA43.js";
