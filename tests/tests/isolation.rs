@@ -22,8 +22,8 @@ const HERE: Names = Names(&[(GROUP, NO_GROUP), ("p:alice:bob", "p:alice:carol")]
 const ELSEWHERE: Names = Names(&[(GROUP, NO_GROUP), ("bob", "zoe"), ("carol", "zed")]);
 
 /// Frames that are not sent twice. Who makes a group chooses its id, and learns that it is taken: ids are random. A connection
-/// resumes once, so that both are asked for at once.
-const APART: [&str; 2] = ["create_group", "resume"];
+/// resumes once, so that both are asked for at once. Each `save` adds a note of the user's own, whatever it refers to.
+const APART: [&str; 3] = ["create_group", "resume", "save"];
 
 struct Names(&'static [(&'static str, &'static str)]);
 

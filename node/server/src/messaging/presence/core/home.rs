@@ -121,8 +121,10 @@ impl PresenceHome {
         for (shard, leader) in cluster_view.shards() {
             if leader == Some(self.node) {
                 self.led_shards.entry(shard).or_default();
-            } else {
-                self.led_shards.remove(&shard);
+            } else if let Some(led) = self.led_shards.remove(&shard) {
+                // The next leader learns only who is online now.
+                let left = led.users.into_iter().filter_map(|(key, user)| Some((key, user.unsaved_last_seen()?)));
+                effects.extend(left.map(|(key, at_ms)| PresenceEffect::SaveLastSeen { shard, key, at_ms }));
             }
         }
         for shard in self.led_shards.keys().copied().collect::<Vec<_>>() {

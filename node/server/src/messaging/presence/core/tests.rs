@@ -547,6 +547,18 @@ fn a_visit_that_ends_before_it_is_reported_counts_as_seen() {
 }
 
 #[test]
+fn a_leader_that_steps_down_stores_who_has_just_left() {
+    let mut world = World::new();
+    let session = world.come(2, "carol", "web");
+    world.run(2_000);
+    world.go(session);
+    world.run(2_000);
+    world.lead_all(3);
+    world.rest();
+    assert!(world.records[&key("carol")].last_seen_ms.is_some());
+}
+
+#[test]
 fn an_answer_comes_though_one_user_cannot_be_known() {
     let mut world = World::new();
     world.lead_all(1);

@@ -113,6 +113,11 @@ impl HomeUser {
         self.unsaved_ms.take()
     }
 
+    /// The time when the user left, if it is not stored yet.
+    pub(super) fn unsaved_last_seen(&self) -> Option<u64> {
+        self.offline_delay.map(|delay| delay.seen_ms).or(self.unsaved_ms)
+    }
+
     pub(super) fn is_watched(&self) -> bool {
         self.nodes.values().any(|node| node.watch != PresenceInterest::No)
     }
