@@ -12,7 +12,7 @@ pub enum ClientEvent {
     Event(WireEvent),
     /// A member's newest read position. May be left out if the events are read slowly.
     ReadMoved { conversation: ConversationId, user: UserId, seq: u64 },
-    /// The user has followed, read or left a thread, on any device. Needs [`crate::ClientOptions::threads`]. May be
+    /// The user has followed, read or left a thread, on any device. Needs `ClientOptions::threads`. May be
     /// left out, so call `Client::threads` after a reconnect.
     ThreadMoved { conversation: ConversationId, thread: u64, following: bool, read: u64 },
     /// A member's devices have received everything up to `seq`. May be left out if the events are read slowly.
