@@ -114,6 +114,7 @@ export class Bot {
    *
    * @param {Query} query
    * @param {{ signal?: AbortSignal }} [options] `signal` ends a search that takes long.
+   * @returns {Promise<{ hits: Extract<TellFrame, { type: "search_results" }>["hits"], cursor?: string, partial: boolean }>}
    */
   search(query, { signal } = {}) {
     const ask = async (/** @type {Query} */ wanted) => {
@@ -140,6 +141,7 @@ export class Bot {
    * @param {string} conversation
    * @param {number} seq
    * @param {{ after?: string, limit?: number }} [page]
+   * @returns {Promise<Pick<Extract<TellFrame, { type: "poll" }>, "poll" | "votes" | "more">>}
    */
   async getPoll(conversation, seq, page) {
     const answer = await this.client.request({ type: "get_poll", conversation, seq, ...page });

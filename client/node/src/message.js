@@ -29,7 +29,10 @@ export class Message {
     this.file = "file" in this.body ? this.body : undefined;
     /** The seq of the thread's first message, if this one is an answer in a thread. */
     this.thread = event.thread ?? undefined;
-    /** The question and options, if it is a poll. Its counts are old: `Bot.getPoll` has the present ones. */
+    /**
+     * The question and options, if it is a poll. Its counts are old: `Bot.getPoll` has the present ones.
+     * @type {NonNullable<MessageEvent["poll"]> | undefined}
+     */
     this.poll = event.poll ?? undefined;
     /** All of it, as docs/reference/events.md has it. @type {MessageEvent} */
     this.event = event;
