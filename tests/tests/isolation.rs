@@ -22,8 +22,8 @@ const HERE: Names = Names(&[(GROUP, NO_GROUP), ("p:alice:bob", "p:alice:carol")]
 const ELSEWHERE: Names = Names(&[(GROUP, NO_GROUP), ("bob", "zoe"), ("carol", "zed")]);
 
 /// Frames that are not sent twice. Who makes a group chooses its id, and learns that it is taken: ids are random. A connection
-/// resumes once, so that both are asked for at once. Each `save` adds a note of the user's own, whatever it refers to.
-const APART: [&str; 3] = ["create_group", "resume", "save"];
+/// resumes once, so that both are asked for at once.
+const APART: [&str; 2] = ["create_group", "resume"];
 
 struct Names(&'static [(&'static str, &'static str)]);
 
@@ -103,7 +103,15 @@ impl Asker {
                 continue;
             }
             let (foreign, heard) = self.ask(frame).await?;
-            let (missing, _) = self.ask(absent).await?;
+            let (mut missing, _) = self.ask(absent).await?;
+            if name == "save" && missing["type"] == "ack" {
+                // Each one adds a note of the user's own, whatever it refers to.
+                for field in ["seq", "time_ms", "client_msg_id"] {
+                    if let Some(value) = missing.get_mut(field) {
+                        *value = foreign[field].clone();
+                    }
+                }
+            }
             ensure!(!json!([foreign, heard]).to_string().contains(WORDS), "{name}: {foreign} {heard:?}");
             if foreign != names.there(&missing)? {
                 told.push(format!("{name}: {foreign}, but where nothing is: {missing}"));

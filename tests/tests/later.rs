@@ -7,7 +7,7 @@ use anyhow::{Context, Result, ensure};
 use campanile_client::{Client, ClientEvent, Events, Range, RequestError};
 use chat::app::AppChange;
 use chat::errors::ErrorCode;
-use chat::ids::{ClientMsgId, ConversationId, DeviceId};
+use chat::ids::{ClientMsgId, ConversationId, DeviceId, ShardId};
 use chat::privacy::Right;
 use chat::wire::{Body, Credentials, DueTime, EventContent, LaterState, ScheduledMessage, Target, WireEvent};
 use node::clock::{rfc3339, unix_ms};
@@ -328,4 +328,33 @@ async fn a_greeting_arrives_once_at_three_in_the_night_when_the_clocks_change() 
     night.everything_is_due_once().await?;
     night.alice_takes_her_copy_and_leaves().await?;
     night.nothing_comes_from_the_erased().await
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn scheduled_messages_arrive_once_when_their_leader_dies_among_them() -> Result<()> {
+    const MESSAGES: u64 = 12;
+    let mut stage = TestStage::start(3, 1).await?;
+    stage.settled().await?;
+    let shard = ShardId::of_user(&app(), &user("alice"), 1);
+    let shards = stage.cluster.admin(1)?.status().await?.cluster.shards;
+    let leader = shards.iter().find(|status| status.shard == shard).and_then(|status| status.leader);
+    let leader = leader.context("her shard has a leader")?;
+    let (alice, _events) = stage.connect("alice", &[leader % 3 + 1]).await?;
+    let (bob, _bobs) = stage.connect("bob", &[leader % 3 + 1]).await?;
+    let talk = alice.send_text(Target::User(user("bob")), "More will follow").await?.conversation;
+    let mut ids = Vec::new();
+    for number in 0..MESSAGES {
+        let id = new_id();
+        alice.schedule(id, DueTime::at(unix_ms() + 2_000 + number * 200), text_to("bob", "Due")).await?;
+        ids.push(id);
+    }
+    until("the first is sent", async || Ok(!messages(&bob, talk.clone(), ids[0]).await?.is_empty())).await?;
+    stage.cluster.kill(leader)?;
+    until("none is waiting", async || Ok(alice.later().await?.iter().all(|item| item.state != LaterState::Waiting)))
+        .await?;
+    for id in ids {
+        until("it is sent", async || Ok(!messages(&bob, talk.clone(), id).await?.is_empty())).await?;
+    }
+    assert_eq!(bob.history(talk, Range::After(0)).await?.events.len() as u64, 1 + MESSAGES);
+    Ok(())
 }

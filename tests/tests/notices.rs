@@ -430,5 +430,6 @@ async fn who_is_away_gets_one_mail_of_what_they_missed() -> Result<()> {
     }
     until("carol gets another mail", async || Ok(to("carol@example.org")?.len() >= 2)).await?;
     only(&to("bob@example.org")?)?;
+    assert_eq!(to("carol@example.org")?.len(), 2, "one mail for each absence");
     Ok(())
 }

@@ -101,6 +101,8 @@ async fn a_release_is_discussed_in_a_thread_while_the_group_talks_on() -> Result
     give_watches(&stage, &service, &["carol", "olga"]).await?;
     let (alice, _events) = with_threads(&stage, "alice", "laptop").await?;
     let (bob, _bobs_events) = with_threads(&stage, "bob", "laptop").await?;
+    let backend = HttpBackend::of(&stage, 1).await?;
+    let cursor = backend.get("/v1/events").await?["cursor"].as_str().context("a cursor")?.to_owned();
     let group = GroupId(Uuid::now_v7());
     let conversation = ConversationId::from(group);
     let to = || Target::Group(group);
@@ -113,13 +115,13 @@ async fn a_release_is_discussed_in_a_thread_while_the_group_talks_on() -> Result
     let mentions = Mentions { users: vec![user("carol")], ..Mentions::default() };
     let relations = Relations { mentions, ..Relations::in_thread(first) };
     let asked = bob.send_related(to(), ClientMsgId(Uuid::now_v7()), text("@carol, the notes?"), relations).await?.seq;
-    let backend = HttpBackend::of(&stage, 1).await?;
     let green = json!({
         "from": "system", "to": to(), "client_msg_id": Uuid::now_v7(), "body": text("Tests pass"), "thread": first,
     });
     let last = backend.done("POST", "/v1/messages", Some(green)).await?["seq"].as_u64().context("a seq")?;
     bob.react(conversation.clone(), last, "+1", true).await?;
 
+    backend_learns_of_the_answer(&backend, &cursor, first, friday).await?;
     until("both are listed", async || Ok(alice.recent_conversations(None).await?.items.len() == 2)).await?;
     let list = alice.recent_conversations(None).await?.items;
     let team = list.iter().find(|item| item.conversation == conversation).context("the group")?;
@@ -175,6 +177,16 @@ async fn a_release_is_discussed_in_a_thread_while_the_group_talks_on() -> Result
     let is_kept = matches!(page.answers[0].content, EventContent::Message { body: None, thread: Some(_), .. });
     ensure!(is_kept && page.item.count == 4, "{page:?}");
     Ok(())
+}
+
+/// Webhooks get the same events.
+async fn backend_learns_of_the_answer(backend: &HttpBackend, cursor: &str, first: u64, answer: u64) -> Result<()> {
+    until("the backend has the answer with its thread", async || {
+        let page = backend.get(&format!("/v1/events?types=message.sent&limit=100&wait=1&after={cursor}")).await?;
+        let events = page["events"].as_array().context("events")?;
+        Ok(events.iter().any(|event| event["data"]["seq"] == answer && event["data"]["thread"] == first))
+    })
+    .await
 }
 
 async fn backend_reads_and_adds_a_follower(stage: &TestStage, conversation: &ConversationId, first: u64) -> Result<()> {
