@@ -7,9 +7,12 @@ use chat::limits;
 use serde::Serialize;
 use storage::audit::{Anchor, LogName};
 
-use super::{MISSING, PackageArchive, Packer, RecordsHead, cut_log, lines, record_line};
+use super::{ListedFile, MISSING, PackageArchive, Packer, RecordsHead, cut_log, lines, record_line};
 use crate::evidence::archivist::EvidenceQuery;
 use crate::evidence::inquiry::Records;
+
+/// Room for the headers of the archive, and for the files after the logs.
+const RESERVED_BYTES: u64 = 64 << 20;
 
 /// What a package has of the nodes' logs.
 pub(super) struct AddedLogs {
@@ -49,7 +52,13 @@ impl Packer {
                         cut.extend(found.cut.then(|| cut_log(node, log)));
                         let anchor = found.anchor.clone();
                         checkpoints.extend(anchor.map(|anchor| SignedCheckpoint { node, log, anchor }));
-                        records += add_records(archive, found)?;
+                        match add_records(archive, found)? {
+                            Some(added) => records += added,
+                            None => missing.push(format!(
+                                "node {node}, log {}: the package is full; make further ones for shorter periods",
+                                log.as_str()
+                            )),
+                        }
                     }
                     Err(why) => missing.push(format!("node {node}, log {}: {why}", log.as_str())),
                 }
@@ -70,12 +79,34 @@ impl Packer {
     }
 }
 
-fn add_records(archive: &mut PackageArchive, records: Records) -> io::Result<u64> {
+/// Returns the number of records, or `None` if they do not fit.
+fn add_records(archive: &mut PackageArchive, records: Records) -> io::Result<Option<u64>> {
     let Records { node, log, anchor, records, cut } = records;
-    let Some(anchor) = anchor.filter(|_| !records.is_empty()) else { return Ok(0) };
+    let Some(anchor) = anchor.filter(|_| !records.is_empty()) else { return Ok(Some(0)) };
     let origin = anchor.origin().to_owned();
     let mut text = lines([RecordsHead { node, log, cut, anchor }]);
     text.extend(lines(records.iter().map(|proved| record_line(log, &origin, proved))));
+    if !has_room(&archive.files, text.len() as u64) {
+        return Ok(None);
+    }
     archive.add(&format!("logs/node-{node}.{}.ndjson", log.as_str()), &text)?;
-    Ok(records.len() as u64)
+    Ok(Some(records.len() as u64))
+}
+
+/// Returns true if a package with these files can still be verified with so many more bytes.
+fn has_room(files: &[ListedFile], bytes: u64) -> bool {
+    files.iter().map(|file| file.bytes).sum::<u64>() + bytes + RESERVED_BYTES <= limits::EVIDENCE_BYTES
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn logs_leave_room_for_the_manifest() {
+        let file = |bytes| ListedFile { name: String::new(), bytes, sha256: String::new() };
+        let files = [file(limits::EVIDENCE_BYTES / 2), file(limits::EVIDENCE_BYTES / 4)];
+        assert!(has_room(&files, limits::EVIDENCE_BYTES / 8));
+        assert!(!has_room(&files, limits::EVIDENCE_BYTES / 4 - 1));
+    }
 }
