@@ -39,6 +39,9 @@ pub const LOGINS: u16 = 6;
 /// From this level on, events say whose account has changed, and users are found by name.
 pub const DIRECTORY: u16 = 6;
 
+/// From this level on, nodes search messages for each other.
+pub const MESSAGE_SEARCH: u16 = 6;
+
 /// From this level on, there are polls.
 pub const POLLS: u16 = 6;
 
@@ -135,6 +138,7 @@ pub const LEVELS: [FeatureLevel; NEWEST as usize] = [
                  users find each other by name; \
                  threads, and more than 500 reactions to one message; \
                  polls; \
+                 search in messages of shards on other nodes; \
                  archived and hidden conversations, folders, and groups that users find by name; \
                  apps list clients by origins such as capacitor://localhost; \
                  nodes sign and share certificates; \

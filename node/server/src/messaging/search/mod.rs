@@ -224,8 +224,7 @@ impl MessageSearch {
         if node == cluster.node() {
             return self.scan_here(cluster, request.clone(), conversations).await;
         }
-        // The search for users came with the same level.
-        if cluster.level() < level::DIRECTORY {
+        if cluster.level() < level::MESSAGE_SEARCH {
             return Err(ErrorCode::NotSwitchedOn);
         }
         let ask = |number| ScanMessage::Ask { number, request: request.clone(), conversations };
