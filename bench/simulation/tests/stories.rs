@@ -117,7 +117,12 @@ fn planted_mistakes_are_found() {
 }
 
 #[test]
+#[expect(clippy::print_stdout, reason = "a test says that it was skipped")]
 fn planted_mistakes_with_files_are_found() {
+    // Most changes of the code change the stories, and a new search takes a quarter of an hour.
+    if sized(0, RARE_SEEDS) == 0 {
+        return println!("SKIPPED rare planted bugs: `just journeys` searches for them");
+    }
     // Few simulations have nodes that leave at the right moment for these bugs. So each search begins at a seed that found
     // its bug. Later changes may need another seed: the next ones are tried, too.
     for (bug, first) in [(Bug::FilesLeftBehind, 168), (Bug::FileNamesDropped, 26), (Bug::FileNamedOnce, 22)] {
