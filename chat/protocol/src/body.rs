@@ -279,7 +279,7 @@ fn check_attachment(attachment: &Attachment) -> Result<(), BodyRefused> {
 }
 
 /// `type/subtype`, with the characters that RFC 6838 allows.
-fn is_media_type(text: &str) -> bool {
+pub fn is_media_type(text: &str) -> bool {
     let word = |word: &str| {
         let allowed = |byte: u8| byte.is_ascii_alphanumeric() || b"!#$&-^_.+".contains(&byte);
         !word.is_empty() && word.len() <= 127 && word.bytes().all(allowed)

@@ -828,6 +828,10 @@ pub const BROADCASTS_PAGE: usize = 100;
 pub const BROADCAST_PER_S: u32 = 2_000;
 pub const BROADCAST_PER_S_MAX: u32 = 10_000;
 
+/// Bytes of one line in a folder with history, and of an id of its source.
+pub const IMPORT_LINE_BYTES: usize = 16 * 1024 * 1024;
+pub const IMPORT_ID_BYTES: usize = 255;
+
 /// Muted detection rules, and the longest mute, in milliseconds (90 days).
 pub const RULE_MUTES: usize = 200;
 pub const RULE_MUTE_MS_MAX: u64 = 90 * 24 * 3_600 * 1_000;

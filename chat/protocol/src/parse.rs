@@ -28,6 +28,7 @@ mod user;
 use checks::{check_count, check_expiry, check_message_body, check_secret, in_field};
 use fields::{Fields, without_secret};
 
+pub use mend::replace_lone_surrogates;
 pub use problem::{ParseError, Problem};
 
 /// Parses one client frame and checks its values. Unknown fields are ignored.

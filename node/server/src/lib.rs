@@ -15,6 +15,7 @@ mod golden;
 #[cfg(test)]
 #[path = "../../../chat/protocol/src/growth.rs"]
 mod growth;
+pub mod interchange;
 pub mod log_level;
 #[cfg(test)]
 #[path = "../../../chat/src/mangled.rs"]

@@ -23,6 +23,7 @@ use super::erase_args::{EraseArgs, ErasedArgs, UserTarget};
 use super::evidence_args::EvidenceCommand;
 use super::filter_args::FilterSubcommand;
 use super::hooks_args::HooksSubcommand;
+use super::import::ImportSubcommand;
 use super::incident_args::IncidentSubcommand;
 use super::keys_args::KeysSubcommand;
 use super::node_health::HealthArgs;
@@ -115,6 +116,9 @@ pub(crate) enum CliCommand {
     /// Administer users
     #[command(subcommand)]
     User(UserSubcommand),
+    /// Bring users, groups and their history from another service
+    #[command(subcommand)]
+    Import(ImportSubcommand),
     /// Administer apps: settings, token keys, API keys
     #[command(subcommand)]
     App(AppSubcommand),

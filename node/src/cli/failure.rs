@@ -33,6 +33,8 @@ codes! {
     Argument = 2004;
     /// A list of users cannot be read, or some of its rows cannot be imported.
     UserList = 2005;
+    /// A folder with history cannot be read, or some of its lines cannot be imported.
+    Import = 2006;
     /// The target directory is not empty.
     DirectoryExists = 2101;
     /// A cluster directory could not be made.

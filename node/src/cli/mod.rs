@@ -44,6 +44,7 @@ mod filter_commands;
 mod hooks_args;
 mod hooks_commands;
 mod hooks_listen;
+mod import;
 mod incident_args;
 mod incident_commands;
 mod incident_drill;
@@ -190,6 +191,7 @@ fn dispatch(command: CliCommand) -> Result<(), CommandFailure> {
         CliCommand::User(UserSubcommand::Erase(args)) => block_on(erase_commands::erase(args)),
         CliCommand::User(UserSubcommand::Erased(args)) => block_on(erase_commands::erased(args)),
         CliCommand::User(UserSubcommand::Keep(target)) => block_on(erase_commands::keep(target)),
+        CliCommand::Import(command) => import::run(command),
         CliCommand::App(command) => block_on(app_commands::run(command)),
         CliCommand::Filter(command) => block_on(filter_commands::run(command)),
         CliCommand::Push(command) => block_on(push_commands::run(command)),

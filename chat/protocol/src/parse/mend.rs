@@ -45,7 +45,7 @@ pub(super) fn read_mended<T, E>(json: &str, read: impl Fn(&str) -> Result<T, E>)
 
 /// Replaces each lone surrogate in the JSON by U+FFFD. Programs that count UTF-16 units may cut characters in two.
 /// Returns none if there is no lone surrogate.
-fn replace_lone_surrogates(json: &str) -> Option<String> {
+pub fn replace_lone_surrogates(json: &str) -> Option<String> {
     let mut mended = String::with_capacity(json.len());
     let mut rest = json;
     let mut replaced = false;

@@ -195,6 +195,10 @@ const FILES: &[(&[&str], [&str; 4])] = &[
             "broken promises of the privacy policy",
         ],
     ),
+    (
+        &["interchange/reader.rs"],
+        ["folders with history to import", "an operator", "line by line, only for the command line", "nothing"],
+    ),
     (&["run/local/"], ["logs and settings of local nodes", "these nodes", "only for the command line", "nothing"]),
     (
         &["operators/admin/metrics/process.rs", "people/privacy/claims/sockets.rs", "security/addresses/gateways.rs"],
