@@ -12,12 +12,13 @@ use crate::arrangement::ArrangeCommand;
 use crate::broadcast::BroadcastCommand;
 use crate::checkpoint::Checkpoint;
 use crate::containment::SecurityCommand;
+use crate::directory::DirectoryCommand;
 use crate::disclosure::DisclosureCommand;
 use crate::erasure::{Erased, ErasureStep};
 use crate::errors::ErrorCode;
 use crate::event::Relations;
 use crate::feed::FeedCommand;
-use crate::ids::{AppId, ConversationId, DeviceId, NodeId, ShardId, UserId};
+use crate::ids::{AppId, ConversationId, DeviceId, KeyId, NodeId, ShardId, UserId};
 use crate::incident::IncidentCommand;
 use crate::later::LaterCommand;
 use crate::ledger::KeysCommand;
@@ -79,6 +80,8 @@ pub enum Command {
     FromBackend { app: AppId, conversation: ConversationId, actor: UserId, command: ConversationCommand },
     /// Feature level 6, metadata shard: a broadcast of an app.
     Broadcast { app: AppId, id: Uuid, command: BroadcastCommand },
+    /// Feature level 6: a change that comes from a directory of the app. Each command names its shard.
+    Directory { app: AppId, directory: KeyId, command: Box<DirectoryCommand> },
 }
 
 /// Retention: the settings of operators, and the deletions that a shard's leader proposes.
@@ -451,6 +454,7 @@ impl Command {
             Self::ListChanges { changes } | Self::ListsRestored { entries: changes } => changes.len() * IDS,
             Self::PairNews { news } => news.len() * (IDS + sealed_len(limits::REQUEST_TEXT_BYTES, 1)),
             Self::Broadcast { command, .. } => command.size_bound(),
+            Self::Directory { command, .. } => command.size_bound(),
             Self::Security(command) => command.size_bound(),
             Self::Feed { command, .. } => command.size_bound(),
         }
@@ -475,6 +479,7 @@ impl Command {
             | Self::Broadcast { .. }
             | Self::OutboxDelivered { .. }
             | Self::ListChanges { .. }
+            | Self::Directory { .. }
             | Self::Compare
             | Self::Retention(_)
             | Self::ListsRestored { .. }

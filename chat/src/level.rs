@@ -42,6 +42,9 @@ pub const DIRECTORY: u16 = 6;
 /// From this level on, nodes search messages for each other.
 pub const MESSAGE_SEARCH: u16 = 6;
 
+/// From this level on, an organization's directory can own accounts and groups.
+pub const DIRECTORIES: u16 = 6;
+
 /// From this level on, there are polls.
 pub const POLLS: u16 = 6;
 
@@ -137,6 +140,7 @@ pub const LEVELS: [FeatureLevel; NEWEST as usize] = [
                  scheduled messages, reminders and broadcasts; \
                  users find each other by name; \
                  threads, and more than 500 reactions to one message; \
+                 accounts and groups from an organization's directory, and SCIM; \
                  polls; \
                  search in messages of shards on other nodes; \
                  archived and hidden conversations, folders, and groups that users find by name; \
@@ -295,6 +299,7 @@ pub fn required_level(command: &Command) -> u16 {
         | Command::ListsRestored { .. }
         | Command::PairNews { .. } => 1,
         Command::Broadcast { .. } => LATER,
+        Command::Directory { .. } => DIRECTORIES,
         Command::Security(_) => 4,
         Command::Upgrade { .. } | Command::Feed { .. } => 5,
     }

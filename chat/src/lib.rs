@@ -7,6 +7,7 @@
 //! - [`state`]: the replicated state machine, `apply(view, entry) -> Delta`.
 //! - [`app`]: apps as tenants, with their settings and keys.
 //! - [`datamap`], `stored`: the personal data in stored types.
+//! - [`directory`]: accounts and groups that an organization's directory owns.
 //! - [`erasure`]: erasure of users.
 //! - [`feed`]: an index of an app's events for consumers outside the cluster; [`webhook`]: one kind of consumer.
 //! - [`filter`]: message filters of apps.
@@ -32,6 +33,7 @@ pub mod codec;
 pub mod command;
 pub mod containment;
 pub mod datamap;
+pub mod directory;
 pub mod disclosure;
 pub mod erasure;
 pub mod event;

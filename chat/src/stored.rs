@@ -159,6 +159,14 @@ pub mod uses {
         "strangers write to the user",
         "sealed with the user's key, shown to no other user",
     );
+    /// What an organization's directory says about a person.
+    pub const DIRECTORY: Use =
+        new_use("letting in the people of an organization", ACCOUNT_LIFE, "the user in the key", "profile")
+            .with_impact(
+                "contract: the organization decides who has access",
+                "reveals where a user works, and that a user has left",
+                "texts sealed with the user's key, names in indexes hashed",
+            );
     pub const DEVICE: Use =
         new_use("showing users their devices, ending logins", ACCOUNT_LIFE, "the user in the key", "devices")
             .with_impact(

@@ -220,6 +220,9 @@ catalogue! {
     PollClosed = 1361, "poll_closed", false, None;
     /// The user has voted, and the poll allows no change.
     AlreadyVoted = 1362, "already_voted", false, None;
+    // 13xx: directories
+    /// The organization's directory owns this part of the account or the group. It can only be changed there.
+    ManagedByDirectory = 1371, "managed_by_directory", false, None;
 }
 
 impl ErrorCode {

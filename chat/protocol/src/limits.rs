@@ -832,6 +832,13 @@ pub const BROADCAST_PER_S_MAX: u32 = 10_000;
 pub const IMPORT_LINE_BYTES: usize = 16 * 1024 * 1024;
 pub const IMPORT_ID_BYTES: usize = 255;
 
+/// Bytes of a subject, a login name or an external id in a directory.
+pub const DIRECTORY_NAME_BYTES: usize = 255;
+/// Bytes of all attributes of a person in a directory, as JSON.
+pub const DIRECTORY_PERSON_BYTES: usize = 16 * 1024;
+/// Groups that one login puts a person into.
+pub const DIRECTORY_LOGIN_GROUPS: usize = 200;
+
 /// Muted detection rules, and the longest mute, in milliseconds (90 days).
 pub const RULE_MUTES: usize = 200;
 pub const RULE_MUTE_MS_MAX: u64 = 90 * 24 * 3_600 * 1_000;

@@ -38,7 +38,7 @@ pub use recent::RecentConversation;
 pub use request::{ClientFrame, Position, ReadMode, Request, Target};
 pub use search::{MessageQuery, SearchHit};
 pub use thread::{ThreadItem, ThreadSummary};
-pub use user::{Kept, Person, Reader, UserItem, UserProfile};
+pub use user::{AccountDirectory, Kept, OwnedPart, Person, Reader, UserItem, UserProfile};
 
 /// The WebSocket subprotocol that a client must offer.
 pub const SUBPROTOCOL: &str = "campanile.v1.json";

@@ -2,6 +2,7 @@
 
 use crate::command::{Command, ConversationCommand, EntryBatch, Outcome};
 use crate::state::cluster::{self, founding, level};
+use crate::state::directory::{self, DirectoryScope};
 use crate::state::groups::{group, joining, membership, moderation, pair};
 use crate::state::incidents::containment;
 use crate::state::messages::review::HeldContent;
@@ -9,7 +10,7 @@ use crate::state::messages::{annotate, broadcast, life, message, poll, read, ret
 use crate::state::overlay::{ApplyError, ApplyResult, CommandScope, Overlay, done};
 use crate::state::privacy::erasure;
 use crate::state::threads::following;
-use crate::state::users::{account, items, list};
+use crate::state::users::{items, list};
 use crate::state::view::{Delta, View};
 use crate::state::{feed, outbox, query, sequence};
 
@@ -40,7 +41,7 @@ fn apply_command<V: View>(overlay: &mut Overlay<'_, V>, command: &Command) -> Ap
     level::require_level(overlay, command)?;
     match command {
         Command::Cluster(command) => founding::apply(overlay, command),
-        Command::User { app, user, command } => account::apply(overlay, app, user, command),
+        Command::User { app, user, command } => directory::apply_local_command(overlay, app, user, command),
         Command::Conversation { app, conversation, actor, command } => {
             apply_to_conversation(overlay, &CommandScope { app, conversation, actor }, command)
         }
@@ -52,6 +53,9 @@ fn apply_command<V: View>(overlay: &mut Overlay<'_, V>, command: &Command) -> Ap
         Command::PairNews { news } => items::apply_pair_news(overlay, news),
         Command::Security(command) => containment::apply(overlay, command),
         Command::Broadcast { app, id, command } => cluster::broadcast::apply(overlay, app, *id, command),
+        Command::Directory { app, directory: name, command } => {
+            directory::apply(overlay, DirectoryScope { app, name }, command)
+        }
         Command::Upgrade { level } => level::upgrade(overlay, *level),
         Command::Feed { app, command } => feed::apply(overlay, app, command),
         Command::FromBackend { app, conversation, actor, command } => {
@@ -82,6 +86,7 @@ fn apply_to_conversation<V: View>(
     command: &ConversationCommand,
 ) -> ApplyResult<Outcome, V> {
     sequence::require_allowed_for_app(scope, command, overlay.level)?;
+    directory::require_not_owned(overlay, scope, command)?;
     match command {
         ConversationCommand::Send { client_msg_id, digest, body, relations } => {
             message::send(overlay, scope, *client_msg_id, *digest, body, relations.as_deref())

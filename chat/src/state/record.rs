@@ -20,6 +20,7 @@ use crate::stored;
 use crate::stored::StoredType;
 
 mod app;
+mod directory;
 mod disclosure;
 mod erasure;
 mod feed;
@@ -45,6 +46,7 @@ pub use app::{
     ApiKey, App, AppCounts, AppDirectory, AppFiles, AppIds, AppInbox, AppMailAddresses, AppReceipts, Deactivated,
     KindOfAccount, Profiles, ReadsAll, TokenKey,
 };
+pub use directory::{GroupOfName, LinkedAccount, LinkedGroup, LinkedStaff, PersonOfName, ScimKey};
 pub use disclosure::{DisclosedCopy, Disclosure, DisclosureHead};
 pub use erasure::{Certificate, CertificateOpen, Erasure, ErasureDue};
 pub use feed::{FeedHead, FeedPage, StoredAccountEvent, SwitchedOff, Webhook, WebhookSecret};
@@ -487,10 +489,11 @@ impl Default for OutboxHead {
 }
 
 /// The data maps of all files with records.
-pub(crate) fn maps() -> [&'static [StoredType]; 21] {
+pub(crate) fn maps() -> [&'static [StoredType]; 22] {
     [
         MAPS,
         app::MAPS,
+        directory::MAPS,
         disclosure::MAPS,
         erasure::MAPS,
         feed::MAPS,

@@ -17,6 +17,7 @@ mod golden;
 mod growth;
 pub mod interchange;
 pub mod log_level;
+mod mail_address;
 #[cfg(test)]
 #[path = "../../../chat/src/mangled.rs"]
 mod mangled;

@@ -9,7 +9,7 @@ use super::at::AdminTarget;
 use super::cluster_status::bytes;
 use super::output::table;
 use super::{Code, CommandFailure, Exit, read_text_file};
-use node::admin::{AddApiKey, AppInfo, NewApp, NewTokenKey};
+use node::admin::{AddApiKey, AddScimKey, AppInfo, CreatedApiKey, NewApp, NewTokenKey};
 use node::auth::app_key;
 
 pub(super) async fn run(command: AppSubcommand) -> Result<(), CommandFailure> {
@@ -54,7 +54,18 @@ async fn token_key(command: AppKeyCommand) -> Result<(), CommandFailure> {
 
 async fn api_key(command: ApiKeyCommand) -> Result<(), CommandFailure> {
     match command {
-        ApiKeyCommand::Create { at, app, name, scopes, all_scopes, valid, reads_all: _, reason } => {
+        ApiKeyCommand::Create { at, app, name, valid, directory: Some(directory), take_over, staff, .. } => {
+            let wanted = AddScimKey { name, directory, take_over, staff, lifetime_ms: valid };
+            let made: CreatedApiKey = at.client()?.post(&format!("/v1/apps/{app}/scim-keys"), &wanted).await?;
+            at.print(&json!({ "id": made.id, "key": *made.key, "expires_ms": made.expires_ms }), || {
+                format!(
+                    "{}\nkey {} of app {app}: it is shown only once\n\
+                     next: give it to the directory, with the address for clients and the path /scim/v2",
+                    *made.key, made.id
+                )
+            })
+        }
+        ApiKeyCommand::Create { at, app, name, scopes, all_scopes, valid, reason, .. } => {
             let scopes = match scopes.is_empty() {
                 true if all_scopes => Scope::ALL.to_vec(),
                 true => Scope::ALL.into_iter().filter(|scope| scope.name().ends_with(":read")).collect(),
@@ -158,7 +169,8 @@ fn api_keys(app: &AppInfo) -> String {
     rows.extend(app.api_keys.iter().map(|key| {
         let scopes: Vec<&str> = key.scopes.iter().map(|scope| scope.name()).collect();
         let reason = key.reads_all.clone().unwrap_or_default();
-        vec![key.id.to_string(), key.last4.clone(), key.name.clone(), scopes.join(" "), reason]
+        let good_for = key.directory.as_ref().map_or_else(|| scopes.join(" "), |name| format!("SCIM of {name}"));
+        vec![key.id.to_string(), key.last4.clone(), key.name.clone(), good_for, reason]
     }));
     table(&rows)
 }

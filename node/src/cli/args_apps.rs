@@ -321,7 +321,8 @@ Scopes: users:read users:write messages:send messages:read groups:read groups:wr
 Examples:
   campanile app api-key create --config chat/node-1/campanile.toml shop --name orders --scope messages:send
   campanile app api-key create --config chat/node-1/campanile.toml shop --name all --all-scopes --valid 90d
-  campanile app api-key create --config chat/node-1/campanile.toml shop --name search --reads-all --reason 'search index'")]
+  campanile app api-key create --config chat/node-1/campanile.toml shop --name search --reads-all --reason 'search index'
+  campanile app api-key create --config chat/node-1/campanile.toml shop --name entra --directory acme")]
     Create {
         #[command(flatten)]
         at: AdminTarget,
@@ -331,7 +332,7 @@ Examples:
         #[arg(long)]
         name: String,
         /// Scope of the key; may be given several times
-        #[arg(long = "scope", value_name = "SCOPE", required_unless_present_any = ["all_scopes", "reads_all"])]
+        #[arg(long = "scope", value_name = "SCOPE", required_unless_present_any = ["all_scopes", "reads_all", "directory"])]
         scopes: Vec<Scope>,
         /// Give the key all scopes
         #[arg(long, conflicts_with = "scopes")]
@@ -346,6 +347,16 @@ Examples:
         /// Reason for the copies. `api-key list` and the audit log show it
         #[arg(long, value_name = "TEXT", requires = "reads_all")]
         reason: Option<String>,
+        /// Make a key for SCIM instead, which provisions the people and groups of the directory with this name. Use the
+        /// id of the provider by which they log in
+        #[arg(long, value_name = "NAME", conflicts_with_all = ["scopes", "all_scopes", "reads_all"])]
+        directory: Option<KeyId>,
+        /// Give a new person of the directory the local account with the same id. That account loses its password
+        #[arg(long, requires = "directory")]
+        take_over: bool,
+        /// Also keep disabled people out of the console, if staff log in by the provider with the directory's name
+        #[arg(long, requires = "directory")]
+        staff: bool,
     },
     /// List an app's keys
     List {

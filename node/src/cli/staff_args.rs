@@ -50,6 +50,21 @@ Examples:
         #[command(flatten)]
         at: AdminTarget,
     },
+    /// Link an account to a person of a directory. It is then refused while that person is disabled there
+    #[command(after_help = "\
+Example:
+  campanile staff link --config chat/node-1/campanile.toml ann ann.lee --app main")]
+    Link {
+        #[command(flatten)]
+        at: AdminTarget,
+        /// Name of the account
+        name: KeyId,
+        /// Id of the person's user
+        user: chat::ids::UserId,
+        /// App of that user
+        #[arg(long, default_value = "main")]
+        app: AppId,
+    },
     /// Revoke an account on every node at once
     Revoke {
         #[command(flatten)]

@@ -30,6 +30,11 @@ pub(super) async fn run(command: StaffSubcommand) -> Result<(), CommandFailure> 
                 false => overview(&all),
             })
         }
+        StaffSubcommand::Link { at, name, user, app } => {
+            let person = node::admin::StaffPerson { of_app: app, user };
+            let done: ContainmentChanged = at.client()?.put(&format!("/v1/staff/{name}/person"), &person).await?;
+            at.print(&done, || format!("{name} is refused while {} is disabled in the directory", person.user))
+        }
         StaffSubcommand::Revoke { at, name } => {
             let path = format!("/v1/staff/{name}");
             let done: ContainmentChanged = at.client()?.delete(&path).await?;

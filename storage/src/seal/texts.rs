@@ -43,6 +43,8 @@ pub enum TextKind<'a> {
     Place(&'a DeviceId),
     /// The city and country in the question with this id about an unusual act.
     QuestionPlace(Uuid),
+    /// What a directory says about the user.
+    Directory,
 }
 
 impl TextKind<'_> {
@@ -59,6 +61,7 @@ impl TextKind<'_> {
             Self::Nickname(conversation) => format!("text nickname {conversation}"),
             Self::Request(id) => format!("text request {id}"),
             Self::Password => "text password".to_owned(),
+            Self::Directory => "text directory".to_owned(),
             Self::MailAddress => "text mail address".to_owned(),
             Self::Push(device) => format!("text push {device}"),
             Self::Later(id) => format!("text later {id}"),

@@ -308,6 +308,9 @@ pub enum ServerFrame {
         mail_address: Option<String>,
         /// The app allows users to set their own mail address.
         may_change_mail_address: bool,
+        /// Missing unless an organization's directory owns the account.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        directory: Option<super::AccountDirectory>,
     },
     /// The response to `link_preview`.
     LinkPreview {

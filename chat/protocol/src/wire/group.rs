@@ -43,6 +43,9 @@ pub struct GroupInfo {
     /// The owner allows users to find the group by its name.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub findable: bool,
+    /// The organization's directory that owns the group's name and members.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub directory: Option<String>,
 }
 
 /// A group that was found by its name.

@@ -64,6 +64,26 @@ pub struct UserProfile {
     pub profile: Profile,
 }
 
+/// The organization's directory that owns an account.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+pub struct AccountDirectory {
+    pub name: String,
+    /// The parts of the account that can only be changed there.
+    pub owns: Vec<OwnedPart>,
+}
+
+/// A part of an account that a directory can own.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+#[serde(rename_all = "snake_case")]
+pub enum OwnedPart {
+    Name,
+    Picture,
+    MailAddress,
+    Password,
+}
+
 /// A user that was found by name.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]

@@ -16,7 +16,7 @@ use crate::state::overlay::{ApplyError, ApplyResult, Overlay, done, require};
 use crate::state::privacy::consent;
 use crate::state::record::{
     ApiKey, App, AppDirectory, AppFiles, AppIds, AppInbox, AppMailAddresses, AppReceipts, Profiles, ReadsAll, Record,
-    TokenKey,
+    ScimKey, TokenKey,
 };
 use crate::state::users::push;
 use crate::state::view::View;
@@ -193,9 +193,21 @@ fn add_api_key<V: View>(
     new: &NewApiKey,
     reads_all: Option<&str>,
 ) -> ApplyResult<Outcome, V> {
+    require(!new.scopes.is_empty(), ErrorCode::InvalidField)?;
+    store_api_key(overlay, app, id, new, reads_all)
+}
+
+/// Also accepts a key without scopes, as those for SCIM are.
+pub(crate) fn store_api_key<V: View>(
+    overlay: &mut Overlay<'_, V>,
+    app: &AppId,
+    id: &KeyId,
+    new: &NewApiKey,
+    reads_all: Option<&str>,
+) -> ApplyResult<Outcome, V> {
     let NewApiKey { name, scopes, hash, expires_ms, last4 } = new.clone();
     require(text::check_name(&name).is_ok() && last4.len() <= limits::ID_BYTES, ErrorCode::InvalidField)?;
-    require(!scopes.is_empty() && scopes.is_sorted_by(|a, b| a < b), ErrorCode::InvalidField)?;
+    require(scopes.is_sorted_by(|a, b| a < b), ErrorCode::InvalidField)?;
     require(reads_all.is_none_or(|reason| text::check_name(reason).is_ok()), ErrorCode::InvalidField)?;
     require(expires_ms.is_none_or(|at_ms| at_ms > overlay.time_ms), ErrorCode::InvalidField)?;
     require_app(overlay, app)?;
@@ -224,6 +236,9 @@ fn revoke_api_key<V: View>(overlay: &mut Overlay<'_, V>, app: &AppId, id: &KeyId
     }
     if overlay.load::<ReadsAll>(&key::reads_all(id))?.is_some() {
         overlay.remove(key::reads_all(id));
+    }
+    if overlay.load::<ScimKey>(&key::directory::scim_key(id))?.is_some() {
+        overlay.remove(key::directory::scim_key(id));
     }
     Ok(done(false))
 }

@@ -9,7 +9,7 @@ use crate::limits;
 use crate::staff::{NewStaff, StaffCommand, StaffRole};
 use crate::state::key;
 use crate::state::overlay::{ApplyResult, Overlay, done, require};
-use crate::state::record::{Record, StaffAccount};
+use crate::state::record::{LinkedStaff, Record, StaffAccount};
 use crate::state::view::View;
 
 pub(crate) fn apply<V: View>(overlay: &mut Overlay<'_, V>, command: &StaffCommand) -> ApplyResult<Outcome, V> {
@@ -19,6 +19,9 @@ pub(crate) fn apply<V: View>(overlay: &mut Overlay<'_, V>, command: &StaffComman
             let exists = overlay.load::<StaffAccount>(&key::staff(name))?.is_some();
             if exists {
                 overlay.remove(key::staff(name));
+            }
+            if overlay.load::<LinkedStaff>(&key::directory::linked_staff(name))?.is_some() {
+                overlay.remove(key::directory::linked_staff(name));
             }
             Ok(done(!exists))
         }

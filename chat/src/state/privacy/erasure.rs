@@ -83,7 +83,7 @@ fn restart<V: View>(overlay: &mut Overlay<'_, V>, app: &AppId, user: &UserId) ->
 }
 
 /// Keys of single records of a user.
-fn single_keys(app: &AppId, user: &UserId) -> [Bytes; 14] {
+fn single_keys(app: &AppId, user: &UserId) -> [Bytes; 15] {
     [
         key::last_seen(app, user),
         key::privacy(app, user),
@@ -93,6 +93,7 @@ fn single_keys(app: &AppId, user: &UserId) -> [Bytes; 14] {
         key::crowded_list(app, user),
         key::user_items_head(app, user),
         key::deactivated(app, user),
+        key::directory::linked_account(app, user),
         key::mail_address(app, user),
         key::later::count(app, user),
         key::mailed(app, user),

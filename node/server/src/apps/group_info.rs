@@ -40,5 +40,6 @@ pub(crate) fn group_info(
         dissolved: settings.dissolved,
         muted_until_ms: None,
         findable: query::is_findable(view, app, &conversation)?,
+        directory: query::directory_of_group(view, app, &conversation)?.map(|name| name.to_string()),
     }))
 }

@@ -6,6 +6,7 @@
 //! - [`accounts`]: the accounts and apps of the cluster, behind a trait. [`app_key`]: checks new keys of apps.
 //! - `registration`: creates accounts. `new_password`: changes and resets passwords. `kept`: devices that stay logged
 //!   in.
+//! - `directory`: accounts and groups that an organization's directory owns.
 //! - `devices`: lists a user's devices. `unknown_keys`: refuses made-up API keys and staff tokens cheaply.
 //!
 //! **Invariant:** a client learns `bad_credentials` whether the user, the password or the token is wrong, in the same
@@ -17,6 +18,7 @@ mod caller;
 mod common;
 mod core;
 pub(crate) mod devices;
+pub(crate) mod directory;
 mod explanation;
 pub(crate) mod foreign;
 pub(crate) mod kept;

@@ -152,6 +152,9 @@ pub(crate) struct Group {
     dissolved: bool,
     /// The owner allows users to find the group by its name.
     findable: bool,
+    /// The organization's directory that owns the group's name and members.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    directory: Option<String>,
 }
 
 impl Group {
@@ -189,6 +192,7 @@ impl Group {
             attributes: info.attributes,
             dissolved: info.dissolved,
             findable: info.findable,
+            directory: info.directory,
         }
     }
 }

@@ -17,6 +17,7 @@ use utoipa::openapi::{RefOr, Response, ResponseBuilder};
 use utoipa::{IntoResponses, ToResponse, ToSchema};
 use uuid::Uuid;
 
+use crate::auth::directory::MANAGED_MESSAGE;
 use crate::messaging::conversation::ActionFailure;
 use crate::net::http::CHALLENGE;
 
@@ -162,6 +163,7 @@ fn message_of(code: ErrorCode) -> &'static str {
         ErrorCode::FileTooLarge => "the file is larger than the app allows",
         ErrorCode::FilesFull => "the app's limit for files is reached",
         ErrorCode::GroupDissolved => "the group is dissolved",
+        ErrorCode::ManagedByDirectory => MANAGED_MESSAGE,
         ErrorCode::AppFrozen => "the app is frozen: an operator can thaw it",
         ErrorCode::UserDeactivated => "the user is deactivated",
         ErrorCode::AccountErasing => {

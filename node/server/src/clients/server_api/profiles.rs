@@ -19,6 +19,7 @@ use super::call::ApiCall;
 use super::forms::UserName;
 use super::input::{JsonBody, null_as_default};
 use super::problem::{ApiProblem, Refusals};
+use crate::auth::directory::check_profile_change;
 use crate::names::{NamedBy, profile_name};
 use crate::people::notify::address;
 
@@ -96,7 +97,9 @@ pub(super) async fn set_profile(
 ) -> Result<web::Json<Done>, ApiProblem> {
     let user = user.into_inner();
     let NewProfile { name, avatar, fields } = body.into_inner();
-    let profile = seal_profile(&call, &user, Profile { name, avatar, fields })?;
+    let plain = Profile { name, avatar, fields };
+    let profile = seal_profile(&call, &user, plain.clone())?;
+    check_profile_change(&call.services().cluster, &call.services().texts, &call.app, &user, &plain).await?;
     call.write_audit_record("api.user.profile", &format!("user={user}")).await?;
     let duplicate = call.change_user(user, UserCommand::SetProfile { profile }).await?;
     Ok(web::Json(Done { seq: None, duplicate }))

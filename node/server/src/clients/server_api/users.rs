@@ -263,6 +263,9 @@ pub(crate) struct User {
     /// The approximate end of the user's last session.
     #[serde(skip_serializing_if = "Option::is_none")]
     last_seen_ms: Option<u64>,
+    /// The organization's directory that owns the account.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    directory: Option<String>,
     /// In a search: the text is the user's whole id, name or mail address.
     /// For the console.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
@@ -284,6 +287,7 @@ impl User {
         let kind = query::account_kind(home, app, &user);
         let mail_address = query::mail_address(home, app, &user);
         let last_seen_ms = query::last_seen(home, app, &user);
+        let link = query::linked_account(home, app, &user);
         Ok(Self {
             name: name?,
             user,
@@ -293,6 +297,7 @@ impl User {
             kind: kind?,
             has_mail_address: mail_address?.is_some(),
             last_seen_ms: last_seen_ms?,
+            directory: link?.map(|link| link.directory.to_string()),
             whole: false,
         })
     }

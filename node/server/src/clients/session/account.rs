@@ -5,12 +5,14 @@ use chat::command::UserCommand;
 use chat::errors::ErrorCode;
 use chat::ids::ShardId;
 use chat::state::{apps, query};
-use chat::wire::ServerFrame;
+use chat::wire::{OwnedPart, ServerFrame};
 use storage::TextKind;
 
 use super::login::submit_command;
 use super::reads::{SessionReader, await_barriers, internal};
 use crate::auth::Identity;
+use crate::auth::directory::describe_link;
+use crate::fresh_read::read_fresh;
 use crate::net::frames::encode;
 use crate::people::notify::address;
 
@@ -22,10 +24,24 @@ impl SessionReader {
             let Identity { app, user } = &*reader.caller;
             let sealed = query::mail_address(&reader.view(home)?, app, user).map_err(internal)?;
             let open = |sealed| reader.services.texts.open(app, user, TextKind::MailAddress, &sealed);
-            let may_change_mail_address = reader.may_change_mail_address()?;
-            Ok(encode(&ServerFrame::Account { re, mail_address: sealed.map(open), may_change_mail_address }))
+            let link = query::linked_account(&reader.view(home)?, app, user).map_err(internal)?;
+            let is_owned = link.as_ref().is_some_and(|link| link.owns_mail_address);
+            let may_change_mail_address = !is_owned && reader.may_change_mail_address()?;
+            let directory = link.as_ref().map(describe_link);
+            Ok(encode(&ServerFrame::Account { re, mail_address: sealed.map(open), may_change_mail_address, directory }))
         })
         .await
+    }
+
+    /// Refuses a change of a part that a directory owns. It comes before the user is asked to confirm the change.
+    pub(super) async fn check_not_owned(&self, part: OwnedPart) -> Result<(), ErrorCode> {
+        let Identity { app, user } = &*self.caller;
+        let home = self.cluster.home_shard(app, user);
+        let link = read_fresh(&self.cluster, home, |view| query::linked_account(view, app, user)).await?;
+        if link.is_some_and(|link| describe_link(&link).owns.contains(&part)) {
+            return Err(ErrorCode::ManagedByDirectory);
+        }
+        Ok(())
     }
 
     fn may_change_mail_address(&self) -> Result<bool, ErrorCode> {

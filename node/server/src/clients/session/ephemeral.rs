@@ -20,6 +20,7 @@ use super::keep::UserDataUpdate;
 use super::login;
 use super::reads::{SessionReader, await_barriers, internal};
 use crate::auth::Identity;
+use crate::auth::directory::check_profile_change;
 use crate::clock::unix_ms;
 use crate::messaging::filters::AppFilters;
 use crate::names::{NamedBy, profile_name};
@@ -113,6 +114,8 @@ async fn stream(
 /// Applies the rule for names and the filters to the values that differ from the stored profile. The picture is left
 /// out: it is an address, which users do not read.
 async fn check_profile_changes(reader: &SessionReader, profile: &mut Profile) -> Result<(), ErrorCode> {
+    let Identity { app, user } = &*reader.caller;
+    check_profile_change(&reader.cluster, &reader.services.texts, app, user, profile).await?;
     let stored = reader.gather(|reader: &SessionReader| reader.profile(&reader.caller.user)).await?;
     let stored = stored.map(|stored| stored.profile);
     let stored_name = stored.as_ref().and_then(|stored| profile_name(&stored.name, NamedBy::App).ok());

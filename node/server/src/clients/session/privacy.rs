@@ -76,11 +76,13 @@ pub(super) async fn run(
             Ok(encode(&ServerFrame::Rights { re, rights }))
         }
         PrivacyRequest::SetMailAddress { address, auth, .. } => {
+            reader.check_not_owned(chat::wire::OwnedPart::MailAddress).await?;
             confirm_identity(&reader, &auth, visitor, LoginPurpose::Confirm(caller)).await?;
             reader.set_mail_address(address).await?;
             Ok(encode(&ServerFrame::Done { re }))
         }
         PrivacyRequest::ChangePassword { password, new, .. } => {
+            reader.check_not_owned(chat::wire::OwnedPart::Password).await?;
             passwords::change(&reader, password.0, &new.0, visitor).await?;
             Ok(encode(&ServerFrame::Done { re }))
         }

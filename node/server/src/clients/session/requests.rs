@@ -501,6 +501,7 @@ fn rejection_message(code: ErrorCode) -> &'static str {
         ErrorCode::FileNotFound => "file not found, incomplete or expired: upload it again",
         ErrorCode::TooLate => "the message is too old for that",
         ErrorCode::MessageRecalled => "the message was recalled",
+        ErrorCode::ManagedByDirectory => crate::auth::directory::MANAGED_MESSAGE,
         ErrorCode::PollClosed => "the poll has ended",
         ErrorCode::AlreadyVoted => "you have voted, and this poll allows no change",
         ErrorCode::NotSwitchedOn => "the service does not use this feature yet: its operator must finish an upgrade",

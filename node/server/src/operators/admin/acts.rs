@@ -123,6 +123,11 @@ fn change_action(method: &Method, path: &str, body: &Value) -> Option<AuditedAct
             ("app.api_key.make", format!("app={app} {}", fields_of(&["name", "reads_all", "scopes", "lifetime_ms"])))
         }
         ("DELETE", ["apps", app, "api-keys", id]) => ("app.api_key.revoke", format!("app={app} id={id}")),
+        ("POST", ["apps", app, "scim-keys"]) => {
+            let fields = fields_of(&["name", "directory", "take_over", "staff", "lifetime_ms"]);
+            ("app.scim_key.make", format!("app={app} {fields}"))
+        }
+        ("PUT", ["staff", name, "person"]) => ("staff.link", format!("name={name} {}", fields_of(&["of_app", "user"]))),
         ("POST", ["apps", app, "freeze"]) => ("app.freeze", format!("app={app}")),
         ("DELETE", ["apps", app, "freeze"]) => ("app.thaw", format!("app={app}")),
         ("POST", ["apps", app, "users", verb @ ("import" | "compare")]) => {

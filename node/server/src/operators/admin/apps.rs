@@ -161,6 +161,9 @@ pub struct ApiKeyInfo {
     /// The reason why the key may copy all data of the app.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub reads_all: Option<String>,
+    /// The directory of a key for SCIM.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub directory: Option<KeyId>,
 }
 
 impl From<chat::app::AppSettings> for AppSettingsInfo {
@@ -216,7 +219,8 @@ fn info(cluster: &Cluster, meta: &ShardView, app: AppId, record: App) -> Result<
     let api_key = |(id, key): (KeyId, ApiKey)| {
         let ApiKey { name, scopes, created_ms, expires_ms, last4, .. } = key;
         let reads_all = apps::reads_all(meta, &id)?;
-        Ok::<_, StorageError>(ApiKeyInfo { id, name, scopes, created_ms, expires_ms, last4, reads_all })
+        let directory = query::scim_key(meta, &id)?.map(|key| key.directory);
+        Ok::<_, StorageError>(ApiKeyInfo { id, name, scopes, created_ms, expires_ms, last4, reads_all, directory })
     };
     let api_keys = apps::api_keys(meta, &app)?.into_iter().map(api_key).collect::<Result<_, _>>()?;
     let profiles_by = apps::profiles_by(meta, &app)?;
@@ -258,6 +262,7 @@ pub(super) async fn change(cluster: &Cluster, app: AppId, command: AppCommand) -
 
 pub(super) fn routes(routes: &mut Routes<'_>) {
     use StaffRole::{AppAdmin, Auditor, Operator, Privacy, Security};
+    super::directories::routes(routes);
     routes
         .get("/apps", &[Operator, Security, Privacy, Auditor], get_all)
         .post("/apps", &[Operator], create)

@@ -9,6 +9,7 @@ mod case_files;
 mod client;
 mod console;
 mod containments;
+mod directories;
 mod disclosures;
 mod endpoints;
 mod evidence;
@@ -48,6 +49,7 @@ pub use case_files::ManualStepResult;
 pub use client::url_encode;
 pub use client::{AdminClient, AdminError};
 pub use containments::{ActiveContainment, ContainmentChanged, NewContainment, Release};
+pub use directories::{AddScimKey, StaffPerson};
 pub use endpoints::AdminRequest;
 pub use incidents::{
     Drill, DrillResult, DutyInfo, Fulfil, GradeChange, IncidentDone, IncidentInfo, IncidentService, IncidentView,

@@ -14,6 +14,7 @@ use uuid::Uuid;
 use super::archive::Language;
 use super::service::{FiledRequest, PrivacyService};
 use crate::auth::Identity;
+use crate::auth::directory::{MANAGED_MESSAGE, check_profile_change};
 use crate::names::{NamedBy, profile_name};
 use crate::people::notify::address;
 
@@ -53,7 +54,10 @@ pub(crate) enum CorrectionError {
 
 impl From<ErrorCode> for CorrectionError {
     fn from(code: ErrorCode) -> Self {
-        Self::Refused(code)
+        match code {
+            ErrorCode::ManagedByDirectory => Self::Invalid(MANAGED_MESSAGE.to_owned()),
+            code => Self::Refused(code),
+        }
     }
 }
 
@@ -108,6 +112,7 @@ impl PrivacyService {
         if let Some(name) = name.filter(|name| *name != before.name) {
             let profile = Profile { name, ..self.profile(identity).await? };
             check_profile(&profile).map_err(|error| CorrectionError::Invalid(format!("name: {error}")))?;
+            check_profile_change(self.cluster(), self.texts(), app, user, &profile).await?;
             let sealed = profile.try_map(|name, text| self.texts().seal(app, user, TextKind::Profile(name), &text));
             let profile = sealed.map_err(|_| ErrorCode::UserErased)?;
             self.change(identity, UserCommand::SetProfile { profile }).await?;

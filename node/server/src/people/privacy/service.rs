@@ -102,6 +102,10 @@ impl PrivacyService {
         RightItem::new(id, request, |sealed| self.texts.open(app, user, TextKind::Request(id), sealed))
     }
 
+    pub(super) fn cluster(&self) -> &Cluster {
+        &self.cluster
+    }
+
     pub(super) fn texts(&self) -> &Texts {
         &self.texts
     }

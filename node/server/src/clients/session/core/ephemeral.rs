@@ -283,6 +283,7 @@ impl SessionCore {
                     self.ephemeral_requests.typing_sent_ms.remove(conversation);
                 }
                 let message = match code {
+                    ErrorCode::ManagedByDirectory => crate::auth::directory::MANAGED_MESSAGE,
                     ErrorCode::NotAMember => "no such conversation, or you are not a member of it",
                     ErrorCode::LimitReached if matches!(request, EphemeralRequest::UpdateUserData(_)) => {
                         "too many stored items"

@@ -21,6 +21,7 @@ use super::AdminCaller;
 use super::routes::{ROOT, RouteInfo, RouteList, Routes};
 use super::secret::StaffToken;
 use crate::auth::UnknownKeys;
+use crate::auth::directory::is_staff_let_in;
 use crate::clock::unix_ms;
 use crate::metadata;
 use crate::operator_error::OperatorRefusal;
@@ -113,6 +114,9 @@ impl StaffService {
         let suspended = Contained::StaffSuspended { name: name.clone() };
         let suspended = containment::get(&meta, &suspended)?;
         if suspended.is_some_and(|containment| containment.until_ms > unix_ms()) {
+            return Ok(StaffLookup { account: None, recently_seen: true });
+        }
+        if !is_staff_let_in(&self.cluster, &meta, name).await.map_err(|code| no_majority(code.name()))? {
             return Ok(StaffLookup { account: None, recently_seen: true });
         }
         let account = staff::get(&meta, name)?;

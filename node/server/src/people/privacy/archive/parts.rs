@@ -222,12 +222,25 @@ fn profile(archives: &Archives, identity: &Identity) -> JsonLines {
         "user": user,
         "mail_address": address,
         "account": account,
+        "directory": directory(archives, identity)?,
         "active": !apps::is_deactivated(&view, app, user)?,
         "last_seen_ms": query::last_seen(&view, app, user)?,
         "privacy": privacy,
         "profile": profile,
         "settings": settings,
     })])
+}
+
+/// What an organization's directory has said about the user.
+fn directory(archives: &Archives, identity: &Identity) -> Result<Value, HistoryError> {
+    let Identity { app, user } = identity;
+    let Some(link) = query::linked_account(&home(archives, identity)?, app, user)? else { return Ok(Value::Null) };
+    let shard = archives.cluster.home_shard(app, &chat::directory::shard_key(&link.directory));
+    let view = archives.cluster.view(shard).ok_or(HistoryError::NoShard)?;
+    let person = query::DirectoryView { view: &view, app, name: &link.directory }.person(user)?;
+    let details = person.map(|person| archives.texts.open(app, user, TextKind::Directory, &person.details));
+    let details = details.and_then(|details| serde_json::from_str::<Value>(&details).ok());
+    Ok(json!({ "name": link.directory, "disabled": link.is_disabled, "details": details }))
 }
 
 /// Contacts, blocked users, and the user's settings for conversations.

@@ -30,6 +30,7 @@ use tokio::time::{MissedTickBehavior, interval};
 
 use self::core::{ErasureFacts, ErasureNext};
 use crate::auth::Identity;
+use crate::auth::directory::forget_erased;
 use crate::auth::registration::{RegistrationError, release_spelling};
 use crate::clock::{sure_ms, unix_ms};
 
@@ -164,8 +165,9 @@ impl Eraser {
         self.cluster.view(self.cluster.home_shard(app, user)).ok_or(ErasureError::Ending)
     }
 
-    /// Removes the user from all conversations, and counts the user's messages there.
+    /// Removes the user from the directory and from all conversations, and counts the user's messages there.
     async fn leave_conversations(&self, due: &ErasureDue) -> Result<(), ErasureError> {
+        forget_erased(&self.cluster, &due.app, &due.user).await.map_err(ErasureError::Refused)?;
         let ids = self.conversations_of(due).await?;
         let conversations = ids.len() as u64;
         let counts = stream::iter(ids)

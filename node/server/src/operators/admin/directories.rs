@@ -1,0 +1,115 @@
+//! Keys for SCIM, and the links of staff accounts to the people of a directory.
+
+use actix_web::{HttpResponse, web};
+use chat::app::NewApiKey;
+use chat::directory::DirectoryCommand;
+use chat::errors::ErrorCode;
+use chat::ids::{AppId, KeyId, UserId};
+use chat::limits;
+use chat::staff::StaffRole;
+use chat::state::query;
+use cluster::{Cluster, ShardView};
+use serde::{Deserialize, Serialize};
+
+use super::apps::CreatedApiKey;
+use super::containments::ContainmentChanged;
+use super::node_parts::NodeParts;
+use super::server::respond;
+use super::staff::AdminCaller;
+use super::staff::routes::{ROOT, Routes};
+use crate::apps::secret::ApiSecret;
+use crate::auth::directory::directory_command;
+use crate::clock::unix_ms;
+use crate::fresh_read::read_fresh;
+use crate::metadata;
+use crate::operator_error::OperatorRefusal;
+
+/// `POST /v1/apps/APP/scim-keys`.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct AddScimKey {
+    pub name: String,
+    pub directory: KeyId,
+    /// A local account with the id of a new person becomes that person's.
+    #[serde(default)]
+    pub take_over: bool,
+    /// Staff who log in by a provider with the directory's name are linked to its people.
+    #[serde(default)]
+    pub staff: bool,
+    /// `None` if the key never expires.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub lifetime_ms: Option<u64>,
+}
+
+/// `PUT /v1/staff/NAME/person`.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct StaffPerson {
+    /// It is not called `app`, since that field names the app that a request is about.
+    pub of_app: AppId,
+    pub user: UserId,
+}
+
+pub(super) fn routes(routes: &mut Routes<'_>) {
+    routes.post("/apps/{app}/scim-keys", &[StaffRole::AppAdmin], make_key).put("/staff/{name}/person", ROOT, link);
+}
+
+async fn make_key(
+    node: web::Data<NodeParts>,
+    caller: web::ReqData<AdminCaller>,
+    app: web::Path<AppId>,
+    wanted: web::Json<AddScimKey>,
+) -> HttpResponse {
+    respond(Box::pin(add_key(&node.cluster, &caller, &app, wanted.into_inner())).await)
+}
+
+async fn add_key(
+    cluster: &Cluster,
+    caller: &AdminCaller,
+    app: &AppId,
+    wanted: AddScimKey,
+) -> Result<CreatedApiKey, OperatorRefusal> {
+    let AddScimKey { name, directory, take_over, staff, lifetime_ms } = wanted;
+    if staff && !caller.is_root() {
+        let message = "staff: only the root account may let a directory disable staff";
+        return Err(OperatorRefusal::new(ErrorCode::Forbidden, message));
+    }
+    if lifetime_ms.is_some_and(|ms| ms == 0 || ms > limits::API_KEY_LIFETIME_MS) {
+        let message = format!("lifetime_ms: from 1 to {}", limits::API_KEY_LIFETIME_MS);
+        return Err(OperatorRefusal::new(ErrorCode::InvalidField, message));
+    }
+    let secret =
+        ApiSecret::generate().map_err(|_| OperatorRefusal::internal("cannot get random bytes from the system"))?;
+    let expires_ms = lifetime_ms.map(|ms| unix_ms() + ms);
+    let key = NewApiKey { name, scopes: Vec::new(), hash: secret.hash(), expires_ms, last4: secret.last4() };
+    let id = secret.id.clone();
+    let command = DirectoryCommand::AddKey { id: id.clone(), key, takes_over: take_over, covers_staff: staff };
+    let explain = |code: ErrorCode| match code {
+        ErrorCode::AppNotFound => format!("there is no app {app}"),
+        ErrorCode::LimitReached => format!("an app may have {} API keys: revoke one", limits::API_KEYS),
+        ErrorCode::InvalidField => format!("name: one line of at most {} bytes", limits::NAME_BYTES),
+        other => other.name().to_owned(),
+    };
+    metadata::submit(cluster, directory_command(app, &directory, command), explain).await?;
+    Ok(CreatedApiKey { id, key: secret.reveal(), expires_ms })
+}
+
+async fn link(node: web::Data<NodeParts>, name: web::Path<KeyId>, person: web::Json<StaffPerson>) -> HttpResponse {
+    respond(Box::pin(link_staff(&node.cluster, &name, person.into_inner())).await)
+}
+
+async fn link_staff(
+    cluster: &Cluster,
+    staff: &KeyId,
+    StaffPerson { of_app: app, user }: StaffPerson,
+) -> Result<ContainmentChanged, OperatorRefusal> {
+    let read = |home: &ShardView| query::linked_account(home, &app, &user);
+    let link = read_fresh(cluster, cluster.home_shard(&app, &user), read).await;
+    let Some(link) = link.map_err(|code| OperatorRefusal::new(code, "the user's account cannot be read now"))? else {
+        let message = format!("app {app} has no user {user} who comes from a directory");
+        return Err(OperatorRefusal::new(ErrorCode::UserNotFound, message));
+    };
+    let command = directory_command(&app, &link.directory, DirectoryCommand::LinkStaff { staff: staff.clone(), user });
+    let applied = metadata::submit(cluster, command, |_| format!("there is no account {staff}")).await?;
+    Ok(ContainmentChanged { changed: !applied.duplicate })
+}
