@@ -19,9 +19,20 @@ pub enum DisclosureCommand {
     End { number: u64, by: String },
     /// Records a copy by its SHA-256, before the last bytes are sent.
     Given { number: u64, by: String, sha256: [u8; 32], bytes: u64 },
+    /// Feature level 6. Ends the disclosure, and records that its one copy begins: the copy has no bytes so far.
+    BeginExport { number: u64, by: String },
+    /// Feature level 6. Completes the record of that copy, before the last bytes are sent.
+    CompleteExport { number: u64, sha256: [u8; 32], bytes: u64 },
 }
 
 impl DisclosureCommand {
+    pub(crate) fn required_level(&self) -> u16 {
+        match self {
+            Self::Ask { .. } | Self::Agree { .. } | Self::End { .. } | Self::Given { .. } => 4,
+            Self::BeginExport { .. } | Self::CompleteExport { .. } => 6,
+        }
+    }
+
     pub(crate) fn size_bound(&self) -> usize {
         let words = if let Self::Ask { words, .. } = self { words.len() } else { 0 };
         words + limits::ID_BYTES + 96

@@ -45,6 +45,9 @@ pub const MESSAGE_SEARCH: u16 = 6;
 /// From this level on, an organization's directory can own accounts and groups.
 pub const DIRECTORIES: u16 = 6;
 
+/// From this level on, staff can export a whole app.
+pub const EXPORTS: u16 = 6;
+
 /// From this level on, there are polls.
 pub const POLLS: u16 = 6;
 
@@ -142,6 +145,7 @@ pub const LEVELS: [FeatureLevel; NEWEST as usize] = [
                  threads, and more than 500 reactions to one message; \
                  accounts and groups from an organization's directory, and SCIM; \
                  polls; \
+                 exports of whole apps; \
                  search in messages of shards on other nodes; \
                  archived and hidden conversations, folders, and groups that users find by name; \
                  apps list clients by origins such as capacitor://localhost; \
@@ -253,8 +257,8 @@ pub fn required_level(command: &Command) -> u16 {
             | ClusterCommand::Staff { .. }
             | ClusterCommand::Mutes { .. }
             | ClusterCommand::Keys { .. }
-            | ClusterCommand::Erased { .. }
-            | ClusterCommand::Disclosure { .. } => 4,
+            | ClusterCommand::Erased { .. } => 4,
+            ClusterCommand::Disclosure { command } => command.required_level(),
             ClusterCommand::RenewCertificate { .. } => 5,
         },
         Command::User { command, .. } => match command {

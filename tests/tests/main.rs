@@ -66,6 +66,7 @@ mod many_files;
 mod messages;
 mod metrics;
 mod moved;
+mod moving_in;
 mod never_reads;
 mod new_machines;
 mod notices;

@@ -147,6 +147,10 @@ POST   /v1/disclosures                 security privacy
 POST   /v1/disclosures/{number}/agree  security privacy
 POST   /v1/disclosures/{number}/end    security privacy
 POST   /v1/disclosures/{number}/copy   security privacy
+POST   /v1/exports                     security privacy
+POST   /v1/exports/erased              security privacy
+POST   /v1/exports/{number}/agree      security privacy
+POST   /v1/exports/{number}/copy       security privacy
 GET    /v1/privacy/claims              operator security privacy auditor
 POST   /v1/privacy/policies/{app}      privacy app_admin
 GET    /v1/privacy/instructions/{app}  privacy auditor app_admin

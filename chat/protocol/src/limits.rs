@@ -831,6 +831,8 @@ pub const BROADCAST_PER_S_MAX: u32 = 10_000;
 /// Bytes of one line in a folder with history, and of an id of its source.
 pub const IMPORT_LINE_BYTES: usize = 16 * 1024 * 1024;
 pub const IMPORT_ID_BYTES: usize = 255;
+/// Users in one question about who was erased.
+pub const ERASED_QUERY_USERS: usize = 100;
 
 /// Bytes of a subject, a login name or an external id in a directory.
 pub const DIRECTORY_NAME_BYTES: usize = 255;

@@ -114,6 +114,20 @@ pub fn groups<V: View>(view: &V, app: &AppId, after: Option<GroupId>, limit: usi
     Ok(Page { items: records.iter().filter_map(parse).collect(), more })
 }
 
+/// Groups and private conversations of the app in this shard after `after`.
+pub fn conversations<V: View>(
+    view: &V,
+    app: &AppId,
+    after: Option<&ConversationId>,
+    limit: usize,
+) -> Result<Page<ConversationId>, V::Error> {
+    let after = after.map(|conversation| key::conversation(app, conversation));
+    let mut records = view.scan(&key::conversations(app), after.as_deref(), limit.saturating_add(1))?;
+    let more = records.len() > limit;
+    records.truncate(limit);
+    Ok(Page { items: records.iter().filter_map(|(key, _)| key::conversation_of(key::rest_of(key)?)).collect(), more })
+}
+
 /// The app's carriers of push notifications (metadata shard).
 pub fn push<V: View>(view: &V, app: &AppId) -> Result<AppPush, V::Error> {
     Ok(load::<V, AppPush>(view, &key::app_push(app))?.unwrap_or_default())

@@ -131,6 +131,10 @@ pub(crate) fn groups(app: &AppId) -> Bytes {
     of_app(app, Space::Conversation, &[], b"g")
 }
 
+pub(crate) fn conversations(app: &AppId) -> Bytes {
+    of_app(app, Space::Conversation, &[], b"")
+}
+
 pub(crate) fn members(app: &AppId, conversation: &ConversationId) -> Bytes {
     of_app(app, Space::Member, &[ConversationPart::new(conversation).get()], b"")
 }

@@ -65,7 +65,7 @@ pub use messages::{
 pub use nodes::{builds, cluster_settings, has_join_token, level, node_certificates, nodes, placements, roster, turn};
 pub use poll::{ballot, open_ballots, poll, polls, polls_due};
 pub use privacy::{consent, consent_lines, known_conversations, policies, request, requests, requests_due};
-pub use reaction::reactions;
+pub use reaction::{reactions, reactors};
 pub use review::{
     ReviewPosition, ScannedReviews, StoredReview, filters, held_message, is_held_from_backend, reviews, scan_reviews,
 };

@@ -21,6 +21,7 @@ use super::disclosure_args::DisclosureSubcommand;
 use super::doctor::DoctorArgs;
 use super::erase_args::{EraseArgs, ErasedArgs, UserTarget};
 use super::evidence_args::EvidenceCommand;
+use super::export::ExportSubcommand;
 use super::filter_args::FilterSubcommand;
 use super::hooks_args::HooksSubcommand;
 use super::import::ImportSubcommand;
@@ -119,6 +120,9 @@ pub(crate) enum CliCommand {
     /// Bring users, groups and their history from another service
     #[command(subcommand)]
     Import(ImportSubcommand),
+    /// Export all data of an app, with the approval of two members of staff
+    #[command(subcommand)]
+    Export(ExportSubcommand),
     /// Administer apps: settings, token keys, API keys
     #[command(subcommand)]
     App(AppSubcommand),

@@ -7,6 +7,7 @@ use serde_json::json;
 use super::at::AdminTarget;
 use super::disclosure_args::{AskArgs, DisclosureSubcommand, PartArg};
 use super::download::{download, file_sha256};
+use super::export::describe;
 use super::output::table;
 use super::{CommandFailure, when};
 use node::privacy::disclosure::{DisclosureInfo, DisclosureRequest, DisclosureStage, NewDisclosure, OutsideAuthority};
@@ -84,7 +85,10 @@ fn ledger(all: &[DisclosureInfo]) -> String {
                 let to = authority.as_ref().map_or_else(|| wanted.audience().to_owned(), |known| known.name.clone());
                 [format!("{app}/{user}"), parts.join(" "), to, case.clone()]
             }
-            None => std::array::from_fn(|_| "?".to_owned()),
+            None => match &info.export {
+                Some(export) => [export.app.as_str(), "export", "a key", "-"].map(str::to_owned),
+                None => std::array::from_fn(|_| "?".to_owned()),
+            },
         };
         let asked = format!("{} {}", info.asked_by, when::day(info.asked_ms));
         let agreed = info.agreed_by.clone().unwrap_or_else(|| "-".to_owned());
@@ -96,5 +100,14 @@ fn ledger(all: &[DisclosureInfo]) -> String {
         |info: &&DisclosureInfo| info.wanted.as_ref().is_some_and(|wanted| wanted.authority.is_some());
     let copied = all.iter().filter(is_copied).count();
     let for_authorities = all.iter().filter(is_copied).filter(is_for_authority).count();
-    format!("{}\n\n{copied} were copied, {for_authorities} of them for authorities", table(&rows))
+    let exports: String = all.iter().filter_map(export_line).collect();
+    format!("{}\n\n{exports}{copied} were copied, {for_authorities} of them for authorities", table(&rows))
+}
+
+/// The keys and the reason of an export do not fit into the table.
+fn export_line(info: &DisclosureInfo) -> Option<String> {
+    let about = describe(info.export.as_ref()?);
+    let is_incomplete = info.copies.iter().any(|copy| copy.bytes == 0);
+    let end = if is_incomplete { "; its download began, and is not complete" } else { "" };
+    Some(format!("export {}: {about}{end}\n", info.number))
 }

@@ -38,6 +38,7 @@ mod erase_args;
 mod erase_commands;
 mod evidence_args;
 mod evidence_commands;
+mod export;
 mod failure;
 mod filter_args;
 mod filter_commands;
@@ -192,6 +193,7 @@ fn dispatch(command: CliCommand) -> Result<(), CommandFailure> {
         CliCommand::User(UserSubcommand::Erased(args)) => block_on(erase_commands::erased(args)),
         CliCommand::User(UserSubcommand::Keep(target)) => block_on(erase_commands::keep(target)),
         CliCommand::Import(command) => import::run(command),
+        CliCommand::Export(command) => block_on(export::run(command)),
         CliCommand::App(command) => block_on(app_commands::run(command)),
         CliCommand::Filter(command) => block_on(filter_commands::run(command)),
         CliCommand::Push(command) => block_on(push_commands::run(command)),

@@ -42,7 +42,28 @@ pub(crate) fn apply<V: View>(overlay: &mut Overlay<'_, V>, command: &DisclosureC
             overlay.store(key::disclosure(*number), &disclosure);
             Ok(done(false))
         }
+        DisclosureCommand::BeginExport { number, by } => begin_export(overlay, *number, by),
+        DisclosureCommand::CompleteExport { number, sha256, bytes } => {
+            let mut disclosure = load(overlay, *number)?;
+            let begun = disclosure.copies.last_mut().filter(|copy| copy.bytes == 0);
+            let copy = begun.ok_or(ApplyError::Rejected(ErrorCode::Forbidden))?;
+            copy.sha256 = *sha256;
+            copy.bytes = *bytes;
+            overlay.store(key::disclosure(*number), &disclosure);
+            Ok(done(false))
+        }
     }
+}
+
+/// Of two downloads that begin at once, the log admits one.
+fn begin_export<V: View>(overlay: &mut Overlay<'_, V>, number: u64, by: &str) -> ApplyResult<Outcome, V> {
+    let mut disclosure = load(overlay, number)?;
+    let at_ms = overlay.time_ms;
+    require(disclosure.is_open(at_ms), ErrorCode::Forbidden)?;
+    disclosure.ended = Some((by.to_owned(), at_ms));
+    disclosure.copies.push(DisclosedCopy { by: by.to_owned(), at_ms, sha256: [0; 32], bytes: 0 });
+    overlay.store(key::disclosure(number), &disclosure);
+    Ok(done(false))
 }
 
 fn load<V: View>(overlay: &Overlay<'_, V>, number: u64) -> ApplyResult<Disclosure, V> {
@@ -144,6 +165,22 @@ mod tests {
             (end(&mut meta, 9), given(&mut meta, 9)),
             (rejected(ErrorCode::NoSuchResource), rejected(ErrorCode::NoSuchResource))
         );
+    }
+
+    #[test]
+    fn an_approval_is_for_one_export() {
+        let mut meta = Shard::founded();
+        let begin = |meta: &mut Shard| act(meta, DisclosureCommand::BeginExport { number: 1, by: "ann".to_owned() });
+        let complete =
+            |meta: &mut Shard| act(meta, DisclosureCommand::CompleteExport { number: 1, sha256: [7; 32], bytes: 9 });
+        let forbidden = || rejected(ErrorCode::Forbidden);
+        assert_eq!(asked(&mut meta, "ann", 60_000), ok(1));
+        assert_eq!((begin(&mut meta), complete(&mut meta)), (forbidden(), forbidden()), "not approved yet");
+        assert_eq!((agreed(&mut meta, 1, "ben"), begin(&mut meta)), (ok(0), ok(0)));
+        assert_eq!((begin(&mut meta), given(&mut meta, 1)), (forbidden(), forbidden()), "the approval is used up");
+        assert_eq!((complete(&mut meta), complete(&mut meta)), (ok(0), forbidden()));
+        let copies = get(&meta.state, 1).unwrap().unwrap().copies;
+        assert_eq!(copies.iter().map(|copy| (copy.sha256, copy.bytes)).collect::<Vec<_>>(), [([7; 32], 9)]);
     }
 
     #[test]

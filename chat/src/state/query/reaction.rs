@@ -3,9 +3,30 @@
 use super::load::load;
 use crate::ids::{AppId, ConversationId, UserId};
 use crate::state::key;
-use crate::state::record::{Annotation, FurtherReactions, Reaction, ReactorPage};
+use crate::state::record::{Annotation, FurtherReactions, Reaction, ReactorPage, Record};
 use crate::state::view::View;
 use crate::{limits, wire};
+
+/// The reactions to the message at `seq`, each with all its users.
+pub fn reactors<V: View>(
+    view: &V,
+    app: &AppId,
+    conversation: &ConversationId,
+    seq: u64,
+    annotation: &Annotation,
+) -> Result<Vec<Reaction>, V::Error> {
+    let mut all = annotation.reactions.clone();
+    if annotation.is_full_of_reactions() {
+        let further: FurtherReactions =
+            load(view, &key::further_reactions(app, conversation, seq))?.unwrap_or_default();
+        let pages = view.scan(&key::reactor_pages(app, conversation, seq), None, limits::REACTOR_PAGES.into())?;
+        for (user, bits) in pages.iter().flat_map(|(_, page)| ReactorPage::from_bytes(page).users) {
+            let own = all.iter_mut().filter(|known| further.is_among(&known.reaction, bits));
+            own.for_each(|known| known.users.push(user.clone()));
+        }
+    }
+    Ok(all)
+}
 
 /// The reactions to the message at `seq`, as `reader` sees them. The view is only read if the annotation is full.
 pub fn reactions<V: View>(

@@ -11,6 +11,10 @@ mod lines;
 mod parse;
 mod reader;
 mod report;
+#[cfg(test)]
+mod schema_tests;
+#[cfg(test)]
+mod tests;
 mod text_lines;
 mod time;
 mod writer;

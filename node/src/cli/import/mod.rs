@@ -1,6 +1,6 @@
 //! `campanile import`: history from another service, or from an export.
 
-mod check;
+pub(super) mod check;
 
 use clap::Subcommand;
 

@@ -176,7 +176,7 @@ impl LineChecker {
         if user.as_str() != wish {
             self.note("the user id is not valid or is taken, so the user gets another", &format!("{wish} is {user}"));
         }
-        let email = Some(line.email.trim().to_owned()).filter(|address| texts::is_mail_address(address));
+        let email = Some(line.email.trim().to_owned()).filter(|address| crate::mail_address::read(address).is_ok());
         if email.is_none() && !line.email.is_empty() {
             self.note("the mail address is not valid, and is dropped", &line.id);
         }

@@ -68,9 +68,3 @@ pub(super) fn media_type(given: &str, name: &str) -> String {
     };
     known.to_owned()
 }
-
-/// The rule of the service for mail addresses of users.
-pub(super) fn is_mail_address(address: &str) -> bool {
-    let is_plain = address.len() <= limits::ADDRESS_BYTES && !address.contains(['"', '\\', ' ']);
-    is_plain && address.parse::<lettre::Address>().is_ok()
-}

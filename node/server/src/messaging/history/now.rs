@@ -51,6 +51,11 @@ impl ShownEvent {
         self.event.seq
     }
 
+    /// The changes of a message since it was sent, if there are any.
+    pub(crate) fn annotation(&self) -> Option<&Annotation> {
+        self.state.as_ref().map(|state| &state.annotation)
+    }
+
     /// An upper bound of the size as JSON.
     pub(crate) fn json_bound(&self) -> usize {
         /// Names of fields, quotes and a number.

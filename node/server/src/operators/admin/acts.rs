@@ -256,6 +256,12 @@ fn privacy_action(method: &str, parts: &[&str], fields_of: &dyn Fn(&[&str]) -> S
         ("POST", ["disclosures", number, verb]) => {
             return Some(AuditedAction { verb: format!("disclosure.{verb}"), subject: format!("disclosure={number}") });
         }
+        ("POST", ["exports"]) => ("export.ask", fields_of(&["wanted", "for_ms"])),
+        // The users are not named: the log would keep the ids of erased ones.
+        ("POST", ["exports", "erased"]) => ("export.erased", fields_of(&["app"])),
+        ("POST", ["exports", number, verb]) => {
+            return Some(AuditedAction { verb: format!("export.{verb}"), subject: format!("disclosure={number}") });
+        }
         ("POST", ["privacy", "policies", app]) => ("policy.publish", format!("app={app} {}", fields_of(&["version"]))),
         ("POST", ["privacy", "erasures", app, user]) => ("user.erase", format!("app={app} user={user}")),
         ("DELETE", ["privacy", "erasures", app, user]) => ("user.keep", format!("app={app} user={user}")),

@@ -222,6 +222,13 @@ impl AdminClient {
         self.download(Method::POST, &format!("/v1/disclosures/{number}/copy?format={format}"), to).await.map(drop)
     }
 
+    /// Requests an export that two people have approved, and writes it to `to` as it arrives. It waits long for each
+    /// part, because giving up costs the approval.
+    pub async fn exported(&self, number: u64, to: &mut (impl AsyncWrite + Unpin)) -> Result<(), AdminError> {
+        let patient = Self { timeout: DOWNLOAD_TIMEOUT, ..self.clone() };
+        patient.download(Method::POST, &format!("/v1/exports/{number}/copy"), to).await.map(drop)
+    }
+
     /// Writes the content at a path to `to` as it arrives.
     pub async fn fetch(&self, path: &str, to: &mut (impl AsyncWrite + Unpin)) -> Result<(), AdminError> {
         self.download(Method::GET, path, to).await.map(drop)
@@ -234,7 +241,7 @@ impl AdminClient {
         to: &mut (impl AsyncWrite + Unpin),
     ) -> Result<HeaderMap, AdminError> {
         let mut response = self.within(DOWNLOAD_TIMEOUT, self.open(method, path, Vec::new())).await?;
-        while let Some(part) = self.within(TIMEOUT, self.next_part(&mut response)).await? {
+        while let Some(part) = self.within(self.timeout, self.next_part(&mut response)).await? {
             to.write_all(&part).await.map_err(|error| self.http_error(error))?;
         }
         to.flush().await.map_err(|error| self.http_error(error))?;

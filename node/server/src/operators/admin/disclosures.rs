@@ -15,7 +15,7 @@ use super::staff::routes::Routes;
 use crate::operator_error::OperatorRefusal;
 use crate::people::privacy::DisclosureService;
 use crate::people::privacy::archive::{Language, requested_format};
-use crate::people::privacy::disclosure::{DisclosureInfo, DisclosureRequest, NewDisclosure};
+use crate::people::privacy::disclosure::{DisclosureInfo, DisclosureKind, DisclosureRequest, NewDisclosure};
 use crate::people::privacy::readers::PeopleRead;
 
 type DisclosuresData = web::Data<DisclosureService>;
@@ -32,7 +32,7 @@ pub(super) fn routes(routes: &mut Routes<'_>) {
 }
 
 /// Approval needs two people, and so two accounts: everybody with the root token could be both.
-fn person_name(caller: &AdminCaller) -> Result<String, OperatorRefusal> {
+pub(super) fn person_name(caller: &AdminCaller) -> Result<String, OperatorRefusal> {
     if caller.is_root() {
         let message = "this needs a personal account: campanile staff add";
         return Err(OperatorRefusal::new(ErrorCode::Forbidden, message));
@@ -67,7 +67,7 @@ async fn ask(
 async fn agree(service: DisclosuresData, caller: web::ReqData<AdminCaller>, number: web::Path<u64>) -> HttpResponse {
     let number = number.into_inner();
     match person_name(&caller) {
-        Ok(by) => respond(service.decide(number, DisclosureCommand::Agree { number, by }).await),
+        Ok(by) => respond(service.agree(number, by, DisclosureKind::OneUser).await),
         Err(refused) => refusal_response(&refused),
     }
 }

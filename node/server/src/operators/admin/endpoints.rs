@@ -1,6 +1,7 @@
 //! Requests whose type is their endpoint: it determines the method, the path and the type of the response. Other
 //! requests name their path ([`get`](super::AdminClient::get) and the like).
 
+use chat::ids::UserId;
 use reqwest::Method;
 use serde::Serialize;
 use serde::de::{DeserializeOwned, IgnoredAny};
@@ -18,7 +19,7 @@ use crate::operators::backup_times::BackupDone;
 use crate::operators::nodes::api::{
     CreatedJoinToken, Joined, NewJoinToken, NodeJoin, RaiseLevel, Rebalance, ShardPlacement,
 };
-use crate::people::privacy::disclosure::{DisclosureInfo, NewDisclosure};
+use crate::people::privacy::disclosure::{DisclosureInfo, ErasedQuery, NewDisclosure, NewExport};
 use crate::people::vault::api::{Destroy, Destruction};
 
 /// A request to the admin listener. Its fields are the body.
@@ -45,6 +46,8 @@ endpoints! {
     POST "/v1/containments/release": Release => ContainmentChanged;
     POST "/v1/disclosures": NewDisclosure => DisclosureInfo;
     POST "/v1/drain": DrainRequest => IgnoredAny;
+    POST "/v1/exports": NewExport => DisclosureInfo;
+    POST "/v1/exports/erased": ErasedQuery => Vec<UserId>;
     POST "/v1/incidents": NewIncident => IncidentDone;
     POST "/v1/incidents/drill": Drill => DrillResult;
     POST "/v1/incidents/vulnerabilities": Vulnerability => Value;

@@ -13,6 +13,7 @@ mod directories;
 mod disclosures;
 mod endpoints;
 mod evidence;
+mod exports;
 mod filters;
 mod history;
 mod incidents;

@@ -270,6 +270,7 @@ fn add_routes(routes: &mut Routes<'_>) {
     requests::routes(routes);
     keys::routes(routes);
     disclosures::routes(routes);
+    super::exports::routes(routes);
     user_lists::routes(routes);
     app_people::routes(routes);
 }

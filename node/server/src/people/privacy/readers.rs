@@ -137,7 +137,7 @@ pub fn read_phrase(verb: &str) -> &str {
         "request.read" => "requests about the data were read",
         "incident.list" | "incident.read" | "incident.export" | "evidence.export" => "an incident was read",
         "group.list" | "group.read" | "review.read" => "members of a group were read",
-        "disclosure.copy" => "a copy was made",
+        "disclosure.copy" | "export.copy" => "a copy was made",
         "security.read_blocks" => "restrictions were read",
         "api.use" => "a backend read the account",
         other => other,

@@ -50,8 +50,8 @@ pub use kept::ArchiveCopies;
 pub use parts::ArchivePart;
 use parts::ArchiveSummary;
 pub(crate) use words::Language;
-pub(crate) use writer::ArchiveFormat;
-use writer::{ArchiveAborted, ArchiveWriter, ArchivedFile};
+use writer::ArchivedFile;
+pub(crate) use writer::{ArchiveAborted, ArchiveFormat, ArchiveWriter};
 
 /// Path of archives on the client listener. The rest of the link follows.
 pub(crate) const PATH: &str = "/v1/archives/";

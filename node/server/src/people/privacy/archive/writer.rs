@@ -22,7 +22,7 @@ const BLOCK: usize = 512;
 
 /// The reader has gone, or the archive must not continue: the file is incomplete.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) struct ArchiveAborted;
+pub(crate) struct ArchiveAborted;
 
 /// The format of an archive.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
@@ -72,7 +72,7 @@ struct CopySink {
     slow_reader: mpsc::Sender<SlowReader>,
 }
 
-pub(super) struct ArchiveWriter {
+pub(crate) struct ArchiveWriter {
     format: ArchiveFormat,
     /// The files so far, for the end of a zip file.
     directory: ZipDirectory,
@@ -92,7 +92,7 @@ pub(super) struct ArchiveWriter {
 }
 
 impl ArchiveWriter {
-    pub(super) fn new(
+    pub(crate) fn new(
         format: ArchiveFormat,
         reader: mpsc::Sender<Bytes>,
         is_stopped: impl Fn() -> bool + Send + Sync + 'static,
@@ -131,7 +131,7 @@ impl ArchiveWriter {
         }
     }
 
-    pub(super) async fn add_file(&mut self, path: &str, content: Vec<u8>) -> Result<(), ArchiveAborted> {
+    pub(crate) async fn add_file(&mut self, path: &str, content: Vec<u8>) -> Result<(), ArchiveAborted> {
         let lines = content.iter().filter(|byte| **byte == b'\n').count();
         let bytes = content.len();
         let sha256 = hex(&storage::audit::merkle::sha256(&content));
@@ -156,7 +156,7 @@ impl ArchiveWriter {
     }
 
     /// Adds a file of `size` bytes, from `time_ms`, without holding all of it in memory.
-    pub(super) async fn stream_file(
+    pub(crate) async fn stream_file(
         &mut self,
         path: &str,
         (size, time_ms): (u64, u64),
@@ -201,7 +201,7 @@ impl ArchiveWriter {
     }
 
     /// Writes the end of the format. An empty piece marks it for the sender.
-    pub(super) async fn end(mut self) -> Result<(), ArchiveAborted> {
+    pub(crate) async fn end(mut self) -> Result<(), ArchiveAborted> {
         match self.format {
             ArchiveFormat::Tar => self.write(Bytes::from_static(&[0; 2 * BLOCK])).await?,
             ArchiveFormat::Zip => {

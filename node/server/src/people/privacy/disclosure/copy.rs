@@ -4,15 +4,12 @@
 use std::future::Future;
 use std::io::{self, Write};
 use std::pin::Pin;
-use std::sync::Arc;
 
 use aws_lc_rs::digest::{Context, SHA256};
 use bytes::Bytes;
 use futures_util::{Stream, stream};
 use security::evidence::age::{AgeRecipient, AgeSealer};
 use tokio::sync::{OwnedSemaphorePermit, mpsc, oneshot};
-
-use crate::people::privacy::archive::{self, ArchiveFormat, Archives, CopyOrder};
 
 /// Number of pieces that wait for the reader.
 const PIECES: usize = 4;
@@ -53,7 +50,7 @@ fn seal(
 ) -> io::Result<DelayedWriter> {
     let check_complete = |is_complete: oneshot::Receiver<bool>| match is_complete.blocking_recv() {
         Ok(true) => Ok(()),
-        _ => Err(io::Error::other("cannot read all data of the user")),
+        _ => Err(io::Error::other("cannot read all data")),
     };
     if readers.is_empty() {
         while let Some(piece) = pieces.blocking_recv() {
@@ -70,10 +67,11 @@ fn seal(
     sealer.finish()
 }
 
-/// `record_copy` writes the copy's hash and length to the ledger.
+/// `write` sends the plain bytes, and returns true if they are complete. `record_copy` writes the copy's hash and length
+/// to the ledger.
 pub(super) fn stream_copy<N, F>(
-    archives: Arc<Archives>,
-    (order, format): (CopyOrder, ArchiveFormat),
+    number: u64,
+    write: impl AsyncFnOnce(mpsc::Sender<Bytes>) -> bool + 'static,
     readers: Vec<AgeRecipient>,
     permit: OwnedSemaphorePermit,
     record_copy: N,
@@ -89,7 +87,7 @@ where
         let (verdict, is_complete) = oneshot::channel();
         let writer = DelayedWriter { to: to.clone(), hash: Context::new(&SHA256), bytes: 0, last: Bytes::new() };
         let sealed = tokio::task::spawn_blocking(move || seal(pieces, is_complete, &readers, writer));
-        let made = archive::write_copy(&archives, &order, format, archive).await;
+        let made = write(archive).await;
         // The receiver may have failed. Its error is handled below.
         let _ = verdict.send(made);
         let sealed = sealed.await.unwrap_or_else(|error| Err(io::Error::other(error)));
@@ -101,7 +99,7 @@ where
             Err(error) => Err(error),
         };
         if let Err(error) = &last {
-            tracing::warn!(event = "copy_incomplete", number = order.id.as_u128() as u64, %error, "a copy of a user's data is incomplete");
+            tracing::warn!(event = "copy_incomplete", number, %error, "the copy of a disclosure is incomplete");
         }
         // The reader may have gone.
         let _ = to.send(last).await;

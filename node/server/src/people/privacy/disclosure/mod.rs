@@ -2,9 +2,10 @@
 //! a copy and gives a reason, another one approves it, and then it can be downloaded for a while. The ledger of
 //! disclosures keeps all of this permanently, with a hash of each copy. ADR 77.
 //!
-//! `copy`: creates the copies.
+//! `copy`: creates the copies. `export`: the copy of a whole app.
 
 mod copy;
+mod export;
 
 use std::sync::Arc;
 
@@ -21,7 +22,9 @@ use serde::{Deserialize, Serialize};
 use storage::{ClusterKey, WordSealer};
 use uuid::Uuid;
 
-use super::archive::{ArchiveFormat, ArchivePart, Archives, CopyOrder, Language, Recipient};
+pub use export::{ErasedQuery, ExportRequest, NewExport};
+
+use super::archive::{self, ArchiveFormat, ArchivePart, Archives, CopyOrder, Language, Recipient};
 use crate::auth::Identity;
 use crate::clock::unix_ms;
 use crate::metadata;
@@ -68,6 +71,13 @@ pub struct NewDisclosure {
     pub for_ms: u64,
 }
 
+/// What a disclosure opens.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum DisclosureKind {
+    OneUser,
+    WholeApp,
+}
+
 /// The state of a disclosure.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
@@ -91,12 +101,14 @@ pub struct DisclosureInfo {
     pub agreed_ms: Option<u64>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ended_by: Option<String>,
-    /// `None` if another cluster has sealed the request.
+    /// `None` for an export, or if another cluster has sealed the request.
     pub wanted: Option<DisclosureRequest>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub export: Option<ExportRequest>,
     pub copies: Vec<CopyInfo>,
 }
 
-/// A copy that was made.
+/// A copy that was made. An export whose download is not complete has no bytes.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct CopyInfo {
     pub by: String,
@@ -113,16 +125,20 @@ pub struct DisclosureService {
     archives: Arc<Archives>,
 }
 
+fn parse_readers(readers: &[String]) -> Result<Vec<AgeRecipient>, OperatorRefusal> {
+    if readers.len() > limits::EVIDENCE_RECIPIENTS {
+        return Err(OperatorRefusal::invalid(format!("readers: at most {}", limits::EVIDENCE_RECIPIENTS)));
+    }
+    let readers: Result<Vec<AgeRecipient>, _> = readers.iter().map(|reader| reader.parse()).collect();
+    readers.map_err(|error| OperatorRefusal::invalid(format!("readers: {error}")))
+}
+
 impl DisclosureRequest {
     fn check(&self) -> Result<Vec<AgeRecipient>, OperatorRefusal> {
         if self.parts.is_empty() || self.reason.trim().is_empty() || self.case.trim().is_empty() {
             return Err(OperatorRefusal::invalid("parts, reason and case are required"));
         }
-        let readers: Result<Vec<AgeRecipient>, _> = self.readers.iter().map(|reader| reader.parse()).collect();
-        let readers = readers.map_err(|error| OperatorRefusal::invalid(format!("readers: {error}")))?;
-        if readers.len() > limits::EVIDENCE_RECIPIENTS {
-            return Err(OperatorRefusal::invalid(format!("readers: at most {}", limits::EVIDENCE_RECIPIENTS)));
-        }
+        let readers = parse_readers(&self.readers)?;
         if self.authority.is_some() && self.for_person {
             return Err(OperatorRefusal::invalid("for_person: a copy is either for an authority or for the user"));
         }
@@ -165,6 +181,7 @@ impl DisclosureService {
             (false, false) => DisclosureStage::Over,
         };
         let wanted = self.open_request(&disclosure);
+        let export = self.open_export(&disclosure);
         let Disclosure { asked_by, asked_ms, for_ms, agreed, ended, copies, .. } = disclosure;
         let (agreed_by, agreed_ms) = agreed.unzip();
         let copies = copies.into_iter().map(|copy| CopyInfo {
@@ -175,7 +192,19 @@ impl DisclosureService {
         });
         let ended_by = ended.map(|(by, _)| by);
         let copies = copies.collect();
-        DisclosureInfo { number, stage, asked_by, asked_ms, for_ms, agreed_by, agreed_ms, ended_by, wanted, copies }
+        DisclosureInfo {
+            number,
+            stage,
+            asked_by,
+            asked_ms,
+            for_ms,
+            agreed_by,
+            agreed_ms,
+            ended_by,
+            wanted,
+            export,
+            copies,
+        }
     }
 
     fn open_request(&self, disclosure: &Disclosure) -> Option<DisclosureRequest> {
@@ -215,6 +244,20 @@ impl DisclosureService {
         Ok(self.info(number, self.get(number).await?))
     }
 
+    /// The second person says what kind it is, and so cannot approve a whole app in the belief that it is one user.
+    pub(crate) async fn agree(
+        &self,
+        number: u64,
+        by: String,
+        kind: DisclosureKind,
+    ) -> Result<DisclosureInfo, OperatorRefusal> {
+        match (kind, self.open_export(&self.get(number).await?)) {
+            (DisclosureKind::OneUser, Some(_)) => Err(is_export(number)),
+            (DisclosureKind::WholeApp, None) => Err(export::no_export(number)),
+            _ => self.decide(number, DisclosureCommand::Agree { number, by }).await,
+        }
+    }
+
     pub(crate) async fn decide(
         &self,
         number: u64,
@@ -241,6 +284,9 @@ impl DisclosureService {
     /// Returns the request of a disclosure that is open.
     pub(crate) async fn open(&self, number: u64) -> Result<DisclosureRequest, OperatorRefusal> {
         let disclosure = self.get(number).await?;
+        if self.open_export(&disclosure).is_some() {
+            return Err(is_export(number));
+        }
         if !disclosure.is_open(unix_ms()) {
             let message = format!(
                 "disclosure {number} is not open: a second person has to approve it, which opens it for a while"
@@ -267,12 +313,13 @@ impl DisclosureService {
             let recorded = service.propose(DisclosureCommand::Given { number, by, sha256, bytes }).await;
             recorded.map(drop).map_err(|refused| refused.message)
         };
-        Ok(copy::stream_copy(
-            self.archives.clone(),
-            (request.order(number, language), format),
-            readers,
-            permit,
-            record_copy,
-        ))
+        let archives = self.archives.clone();
+        let order = request.order(number, language);
+        let write = async move |to| archive::write_copy(&archives, &order, format, to).await;
+        Ok(copy::stream_copy(number, write, readers, permit, record_copy))
     }
+}
+
+fn is_export(number: u64) -> OperatorRefusal {
+    OperatorRefusal::invalid(format!("{number} is the export of a whole app: campanile export has its commands"))
 }

@@ -122,6 +122,7 @@ export const ofOfficers = {
   "a court or another authority": "法院或其他主管部门",
   readers: "谁看过数据",
   staff: "员工",
+  "Export of the whole app {app}": "导出整个应用 {app}",
   "the person": "本人",
   "the person, who asked by letter": "来函索取的本人",
   "{authority}, by {law}": "{authority}（{law}）",

@@ -11,6 +11,11 @@ const HOUR_MS = 3_600_000;
 
 /** @param {any} one @param {() => Promise<void>} redraw */
 function next(one, redraw) {
+  // An export is too large for a browser, and an interrupted download costs its approval.
+  if (one.export) {
+    const verb = one.stage === "waits" ? "agree" : "fetch";
+    return one.stage === "over" ? "" : make("code", null, `campanile export ${verb} ${one.number}`);
+  }
   const at = `/disclosures/${one.number}`;
   const simple = (/** @type {string} */ verb, /** @type {string} */ what, /** @type {() => Promise<unknown>} */ run) =>
     deed({ verb, run, command: () => `campanile disclosure ${what} ${one.number}` }, [], redraw);
@@ -126,10 +131,14 @@ export function copies(all, apps, redraw) {
           personLink(one.wanted.app, { user: one.wanted.user, name: one.name }),
           make("p", null, one.wanted.parts.map((/** @type {string} */ name) => t(name)).join(", ")),
         ]
-      : "–",
+      : one.export
+        ? t("Export of the whole app {app}", { app: one.export.app })
+        : "–",
     // The second person agrees to these keys, too.
-    one.wanted && [recipient(one.wanted), ...(one.wanted.readers ?? []).map(readerKey)],
-    one.wanted ? `${one.wanted.reason} (${one.wanted.case})` : "",
+    one.wanted
+      ? [recipient(one.wanted), ...(one.wanted.readers ?? []).map(readerKey)]
+      : one.export?.readers.map(readerKey),
+    one.wanted ? `${one.wanted.reason} (${one.wanted.case})` : (one.export?.reason ?? ""),
     [one.asked_by, one.agreed_by].filter(Boolean).join(" + "),
     badge(t(one.stage), one.stage === "waits" ? "warn" : one.stage === "open" ? "good" : ""),
     next(one, redraw),

@@ -10,7 +10,7 @@ use uuid::Uuid;
 use super::{Evidence, evidence, nothing_yet};
 
 /// The ends of the names of actions that change nothing, such as reads and counts. They have only one record.
-const RECORDED_ONCE: [&str; 10] = [
+const RECORDED_ONCE: [&str; 11] = [
     ".read",
     ".list",
     ".export",
@@ -20,6 +20,7 @@ const RECORDED_ONCE: [&str; 10] = [
     "console.sign_in",
     "disclosure.copy",
     "evidence.snapshot",
+    "export.copy",
     "security.read_blocks",
 ];
 

@@ -1,0 +1,71 @@
+//! `/v1/exports`: all data of an app, for another cluster. The ledger of disclosures lists exports, and ends them.
+
+use actix_web::{HttpRequest, HttpResponse, web};
+use chat::staff::StaffRole;
+
+use super::acts::record_data_read;
+use super::disclosures::person_name;
+use super::server::{AdminShared, refusal_response, respond};
+use super::staff::AdminCaller;
+use super::staff::routes::Routes;
+use crate::people::privacy::DisclosureService;
+use crate::people::privacy::disclosure::{DisclosureKind, ErasedQuery, NewExport};
+
+pub(super) fn routes(routes: &mut Routes<'_>) {
+    use StaffRole::{Privacy, Security};
+    routes
+        .post("/exports", &[Security, Privacy], ask)
+        .post("/exports/erased", &[Security, Privacy], erased)
+        .post("/exports/{number}/agree", &[Security, Privacy], agree)
+        .post("/exports/{number}/copy", &[Security, Privacy], fetch);
+}
+
+async fn ask(
+    service: web::Data<DisclosureService>,
+    caller: web::ReqData<AdminCaller>,
+    asked: web::Json<NewExport>,
+) -> HttpResponse {
+    match person_name(&caller) {
+        Ok(by) => respond(service.request_export(&by, asked.into_inner()).await),
+        Err(refused) => refusal_response(&refused),
+    }
+}
+
+async fn agree(
+    service: web::Data<DisclosureService>,
+    caller: web::ReqData<AdminCaller>,
+    number: web::Path<u64>,
+) -> HttpResponse {
+    match person_name(&caller) {
+        Ok(by) => respond(service.agree(number.into_inner(), by, DisclosureKind::WholeApp).await),
+        Err(refused) => refusal_response(&refused),
+    }
+}
+
+/// A tar file, sealed with age.
+async fn fetch(
+    service: web::Data<DisclosureService>,
+    shared: web::Data<AdminShared>,
+    request: HttpRequest,
+    caller: web::ReqData<AdminCaller>,
+    number: web::Path<u64>,
+) -> HttpResponse {
+    let number = number.into_inner();
+    let exported = async {
+        let by = person_name(&caller)?;
+        let ready = service.prepare_export(number).await?;
+        let app = &ready.request.app;
+        let people: Vec<_> = ready.users.iter().map(|user| (app.clone(), user.clone())).collect();
+        let subject = format!("disclosure={number} app={app} people={} reason={}", people.len(), ready.request.reason);
+        record_data_read(&request, &shared, ("export.copy", &subject), &people).await?;
+        service.export(&by, ready).await
+    };
+    match exported.await {
+        Ok(pieces) => HttpResponse::Ok().content_type("application/octet-stream").streaming(pieces),
+        Err(refused) => refusal_response(&refused),
+    }
+}
+
+async fn erased(service: web::Data<DisclosureService>, query: web::Json<ErasedQuery>) -> HttpResponse {
+    respond(service.erased_among(query.into_inner()).await)
+}
