@@ -117,7 +117,6 @@ fn planted_mistakes_are_found() {
 }
 
 #[test]
-#[expect(clippy::print_stdout, reason = "a test says that it was skipped")]
 fn planted_mistakes_with_files_are_found() {
     // Most changes of the code change the stories, and a new search takes a quarter of an hour.
     if sized(0, RARE_SEEDS) == 0 {
