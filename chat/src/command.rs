@@ -387,6 +387,7 @@ impl Command {
             Self::Cluster(ClusterCommand::App { command, .. }) => 64 + command.size_bound(),
             Self::Cluster(ClusterCommand::Mutes { .. }) => IDS + limits::INCIDENT_TEXT_BYTES,
             Self::Cluster(ClusterCommand::Notice { command, .. }) => command.size_bound(),
+            Self::Cluster(ClusterCommand::Staff { command }) => command.size_bound(),
             Self::Cluster(ClusterCommand::Keys { command }) => command.size_bound(),
             Self::Cluster(ClusterCommand::Erased { erased }) => erased.size_bound(),
             Self::Cluster(ClusterCommand::Disclosure { command }) => command.size_bound(),

@@ -73,6 +73,10 @@ pub enum AccountEvent {
     DeletionCancelled,
     /// The service has no data of the user any more.
     Erased,
+    /// The user added or removed a second factor, or renewed the recovery codes.
+    FactorChanged,
+    /// The office removed all second factors.
+    FactorReset,
 }
 
 /// The key of a user's account events in a feed, next to conversations. It has the form of a private conversation with

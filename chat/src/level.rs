@@ -36,6 +36,9 @@ pub const APP_EDITS_IN_GROUPS: u16 = 6;
 /// From this level on, users change their passwords, and devices stay logged in or logged out.
 pub const LOGINS: u16 = 6;
 
+/// From this level on, users and staff can have a second factor. Older nodes would not ask for it.
+pub const FACTORS: u16 = 6;
+
 /// From this level on, events say whose account has changed, and users are found by name.
 pub const DIRECTORY: u16 = 6;
 
@@ -137,6 +140,7 @@ pub const LEVELS: [FeatureLevel; NEWEST as usize] = [
                  API keys that may copy all data, with a reason; \
                  users change their passwords, and replace those that the office set; \
                  devices stay logged in, or logged out until the user allows them again; \
+                 a second factor for users and staff; \
                  questions to users about unusual logins; \
                  addresses of files end with their login or API key, and users have at most 100 unsent uploads; \
                  users and apps decide who sees read receipts; \
@@ -251,6 +255,7 @@ pub fn required_level(command: &Command) -> u16 {
             ClusterCommand::App { .. } => 1,
             ClusterCommand::WithdrawJoinTokens => 2,
             ClusterCommand::TakeTurn { .. } | ClusterCommand::EndTurn { .. } => 3,
+            ClusterCommand::Staff { command } if command.is_about_factor() => FACTORS,
             ClusterCommand::Incident { command } => command.required_level(),
             ClusterCommand::KeepCheckpoint { .. }
             | ClusterCommand::Notice { .. }

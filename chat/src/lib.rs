@@ -9,6 +9,7 @@
 //! - [`datamap`], `stored`: the personal data in stored types.
 //! - [`directory`]: accounts and groups that an organization's directory owns.
 //! - [`erasure`]: erasure of users.
+//! - [`factor`]: the second factor of users and staff.
 //! - [`feed`]: an index of an app's events for consumers outside the cluster; [`webhook`]: one kind of consumer.
 //! - [`filter`]: message filters of apps.
 //! - [`group`]: settings of groups.
@@ -37,6 +38,7 @@ pub mod directory;
 pub mod disclosure;
 pub mod erasure;
 pub mod event;
+pub mod factor;
 pub mod feed;
 pub mod files;
 pub mod filter;

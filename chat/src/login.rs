@@ -4,6 +4,7 @@
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
+use crate::factor::FactorCommand;
 use crate::ids::{DeviceId, UserId};
 use crate::sealed::SealedText;
 
@@ -61,6 +62,10 @@ pub enum LoginCommand {
     ReleaseSpelling {
         spelling: UserId,
     },
+    /// Uses or changes the second factor.
+    Factor {
+        command: Box<FactorCommand>,
+    },
 }
 
 /// A device that stays logged in.
@@ -80,6 +85,7 @@ impl LoginCommand {
             | Self::SetFirstPassword { password: text, .. }
             | Self::SetPlace { place: text, .. }
             | Self::Ask { place: text, .. } => text.len(),
+            Self::Factor { command } => command.size_bound(),
             Self::KeepLogin { .. }
             | Self::LogOutDevice { .. }
             | Self::AllowDevice { .. }

@@ -6,6 +6,7 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
+use crate::factor::FactorCommand;
 use crate::ids::{AppId, KeyId};
 
 /// The name of the root account, whose token is in the configuration. It does not stand for a person.
@@ -78,4 +79,21 @@ pub enum StaffCommand {
     Revoke { name: KeyId },
     /// Updates the time of the last use, Unix milliseconds. Nodes report it only occasionally.
     Seen { name: KeyId, at_ms: u64 },
+    /// Feature level 6: uses or changes the account's second factor.
+    Factor { name: KeyId, command: Box<FactorCommand> },
+    /// Feature level 6: sets the roles whose accounts must have a second factor.
+    RequireFactor { roles: BTreeSet<StaffRole> },
+}
+
+impl StaffCommand {
+    pub(crate) fn is_about_factor(&self) -> bool {
+        matches!(self, Self::Factor { .. } | Self::RequireFactor { .. })
+    }
+
+    pub(crate) fn size_bound(&self) -> usize {
+        match self {
+            Self::Factor { command, .. } => command.size_bound(),
+            _ => 64,
+        }
+    }
 }

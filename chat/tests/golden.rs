@@ -1034,6 +1034,66 @@ fn logins_at_level_6() {
 }
 
 #[test]
+fn second_factors() {
+    use chat::factor::{FactorAction, FactorCommand, FactorEdit, StoredFactors, StoredPasskey};
+    use chat::state::record::{FactorRoles, StaffFactors};
+
+    let device = Some(DeviceId::new("web-1").unwrap());
+    let id = Uuid::from_u128(7);
+    let passkey = StoredPasskey {
+        id: "AQID".to_owned(),
+        name: sealed("Laptop"),
+        origin: "https://chat.example".to_owned(),
+        algorithm: -257,
+        public_key: vec![1, 2, 3],
+        counter: 300,
+        created_ms: TIME_MS,
+        used_ms: TIME_MS + 1,
+    };
+    let factors = StoredFactors {
+        changed_ms: TIME_MS,
+        code: Some(sealed("secret")),
+        last_step: 70_000,
+        passkeys: vec![passkey.clone()],
+        recovery: vec![[7; 32]],
+        proofs: 300,
+        proved_by: device.clone(),
+        proved_ms: TIME_MS + 2,
+        failures: 5,
+        locked_until_ms: TIME_MS + 3,
+        last_command: id,
+    };
+    state("stored_factors", factors.clone());
+    state("staff_factors", StaffFactors { factors });
+    state("factor_roles", FactorRoles { roles: [StaffRole::Security].into() });
+    let edits = [
+        FactorEdit::SetCode { secret: sealed("secret"), step: 70_000 },
+        FactorEdit::AddPasskey(passkey),
+        FactorEdit::RemoveCode,
+        FactorEdit::RemovePasskey { id: "AQID".to_owned() },
+        FactorEdit::RenewRecoveryCodes,
+    ];
+    let changes = edits.map(|edit| FactorAction::Change { changed_ms: TIME_MS, edit, recovery: vec![[7; 32]] });
+    let proofs = [
+        FactorAction::TryCode { changed_ms: TIME_MS, step: Some(70_000) },
+        FactorAction::UseRecoveryCode { hash: [7; 32] },
+        FactorAction::UsePasskey { id: "AQID".to_owned(), proofs: 300, counter: 301 },
+    ];
+    let command = |action| Box::new(FactorCommand { id, device: device.clone(), action });
+    let of_alice = |action| {
+        let command = UserCommand::Login { command: LoginCommand::Factor { command: command(action) } };
+        Command::User { app: app(), user: user("alice"), command }
+    };
+    let mut commands: Vec<_> = changes.into_iter().chain(proofs).map(of_alice).collect();
+    let of_staff = [
+        StaffCommand::Factor { name: KeyId::new("ann").unwrap(), command: command(FactorAction::Reset) },
+        StaffCommand::RequireFactor { roles: [StaffRole::Security].into() },
+    ];
+    commands.extend(of_staff.map(|command| Command::Cluster(ClusterCommand::Staff { command: Box::new(command) })));
+    golden(Kind::Entry, "entry_factors", &EntryBatch { time_ms: TIME_MS, commands });
+}
+
+#[test]
 fn threads() {
     use chat::command::ThreadChange;
     use chat::event::InThread;

@@ -123,7 +123,8 @@ pub(crate) struct Connection {
 impl Connection {
     pub(crate) fn new(mut options: ClientOptions, rotation: Rotation, ends: TaskChannels) -> Self {
         let mut core = Core::new(std::mem::take(&mut options.have));
-        core.stay = options.stay;
+        core.stay = options.stay || options.factor.is_some();
+        core.factor = options.factor.take();
         core.threads = options.threads;
         Self {
             core,
@@ -297,6 +298,12 @@ impl Connection {
         if let Auth::Fixed(Credentials::NewPassword { app, user, new, .. }) = self.options.auth.clone() {
             // The login has replaced the old password.
             self.options.auth = Credentials::Password { app, user, password: new }.into();
+        }
+        if self.core.factor.take().is_some()
+            && let Some(secret) = session.stay.clone()
+        {
+            self.options.auth =
+                Credentials::Stay { app: session.app.clone(), user: session.user.clone(), secret }.into();
         }
         self.session.send_replace(Some(session));
         if let Some(opened) = self.first_login.take() {

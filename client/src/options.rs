@@ -7,7 +7,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use protocol::ids::DeviceId;
-use protocol::wire::{Credentials, Device, Position};
+use protocol::wire::{Credentials, Device, FactorProof, Position};
 use rustls_pki_types::CertificateDer;
 use rustls_pki_types::pem::PemObject;
 
@@ -86,6 +86,9 @@ pub struct ClientOptions {
     pub stay: bool,
     /// The program shows threads. Answers then count neither as unread nor as activity of their conversation.
     pub threads: bool,
+    /// The second factor, after the error `factor_required`. It works once, so the client then reconnects as a device
+    /// that stays logged in.
+    pub factor: Option<FactorProof>,
 }
 
 /// The encoding of frames. Both have the same content.
@@ -115,6 +118,7 @@ impl ClientOptions {
             encoding: Encoding::default(),
             stay: false,
             threads: false,
+            factor: None,
         }
     }
 }

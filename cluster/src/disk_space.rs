@@ -7,8 +7,9 @@
 
 use std::sync::atomic::{AtomicU8, Ordering};
 
-use chat::command::Command;
+use chat::command::{Command, UserCommand};
 use chat::ids::ShardId;
+use chat::login::LoginCommand;
 use serde::{Deserialize, Serialize};
 
 use crate::peer::message::PeerRequest;
@@ -56,8 +57,13 @@ impl DiskSpaceGauge {
     }
 
     /// Returns whether there is space for the command. Without enough, writes of users are refused. Commands that the
-    /// cluster needs, or that may free space, are accepted.
+    /// cluster needs, or that may free space, are accepted. So is a second factor, without which a user could not read.
     pub(crate) fn admits(&self, command: &Command) -> bool {
+        if let Command::User { command: UserCommand::Login { command: LoginCommand::Factor { command } }, .. } = command
+            && command.is_proof()
+        {
+            return true;
+        }
         let is_of_users =
             matches!(command, Command::Conversation { .. } | Command::FromBackend { .. } | Command::User { .. });
         !is_of_users || self.disk_space().may_lead()
@@ -77,7 +83,6 @@ impl DiskSpaceGauge {
 #[cfg(test)]
 mod tests {
     use bytes::Bytes;
-    use chat::command::UserCommand;
     use chat::ids::{AppId, UserId};
     use storage::{LogPayload, LogPosition, LogRecord};
 

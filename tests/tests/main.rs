@@ -97,6 +97,7 @@ mod scripts;
 mod sdks;
 mod search;
 mod search_speed;
+mod second_factor;
 mod server_api;
 mod staff;
 mod staff_list;

@@ -84,6 +84,8 @@ GET    /v1/apps/{app}/users/{user}/groups      security privacy app_admin
 PUT    /v1/apps/{app}/users/{user}/password    app_admin
 POST   /v1/apps/{app}/users/{user}/password/reset  security app_admin
 POST   /v1/apps/{app}/users/{user}/allow-device  security app_admin
+GET    /v1/apps/{app}/users/{user}/factors     security privacy app_admin
+DELETE /v1/apps/{app}/users/{user}/factors     security app_admin
 POST   /v1/apps/{app}/users/{user}/deactivate  security app_admin
 POST   /v1/apps/{app}/users/{user}/activate    security app_admin
 POST   /v1/apps/{app}/users/{user}/revoke-logins  security app_admin
@@ -115,6 +117,13 @@ POST   /v1/place                       operator
 GET    /v1/staff                       security auditor
 POST   /v1/staff                       -
 DELETE /v1/staff/{name}                security
+DELETE /v1/staff/{name}/factors        security
+GET    /v1/security/factors            security auditor
+PUT    /v1/security/factors            security
+POST   /v1/me/login                    operator security privacy auditor app_admin
+GET    /v1/me/factors                  operator security privacy auditor app_admin
+POST   /v1/me/factors                  operator security privacy auditor app_admin
+POST   /v1/me/factors/setup            operator security privacy auditor app_admin
 GET    /v1/incidents                   operator security privacy auditor app_admin
 GET    /v1/incidents/{id}              security privacy auditor app_admin
 POST   /v1/incidents/vulnerabilities   operator security

@@ -237,6 +237,8 @@ impl Campanile {
             | ServerFrame::Saved { re, .. }
             | ServerFrame::LoginQuestions { re, .. }
             | ServerFrame::Account { re, .. }
+            | ServerFrame::Factors { re, .. }
+            | ServerFrame::FactorSetup { re, .. }
             | ServerFrame::LinkPreview { re, .. }
             | ServerFrame::SearchResults { re, .. }
             | ServerFrame::Pong { re } => events(DriverEvent::Answered { ask: re as u32 }),

@@ -223,6 +223,15 @@ catalogue! {
     // 13xx: directories
     /// The organization's directory owns this part of the account or the group. It can only be changed there.
     ManagedByDirectory = 1371, "managed_by_directory", false, None;
+    // 122x: the second factor
+    /// The first factor is right, and the account has a second one. `factor` has the proofs that it accepts.
+    FactorRequired = 1221, "factor_required", false, None;
+    /// The code or the passkey is wrong, or the proof was used before.
+    WrongFactor = 1222, "wrong_factor", false, None;
+    /// There were too many wrong one-time codes. Recovery codes and passkeys still work.
+    FactorLocked = 1223, "factor_locked", false, None;
+    /// A role of the staff account requires a second factor, and the account has none.
+    FactorSetupRequired = 1224, "factor_setup_required", false, None;
 }
 
 impl ErrorCode {

@@ -103,6 +103,22 @@ pub const STAY_SECRET_BYTES: usize = 64;
 pub const STAY_MS: u64 = 90 * 24 * 3_600 * 1_000;
 /// Time in which a user must replace the first password, in milliseconds (a week).
 pub const FIRST_PASSWORD_MS: u64 = 7 * 24 * 3_600 * 1_000;
+/// Wrong one-time codes in a row that lock an account's codes. The first lock and the longest one, in milliseconds.
+pub const FACTOR_TRIES: u32 = 5;
+pub const FACTOR_LOCK_MS: u64 = 30_000;
+pub const FACTOR_LOCK_MS_MAX: u64 = 24 * 3_600 * 1_000;
+/// Time for which a proof of the second factor allows changes of it, and a passkey's challenge lasts, in milliseconds.
+pub const FACTOR_FRESH_MS: u64 = 10 * 60 * 1_000;
+/// Time for which a staff token works after a proof of the second factor, in milliseconds.
+pub const FACTOR_STAFF_MS: u64 = 12 * 3_600 * 1_000;
+/// Characters of a code that are read.
+pub const FACTOR_CODE_CHARS: usize = 64;
+/// Recovery codes and passkeys of one account.
+pub const RECOVERY_CODES: usize = 10;
+pub const PASSKEYS: usize = 10;
+/// Bytes of a passkey's id in base64url (WebAuthn allows 1,023 before encoding), and of its public key.
+pub const PASSKEY_ID_BYTES: usize = 1_364;
+pub const PASSKEY_KEY_BYTES: usize = 1_100;
 /// Questions about unusual acts that are stored for one user. Older ones are deleted.
 pub const LOGIN_QUESTIONS: usize = 16;
 /// Bytes of a text to find users by, and the users in one answer.

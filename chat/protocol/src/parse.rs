@@ -61,6 +61,7 @@ fn parse_request(fields: &mut Fields) -> Result<Request, Problem> {
             proof: fields.optional("proof")?,
             stay: fields.or_default("stay")?,
             threads: fields.or_default("threads")?,
+            factor: fields.optional("factor").map_err(logins::without_code)?,
         },
         "resume" => Request::Resume {
             have: fields.or_default("have")?,

@@ -7,6 +7,7 @@ mod answer;
 mod body;
 mod error;
 mod event;
+mod factor;
 pub mod group;
 mod later;
 mod link_preview;
@@ -28,6 +29,10 @@ pub use body::{
 };
 pub use error::WireError;
 pub use event::{EventContent, WireEvent};
+pub use factor::{
+    FactorChange, FactorKind, FactorList, FactorOffer, FactorProof, FactorSetup, NewPasskey, PasskeyAssertion,
+    PasskeyItem, PasskeyRequest,
+};
 pub use later::{DueTime, LaterItem, LaterState, Reminder, SavedMessage, ScheduledMessage};
 pub use link_preview::LinkPreview;
 pub use login::{Credentials, Device, DeviceItem, LoginQuestion, LoginQuestionKind, Password, Revoked, Token};

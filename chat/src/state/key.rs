@@ -12,6 +12,7 @@ mod app;
 pub(crate) mod directory;
 mod disclosure;
 mod erasure;
+mod factor;
 mod feed;
 mod findable;
 mod incident;
@@ -36,6 +37,7 @@ pub(crate) use app::{
 };
 pub(crate) use disclosure::{disclosure, disclosure_head, disclosures, parse_disclosure};
 pub(crate) use erasure::{certificate, certificate_open, certificates_open, erasure, erasure_due, erasures_due};
+pub(crate) use factor::{factor_roles, factors, staff_factors};
 pub(crate) use feed::{
     account_event, account_events, consumer, consumers, feed_head, feed_page, webhook, webhook_options, webhooks,
 };

@@ -12,6 +12,7 @@ pub mod apps;
 mod cluster;
 mod counts;
 mod directory;
+pub mod factors;
 mod feed;
 mod groups;
 mod incidents;

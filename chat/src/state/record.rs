@@ -23,6 +23,7 @@ mod app;
 mod directory;
 mod disclosure;
 mod erasure;
+mod factor;
 mod feed;
 mod findable;
 mod incident;
@@ -49,6 +50,7 @@ pub use app::{
 pub use directory::{GroupOfName, LinkedAccount, LinkedGroup, LinkedStaff, PersonOfName, ScimKey};
 pub use disclosure::{DisclosedCopy, Disclosure, DisclosureHead};
 pub use erasure::{Certificate, CertificateOpen, Erasure, ErasureDue};
+pub use factor::{FactorRoles, StaffFactors};
 pub use feed::{FeedHead, FeedPage, StoredAccountEvent, SwitchedOff, Webhook, WebhookSecret};
 pub use findable::{FindableGroup, FindableHead};
 pub use incident::{Gravity, Incident, IncidentHead, IncidentLine, IncidentOpen, Line, Lowering, Owing, Run, Step};
@@ -489,13 +491,14 @@ impl Default for OutboxHead {
 }
 
 /// The data maps of all files with records.
-pub(crate) fn maps() -> [&'static [StoredType]; 22] {
+pub(crate) fn maps() -> [&'static [StoredType]; 23] {
     [
         MAPS,
         app::MAPS,
         directory::MAPS,
         disclosure::MAPS,
         erasure::MAPS,
+        factor::MAPS,
         feed::MAPS,
         findable::MAPS,
         incident::MAPS,

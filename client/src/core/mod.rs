@@ -9,7 +9,9 @@ pub(crate) mod standing;
 use std::collections::VecDeque;
 
 use chat::limits;
-use chat::wire::{ClientFrame, Credentials, Device, Position, ReadMode, Request, ResyncReason, ServerFrame, WireError};
+use chat::wire::{
+    ClientFrame, Credentials, Device, FactorProof, Position, ReadMode, Request, ResyncReason, ServerFrame, WireError,
+};
 
 use self::delivery::{Delivery, Page};
 use self::requests::{Failure, Message, Pending, Requests, Settled};
@@ -72,6 +74,8 @@ pub(crate) struct Core<T> {
     pub(crate) stay: bool,
     /// Says at each login that the program shows threads.
     pub(crate) threads: bool,
+    /// The second factor, until a login has used it.
+    pub(crate) factor: Option<FactorProof>,
 }
 
 impl<T> Core<T> {
@@ -89,6 +93,7 @@ impl<T> Core<T> {
             connections: 0,
             stay: false,
             threads: false,
+            factor: None,
         }
     }
 
@@ -144,7 +149,8 @@ impl<T> Core<T> {
         self.leave_ms = None;
         self.phase = Phase::LoggingIn { id };
         let threads = self.threads;
-        self.transmit(&ClientFrame { id, request: Request::Login { auth, device, proof, stay, threads } });
+        let factor = self.factor.clone().map(Box::new);
+        self.transmit(&ClientFrame { id, request: Request::Login { auth, device, proof, stay, threads, factor } });
     }
 
     /// The connection is lost.
@@ -264,6 +270,8 @@ impl<T> Core<T> {
             | ServerFrame::Saved { re, .. }
             | ServerFrame::LoginQuestions { re, .. }
             | ServerFrame::Account { re, .. }
+            | ServerFrame::Factors { re, .. }
+            | ServerFrame::FactorSetup { re, .. }
             | ServerFrame::LinkPreview { re, .. }
             | ServerFrame::SearchResults { re, .. }
             | ServerFrame::Hello { re, .. }

@@ -67,6 +67,7 @@ impl RequestGroup {
             R::ChangePassword { .. } | R::AllowDevice { .. } => Self::Account,
             R::LoginQuestions | R::AnswerLoginQuestion { .. } => Self::Account,
             R::GetAccount | R::SetMailAddress { .. } => Self::Account,
+            R::GetFactors | R::PrepareFactor { .. } | R::ChangeFactors { .. } => Self::Account,
             R::Schedule { .. } | R::Remind { .. } | R::WithdrawLater { .. } | R::Save { .. } => Self::Messages,
             R::Later { .. } | R::Saved { .. } => Self::Reads,
             R::FindPeople { .. } => Self::Contacts,
@@ -102,6 +103,8 @@ pub enum RecordedOperation {
     /// A request about the user's own data.
     AskRight,
     ChangePassword,
+    /// A request to add or remove a second factor.
+    ChangeFactors,
 }
 
 plain_values!(RequestGroup, RecordedOperation);
@@ -145,6 +148,7 @@ fn operation_record(request: &Request) -> Option<OperationRecord> {
         R::Consent { .. } | R::WithdrawConsent { .. } => record(RecordedOperation::ChangeConsent, &"", 0),
         R::AskRight { .. } => record(RecordedOperation::AskRight, &"", 0),
         R::ChangePassword { .. } => record(RecordedOperation::ChangePassword, &"", 0),
+        R::ChangeFactors { change, .. } => record(RecordedOperation::ChangeFactors, &change.name(), 0),
         R::AskContact { user, .. } | R::AnswerContact { user, .. } | R::RemoveContact { user } => {
             record(RecordedOperation::ChangeContact, user, 1)
         }

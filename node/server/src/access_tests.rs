@@ -86,7 +86,7 @@ const OPEN: &[(&str, &str, [&str; 3])] = &[
         "operators",
         "POST /v1/session",
         [
-            "a session of the console, with a staff token",
+            "a session of the console, with a staff token and its second factor",
             "a read of the metadata shard",
             "`console.sign_in`, or a refused login",
         ],

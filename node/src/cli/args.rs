@@ -556,6 +556,15 @@ Example:
         /// The device, as `user devices` lists it
         device: DeviceId,
     },
+    /// List a user's second factors
+    Factors(UserTarget),
+    /// Remove the second factors of a user who has lost them and the recovery codes
+    #[command(after_help = "\
+Make sure first that it is the user who asks. All sessions of the user end, and the password alone logs in again.
+
+Example:
+  campanile user reset-factors --config chat/node-1/campanile.toml alice")]
+    ResetFactors(UserTarget),
     /// Log a user out, and refuse new logins. The user's data stays
     #[command(after_help = "\
 Example:

@@ -28,6 +28,9 @@ pub(crate) struct LoginArgs {
     /// The app's signing key (apps/main.key), to log in with a token. An unknown user is added
     #[arg(long, value_name = "FILE")]
     pub(crate) app_key: Option<PathBuf>,
+    /// One-time code or recovery code, if the user has a second factor [default: asked for on a terminal]
+    #[arg(long, requires = "password_file")]
+    pub(crate) code: Option<String>,
 }
 
 #[derive(Debug, Args)]

@@ -1,10 +1,14 @@
 //! Connects as a user, with a password or a token that the app's key signs.
 
+use std::io::{self, IsTerminal};
+
 use campanile_client::{Client, ClientOptions, ConnectError, Events, Tls};
+use chat::errors::ErrorCode;
 use chat::ids::DeviceId;
-use chat::wire::Credentials;
+use chat::wire::{Credentials, FactorProof, Password};
 
 use super::chat_args::LoginArgs;
+use super::factor_commands::ask_proof;
 use super::{Code, CommandFailure, Exit, read_file, read_secret};
 use node::auth::signer::TokenSigner;
 
@@ -24,7 +28,17 @@ pub(super) async fn connect(args: &LoginArgs) -> Result<(Client, Events), Comman
     let device = DeviceId::new("campanile-cli").expect("the literal is a device id");
     let mut options = ClientOptions::new(args.url.clone(), tls, credentials(args)?, device);
     options.device.platform = "cli".to_owned();
-    Client::connect(options).await.map_err(|error| failure(&error))
+    options.factor = args.code.clone().map(|code| FactorProof::Code(Password(code)));
+    match Client::connect(options.clone()).await {
+        Err(ConnectError::Refused(wire))
+            if wire.code == ErrorCode::FactorRequired.number() && io::stdin().is_terminal() =>
+        {
+            options.factor = Some(ask_proof()?);
+            Client::connect(options).await
+        }
+        connected => connected,
+    }
+    .map_err(|error| failure(&error))
 }
 
 fn credentials(args: &LoginArgs) -> Result<Credentials, CommandFailure> {
@@ -49,7 +63,10 @@ fn failure(error: &ConnectError) -> CommandFailure {
             exit: if wire.retryable { Exit::Unreachable } else { Exit::Refused },
             message: format!("login refused: {}", wire.message),
             details: Vec::new(),
-            next: Some("check --app, --user and the password or key; campanile user add --help adds users".to_owned()),
+            next: Some(match wire.factor {
+                Some(_) => "give a new one-time code or a recovery code with --code".to_owned(),
+                None => "check --app, --user and the password or key; campanile user add --help adds users".to_owned(),
+            }),
         },
         ConnectError::NoUrl | ConnectError::Url { .. } => {
             CommandFailure::new(Code::Argument, Exit::Usage, error.to_string())

@@ -39,6 +39,8 @@ mod erase_commands;
 mod evidence_args;
 mod evidence_commands;
 mod export;
+mod factor_args;
+mod factor_commands;
 mod failure;
 mod filter_args;
 mod filter_commands;
@@ -187,6 +189,8 @@ fn dispatch(command: CliCommand) -> Result<(), CommandFailure> {
         CliCommand::User(UserSubcommand::AllowDevice { target, device }) => {
             block_on(user_logins::allow_device(&target, &device))
         }
+        CliCommand::User(UserSubcommand::Factors(target)) => block_on(factor_commands::of_user(&target)),
+        CliCommand::User(UserSubcommand::ResetFactors(target)) => block_on(factor_commands::reset_user(&target)),
         CliCommand::User(UserSubcommand::Deactivate(target)) => block_on(user_commands::set_active(&target, false)),
         CliCommand::User(UserSubcommand::Activate(target)) => block_on(user_commands::set_active(&target, true)),
         CliCommand::User(UserSubcommand::Erase(args)) => block_on(erase_commands::erase(args)),

@@ -8,6 +8,7 @@ use clap::Subcommand;
 
 use super::args::duration_ms;
 use super::at::AdminTarget;
+use super::factor_args::{FactorSubcommand, OwnFactorArgs};
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum StaffSubcommand {
@@ -72,6 +73,16 @@ Example:
         /// Name of the account
         name: KeyId,
     },
+    /// Give the code of your second factor. Your token file then works for 12 hours
+    #[command(after_help = "\
+The command adds a pass to the file that --token-file names. Every node accepts it.
+
+Example:
+  campanile staff login --config chat/node-1/campanile.toml --token-file ann.token")]
+    Login(OwnFactorArgs),
+    /// Set up, remove or require a second factor
+    #[command(subcommand)]
+    Factor(FactorSubcommand),
     /// Show your own account, and the requests that it may make
     Whoami {
         #[command(flatten)]

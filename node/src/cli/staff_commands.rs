@@ -8,7 +8,7 @@ use super::at::AdminTarget;
 use super::output::table;
 use super::staff_args::StaffSubcommand;
 use super::when::{day, span};
-use super::{Code, CommandFailure, Exit};
+use super::{Code, CommandFailure, Exit, factor_commands};
 use node::admin::{AddStaff, ContainmentChanged, Me, StaffInfo};
 use node::clock::unix_ms;
 use node::init::private_file;
@@ -43,6 +43,8 @@ pub(super) async fn run(command: StaffSubcommand) -> Result<(), CommandFailure> 
                 false => format!("there was no account {name}"),
             })
         }
+        StaffSubcommand::Login(args) => factor_commands::log_in(&args).await,
+        StaffSubcommand::Factor(command) => Box::pin(factor_commands::run(command)).await,
         StaffSubcommand::Whoami { at } => whoami(&at).await,
     }
 }

@@ -43,7 +43,7 @@ struct DeviceList {
     devices: Vec<DeviceInfo>,
 }
 
-fn path(UserTarget { app, user, .. }: &UserTarget, action: &str) -> String {
+pub(super) fn path(UserTarget { app, user, .. }: &UserTarget, action: &str) -> String {
     format!("/v1/apps/{app}/users/{}/{action}", url_encode(user.as_str()))
 }
 

@@ -33,6 +33,8 @@ pub enum TextKind<'a> {
     /// The hash of a password.
     Password,
     MailAddress,
+    /// The secret of an authenticator app, and the names of passkeys.
+    Factor,
     /// The address for push notifications to a device.
     Push(&'a DeviceId),
     /// The scheduled message or the reminder with this id.
@@ -63,6 +65,7 @@ impl TextKind<'_> {
             Self::Password => "text password".to_owned(),
             Self::Directory => "text directory".to_owned(),
             Self::MailAddress => "text mail address".to_owned(),
+            Self::Factor => "text factor".to_owned(),
             Self::Push(device) => format!("text push {device}"),
             Self::Later(id) => format!("text later {id}"),
             Self::Broadcast(id) => format!("text broadcast {id}"),

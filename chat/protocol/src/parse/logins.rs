@@ -24,6 +24,14 @@ pub(super) fn parse_request(kind: &str, fields: &mut Fields) -> Result<Option<Re
             Request::AnswerLoginQuestion { question: fields.required("question")?, mine: fields.required("mine")? }
         }
         "get_account" => Request::GetAccount,
+        "get_factors" => Request::GetFactors,
+        "prepare_factor" => Request::PrepareFactor { kind: fields.required("kind")? },
+        "change_factors" => Request::ChangeFactors {
+            change: fields.required("change").map_err(without_code)?,
+            password: fields.required("password").map_err(without_text)?,
+            factor: fields.optional("factor").map_err(without_code)?,
+            proof: fields.optional("proof")?,
+        },
         "set_mail_address" => Request::SetMailAddress {
             address: fields.optional("address")?,
             auth: fields.required("auth").map_err(without_secret)?,
@@ -41,6 +49,10 @@ pub(super) fn check(request: &Request) -> Result<bool, Problem> {
             check_password("password", password)?;
             check_password("new", new)?;
         }
+        Request::ChangeFactors { password, proof, .. } => {
+            check_proof(proof.as_deref())?;
+            check_password("password", password)?;
+        }
         Request::FindPeople { text, .. } | Request::FindGroups { text, .. } => {
             in_field("text", if text.trim().is_empty() { Err(TextError::Empty) } else { Ok(()) })?;
             in_field("text", text::check_long(text, limits::FIND_TEXT_BYTES))?;
@@ -54,6 +66,16 @@ pub(super) fn check(request: &Request) -> Result<bool, Problem> {
         _ => return Ok(false),
     }
     Ok(true)
+}
+
+/// Replaces serde's message, because it quotes the invalid value, which may be a code or a secret.
+pub(super) fn without_code(problem: Problem) -> Problem {
+    match problem {
+        Problem::Field { field, .. } => {
+            Problem::Field { field, message: "its form is not one of docs/build/second-factor.md".to_owned() }
+        }
+        other => other,
+    }
 }
 
 /// The rules for a new password are checked when it is hashed.

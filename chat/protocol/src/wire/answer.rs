@@ -4,9 +4,10 @@ use serde::{Deserialize, Serialize};
 
 use super::error::WireError;
 use super::event::WireEvent;
+use super::factor::{FactorList, FactorSetup};
 use super::later::{LaterItem, SavedMessage};
 use super::link_preview::LinkPreview;
-use super::login::{DeviceItem, LoginQuestion};
+use super::login::{DeviceItem, LoginQuestion, Password};
 use super::poll::{PollVote, ShownPoll};
 use super::presence::{Audience, ReadAudience, SignalBody, UserPresence};
 use super::recent::RecentConversation;
@@ -312,6 +313,16 @@ pub enum ServerFrame {
         #[serde(default, skip_serializing_if = "Option::is_none")]
         directory: Option<super::AccountDirectory>,
     },
+    /// The response to `get_factors` and `change_factors`.
+    Factors {
+        re: u64,
+        factors: FactorList,
+        /// New recovery codes. They are shown only once.
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        recovery_codes: Vec<Password>,
+    },
+    /// The response to `prepare_factor`.
+    FactorSetup { re: u64, setup: Box<FactorSetup> },
     /// The response to `link_preview`.
     LinkPreview {
         re: u64,

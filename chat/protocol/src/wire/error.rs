@@ -2,6 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
+use super::factor::FactorOffer;
 use crate::errors::{Effect, ErrorCode};
 use crate::proof::Challenge;
 
@@ -22,6 +23,9 @@ pub struct WireError {
     // Boxed because few errors have a challenge.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub challenge: Option<Box<Challenge>>,
+    /// Only with errors about the second factor: the proofs that the next attempt can give.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub factor: Option<Box<FactorOffer>>,
 }
 
 impl WireError {
@@ -35,6 +39,7 @@ impl WireError {
             effect: code.effect(),
             trace_id: trace_id.into(),
             challenge: None,
+            factor: None,
         }
     }
 }

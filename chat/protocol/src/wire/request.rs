@@ -4,6 +4,7 @@ use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use super::body::{Body, Forwarded, Mentions};
+use super::factor::{FactorChange, FactorKind, FactorProof};
 use super::later::{DueTime, ScheduledMessage};
 use super::login::{Credentials, Device, Password, Revoked, Token};
 use super::presence::{Appearance, Audience, ReadAudience, SignalBody};
@@ -42,6 +43,9 @@ pub enum Request {
         /// The client shows threads. Answers then count neither as unread nor as activity of their conversation.
         #[serde(default, skip_serializing_if = "is_default")]
         threads: bool,
+        /// The second factor, after the error `factor_required`.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        factor: Option<Box<FactorProof>>,
     },
     /// Starts live delivery, once per connection after the login. `have` lists the events that the client has.
     Resume {
@@ -445,6 +449,21 @@ pub enum Request {
     AnswerLoginQuestion { question: Uuid, mine: bool },
     /// Returns data of the user's account that no other user sees.
     GetAccount,
+    /// Lists the user's second factors.
+    GetFactors,
+    /// Returns the data that a new second factor is made with. It stores nothing.
+    PrepareFactor { kind: FactorKind },
+    /// Adds or removes a second factor. The first one ends the logins of the user's other devices.
+    ChangeFactors {
+        change: Box<FactorChange>,
+        password: Password,
+        /// A present factor, unless this device has proved one in the last ten minutes.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        factor: Option<Box<FactorProof>>,
+        /// The proof of work, if an earlier response to this request asked for one.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        proof: Option<String>,
+    },
     /// Sets or removes the user's mail address, if the app allows it. `auth` confirms the user's identity again, as in
     /// `ask_right`.
     SetMailAddress {

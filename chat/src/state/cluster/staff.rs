@@ -7,10 +7,10 @@ use crate::errors::ErrorCode;
 use crate::ids::KeyId;
 use crate::limits;
 use crate::staff::{NewStaff, StaffCommand, StaffRole};
-use crate::state::key;
 use crate::state::overlay::{ApplyResult, Overlay, done, require};
 use crate::state::record::{LinkedStaff, Record, StaffAccount};
 use crate::state::view::View;
+use crate::state::{factors, key};
 
 pub(crate) fn apply<V: View>(overlay: &mut Overlay<'_, V>, command: &StaffCommand) -> ApplyResult<Outcome, V> {
     match command {
@@ -19,6 +19,7 @@ pub(crate) fn apply<V: View>(overlay: &mut Overlay<'_, V>, command: &StaffComman
             let exists = overlay.load::<StaffAccount>(&key::staff(name))?.is_some();
             if exists {
                 overlay.remove(key::staff(name));
+                factors::forget_staff(overlay, name)?;
             }
             if overlay.load::<LinkedStaff>(&key::directory::linked_staff(name))?.is_some() {
                 overlay.remove(key::directory::linked_staff(name));
@@ -26,6 +27,8 @@ pub(crate) fn apply<V: View>(overlay: &mut Overlay<'_, V>, command: &StaffComman
             Ok(done(!exists))
         }
         StaffCommand::Seen { name, at_ms } => mark_used(overlay, name, *at_ms),
+        StaffCommand::Factor { name, command } => factors::apply_for_staff(overlay, name, command),
+        StaffCommand::RequireFactor { roles } => factors::require_for(overlay, roles),
     }
 }
 

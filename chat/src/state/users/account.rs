@@ -188,7 +188,12 @@ fn see_device<V: View>(
 }
 
 /// Also accepts devices that are not stored any more, because they may still have sessions.
-fn revoke<V: View>(work: &mut Overlay<'_, V>, app: &AppId, user: &UserId, which: &Revoked) -> ApplyResult<Outcome, V> {
+pub(crate) fn revoke<V: View>(
+    work: &mut Overlay<'_, V>,
+    app: &AppId,
+    user: &UserId,
+    which: &Revoked,
+) -> ApplyResult<Outcome, V> {
     let account_key = key::account(app, user);
     let mut account: Account = work.load(&account_key)?.ok_or(ApplyError::Rejected(ErrorCode::UserNotFound))?;
     let device = match which {

@@ -11,12 +11,12 @@ use crate::ids::{AppId, DeviceId, UserId};
 use crate::limits;
 use crate::login::{KeptLogin, LoginCommand, folded_id};
 use crate::sealed::{SealedText, Words};
-use crate::state::key;
 use crate::state::overlay::{ApplyError, ApplyResult, Overlay, done, require};
 use crate::state::record::{
     Account, AskedLogin, Device, DevicePlace, FirstPassword, LoggedOutDevice, ReadPrivacy, Record, Spelling,
 };
 use crate::state::view::View;
+use crate::state::{factors, key};
 use crate::wire::ReadAudience;
 
 pub(crate) fn apply<V: View>(
@@ -50,6 +50,7 @@ pub(crate) fn apply<V: View>(
             }
             Ok(outcome)
         }
+        LoginCommand::Factor { command } => factors::apply_for_user(overlay, app, user, command),
         LoginCommand::SetPlace { device, place } => set_place(overlay, app, user, device, place),
         LoginCommand::Ask { id, kind, device, place } => {
             require(place.check_label().is_ok(), ErrorCode::InvalidField)?;

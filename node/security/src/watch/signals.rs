@@ -136,9 +136,10 @@ static REFUSALS: LazyLock<Vec<(String, Kind, &'static str)>> = LazyLock::new(|| 
     let errors = password.into_iter().chain(token).chain(others);
     // The credentials were right, but the login was refused: the record has the code alone.
     let client = (ErrorCode::ClientNotRegistered.name().to_owned(), Kind::AppNotAuthorised, "not_registered");
+    let factor = (ErrorCode::WrongFactor.name().to_owned(), Kind::LoginFailure, "wrong_password");
     let staff = [(STAFF_TOKEN_WRONG, "unknown_kid"), (STAFF_TOKEN_REPEATED, "expired")];
     let staff = staff.map(|(text, why)| (text.to_owned(), Kind::TokenProblem, why));
-    errors.map(|(error, kind, why)| (error.to_string(), kind, why)).chain([client]).chain(staff).collect()
+    errors.map(|(error, kind, why)| (error.to_string(), kind, why)).chain([client, factor]).chain(staff).collect()
 });
 
 /// The installed app that a device reports, in the form that `campanile security block --client` accepts.

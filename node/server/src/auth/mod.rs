@@ -7,6 +7,7 @@
 //! - `registration`: creates accounts. `new_password`: changes and resets passwords. `kept`: devices that stay logged
 //!   in.
 //! - `directory`: accounts and groups that an organization's directory owns.
+//! - [`factor`]: the second factor of users and staff.
 //! - `devices`: lists a user's devices. `unknown_keys`: refuses made-up API keys and staff tokens cheaply.
 //!
 //! **Invariant:** a client learns `bad_credentials` whether the user, the password or the token is wrong, in the same
@@ -20,6 +21,7 @@ mod core;
 pub(crate) mod devices;
 pub(crate) mod directory;
 mod explanation;
+pub mod factor;
 pub(crate) mod foreign;
 pub(crate) mod kept;
 pub(crate) mod new_password;

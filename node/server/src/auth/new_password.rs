@@ -31,10 +31,15 @@ pub(crate) enum NewPasswordError {
 
 /// A random password that is easy to read and to type: `kf8m-3qpz-x7ta`.
 pub fn generate_password() -> Result<Zeroizing<String>, getrandom::Error> {
-    let mut password = Zeroizing::new(String::with_capacity(GROUPS * (GROUP_LETTERS + 1)));
+    random_groups(GROUPS)
+}
+
+/// So many random groups of four, joined by hyphens.
+pub(super) fn random_groups(groups: usize) -> Result<Zeroizing<String>, getrandom::Error> {
+    let mut password = Zeroizing::new(String::with_capacity(groups * (GROUP_LETTERS + 1)));
     // Larger bytes would make some letters more likely than others.
     let fair = u8::try_from(u8::MAX as usize / LETTERS.len() * LETTERS.len()).unwrap_or(u8::MAX);
-    while password.len() < GROUPS * (GROUP_LETTERS + 1) - 1 {
+    while password.len() < groups * (GROUP_LETTERS + 1) - 1 {
         if password.len() % (GROUP_LETTERS + 1) == GROUP_LETTERS {
             password.push('-');
         }

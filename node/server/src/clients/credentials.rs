@@ -12,9 +12,10 @@ use chat::ids::DeviceId;
 use chat::limits;
 use chat::proof::Challenge;
 use chat::state::query;
-use chat::wire::Credentials;
+use chat::wire::{Credentials, FactorProof};
 use security::{LoginOutcome, Method, NotRecorded, Visitor};
 
+use crate::auth::factor::{FactorAttempt, FactorOwner, FactorRefusal};
 use crate::auth::{
     AuthError, Authenticator, Identity, Login, LoginExplanation, LoginPurpose, Refusal, TokenFault, explain,
 };
@@ -114,6 +115,28 @@ pub(crate) async fn authenticate(
     };
     record_login(services, visitor, auth, LoginOutcome::refused(claimed.as_ref(), error)).await?;
     Err((error.code(), refusal_message(error)))
+}
+
+/// Requires the second factor of a user whose `auth` was accepted outside a session. An app vouches for the user of its
+/// token, and a device that stays logged in has passed this before. A failure is recorded before the client learns of it.
+pub(crate) async fn check_factor(
+    services: &Services,
+    visitor: &Visitor,
+    (auth, device): (&Credentials, &DeviceId),
+    identity: &Identity,
+    proof: Option<&FactorProof>,
+) -> Result<(), FactorRefusal> {
+    if matches!(auth, Credentials::Token(_) | Credentials::Stay { .. }) {
+        return Ok(());
+    }
+    let owner = FactorOwner::User(identity.clone());
+    let attempt = FactorAttempt { proof, origin: visitor.page.as_deref(), device: Some(device) };
+    let Err(refusal) = Box::pin(services.factors.check(&owner, &attempt)).await else { return Ok(()) };
+    refusal_log::login(Some(identity.user.as_str()), refusal.message, false);
+    let code = refusal.code;
+    let outcome = LoginOutcome::Refused { claimed: Some(identity), code, reason: code.name().to_owned() };
+    record_login(services, visitor, auth, outcome).await?;
+    Err(refusal)
 }
 
 /// Logs the reason for `campanile dev`. The client does not get it.

@@ -9,6 +9,7 @@ use storage::Texts;
 
 use crate::apps::clients::AllClients;
 use crate::auth::Authenticator;
+use crate::auth::factor::Factors;
 use crate::backends::app_events::EventNotifier;
 use crate::backends::broadcasts::Broadcasts;
 use crate::backends::consumers::PollingBackends;
@@ -38,6 +39,7 @@ pub(crate) struct Services {
     pub router: Router,
     pub history: HistoryReader,
     pub authenticator: Authenticator,
+    pub(crate) factors: Factors,
     pub security: SecurityLog,
     pub sessions: SessionRegistry,
     pub pages: PageLimiter,

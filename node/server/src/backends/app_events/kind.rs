@@ -30,7 +30,7 @@ const KINDS: [&str; 21] = [
 ];
 
 /// The types of events about accounts.
-const ACCOUNT_KINDS: [&str; 8] = [
+const ACCOUNT_KINDS: [&str; 10] = [
     "device.logged_out",
     "device.allowed",
     "user.password_changed",
@@ -39,6 +39,8 @@ const ACCOUNT_KINDS: [&str; 8] = [
     "user.deletion_requested",
     "user.deletion_cancelled",
     "user.erased",
+    "user.factor_changed",
+    "user.factor_reset",
 ];
 
 pub(crate) fn of(content: &EventContent) -> &'static str {
@@ -79,6 +81,8 @@ pub(crate) fn of_account(event: &AccountEvent) -> &'static str {
         AccountEvent::DeletionRequested => "user.deletion_requested",
         AccountEvent::DeletionCancelled => "user.deletion_cancelled",
         AccountEvent::Erased => "user.erased",
+        AccountEvent::FactorChanged => "user.factor_changed",
+        AccountEvent::FactorReset => "user.factor_reset",
     }
 }
 

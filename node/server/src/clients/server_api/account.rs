@@ -8,7 +8,7 @@ use actix_web::http::header::{CACHE_CONTROL, USER_AGENT};
 use actix_web::{HttpRequest, HttpResponse, web};
 use chat::errors::ErrorCode;
 use chat::ids::DeviceId;
-use chat::wire::{Credentials, Device, WireError};
+use chat::wire::{Credentials, Device, FactorProof, WireError};
 use security::{LoginOutcome, Visitor};
 use serde::Deserialize;
 use serde_json::json;
@@ -30,6 +30,7 @@ pub(crate) struct KeepAccount {
     auth: Credentials,
     device: Option<Device>,
     proof: Option<String>,
+    factor: Option<FactorProof>,
 }
 
 /// Cancels the erasure of an account. The credentials are checked as at a login.
@@ -42,7 +43,7 @@ pub(crate) async fn keep(api: web::Data<Api>, request: HttpRequest, body: web::J
 }
 
 async fn cancel_erasure(services: &Services, request: &HttpRequest, body: KeepAccount) -> Result<(), WireError> {
-    let KeepAccount { auth, device, proof } = body;
+    let KeepAccount { auth, device, proof, factor } = body;
     let from = request.peer_addr();
     let (ip, port) = from.map_or((IpAddr::from(Ipv4Addr::UNSPECIFIED), 0), |from| (from.ip(), from.port()));
     let id =
@@ -71,6 +72,13 @@ async fn cancel_erasure(services: &Services, request: &HttpRequest, body: KeepAc
     let login = credentials::authenticate(services, &mut visitor, (&auth, &id), LoginPurpose::KeepAccount)
         .await
         .map_err(wire_error)?;
+    if let Err(refusal) =
+        credentials::check_factor(services, &visitor, (&auth, &id), &login.identity, factor.as_ref()).await
+    {
+        let mut error = wire_error((refusal.code, refusal.message));
+        refusal.complete(&mut error);
+        return Err(error);
+    }
     let outcome = LoginOutcome::Accepted { identity: &login.identity, session: &Uuid::now_v7().simple().to_string() };
     credentials::record_login(services, &visitor, &auth, outcome).await.map_err(wire_error)?;
     let erasure = services.erasures.cancel(&login.identity).await;

@@ -9,7 +9,7 @@ use chat::staff::StaffRole::{self, AppAdmin, Auditor, Privacy, Security};
 
 use super::call::{Api, ApiCall};
 use super::problem::ApiProblem;
-use super::{devices, groups, memberships, passwords, profiles, reviews, users};
+use super::{devices, factors, groups, memberships, passwords, profiles, reviews, users};
 use crate::clients::services::Services;
 
 /// An endpoint for staff: its method, its path below an app, and the roles that may use it.
@@ -40,6 +40,8 @@ pub(crate) const STAFF_RESOURCES: &[StaffResource] = &[
     ("POST", "/users/{user}/activate", PROTECTS),
     ("POST", "/users/{user}/revoke-logins", PROTECTS),
     ("POST", "/users/{user}/allow-device", PROTECTS),
+    ("GET", "/users/{user}/factors", READS),
+    ("DELETE", "/users/{user}/factors", PROTECTS),
     ("GET", "/groups", FINDS),
     ("GET", "/groups/{group}", READS),
     ("DELETE", "/groups/{group}", PROTECTS),
@@ -94,6 +96,7 @@ pub(crate) fn serve_staff(scope: Scope) -> Scope {
     let scope = scope.service(passwords::set_password).service(passwords::reset_password);
     let scope = scope.service(users::deactivate_user).service(users::activate_user);
     let scope = scope.service(devices::revoke_logins).service(devices::allow_device).service(devices::user_devices);
+    let scope = scope.service(factors::user_factors).service(factors::reset_factors);
     let scope = scope.service(memberships::user_groups);
     let scope = scope.service(profiles::get_profile).service(profiles::set_profile).service(profiles::set_mail_address);
     let scope = scope.service(groups::list_groups).service(groups::get_group).service(groups::dissolve_group);

@@ -2,7 +2,7 @@
 //!
 //! - `call`: authentication, scopes and limits of a request, and the way to the conversation actors.
 //! - `problem`: errors as HTTP responses.
-//! - `users`, `passwords`, `devices`, `profiles`, `memberships`, `shelves`, `messages`, `polls`, `search`, `threads`,
+//! - `users`, `passwords`, `devices`, `factors`, `profiles`, `memberships`, `shelves`, `messages`, `polls`, `search`, `threads`,
 //!   `events`, `files`, `reviews`, `groups`, `moderation`, `settings`, `scheduled`, `broadcasts`, `privacy`: the
 //!   endpoints with their descriptions. [`document`] combines these, and `endpoint` reads them.
 //! - `input`: bodies and parameters of requests. `forms`: descriptions of types from `chat`.
@@ -16,6 +16,7 @@ mod call;
 mod devices;
 mod endpoint;
 mod events;
+mod factors;
 mod files;
 mod for_staff;
 mod forms;
@@ -132,6 +133,8 @@ endpoints! {
     devices::revoke_logins,
     devices::allow_device,
     devices::user_devices,
+    factors::user_factors,
+    factors::reset_factors,
     messages::send_message,
     messages::history,
     messages::edit_message,

@@ -258,7 +258,8 @@ impl ProblemBody {
 
 impl From<WireError> for ProblemBody {
     fn from(error: WireError) -> Self {
-        let WireError { code, name, message, retryable, retry_after_ms, effect, trace_id, challenge: _ } = error;
+        let WireError { code, name, message, retryable, retry_after_ms, effect, trace_id, challenge: _, factor: _ } =
+            error;
         Self { code, name, message, retryable, retry_after_ms, effect, trace_id }
     }
 }

@@ -269,7 +269,9 @@ impl SessionContext {
                 self.wake_pending.set(false);
                 self.wake_actor();
             }
-            SessionEffect::Login { re, auth, device, proof, stay } => self.login(re, auth, device, proof, stay),
+            SessionEffect::Login { re, auth, device, proof, stay, factor } => {
+                self.login(re, auth, device, proof, stay, factor)
+            }
             SessionEffect::LoggedOut => self.logged_out(),
             SessionEffect::Unfollow(conversation) => self.delivery.unfollow(self.slot.number, &conversation),
             effect => self.run_user_effect(effect),
@@ -380,7 +382,7 @@ impl SessionContext {
                 let done = within_deadline(async move {
                     match Self::check_reauthentication(context, &reader, &action).await {
                         Some(done) => done,
-                        None => privacy::run(reader, re, *action, visitor).await.map(EphemeralDone::Answer),
+                        None => privacy::run(reader, re, *action, visitor).await,
                     }
                 });
                 self.spawn_then(done, |core, _, done| core.ephemeral_done(done));

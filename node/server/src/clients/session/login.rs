@@ -10,7 +10,7 @@ use chat::login::LoginCommand;
 use chat::sealed::SealedText;
 use chat::state::{query, record};
 use chat::user::AccountKind;
-use chat::wire::{Credentials, Device, Limits, Token};
+use chat::wire::{Credentials, Device, FactorProof, Limits, Token};
 use chat::{level, limits};
 use cluster::outcome::{code_of, propose_for};
 use cluster::{ProposeError, Proposed, ShardView};
@@ -24,6 +24,7 @@ use uuid::Uuid;
 use super::passwords;
 use super::reads::SessionReader;
 use crate::apps::{self, clients};
+use crate::auth::factor::FactorRefusal;
 use crate::auth::{
     AccountStatus, AuthError, Caller, Identity, Login, LoginAccount, LoginPurpose, SignedToken, account_in, kept,
     registration,
@@ -40,12 +41,14 @@ pub(super) async fn login(
     auth: Credentials,
     mut info: SessionInfo,
     stays: bool,
-) -> Result<CompletedLogin, LoginRefusal> {
+    factor: Option<Box<FactorProof>>,
+) -> Result<CompletedLogin, FactorRefusal> {
     if let Credentials::NewPassword { password, new, .. } = &auth {
         passwords::check_new(password, new)?;
     }
     let mut login =
         credentials::authenticate(&services, &mut visitor, (&auth, &info.device), LoginPurpose::NewSession).await?;
+    credentials::check_factor(&services, &visitor, (&auth, &info.device), &login.identity, factor.as_deref()).await?;
     if let Credentials::NewPassword { new, .. } = &auth {
         login = passwords::replace(&services, login, new, &info.device).await?;
     }
@@ -78,7 +81,7 @@ pub(super) async fn login(
             refusal_log::login(Some(identity.user.as_str()), words, false);
             let outcome = LoginOutcome::Refused { claimed: Some(identity), code, reason: code.name().to_owned() };
             credentials::record_login(&services, &visitor, &auth, outcome).await?;
-            return Err((code, words));
+            return Err((code, words).into());
         }
     };
     let outcome = LoginOutcome::Accepted { identity, session: &session.simple().to_string() };

@@ -7,7 +7,8 @@
 //!   thread, and their timer. `answers`: receives the answers of conversation actors.
 //! - [`message`]: messages to the actor. `ephemeral`: messages that no log stores.
 //! - `login`, `resume`, `reads`: work that takes time. `logins`: the user's devices. `account`: the user's own data.
-//!   `passwords`: changes the password. `people`: finds users by name. `later`: scheduled and saved messages, and
+//!   `passwords`: changes the password. `factors`: the second factor.
+//!   `people`: finds users by name. `later`: scheduled and saved messages, and
 //!   reminders.
 
 mod account;
@@ -16,6 +17,7 @@ mod context;
 mod core;
 mod cursors;
 mod ephemeral;
+mod factors;
 mod find_groups;
 mod group_reads;
 mod keep;

@@ -1,6 +1,5 @@
 //! Requests of a user about consent, personal data and the password.
 
-use bytestring::ByteString;
 use chat::errors::ErrorCode;
 use chat::privacy::{FieldGroups, RequestState, Right};
 use chat::wire::privacy::ConsentState;
@@ -8,6 +7,8 @@ use chat::wire::{Credentials, Password, ServerFrame};
 use security::Visitor;
 use uuid::Uuid;
 
+use super::core::ephemeral::EphemeralDone;
+use super::factors::{self, FactorRequest};
 use super::passwords;
 use super::reads::SessionReader;
 use crate::auth::{Identity, LoginPurpose};
@@ -38,6 +39,7 @@ pub(super) enum PrivacyRequest {
         new: Password,
         proof: Option<String>,
     },
+    Factors(FactorRequest),
 }
 
 impl PrivacyRequest {
@@ -51,23 +53,25 @@ impl PrivacyRequest {
                 let Identity { app, user } = caller.clone();
                 Some((Credentials::Password { app, user, password: password.clone() }, proof.as_deref()))
             }
+            Self::Factors(request) => request.confirmation(caller),
             Self::Consent | Self::Agree(_) | Self::Withdraw(_) | Self::Rights => None,
         }
     }
 }
 
-/// Returns the encoded answer to the request `re`. The credentials are recorded as those of a login, with `visitor` as
+/// Returns the answer to the request `re`. The credentials are recorded as those of a login, with `visitor` as
 /// the client.
 pub(super) async fn run(
     reader: SessionReader,
     re: u64,
     request: PrivacyRequest,
     visitor: Visitor,
-) -> Result<ByteString, ErrorCode> {
+) -> Result<EphemeralDone, ErrorCode> {
     let service = &reader.services.privacy;
     let caller = &reader.caller;
     let consent = |consent: ConsentState| encode(&ServerFrame::Consent { re, consent });
-    match request {
+    let answer = match request {
+        PrivacyRequest::Factors(request) => return Box::pin(factors::run(&reader, re, request, visitor)).await,
         PrivacyRequest::Consent => service.consent(caller).await.map(consent),
         PrivacyRequest::Agree(agreeing) => service.agree(caller, agreeing).await.map(consent),
         PrivacyRequest::Withdraw(groups) => service.withdraw(caller, groups).await.map(consent),
@@ -113,7 +117,8 @@ pub(super) async fn run(
             let archive = archive.map(|link| format!("{}{link}", crate::people::privacy::archive::PATH));
             Ok(encode(&ServerFrame::Right { re, item, archive, archive_until_ms, certificate: None }))
         }
-    }
+    };
+    answer.map(EphemeralDone::Answer)
 }
 
 /// Requires credentials again, so that an unlocked phone does not give access to all data of its user.

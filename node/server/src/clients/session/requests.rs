@@ -15,6 +15,7 @@ use chat::wire::{DueTime, ReadMode, Reminder, Request, SavedMessage, Token};
 use uuid::Uuid;
 
 use super::core::ephemeral::{EphemeralRequest, StreamedText};
+use super::factors::FactorRequest;
 use super::keep::UserDataUpdate;
 use super::later::LaterRequest;
 use super::privacy::PrivacyRequest;
@@ -428,6 +429,11 @@ pub(super) fn route(user: &UserId, mut request: Request) -> Result<Route, Reques
         Request::LoginQuestions => Route::Page(PageRequest::LoginQuestions),
         Request::AnswerLoginQuestion { question: id, mine } => account(LoginCommand::Answer { id, mine }),
         Request::GetAccount => Route::Page(PageRequest::Account),
+        Request::GetFactors => privacy(PrivacyRequest::Factors(FactorRequest::List)),
+        Request::PrepareFactor { kind } => privacy(PrivacyRequest::Factors(FactorRequest::Prepare(kind))),
+        Request::ChangeFactors { change, password, factor, proof } => {
+            privacy(PrivacyRequest::Factors(FactorRequest::Change { change, password, factor, proof }))
+        }
         Request::SetMailAddress { address, auth, proof } => {
             privacy(PrivacyRequest::SetMailAddress { address, auth, proof })
         }

@@ -13,8 +13,10 @@ use actix_web::{Error, HttpMessage, HttpRequest, web};
 use chat::errors::ErrorCode;
 use chat::ids::{AppId, UserId};
 use chat::limits;
+use chat::wire::FactorChange;
 use security::record::{Administration, AdministrationResult, bounded};
 use security::{NotRecorded, fingerprint};
+use serde::Deserialize;
 use serde_json::Value;
 use uuid::Uuid;
 
@@ -150,11 +152,29 @@ fn change_action(method: &Method, path: &str, body: &Value) -> Option<AuditedAct
             return integration_action(what, method, app, rest, &fields_of);
         }
         (method, parts) => {
-            let known = privacy_action(method, parts, &fields_of);
+            let known = privacy_action(method, parts, &fields_of).or_else(|| factor_action(method, parts, body));
             return Some(
                 known.unwrap_or_else(|| AuditedAction { verb: format!("{method} {path}"), subject: String::new() }),
             );
         }
+    };
+    Some(AuditedAction { verb: verb.to_owned(), subject })
+}
+
+/// The same for second factors.
+fn factor_action(method: &str, parts: &[&str], body: &Value) -> Option<AuditedAction> {
+    let (verb, subject) = match (method, parts) {
+        ("POST", ["me", "login"]) => ("staff.login", String::new()),
+        ("POST", ["me", "factors", "setup"]) => ("staff.factor.prepare", subject(body, &["kind"])),
+        ("POST", ["me", "factors"]) => {
+            // Only the kind of the change, because its fields are secrets.
+            let change = FactorChange::deserialize(&body["change"]);
+            ("staff.factor.change", change.map(|change| format!("change={}", change.name())).unwrap_or_default())
+        }
+        ("DELETE", ["staff", name, "factors"]) => ("staff.factor.reset", format!("name={name}")),
+        ("PUT", ["security", "factors"]) => ("staff.factor.require", subject(body, &["roles"])),
+        ("DELETE", ["apps", app, "users", user, "factors"]) => ("user.factor.reset", format!("app={app} user={user}")),
+        _ => return None,
     };
     Some(AuditedAction { verb: verb.to_owned(), subject })
 }

@@ -67,5 +67,6 @@ pub use rules::{EndMute, EndTrial, JudgedRule, NewMute, NewTrial, Rules, Verdict
 pub(crate) use server::all_routes;
 pub use server::{AdminServices, serve};
 pub use staff::{AddStaff, CreatedStaff, Me, StaffInfo, StaffService};
+pub use staff::{FactorPolicy, OwnFactors, StaffPass};
 pub use stream::FrameStream;
 pub use user_lists::{ListedUserProblem, ListedUserResult, ListedUserResults, UserList};

@@ -51,7 +51,7 @@ use super::node_parts::NodeParts;
 use super::opened::{self, OpenedRecords};
 use super::retention;
 use super::staff::routes::Routes;
-use super::staff::{StaffService, account_routes, authenticate};
+use super::staff::{StaffService, account_routes, authenticate, factor_routes};
 use super::{
     app_people, case_files, console, disclosures, evidence, filters, keys, node_queries, nodes, privacy, push,
     requests, rules, user_lists, webhooks,
@@ -262,6 +262,7 @@ fn add_routes(routes: &mut Routes<'_>) {
     node_queries::routes(routes);
     nodes::routes(routes);
     account_routes(routes);
+    factor_routes(routes);
     case_files::routes(routes);
     evidence::routes(routes);
     incidents::routes(routes);

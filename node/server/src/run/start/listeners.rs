@@ -75,7 +75,7 @@ impl NodeListeners {
         let services = AdminServices {
             node: node.clone(),
             nodes: NodesService::new(cluster.clone(), config, keys, stored.vault.clone(), &token),
-            staff: StaffService::new(cluster.clone()),
+            staff: StaffService::new(cluster.clone(), parts.factors.clone()),
             incidents: parts.incidents.clone(),
             keys: replicas.key_sync.clone(),
             erasures: parts.erasures.clone(),
@@ -107,6 +107,7 @@ impl NodeListeners {
             router: parts.router.clone(),
             history: parts.history.clone(),
             authenticator: parts.authenticator.clone(),
+            factors: parts.factors.clone(),
             security: replicas.security.clone(),
             metrics: replicas.metrics.clone(),
             sessions: replicas.sessions.clone(),

@@ -13,6 +13,7 @@ use super::options::compaction_options;
 use super::replicas::Replicas;
 use super::storage::Stored;
 use crate::apps::quota;
+use crate::auth::factor::Factors;
 use crate::auth::{Authenticator, ClusterAccounts, Passwords};
 use crate::backends::app_events::AppEvents;
 use crate::backends::broadcasts::Broadcasts;
@@ -40,6 +41,7 @@ pub(super) struct NodeServices {
     pub(super) router: Router,
     pub(super) history: HistoryReader,
     pub(super) authenticator: Authenticator,
+    pub(super) factors: Factors,
     pub(super) passwords: Passwords,
     pub(super) texts: Texts,
     pub(super) notifier: Notifier,
@@ -122,6 +124,7 @@ pub(super) fn start(
     let passwords = Passwords::default();
     let accounts = ClusterAccounts { cluster: cluster.clone(), texts: texts.clone() };
     let authenticator = Authenticator::new(Arc::new(accounts), passwords.clone());
+    let factors = Factors::new(cluster.clone(), texts.clone(), WordSealer::new(&keys.cluster));
     let receipts = Arc::new(Receipts::new(&config.cluster.id, &keys.cluster));
     let erasures = ErasureService::new(cluster.clone(), vault.clone(), receipts.clone());
     let records = replicas.records.clone();
@@ -188,6 +191,7 @@ pub(super) fn start(
         router,
         history,
         authenticator,
+        factors,
         passwords,
         texts,
         notifier,

@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use actix::WeakAddr;
 use chat::errors::ErrorCode;
-use chat::wire::{Credentials, Device, Limits};
+use chat::wire::{Credentials, Device, FactorProof, Limits};
 use security::detect::{Flag, Flags, Kind, Signal, SignalFacts};
 use security::watch::signals;
 
@@ -35,6 +35,7 @@ impl SessionContext {
         device: Device,
         proof: Option<String>,
         stay: bool,
+        factor: Option<Box<FactorProof>>,
     ) {
         let context = Rc::downgrade(self);
         let services = self.services.clone();
@@ -42,7 +43,7 @@ impl SessionContext {
             let auth = services.authenticator.find_account(auth).await;
             let is_known = credentials::is_known(&services, (&auth, &device.id)).await;
             if let Some(context) = context.upgrade() {
-                context.try_login(re, auth, device, is_known, (proof.as_deref(), stay));
+                context.try_login(re, auth, device, is_known, (proof.as_deref(), stay), factor);
             }
         }));
     }
@@ -54,6 +55,7 @@ impl SessionContext {
         device: Device,
         is_known: bool,
         (proof, stay): (Option<&str>, bool),
+        factor: Option<Box<FactorProof>>,
     ) {
         let ip = self.connection.client.ip;
         match credentials::check_attempt(&self.services, ip, &auth, is_known, || self.login_challenge.verify(proof)) {
@@ -88,14 +90,18 @@ impl SessionContext {
         let info =
             SessionInfo { number, session, device: device_id, platform, ip, since_ms, token, is_known, client, wake };
         let claimed = Authenticator::claimed_identity(&auth);
-        let work = poll_eagerly(login::login(services, visitor, auth, info, stay));
+        let work = poll_eagerly(login::login(services, visitor, auth, info, stay, factor));
         let context = Rc::downgrade(self);
         actix::spawn(async move {
             let result = work.await;
             let Some(context) = context.upgrade() else { return };
             match result {
                 Ok(entered) => context.logged_in(re, entered, device),
-                Err(refused) => {
+                Err(refusal) if refusal.offer.is_some() => {
+                    context.step(|core, now| core.login_needs_factor(now, re, refusal));
+                }
+                Err(refusal) => {
+                    let refused = (refusal.code, refusal.message);
                     let left_ms = context.services.containments.refused_for_ms(refused.0, ip, claimed.as_ref());
                     context.step(|core, now| core.login_failed(now, re, refused, left_ms));
                 }

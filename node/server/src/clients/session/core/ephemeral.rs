@@ -22,6 +22,7 @@ pub(in crate::clients::session) use self::stream_links::StreamLink;
 use self::streams::OutgoingStreams;
 pub(in crate::clients::session) use self::streams::StreamedText;
 use super::{SessionCore, SessionEffect, SessionPhase};
+use crate::auth::factor::FactorRefusal;
 use crate::clients::session::keep::UserDataUpdate;
 use crate::clients::session::later::LaterRequest;
 use crate::clients::session::privacy::PrivacyRequest;
@@ -111,6 +112,7 @@ pub(in crate::clients::session) enum EphemeralDone {
     Answer(ByteString),
     /// The client has to send a proof of work first.
     Challenged(Challenge),
+    FactorRefused(FactorRefusal),
 }
 
 #[derive(Default)]
@@ -272,6 +274,7 @@ impl SessionCore {
                 self.write(&ServerFrame::Privacy { re, last_seen, online, read });
             }
             Ok(EphemeralDone::Answer(frame)) => self.write_encoded(frame),
+            Ok(EphemeralDone::FactorRefused(refusal)) => self.refuse_factor(re, refusal),
             Ok(EphemeralDone::Challenged(challenge)) => {
                 let message = "repeat the request with a proof of work: see the field challenge";
                 let add_challenge = |error: &mut WireError| error.challenge = Some(Box::new(challenge));

@@ -6,6 +6,7 @@ use chat::proof::Challenge;
 use chat::wire::{ServerFrame, WireError};
 
 use super::{LoginInfo, SessionCore, SessionEffect, SessionPhase};
+use crate::auth::factor::FactorRefusal;
 
 impl SessionCore {
     /// Only one such request runs at a time.
@@ -62,6 +63,15 @@ impl SessionCore {
             }
             code if code.retryable() => {}
             _ => self.close(now_ms, CloseCode::LoginFailed),
+        }
+    }
+
+    /// The user needs more time for the second factor than a connection may wait for its login, so it is closed.
+    pub(in crate::clients::session) fn login_needs_factor(&mut self, now_ms: u64, re: u64, refusal: FactorRefusal) {
+        if self.phase == SessionPhase::LoggingIn {
+            self.phase = SessionPhase::Connected;
+            self.refuse_factor(re, refusal);
+            self.close(now_ms, CloseCode::LoginFailed);
         }
     }
 

@@ -20,7 +20,9 @@ use chat::event::Receipt;
 use chat::ids::{AppId, ClientMsgId, ConversationId, NodeId, UserId};
 use chat::limits;
 use chat::render::parse_frame;
-use chat::wire::{ClientFrame, Credentials, Device, Limits, Position, RecentConversation, Request, ServerFrame, Token};
+use chat::wire::{
+    ClientFrame, Credentials, Device, FactorProof, Limits, Position, RecentConversation, Request, ServerFrame, Token,
+};
 use security::{Counters, usage::SessionUsage};
 
 use self::ephemeral::{EphemeralRequest, EphemeralRequests};
@@ -57,6 +59,7 @@ pub(super) enum SessionEffect {
         proof: Option<String>,
         /// The client wants a secret for later logins.
         stay: bool,
+        factor: Option<Box<FactorProof>>,
     },
     /// Register for the user's events, then read the status of the user's conversations: those of the list, and those
     /// that the client names.
@@ -324,10 +327,10 @@ impl SessionCore {
     fn on_request(&mut self, now_ms: u64, re: u64, request: Request) {
         self.usage.count(now_ms, &request);
         match (&self.phase, request) {
-            (SessionPhase::Connected, Request::Login { auth, device, proof, stay, threads }) => {
+            (SessionPhase::Connected, Request::Login { auth, device, proof, stay, threads, factor }) => {
                 self.knows_threads = threads;
                 self.phase = SessionPhase::LoggingIn;
-                self.effects.push(SessionEffect::Login { re, auth, device, proof, stay });
+                self.effects.push(SessionEffect::Login { re, auth, device, proof, stay, factor });
             }
             (SessionPhase::Connected, _) => {
                 self.send_error(Some(re), ErrorCode::NotLoggedIn, "log in first", None);

@@ -7,6 +7,7 @@ use chat::render::{frame_id, frame_message};
 use chat::wire::{ServerFrame, WireError};
 
 use super::{SessionCore, SessionEffect, SessionPhase};
+use crate::auth::factor::FactorRefusal;
 use crate::clients::waits;
 use crate::people::containment::Restraint;
 
@@ -118,6 +119,11 @@ impl SessionCore {
         if let Some(sent) = self.sent_errors.last_mut() {
             sent.is_about_login = true;
         }
+    }
+
+    /// Rejects a request that involves the second factor.
+    pub(super) fn refuse_factor(&mut self, re: u64, refusal: FactorRefusal) {
+        self.send_error_with(Some(re), refusal.code, refusal.message, |error| refusal.complete(error));
     }
 
     /// `retry_after_ms` replaces the default of the error code.

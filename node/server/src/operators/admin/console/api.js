@@ -1,5 +1,6 @@
 // The admin API, with the rights of the account that signed in. The same requests as the command line's.
 
+import { withProof } from "./factor/proof.js";
 import { said } from "./said.js";
 
 /** @typedef {{ method: string, path: string, roles: string[] }} RouteInfo */
@@ -13,10 +14,11 @@ import { said } from "./said.js";
 const SECRET = "campanile-console-session";
 
 export class Refusal extends Error {
-  /** @param {number} status @param {string} message */
-  constructor(status, message) {
+  /** @param {number} status @param {string} message @param {object} [problem] The body of the response. */
+  constructor(status, message, problem) {
     super(message);
     this.status = status;
+    this.problem = problem;
   }
 }
 
@@ -34,8 +36,14 @@ async function answerOf(method, path, body) {
   });
   if (response.ok) return response;
   const problem = await response.json().catch(() => ({}));
-  if (response.status === 401 && path !== "/session") dispatchEvent(new Event("signed-out"));
-  throw new Refusal(response.status, said(problem.message || `${response.status} ${response.statusText}`));
+  const message = said(problem.message || `${response.status} ${response.statusText}`);
+  // A change of factors may ask for a proof. For other requests, the session's proof has ended.
+  const asksForProof = method === "POST" && path === "/me/factors" && !Object(body).factor;
+  const hasEnded = response.status === 401 || (problem.name === "factor_required" && !asksForProof);
+  const needsSetup = problem.name === "factor_setup_required";
+  if (path === "/session" || !(hasEnded || needsSetup)) throw new Refusal(response.status, message, problem);
+  dispatchEvent(new Event(needsSetup ? "setup-required" : "signed-out"));
+  throw new Refusal(401, message);
 }
 
 /** @param {string} method @param {string} path @param {unknown} [body] @returns {Promise<any>} */
@@ -46,7 +54,7 @@ export async function ask(method, path, body) {
 
 /** @param {string} token Of the account. */
 export async function begin(token) {
-  const { secret } = await ask("POST", "/session", { token });
+  const { secret } = await withProof((factor) => ask("POST", "/session", { token, factor }));
   localStorage.setItem(SECRET, secret);
 }
 

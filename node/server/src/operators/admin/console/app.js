@@ -1,10 +1,11 @@
 // The console: who is signed in, which pages that account may see, and the one that is open.
 
-import { ask, look, may, Refusal, who } from "./api.js";
+import { ask, isPerson, look, may, Refusal, who } from "./api.js";
 import * as apps from "./apps.js";
 import * as blocks from "./blocks.js";
 import * as cluster from "./cluster.js";
 import { at, hideToast, make } from "./dom.js";
+import * as factor from "./factor.js";
 import * as groups from "./groups.js";
 import * as incident from "./incident.js";
 import * as incidents from "./incidents.js";
@@ -26,7 +27,7 @@ import { choose, language, t } from "./words.js";
  */
 
 /** @type {Record<string, Page>} */
-const PAGES = { "": overview, incidents, blocks, logs, people, groups, promises, apps, cluster, staff };
+const PAGES = { "": overview, incidents, blocks, logs, people, groups, promises, apps, cluster, staff, factor };
 
 const allowed = () => Object.entries(PAGES).filter(([, page]) => may(...page.needs));
 
@@ -86,11 +87,12 @@ async function signOut() {
 }
 
 function frame() {
-  const links = allowed().map(([path, page]) => make("a", { href: `#/${path}` }, page.title()));
+  const links = allowed().filter(([, page]) => page !== factor).map(([path, page]) => make("a", { href: `#/${path}` }, page.title()));
   at("pages").replaceChildren(...links);
   at("pages").setAttribute("aria-label", t("Pages"));
   const other = language === "zh" ? "English" : "中文";
   at("account").replaceChildren(
+    ...(isPerson() ? [make("a", { href: "#/factor" }, factor.title())] : []),
     make(
       "button",
       {
@@ -121,6 +123,18 @@ async function begin() {
   await draw();
 }
 
+/** The account can do nothing else until it has a second factor. */
+async function setUpFactor() {
+  at("bar").hidden = true;
+  clearTimeout(timer);
+  const turn = ++drawn;
+  const nodes = await factor.draw([], begin);
+  const leave = make("button", { className: "link", onclick: signOut }, t("Sign out"));
+  if (turn !== drawn) return;
+  at("main").replaceChildren(...nodes, make("p", null, leave));
+  at("main").setAttribute("aria-busy", "false");
+}
+
 document.documentElement.lang = language;
 at("skip").textContent = t("Skip to the page");
 addEventListener("signed-out", () => {
@@ -130,6 +144,7 @@ addEventListener("signed-out", () => {
   at("main").replaceChildren(signIn(begin));
   at("main").querySelector("input")?.focus();
 });
+addEventListener("setup-required", setUpFactor);
 addEventListener("hashchange", () => draw());
 addEventListener("click", ({ target }) => {
   if (target instanceof Element && target.closest("a[href^='#/']")) hideToast();

@@ -1,6 +1,7 @@
 // The console in Chinese.
 
 import { ofEvidence } from "./chinese/evidence.js";
+import { ofFactor } from "./chinese/factor.js";
 import { ofIncidents } from "./chinese/incidents.js";
 import { ofNotices } from "./chinese/notices.js";
 import { ofOfficers } from "./chinese/officers.js";
@@ -13,6 +14,7 @@ import { ofTitles } from "./chinese/titles.js";
 
 /** @type {Record<string, string>} */
 export const chinese = {
+  ...ofFactor,
   ...ofPages,
   ...ofServer,
   ...ofTitles,

@@ -10,7 +10,7 @@ use actix_web::{HttpRequest, HttpResponse, web};
 
 use crate::net::http::assets::{Assets, COMMON, content_type, secure_response, texts, unless_cached, version};
 use crate::net::http::get_or_head;
-pub(super) use session::{ConsoleSessions, session_token};
+pub(super) use session::{ConsoleSessions, replace_session_token, session_token};
 
 const HTML: &str = include_str!("index.html");
 
@@ -27,6 +27,7 @@ const FILES: Assets = texts![
     "charts.js",
     "chinese.js",
     "chinese/evidence.js",
+    "chinese/factor.js",
     "chinese/incidents.js",
     "chinese/notices.js",
     "chinese/officers.js",
@@ -40,6 +41,8 @@ const FILES: Assets = texts![
     "cluster/steps.js",
     "dom.js",
     "english.js",
+    "factor.js",
+    "factor/proof.js",
     "forms.js",
     "groups.js",
     "history.js",

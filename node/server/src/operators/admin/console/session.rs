@@ -11,14 +11,16 @@ use actix_web::http::header::{CACHE_CONTROL, COOKIE, HeaderMap, HeaderName, SET_
 use actix_web::{HttpMessage, HttpRequest, HttpResponse, web};
 use aws_lc_rs::rand;
 use chat::errors::ErrorCode;
+use chat::wire::FactorProof;
 use parking_lot::Mutex;
 use serde::Deserialize;
 use zeroize::Zeroizing;
 
+use crate::net::http::bearer;
 use crate::operator_error::OperatorRefusal;
 use crate::operators::admin::acts::record_read;
 use crate::operators::admin::server::{AdminShared, refusal_response};
-use crate::operators::admin::staff::{StaffService, identify_caller, refuse_token};
+use crate::operators::admin::staff::{StaffService, factor_response, identify_caller, refuse_token};
 
 /// Browsers send the cookie only to this node, over TLS, and hide it from scripts.
 const COOKIE_NAME: &str = "__Host-campanile";
@@ -106,6 +108,23 @@ pub(in crate::operators::admin) fn session_token(headers: &HeaderMap, shared: &A
     shared.sessions.token(cookie_secret(headers)?, page, Instant::now())
 }
 
+/// Gives the session of an authenticated request a newer form of its token. Returns false if the request came with a
+/// token of its own.
+pub(in crate::operators::admin) fn replace_session_token(
+    headers: &HeaderMap,
+    shared: &AdminShared,
+    token: &str,
+) -> bool {
+    if bearer(headers).is_some() {
+        return false;
+    }
+    let mut open = shared.sessions.0.lock();
+    if let Some(session) = cookie_secret(headers).and_then(|cookie| open.get_mut(&hash_secret(cookie))) {
+        session.token = Zeroizing::new(token.to_owned());
+    }
+    true
+}
+
 fn cookie(secret: &str) -> (HeaderName, String) {
     // An empty cookie makes the browser delete the one that it has.
     let over = if secret.is_empty() { "; Max-Age=0" } else { "" };
@@ -117,6 +136,8 @@ fn cookie(secret: &str) -> (HeaderName, String) {
 #[serde(deny_unknown_fields)]
 pub(super) struct SignIn {
     token: Zeroizing<String>,
+    /// The second factor, after the error `factor_required`.
+    factor: Option<FactorProof>,
 }
 
 pub(super) async fn begin(
@@ -131,12 +152,20 @@ pub(super) async fn begin(
         Ok(None) => return refuse_token(&request, &shared, token).await,
         Err(refused) => return refusal_response(&refused),
     };
+    let token = match staff {
+        Some(staff) => staff.token_for_console(&request, &shared, &caller, (token, credentials.factor.as_ref())).await,
+        None => Ok(Zeroizing::new(token.to_owned())),
+    };
+    let token = match token {
+        Ok(token) => token,
+        Err(refusal) => return factor_response(refusal),
+    };
     let name = caller.name().to_owned();
     request.extensions_mut().insert(caller);
     if let Err(refused) = record_read(&request, &shared, "console.sign_in", "").await {
         return refusal_response(&refused);
     }
-    match shared.sessions.begin(token, Instant::now()) {
+    match shared.sessions.begin(&token, Instant::now()) {
         Some(secrets) => {
             let body = serde_json::json!({ "name": name, "secret": secrets.page });
             HttpResponse::Ok()

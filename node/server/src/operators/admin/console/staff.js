@@ -1,7 +1,8 @@
 // Accounts of those who keep the service.
 
-import { ask, get, may } from "./api.js";
+import { ask, get, may, who } from "./api.js";
 import { badge, make, section, table } from "./dom.js";
+import { requiredRoles, resetFactors } from "./factor.js";
 import { command, deed, field, fold, quoted } from "./forms.js";
 import { ago, t, time } from "./words.js";
 
@@ -21,7 +22,7 @@ const DAY_MS = 86_400_000;
 
 /** @param {string[]} _rest @param {() => Promise<void>} redraw */
 export async function draw(_rest, redraw) {
-  const all = await get("/staff");
+  const [all, policy] = await Promise.all([get("/staff"), get("/security/factors")]);
   const rows = all.map((/** @type {import("./api.js").Account} */ one) => {
     const revoke = {
       verb: t("Revoke"),
@@ -29,11 +30,15 @@ export async function draw(_rest, redraw) {
       run: () => ask("DELETE", `/staff/${one.name}`),
       command: () => `campanile staff revoke ${one.name}`,
     };
+    const hasFactor = policy.enrolled.includes(one.name);
+    const mayReset = hasFactor && one.name !== who().name && may("DELETE", "/staff/{name}/factors");
+    const reset = () => resetFactors(`/staff/${one.name}/factors`, `campanile staff factor reset ${one.name}`, redraw);
     return [
       one.name,
       [...one.roles.map((role) => badge(t(role))), one.app && ` ${one.app}`],
       one.seen_ms ? ago(one.seen_ms) : t("never"),
       one.expires_ms < Date.now() ? badge(t("over"), "warn") : time(one.expires_ms),
+      hasFactor && [badge(t("set up"), "good"), mayReset && reset()],
       may("DELETE", "/staff/{name}") && fold(t("Revoke"), deed(revoke, [], redraw)),
     ];
   });
@@ -93,7 +98,7 @@ export async function draw(_rest, redraw) {
     section(
       t("Accounts"),
       rows.length
-        ? table(t("Accounts"), [t("Name"), t("Roles"), t("Last seen"), t("Valid until"), ""], rows)
+        ? table(t("Accounts"), [t("Name"), t("Roles"), t("Last seen"), t("Valid until"), t("Second factor"), ""], rows)
         : make("p", { className: "faint" }, t("There is only the root account.")),
     ),
   );
@@ -104,5 +109,6 @@ export async function draw(_rest, redraw) {
       may("POST", "/staff") ? fold(t("Add a staff member"), add) : make("p", null, t("The root account adds people.")),
     ),
   );
-  return nodes;
+  const roles = ROLES.map(([role]) => role);
+  return [...nodes, requiredRoles(policy, roles, redraw)];
 }

@@ -22,6 +22,7 @@ use super::routes::{ROOT, RouteInfo, RouteList, Routes};
 use super::secret::StaffToken;
 use crate::auth::UnknownKeys;
 use crate::auth::directory::is_staff_let_in;
+use crate::auth::factor::Factors;
 use crate::clock::unix_ms;
 use crate::metadata;
 use crate::operator_error::OperatorRefusal;
@@ -85,6 +86,7 @@ pub struct StaffService {
     /// The times when this node last reported the use of an account.
     last_reported: Arc<Mutex<HashMap<KeyId, u64>>>,
     unknown_keys: UnknownKeys,
+    pub(super) factors: Factors,
 }
 
 /// An account. `recently_seen` is true if its last use need not be recorded again.
@@ -94,12 +96,27 @@ pub(in crate::operators::admin) struct StaffLookup {
 }
 
 impl StaffService {
-    pub fn new(cluster: Cluster) -> Self {
-        Self { cluster, last_reported: Arc::default(), unknown_keys: UnknownKeys::default() }
+    pub(crate) fn new(cluster: Cluster, factors: Factors) -> Self {
+        Self { cluster, last_reported: Arc::default(), unknown_keys: UnknownKeys::default(), factors }
+    }
+
+    /// The name under which a phone lists the second factor. A person may have accounts in several clusters.
+    pub(super) fn console_name(&self) -> String {
+        format!("Campanile console {}", self.cluster.cluster().chars().take(8).collect::<String>())
+    }
+
+    /// The metadata shard, as far as this node has applied it.
+    pub(super) fn local_metadata(&self) -> Option<ShardView> {
+        self.cluster.view(ShardId::META)
+    }
+
+    /// Proposes a command that is about no single account.
+    pub(super) async fn submit(&self, command: StaffCommand) -> Result<(), OperatorRefusal> {
+        metadata::submit(&self.cluster, staff_command(command), |code| code.name().to_owned()).await.map(drop)
     }
 
     /// The metadata shard, read linearizably: an account that was revoked on another node a moment ago is revoked here.
-    async fn metadata(&self) -> Result<ShardView, OperatorRefusal> {
+    pub(super) async fn metadata(&self) -> Result<ShardView, OperatorRefusal> {
         self.cluster.access_barrier(ShardId::META).await.map_err(no_majority)?;
         self.cluster.view(ShardId::META).ok_or_else(|| OperatorRefusal::internal("this node does not have the shard"))
     }

@@ -2,6 +2,8 @@
 //! to the root account. It may do everything except approve, and creates the other accounts, one for each person.
 
 mod accounts;
+mod factors;
+mod pass;
 mod refused;
 pub(super) mod routes;
 mod secret;
@@ -27,6 +29,10 @@ use crate::operator_error::OperatorRefusal;
 use accounts::StaffLookup;
 pub(super) use accounts::routes as account_routes;
 pub use accounts::{AddStaff, CreatedStaff, Me, StaffInfo, StaffService};
+pub(super) use factors::routes as factor_routes;
+pub use factors::{FactorPolicy, OwnFactors, StaffPass};
+pub(super) use pass::factor_response;
+use pass::split_pass;
 pub(super) use refused::refuse_token;
 use routes::Roles;
 use secret::StaffToken;
@@ -113,7 +119,7 @@ pub(super) async fn identify_caller(
         return Ok(Some(AdminCaller::root(&shared.root_name)));
     }
     match staff {
-        Some(service) => service.identify(token).await,
+        Some(service) => service.identify(split_pass(token).0).await,
         None => Ok(None),
     }
 }
@@ -130,7 +136,8 @@ pub(super) async fn authenticate(
         return Ok(request.into_response(unauthorized()));
     };
     let staff = request.app_data::<web::Data<StaffService>>().cloned();
-    let caller = match blake3::hash(token.as_bytes()) == shared.metrics_token_hash {
+    let is_monitoring = blake3::hash(token.as_bytes()) == shared.metrics_token_hash;
+    let caller = match is_monitoring {
         true => {
             let for_metrics = request.path().strip_prefix("/v1") == Some(METRICS);
             Ok(for_metrics.then(AdminCaller::monitoring))
@@ -139,6 +146,13 @@ pub(super) async fn authenticate(
     };
     match caller {
         Ok(Some(caller)) => {
+            if let Some(staff) = staff.filter(|_| !is_monitoring) {
+                match staff.admit(request.request(), &shared, &caller, &token).await {
+                    Ok(Some(presented)) => drop(request.extensions_mut().insert(presented)),
+                    Ok(None) => {}
+                    Err(refusal) => return Ok(request.into_response(factor_response(refusal))),
+                }
+            }
             if let Some(guest) = request.conn_data::<Arc<AddressSlot>>() {
                 guest.release();
             }

@@ -17,6 +17,15 @@ pub(in crate::operators::admin) async fn refuse_token(
     token: &str,
 ) -> HttpResponse {
     let Some(from) = request.peer_addr() else { return unauthorized() };
+    // A script that goes on with an expired token must not get the address of its office blocked.
+    let is_guess = shared.wrong_tokens.is_guess(from.ip(), Some(token));
+    let reason = if is_guess { STAFF_TOKEN_WRONG } else { STAFF_TOKEN_REPEATED };
+    record_refusal(request, shared, ErrorCode::BadCredentials, reason.to_owned()).await;
+    unauthorized()
+}
+
+pub(super) async fn record_refusal(request: &HttpRequest, shared: &AdminShared, code: ErrorCode, reason: String) {
+    let Some(from) = request.peer_addr() else { return };
     let agent = request.headers().get(USER_AGENT).and_then(|value| value.to_str().ok()).unwrap_or_default();
     let visitor = Visitor {
         ip: from.ip(),
@@ -28,11 +37,7 @@ pub(in crate::operators::admin) async fn refuse_token(
         new_device: None,
         tag: None,
     };
-    // A script that goes on with an expired token must not get the address of its office blocked.
-    let is_guess = shared.wrong_tokens.is_guess(from.ip(), Some(token));
-    let reason = if is_guess { STAFF_TOKEN_WRONG } else { STAFF_TOKEN_REPEATED };
-    let outcome = LoginOutcome::Refused { claimed: None, code: ErrorCode::BadCredentials, reason: reason.to_owned() };
+    let outcome = LoginOutcome::Refused { claimed: None, code, reason };
     // The request is refused without a record, too.
     let _ = shared.security.login(&visitor, Method::Token, outcome).await;
-    unauthorized()
 }

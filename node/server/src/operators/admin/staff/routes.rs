@@ -102,8 +102,18 @@ impl<'c> Routes<'c> {
         A: FromRequest + 'static,
         F::Output: Responder + 'static,
     {
-        self.add_info(&Method::GET, path, &StaffRole::ALL);
-        self.config.route(path, web::get().to(handler));
+        self.any_role_with(Method::GET, path, handler)
+    }
+
+    /// The same for any method.
+    pub(crate) fn any_role_with<F, A>(&mut self, method: Method, path: &'static str, handler: F) -> &mut Self
+    where
+        F: Handler<A>,
+        A: FromRequest + 'static,
+        F::Output: Responder + 'static,
+    {
+        self.add_info(&method, path, &StaffRole::ALL);
+        self.config.route(path, web::method(method).to(handler));
         self
     }
 

@@ -8,7 +8,7 @@ use storage::hex;
 use zeroize::Zeroizing;
 
 /// People and scanners of source code recognise the token by it.
-const PREFIX: &str = "cst_";
+pub(super) const PREFIX: &str = "cst_";
 const SECRET_BYTES: usize = 32;
 
 /// The complete token, as its owner has it.

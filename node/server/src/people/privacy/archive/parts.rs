@@ -5,11 +5,12 @@ use std::sync::Arc;
 
 use chat::body::FileKey;
 use chat::event::Event;
+use chat::factor::StoredPasskey;
 use chat::ids::{ConversationId, DeviceId, ShardId, UserId};
 use chat::limits;
 use chat::sealed::SealedText;
 use chat::state::record::Device;
-use chat::state::{apps, query};
+use chat::state::{apps, factors, query};
 use chat::user::{ItemKey, ItemValue};
 use chat::wire::{Attachment, EventContent};
 use cluster::ShardView;
@@ -217,12 +218,27 @@ fn profile(archives: &Archives, identity: &Identity) -> JsonLines {
     privacy["read"] = json!(query::read_privacy(&view, app, user)?);
     let address = query::mail_address(&view, app, user)?;
     let address = address.map(|sealed| archives.texts.open(app, user, TextKind::MailAddress, &sealed));
+    let factors = factors::of_user(&view, app, user)?;
+    let passkey = |passkey: &StoredPasskey| {
+        let name = archives.texts.open(app, user, TextKind::Factor, &passkey.name);
+        json!({ "name": name, "origin": passkey.origin, "created_ms": passkey.created_ms, "used_ms": passkey.used_ms })
+    };
+    let second_factor = factors.is_set().then(|| {
+        json!({
+            "authenticator_app": factors.code.is_some(),
+            "recovery_codes_left": factors.recovery.len(),
+            "passkeys": factors.passkeys.iter().map(passkey).collect::<Vec<_>>(),
+            "proved_ms": factors.proved_ms,
+            "proved_on": factors.proved_by,
+        })
+    });
     Ok(vec![json!({
         "app": app,
         "user": user,
         "mail_address": address,
         "account": account,
         "directory": directory(archives, identity)?,
+        "second_factor": second_factor,
         "active": !apps::is_deactivated(&view, app, user)?,
         "last_seen_ms": query::last_seen(&view, app, user)?,
         "privacy": privacy,

@@ -3,6 +3,7 @@
 import { ask, get, may, part, Refusal } from "../api.js";
 import { blocksOf } from "../blocks.js";
 import { badge, make, section, table } from "../dom.js";
+import { resetFactors } from "../factor.js";
 import { command, deed, field, fold, quoted } from "../forms.js";
 import { ago, t, time } from "../words.js";
 import { erasure } from "./erasure.js";
@@ -94,6 +95,16 @@ function logins(whose, account, redraw) {
         ),
       ),
     mayUser("POST", "/deactivate") && fold(account.active ? t("Deactivate") : t("Activate"), change),
+  ];
+}
+
+/** @param {Whose} whose @param {any} factors @param {Redraw} redraw */
+function secondFactor({ at, app, user }, factors, redraw) {
+  if (!factors?.code && !factors?.passkeys.length) return [];
+  const line = `campanile user reset-factors --app ${app} ${quoted(user)}`;
+  return [
+    make("p", null, t("This person has a second factor.")),
+    mayUser("DELETE", "/factors") && resetFactors(`${at}/factors`, line, redraw),
   ];
 }
 
@@ -236,7 +247,8 @@ export async function person(app, user, redraw) {
   const of = `${part(app)}/${part(user)}`;
   const account = await optional(true, whose.at);
   const there = Boolean(account);
-  const [profile, known, joined, held, looked, state, asked] = await Promise.all([
+  const [factors, profile, known, joined, held, looked, state, asked] = await Promise.all([
+    optional(there && mayUser("GET", "/factors"), `${whose.at}/factors`),
     optional(there && mayUser("GET", "/profile"), `${whose.at}/profile`),
     optional(there && mayUser("GET", "/devices"), `${whose.at}/devices`),
     optional(there && mayUser("GET", "/groups"), `${whose.at}/groups`),
@@ -262,7 +274,7 @@ export async function person(app, user, redraw) {
     make("p", { className: "faint" }, facts),
     logs,
     held && blocksOf(held, ({ app: its, user: whom }) => its === app && whom === user, `account_locked/${of}`, redraw),
-    account && section(t("Login"), ...logins(whose, account, redraw).flat()),
+    account && section(t("Login"), secondFactor(whose, factors, redraw), ...logins(whose, account, redraw).flat()),
     known && section(t("Devices"), devices(whose, known.devices, redraw)),
     account && details(whose, account, profile, redraw),
     joined && groups(whose, joined.groups),

@@ -1,0 +1,68 @@
+// Chinese: second factors.
+
+/** @type {Record<string, string>} */
+export const ofFactor = {
+  "Second factor": "第二重验证",
+  "This device has a passkey for your account already.": "此设备上已有你账号的通行密钥。",
+  "The browser gave no passkey. It gives none if it does not trust this page's certificate.":
+    "浏览器未提供通行密钥。如果浏览器不信任本页面的证书，就不会提供。",
+  "That is wrong, or was used before. Try the next code.": "验证有误或已使用过。请试下一个验证码。",
+  "Too many wrong codes. Wait {span}, or use a recovery code or a passkey.":
+    "验证码错误次数过多。请等待{span}，或使用恢复码或通行密钥。",
+  "Code from your app, or a recovery code": "应用中的验证码或恢复码",
+  "Recovery code": "恢复码",
+  "Use a passkey": "使用通行密钥",
+  "Sign out": "退出",
+  Confirm: "确认",
+  Cancel: "取消",
+  "If you have lost them all, security staff or the root account resets them.":
+    "如果全部丢失，可由安全人员或 root 账号重置。",
+  "This needs your second factor.": "此操作需要第二重验证。",
+  "The code is wrong. Check the clock of the phone, and try again.": "验证码有误。请检查手机时间后重试。",
+  "Scan this with an authenticator app, or type the key into it.": "请用验证器应用扫描，或在应用中输入密钥。",
+  "QR code with the key": "包含密钥的二维码",
+  "First code of the app": "应用显示的第一个验证码",
+  "Turn it on": "启用",
+  "Move to a new phone": "更换手机",
+  "Set up an app": "设置应用",
+  "An app gives you a new code every 30 seconds.": "应用每 30 秒为你生成一个新验证码。",
+  "You have no app yet.": "你还没有设置应用。",
+  "Authenticator app": "验证器应用",
+  "Remove the app": "移除应用",
+  "It works only at this address of the console.": "它只能在控制台的当前地址使用。",
+  "Name of the device": "设备名称",
+  "Passkeys need an address with a name and a certificate that the browser trusts.":
+    "通行密钥需要使用域名地址，以及浏览器信任的证书。",
+  Passkeys: "通行密钥",
+  "Last used": "上次使用",
+  "Add a passkey": "添加通行密钥",
+  "Recovery codes": "恢复码",
+  "Unused codes: {n}": "未使用的恢复码：{n}",
+  "Make new codes": "生成新的恢复码",
+  "The old ones stop working.": "旧的恢复码将失效。",
+  "Each of these lets you in once if you lose your phone. They are not shown again.":
+    "手机丢失时，每个恢复码可用于登录一次。它们不会再次显示。",
+  "I have saved them": "我已保存",
+  "Save as a file": "保存为文件",
+  "The cluster needs feature level 6 for this.": "此功能需要集群的功能级别达到 6。",
+  "Your role requires a second factor. Set one up to go on.": "你的角色要求第二重验证。请先设置再继续。",
+  "With a second factor, your token alone opens neither the console nor the command line.":
+    "启用第二重验证后，仅凭令牌无法使用控制台和命令行。",
+  "An account with such a role can do nothing until it has one. This stops scripts, too.":
+    "具有这些角色的账号在设置之前无法进行任何操作，脚本也不例外。",
+  "These roles require one: {roles}": "以下角色要求第二重验证：{roles}",
+  "No role requires one.": "没有角色要求第二重验证。",
+  "These accounts must set one up: {names}": "以下账号必须先设置：{names}",
+  "Require it for roles": "按角色要求",
+  "Reset the second factor": "重置第二重验证",
+  "Make sure first that it is this person who asks.": "请先确认是本人提出的请求。",
+  "This person has a second factor.": "此人已启用第二重验证。",
+  "set up": "已设置",
+  change_factors: "请求更改第二重验证",
+  "staff.login": "进行第二重验证",
+  "staff.factor.prepare": "开始设置第二重验证",
+  "staff.factor.change": "更改自己的第二重验证",
+  "staff.factor.reset": "重置员工的第二重验证",
+  "staff.factor.require": "设置要求第二重验证的角色",
+  "user.factor.reset": "重置用户的第二重验证",
+};

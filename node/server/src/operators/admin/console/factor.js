@@ -1,0 +1,180 @@
+// Second factors: the account's own, and the roles that require one.
+
+import { ask, get, may, saveAs } from "./api.js";
+import { make, section, table } from "./dom.js";
+import { hasPasskeys, makePasskey, withProof } from "./factor/proof.js";
+import { command, deed, field, fold } from "./forms.js";
+import { ago, listed, t } from "./words.js";
+
+/** @typedef {(result: any) => Promise<void>} Changed */
+
+export const title = () => t("Second factor");
+/** @type {[string, string]} */
+export const needs = ["GET", "/me/factors"];
+
+/** @param {object | string} change */
+const send = (change) => withProof((factor) => ask("POST", "/me/factors", { change, factor }));
+
+/** @param {string} verb @param {object | string} change @param {Changed} changed */
+const removal = (verb, change, changed) =>
+  fold(verb, deed({ verb, danger: true, run: () => send(change) }, [], changed));
+
+/** @param {any} setup @param {Changed} changed */
+function firstCode({ secret, qr }, changed) {
+  async function run(/** @type {Record<string, string>} */ { code }) {
+    try {
+      return await send({ add_code: { secret, code } });
+    } catch (error) {
+      if (/** @type {any} */ (error).problem?.name !== "invalid_field") throw error;
+      throw new Error(t("The code is wrong. Check the clock of the phone, and try again."));
+    }
+  }
+  const fields = [
+    make("p", null, t("Scan this with an authenticator app, or type the key into it.")),
+    make("img", { className: "qr", src: qr, alt: t("QR code with the key") }),
+    command(secret),
+    field(t("First code of the app"), {
+      name: "code",
+      required: true,
+      maxLength: 64,
+      inputMode: "numeric",
+      autocomplete: "one-time-code",
+    }),
+  ];
+  return deed({ verb: t("Turn it on"), run }, fields, changed);
+}
+
+/** @param {boolean} hasApp @param {Changed} changed */
+function authenticatorApp(hasApp, changed) {
+  const begin = deed(
+    {
+      verb: hasApp ? t("Move to a new phone") : t("Set up an app"),
+      run: () => ask("POST", "/me/factors/setup", { kind: "code" }),
+    },
+    [make("p", null, hasApp ? t("An app gives you a new code every 30 seconds.") : t("You have no app yet."))],
+    (setup) => {
+      const form = firstCode(/** @type {any} */ (setup).code, changed);
+      begin.replaceWith(form);
+      form.querySelector("input")?.focus();
+    },
+  );
+  return section(t("Authenticator app"), begin, hasApp && removal(t("Remove the app"), "remove_code", changed));
+}
+
+/** @param {any} factors @param {Changed} changed */
+function passkeys({ passkeys: all, may_add_passkey }, changed) {
+  const rows = all.map((/** @type {any} */ { id, name, origin, used_ms }) => [
+    name,
+    origin,
+    ago(used_ms),
+    removal(t("Remove"), { remove_passkey: { id } }, changed),
+  ]);
+  async function run(/** @type {Record<string, string>} */ { name }) {
+    const { passkey } = await ask("POST", "/me/factors/setup", { kind: "passkey" });
+    return send({ add_passkey: await makePasskey(passkey, name) });
+  }
+  const hint = t("It works only at this address of the console.");
+  const name = field(t("Name of the device"), { name: "name", required: true, maxLength: 32 }, hint);
+  const needsName = t("Passkeys need an address with a name and a certificate that the browser trusts.");
+  return section(
+    t("Passkeys"),
+    rows.length > 0 && table(t("Passkeys"), [t("Name"), t("Address"), t("Last used"), ""], rows),
+    may_add_passkey && hasPasskeys()
+      ? deed({ verb: t("Add a passkey"), run }, [name], changed)
+      : make("p", { className: "faint" }, needsName),
+  );
+}
+
+/** @param {number} left @param {Changed} changed */
+const recoveryCodes = (left, changed) =>
+  section(
+    t("Recovery codes"),
+    make("p", { className: left < 3 ? "problem" : "" }, t("Unused codes: {n}", { n: left })),
+    fold(
+      t("Make new codes"),
+      deed(
+        { verb: t("Make new codes"), run: () => send("renew_recovery_codes") },
+        [make("p", null, t("The old ones stop working."))],
+        changed,
+      ),
+    ),
+  );
+
+/** @param {string[]} codes @param {() => Promise<void>} then */
+function newCodes(codes, then) {
+  const save = () => saveAs(new Blob([`${codes.join("\n")}\n`]), "campanile-recovery-codes.txt");
+  return section(
+    t("Recovery codes"),
+    make("p", null, t("Each of these lets you in once if you lose your phone. They are not shown again.")),
+    make("ul", { className: "secret codes" }, ...codes.map((code) => make("li", null, make("code", null, code)))),
+    make(
+      "div",
+      { className: "row" },
+      make("button", { className: "main", onclick: then }, t("I have saved them")),
+      make("button", { className: "link", onclick: save }, t("Save as a file")),
+    ),
+  );
+}
+
+/** @param {string[]} _rest @param {() => Promise<void>} redraw */
+export async function draw(_rest, redraw) {
+  const { factors, required } = await get("/me/factors");
+  const heading = make("h1", { tabIndex: -1 }, title());
+  if (!factors.available) return [heading, make("p", null, t("The cluster needs feature level 6 for this."))];
+  /** @type {Changed} */
+  async function changed({ recovery_codes }) {
+    if (!recovery_codes) return redraw();
+    heading.parentElement?.replaceChildren(heading, newCodes(recovery_codes, redraw));
+    heading.focus();
+  }
+  const isSet = factors.code || factors.passkeys.length > 0;
+  const about =
+    required && !isSet
+      ? t("Your role requires a second factor. Set one up to go on.")
+      : t("With a second factor, your token alone opens neither the console nor the command line.");
+  return [
+    heading,
+    make("p", null, about),
+    authenticatorApp(factors.code, changed),
+    passkeys(factors, changed),
+    ...(isSet ? [recoveryCodes(factors.recovery_codes, changed)] : []),
+  ];
+}
+
+/**
+ * For the page of staff: the roles that require a second factor.
+ * @param {{ roles: string[], waiting: string[] }} policy @param {string[]} all @param {() => Promise<void>} redraw
+ */
+export function requiredRoles({ roles, waiting }, all, redraw) {
+  const chosen = (/** @type {Record<string, string>} */ values) => all.filter((role) => values[role]);
+  const options = (/** @type {string[]} */ roles) => roles.map((role) => `--role ${role}`).join(" ") || "--none";
+  const form = deed(
+    {
+      verb: t("Save"),
+      run: (values) => ask("PUT", "/security/factors", { roles: chosen(values) }),
+      command: (values) => `campanile staff factor require ${options(chosen(values))}`,
+    },
+    [
+      make("p", null, t("An account with such a role can do nothing until it has one. This stops scripts, too.")),
+      ...all.map((role) => field(t(role), { name: role, type: "checkbox", checked: roles.includes(role) })),
+    ],
+    redraw,
+  );
+  const required = t("These roles require one: {roles}", { roles: listed(roles.map((role) => t(role))) });
+  return section(
+    t("Second factor"),
+    make("p", null, roles.length ? required : t("No role requires one.")),
+    waiting.length > 0 && make("p", null, t("These accounts must set one up: {names}", { names: listed(waiting) })),
+    may("PUT", "/security/factors") && fold(t("Require it for roles"), form),
+  );
+}
+
+/**
+ * For an account whose owner has lost all factors.
+ * @param {string} path @param {string} line The command that does the same. @param {() => Promise<void>} redraw
+ */
+export function resetFactors(path, line, redraw) {
+  const verb = t("Reset the second factor");
+  const warning = make("p", null, t("Make sure first that it is this person who asks."));
+  return fold(verb, deed({ verb, danger: true, run: () => ask("DELETE", path), command: () => line }, [warning], redraw));
+}
