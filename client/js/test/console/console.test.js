@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
+import { createHmac } from "node:crypto";
 import { readFile } from "node:fs/promises";
 import { createRequire } from "node:module";
 import { join } from "node:path";
@@ -349,6 +350,70 @@ task("a leak pauses a copy that waited, and users get the notice that two office
   await submit(await unfold(page, "Agree"), { "Colleague who needs more": "sam", Reason: "the leak" }, "Agree");
   await page.getByText(say("Your colleague can read more records on this node for an hour.")).waitFor();
   assert.deepEqual([...problems, ...second.problems], []);
+});
+
+/** The code that an authenticator app shows now, or so many steps later. @param {string} key In base32. */
+function oneTimeCode(key, later = 0) {
+  const bits = [...key].map((sign) => "ABCDEFGHIJKLMNOPQRSTUVWXYZ234567".indexOf(sign).toString(2).padStart(5, "0"));
+  const secret = Buffer.from((bits.join("").match(/.{8}/g) ?? []).map((byte) => Number.parseInt(byte, 2)));
+  const step = Buffer.alloc(8);
+  step.writeUInt32BE(Math.floor(Date.now() / 30_000) + later, 4);
+  const tag = createHmac("sha1", secret).update(step).digest();
+  return String((tag.readUInt32BE(tag[19] & 15) & 0x7fffffff) % 1_000_000).padStart(6, "0");
+}
+
+task("a role requires a second factor, which is set up, used, lost and reset", async (desk) => {
+  const { options, say, button, go, look, part, unfold, submit } = desk;
+  const token = hire("uma", "auditor");
+  const root = (await signIn(cluster.token, options)).page;
+  await go(root, "Staff");
+  const roles = await unfold(root, "Require it for roles");
+  await roles.getByRole("checkbox", { name: say("auditor") }).check();
+  await submit(roles, {}, "Save");
+  await root.getByText(say("These roles require one: {roles}", { roles: say("auditor") })).waitFor();
+
+  // Browsers make no passkeys for an address without a name.
+  const context = await browser.newContext({ ignoreHTTPSErrors: true, colorScheme: "dark", ...options });
+  context.setDefaultTimeout(PATIENCE_MS);
+  const page = await context.newPage();
+  const devTools = await context.newCDPSession(page);
+  await devTools.send("WebAuthn.enable");
+  await devTools.send("WebAuthn.addVirtualAuthenticator", { options: { protocol: "ctap2", transport: "usb" } });
+  await page.goto(cluster.console(2).replace("127.0.0.1", "localhost"));
+  const enter = () => submit(page, { "Your token": token }, "Sign in");
+  const signOut = () => page.getByRole("button", { name: say("Sign out {name}", { name: "uma" }) }).click();
+  const confirm = (/** @type {string} */ code) =>
+    submit(page, { "Code from your app, or a recovery code": code }, "Confirm");
+  await enter();
+  await submit(page, {}, "Set up an app");
+  await page.locator("img.qr").waitFor();
+  const key = (await part(page, "Authenticator app").locator("code").textContent()) ?? "";
+  await submit(page, { "First code of the app": oneTimeCode(key) }, "Turn it on");
+  await page.locator(".codes").waitFor();
+  const recovery = await page.locator(".codes code").allTextContents();
+  await look(page, "recovery codes");
+  await button(page, "I have saved them").click();
+  await page.getByRole("link", { name: say("Second factor") }).click();
+  await submit(page, { "Name of the device": "Key" }, "Add a passkey");
+  await page.getByRole("cell", { name: /Key$/ }).waitFor();
+  await look(page, "own factors");
+
+  await signOut();
+  await enter();
+  await submit(page, {}, "Use a passkey");
+  await signOut();
+  await enter();
+  await confirm(oneTimeCode(key, 9));
+  await page.getByText(say("That is wrong, or was used before. Try the next code.")).waitFor();
+  await confirm(recovery[0]);
+  await page.getByText(say("Unused codes: {n}", { n: 9 })).waitFor();
+
+  await root.reload();
+  await submit(await unfold(root, "Reset the second factor"), {}, "Reset the second factor");
+  await root.getByText(say("These accounts must set one up: {names}", { names: "uma" })).waitFor();
+  await page.reload();
+  await page.getByText(say("Your role requires a second factor. Set one up to go on.")).waitFor();
+  cluster.run(["staff", "factor", "require", "--none"]);
 });
 
 // Usually each task is done at one desk. With JOURNEY_SCALE=10 the day is repeated on new nodes until each was done at all.

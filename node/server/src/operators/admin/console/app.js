@@ -87,7 +87,9 @@ async function signOut() {
 }
 
 function frame() {
-  const links = allowed().filter(([, page]) => page !== factor).map(([path, page]) => make("a", { href: `#/${path}` }, page.title()));
+  const links = allowed()
+    .filter(([, page]) => page !== factor)
+    .map(([path, page]) => make("a", { href: `#/${path}` }, page.title()));
   at("pages").replaceChildren(...links);
   at("pages").setAttribute("aria-label", t("Pages"));
   const other = language === "zh" ? "English" : "中文";

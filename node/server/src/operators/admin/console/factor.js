@@ -176,5 +176,8 @@ export function requiredRoles({ roles, waiting }, all, redraw) {
 export function resetFactors(path, line, redraw) {
   const verb = t("Reset the second factor");
   const warning = make("p", null, t("Make sure first that it is this person who asks."));
-  return fold(verb, deed({ verb, danger: true, run: () => ask("DELETE", path), command: () => line }, [warning], redraw));
+  return fold(
+    verb,
+    deed({ verb, danger: true, run: () => ask("DELETE", path), command: () => line }, [warning], redraw),
+  );
 }

@@ -128,7 +128,11 @@ function askForProof(first, send) {
       deed({ verb: t("Confirm"), run: ({ code }) => attempt({ code }) }, [
         field(label, { name: "code", required: true, maxLength: 64, autocomplete: "one-time-code" }),
       ]),
-      make("p", { className: "faint" }, t("If you have lost them all, security staff or the root account resets them.")),
+      make(
+        "p",
+        { className: "faint" },
+        t("If you have lost them all, security staff or the root account resets them."),
+      ),
       make("button", { className: "link", onclick: () => dialog.close() }, t("Cancel")),
     );
     const close = () => dialog.close();
