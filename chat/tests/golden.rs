@@ -1385,6 +1385,66 @@ fn polls() {
 }
 
 #[test]
+fn directories() {
+    use chat::directory::{DirectoryCommand, DirectoryGroup, DirectoryPerson, NameHash, OwnedProfile, PersonStatus};
+    use chat::state::record::{GroupOfName, LinkedAccount, LinkedGroup, LinkedStaff, PersonOfName, ScimKey};
+
+    let group = GroupId(Uuid::from_u128(7));
+    let directory = key_id("acme");
+    let person = DirectoryPerson {
+        version: 300,
+        status: PersonStatus::Disabled,
+        is_provisioned: true,
+        subject: Some(NameHash::of_subject(&app(), "1")),
+        login: NameHash::of_login(&app(), "Bob"),
+        external_id: Some(NameHash::of_external_id(&app(), "1")),
+        details: sealed("details"),
+        groups: [group].into(),
+        are_groups_changing: false,
+        created_ms: TIME_MS,
+        modified_ms: TIME_MS + 1,
+    };
+    let entry = DirectoryGroup {
+        name: "Sales".to_owned(),
+        name_hash: NameHash::of_group(&app(), "Sales"),
+        external_id: Some("2".to_owned()),
+        is_provisioned: true,
+        created_ms: TIME_MS,
+        modified_ms: TIME_MS + 1,
+    };
+    let account = LinkedAccount {
+        directory: directory.clone(),
+        owns_name: true,
+        owns_picture: false,
+        owns_mail_address: true,
+        is_disabled: true,
+        is_deactivated_here: false,
+    };
+    state("directory_names", (PersonOfName { user: user("bob") }, GroupOfName { group }));
+    state("directory_links", (account, LinkedGroup { directory: directory.clone() }));
+    state("linked_staff", LinkedStaff { app: app(), user: user("bob") });
+    state("scim_key", ScimKey { app: app(), directory: directory.clone(), takes_over: true, covers_staff: false });
+    let profile = OwnedProfile { name: Some(sealed("Bob")), picture: None, mail_address: Some(sealed("address")) };
+    let key = NewApiKey { name: "scim".into(), scopes: vec![], hash: [9; 32], expires_ms: None, last4: "abcd".into() };
+    let joining = vec![user("bob")];
+    let commands = [
+        DirectoryCommand::StorePerson { user: user("bob"), person },
+        DirectoryCommand::ForgetPerson { user: user("bob") },
+        DirectoryCommand::StoreGroup { group, entry },
+        DirectoryCommand::ForgetGroup { group },
+        DirectoryCommand::LinkAccount { user: user("bob"), takes_over: true },
+        DirectoryCommand::DescribeAccount { user: user("bob"), profile },
+        DirectoryCommand::SetEnabled { user: user("bob"), is_enabled: false },
+        DirectoryCommand::UpdateGroup { group, name: "Sales".into(), joining, leaving: vec![], members_max: 300 },
+        DirectoryCommand::DissolveGroup { group },
+        DirectoryCommand::AddKey { id: key_id("2026"), key, takes_over: false, covers_staff: true },
+        DirectoryCommand::LinkStaff { staff: key_id("ann"), user: user("bob") },
+    ];
+    let of_acme = |command| Command::Directory { app: app(), directory: directory.clone(), command: Box::new(command) };
+    golden(Kind::Entry, "entry_directory", &EntryBatch { time_ms: TIME_MS, commands: commands.map(of_acme).to_vec() });
+}
+
+#[test]
 fn folders_and_findable_groups() {
     let id = Uuid::from_u128(7);
     let folder = Folder { name: sealed("Work"), order: 300 };

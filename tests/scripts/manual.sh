@@ -89,6 +89,8 @@ follow operate/app-keys
 follow operate/admins
 printf 'user,name\ncarol,Carol\ndesk,Help desk\neve,Eve\n' >staff.csv
 follow operate/users
+follow operate/scim
+follow operate/directory
 # Before any push service is set up, which this would call.
 follow operate/outbound
 

@@ -25,6 +25,7 @@ mod containment_data;
 mod containment_kinds;
 mod detection;
 mod dev;
+mod directory;
 mod disclosure;
 mod disk_faults;
 mod disk_full;

@@ -48,6 +48,7 @@ DELETE /v1/apps/{app}/keys/{key}       operator security app_admin
 POST   /v1/apps/{app}/clients          operator app_admin
 DELETE /v1/apps/{app}/clients          operator app_admin
 POST   /v1/apps/{app}/api-keys         app_admin
+POST   /v1/apps/{app}/scim-keys        app_admin
 DELETE /v1/apps/{app}/api-keys/{key}   operator security app_admin
 POST   /v1/apps/{app}/freeze           operator security
 DELETE /v1/apps/{app}/freeze           operator security
@@ -124,6 +125,7 @@ POST   /v1/me/login                    operator security privacy auditor app_adm
 GET    /v1/me/factors                  operator security privacy auditor app_admin
 POST   /v1/me/factors                  operator security privacy auditor app_admin
 POST   /v1/me/factors/setup            operator security privacy auditor app_admin
+PUT    /v1/staff/{name}/person         -
 GET    /v1/incidents                   operator security privacy auditor app_admin
 GET    /v1/incidents/{id}              security privacy auditor app_admin
 POST   /v1/incidents/vulnerabilities   operator security

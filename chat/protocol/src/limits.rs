@@ -856,6 +856,14 @@ pub const DIRECTORY_NAME_BYTES: usize = 255;
 pub const DIRECTORY_PERSON_BYTES: usize = 16 * 1024;
 /// Groups that one login puts a person into.
 pub const DIRECTORY_LOGIN_GROUPS: usize = 200;
+/// Bytes of the body of a SCIM request. It can list 10,000 members.
+pub const SCIM_BODY_BYTES: usize = 1024 * 1024;
+/// Resources in one page of a SCIM list.
+pub const SCIM_PAGE: usize = 200;
+/// Operations of one SCIM patch, and attributes that a request selects.
+pub const SCIM_OPERATIONS: usize = 1_000;
+/// Bytes of a SCIM filter or path.
+pub const SCIM_FILTER_BYTES: usize = 2_048;
 
 /// Muted detection rules, and the longest mute, in milliseconds (90 days).
 pub const RULE_MUTES: usize = 200;

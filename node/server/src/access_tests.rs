@@ -118,6 +118,7 @@ const HANDLERS: &[(&str, usize, usize)] = &[
     ("clients/listener/unsubscribe.rs", 2, 0),
     ("clients/page/mod.rs", 3, 0),
     ("clients/server_api/mod.rs", 6, 1),
+    ("clients/server_api/scim/mod.rs", 0, 1),
     ("clients/transfers/mod.rs", 2, 0),
     ("operators/admin/console/mod.rs", 4, 0),
     ("operators/admin/nodes.rs", 1, 0),
@@ -209,6 +210,7 @@ fn document() -> String {
         vec![format!("`{request}`"), scope.map_or("any key".to_owned(), |scope| format!("`{}`", scope.name()))]
     });
     table(&mut text, &["request", "scope"], scoped);
+    text.push_str("## SCIM\n\nEverything below `/scim/v2` needs an API key that was made with `--directory`, and has the limits and the record of such keys. Changes are recorded before they are made, as `scim.user.*` and `scim.group.*`.\n\n");
     text.push_str("## Admin listener\n\nThe pages of the admin API have the roles and the audit record of each request: [nodes and shards](admin-api.md), [apps and users](admin-api-apps.md), [incidents, audit logs and staff](admin-api-security.md), and [personal data](admin-api-privacy.md).\n\n");
     calls_and_files::describe(&mut text);
     text.trim_end().to_owned() + "\n"

@@ -147,6 +147,18 @@ impl Api {
         Ok(ApiCall { reads_all, ..self.new_call(request, app, app_record, id, key.scopes) })
     }
 
+    /// Does for a request that is not in the description of the API what [`admit`] does for the others. The caller keeps
+    /// the slot until it has answered.
+    pub(super) async fn admit_unlisted(
+        self: &Arc<Self>,
+        request: &HttpRequest,
+    ) -> Result<(ApiCall, FairSlot<AppId>), ApiProblem> {
+        let call = self.authenticate(request).await.inspect_err(|problem| self.report_bad_key(request, problem))?;
+        let slot = self.request_slots.acquire_spare(&call.app).ok_or(ErrorCode::Overloaded)?;
+        request.extensions_mut().insert(call.clone());
+        Ok((call, slot))
+    }
+
     fn check_not_frozen(&self, valid: &ValidKey) -> Result<(), ApiProblem> {
         if valid.app_record.frozen || self.services.containments.freezes(&valid.app) {
             return Err(ErrorCode::AppFrozen.into());
@@ -294,11 +306,7 @@ pub(super) async fn admit(
         {
             call.show_people([&user]);
         }
-        api.key_usages.count(
-            &call,
-            response.as_ref().is_ok_and(|answer| answer.status().is_success()),
-            call.rows.load(Ordering::Relaxed),
-        );
+        call.count_use(response.as_ref().is_ok_and(|answer| answer.status().is_success()));
         let mut response = response?.map_into_boxed_body();
         if let Some(unknown) = unknown {
             tracing::info!(event = "api_unknown_parameter", app = %call.app.as_str(), key = %call.key, unknown, "ignored a query parameter");
@@ -375,6 +383,11 @@ impl ApiCall {
 
     pub(super) fn services(&self) -> &Services {
         &self.api.services
+    }
+
+    /// Counts the answered request for the audit record of its key.
+    pub(super) fn count_use(&self, succeeded: bool) {
+        self.api.key_usages.count(self, succeeded, self.rows.load(Ordering::Relaxed));
     }
 
     /// Exchanges the request's slot for one of the requests that wait, so that waiting keeps no other request out.

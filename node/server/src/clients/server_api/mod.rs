@@ -5,6 +5,7 @@
 //! - `users`, `passwords`, `devices`, `factors`, `profiles`, `memberships`, `shelves`, `messages`, `polls`, `search`, `threads`,
 //!   `events`, `files`, `reviews`, `groups`, `moderation`, `settings`, `scheduled`, `broadcasts`, `privacy`: the
 //!   endpoints with their descriptions. [`document`] combines these, and `endpoint` reads them.
+//! - `scim`: SCIM under `/scim/v2`, which shares the keys and their limits.
 //! - `input`: bodies and parameters of requests. `forms`: descriptions of types from `chat`.
 //!
 //! **Invariant:** a request reaches only the app that its key belongs to. The app is never part of an address or a
@@ -32,6 +33,7 @@ mod problem;
 mod profiles;
 mod reviews;
 mod scheduled;
+mod scim;
 mod search;
 mod settings;
 mod shelves;
@@ -268,6 +270,7 @@ pub(crate) fn routes(api: Arc<Api>) -> impl FnOnce(&mut web::ServiceConfig) {
             )
             .route("/v1/privacy/key", crate::net::http::get_or_head().to(receipt_key))
             .route("/v1/openapi.json", crate::net::http::get_or_head().to(get_document))
+            .configure(scim::routes)
             .service(serve(scope).default_service(web::to(not_found)).wrap(middleware::from_fn(call::admit)))
             .default_service(web::to(not_found));
     }

@@ -1,0 +1,218 @@
+//! SCIM 2.0 (RFC 7643 and 7644), with which a directory provisions its people and groups. An API key names the app and
+//! the directory. Resources are JSON objects, because clients patch and filter them by attribute names.
+//!
+//! - `users`, `groups`: the resources. `discovery`: what clients can learn about them.
+//! - `schema`: the attributes that are kept. `filter`, `parser`, `patch`, `query`: the operations on JSON, pure.
+//! - `error`: errors in SCIM's form.
+
+mod discovery;
+mod error;
+mod filter;
+mod groups;
+#[cfg(test)]
+mod mangled_tests;
+mod parser;
+mod patch;
+mod query;
+mod schema;
+#[cfg(test)]
+mod tests;
+mod users;
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use actix_web::http::StatusCode;
+use actix_web::http::header::LOCATION;
+use actix_web::{HttpRequest, HttpResponse, web};
+use chat::errors::ErrorCode;
+use chat::ids::{AppId, KeyId, ShardId};
+use chat::limits;
+use chat::state::query::scim_key;
+use serde_json::{Value, json};
+use tokio::time::timeout;
+
+use self::error::ScimError;
+use self::query::{Listing, ScimQuery};
+use self::schema::Resource;
+use super::call::{Api, ApiCall, storage_problem};
+use super::problem::ApiProblem;
+use crate::auth::directory::Directory;
+
+const ROOT: &str = "/scim/v2";
+const CONTENT_TYPE: &str = "application/scim+json";
+
+/// A request with a key for SCIM.
+struct ScimCall {
+    api: ApiCall,
+    directory: Directory,
+    directory_name: KeyId,
+    takes_over: bool,
+    /// The address of [`ROOT`].
+    base: String,
+}
+
+/// The answer to a request that succeeded.
+enum ScimAnswer {
+    Resource(Resource),
+    Created(Resource),
+    /// A list or a description, from which no attributes are selected.
+    Document(Value),
+    Empty,
+}
+
+pub(super) fn routes(config: &mut web::ServiceConfig) {
+    config.route(&format!("{ROOT}/{{path:.*}}"), web::route().to(serve));
+}
+
+async fn serve(api: web::Data<Api>, request: HttpRequest, payload: web::Payload) -> HttpResponse {
+    let api = api.into_inner();
+    // A large group takes many commands.
+    let answer = timeout(Duration::from_millis(limits::IMPORT_TIMEOUT_MS), Box::pin(admit(&api, &request, payload)));
+    let answer = answer.await.unwrap_or_else(|_| Err(ApiProblem::from(ErrorCode::OutcomeUnknown).into()));
+    answer.unwrap_or_else(|error| error.to_response())
+}
+
+/// Authenticates the request before its body is read.
+async fn admit(api: &Arc<Api>, request: &HttpRequest, payload: web::Payload) -> Result<HttpResponse, ScimError> {
+    let (call, _slot) = api.admit_unlisted(request).await?;
+    let response = async {
+        let scim = ScimCall::new(call.clone())?;
+        let body = payload.to_bytes_limited(limits::SCIM_BODY_BYTES).await;
+        let body = body.map_err(|_| super::too_large(limits::SCIM_BODY_BYTES))?;
+        let body = body.map_err(|_| ScimError::syntax("the request body was incomplete or took too long"))?;
+        Box::pin(scim.respond(request, &body)).await
+    };
+    let response = response.await;
+    call.count_use(response.is_ok());
+    response
+}
+
+impl ScimCall {
+    fn new(api: ApiCall) -> Result<Self, ApiProblem> {
+        let services = api.services();
+        let meta = services.cluster.view(ShardId::META).ok_or(ErrorCode::Internal)?;
+        let Some(key) = scim_key(&meta, &api.key).map_err(storage_problem)? else {
+            let message = "this key is not for SCIM: create one with `campanile app api-key create --directory NAME`";
+            return Err(ApiProblem::new(ErrorCode::MissingScope, message));
+        };
+        let app = AppId::clone(&api.app);
+        let directory = Directory::new(services.cluster.clone(), services.texts.clone(), app, key.directory.clone());
+        let base = format!("{}{ROOT}", services.page_url.trim_end_matches('/'));
+        Ok(Self { api, directory, directory_name: key.directory, takes_over: key.takes_over, base })
+    }
+
+    async fn respond(&self, request: &HttpRequest, body: &[u8]) -> Result<HttpResponse, ScimError> {
+        let path = request.match_info().query("path");
+        let path: Vec<&str> = path.split('/').filter(|part| !part.is_empty()).collect();
+        let method = request.method().as_str();
+        let query = match (method, path.last()) {
+            ("POST", Some(&".search")) => ScimQuery::from_json(&parse(body)?)?,
+            _ => ScimQuery::from_url(request.query_string())?,
+        };
+        let respond = |status| {
+            let mut response = HttpResponse::build(status);
+            response.content_type(CONTENT_TYPE);
+            response
+        };
+        Ok(match Box::pin(self.route(method, &path, &query, body)).await? {
+            ScimAnswer::Resource(resource) => respond(StatusCode::OK).body(query.select(resource).to_string()),
+            ScimAnswer::Created(resource) => {
+                let location = resource.get("meta").and_then(|meta| meta["location"].as_str()).unwrap_or_default();
+                let location = (LOCATION, location.to_owned());
+                respond(StatusCode::CREATED).insert_header(location).body(query.select(resource).to_string())
+            }
+            ScimAnswer::Document(document) => respond(StatusCode::OK).body(document.to_string()),
+            ScimAnswer::Empty => HttpResponse::NoContent().finish(),
+        })
+    }
+
+    async fn route(
+        &self,
+        method: &str,
+        path: &[&str],
+        query: &ScimQuery,
+        body: &[u8],
+    ) -> Result<ScimAnswer, ScimError> {
+        match (method, path) {
+            ("GET", [kind @ ("Users" | "Groups")]) | ("POST", [kind @ ("Users" | "Groups"), ".search"]) => {
+                self.list(&[*kind], query).await
+            }
+            ("GET", []) | ("POST", [".search"]) => self.list(&["Users", "Groups"], query).await,
+            ("POST", ["Users"]) => Box::pin(users::create(self, parse(body)?)).await,
+            ("GET", ["Users", id]) => Box::pin(users::get(self, id)).await,
+            ("PUT", ["Users", id]) => Box::pin(users::change(self, id, &ScimEdit::Replace(parse(body)?))).await,
+            ("PATCH", ["Users", id]) => Box::pin(users::change(self, id, &ScimEdit::patch(body)?)).await,
+            ("DELETE", ["Users", id]) => Box::pin(users::delete(self, id)).await,
+            ("POST", ["Groups"]) => Box::pin(groups::create(self, parse(body)?)).await,
+            ("GET", ["Groups", id]) => Box::pin(groups::get(self, id, query)).await,
+            ("PUT", ["Groups", id]) => Box::pin(groups::change(self, id, ScimEdit::Replace(parse(body)?), query)).await,
+            ("PATCH", ["Groups", id]) => Box::pin(groups::change(self, id, ScimEdit::patch(body)?, query)).await,
+            ("DELETE", ["Groups", id]) => Box::pin(groups::delete(self, id)).await,
+            (_, ["Users" | "Groups" | ".search"] | ["Users" | "Groups", _]) => Err(ScimError::wrong_method()),
+            (_, ["Bulk" | "Me"]) => Err(ScimError::new(StatusCode::NOT_IMPLEMENTED, "this is not supported")),
+            _ => match discovery::document(&self.base, path) {
+                Some(document) if method == "GET" => Ok(ScimAnswer::Document(document)),
+                Some(_) => Err(ScimError::wrong_method()),
+                None => Err(ScimError::not_found()),
+            },
+        }
+    }
+
+    async fn list(&self, kinds: &[&str], query: &ScimQuery) -> Result<ScimAnswer, ScimError> {
+        let mut listing = Listing::new(query);
+        if kinds.contains(&"Users") {
+            Box::pin(users::list(self, &mut listing)).await?;
+        }
+        if kinds.contains(&"Groups") {
+            Box::pin(groups::list(self, &mut listing)).await?;
+        }
+        Ok(ScimAnswer::Document(listing.into_response()))
+    }
+
+    /// Records a change before it is made.
+    async fn audit(&self, verb: &str, subject: &str) -> Result<(), ScimError> {
+        let subject = format!("directory={} {subject}", self.directory_name);
+        Ok(self.api.write_audit_record(verb, subject.trim_end()).await?)
+    }
+
+    /// The attribute `meta` of a resource of the type `User` or `Group`.
+    fn meta(&self, kind: &str, id: &str, created_ms: u64, modified_ms: u64) -> Value {
+        let time = |ms: u64| {
+            let time = i64::try_from(ms).ok().and_then(|ms| jiff::Timestamp::from_millisecond(ms).ok());
+            time.unwrap_or(jiff::Timestamp::UNIX_EPOCH).to_string()
+        };
+        json!({
+            "resourceType": kind,
+            "created": time(created_ms),
+            "lastModified": time(modified_ms),
+            "location": format!("{}/{kind}s/{id}", self.base),
+        })
+    }
+}
+
+/// The body of a PUT or a PATCH.
+enum ScimEdit {
+    Replace(Resource),
+    Patch(Vec<patch::PatchOperation>),
+}
+
+impl ScimEdit {
+    fn patch(body: &[u8]) -> Result<Self, ScimError> {
+        patch::operations(&parse(body)?).map(Self::Patch)
+    }
+
+    /// The attributes of the resource after the edit.
+    fn apply(&self, attributes: &[schema::Attribute], before: Resource) -> Result<Resource, ScimError> {
+        match self {
+            Self::Replace(new) => schema::read_resource(attributes, new),
+            Self::Patch(operations) => {
+                schema::read_resource(attributes, &patch::apply(attributes, before, operations)?)
+            }
+        }
+    }
+}
+
+fn parse(body: &[u8]) -> Result<Resource, ScimError> {
+    serde_json::from_slice(body).map_err(|_| ScimError::syntax("the body is not a JSON object"))
+}
