@@ -27,6 +27,7 @@ use crate::login::LoginCommand;
 use crate::muting::MuteCommand;
 use crate::notice::NoticeCommand;
 use crate::privacy::{ConsentChange, RightCommand};
+use crate::provider::ProviderCommand;
 use crate::retention::Retention;
 use crate::sealed::{SealedText, sealed_len};
 use crate::staff::StaffCommand;
@@ -177,6 +178,8 @@ pub enum ClusterCommand {
     /// Feature level 5: registers a node's certificate by its time of issue (Unix seconds). Earlier certificates of the
     /// node are refused.
     RenewCertificate { node: NodeId, since_s: u64 },
+    /// Feature level 6: OpenID Connect providers.
+    Provider { command: Box<ProviderCommand> },
 }
 
 /// A node's description of itself.
@@ -392,6 +395,7 @@ impl Command {
             Self::Cluster(ClusterCommand::Erased { erased }) => erased.size_bound(),
             Self::Cluster(ClusterCommand::Disclosure { command }) => command.size_bound(),
             Self::Cluster(ClusterCommand::KeepCheckpoint { checkpoint }) => 64 + checkpoint.note.len(),
+            Self::Cluster(ClusterCommand::Provider { command }) => command.size_bound(),
             Self::Cluster(_) => 64,
             Self::User { command, .. } => match command {
                 UserCommand::CreateAccount { password } | UserCommand::SetPassword { password } => {

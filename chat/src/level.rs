@@ -51,6 +51,9 @@ pub const DIRECTORIES: u16 = 6;
 /// From this level on, staff can export a whole app.
 pub const EXPORTS: u16 = 6;
 
+/// From this level on, users and staff log in at OpenID Connect providers, and apps have other token keys than Ed25519.
+pub const PROVIDERS: u16 = 6;
+
 /// From this level on, there are polls.
 pub const POLLS: u16 = 6;
 
@@ -151,6 +154,7 @@ pub const LEVELS: [FeatureLevel; NEWEST as usize] = [
                  polls; \
                  exports of whole apps; \
                  search in messages of shards on other nodes; \
+                 logins at OpenID Connect providers, key sets, and tokens with RS256 and ES256; \
                  archived and hidden conversations, folders, and groups that users find by name; \
                  apps list clients by origins such as capacitor://localhost; \
                  nodes sign and share certificates; \
@@ -265,6 +269,7 @@ pub fn required_level(command: &Command) -> u16 {
             | ClusterCommand::Erased { .. } => 4,
             ClusterCommand::Disclosure { command } => command.required_level(),
             ClusterCommand::RenewCertificate { .. } => 5,
+            ClusterCommand::Provider { .. } => PROVIDERS,
         },
         Command::User { command, .. } => match command {
             UserCommand::CreateAccount { .. }

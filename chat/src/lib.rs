@@ -18,6 +18,7 @@
 //! - [`login`]: passwords, devices that stay logged in or out, and the spelling of user ids.
 //! - [`poll`]: polls and their votes.
 //! - [`privacy`]: privacy policies, consent and data protection requests.
+//! - [`provider`]: OpenID Connect providers.
 //! - [`push`]: carriers of push notifications.
 //! - [`retention`]: retention policies for messages.
 //! - [`sealed`]: sealed user texts in the log and the state.
@@ -55,6 +56,7 @@ pub mod muting;
 pub mod notice;
 pub mod poll;
 pub mod privacy;
+pub mod provider;
 pub mod push;
 pub mod render;
 pub mod retention;

@@ -6,6 +6,7 @@ use uuid::Uuid;
 
 use crate::factor::FactorCommand;
 use crate::ids::{DeviceId, UserId};
+use crate::provider::ProviderSession;
 use crate::sealed::SealedText;
 
 pub use crate::wire::LoginQuestionKind;
@@ -66,6 +67,11 @@ pub enum LoginCommand {
     Factor {
         command: Box<FactorCommand>,
     },
+    /// Stores the provider through which the device logged in, so that a logout there finds it. Or removes it.
+    SetProviderSession {
+        device: DeviceId,
+        session: Option<ProviderSession>,
+    },
 }
 
 /// A device that stays logged in.
@@ -86,6 +92,7 @@ impl LoginCommand {
             | Self::SetPlace { place: text, .. }
             | Self::Ask { place: text, .. } => text.len(),
             Self::Factor { command } => command.size_bound(),
+            Self::SetProviderSession { .. } => crate::limits::ID_BYTES,
             Self::KeepLogin { .. }
             | Self::LogOutDevice { .. }
             | Self::AllowDevice { .. }

@@ -993,6 +993,52 @@ fn backends_at_level_6() {
 }
 
 #[test]
+fn providers_at_level_6() {
+    use chat::provider::{
+        ClaimNames, ProvidedLogin, ProviderCommand, ProviderOwner, ProviderSession, ProviderSettings, RoleRule,
+    };
+    let role = chat::staff::StaffRole::AppAdmin;
+    let settings = ProviderSettings {
+        name: "Acme".into(),
+        issuer: "https://login.example".into(),
+        client_id: "chat".into(),
+        client_secret: Some(b"sealed".to_vec().into()),
+        address: "https://chat.example".into(),
+        scopes: vec!["profile".into()],
+        claims: ClaimNames::default(),
+        roles: vec![RoleRule { group: "admins".into(), role, app: Some(app()) }],
+        takes_over: true,
+    };
+    let session = ProviderSession { provider: key_id("acme"), session: Some("sid".into()), since_ms: TIME_MS };
+    let login = ProvidedLogin { hash: [7; 32], session: Some("sid".into()), expires_ms: TIME_MS };
+    let logins = vec![login.clone()];
+    state("provider", settings.clone());
+    state("provider_session", session.clone());
+    state(
+        "provided_staff",
+        chat::state::record::ProvidedStaff { provider: key_id("acme"), subject: "s".into(), logins },
+    );
+    let commands = [
+        ProviderCommand::Set { owner: ProviderOwner::App(app()), id: key_id("acme"), settings: Box::new(settings) },
+        ProviderCommand::Remove { owner: ProviderOwner::Staff, id: key_id("acme") },
+        ProviderCommand::BeginStaffLogin {
+            provider: key_id("acme"),
+            subject: "s".into(),
+            name: key_id("ann"),
+            roles: [role].into(),
+            app: Some(app()),
+            login,
+        },
+        ProviderCommand::EndStaffLogins { name: key_id("ann"), hashes: vec![[7; 32]] },
+    ];
+    let mut commands =
+        commands.map(|command| Command::Cluster(ClusterCommand::Provider { command: Box::new(command) })).to_vec();
+    let command = LoginCommand::SetProviderSession { device: DeviceId::new("web-1").unwrap(), session: Some(session) };
+    commands.push(Command::User { app: app(), user: user("alice"), command: UserCommand::Login { command } });
+    golden(Kind::Entry, "entry_providers", &EntryBatch { time_ms: TIME_MS, commands });
+}
+
+#[test]
 fn logins_at_level_6() {
     let device = || DeviceId::new("web-1").unwrap();
     let kind = LoginQuestionKind::DevicesLoggedOut;

@@ -299,7 +299,9 @@ impl Connection {
             // The login has replaced the old password.
             self.options.auth = Credentials::Password { app, user, password: new }.into();
         }
-        if self.core.factor.take().is_some()
+        // A proof works once, and a ticket for some minutes.
+        let has_ticket = matches!(self.options.auth, Auth::Fixed(Credentials::Provider { .. }));
+        if (self.core.factor.take().is_some() || has_ticket)
             && let Some(secret) = session.stay.clone()
         {
             self.options.auth =

@@ -149,11 +149,12 @@ async fn the_developer_learns_why_something_was_refused_and_the_client_does_not(
     // The first token of an own backend.
     for _ in 0..3 {
         let refused = Raw::connect(url, &ca).await?.login(&token_of_hs256("bob"), "phone").await?;
-        assert_eq!(
-            (&refused["code"], &refused["message"]),
-            (&json!(1203), &json!("user, password or token are wrong"))
-        );
+        assert_eq!(refused["code"], 1203);
+        let advice = "sign with RS256, ES256 or EdDSA";
+        ensure!(refused["message"].as_str().is_some_and(|message| message.contains(advice)), "{refused}");
     }
+    let refused = Raw::connect(url, &ca).await?.login("e30.e30.c2ln", "phone").await?;
+    assert_eq!(refused["message"], "user, password or token are wrong");
     let key = text(&card, "/token_key_file")?;
     let cure = format!("login of bob refused: the token is signed with HS256; sign it with EdDSA and the key {key}\n");
     dev.says(&cure).await?;

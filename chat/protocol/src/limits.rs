@@ -163,6 +163,26 @@ pub const TOKEN_LEEWAY_S: u64 = 60;
 /// from later than that, in seconds.
 pub const TOKEN_AHEAD_S: u64 = 5 * 60;
 pub const TOKEN_RETRY_S: u64 = 30;
+/// OpenID Connect providers of one app or of the staff, and bytes of all settings of one.
+pub const PROVIDERS: usize = 8;
+pub const PROVIDER_BYTES: usize = 12 * 1024;
+/// Time for a call to a provider or for a key set, in milliseconds, and bytes of the answer.
+pub const PROVIDER_DEADLINE_MS: u64 = 5_000;
+pub const PROVIDER_ANSWER_BYTES: usize = 256 * 1024;
+/// Time after which a key set is fetched again, and the shortest time between two fetches of it, in milliseconds.
+pub const KEY_SET_AGE_MS: u64 = 5 * 60 * 1_000;
+pub const KEY_SET_INTERVAL_MS: u64 = 1_000;
+/// Keys of a key set that are used.
+pub const KEY_SET_KEYS: usize = 32;
+/// Time for logging in at a provider, and the lifetime of the ticket that results from it, in milliseconds.
+pub const PROVIDER_VISIT_MS: u64 = 30 * 60 * 1_000;
+pub const TICKET_MS: u64 = 5 * 60 * 1_000;
+/// Bytes of such a ticket, and of the address to which the browser returns with it.
+pub const TICKET_BYTES: usize = 2 * 1024;
+pub const RETURN_ADDRESS_BYTES: usize = 512;
+/// Logins of one staff account through a provider, and the lifetime of each, in milliseconds (12 hours).
+pub const PROVIDER_STAFF_LOGINS: usize = 16;
+pub const PROVIDER_STAFF_LOGIN_MS: u64 = 12 * 3_600 * 1_000;
 /// Bytes of a user agent in the security log, after escaping.
 pub const USER_AGENT_BYTES: usize = 512;
 /// Bytes of the subject of an administrative action in the security log, after escaping.

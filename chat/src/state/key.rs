@@ -23,6 +23,7 @@ mod login;
 mod notice;
 mod poll;
 mod privacy;
+pub(crate) mod provider;
 mod reaction;
 mod review;
 mod space;

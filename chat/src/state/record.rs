@@ -34,6 +34,7 @@ mod login;
 mod notice;
 mod poll;
 mod privacy;
+mod provider;
 mod reaction;
 mod receipt;
 mod review;
@@ -64,6 +65,7 @@ pub use privacy::{
     Agreement, ArchiveLink, Consent, ConsentLine, GroupKey, Policies, PublishedPolicy, RequestDue, RequestStep,
     RightRequest,
 };
+pub use provider::ProvidedStaff;
 pub use reaction::{FurtherReactions, ReactorPage};
 pub use receipt::HiddenRead;
 pub use review::{AppFilter, HeldFromBackend, HeldMessage, MessageReport, OpenReport, ReviewIndexing, ReviewOrder};
@@ -491,7 +493,7 @@ impl Default for OutboxHead {
 }
 
 /// The data maps of all files with records.
-pub(crate) fn maps() -> [&'static [StoredType]; 23] {
+pub(crate) fn maps() -> [&'static [StoredType]; 24] {
     [
         MAPS,
         app::MAPS,
@@ -509,6 +511,7 @@ pub(crate) fn maps() -> [&'static [StoredType]; 23] {
         notice::MAPS,
         poll::MAPS,
         privacy::MAPS,
+        provider::MAPS,
         reaction::MAPS,
         receipt::MAPS,
         review::MAPS,

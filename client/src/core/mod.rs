@@ -144,7 +144,11 @@ impl<T> Core<T> {
     /// Logs in, also a second time on the same connection with the requested proof of work.
     pub(crate) fn log_in(&mut self, auth: Credentials, device: Device, proof: Option<String>, now_ms: u64) {
         let id = self.take_id();
-        let stay = self.stay && matches!(auth, Credentials::Password { .. } | Credentials::NewPassword { .. });
+        let stay = self.stay
+            && matches!(
+                auth,
+                Credentials::Password { .. } | Credentials::NewPassword { .. } | Credentials::Provider { .. }
+            );
         self.last_input_ms = now_ms;
         self.leave_ms = None;
         self.phase = Phase::LoggingIn { id };

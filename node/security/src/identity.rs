@@ -43,6 +43,9 @@ pub enum Refusal {
     /// A login that only begins sessions cannot confirm who the user is.
     #[error("these credentials only begin sessions")]
     OnlyForSessions,
+    /// The result of a login at a provider is made up, or was begun by another client.
+    #[error("the ticket or its verifier is wrong")]
+    Ticket,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
@@ -57,6 +60,8 @@ pub enum AuthError {
     Overloaded,
     #[error("accounts are unavailable")]
     Unavailable,
+    #[error("the app's key set cannot be fetched")]
+    KeySetUnavailable,
     #[error("the login could not be checked")]
     Internal,
     #[error("the app is frozen")]
@@ -91,7 +96,7 @@ impl AuthError {
             Self::TokenExpired => ErrorCode::TokenExpired,
             Self::Revoked => ErrorCode::LoginRevoked,
             Self::Overloaded => ErrorCode::Overloaded,
-            Self::Unavailable => ErrorCode::Unavailable,
+            Self::Unavailable | Self::KeySetUnavailable => ErrorCode::Unavailable,
             Self::Internal => ErrorCode::Internal,
             Self::Frozen => ErrorCode::AppFrozen,
             Self::Deactivated => ErrorCode::UserDeactivated,
@@ -114,8 +119,10 @@ pub enum TokenFault {
     TooLong,
     #[error("the token is not a JWT with sub, aud and exp")]
     Form,
-    #[error("the token's algorithm is not EdDSA")]
+    #[error("the token's algorithm is not that of its key")]
     Algorithm,
+    #[error("the token is signed with a shared secret")]
+    SharedSecret,
     #[error("the token claims to need no signature")]
     Unsigned,
     #[error("the token's header names keys or extensions of its own")]
@@ -139,10 +146,11 @@ pub enum TokenFault {
 }
 
 impl TokenFault {
-    pub const ALL: [Self; 13] = [
+    pub const ALL: [Self; 14] = [
         Self::TooLong,
         Self::Form,
         Self::Algorithm,
+        Self::SharedSecret,
         Self::Unsigned,
         Self::Header,
         Self::Audience,

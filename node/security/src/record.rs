@@ -273,6 +273,8 @@ pub enum Method {
     None,
     /// The secret of a device that stays logged in. Since feature level 6.
     Kept,
+    /// A login at an OpenID Connect provider. Since feature level 6.
+    Provider,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

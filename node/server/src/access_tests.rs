@@ -19,6 +19,8 @@ use serde_json::Value;
 use crate::clients::server_api;
 use crate::golden::is_page;
 
+const ASKS_PROVIDER: &str = "a read of the metadata shard; a call to the provider each second";
+
 /// Requests without a login, a key or a token: the request, the response, its cost, and its records. Every route of the
 /// listeners that does not authenticate the caller needs a row.
 const OPEN: &[(&str, &str, [&str; 3])] = &[
@@ -79,6 +81,27 @@ const OPEN: &[(&str, &str, [&str; 3])] = &[
         "GET, PATCH /v1/files/{address}",
         ["a download or an upload, for any caller with its address", "a read of the message", "nothing"],
     ),
+    (
+        "clients",
+        "GET /v1/providers",
+        ["the ids and names of an app's providers", "a read of the node's own data", "nothing"],
+    ),
+    ("clients", "POST /v1/providers/begin", ["the provider's page for a login", ASKS_PROVIDER, "nothing"]),
+    ("clients", "POST /v1/providers/logout", ["the provider's page for a logout", ASKS_PROVIDER, "nothing"]),
+    (
+        "clients",
+        "GET /v1/providers/callback/{provider}",
+        [
+            "a ticket for a login, with a code of the provider",
+            "as a login, and calls to the provider",
+            "a refused login",
+        ],
+    ),
+    (
+        "clients",
+        "POST /v1/providers/backchannel/{provider}",
+        ["ends logins, with a token that the provider has signed", ASKS_PROVIDER, "the end of the sessions"],
+    ),
     ("clients", "any other request", ["404", "memory only", "nothing"]),
     ("operators", "GET /", ["the console's page", "memory only", "nothing"]),
     ("operators", "GET /console/{file}", ["its scripts and styles", "memory only", "nothing"]),
@@ -92,6 +115,27 @@ const OPEN: &[(&str, &str, [&str; 3])] = &[
         ],
     ),
     ("operators", "DELETE /v1/session", ["ends the caller's session of the console", "memory only", "nothing"]),
+    (
+        "operators",
+        "GET /v1/login/providers",
+        ["the ids and names of the staff's providers", "a read of the node's own data", "nothing"],
+    ),
+    ("operators", "POST /v1/login/begin", ["the provider's page for a login", ASKS_PROVIDER, "nothing"]),
+    (
+        "operators",
+        "GET /v1/login/callback/{provider}",
+        ["a ticket for a login, with a code of the provider", "calls to the provider", "a refused login"],
+    ),
+    (
+        "operators",
+        "POST /v1/login/finish",
+        ["a staff token, with a ticket", "a write to the metadata shard", "`provider.login`, or a refused login"],
+    ),
+    (
+        "operators",
+        "POST /v1/login/end",
+        ["ends the caller's token from such a login", "a read of the metadata shard", "`provider.logout`"],
+    ),
     ("operators", "any other request", ["404, or 401 below `/v1`", "memory only", "a wrong token as a refused login"]),
     ("operators", "GET /healthz", ["whether the process answers", "memory only", "nothing"]),
     (
@@ -115,6 +159,7 @@ const HANDLERS: &[(&str, usize, usize)] = &[
     ("clients/listener.rs", 1, 0),
     ("clients/listener/health.rs", 1, 0),
     ("clients/listener/my_data.rs", 3, 0),
+    ("clients/listener/providers.rs", 5, 0),
     ("clients/listener/unsubscribe.rs", 2, 0),
     ("clients/page/mod.rs", 3, 0),
     ("clients/server_api/mod.rs", 6, 1),
@@ -123,6 +168,7 @@ const HANDLERS: &[(&str, usize, usize)] = &[
     ("operators/admin/console/mod.rs", 4, 0),
     ("operators/admin/nodes.rs", 1, 0),
     ("operators/admin/server.rs", 3, 0),
+    ("operators/admin/staff/provider_login.rs", 5, 0),
     ("operators/admin/staff/routes.rs", 0, 6),
 ];
 

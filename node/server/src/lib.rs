@@ -32,6 +32,7 @@ mod operators;
 pub mod peers;
 mod people;
 mod poll_eagerly;
+mod providers;
 pub mod quoting;
 mod refusal_log;
 mod run;

@@ -10,7 +10,7 @@ use super::cluster_status::bytes;
 use super::output::table;
 use super::{Code, CommandFailure, Exit, read_text_file};
 use node::admin::{AddApiKey, AddScimKey, AppInfo, CreatedApiKey, NewApp, NewTokenKey};
-use node::auth::app_key;
+use node::auth::app_key::{self, StoredKey};
 
 pub(super) async fn run(command: AppSubcommand) -> Result<(), CommandFailure> {
     match command {
@@ -39,12 +39,19 @@ pub(super) async fn run(command: AppSubcommand) -> Result<(), CommandFailure> {
 
 async fn token_key(command: AppKeyCommand) -> Result<(), CommandFailure> {
     match command {
-        AppKeyCommand::Add { at, app, key, public_key } => {
-            let pem = read_text_file(&public_key)?;
-            app_key::check(&pem).map_err(|why| {
-                CommandFailure::new(Code::File, Exit::Configuration, format!("{}: {why}", public_key.display()))
-            })?;
-            show(&at, at.client()?.post(&format!("/v1/apps/{app}/keys"), &NewTokenKey { id: key, pem }).await)
+        AppKeyCommand::Add { at, app, key, public_key, key_set } => {
+            // clap requires one of the two.
+            let key_set = key_set.unwrap_or_default();
+            let pem = match StoredKey::read(&key_set) {
+                StoredKey::Address(url) => url.to_owned(),
+                StoredKey::Pem(_) | StoredKey::Set(_) => {
+                    let file = public_key.unwrap_or_else(|| key_set.as_str().into());
+                    app_key::to_store(&read_text_file(&file)?).map_err(|why| {
+                        CommandFailure::new(Code::File, Exit::Configuration, format!("{}: {why}", file.display()))
+                    })?
+                }
+            };
+            show(&at, at.client()?.patient().post(&format!("/v1/apps/{app}/keys"), &NewTokenKey { id: key, pem }).await)
         }
         AppKeyCommand::Remove { at, app, key } => {
             show(&at, at.client()?.delete(&format!("/v1/apps/{app}/keys/{key}")).await)
@@ -125,7 +132,11 @@ fn describe(app: &AppInfo) -> String {
     ]);
     let mut lines = vec![format!("app {} ({}){frozen}", app.app, app.name), settings];
     lines.extend(app.clients.iter().map(|client| format!("client {client}")));
-    lines.extend(app.token_keys.iter().map(|key| format!("token key {}", key.id)));
+    lines.extend(app.token_keys.iter().map(|key| match StoredKey::read(&key.pem) {
+        StoredKey::Pem(_) => format!("token key {}", key.id),
+        StoredKey::Set(_) => format!("token key {}: a key set", key.id),
+        StoredKey::Address(url) => format!("token key {}: the key set at {url}", key.id),
+    }));
     lines.extend((!app.api_keys.is_empty()).then(|| api_keys(app)));
     lines.join("\n")
 }

@@ -29,6 +29,8 @@ use super::incident_args::IncidentSubcommand;
 use super::keys_args::KeysSubcommand;
 use super::node_health::HealthArgs;
 use super::privacy_args::{PolicyCommand, PrivacyCommand};
+use super::provider_args::ProviderSubcommand;
+use super::provider_login::{ProviderLoginArgs, TokenFileArgs};
 use super::push_args::PushSubcommand;
 use super::retention_args::RetentionSubcommand;
 use super::security_args::SecuritySubcommand;
@@ -105,6 +107,14 @@ pub(crate) enum CliCommand {
     /// Manage the accounts of staff
     #[command(subcommand)]
     Staff(StaffSubcommand),
+    /// Let users or staff log in with the company's account (OpenID Connect)
+    #[command(subcommand)]
+    Provider(ProviderSubcommand),
+    /// Log in as staff at a provider, and get a token for other commands
+    Login(ProviderLoginArgs),
+    /// End a login of `campanile login`
+    #[command(after_help = "Example:\n  campanile logout --admin https://chat.acme.example:7413 --ca ca.pem")]
+    Logout(TokenFileArgs),
     /// Show which personal data is stored, and answer privacy requests
     #[command(subcommand)]
     Privacy(PrivacyCommand),

@@ -255,10 +255,12 @@ pub(crate) enum AppKeyCommand {
     /// Add a key. Tokens that it signed are accepted from now on
     #[command(after_help = "\
 To change an app's key, add the new one, sign with it, and remove the old one when its last token has expired (a day later).
-A token whose header names a key (`kid`) is verified with that key only, any other token with all keys.
+A token whose header names a key (`kid`) is verified with that key only, any other token with all keys. Keys in a set have ids
+of their own. A set at an address is fetched again when its keys change.
 
-Example:
-  campanile app key add --config chat/node-1/campanile.toml shop 2027 --public-key shop-2027.pem")]
+Examples:
+  campanile app key add --config chat/node-1/campanile.toml shop 2027 --public-key shop-2027.pem
+  campanile app key add --config chat/node-1/campanile.toml shop backend --key-set https://shop.example/jwks.json")]
     Add {
         #[command(flatten)]
         at: AdminTarget,
@@ -266,9 +268,12 @@ Example:
         app: AppId,
         /// Id of the key, which tokens name in `kid`
         key: KeyId,
-        /// Ed25519 public key (PEM)
-        #[arg(long, value_name = "FILE")]
-        public_key: PathBuf,
+        /// Public key in PEM: Ed25519 (EdDSA), P-256 (ES256) or RSA (RS256)
+        #[arg(long, value_name = "FILE", required_unless_present = "key_set")]
+        public_key: Option<PathBuf>,
+        /// Key set (JWKS): its address, or a file
+        #[arg(long, value_name = "ADDRESS_OR_FILE", conflicts_with = "public_key")]
+        key_set: Option<String>,
     },
     /// Remove a key. Tokens that it signed are refused from now on
     Remove {

@@ -91,6 +91,15 @@ pub(super) async fn log_in(args: &OwnFactorArgs) -> Result<(), CommandFailure> {
     args.at.print(&json!({ "expires_ms": expires_ms }), text)
 }
 
+/// Adds a pass to a new token, if its account has a second factor. Returns false if the account has to set one up.
+pub(super) async fn complete_login(args: &OwnFactorArgs) -> Result<bool, CommandFailure> {
+    match args.at.client()?.get::<Value>("/v1/me").await {
+        Err(error) if is_refusal(&error, ErrorCode::FactorRequired) => get_pass(args).await.map(|_| true),
+        Err(error) if is_refusal(&error, ErrorCode::FactorSetupRequired) => Ok(false),
+        answer => Ok(answer.map(|_| true)?),
+    }
+}
+
 /// Returns the time at which the pass ends.
 async fn get_pass(args: &OwnFactorArgs) -> Result<u64, CommandFailure> {
     let file = TokenFile::open(&args.at)?;

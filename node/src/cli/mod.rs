@@ -78,6 +78,9 @@ mod policy_evidence;
 mod privacy_args;
 mod privacy_commands;
 mod progress;
+mod provider_args;
+mod provider_commands;
+mod provider_login;
 mod push_args;
 mod push_commands;
 #[cfg(test)]
@@ -209,6 +212,9 @@ fn dispatch(command: CliCommand) -> Result<(), CommandFailure> {
         CliCommand::Disclosure(command) => block_on(disclosure_commands::run(command)),
         CliCommand::Keys(command) => block_on(keys_commands::run(command)),
         CliCommand::Staff(command) => block_on(staff_commands::run(command)),
+        CliCommand::Provider(command) => block_on(provider_commands::run(command)),
+        CliCommand::Login(args) => block_on(provider_login::log_in(args)),
+        CliCommand::Logout(args) => block_on(provider_login::log_out(args)),
         CliCommand::Retention(RetentionSubcommand::Show { target }) => block_on(retention_commands::show(target)),
         CliCommand::Retention(RetentionSubcommand::Set(args)) => block_on(retention_commands::set(args)),
         CliCommand::Retention(RetentionSubcommand::Ids(args)) => block_on(retention_commands::ids(args)),

@@ -44,6 +44,7 @@ pub(super) fn check_secret(field: &'static str, auth: &Credentials) -> Result<()
         Credentials::NewPassword { password, new, .. } => (password.len().max(new.len()), limits::PASSWORD_BYTES_MAX),
         Credentials::Stay { secret, .. } => (secret.len(), limits::STAY_SECRET_BYTES),
         Credentials::Token(token) => (token.len(), limits::TOKEN_BYTES),
+        Credentials::Provider { ticket, verifier, .. } => (ticket.len().max(verifier.len()), limits::TICKET_BYTES),
     };
     in_field(field, if len > max { Err(TextError::TooLong { len, max }) } else { Ok(()) })
 }

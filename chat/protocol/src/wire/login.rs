@@ -17,7 +17,7 @@ pub enum Credentials {
         user: UserId,
         password: String,
     },
-    /// A JWT that the app has signed (EdDSA). `sub` is the user and `aud` the app. `exp` is at most a day ahead.
+    /// A JWT that the app has signed (EdDSA, ES256 or RS256). `sub` is the user and `aud` the app. `exp` is at most a day ahead.
     Token(String),
     /// The secret from `stay` in an earlier `hello`, from the same device.
     Stay {
@@ -32,6 +32,13 @@ pub enum Credentials {
         password: String,
         new: String,
     },
+    /// The result of a login at one of the app's OpenID Connect providers, and the secret with which it was begun.
+    Provider {
+        app: AppId,
+        user: UserId,
+        ticket: String,
+        verifier: String,
+    },
 }
 
 impl std::fmt::Debug for Credentials {
@@ -41,6 +48,7 @@ impl std::fmt::Debug for Credentials {
             Self::Token(_) => f.write_str("Token"),
             Self::Stay { app, user, .. } => write!(f, "Stay({app}/{user})"),
             Self::NewPassword { app, user, .. } => write!(f, "NewPassword({app}/{user})"),
+            Self::Provider { app, user, .. } => write!(f, "Provider({app}/{user})"),
         }
     }
 }

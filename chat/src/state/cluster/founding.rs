@@ -25,6 +25,7 @@ pub(crate) fn apply<V: View>(overlay: &mut Overlay<'_, V>, command: &ClusterComm
         ClusterCommand::App { app, command } => app::apply(overlay, app, command),
         ClusterCommand::Incident { command } => incident::apply(overlay, command),
         ClusterCommand::Staff { command } => staff::apply(overlay, command),
+        ClusterCommand::Provider { command } => super::provider::apply(overlay, command),
         ClusterCommand::Mutes { command } => muting::apply(overlay, command),
         ClusterCommand::Disclosure { command } => disclosure::apply(overlay, command),
         ClusterCommand::Notice { incident, command } => notice::apply(overlay, *incident, command),

@@ -8,6 +8,7 @@ pub(crate) mod founding;
 pub(crate) mod level;
 pub(crate) mod nodes;
 pub mod outside;
+pub mod provider;
 pub mod staff;
 pub(crate) mod turn;
 pub(crate) mod webhook;

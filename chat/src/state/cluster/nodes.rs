@@ -39,6 +39,7 @@ pub(crate) fn apply<V: View>(overlay: &mut Overlay<'_, V>, command: &ClusterComm
         | ClusterCommand::App { .. }
         | ClusterCommand::Incident { .. }
         | ClusterCommand::Staff { .. }
+        | ClusterCommand::Provider { .. }
         | ClusterCommand::Mutes { .. }
         | ClusterCommand::Notice { .. }
         | ClusterCommand::Disclosure { .. }

@@ -8,7 +8,7 @@ use crate::ids::KeyId;
 use crate::limits;
 use crate::staff::{NewStaff, StaffCommand, StaffRole};
 use crate::state::overlay::{ApplyResult, Overlay, done, require};
-use crate::state::record::{LinkedStaff, Record, StaffAccount};
+use crate::state::record::{LinkedStaff, ProvidedStaff, Record, StaffAccount};
 use crate::state::view::View;
 use crate::state::{factors, key};
 
@@ -23,6 +23,10 @@ pub(crate) fn apply<V: View>(overlay: &mut Overlay<'_, V>, command: &StaffComman
             }
             if overlay.load::<LinkedStaff>(&key::directory::linked_staff(name))?.is_some() {
                 overlay.remove(key::directory::linked_staff(name));
+            }
+            let provided = key::provider::staff(name.as_str());
+            if overlay.load::<ProvidedStaff>(&provided)?.is_some() {
+                overlay.remove(provided);
             }
             Ok(done(!exists))
         }

@@ -105,13 +105,14 @@ fn single_keys(app: &AppId, user: &UserId) -> [Bytes; 16] {
 }
 
 /// Prefixes of keys for which a user has many records.
-fn key_prefixes(app: &AppId, user: &UserId) -> [Bytes; 13] {
+fn key_prefixes(app: &AppId, user: &UserId) -> [Bytes; 14] {
     [
         key::devices(app, user),
         key::pushes(app, user),
         key::kept_logins(app, user),
         key::logged_out_devices(app, user),
         key::device_places(app, user),
+        key::provider::session(app, user, ""),
         key::asked_logins(app, user),
         key::later::items(app, user),
         key::list_entries(app, user),

@@ -22,11 +22,12 @@ pub struct App {
     pub clients: Vec<AppClient>,
 }
 
-/// An Ed25519 public key that verifies tokens.
+/// A public key that verifies tokens, or a set of them.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct TokenKey {
     /// A token's header may name it (`kid`).
     pub id: KeyId,
+    /// One key in PEM. From feature level 6 on, it may also be a key set in JSON, or the address of one.
     pub pem: String,
     pub added_ms: u64,
 }

@@ -10,6 +10,7 @@ use crate::feed::AccountEvent;
 use crate::ids::{AppId, DeviceId, UserId};
 use crate::limits;
 use crate::login::{KeptLogin, LoginCommand, folded_id};
+use crate::provider::ProviderSession;
 use crate::sealed::{SealedText, Words};
 use crate::state::overlay::{ApplyError, ApplyResult, Overlay, done, require};
 use crate::state::record::{
@@ -52,6 +53,9 @@ pub(crate) fn apply<V: View>(
         }
         LoginCommand::Factor { command } => factors::apply_for_user(overlay, app, user, command),
         LoginCommand::SetPlace { device, place } => set_place(overlay, app, user, device, place),
+        LoginCommand::SetProviderSession { device, session } => {
+            set_provider_session(overlay, app, user, device, session.as_ref())
+        }
         LoginCommand::Ask { id, kind, device, place } => {
             require(place.check_label().is_ok(), ErrorCode::InvalidField)?;
             let time_ms = overlay.time_ms;
@@ -169,6 +173,33 @@ fn keep_login<V: View>(
     }
     overlay.store(key, &login);
     Ok(done(false))
+}
+
+fn set_provider_session<V: View>(
+    overlay: &mut Overlay<'_, V>,
+    app: &AppId,
+    user: &UserId,
+    device: &DeviceId,
+    session: Option<&ProviderSession>,
+) -> ApplyResult<Outcome, V> {
+    let key = key::provider::session(app, user, device.as_str());
+    let Some(session) = session else { return remove(overlay, key) };
+    let stored: Option<ProviderSession> = overlay.load(&key)?;
+    if stored.is_none() {
+        let prefix = key::provider::session(app, user, "");
+        let all = overlay.scan(&prefix, limits::USER_DEVICES)?;
+        let oldest = all.iter().min_by_key(|(key, value)| (ProviderSession::from_bytes(value).since_ms, key.clone()));
+        if let Some((oldest, _)) = oldest.filter(|_| all.len() >= limits::USER_DEVICES) {
+            // A logout at the provider would not find this device any more, so it does not stay logged in.
+            let id = oldest.get(prefix.len()..).and_then(|id| std::str::from_utf8(id).ok());
+            if let Some(device) = id.and_then(|id| DeviceId::new(id).ok()) {
+                end_kept_logins(overlay, app, user, &Revoked::Device(device))?;
+            }
+            overlay.remove(oldest.clone());
+        }
+    }
+    overlay.store(key, session);
+    Ok(done(stored.as_ref() == Some(session)))
 }
 
 /// Removes the record with the smallest time if there are `max` of them.

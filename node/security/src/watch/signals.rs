@@ -102,7 +102,7 @@ fn token_fault_reason(fault: TokenFault) -> &'static str {
     match fault {
         TokenFault::Signature => "bad_signature",
         TokenFault::UnknownKey => "unknown_kid",
-        TokenFault::Algorithm | TokenFault::Header => "unknown_alg",
+        TokenFault::Algorithm | TokenFault::SharedSecret | TokenFault::Header => "unknown_alg",
         TokenFault::Unsigned => "alg_none",
         TokenFault::Expired | TokenFault::NotYetValid => "expired",
         TokenFault::TooLong
@@ -130,6 +130,7 @@ static REFUSALS: LazyLock<Vec<(String, Kind, &'static str)>> = LazyLock::new(|| 
     });
     let others = [
         (AuthError::TokenExpired, Kind::TokenProblem, "expired"),
+        (AuthError::Refused(Refusal::Ticket), Kind::TokenProblem, "bad_signature"),
         (AuthError::Revoked, Kind::TokenProblem, "expired"),
         (AuthError::Deactivated, Kind::LoginFailure, "not_allowed"),
     ];

@@ -44,6 +44,11 @@ struct OutgoingCall {
     row: [String; 4],
 }
 
+fn provider_limits() -> String {
+    format!("{} s, {} KiB of the answer", limits::PROVIDER_DEADLINE_MS / 1_000, limits::PROVIDER_ANSWER_BYTES >> 10)
+}
+
+/// Long because it has every call.
 fn outgoing_calls() -> Vec<OutgoingCall> {
     let call = |made_in: &'static [(&'static str, usize)], row: [&str; 4]| OutgoingCall {
         made_in,
@@ -88,6 +93,15 @@ fn outgoing_calls() -> Vec<OutgoingCall> {
         call(
             &[("clients/link_previews/fetch.rs", 1)],
             ["web pages, for previews of links", "users", &previews, "counted as reads, without the address"],
+        ),
+        call(
+            &[("providers/calls.rs", 1)],
+            [
+                "OpenID Connect providers, and key sets",
+                staff,
+                &provider_limits(),
+                "`provider.set`, `app.key.add`; failures in the node's log",
+            ],
         ),
         call(&[("people/notify/webhook.rs", 1)], ["webhooks for notices", "`[notify]`", &http, "in the incident"]),
         call(

@@ -72,6 +72,12 @@ pub(super) enum LoginFacts {
         account: Option<LoginAccount>,
         app: AppAccess,
     },
+    /// A valid ticket of a provider. Its account was made with it.
+    Provider {
+        login: Login,
+        account: Option<LoginAccount>,
+        frozen: bool,
+    },
     /// The token was not issued for an app of this service, or has expired.
     Forged(TokenFault),
 }
@@ -151,6 +157,9 @@ pub(super) fn decide(facts: LoginFacts) -> LoginVerdict {
             refusal(frozen, Some(account)).map_or(LoginVerdict::Accept(login), LoginVerdict::Refuse)
         }
         LoginFacts::Token { verified, account, app } => decide_token(verified.into(), account.as_ref(), app),
+        LoginFacts::Provider { login, account, frozen } => {
+            decide_token(login, account.as_ref(), AppAccess { frozen, registration: Registration::AppOnly })
+        }
         LoginFacts::Forged(TokenFault::Expired) => LoginVerdict::Refuse(AuthError::TokenExpired),
         LoginFacts::Forged(fault) => refuse(Refusal::Token(fault)),
     }
@@ -180,6 +189,7 @@ pub(super) fn claimed_identity(credentials: &Credentials) -> Option<Identity> {
     match credentials {
         Credentials::Password { app, user, .. }
         | Credentials::Stay { app, user, .. }
+        | Credentials::Provider { app, user, .. }
         | Credentials::NewPassword { app, user, .. } => Some(Identity { app: app.clone(), user: user.clone() }),
         Credentials::Token(token) => super::token::claimed_identity(token).ok(),
     }

@@ -30,7 +30,10 @@ pub(crate) struct LoginExplanation {
 
 pub(crate) fn explain(credentials: &Credentials, error: AuthError, now_s: u64) -> LoginExplanation {
     match credentials {
-        Credentials::Password { user, .. } | Credentials::Stay { user, .. } | Credentials::NewPassword { user, .. } => {
+        Credentials::Password { user, .. }
+        | Credentials::Stay { user, .. }
+        | Credentials::NewPassword { user, .. }
+        | Credentials::Provider { user, .. } => {
             LoginExplanation { user: Some(user.to_string()), reason: password_reason(user, error), needs_key: false }
         }
         Credentials::Token(token) => {
@@ -39,7 +42,7 @@ pub(crate) fn explain(credentials: &Credentials, error: AuthError, now_s: u64) -
             let needs_key = matches!(
                 error,
                 AuthError::Refused(Refusal::Token(
-                    TokenFault::Algorithm | TokenFault::Unsigned | TokenFault::Signature
+                    TokenFault::Algorithm | TokenFault::SharedSecret | TokenFault::Unsigned | TokenFault::Signature
                 ))
             );
             let user = user.map(str::to_owned);
@@ -111,7 +114,7 @@ impl TokenParts {
 
     /// The library cannot read headers with algorithms that it does not know.
     fn has_other_algorithm(&self) -> bool {
-        !self.algorithm().is_empty() && self.algorithm() != "EdDSA"
+        !["", "EdDSA", "ES256", "RS256"].contains(&self.algorithm())
     }
 
     fn signed_with(&self) -> String {
@@ -136,7 +139,10 @@ impl TokenParts {
         let audience = || format!("`aud` is {}; it must be the id of the app, such as \"main\"", claim("aud"));
         Some(match fault {
             TokenFault::TooLong => format!("the token has {} bytes; {} are allowed", self.bytes, limits::TOKEN_BYTES),
-            TokenFault::Algorithm => self.signed_with(),
+            TokenFault::Algorithm if !self.has_other_algorithm() => {
+                format!("{}, and the app has no such key (campanile app key add)", self.signed_with())
+            }
+            TokenFault::Algorithm | TokenFault::SharedSecret => self.signed_with(),
             TokenFault::Form if self.has_other_algorithm() => self.signed_with(),
             TokenFault::Form => self.form_fault(),
             TokenFault::Unsigned => "the token has no signature".to_owned(),
@@ -251,7 +257,7 @@ mod tests {
     #[test]
     fn another_algorithm_is_named_and_the_key_helps() {
         let claims = json!({ "sub": "bob", "aud": "main", "exp": NOW_S + 60 });
-        for algorithm in ["HS256", "RS256", "ES512"] {
+        for algorithm in ["HS256", "PS256", "ES512"] {
             let token = token(&json!({ "alg": algorithm }), &claims);
             let fault = fault_of(&token);
             let reason = format!("the token is signed with {algorithm}");

@@ -8,6 +8,7 @@
 //!   in.
 //! - `directory`: accounts and groups that an organization's directory owns.
 //! - [`factor`]: the second factor of users and staff.
+//! - `public_key`: keys and their algorithms. `key_sets`: keys at an address. [`ticket`]: logins at providers.
 //! - `devices`: lists a user's devices. `unknown_keys`: refuses made-up API keys and staff tokens cheaply.
 //!
 //! **Invariant:** a client learns `bad_credentials` whether the user, the password or the token is wrong, in the same
@@ -24,10 +25,13 @@ mod explanation;
 pub mod factor;
 pub(crate) mod foreign;
 pub(crate) mod kept;
+mod key_sets;
 pub(crate) mod new_password;
 pub mod password;
+pub(crate) mod public_key;
 pub(crate) mod registration;
 pub mod signer;
+pub mod ticket;
 pub mod token;
 mod unknown_keys;
 
@@ -35,6 +39,7 @@ use std::sync::Arc;
 
 use chat::ids::{AppId, DeviceId, UserId};
 use chat::limits;
+use chat::provider::ProviderSession;
 use chat::wire::Credentials;
 
 pub use accounts::{AccountStatus, Accounts, AccountsError, ClusterAccounts, LoginAccount};
@@ -43,8 +48,10 @@ pub use caller::Caller;
 pub(crate) use caller::Tenant;
 use core::{LoginFacts, LoginVerdict};
 pub(crate) use explanation::{LoginExplanation, explain};
+pub(crate) use key_sets::KeySets;
 pub use new_password::generate_password;
 pub use password::{PasswordError, Passwords};
+use ticket::TicketSealer;
 use token::VerifiedToken;
 pub(crate) use unknown_keys::UnknownKeys;
 
@@ -67,6 +74,8 @@ pub struct Login {
     pub seen_revoked_ms: u64,
     /// The login created the account.
     pub created: bool,
+    /// For a login with a ticket: the provider, and the time of the ticket.
+    pub provider: Option<Box<ProviderSession>>,
 }
 
 impl From<AccountsError> for AuthError {
@@ -135,11 +144,18 @@ impl LoginPurpose<'_> {
 pub struct Authenticator {
     accounts: Arc<dyn Accounts>,
     passwords: Passwords,
+    tickets: Option<TicketSealer>,
+    key_sets: Option<Arc<dyn KeySets>>,
 }
 
 impl Authenticator {
     pub fn new(accounts: Arc<dyn Accounts>, passwords: Passwords) -> Self {
-        Self { accounts, passwords }
+        Self { accounts, passwords, tickets: None, key_sets: None }
+    }
+
+    /// Also accepts logins at providers, and tokens whose keys are at an address.
+    pub(crate) fn with_providers(self, tickets: TicketSealer, key_sets: Arc<dyn KeySets>) -> Self {
+        Self { tickets: Some(tickets), key_sets: Some(key_sets), ..self }
     }
 
     /// The user with these credentials, if they are valid for `purpose`.
@@ -165,6 +181,9 @@ impl Authenticator {
                 LoginVerdict::Refuse(AuthError::Refused(Refusal::OnlyForSessions))
             }
             Credentials::Token(token) => self.check_token(token, device, purpose).await?,
+            Credentials::Provider { app, user, ticket, verifier } => {
+                self.check_ticket(identity(app, user), (ticket, verifier), device, purpose).await?
+            }
         };
         match verdict {
             LoginVerdict::Accept(login) => purpose.check_login(login),
@@ -270,7 +289,10 @@ impl Authenticator {
         let Some(app) = self.accounts.app(&claimed_app).await? else { return refused(TokenFault::UnknownApp) };
         let verified = match token::verify(token, &claimed_app, &app.token_keys, now_s()) {
             Ok(verified) => verified,
-            Err(fault) => return refused(fault),
+            Err(fault) => match self.verify_with_key_sets(token, (&claimed_app, &app.token_keys), fault).await? {
+                Ok(verified) => verified,
+                Err(fault) => return refused(fault),
+            },
         };
         let Identity { app: id, user } = &verified.identity;
         let account = self.accounts.account(id, user, device).await?;
@@ -285,12 +307,14 @@ impl Authenticator {
 
 impl Login {
     pub(crate) fn of(identity: Caller) -> Self {
-        Self { identity, token: None, kept_ms: None, seen_revoked_ms: 0, created: false }
+        Self { identity, token: None, kept_ms: None, seen_revoked_ms: 0, created: false, provider: None }
     }
 
     /// True if `account` has revoked tokens that are as old as this login's.
     pub(crate) fn is_revoked_by(&self, account: &LoginAccount) -> bool {
-        self.token.as_ref().is_some_and(|token| account.revoked_ms > 0 && token.issued_ms <= account.revoked_ms)
+        let ticket_ms = self.provider.as_ref().map(|session| session.since_ms);
+        let issued_ms = self.token.as_ref().map(|token| token.issued_ms).or(ticket_ms);
+        issued_ms.is_some_and(|issued_ms| account.revoked_ms > 0 && issued_ms <= account.revoked_ms)
     }
 
     /// True if the user's logins were revoked after the credentials were checked, for example by a new password.

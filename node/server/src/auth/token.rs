@@ -1,14 +1,14 @@
-//! Tokens that an app signs for its users: JWT (RFC 7519), EdDSA over Ed25519 (RFC 8037), and nothing else of JOSE.
+//! Tokens that an app signs for its users: JWT (RFC 7519) with EdDSA, ES256 or RS256, and nothing else of JOSE.
 //! The key comes from the cluster's own record of the app, never from the token. Pure: the time comes in.
 
-use base64::Engine as _;
-use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use chat::ids::{AppId, KeyId, UserId};
 use chat::limits;
 use chat::state::record::TokenKey;
-use jsonwebtoken::{Algorithm, DecodingKey, Header, Validation};
+use jsonwebtoken::Header;
 use serde::Deserialize;
 
+use super::app_key::StoredKey;
+use super::public_key::{VerifyingKey, closer_fault, needs_other_key, read_header, verify_signature};
 use super::{Identity, TokenFault};
 
 /// A token without a time of issue that ends later than allowed comes from a clock that is ahead, if it is not later by
@@ -105,7 +105,35 @@ pub(super) fn claimed_identity(token: &str) -> Result<Identity, TokenFault> {
 /// The user that the app with these public keys vouches for. The signature is checked first: no error reveals anything
 /// about a token that the app did not sign.
 pub(super) fn verify(token: &str, app: &AppId, keys: &[TokenKey], now_s: u64) -> Result<VerifiedToken, TokenFault> {
-    let (claims, key) = verify_signature(token, &check_header(token)?, keys)?;
+    let header = check_header(token)?;
+    let mut fault = TokenFault::UnknownKey;
+    for key in keys {
+        let public = match StoredKey::read(&key.pem) {
+            StoredKey::Pem(_) if header.kid.as_ref().is_some_and(|kid| kid != key.id.as_str()) => continue,
+            StoredKey::Pem(pem) => VerifyingKey::from_pem(pem).into_iter().collect(),
+            StoredKey::Set(set) => VerifyingKey::of_set(&serde_json::from_str(set).unwrap_or_default()),
+            StoredKey::Address(_) => continue,
+        };
+        match verify_signature(token, &header, &public) {
+            Ok(claims) => return check_claims(claims, app, key.id.clone(), now_s),
+            Err(next) if needs_other_key(next) => fault = closer_fault(fault, next),
+            Err(next) => return Err(next),
+        }
+    }
+    Err(fault)
+}
+
+/// The same with the keys that were fetched from the address of the app's key `id`.
+pub(super) fn verify_with_set(
+    token: &str,
+    app: &AppId,
+    (id, keys): (&KeyId, &[VerifyingKey]),
+    now_s: u64,
+) -> Result<VerifiedToken, TokenFault> {
+    check_claims(verify_signature(token, &check_header(token)?, keys)?, app, id.clone(), now_s)
+}
+
+fn check_claims(claims: TokenClaims, app: &AppId, key: KeyId, now_s: u64) -> Result<VerifiedToken, TokenFault> {
     let identity = claims.identity()?;
     if identity.app != *app {
         return Err(TokenFault::Audience);
@@ -116,20 +144,6 @@ pub(super) fn verify(token: &str, app: &AppId, keys: &[TokenKey], now_s: u64) ->
         claims.iat.map_or(claims.exp.0.saturating_sub(limits::TOKEN_LIFETIME_S), |Seconds(at)| at).min(now_s);
     let expires_s = claims.exp.0.saturating_add(limits::TOKEN_LEEWAY_S);
     Ok(VerifiedToken { identity, key, issued_s, expires_s, id: claims.device_jti })
-}
-
-/// Checks the signature with the key that the header names, or with all keys if it names none. Returns the claims.
-fn verify_signature(token: &str, header: &Header, keys: &[TokenKey]) -> Result<(TokenClaims, KeyId), TokenFault> {
-    let is_named = |key: &&TokenKey| header.kid.as_ref().is_none_or(|kid| kid == key.id.as_str());
-    let mut last_fault = TokenFault::UnknownKey;
-    for key in keys.iter().filter(is_named) {
-        let Ok(public) = DecodingKey::from_ed_pem(key.pem.as_bytes()) else { continue };
-        match jsonwebtoken::decode::<TokenClaims>(token, &public, &signature_only()) {
-            Ok(decoded) => return Ok((decoded.claims, key.id.clone())),
-            Err(error) => last_fault = fault(error),
-        }
-    }
-    Err(last_fault)
 }
 
 /// The content of a token with a valid signature.
@@ -143,44 +157,13 @@ pub(super) struct VerifiedToken {
     pub(super) id: Option<Box<str>>,
 }
 
-/// The library checks algorithm, form and signature. This module checks the claims, against the given time.
-fn signature_only() -> Validation {
-    let mut validation = Validation::new(Algorithm::EdDSA);
-    validation.required_spec_claims.clear();
-    validation.validate_exp = false;
-    validation.validate_nbf = false;
-    validation.validate_aud = false;
-    validation
-}
-
-fn fault(error: jsonwebtoken::errors::Error) -> TokenFault {
-    use jsonwebtoken::errors::ErrorKind;
-    match error.kind() {
-        ErrorKind::InvalidSignature => TokenFault::Signature,
-        ErrorKind::InvalidAlgorithm => TokenFault::Algorithm,
-        _ => TokenFault::Form,
-    }
-}
-
-/// Accepts only EdDSA, and no header that asks a verifier to fetch, trust or understand something else.
+/// Accepts no header that asks a verifier to fetch, trust or understand something else.
 fn check_header(token: &str) -> Result<Header, TokenFault> {
     if token.len() > limits::TOKEN_BYTES {
         return Err(TokenFault::TooLong);
     }
-    // Headers with `none` or an unknown algorithm cannot be parsed. The security log still distinguishes them.
-    let header_fault = |_| if claims_no_signature(token) { TokenFault::Unsigned } else { TokenFault::Form };
-    let header = jsonwebtoken::decode_header(token).map_err(header_fault)?;
-    if header.alg != Algorithm::EdDSA {
-        return Err(TokenFault::Algorithm);
-    }
+    let header = read_header(token)?;
     if names_keys_or_extensions(&header) { Err(TokenFault::Header) } else { Ok(header) }
-}
-
-/// Such a header is always an attack.
-fn claims_no_signature(token: &str) -> bool {
-    let header = token.split('.').next().and_then(|header| URL_SAFE_NO_PAD.decode(header).ok());
-    let header: Option<serde_json::Value> = header.and_then(|header| serde_json::from_slice(&header).ok());
-    header.is_some_and(|header| header["alg"].as_str().is_some_and(|alg| alg.eq_ignore_ascii_case("none")))
 }
 
 fn names_keys_or_extensions(header: &Header) -> bool {
@@ -188,7 +171,6 @@ fn names_keys_or_extensions(header: &Header) -> bool {
         || header.jwk.is_some()
         || header.x5u.is_some()
         || header.x5c.is_some()
-        || header.crit.is_some()
         || header.enc.is_some()
         || header.zip.is_some()
 }

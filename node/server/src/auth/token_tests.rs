@@ -3,7 +3,7 @@
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use chat::ids::KeyId;
-use jsonwebtoken::{EncodingKey, encode};
+use jsonwebtoken::{Algorithm, DecodingKey, EncodingKey, encode};
 use serde_json::{Value, json};
 
 use super::*;
@@ -95,13 +95,16 @@ fn another_key_or_a_changed_byte_is_no_signature() {
 }
 
 #[test]
-fn no_algorithm_but_eddsa() {
+fn no_algorithm_but_that_of_the_key() {
     let app = app();
     // HMAC keyed with the public key, in PEM and in raw form: the classic confusion.
     let raw = DecodingKey::from_ed_pem(app.public_pem.as_bytes()).unwrap();
     for secret in [app.public_pem.as_bytes(), raw.try_get_as_bytes().unwrap()] {
         let token = encode(&Header::new(Algorithm::HS256), &claims(), &EncodingKey::from_secret(secret)).unwrap();
-        assert_eq!(app.verify(&token), Err(TokenFault::Algorithm));
+        assert_eq!(app.verify(&token), Err(TokenFault::SharedSecret));
+    }
+    for other in ["RS256", "ES256", "PS256"] {
+        assert_eq!(app.verify(&forge(&json!({ "alg": other }), &claims(), &[0; 64])), Err(TokenFault::Algorithm));
     }
     for none in ["none", "None", "NONE", ""] {
         let token = forge(&json!({ "alg": none, "typ": "JWT" }), &claims(), b"");

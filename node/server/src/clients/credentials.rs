@@ -39,7 +39,7 @@ pub(crate) enum AttemptRefusal {
 /// Returns true if the client is known: the user has used the device before, or the app vouches for the user.
 pub(crate) async fn is_known(services: &Services, (auth, device): (&Credentials, &DeviceId)) -> bool {
     match (auth, Authenticator::claimed_identity(auth)) {
-        (Credentials::Token(_), _) => true,
+        (Credentials::Token(_) | Credentials::Provider { .. }, _) => true,
         (_, Some(claimed)) => is_new_device(services, &claimed, device).await == Some(false),
         (_, None) => false,
     }
@@ -126,7 +126,7 @@ pub(crate) async fn check_factor(
     identity: &Identity,
     proof: Option<&FactorProof>,
 ) -> Result<(), FactorRefusal> {
-    if matches!(auth, Credentials::Token(_) | Credentials::Stay { .. }) {
+    if matches!(auth, Credentials::Token(_) | Credentials::Stay { .. } | Credentials::Provider { .. }) {
         return Ok(());
     }
     let owner = FactorOwner::User(identity.clone());
@@ -167,6 +167,7 @@ pub(crate) async fn record_login(
         Credentials::Password { .. } | Credentials::NewPassword { .. } => Method::Password,
         Credentials::Token(_) => Method::Token,
         Credentials::Stay { .. } => Method::Kept,
+        Credentials::Provider { .. } => Method::Provider,
     };
     services.security.login(visitor, method, outcome).await.map_err(not_recorded)
 }
@@ -194,6 +195,12 @@ pub(crate) fn refusal_message(error: AuthError) -> &'static str {
         AuthError::Refused(Refusal::Token(TokenFault::NotYetValid)) => {
             "the token is not valid yet: the clock of the app's server is ahead"
         }
+        // The token's header shows this to its holder anyway.
+        AuthError::Refused(Refusal::Token(TokenFault::SharedSecret)) => {
+            "tokens with a shared secret (HS256) are not accepted: sign with RS256, ES256 or EdDSA, and add the public key \
+             with campanile app key add"
+        }
+        AuthError::KeySetUnavailable => "the app's key set cannot be fetched from its address now",
         AuthError::Refused(_) => "user, password or token are wrong",
         AuthError::TokenExpired => "the token has expired",
         AuthError::Revoked => "the user's logins were revoked after the token was issued: get a new one",

@@ -3,6 +3,7 @@
 mod cors;
 mod health;
 mod my_data;
+mod providers;
 mod refused;
 mod unsubscribe;
 mod upgrade;
@@ -99,6 +100,7 @@ pub(crate) fn serve_clients(
                 .route(PATH, web::get().to(not_a_websocket))
                 .configure(endpoint.page.routes())
                 .configure(my_data::routes)
+                .configure(providers::routes)
                 .configure(health::routes(&endpoint.services))
                 .configure(unsubscribe::routes(&endpoint.services))
                 .configure(transfers::routes)

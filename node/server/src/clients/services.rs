@@ -31,6 +31,7 @@ use crate::people::later::LaterService;
 use crate::people::notify::Notifier;
 use crate::people::privacy::{Archives, ErasureService, PrivacyService};
 use crate::people::search::{GroupNames, UserSearch};
+use crate::providers::ProviderService;
 
 /// Shared by all listeners for clients.
 pub(crate) struct Services {
@@ -40,6 +41,8 @@ pub(crate) struct Services {
     pub history: HistoryReader,
     pub authenticator: Authenticator,
     pub(crate) factors: Factors,
+    /// Logins at OpenID Connect providers.
+    pub(crate) providers: ProviderService,
     pub security: SecurityLog,
     pub sessions: SessionRegistry,
     pub pages: PageLimiter,

@@ -53,6 +53,13 @@ pub(super) async fn login(
         login = passwords::replace(&services, login, new, &info.device).await?;
     }
     let identity = &login.identity;
+    if let Some(session) = &login.provider {
+        // Otherwise a logout at the provider could not end this login.
+        let command =
+            LoginCommand::SetProviderSession { device: info.device.clone(), session: Some((**session).clone()) };
+        let stored = Box::pin(submit_command(services.clone(), identity.clone(), UserCommand::Login { command })).await;
+        stored.map_err(|_| (ErrorCode::Unavailable, "the login could not be written to the log"))?;
+    }
     if login.created {
         services.detector.observe(signals::of_user(Kind::SignUp, identity, visitor.ip));
     }
@@ -92,7 +99,7 @@ pub(super) async fn login(
             None
         }
         // Without a secret, the client asks for the password next time. So an error does not end the login.
-        Credentials::Password { .. } | Credentials::NewPassword { .. } if stays => {
+        Credentials::Password { .. } | Credentials::NewPassword { .. } | Credentials::Provider { .. } if stays => {
             kept::keep_logged_in(&services.cluster, identity, &device).await.ok()
         }
         _ => None,

@@ -148,6 +148,7 @@ fn change_action(method: &Method, path: &str, body: &Value) -> Option<AuditedAct
         }
         ("POST", ["apps", app, "reviews", _, "approve"]) => ("review.approve", format!("app={app}")),
         ("DELETE", ["apps", app, "reviews", _]) => ("review.end", format!("app={app}")),
+        (method, ["apps", _, "providers", _] | ["staff-providers", _]) => provider_action(method, &parts, &fields_of),
         (method, ["apps", app, what @ ("filters" | "push" | "webhooks"), rest @ ..]) => {
             return integration_action(what, method, app, rest, &fields_of);
         }
@@ -177,6 +178,18 @@ fn factor_action(method: &str, parts: &[&str], body: &Value) -> Option<AuditedAc
         _ => return None,
     };
     Some(AuditedAction { verb: verb.to_owned(), subject })
+}
+
+/// The name and the subject for providers of apps and of the staff.
+fn provider_action(method: &str, parts: &[&str], fields_of: &dyn Fn(&[&str]) -> String) -> (&'static str, String) {
+    let named = match parts {
+        ["apps", app, _, id] => format!("app={app} id={id}"),
+        _ => format!("staff id={}", parts.last().copied().unwrap_or_default()),
+    };
+    match method {
+        "DELETE" => ("provider.remove", named),
+        _ => ("provider.set", format!("{named} {}", fields_of(&["issuer", "client_id", "take_over", "roles"]))),
+    }
 }
 
 /// The same for incidents.
@@ -317,7 +330,7 @@ fn subject(body: &Value, fields: &[&str]) -> String {
 }
 
 /// Fields with the address of a server that nodes will call. Its path may be a secret.
-const ADDRESS_FIELDS: [&str; 3] = ["url", "server", "token_uri"];
+const ADDRESS_FIELDS: [&str; 4] = ["url", "server", "token_uri", "issuer"];
 
 /// The scheme, host and port of an address, read by the parser that calls use.
 fn origin(url: &str) -> String {

@@ -8,6 +8,7 @@ use chat::app_client::AppClient;
 use chat::errors::ErrorCode;
 use chat::ids::{AppId, KeyId};
 use chat::limits;
+use chat::provider::ProviderOwner;
 use chat::staff::StaffRole;
 use chat::state::record::{ApiKey, App};
 use chat::state::{apps, query};
@@ -24,11 +25,12 @@ use super::staff::routes::Routes;
 use super::staff::{AdminCaller, require_app_admin};
 use crate::apps::quota;
 use crate::apps::secret::ApiSecret;
-use crate::auth::app_key;
+use crate::auth::app_key::{self, StoredKey};
 use crate::clock::unix_ms;
 use crate::metadata;
 use crate::names::{NamedBy, display_name};
 use crate::operator_error::OperatorRefusal;
+use crate::providers::ProviderService;
 
 /// `POST /v1/apps`.
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -45,11 +47,12 @@ pub(super) struct AppChanges {
     pub changes: Vec<AppChange>,
 }
 
-/// `POST /v1/apps/APP/keys`: an Ed25519 public key, PEM.
+/// `POST /v1/apps/APP/keys`: a public key in PEM, a key set in JSON, or the address of a key set.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct NewTokenKey {
     pub id: KeyId,
+    #[serde(alias = "key_set")]
     pub pem: String,
 }
 
@@ -341,12 +344,36 @@ async fn set(
     respond(change(&node.cluster, app.into_inner(), AppCommand::Change { changes }).await)
 }
 
-async fn add_key(node: web::Data<NodeParts>, app: web::Path<AppId>, key: web::Json<NewTokenKey>) -> HttpResponse {
+async fn add_key(
+    node: web::Data<NodeParts>,
+    providers: web::Data<ProviderService>,
+    app: web::Path<AppId>,
+    key: web::Json<NewTokenKey>,
+) -> HttpResponse {
     let NewTokenKey { id, pem } = key.into_inner();
-    if let Err(reason) = app_key::check(&pem) {
-        return refusal_response(&OperatorRefusal::new(ErrorCode::InvalidField, format!("pem: {reason}")));
+    match checked_key(&node.cluster, &providers, &app, &pem).await {
+        Ok(pem) => respond(change(&node.cluster, app.into_inner(), AppCommand::AddTokenKey { id, pem }).await),
+        Err(refusal) => refusal_response(&refusal),
     }
-    respond(change(&node.cluster, app.into_inner(), AppCommand::AddTokenKey { id, pem }).await)
+}
+
+/// Returns a token key in the form that is stored. A key set at an address is fetched at once.
+async fn checked_key(
+    cluster: &Cluster,
+    providers: &ProviderService,
+    app: &AppId,
+    text: &str,
+) -> Result<String, OperatorRefusal> {
+    let stored = app_key::to_store(text).map_err(|reason| OperatorRefusal::invalid(format!("pem: {reason}")))?;
+    if !app_key::is_ed25519(&stored) && cluster.level() < chat::level::PROVIDERS {
+        let message = "this cluster only knows Ed25519 keys in PEM so far: run campanile cluster upgrade";
+        return Err(OperatorRefusal::new(ErrorCode::NotSwitchedOn, message));
+    }
+    if let StoredKey::Address(url) = StoredKey::read(&stored) {
+        let fetched = providers.calls.check_key_set(&ProviderOwner::App(app.clone()), url).await;
+        fetched.map_err(|reason| OperatorRefusal::invalid(format!("key_set: {reason}")))?;
+    }
+    Ok(stored)
 }
 
 async fn remove_key(node: web::Data<NodeParts>, key: web::Path<(AppId, KeyId)>) -> HttpResponse {

@@ -25,6 +25,7 @@ mod node_queries;
 mod nodes;
 mod opened;
 mod privacy;
+mod providers;
 mod push;
 mod requests;
 mod retention;
@@ -42,6 +43,7 @@ pub use crate::operator_error::OperatorRefusal;
 pub use crate::operators::backup_source::BackupService;
 pub use crate::operators::backup_times::{BackupDone, BackupPart};
 pub use crate::operators::nodes::api::LeavingNode;
+pub use crate::providers::{NewProvider, ProviderButton, ProviderButtons, ProviderInfo, ProviderPage};
 #[cfg(test)]
 pub(crate) use acts::verb;
 pub use api::{AdminProblem, ConfirmedTime, DrainRequest, NewUser, NodeStatus, Readiness, StorageStatus, shard_name};
@@ -66,6 +68,7 @@ pub use rules::{EndMute, EndTrial, JudgedRule, NewMute, NewTrial, Rules, Verdict
 #[cfg(test)]
 pub(crate) use server::all_routes;
 pub use server::{AdminServices, serve};
+pub use staff::provider_login::{BeginProviderLogin, EndedProviderLogin, FinishProviderLogin, TicketReceiver};
 pub use staff::{AddStaff, CreatedStaff, Me, StaffInfo, StaffService};
 pub use staff::{FactorPolicy, OwnFactors, StaffPass};
 pub use stream::FrameStream;

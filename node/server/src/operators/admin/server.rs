@@ -38,6 +38,7 @@ use crate::operators::nodes::NodesService;
 use crate::operators::outbound;
 use crate::people::privacy::{DisclosureService, ErasureService, PrivacyService};
 use crate::people::vault::KeySync;
+use crate::providers::ProviderService;
 
 use super::acts::{RefusalCode, record_requests};
 use super::api::{AdminProblem, ConfirmedTime, DrainRequest, NewUser, SPREAD_MS_MAX};
@@ -107,6 +108,7 @@ pub struct AdminServices {
     pub privacy: PrivacyService,
     pub webhooks: WebhookService,
     pub push: PushNotifier,
+    pub(crate) providers: ProviderService,
     pub filters: MessageFilters,
     pub node_reports: NodeReports,
     pub staff_api: StaffApi,
@@ -127,6 +129,7 @@ impl AdminServices {
         let webhooks = web::Data::new(webhooks);
         let push = web::Data::new(push);
         let filters = web::Data::new(filters);
+        let providers = web::Data::new(self.providers);
         // Any node returns the reports of all others.
         let history = FigureHistory::default();
         actix_web::rt::spawn(history.clone().run(node.clone()));
@@ -134,6 +137,7 @@ impl AdminServices {
         let node_reports = web::Data::new(self.node_reports);
         let staff_api = web::Data::new(self.staff_api);
         move |config| {
+            config.app_data(providers);
             config.app_data(nodes).app_data(staff).app_data(incidents).app_data(erasures).app_data(keys);
             config.app_data(privacy).app_data(disclosures).app_data(webhooks).app_data(push).app_data(filters);
             config.app_data(node_reports).app_data(staff_api).app_data(node);
@@ -212,6 +216,7 @@ fn resources(config: &mut web::ServiceConfig) {
         .route("/healthz", get_or_head().to(health))
         .route("/readyz", get_or_head().to(ready))
         .configure(console::routes)
+        .configure(super::staff::provider_login::routes)
         .service(
             web::scope("/v1")
                 .wrap(middleware::from_fn(record_requests))
@@ -257,6 +262,7 @@ fn add_routes(routes: &mut Routes<'_>) {
     apps::routes(routes);
     webhooks::routes(routes);
     push::routes(routes);
+    super::providers::routes(routes);
     filters::routes(routes);
     containments::routes(routes);
     node_queries::routes(routes);

@@ -215,6 +215,10 @@ impl ContainedSet {
         if login.kept_ms.is_some_and(|kept_ms| self.ends_login_of(identity, device, kept_ms)) {
             return Some(ErrorCode::LoginRevoked);
         }
+        // The provider checks the password, so a required reset does not apply.
+        if let Some(session) = &login.provider {
+            return self.ends_login_of(identity, device, session.since_ms).then_some(ErrorCode::LoginRevoked);
+        }
         match &login.token {
             Some(token) => self.revokes(identity, device, token).then_some(ErrorCode::LoginRevoked),
             None => {

@@ -35,6 +35,7 @@ use crate::people::privacy::claims::ProbeParts;
 use crate::people::privacy::{
     ArchiveCopies, Archives, ClaimsService, DisclosureService, Eraser, ErasureService, PrivacyService, Receipts,
 };
+use crate::providers::{ProviderParts, ProviderService};
 
 /// The services.
 pub(super) struct NodeServices {
@@ -44,6 +45,7 @@ pub(super) struct NodeServices {
     pub(super) factors: Factors,
     pub(super) passwords: Passwords,
     pub(super) texts: Texts,
+    pub(super) providers: ProviderService,
     pub(super) notifier: Notifier,
     pub(super) incidents: IncidentService,
     pub(super) login_questions: LoginQuestions,
@@ -125,6 +127,15 @@ pub(super) fn start(
     let accounts = ClusterAccounts { cluster: cluster.clone(), texts: texts.clone() };
     let authenticator = Authenticator::new(Arc::new(accounts), passwords.clone());
     let factors = Factors::new(cluster.clone(), texts.clone(), WordSealer::new(&keys.cluster));
+    let providers = ProviderService::new(ProviderParts {
+        cluster: cluster.clone(),
+        texts: texts.clone(),
+        security: security.clone(),
+        detector: replicas.detector.clone(),
+        outbound: outbound.clone(),
+        sealer: WordSealer::new(&keys.cluster),
+    });
+    let authenticator = authenticator.with_providers(providers.tickets.clone(), Arc::new(providers.calls.clone()));
     let receipts = Arc::new(Receipts::new(&config.cluster.id, &keys.cluster));
     let erasures = ErasureService::new(cluster.clone(), vault.clone(), receipts.clone());
     let records = replicas.records.clone();
@@ -194,6 +205,7 @@ pub(super) fn start(
         factors,
         passwords,
         texts,
+        providers,
         notifier,
         incidents,
         login_questions,

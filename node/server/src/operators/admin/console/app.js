@@ -13,6 +13,7 @@ import * as logs from "./logs.js";
 import * as overview from "./overview.js";
 import * as people from "./people.js";
 import * as promises from "./promises.js";
+import { endProviderLogin } from "./providers.js";
 import { signIn, signInByLink } from "./sign-in.js";
 import * as staff from "./staff.js";
 import { choose, language, t } from "./words.js";
@@ -82,8 +83,10 @@ async function draw(why = "new") {
 }
 
 async function signOut() {
+  const providerPage = await endProviderLogin();
   await ask("DELETE", "/session");
-  location.reload();
+  if (providerPage) location.assign(providerPage);
+  else location.reload();
 }
 
 function frame() {

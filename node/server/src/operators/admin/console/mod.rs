@@ -62,6 +62,7 @@ const FILES: Assets = texts![
     "people/person.js",
     "people/requests.js",
     "promises.js",
+    "providers.js",
     "said.js",
     "sign-in.js",
     "staff.js",

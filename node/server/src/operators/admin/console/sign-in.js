@@ -3,10 +3,12 @@
 import { begin } from "./api.js";
 import { make } from "./dom.js";
 import { command, deed, field, fold } from "./forms.js";
+import { providerButtons, returnFromProvider } from "./providers.js";
 import { t } from "./words.js";
 
 /** A link may bring the token: `#token=…`. It does not stay in the browser's history. */
 export async function signInByLink() {
+  await returnFromProvider();
   const token = /^#token=(.+)$/.exec(location.hash)?.[1];
   if (!token) return;
   history.replaceState(null, "", "#/");
@@ -26,6 +28,7 @@ export function signIn(then) {
     "div",
     { className: "card" },
     make("h1", null, t("Campanile console")),
+    providerButtons(),
     form,
     fold(
       t("No token yet?"),

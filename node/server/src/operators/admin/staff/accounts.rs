@@ -123,7 +123,7 @@ impl StaffService {
 
     pub(super) async fn look_up(&self, token: &StaffToken) -> Result<StaffLookup, OperatorRefusal> {
         let name = &token.name;
-        let is_known = |meta: &ShardView| Ok(staff::get(meta, name)?.is_some_and(|found| token.matches(&found.hash)));
+        let is_known = |meta: &ShardView| Ok(account_for(meta, token)?.is_some_and(|found| token.matches(&found.hash)));
         if self.unknown_keys.is_unknown(&self.cluster, is_known).await.map_err(|code| no_majority(code.name()))? {
             return Ok(StaffLookup { account: None, recently_seen: true });
         }
@@ -136,7 +136,7 @@ impl StaffService {
         if !is_staff_let_in(&self.cluster, &meta, name).await.map_err(|code| no_majority(code.name()))? {
             return Ok(StaffLookup { account: None, recently_seen: true });
         }
-        let account = staff::get(&meta, name)?;
+        let account = account_for(&meta, token)?;
         let seen_ms = account.as_ref().map_or(0, |account| account.seen_ms);
         let told_ms = self.last_reported.lock().get(name).copied().unwrap_or(0);
         Ok(StaffLookup { recently_seen: seen_ms.max(told_ms) + limits::STAFF_SEEN_MS > unix_ms(), account })
@@ -186,6 +186,18 @@ impl StaffService {
         let applied = metadata::submit(&self.cluster, staff_command(command), explain).await?;
         Ok(ContainmentChanged { changed: !applied.duplicate })
     }
+}
+
+/// The account that a token names. For the token of a login at a provider, it has the hash and the end of that login.
+fn account_for(meta: &ShardView, token: &StaffToken) -> Result<Option<StaffAccount>, storage::StorageError> {
+    let Some(account) = staff::get(meta, &token.name)? else { return Ok(None) };
+    if token.matches(&account.hash) {
+        return Ok(Some(account));
+    }
+    Ok(Some(match chat::state::provider::staff_login(meta, &token.name, &token.hash())? {
+        Some((_, login)) => StaffAccount { hash: login.hash, expires_ms: login.expires_ms, ..account },
+        None => account,
+    }))
 }
 
 fn no_majority(error: impl std::fmt::Display) -> OperatorRefusal {

@@ -4,6 +4,7 @@
 mod accounts;
 mod factors;
 mod pass;
+pub(super) mod provider_login;
 mod refused;
 pub(super) mod routes;
 mod secret;

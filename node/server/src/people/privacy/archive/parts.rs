@@ -306,6 +306,7 @@ fn devices(archives: &Archives, identity: &Identity) -> JsonLines {
     let Identity { app, user } = identity;
     let view = home(archives, identity)?;
     let logged_out = query::logged_out_devices(&view, app, user)?;
+    let provided = chat::state::provider::sessions(&view, app, user)?;
     let open = |kind: TextKind<'_>, sealed: &SealedText| archives.texts.open(app, user, kind, sealed);
     let to_json = |(id, device): (DeviceId, Device)| {
         let mut value = json!({ "id": id, "device": device });
@@ -316,6 +317,9 @@ fn devices(archives: &Archives, identity: &Identity) -> JsonLines {
         }
         if let Some((_, since_ms)) = logged_out.iter().find(|(device, _)| *device == id) {
             value["logged_out_ms"] = json!(since_ms);
+        }
+        if let Some((_, session)) = provided.iter().find(|(device, _)| *device == id) {
+            value["provider"] = json!(session);
         }
         Ok(value)
     };

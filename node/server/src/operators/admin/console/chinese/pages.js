@@ -344,6 +344,7 @@ export const ofPages = {
   "Write something down": "写下备注",
   "Write to them": "编写通知",
   "Write {user} to be sure": "输入 {user} 以确认",
+  "Sign in with {name}": "使用 {name} 登录",
   "Your token": "您的令牌",
   "by the law level {level}": "法定 {level} 级",
   "does not answer": "没有响应",

@@ -1,0 +1,181 @@
+//! `/v1/login`: staff log in at an OpenID Connect provider ([`crate::providers`]), for the console or the command line.
+//! The result is a token of their account for some hours. It is checked like any other.
+
+use actix_web::http::header::{CACHE_CONTROL, HeaderValue};
+use actix_web::{HttpMessage, HttpRequest, HttpResponse, web};
+use chat::errors::ErrorCode;
+use chat::ids::KeyId;
+use chat::provider::{ProviderCommand, ProviderOwner};
+use chat::state::{provider, staff};
+use serde::{Deserialize, Serialize};
+
+use super::pass::split_pass;
+use super::secret::StaffToken;
+use super::{AdminCaller, CreatedStaff, StaffService};
+use crate::net::http::bearer;
+use crate::operator_error::OperatorRefusal;
+use crate::operators::admin::acts::record_read;
+use crate::operators::admin::console::session_token;
+use crate::operators::admin::providers::console_host;
+use crate::operators::admin::server::{AdminShared, respond};
+use crate::providers::{
+    BrowserReturn, LoginWish, ProviderAnswer, ProviderPage, ProviderService, STAFF_LOGIN_PATH, visitor_of,
+};
+
+/// The console's own page, on the host at which the browser comes back.
+const CONSOLE: &str = "/";
+
+/// `POST /v1/login/begin`.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct BeginProviderLogin {
+    pub provider: KeyId,
+    /// SHA-256 of the verifier, in base64url.
+    pub challenge: String,
+    pub to: TicketReceiver,
+}
+
+/// Where the browser brings the ticket.
+#[derive(Debug, Clone, Copy, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum TicketReceiver {
+    Console,
+    /// A program that listens on this port of the browser's machine.
+    Port(u16),
+    /// The browser shows the ticket, and the person copies it.
+    Person,
+}
+
+/// `POST /v1/login/finish`.
+#[derive(Clone, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct FinishProviderLogin {
+    pub ticket: String,
+    pub verifier: String,
+}
+
+/// These routes come before everything else behind `/v1`.
+pub(in crate::operators::admin) fn routes(config: &mut web::ServiceConfig) {
+    config
+        .route(&format!("{STAFF_LOGIN_PATH}/providers"), web::get().to(list))
+        .route(&format!("{STAFF_LOGIN_PATH}/begin"), web::post().to(begin))
+        .route(&format!("{STAFF_LOGIN_PATH}/callback/{{id}}"), web::get().to(callback))
+        .route(&format!("{STAFF_LOGIN_PATH}/finish"), web::post().to(finish))
+        .route(&format!("{STAFF_LOGIN_PATH}/end"), web::post().to(end));
+}
+
+async fn list(service: web::Data<ProviderService>) -> HttpResponse {
+    respond(service.buttons(&ProviderOwner::Staff))
+}
+
+async fn begin(
+    service: web::Data<ProviderService>,
+    request: HttpRequest,
+    body: web::Json<BeginProviderLogin>,
+) -> HttpResponse {
+    let BeginProviderLogin { provider, challenge, to } = body.into_inner();
+    let begun = async {
+        let provider = service.find(ProviderOwner::Staff, provider).await?;
+        // Over SSH, the browser may not reach this listener.
+        let (back, redirect_url) = match to {
+            TicketReceiver::Console => {
+                (BrowserReturn::Page(CONSOLE.to_owned()), provider.console_redirect_url(console_host(&request)))
+            }
+            TicketReceiver::Port(port) => (BrowserReturn::Loopback(port), provider.redirect_url()),
+            TicketReceiver::Person => (BrowserReturn::Shown, provider.redirect_url()),
+        };
+        service.begin(&provider, LoginWish { back, challenge, redirect_url, is_fresh: false }).await
+    };
+    respond::<ProviderPage>(Box::pin(begun).await)
+}
+
+async fn callback(
+    service: web::Data<ProviderService>,
+    request: HttpRequest,
+    id: web::Path<KeyId>,
+    answer: web::Query<ProviderAnswer>,
+) -> HttpResponse {
+    let provider = (ProviderOwner::Staff, id.into_inner());
+    Box::pin(service.on_return(provider, answer.into_inner(), &visitor_of(&request), Ok(()))).await
+}
+
+async fn finish(
+    service: web::Data<ProviderService>,
+    accounts: web::Data<StaffService>,
+    shared: web::Data<AdminShared>,
+    request: HttpRequest,
+    body: web::Json<FinishProviderLogin>,
+) -> HttpResponse {
+    let result = Box::pin(issue_token(&service, &accounts, (&request, &shared), &body)).await;
+    if let Err(refusal) = &result {
+        service.record_refusal(&visitor_of(&request), refusal).await;
+    }
+    let mut response = respond(result);
+    response.headers_mut().insert(CACHE_CONTROL, HeaderValue::from_static("no-store"));
+    response
+}
+
+/// The token is only revealed once the login is recorded.
+async fn issue_token(
+    service: &ProviderService,
+    accounts: &StaffService,
+    (request, shared): (&HttpRequest, &AdminShared),
+    body: &FinishProviderLogin,
+) -> Result<CreatedStaff, OperatorRefusal> {
+    let ticket = service.open_staff_ticket(body.ticket.trim(), &body.verifier)?;
+    let provider = ticket.provider.clone();
+    let name = service.staff_name(&ticket).await?;
+    let token = StaffToken::generate(name.clone()).map_err(OperatorRefusal::internal)?;
+    let expires_ms = service.begin_staff_login(ticket, &name, token.hash()).await?;
+    let token = token.reveal();
+    let suspended = || OperatorRefusal::new(ErrorCode::Forbidden, format!("the account {name} is suspended"));
+    let caller = accounts.identify(&token).await?.ok_or_else(suspended)?;
+    let roles: Vec<&str> = caller.account.iter().flat_map(|account| &account.roles).map(|role| role.name()).collect();
+    let subject = format!("provider={provider} roles={}", roles.join(","));
+    request.extensions_mut().insert(caller);
+    record_read(request, shared, "provider.login", &subject).await?;
+    Ok(CreatedStaff { name, token, expires_ms })
+}
+
+/// Ends the caller's token, if a provider's login has made it. The console also gets the provider's page for a logout.
+async fn end(
+    service: web::Data<ProviderService>,
+    shared: web::Data<AdminShared>,
+    request: HttpRequest,
+) -> HttpResponse {
+    respond(Box::pin(end_login(&service, &shared, &request)).await)
+}
+
+async fn end_login(
+    service: &ProviderService,
+    shared: &AdminShared,
+    request: &HttpRequest,
+) -> Result<EndedProviderLogin, OperatorRefusal> {
+    let none = EndedProviderLogin { ended: false, url: None };
+    let of_console = session_token(request.headers(), shared);
+    let text = of_console.as_deref().or(bearer(request.headers())).unwrap_or_default();
+    let Some(token) = StaffToken::parse(split_pass(text).0) else { return Ok(none) };
+    let name = token.name.clone();
+    let meta = service.metadata().await?;
+    let login = provider::staff_login(&meta, &name, &token.hash())?;
+    let Some(((id, login), account)) = login.zip(staff::get(&meta, &name)?) else { return Ok(none) };
+    request.extensions_mut().insert(AdminCaller::staff(&name, account));
+    service.propose(ProviderCommand::EndStaffLogins { name, hashes: vec![login.hash] }).await?;
+    record_read(request, shared, "provider.logout", &format!("provider={id}")).await?;
+    if of_console.is_none() {
+        return Ok(EndedProviderLogin { ended: true, url: None });
+    }
+    let provider = service.find(ProviderOwner::Staff, id).await?;
+    let redirect_url = provider.console_redirect_url(console_host(request));
+    // The login has ended here, even if the provider is down.
+    let page = service.begin_logout(&provider, redirect_url, CONSOLE.to_owned()).await;
+    Ok(EndedProviderLogin { ended: true, url: page.ok().and_then(|page| page.url) })
+}
+
+/// The response to `POST /v1/login/end`.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct EndedProviderLogin {
+    /// False for other tokens, and for one that has ended before.
+    pub ended: bool,
+    pub url: Option<String>,
+}

@@ -1,0 +1,322 @@
+//! The rules of OpenID Connect: a provider's settings, the claims of its tokens, and what follows from them for a person.
+
+use std::collections::BTreeSet;
+
+use chat::ids::{AppId, KeyId};
+use chat::limits;
+use chat::provider::{ClaimNames, RoleRule};
+use chat::staff::{ROOT_NAME, StaffRole};
+use serde::Deserialize;
+use serde_json::Value;
+
+use crate::auth::TokenFault;
+use crate::auth::directory::OutsideIdentity;
+use crate::config::host_in_url;
+use crate::net::outbound;
+
+const DISCOVERY_PATH: &str = "/.well-known/openid-configuration";
+const LOGOUT_EVENT: &str = "http://schemas.openid.net/event/backchannel-logout";
+/// OpenID Connect Core, section 2.
+const SUBJECT_BYTES: usize = 255;
+/// Of a staff account's name, the part that comes from the person's login, and the same for the provider's id.
+const NAME_PART_BYTES: usize = 28;
+
+/// The parts of a provider's settings that are used (OpenID Connect Discovery, section 3).
+#[derive(Debug, Deserialize)]
+pub(super) struct Discovery {
+    pub(super) issuer: String,
+    pub(super) authorization_endpoint: String,
+    pub(super) token_endpoint: String,
+    pub(super) jwks_uri: String,
+    pub(super) userinfo_endpoint: Option<String>,
+    pub(super) end_session_endpoint: Option<String>,
+    scopes_supported: Option<Vec<String>>,
+    token_endpoint_auth_methods_supported: Option<Vec<String>>,
+    authorization_response_iss_parameter_supported: Option<bool>,
+}
+
+impl Discovery {
+    /// The issuer for what an operator gives: the issuer itself, or the address of its settings.
+    pub(super) fn issuer_of(given: &str) -> &str {
+        let given = given.trim().trim_end_matches('/');
+        given.strip_suffix(DISCOVERY_PATH).unwrap_or(given)
+    }
+
+    pub(super) fn url(issuer: &str) -> String {
+        format!("{issuer}{DISCOVERY_PATH}")
+    }
+
+    pub(super) fn read(document: &Value, issuer: &str) -> Result<Self, String> {
+        let host = host_in_url(issuer);
+        let discovery =
+            Self::deserialize(document).map_err(|_| format!("{host} answers with no settings of OpenID Connect"))?;
+        if discovery.issuer.trim_end_matches('/') != issuer {
+            return Err(format!("{host} calls itself {:?}: use that as the issuer", discovery.issuer));
+        }
+        // Browsers are sent to these.
+        for url in discovery.end_session_endpoint.iter().chain([&discovery.authorization_endpoint]) {
+            outbound::parse(url).map_err(|_| format!("{host} names a page that is no web address"))?;
+        }
+        Ok(discovery)
+    }
+
+    /// True if the client's secret goes into a header, which is the default. Otherwise it goes into the form.
+    pub(super) fn takes_basic(&self) -> bool {
+        let methods = self.token_endpoint_auth_methods_supported.as_deref().unwrap_or_default();
+        let has = |name: &str| methods.iter().any(|method| method == name);
+        has("client_secret_basic") || !has("client_secret_post")
+    }
+
+    /// `chosen` are the operator's scopes.
+    pub(super) fn scope(&self, chosen: &[String]) -> String {
+        let mut scopes = vec!["openid"];
+        scopes.extend(chosen.iter().map(String::as_str).filter(|scope| *scope != "openid"));
+        if chosen.is_empty() {
+            scopes.extend(["profile", "email"]);
+            scopes
+                .extend(self.scopes_supported.iter().flatten().map(String::as_str).filter(|scope| *scope == "groups"));
+        }
+        scopes.join(" ")
+    }
+
+    /// True if a browser's return names this provider, or need not name one (RFC 9207).
+    pub(super) fn has_answered(&self, issuer: Option<&str>) -> bool {
+        issuer.map_or(self.authorization_response_iss_parameter_supported != Some(true), |issuer| issuer == self.issuer)
+    }
+}
+
+/// What every token of a provider has to fit. The checks return the subject, or the reason of a refusal.
+pub(super) struct ExpectedClaims<'a> {
+    pub(super) issuer: &'a str,
+    pub(super) client_id: &'a str,
+    pub(super) now_s: u64,
+}
+
+impl ExpectedClaims<'_> {
+    /// OpenID Connect Core, section 3.1.3.7.
+    pub(super) fn check_id_token<'c>(&self, claims: &'c Value, nonce: &str) -> Result<&'c str, &'static str> {
+        let subject = self.check(claims, claims["exp"].as_f64())?;
+        if claims["nonce"] == nonce { Ok(subject) } else { Err("the token's nonce is that of another login") }
+    }
+
+    /// OpenID Connect Back-Channel Logout, section 2.6. Older providers leave `exp` out.
+    pub(super) fn check_logout_token<'c>(&self, claims: &'c Value) -> Result<&'c str, &'static str> {
+        let usual_end_s = claims["iat"].as_f64().map(|issued_s| issued_s + limits::TOKEN_AHEAD_S as f64);
+        let subject = self.check(claims, claims["exp"].as_f64().or(usual_end_s))?;
+        let is_logout = claims["events"][LOGOUT_EVENT].is_object() && claims.get("nonce").is_none();
+        if is_logout { Ok(subject) } else { Err("the token is no logout token") }
+    }
+
+    /// True if the provider has just asked for the person's credentials.
+    pub(super) fn is_fresh(&self, claims: &Value) -> bool {
+        let earliest_s = self.now_s.saturating_sub(limits::STEP_UP_MS / 1_000);
+        claims["auth_time"].as_f64().is_some_and(|time_s| time_s >= earliest_s as f64)
+    }
+
+    fn check<'c>(&self, claims: &'c Value, end_s: Option<f64>) -> Result<&'c str, &'static str> {
+        if claims["iss"] != self.issuer {
+            return Err("the token has another issuer");
+        }
+        let audiences = texts(&claims["aud"]);
+        let is_for_client = claims["azp"].as_str().map_or(audiences.len() == 1, |party| party == self.client_id);
+        if !is_for_client || !audiences.iter().any(|audience| audience == self.client_id) {
+            return Err("the token's audience is another client");
+        }
+        if end_s.is_none_or(|end_s| end_s + limits::TOKEN_LEEWAY_S as f64 <= self.now_s as f64) {
+            return Err("the token has expired");
+        }
+        if claims["nbf"].as_f64().is_some_and(|begin_s| begin_s > (self.now_s + limits::TOKEN_AHEAD_S) as f64) {
+            return Err("the token is not valid yet");
+        }
+        let subject = claims["sub"].as_str().filter(|subject| (1..=SUBJECT_BYTES).contains(&subject.len()));
+        subject.ok_or("the token names no person in sub")
+    }
+}
+
+/// The reason why the signature of a provider's token is refused.
+pub(super) fn explain(fault: TokenFault) -> &'static str {
+    match fault {
+        TokenFault::Signature | TokenFault::UnknownKey => "the token's signature is not that of the provider's keys",
+        TokenFault::Unsigned => "the token has no signature",
+        TokenFault::SharedSecret => {
+            "the token is signed with a shared secret: let the provider sign with RS256 or ES256"
+        }
+        TokenFault::Algorithm => "the token's algorithm is not that of its key: RS256, ES256 or EdDSA",
+        _ => "the token is no signed JWT",
+    }
+}
+
+/// A list of texts, or a single one.
+fn texts(value: &Value) -> Vec<String> {
+    let all = value.as_array().map_or(std::slice::from_ref(value), Vec::as_slice);
+    all.iter().filter_map(Value::as_str).map(str::to_owned).collect()
+}
+
+/// The claim with this name. Otherwise dots lead into objects, as in `realm_access.roles`.
+fn claim<'c>(claims: &'c Value, name: &str) -> Option<&'c Value> {
+    let found = claims.get(name).or_else(|| name.split('.').try_fold(claims, |value, part| value.get(part)));
+    found.filter(|value| !name.is_empty() && !value.is_null())
+}
+
+/// True if UserInfo could add something.
+pub(super) fn lacks_claims(claims: &Value, names: &ClaimNames) -> bool {
+    names.all().into_iter().any(|(_, name)| !name.is_empty() && claim(claims, name).is_none())
+}
+
+/// Adds the claims of UserInfo that the ID token lacks. Fails if they are about another person.
+pub(super) fn add_user_info(claims: &mut Value, info: Value) -> Result<(), &'static str> {
+    let is_same = info["sub"] == claims["sub"];
+    let (Some(claims), Value::Object(info), true) = (claims.as_object_mut(), info, is_same) else {
+        return Err("UserInfo is about another person");
+    };
+    for (name, value) in info {
+        claims.entry(name).or_insert(value);
+    }
+    Ok(())
+}
+
+pub(super) fn person_of(subject: &str, claims: &Value, names: &ClaimNames) -> OutsideIdentity {
+    // Some providers write this as a text. Anyone can claim an address that is not verified.
+    let is_unverified = claims["email_verified"] == false || claims["email_verified"] == "false";
+    let text = |name: &str| {
+        let value = claim(claims, name).filter(|_| !(is_unverified && name == "email"))?;
+        value.as_str().map(str::to_owned).or_else(|| value.as_u64().map(|number| number.to_string()))
+    };
+    // Providers leave the claim out for a person without groups. Some refer to another source if there are too many.
+    let has_groups = !names.groups.is_empty() && claims["_claim_names"].get(&names.groups).is_none();
+    OutsideIdentity {
+        subject: subject.to_owned(),
+        login: text(&names.user).unwrap_or_default(),
+        name: text(&names.name),
+        mail_address: text(&names.mail),
+        picture: text(&names.picture),
+        groups: has_groups.then(|| claim(claims, &names.groups).map(texts).unwrap_or_default()),
+    }
+}
+
+/// The roles of a person with these groups. An app admin has no other role, so that one only counts if it is alone.
+pub(super) fn roles_of(groups: &[String], rules: &[RoleRule]) -> (BTreeSet<StaffRole>, Option<AppId>) {
+    let fitting = || rules.iter().filter(|rule| groups.contains(&rule.group));
+    let roles: BTreeSet<StaffRole> = fitting().filter(|rule| rule.app.is_none()).map(|rule| rule.role).collect();
+    match fitting().next() {
+        Some(rule) if roles.is_empty() => ([rule.role].into(), rule.app.clone()),
+        _ => (roles, None),
+    }
+}
+
+/// The names for a new staff account, the best first: `ann`, `ann-acme`, `ann-acme-2` and so on.
+pub(super) fn staff_names(login: &str, provider: &KeyId) -> impl Iterator<Item = KeyId> + use<> {
+    let part = |text: &str| -> String {
+        let plain = deunicode::deunicode(text).to_ascii_lowercase();
+        let allowed = |c: char| if c.is_ascii_alphanumeric() || matches!(c, '.' | '_') { c } else { '-' };
+        plain.chars().map(allowed).take(NAME_PART_BYTES).collect::<String>().trim_matches(['-', '.']).to_owned()
+    };
+    let name = Some(part(login.split('@').next().unwrap_or_default())).filter(|name| !name.is_empty());
+    let name = name.unwrap_or_else(|| "staff".to_owned());
+    let longer = format!("{name}-{}", part(provider.as_str()));
+    let first = [name, longer.clone()].into_iter().filter(|name| ![ROOT_NAME, "monitoring"].contains(&name.as_str()));
+    first
+        .chain((2..=limits::STAFF + 1).map(move |number| format!("{longer}-{number}")))
+        .filter_map(|name| name.parse().ok())
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    const EXPECTED: ExpectedClaims<'static> =
+        ExpectedClaims { issuer: "https://i.example", client_id: "chat", now_s: 1_000 };
+
+    fn claims_with(changes: Value) -> Value {
+        let mut claims = json!({ "iss": "https://i.example", "aud": "chat", "sub": "1", "exp": 1_100, "nonce": "n" });
+        claims.as_object_mut().unwrap().extend(changes.as_object().unwrap().clone());
+        claims
+    }
+
+    #[test]
+    fn an_id_token_fits_this_provider_client_and_login() {
+        for right in [json!({}), json!({ "aud": ["chat"] }), json!({ "aud": ["chat", "x"], "azp": "chat" })] {
+            assert_eq!(EXPECTED.check_id_token(&claims_with(right), "n"), Ok("1"));
+        }
+        for (wrong, word) in [
+            (json!({ "iss": "https://i.example/x" }), "issuer"),
+            (json!({ "aud": ["chat", "x"] }), "audience"),
+            (json!({ "aud": "x", "azp": "chat" }), "audience"),
+            (json!({ "azp": "x" }), "audience"),
+            (json!({ "exp": 940 }), "expired"),
+            (json!({ "exp": null }), "expired"),
+            (json!({ "nbf": 2_000 }), "not valid yet"),
+            (json!({ "nonce": null }), "nonce"),
+            (json!({ "sub": "" }), "no person"),
+        ] {
+            assert!(EXPECTED.check_id_token(&claims_with(wrong), "n").unwrap_err().contains(word), "{word}");
+        }
+        assert!(EXPECTED.is_fresh(&json!({ "auth_time": 990 })));
+        assert!(!EXPECTED.is_fresh(&json!({ "auth_time": 600 })) && !EXPECTED.is_fresh(&json!({})));
+    }
+
+    #[test]
+    fn an_id_token_logs_no_one_out() {
+        let mut logout = claims_with(json!({ "events": { LOGOUT_EVENT: {} } }));
+        assert!(EXPECTED.check_logout_token(&logout).is_err());
+        logout.as_object_mut().unwrap().remove("nonce");
+        assert_eq!(EXPECTED.check_logout_token(&logout), Ok("1"));
+        logout["events"] = json!({});
+        assert!(EXPECTED.check_logout_token(&logout).is_err());
+    }
+
+    #[test]
+    fn the_table_of_claims_says_who_a_person_is() {
+        let names = ClaimNames {
+            user: "email".into(),
+            groups: "realm.roles".into(),
+            picture: String::new(),
+            ..ClaimNames::default()
+        };
+        let mut claims = json!({ "sub": "1", "email": "ann@a.example", "realm": { "roles": ["a", 7, "b"] } });
+        assert!(lacks_claims(&claims, &names));
+        assert!(add_user_info(&mut claims, json!({ "sub": "2", "name": "Ben" })).is_err());
+        add_user_info(&mut claims, json!({ "sub": "1", "name": "Ann", "email": "other@a.example" })).unwrap();
+        assert!(!lacks_claims(&claims, &names));
+        let ann = person_of("1", &claims, &names);
+        assert_eq!((ann.login.as_str(), ann.name.as_deref()), ("ann@a.example", Some("Ann")));
+        assert_eq!(ann.groups, Some(vec!["a".to_owned(), "b".to_owned()]));
+        claims["email_verified"] = json!("false");
+        let unverified = person_of("1", &claims, &names);
+        assert!(unverified.login.is_empty() && unverified.mail_address.is_none());
+        let groups = |claims: Value| person_of("1", &claims, &ClaimNames::default()).groups;
+        assert_eq!(groups(json!({})), Some(Vec::new()));
+        assert_eq!(groups(json!({ "_claim_names": { "groups": "src1" } })), None);
+    }
+
+    #[test]
+    fn staff_get_the_roles_of_their_groups_and_a_free_name() {
+        let shop = AppId::new("shop").ok();
+        let rule = |group: &str, role, app| RoleRule { group: group.to_owned(), role, app };
+        let rules = [rule("shop", StaffRole::AppAdmin, shop.clone()), rule("it", StaffRole::Operator, None)];
+        let roles = |groups: &[&str]| roles_of(&texts(&json!(groups)), &rules);
+        assert_eq!(roles(&["shop"]), ([StaffRole::AppAdmin].into(), shop));
+        assert_eq!(roles(&["shop", "it"]), ([StaffRole::Operator].into(), None));
+        assert_eq!(roles(&["sales"]), (BTreeSet::new(), None));
+        let acme = KeyId::new("acme").unwrap();
+        let names = |login: &str| staff_names(login, &acme).take(3).map(|name| name.to_string()).collect::<Vec<_>>();
+        assert_eq!(names("Jörg M@acme.example"), ["jorg-m", "jorg-m-acme", "jorg-m-acme-2"]);
+        assert_eq!((&*names("Root")[0], &*names("..")[0]), ("root-acme", "staff"));
+    }
+
+    #[test]
+    fn a_provider_is_the_issuer_that_it_was_asked_as() {
+        let issuer = Discovery::issuer_of(" https://i.example/.well-known/openid-configuration");
+        let read = |issuer_there: &str, page: &str| {
+            let document = json!({ "issuer": issuer_there, "authorization_endpoint": page, "token_endpoint": "t", "jwks_uri": "k" });
+            Discovery::read(&document, issuer)
+        };
+        let discovery = read("https://i.example/", "https://i.example/auth").unwrap();
+        assert_eq!(discovery.scope(&[]), "openid profile email");
+        assert!(discovery.takes_basic() && discovery.has_answered(None) && !discovery.has_answered(Some("other")));
+        assert!(read("https://other.example", "https://i.example/auth").unwrap_err().contains("other.example"));
+        assert!(read("https://i.example", "javascript:alert(1)").is_err());
+    }
+}

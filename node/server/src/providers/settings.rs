@@ -1,0 +1,239 @@
+//! Adds, shows and removes providers.
+
+use chat::command::{ClusterCommand, Command};
+use chat::errors::ErrorCode;
+use chat::ids::{AppId, KeyId};
+use chat::limits;
+use chat::provider::{ClaimNames, ProviderCommand, ProviderOwner, ProviderSettings, RoleRule};
+use chat::staff::StaffRole;
+use chat::state::provider;
+use cluster::ShardView;
+use serde::{Deserialize, Serialize};
+use zeroize::Zeroizing;
+
+use super::core::Discovery;
+use super::fetched::DocumentAge;
+use super::{IdentityProvider, ProviderService};
+use crate::auth::ticket::digest_of;
+use crate::metadata;
+use crate::names::{NamedBy, display_name};
+use crate::net::outbound;
+use crate::operator_error::OperatorRefusal;
+
+const SECRET_PURPOSE: &str = "provider secret";
+
+/// `PUT /v1/apps/APP/providers/ID`, and `PUT /v1/staff-providers/ID`.
+#[derive(Clone, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct NewProvider {
+    /// The issuer, or the address of its discovery document.
+    pub issuer: String,
+    pub client_id: String,
+    /// Without one, a provider that is replaced keeps its secret, if issuer and client stay the same.
+    pub client_secret: Option<Zeroizing<String>>,
+    /// The id by default.
+    pub name: Option<String>,
+    /// The public address of the client listener. That of this node by default.
+    pub address: Option<String>,
+    #[serde(default)]
+    pub scopes: Vec<String>,
+    #[serde(default)]
+    pub claims: ClaimNames,
+    #[serde(default)]
+    pub roles: Vec<RoleRule>,
+    #[serde(default)]
+    pub take_over: bool,
+    /// A provider with this id may exist.
+    #[serde(default)]
+    pub replace: bool,
+}
+
+/// A provider without its secret.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct ProviderInfo {
+    pub id: KeyId,
+    /// `None` for a provider of the staff.
+    pub app: Option<AppId>,
+    pub name: String,
+    pub issuer: String,
+    pub client_id: String,
+    pub has_secret: bool,
+    pub scopes: Vec<String>,
+    pub claims: ClaimNames,
+    pub roles: Vec<RoleRule>,
+    pub take_over: bool,
+    /// The addresses to register at the provider, for logins and logouts.
+    pub redirect_urls: Vec<String>,
+    pub backchannel_url: String,
+    /// The result of a check just now. Lists have none.
+    pub problem: Option<String>,
+}
+
+/// `console` is the host by which the caller reaches the admin listener.
+impl ProviderService {
+    pub(crate) async fn set(
+        &self,
+        (owner, id): (ProviderOwner, KeyId),
+        wanted: NewProvider,
+        console: &str,
+    ) -> Result<ProviderInfo, OperatorRefusal> {
+        let settings = self.settings_of(&metadata::read(&self.cluster).await?, (&owner, &id), wanted)?;
+        let provider = IdentityProvider { owner: owner.clone(), id: id.clone(), settings: settings.clone() };
+        let problem = self.check(&provider).await.map_err(|refusal| OperatorRefusal::invalid(refusal.message))?;
+        self.propose(ProviderCommand::Set { owner, id, settings: Box::new(settings) }).await?;
+        Ok(provider.info(console, problem))
+    }
+
+    pub(crate) async fn show(
+        &self,
+        (owner, id): (ProviderOwner, KeyId),
+        console: &str,
+    ) -> Result<ProviderInfo, OperatorRefusal> {
+        let provider = self.find(owner, id).await?;
+        let problem = self.check(&provider).await.unwrap_or_else(|refusal| Some(refusal.message));
+        Ok(provider.info(console, problem))
+    }
+
+    pub(crate) async fn list(&self, owner: ProviderOwner, console: &str) -> Result<Vec<ProviderInfo>, OperatorRefusal> {
+        let meta = metadata::read(&self.cluster).await?;
+        if let Some(app) = owner.app() {
+            metadata::require_app(&meta, app)?;
+        }
+        let info = |(id, settings)| IdentityProvider { owner: owner.clone(), id, settings }.info(console, None);
+        Ok(provider::all(&meta, &owner)?.into_iter().map(info).collect())
+    }
+
+    /// Returns true if the command has changed something.
+    pub(crate) async fn propose(&self, command: ProviderCommand) -> Result<bool, OperatorRefusal> {
+        let is_login = matches!(command, ProviderCommand::BeginStaffLogin { .. });
+        let explain = |code: ErrorCode| match code {
+            ErrorCode::LimitReached if is_login => format!("the limit is {} accounts of staff", limits::STAFF),
+            ErrorCode::LimitReached => format!("an app may have {} providers, and so may the staff", limits::PROVIDERS),
+            ErrorCode::InvalidField => format!("the settings of a provider may have {} bytes", limits::PROVIDER_BYTES),
+            ErrorCode::AccountExists => "another person has just taken the account's name: log in again".to_owned(),
+            other => other.name().to_owned(),
+        };
+        let command = Command::Cluster(ClusterCommand::Provider { command: Box::new(command) });
+        Ok(!metadata::submit(&self.cluster, command, explain).await?.duplicate)
+    }
+
+    fn settings_of(
+        &self,
+        meta: &ShardView,
+        (owner, id): (&ProviderOwner, &KeyId),
+        wanted: NewProvider,
+    ) -> Result<ProviderSettings, OperatorRefusal> {
+        let invalid = |field: &str, reason: String| OperatorRefusal::invalid(format!("{field}: {reason}"));
+        for app in owner.app().into_iter().chain(wanted.roles.iter().filter_map(|rule| rule.app.as_ref())) {
+            metadata::require_app(meta, app)?;
+        }
+        check_wanted(owner, id, &wanted).map_err(OperatorRefusal::invalid)?;
+        let stored = provider::get(meta, owner, id)?;
+        if stored.is_some() && !wanted.replace {
+            let message = format!("{owner} has a provider {id} already: change it with --replace");
+            return Err(OperatorRefusal::new(ErrorCode::IdConflict, message));
+        }
+        let issuer = Discovery::issuer_of(&wanted.issuer).to_owned();
+        outbound::parse(&issuer).map_err(|reason| invalid("issuer", reason))?;
+        // A provider that is replaced keeps the address that is registered there.
+        let address = wanted.address.as_deref().or(stored.as_ref().map(|stored| stored.address.as_str()));
+        let address =
+            outbound::parse(address.unwrap_or(&self.page_url)).map_err(|reason| invalid("address", reason))?;
+        let address = format!("{}{}", address.origin().ascii_serialization(), address.path().trim_end_matches('/'));
+        let name = display_name(wanted.name.as_deref().unwrap_or(id.as_str()), NamedBy::App);
+        let same_client = stored.filter(|stored| stored.issuer == issuer && stored.client_id == wanted.client_id);
+        let client_secret = match &wanted.client_secret {
+            Some(secret) => Some(self.tickets.0.seal_same(SECRET_PURPOSE, secret.as_bytes()).into()),
+            None => same_client.and_then(|stored| stored.client_secret),
+        };
+        Ok(ProviderSettings {
+            name: name.map_err(|error| invalid("name", error.to_string()))?,
+            issuer,
+            client_id: wanted.client_id,
+            client_secret,
+            address,
+            scopes: wanted.scopes,
+            claims: wanted.claims,
+            roles: wanted.roles,
+            takes_over: wanted.take_over,
+        })
+    }
+
+    pub(super) fn client_secret(
+        &self,
+        provider: &IdentityProvider,
+    ) -> Result<Option<Zeroizing<String>>, OperatorRefusal> {
+        let Some(sealed) = &provider.settings.client_secret else { return Ok(None) };
+        let secret = self.tickets.0.open(SECRET_PURPOSE, sealed).ok().and_then(|plain| String::from_utf8(plain).ok());
+        let secret = secret.ok_or_else(|| OperatorRefusal::internal("the client's secret cannot be decrypted"))?;
+        Ok(Some(Zeroizing::new(secret)))
+    }
+
+    /// Fails if the provider or its keys cannot be read. Returns a problem with the client, which may not be registered
+    /// yet: providers check the client before they find that the code is made up.
+    async fn check(&self, provider: &IdentityProvider) -> Result<Option<String>, OperatorRefusal> {
+        let IdentityProvider { owner, settings, .. } = provider;
+        let unreachable = |reason| provider.unreachable(reason);
+        let discovery = self.calls.discovery(owner, &settings.issuer, DocumentAge::New).await.map_err(unreachable)?;
+        self.calls.check_key_set(owner, &discovery.jwks_uri).await.map_err(unreachable)?;
+        let secret = self.client_secret(provider)?;
+        let client = (settings.client_id.as_str(), secret.as_deref().map(String::as_str));
+        let made_up = digest_of("a check");
+        let redirect_url = provider.redirect_url();
+        let grant =
+            [("code", made_up.as_str()), ("code_verifier", made_up.as_str()), ("redirect_uri", redirect_url.as_str())];
+        Ok(match self.calls.redeem(owner, &discovery, client, &grant).await {
+            Ok(answer) if answer["error"] == "invalid_client" || answer["error"] == "unauthorized_client" => {
+                Some(format!(
+                    "{} does not know the client {}, or wants another secret",
+                    provider.title(),
+                    settings.client_id
+                ))
+            }
+            Ok(_) => None,
+            Err(reason) => Some(unreachable(reason).message),
+        })
+    }
+}
+
+fn check_wanted(owner: &ProviderOwner, id: &KeyId, wanted: &NewProvider) -> Result<(), &'static str> {
+    let is_staff = *owner == ProviderOwner::Staff;
+    let is_wrong_rule =
+        |rule: &RoleRule| rule.group.is_empty() || (rule.role == StaffRole::AppAdmin) != rule.app.is_some();
+    let mistakes = [
+        (id.as_str().starts_with('.'), "id: it must not begin with a dot"),
+        (wanted.client_id.trim().is_empty(), "client_id: it is empty"),
+        (wanted.client_secret.as_ref().is_some_and(|secret| secret.is_empty()), "client_secret: it is empty"),
+        (is_staff && wanted.roles.is_empty(), "roles: name the groups that may log in, with --role GROUP=ROLE"),
+        (is_staff && wanted.claims.groups.is_empty(), "claims: roles come from the groups, so these need a claim"),
+        (is_staff && wanted.take_over, "take_over: only for a provider of an app"),
+        (!is_staff && !wanted.roles.is_empty(), "roles: only for a provider of the staff"),
+        (wanted.roles.iter().any(is_wrong_rule), "roles: each needs a group, and app_admin alone needs an app"),
+    ];
+    mistakes.into_iter().find(|(is_made, _)| *is_made).map_or(Ok(()), |(_, message)| Err(message))
+}
+
+impl IdentityProvider {
+    fn info(self, console: &str, problem: Option<String>) -> ProviderInfo {
+        let for_console = (self.owner == ProviderOwner::Staff).then(|| self.console_redirect_url(console));
+        let redirect_urls = for_console.into_iter().chain([self.redirect_url()]).collect();
+        let backchannel_url = self.backchannel_url();
+        let ProviderSettings { name, issuer, client_id, client_secret, scopes, claims, roles, takes_over, .. } =
+            self.settings;
+        ProviderInfo {
+            id: self.id,
+            app: self.owner.app().cloned(),
+            name,
+            issuer,
+            client_id,
+            has_secret: client_secret.is_some(),
+            scopes,
+            claims,
+            roles,
+            take_over: takes_over,
+            redirect_urls,
+            backchannel_url,
+            problem,
+        }
+    }
+}
