@@ -23,6 +23,8 @@ mod consent;
 mod containment;
 mod containment_data;
 mod containment_kinds;
+mod convert;
+mod convert_matrix;
 mod detection;
 mod dev;
 mod directory;

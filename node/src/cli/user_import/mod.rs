@@ -20,6 +20,7 @@ use std::time::{Duration, Instant};
 
 use node::admin::{AdminClient, ListedUser};
 
+pub(super) use self::core::decode;
 use self::core::{ListError, ListForm, PeopleList, RowNote};
 pub(crate) use args::UserImportArgs;
 use first_passwords::PasswordFile;

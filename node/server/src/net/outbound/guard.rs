@@ -124,6 +124,11 @@ fn translated(ip: IpAddr) -> IpAddr {
     }
 }
 
+/// True for an address of the public Internet, also if it stands for an IPv4 address.
+pub fn is_public_address(ip: IpAddr) -> bool {
+    is_public(translated(ip))
+}
+
 /// True for addresses of the public Internet.
 fn is_public(ip: IpAddr) -> bool {
     match ip {

@@ -33,6 +33,7 @@ use crate::config::{NodeConfig, SecretError, host_in_url};
 use connector::{ConnectError, Connector};
 pub(crate) use guard::CallPurpose;
 use guard::Guard;
+pub use guard::is_public_address;
 pub(crate) use proxy::OutboundProxy;
 
 const TIMEOUT: Duration = Duration::from_millis(limits::WEBHOOK_DEADLINE_MS);

@@ -16,6 +16,7 @@ mod titles;
 mod workbook;
 
 pub(super) use people::{IdSource, Person, RowNote};
+pub(in crate::cli) use text::decode;
 pub(super) use text::quotable;
 pub(super) use titles::Field;
 

@@ -31,13 +31,13 @@ pub(super) fn kind(bytes: &[u8]) -> FileKind {
 }
 
 #[derive(Debug, PartialEq, Eq)]
-pub(super) struct DecodedText {
+pub(in crate::cli) struct DecodedText {
     /// With `\n` as the only line end.
-    pub(super) text: String,
-    pub(super) encoding: &'static str,
+    pub(in crate::cli) text: String,
+    pub(in crate::cli) encoding: &'static str,
 }
 
-pub(super) fn decode(bytes: &[u8]) -> DecodedText {
+pub(in crate::cli) fn decode(bytes: &[u8]) -> DecodedText {
     let (text, encoding) = match encoding_of_unicode(bytes) {
         Some((encoding, mark)) => {
             (encoding.decode_without_bom_handling(&bytes[mark..]).0.into_owned(), encoding.name())

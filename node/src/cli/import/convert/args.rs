@@ -1,0 +1,117 @@
+//! Arguments of `campanile import convert`.
+
+use std::path::PathBuf;
+
+use chat::limits;
+use clap::{Args, Subcommand};
+use jiff::tz::TimeZone;
+use reqwest::Url;
+
+use super::core::hosts::FileHost;
+
+#[derive(Debug, Subcommand)]
+pub(crate) enum ConvertSubcommand {
+    /// Convert Slack's export, and download its files
+    Slack(ConvertSlackArgs),
+    /// Convert Mattermost's bulk export
+    Mattermost(ConvertMattermostArgs),
+    /// Convert the users and rooms of a running Synapse
+    Matrix(ConvertMatrixArgs),
+    /// Convert the JSON export of Telegram Desktop
+    Telegram(ConvertTelegramArgs),
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct ConvertOutputArgs {
+    /// Folder for the result: a new one, or that of an earlier conversion, whose files and user ids are kept
+    #[arg(long, value_name = "FOLDER")]
+    pub(super) to: PathBuf,
+    /// Leave out larger files. The default is the file limit of a new app
+    #[arg(long, value_name = "MIB", default_value_t = limits::FILE_BYTES >> 20)]
+    pub(super) max_file_mib: u64,
+    /// Print JSON
+    #[arg(long)]
+    pub(super) json: bool,
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct ConvertDownloadArgs {
+    /// File with the source's token, which only you may read [default: the variable CAMPANILE_SOURCE_TOKEN]
+    #[arg(long, value_name = "FILE")]
+    pub(super) token_file: Option<PathBuf>,
+    /// Also download from this host, which may be private. For Slack it gets the token. Can be repeated
+    #[arg(long, value_name = "HOST[:PORT]")]
+    pub(super) file_host: Vec<FileHost>,
+    /// CA certificates (PEM) to trust besides those of the system
+    #[arg(long, value_name = "FILE")]
+    pub(super) ca: Option<PathBuf>,
+    /// Download no files
+    #[arg(long)]
+    pub(super) no_downloads: bool,
+}
+
+#[derive(Debug, Args)]
+#[command(after_help = "\
+The exit code is 1 if downloads failed. The same command then repeats only these.
+
+Example:
+  campanile import convert slack export.zip --to history")]
+pub(crate) struct ConvertSlackArgs {
+    /// ZIP file or its unpacked folder
+    pub(super) export: PathBuf,
+    #[command(flatten)]
+    pub(super) output: ConvertOutputArgs,
+    #[command(flatten)]
+    pub(super) downloads: ConvertDownloadArgs,
+}
+
+#[derive(Debug, Args)]
+#[command(after_help = "\
+Example:
+  campanile import convert mattermost export.zip --to history")]
+pub(crate) struct ConvertMattermostArgs {
+    /// ZIP file, its unpacked folder, or the .jsonl file
+    pub(super) export: PathBuf,
+    #[command(flatten)]
+    pub(super) output: ConvertOutputArgs,
+}
+
+#[derive(Debug, Args)]
+#[command(after_help = "\
+The token is that of a server admin. The command only reads. The exit code is 1 if downloads failed.
+
+Example:
+  campanile import convert matrix --server https://matrix.example.org --token-file admin.token --to history")]
+pub(crate) struct ConvertMatrixArgs {
+    /// Address of Synapse at which /_synapse/admin and /_matrix are reached
+    #[arg(long, value_name = "URL", value_parser = parse_server)]
+    pub(super) server: Url,
+    #[command(flatten)]
+    pub(super) output: ConvertOutputArgs,
+    #[command(flatten)]
+    pub(super) downloads: ConvertDownloadArgs,
+}
+
+#[derive(Debug, Args)]
+#[command(after_help = "\
+Example:
+  campanile import convert telegram ChatExport --to history")]
+pub(crate) struct ConvertTelegramArgs {
+    /// Folder of the export, a ZIP file of it, or its result.json
+    pub(super) export: PathBuf,
+    /// Time zone of the computer that made the export, such as Europe/Berlin. Only older exports need it
+    #[arg(long, value_name = "ZONE", value_parser = parse_time_zone)]
+    pub(super) time_zone: Option<TimeZone>,
+    #[command(flatten)]
+    pub(super) output: ConvertOutputArgs,
+}
+
+fn parse_server(text: &str) -> Result<Url, &'static str> {
+    let is_plain = |url: &Url| url.username().is_empty() && url.password().is_none() && url.query().is_none();
+    let url = Url::parse(text).ok().filter(|url| matches!(url.scheme(), "https" | "http") && is_plain(url));
+    url.ok_or("it must be an address such as https://matrix.example.org or http://localhost:8008")
+}
+
+fn parse_time_zone(name: &str) -> Result<TimeZone, &'static str> {
+    TimeZone::get(name).map_err(|_| "it must be the name of a time zone, such as Europe/Berlin or UTC")
+}

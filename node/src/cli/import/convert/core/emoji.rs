@@ -1,0 +1,84 @@
+//! Emoji by the names that Slack and Mattermost have for them.
+
+use std::collections::HashMap;
+use std::sync::LazyLock;
+
+use super::draft::Draft;
+use super::omissions::Omitted;
+
+static BY_NAME: LazyLock<HashMap<&str, &str>> = LazyLock::new(|| {
+    let lines = include_str!("data/emoji.txt").lines().filter(|line| !line.starts_with("# "));
+    let emoji = lines.filter_map(|line| line.split_once(' '));
+    let named = emoji.flat_map(|(emoji, names)| names.split(' ').map(move |name| (name, emoji)));
+    named.chain([("simple_smile", "🙂")]).collect()
+});
+
+/// The endings of Slack and of Mattermost. One that ends like another stands before it.
+const SKIN_TONES: [(&str, &str, char); 5] = [
+    ("::skin-tone-3", "_medium_light_skin_tone", '\u{1f3fc}'),
+    ("::skin-tone-5", "_medium_dark_skin_tone", '\u{1f3fe}'),
+    ("::skin-tone-2", "_light_skin_tone", '\u{1f3fb}'),
+    ("::skin-tone-4", "_medium_skin_tone", '\u{1f3fd}'),
+    ("::skin-tone-6", "_dark_skin_tone", '\u{1f3ff}'),
+];
+const NAME_BYTES: usize = 100;
+
+fn find(name: &str) -> Option<String> {
+    if let Some(emoji) = BY_NAME.get(name) {
+        let mut emoji = (*emoji).to_owned();
+        chat::text::tidy_reaction(&mut emoji);
+        return Some(emoji);
+    }
+    let (plain, tone) = SKIN_TONES.iter().find_map(|(slack, mattermost, tone)| {
+        Some((name.strip_suffix(slack).or_else(|| name.strip_suffix(mattermost))?, *tone))
+    })?;
+    let mut signs = BY_NAME.get(plain)?.chars();
+    let mut emoji: String = signs.next().into_iter().chain([tone]).chain(signs).collect();
+    chat::text::tidy_reaction(&mut emoji);
+    Some(emoji)
+}
+
+/// The emoji of a reaction. A custom one stays as its name.
+pub(super) fn reaction(name: &str, draft: &mut Draft) -> String {
+    find(name).unwrap_or_else(|| {
+        draft.omit(Omitted::CustomEmoji, name);
+        format!(":{name:.60}:")
+    })
+}
+
+/// Replaces `:tada:` in a text. Unknown names stay, and so do parts of words, times and addresses.
+pub(super) fn replace(text: &str) -> String {
+    let mut replaced = String::with_capacity(text.len());
+    let mut rest = text;
+    while let Some((before, after)) = rest.split_once(':') {
+        replaced.push_str(before);
+        let is_in_word = replaced.ends_with(|c: char| c.is_ascii_alphanumeric() || c == '/');
+        let ends = after.bytes().take(NAME_BYTES).enumerate().filter(|(_, byte)| *byte == b':').map(|(at, _)| at);
+        // The third colon ends a name with Slack's skin tone.
+        let ends: Vec<usize> = ends.take(3).collect();
+        match ends.iter().rev().filter(|_| !is_in_word).find_map(|end| Some((find(&after[..*end])?, *end))) {
+            Some((emoji, end)) => {
+                replaced.push_str(&emoji);
+                rest = &after[end + 1..];
+            }
+            None => {
+                replaced.push(':');
+                rest = after;
+            }
+        }
+    }
+    replaced + rest
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn names_become_emoji() {
+        assert_eq!(replace(":tada::+1::skin-tone-3: ok :heart:"), "🎉👍🏼 ok ❤️");
+        assert_eq!(replace(":+1_medium_dark_skin_tone: :point_up::skin-tone-2: :hash:"), "👍🏾 ☝🏻 #️⃣");
+        let kept = "at 10:100:30, :our-logo: and https://example.org/:x:";
+        assert_eq!(replace(kept), kept);
+    }
+}

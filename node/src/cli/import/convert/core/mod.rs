@@ -1,0 +1,25 @@
+//! Turns the records of other chat services into a [`Draft`](draft::Draft), without files or network.
+//!
+//! - `slack` with `mrkdwn`, `mattermost`, `matrix`, `telegram`: one source each.
+//! - `draft`: what they produce. `people`: user ids. `omissions`: what is left out. `lines`: a draft's messages in the
+//!   import format.
+//! - `json`, `encoding`, `names`: damaged and foreign texts. `markup`, `emoji`: the texts of messages.
+//! - `hosts`: the servers that may be called.
+
+pub(super) mod draft;
+mod emoji;
+pub(super) mod encoding;
+pub(super) mod hosts;
+pub(super) mod json;
+pub(super) mod lines;
+#[cfg(test)]
+mod mangled_tests;
+mod markup;
+pub(super) mod matrix;
+pub(super) mod mattermost;
+mod mrkdwn;
+pub(super) mod names;
+pub(super) mod omissions;
+pub(super) mod people;
+pub(super) mod slack;
+pub(super) mod telegram;
