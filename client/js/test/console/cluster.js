@@ -43,8 +43,8 @@ async function freePort(nodes) {
   }
 }
 
-/** @param {string} binary @param {number} count */
-export async function startCluster(binary, count) {
+/** @param {string} binary @param {number} count @param {string} [settings] They continue the section `[notify]`. */
+export async function startCluster(binary, count, settings = "") {
   const dir = await mkdtemp(join(tmpdir(), "campanile-console-"));
   const port = await freePort(count);
   const cluster = join(dir, "cluster");
@@ -65,7 +65,7 @@ export async function startCluster(binary, count) {
     Array.from({ length: count }, async (_, place) => {
       await appendFile(
         config(place + 1),
-        '\n[notify]\nservice = "Bell"\noperator = "Bell Inc."\ncontact = "security@bell.example"\n',
+        `\n[notify]\nservice = "Bell"\noperator = "Bell Inc."\ncontact = "security@bell.example"\n${settings}\n`,
       );
       const node = spawn(binary, ["node", "start", "--config", config(place + 1)], {
         stdio: ["ignore", "pipe", "ignore"],
