@@ -18,6 +18,7 @@ use crate::messaging::files::Bucket;
 use crate::messaging::filters::MessageFilters;
 use crate::net::outbound::{CallPurpose, Outbound};
 use crate::people::notify;
+use crate::providers::{LoginServer, ProviderService};
 
 /// The time for one service. Mail servers take the longest.
 const TIMEOUT: Duration = Duration::from_secs(70);
@@ -64,6 +65,7 @@ pub(crate) async fn try_all(
     webhooks: &WebhookService,
     push: &PushNotifier,
     filters: &MessageFilters,
+    providers: &ProviderService,
 ) -> Vec<TriedService> {
     let outbound = webhooks.outbound();
     let mut attempts = settings_attempts(outbound.config(), outbound);
@@ -74,6 +76,10 @@ pub(crate) async fn try_all(
     for (app, id, url) in filters.hooks() {
         let settings = format!("campanile filter list {app}");
         attempts.push(server_attempt(outbound.for_app(&app).clone(), format!("filter {id} of {app}"), url, settings));
+    }
+    for LoginServer { app, purpose, url, settings } in providers.servers().unwrap_or_default() {
+        let client = app.map_or(outbound, |app| outbound.for_app(&app));
+        attempts.push(server_attempt(client.clone(), purpose, url, settings));
     }
     let mut has_browsers = false;
     for (app, carrier, service) in push.carriers() {

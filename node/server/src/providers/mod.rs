@@ -30,6 +30,7 @@ use crate::config::host_in_url;
 use crate::net::outbound::Outbound;
 use crate::operator_error::OperatorRefusal;
 use calls::ProviderCalls;
+pub(crate) use settings::LoginServer;
 pub use settings::{NewProvider, ProviderInfo};
 pub(crate) use visit::{BrowserReturn, LoginWish, ProviderAnswer, visitor_of};
 

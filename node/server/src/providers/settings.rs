@@ -6,7 +6,7 @@ use chat::ids::{AppId, KeyId};
 use chat::limits;
 use chat::provider::{ClaimNames, ProviderCommand, ProviderOwner, ProviderSettings, RoleRule};
 use chat::staff::StaffRole;
-use chat::state::provider;
+use chat::state::{provider, query};
 use cluster::ShardView;
 use serde::{Deserialize, Serialize};
 use zeroize::Zeroizing;
@@ -14,6 +14,7 @@ use zeroize::Zeroizing;
 use super::core::Discovery;
 use super::fetched::DocumentAge;
 use super::{IdentityProvider, ProviderService};
+use crate::auth::app_key::StoredKey;
 use crate::auth::ticket::digest_of;
 use crate::metadata;
 use crate::names::{NamedBy, display_name};
@@ -69,8 +70,44 @@ pub struct ProviderInfo {
     pub problem: Option<String>,
 }
 
-/// `console` is the host by which the caller reaches the admin listener.
+/// A provider or a key set that logins depend on.
+pub(crate) struct LoginServer {
+    /// `None` for the staff.
+    pub(crate) app: Option<AppId>,
+    pub(crate) purpose: String,
+    pub(crate) url: String,
+    /// The command that shows it.
+    pub(crate) settings: String,
+}
+
 impl ProviderService {
+    /// All of them, as far as this node knows.
+    pub(crate) fn servers(&self) -> Result<Vec<LoginServer>, OperatorRefusal> {
+        let meta = self.local_metadata()?;
+        let mut servers = Vec::new();
+        let mut owners = vec![ProviderOwner::Staff];
+        for (app, record) in query::apps(&meta, limits::APPS)? {
+            for key in &record.token_keys {
+                let StoredKey::Address(url) = StoredKey::read(&key.pem) else { continue };
+                let purpose = format!("key set {} of {app}", key.id);
+                let settings = format!("campanile app show {app}");
+                servers.push(LoginServer { app: Some(app.clone()), purpose, url: url.to_owned(), settings });
+            }
+            owners.push(ProviderOwner::App(app));
+        }
+        for owner in owners {
+            let option = owner.app().map_or_else(|| "--staff".to_owned(), |app| format!("--app {app}"));
+            servers.extend(provider::all(&meta, &owner)?.into_iter().map(|(id, stored)| LoginServer {
+                app: owner.app().cloned(),
+                purpose: format!("provider {id} of {owner}"),
+                url: Discovery::url(&stored.issuer),
+                settings: format!("campanile provider show {id} {option}"),
+            }));
+        }
+        Ok(servers)
+    }
+
+    /// `console` is the host by which the caller reaches the admin listener.
     pub(crate) async fn set(
         &self,
         (owner, id): (ProviderOwner, KeyId),

@@ -344,8 +344,9 @@ async fn try_outbound(
     webhooks: web::Data<WebhookService>,
     push: web::Data<PushNotifier>,
     filters: web::Data<MessageFilters>,
+    providers: web::Data<ProviderService>,
 ) -> HttpResponse {
-    HttpResponse::Ok().json(outbound::try_all(&webhooks, &push, &filters).await)
+    HttpResponse::Ok().json(outbound::try_all(&webhooks, &push, &filters, &providers).await)
 }
 
 /// Starts to check every stored record. The status shows the progress.
