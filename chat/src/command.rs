@@ -19,6 +19,7 @@ use crate::errors::ErrorCode;
 use crate::event::Relations;
 use crate::feed::FeedCommand;
 use crate::ids::{AppId, ConversationId, DeviceId, KeyId, NodeId, ShardId, UserId};
+use crate::import::ImportCommand;
 use crate::incident::IncidentCommand;
 use crate::later::LaterCommand;
 use crate::ledger::KeysCommand;
@@ -83,6 +84,8 @@ pub enum Command {
     Broadcast { app: AppId, id: Uuid, command: BroadcastCommand },
     /// Feature level 6: a change that comes from a directory of the app. Each command names its shard.
     Directory { app: AppId, directory: KeyId, command: Box<DirectoryCommand> },
+    /// Feature level 6: history from another service.
+    Import { app: AppId, command: ImportCommand },
 }
 
 /// Retention: the settings of operators, and the deletions that a shard's leader proposes.
@@ -460,6 +463,7 @@ impl Command {
             Self::PairNews { news } => news.len() * (IDS + sealed_len(limits::REQUEST_TEXT_BYTES, 1)),
             Self::Broadcast { command, .. } => command.size_bound(),
             Self::Directory { command, .. } => command.size_bound(),
+            Self::Import { command, .. } => command.size_bound(),
             Self::Security(command) => command.size_bound(),
             Self::Feed { command, .. } => command.size_bound(),
         }
@@ -482,6 +486,7 @@ impl Command {
             Self::User { command, .. } => !matches!(command, UserCommand::CreateAccount { password: Some(_) }),
             Self::Cluster(_)
             | Self::Broadcast { .. }
+            | Self::Import { .. }
             | Self::OutboxDelivered { .. }
             | Self::ListChanges { .. }
             | Self::Directory { .. }

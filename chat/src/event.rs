@@ -202,4 +202,7 @@ pub enum Committed {
     /// A vote changed the counts of a poll. It has no sequence number, because only the newest counts matter. Feature
     /// level 6.
     Voted(Box<CountedVote>),
+    /// An import added the events up to `head`, or retention removed imported messages. Sessions read them from history.
+    /// `changed` are the messages whose text is no longer the same. Feature level 6.
+    Imported { app: AppId, conversation: ConversationId, head: u64, changed: Vec<u64> },
 }

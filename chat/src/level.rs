@@ -72,6 +72,9 @@ pub const THREADS: u16 = 6;
 /// From this level on, users schedule messages and set reminders, and apps send broadcasts.
 pub const LATER: u16 = 6;
 
+/// From this level on, history can be imported.
+pub const IMPORTS: u16 = 6;
+
 /// From this level on, users decide who learns what they have read.
 pub const HIDDEN_READS: u16 = 6;
 
@@ -153,6 +156,7 @@ pub const LEVELS: [FeatureLevel; NEWEST as usize] = [
                  accounts and groups from an organization's directory, and SCIM; \
                  polls; \
                  exports of whole apps; \
+                 history from other services (campanile import); \
                  search in messages of shards on other nodes; \
                  logins at OpenID Connect providers, key sets, and tokens with RS256 and ES256; \
                  archived and hidden conversations, folders, and groups that users find by name; \
@@ -314,6 +318,7 @@ pub fn required_level(command: &Command) -> u16 {
         | Command::PairNews { .. } => 1,
         Command::Broadcast { .. } => LATER,
         Command::Directory { .. } => DIRECTORIES,
+        Command::Import { .. } => IMPORTS,
         Command::Security(_) => 4,
         Command::Upgrade { .. } | Command::Feed { .. } => 5,
     }

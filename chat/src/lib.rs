@@ -13,6 +13,7 @@
 //! - [`feed`]: an index of an app's events for consumers outside the cluster; [`webhook`]: one kind of consumer.
 //! - [`filter`]: message filters of apps.
 //! - [`group`]: settings of groups.
+//! - [`import`]: history from other services.
 //! - [`later`]: scheduled messages and reminders; [`broadcast`]: messages of an app to many users.
 //! - [`level`]: feature levels, which decide about the commands that a cluster's log may have.
 //! - [`login`]: passwords, devices that stay logged in or out, and the spelling of user ids.
@@ -44,6 +45,7 @@ pub mod feed;
 pub mod files;
 pub mod filter;
 pub mod group;
+pub mod import;
 pub mod incident;
 pub mod later;
 pub mod ledger;

@@ -57,6 +57,7 @@ pub fn wire_event(
                 burn: life.burn,
                 thread,
                 answers: None,
+                imported: false,
             }
         }
         Event::GroupCreated { by, name, members } => EventContent::GroupCreated { by, name, members },

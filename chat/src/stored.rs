@@ -265,6 +265,17 @@ pub mod uses {
         "",
     )
     .with_impact("contract: the app informs its users", "reveals that one account exists", "shown to no caller");
+    pub const IMPORT: Use = new_use(
+        "importing nothing twice, and nothing that was removed or erased",
+        "as long as the app",
+        "a hash of an id in the source",
+        "",
+    )
+    .with_impact(
+        "legal duty: erased data stays erased",
+        "reveals that something of a known export was imported",
+        "hashes without content, names sealed with the user's key",
+    );
     pub const DELIVERY: Use = new_use("sending changes to other shards", "until it is delivered", "user", "")
         .with_impact(
             "contract: other shards need the changes",

@@ -1559,3 +1559,53 @@ fn filters_and_reviews() {
     }
     golden(Kind::Entry, "entry_filters", &EntryBatch { time_ms: TIME_MS, commands });
 }
+
+#[test]
+fn imports() {
+    use chat::import::{ImportCommand, ImportContent, ImportItem, item_id};
+    use chat::state::record::{ImportedAuthor, ImportedHistory, ImportedId, ImportedPerson, ImportedRun};
+
+    let message = client_msg_id();
+    let subject = Subject { app: 7, user: Some(9) };
+    let runs = vec![ImportedRun { first: 2, last: 300, kept_from: 40 }];
+    let history = ImportedHistory {
+        runs,
+        last_seq: 300,
+        last_ms: TIME_MS,
+        latest_ms: TIME_MS + 1,
+        has_others: true,
+        is_created: false,
+        is_open: true,
+    };
+    state("imported_history", history);
+    state("imported_id", ImportedId { seq: 300, is_sent: false, editor: Some(70_000) });
+    state("imported_author", ImportedAuthor { messages: 300 });
+    state("imported_person", ImportedPerson { subject, user: Bytes::from_static(b"sealed") });
+    state("import_item_id", item_id(message.0, &[b"reaction", b"+1", b"bob"]));
+    let body = SealedBody { key_id: 1, kind: BodyKind::Text, bytes: Bytes::from_static(b"sealed") };
+    let contents = [
+        ImportContent::Group { name: "Team".to_owned(), settings: Box::new(GroupSettings::new(GroupKind::Work)) },
+        ImportContent::Message { body: body.clone(), relations: None, thread: Some(message), reply_to: None },
+        ImportContent::Sent { seq: 300 },
+        ImportContent::Edit { message, edited_ms: TIME_MS, body },
+        ImportContent::Reaction { message, reaction: "+1".to_owned() },
+        ImportContent::Pin { message },
+        ImportContent::Vote { message, choices: vec![0, 2] },
+        ImportContent::PollResult { message, counts: vec![1, 0, 1], voters: 1, is_closed: true },
+        ImportContent::Member { role: Role::Admin, nickname: Some(sealed("Al")), muted_until_ms: 0 },
+        ImportContent::Ban { until_ms: u64::MAX },
+        ImportContent::Open { is_findable: true, is_dissolved: false, permissions: Default::default() },
+    ];
+    let items =
+        contents.map(|content| ImportItem { id: message, user: user("alice"), time_ms: TIME_MS, content }).to_vec();
+    let conversation = ConversationId::private(user("alice"), user("bob"));
+    let mail_address = Some(sealed("a@example.org"));
+    let commands = [
+        ImportCommand::Account { user: user("alice"), profile: Profile::default(), mail_address, is_active: true },
+        ImportCommand::Person { source_id: message.0, subject, user: Bytes::from_static(b"sealed") },
+        ImportCommand::History { conversation: conversation.clone(), head: 1, head_ms: TIME_MS, items },
+        ImportCommand::Expire { conversation, first: 2, kept_from: 40, originals: Vec::new() },
+    ];
+    let commands = commands.map(|command| Command::Import { app: app(), command }).to_vec();
+    golden(Kind::Entry, "entry_imports", &EntryBatch { time_ms: TIME_MS, commands });
+}

@@ -9,6 +9,7 @@ use std::sync::atomic::{AtomicU8, Ordering};
 
 use chat::command::{Command, UserCommand};
 use chat::ids::ShardId;
+use chat::import::ImportCommand;
 use chat::login::LoginCommand;
 use serde::{Deserialize, Serialize};
 
@@ -64,8 +65,10 @@ impl DiskSpaceGauge {
         {
             return true;
         }
-        let is_of_users =
-            matches!(command, Command::Conversation { .. } | Command::FromBackend { .. } | Command::User { .. });
+        let is_of_users = match command {
+            Command::Import { command, .. } => !matches!(command, ImportCommand::Expire { .. }),
+            _ => matches!(command, Command::Conversation { .. } | Command::FromBackend { .. } | Command::User { .. }),
+        };
         !is_of_users || self.disk_space().may_lead()
     }
 

@@ -101,6 +101,8 @@ pub(crate) const CHECKPOINT_MS: u64 = if SIMULATED { 300 } else { 3_000 };
 pub(crate) const CHECKPOINT_ROUNDS: usize = 64;
 /// Bytes of applied state that are checkpointed without waiting for [`CHECKPOINT_MS`].
 pub(crate) const CHECKPOINT_BYTES: usize = 4 * 1024 * 1024;
+/// Records of an import that are checkpointed without waiting.
+pub(crate) const EARLY_CHECKPOINT_RECORDS: usize = 192;
 /// Bytes of one shard's recently read or written state that are kept in memory.
 pub(crate) const STATE_CACHE_BYTES: usize = 2 * 1024 * 1024;
 /// Bytes of applied state without a checkpoint at which `apply` waits.

@@ -50,6 +50,7 @@ mod guards;
 mod hands;
 mod identity;
 mod images;
+mod importing;
 mod impostors;
 mod incident_cli;
 mod isolation;

@@ -885,6 +885,14 @@ pub const SCIM_OPERATIONS: usize = 1_000;
 /// Bytes of a SCIM filter or path.
 pub const SCIM_FILTER_BYTES: usize = 2_048;
 
+/// Items of one command of an import, and their bytes unless there is only one. Other commands wait for it.
+pub const IMPORT_ITEMS: usize = 64;
+pub const IMPORT_COMMAND_BYTES: usize = 32 * 1024;
+/// Bytes of one request of an import: users, lines of a conversation, or a part of a file.
+pub const IMPORT_REQUEST_BYTES: usize = 4 * 1024 * 1024;
+/// Places in one conversation at which imports let the time go back. The search and retention do not know further ones.
+pub const IMPORT_RUNS: usize = 1_000;
+
 /// Muted detection rules, and the longest mute, in milliseconds (90 days).
 pub const RULE_MUTES: usize = 200;
 pub const RULE_MUTE_MS_MAX: u64 = 90 * 24 * 3_600 * 1_000;
@@ -897,6 +905,8 @@ pub const VAULT_PART_BYTES: usize = 256 * 1024;
 pub const VAULT_LOOK_MS: u64 = 500;
 
 const _: () = {
+    assert!(IMPORT_ITEMS <= u8::MAX as usize && IMPORT_COMMAND_BYTES + 1024 < ENTRY_BYTES);
+    assert!(IMPORT_RUNS * 27 + 64 < VALUE_BYTES && ENTRY_COMMANDS < 1 << 16);
     assert!(LEDGER_SUBJECTS * 20 + 64 < ENTRY_BYTES && VAULT_PART_BYTES + 1024 < PEER_FRAME_BYTES / 2);
     assert!(
         DRAFT_PART_BYTES + ID_BYTES + 256 < ENTRY_BYTES

@@ -12,7 +12,7 @@ use crate::state::privacy::erasure;
 use crate::state::threads::following;
 use crate::state::users::{items, list};
 use crate::state::view::{Delta, View};
-use crate::state::{feed, outbox, query, sequence};
+use crate::state::{feed, import, outbox, query, sequence};
 
 /// Applies the entry at `log_index` to the state seen through `view`.
 ///
@@ -56,6 +56,7 @@ fn apply_command<V: View>(overlay: &mut Overlay<'_, V>, command: &Command) -> Ap
         Command::Directory { app, directory: name, command } => {
             directory::apply(overlay, DirectoryScope { app, name }, command)
         }
+        Command::Import { app, command } => import::apply(overlay, app, command),
         Command::Upgrade { level } => level::upgrade(overlay, *level),
         Command::Feed { app, command } => feed::apply(overlay, app, command),
         Command::FromBackend { app, conversation, actor, command } => {

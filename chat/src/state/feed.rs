@@ -98,7 +98,8 @@ fn collect_items<V: View>(overlay: &Overlay<'_, V>) -> ApplyResult<Vec<(AppId, V
             }
         };
         let items = &mut followed[index].1;
-        match items.iter_mut().find(|item| item.conversation == event.conversation) {
+        // Imported events may lie between two others of the entry, and belong to no item.
+        match items.iter_mut().find(|item| item.conversation == event.conversation && item.last + 1 == event.seq) {
             Some(item) => item.last = event.seq,
             None => {
                 let conversation = event.conversation.clone();

@@ -15,6 +15,7 @@ mod erasure;
 mod factor;
 mod feed;
 mod findable;
+mod import;
 mod incident;
 pub(crate) mod later;
 mod ledger;
@@ -43,6 +44,7 @@ pub(crate) use feed::{
     account_event, account_events, consumer, consumers, feed_head, feed_page, webhook, webhook_options, webhooks,
 };
 pub(crate) use findable::{findable_group, findable_groups, findable_head};
+pub(crate) use import::{imported_author, imported_history, imported_id, imported_person};
 pub(crate) use incident::{
     incident, incident_head, incident_line, incident_lines, incident_lowering, incident_open, incident_run,
     incident_runs, incidents,

@@ -2,7 +2,7 @@
 //!
 //! [`apply()`] takes one log entry and returns its writes, events and outcomes. [`query`] and [`apps`] read the state.
 //! Each topic has a folder with one file per family of commands: [`messages`], [`threads`], [`groups`], [`users`], [`privacy`],
-//! [`incidents`], [`directory`], [`cluster`]. They share [`overlay`], through which commands read and write, [`sequence`], which
+//! [`import`], [`incidents`], [`directory`], [`cluster`]. They share [`overlay`], through which commands read and write, [`sequence`], which
 //! assigns seqs to events, [`outbox`] for other shards, and [`feed`] for consumers outside the cluster.
 //!
 //! Messages are not copied into the state. An index has the log entry and the command of each seq.
@@ -15,6 +15,7 @@ mod directory;
 pub mod factors;
 mod feed;
 mod groups;
+mod import;
 mod incidents;
 mod key;
 pub mod memory;

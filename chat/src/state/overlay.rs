@@ -188,6 +188,23 @@ impl<'v, V: View> Overlay<'v, V> {
         self.events.push(event);
     }
 
+    pub(crate) fn count_events(&self) -> usize {
+        self.events.len()
+    }
+
+    /// Takes back the events that were emitted after the first `count`. They reach no session and no feed.
+    pub(crate) fn discard_events_from(&mut self, count: usize) {
+        self.events.truncate(count);
+    }
+
+    /// Runs `work` as if the entry had this time.
+    pub(crate) fn at_time<T>(&mut self, time_ms: u64, work: impl FnOnce(&mut Self) -> T) -> T {
+        let entry_ms = std::mem::replace(&mut self.time_ms, time_ms);
+        let result = work(self);
+        self.time_ms = entry_ms;
+        result
+    }
+
     /// Records something that happened to the account, for the app's backend.
     pub(crate) fn queue_account_event(&mut self, app: &AppId, user: &UserId, event: AccountEvent) {
         if self.level >= crate::level::ACCOUNT_EVENTS {

@@ -23,6 +23,7 @@ mod directory;
 mod erasure;
 mod feed;
 mod findable;
+mod import;
 mod incident;
 mod later;
 mod ledger;
@@ -46,6 +47,7 @@ pub use directory::{DirectoryView, directory_of_group, linked_account, linked_st
 pub use erasure::{certificate, conversations_that_know, count_messages_by, erasure, erasures};
 pub use feed::{account_events, consumer, consumers, feed, feed_head, feed_since, webhook, webhook_options, webhooks};
 pub use findable::{findable_names, findable_version, has_asked_to_join, is_findable};
+pub use import::{imported_history, imported_id, imported_person};
 pub use incident::{incident, incident_lines, incident_runs, incidents, lowering};
 pub use later::{broadcast, broadcast_content, broadcasts, later_due, later_item, later_items, open_broadcasts};
 pub use ledger::{ledger, ledger_head, vaults};
@@ -72,7 +74,8 @@ pub use review::{
 pub use standing::{member_since_ms, refused_until_ms};
 pub use thread::{
     SeqWindow, answer_seqs, followed_threads, last_main_message, last_main_seq, last_thread_run, last_unread_answer,
-    last_unread_message, main_mentions, main_seqs, messages_among, thread, thread_followers, thread_of, threads,
+    last_unread_message, main_mentions, main_seqs, messages_among, news_among, thread, thread_followers, thread_of,
+    threads,
 };
 pub use user::{
     Items, account_kind, deleted, expired, hidden_read, hidden_reads, item, items, mail_address, mail_addresses,

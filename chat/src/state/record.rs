@@ -26,6 +26,7 @@ mod erasure;
 mod factor;
 mod feed;
 mod findable;
+mod import;
 mod incident;
 mod later;
 mod ledger;
@@ -54,6 +55,7 @@ pub use erasure::{Certificate, CertificateOpen, Erasure, ErasureDue};
 pub use factor::{FactorRoles, StaffFactors};
 pub use feed::{FeedHead, FeedPage, StoredAccountEvent, SwitchedOff, Webhook, WebhookSecret};
 pub use findable::{FindableGroup, FindableHead};
+pub use import::{ImportedAuthor, ImportedHistory, ImportedId, ImportedPerson, ImportedRun};
 pub use incident::{Gravity, Incident, IncidentHead, IncidentLine, IncidentOpen, Line, Lowering, Owing, Run, Step};
 pub use later::{Broadcast, BroadcastContent, BroadcastQuota, LaterCount, LaterDue, OpenBroadcast, StoredLater};
 pub use ledger::{DestroyedSubject, LedgerHead, LedgerPlace, NodeVault};
@@ -217,7 +219,7 @@ pub struct IndexPage {
 /// The position of one event.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Slot {
-    /// A message: the command at `position` in the log entry.
+    /// A message: the command at `position` in the log entry, or an item of it ([`crate::import::split_position`]).
     Message { log_index: u64, position: u32 },
     /// Any other event, which is stored under its seq. Recalled messages are stored in this way too.
     Inline,
@@ -493,7 +495,7 @@ impl Default for OutboxHead {
 }
 
 /// The data maps of all files with records.
-pub(crate) fn maps() -> [&'static [StoredType]; 24] {
+pub(crate) fn maps() -> [&'static [StoredType]; 25] {
     [
         MAPS,
         app::MAPS,
@@ -503,6 +505,7 @@ pub(crate) fn maps() -> [&'static [StoredType]; 24] {
         factor::MAPS,
         feed::MAPS,
         findable::MAPS,
+        import::MAPS,
         incident::MAPS,
         later::MAPS,
         ledger::MAPS,

@@ -9,6 +9,7 @@ use bytes::Bytes;
 use chat::codec::{self, Kind};
 use chat::command::{Command, ConversationCommand, EntryBatch, RetentionCommand};
 use chat::ids::ShardId;
+use chat::import::ImportCommand;
 use chat::state::View;
 use futures_util::{Stream, StreamExt};
 use openraft::storage::{EntryResponder, RaftSnapshotBuilder, RaftStateMachine};
@@ -193,6 +194,7 @@ impl ShardStateMachine {
         let mut delta = chat::state::Delta::default();
         let mut is_comparison = false;
         let mut changes_roster = false;
+        let mut is_import = false;
         match &entry.payload {
             EntryPayload::Blank => {}
             EntryPayload::Normal(EncodedProposal(bytes)) => {
@@ -202,6 +204,7 @@ impl ShardStateMachine {
                 is_comparison = batch.commands.contains(&Command::Compare);
                 self.update_maintenance_hints(index, &batch);
                 changes_roster = self.shard == ShardId::META && batch.commands.iter().any(Command::concerns_nodes);
+                is_import = batch.commands.iter().any(|command| matches!(command, Command::Import { .. }));
                 delta = chat::state::apply(&ApplyView(&self.state), index, &batch)?;
             }
             EntryPayload::Membership(members) => {
@@ -213,6 +216,9 @@ impl ShardStateMachine {
         let applied =
             AppliedPosition { position: Some(position_of(&entry.log_id)), membership: self.membership.clone() };
         self.state.apply(delta.writes, applied)?;
+        if is_import {
+            self.state.checkpoint_early()?;
+        }
         if is_comparison {
             self.digests.make(index, self.state.freeze(), &self.health);
             self.state_source.start_copy(|| self.state.freeze(), &self.health);
@@ -247,6 +253,7 @@ impl ShardStateMachine {
                     self.maintenance_hints.send_modify(|chores| chores.purge_through = *through);
                 }
                 Command::Retention(RetentionCommand::Trim { .. })
+                | Command::Import { command: ImportCommand::Expire { .. }, .. }
                 | Command::Conversation { command: ConversationCommand::Recall { .. }, .. }
                 | Command::FromBackend { command: ConversationCommand::Recall { .. }, .. } => {
                     self.maintenance_hints.send_modify(|chores| chores.last_trim = index);

@@ -2,6 +2,7 @@
 
 pub(crate) mod clock_watch;
 pub(crate) mod housekeeping;
+mod imported;
 pub(crate) mod key_hiding;
 pub(crate) mod log_gc;
 pub(crate) mod log_purge;

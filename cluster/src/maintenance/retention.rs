@@ -8,17 +8,19 @@ use std::sync::Arc;
 use bytes::Bytes;
 use chat::command::{Command, RetentionCommand};
 use chat::ids::{AppId, ConversationId, ShardId};
+use chat::import::is_imported;
 use chat::limits;
 use chat::retention::Retention;
 use chat::state::containment::{self, LegalHolds};
 use chat::state::query::{self, Located};
-use chat::state::record::FloorMark;
+use chat::state::record::{FloorMark, ImportedHistory};
 use chat::state::walk;
 use futures_util::future::join_all;
 use storage::{LogStore, StorageError};
 use tokio::time::{MissedTickBehavior, interval};
 
 use super::housekeeping::Housekeeping;
+use super::imported::{self, ImportedItems};
 use super::polls;
 use crate::clock::Clock;
 use crate::clock::stamps::LogTimes;
@@ -158,7 +160,7 @@ async fn sweep(inner: &ClusterInner, replica: &Replica) -> Result<(), StorageErr
         let piece = RetentionBatch { view: replica.view(), log: replica.log.clone(), policies: policies.clone(), now };
         let from = after.clone();
         let Planned { commands, is_incomplete: again, next } = blocking(move || piece.plan(from)).await?;
-        let done = join_all(commands.into_iter().map(|command| replica.proposer.propose(Command::Retention(command))));
+        let done = join_all(commands.into_iter().map(|command| replica.proposer.propose(command)));
         if let Some(error) = done.await.into_iter().find_map(Result::err) {
             tracing::debug!(shard = %replica.shard, %error, "retention continues at the next interval");
             return Ok(());
@@ -244,7 +246,7 @@ struct RetentionBatch {
 }
 
 struct Planned {
-    commands: Vec<RetentionCommand>,
+    commands: Vec<Command>,
     /// Set if one command was not enough for one of the conversations.
     is_incomplete: bool,
     next: Option<Bytes>,
@@ -261,16 +263,28 @@ impl RetentionBatch {
             let window_ms = policy.id_window_ms;
             let floor = query::floor(&self.view, &app, &conversation)?;
             let range = (floor.oldest_seq, record.head);
-            let mut times = EventTimes::new(&self, &app, &conversation);
+            let old_before_ms = retention.oldest_time_ms(self.now.sure_ms);
+            let imported = match old_before_ms {
+                Some(_) => query::imported_history(&self.view, &app, &conversation)?.unwrap_or_default(),
+                None => ImportedHistory::default(),
+            };
+            let mut times = EventTimes::new(&self, &app, &conversation, &imported);
             let oldest_seq = oldest_to_keep(retention, range, self.now, |seq| times.of(seq))?;
             if let Some(due) = floor.forgettable(self.now.sure_ms, window_ms) {
                 let commands = forget(&self.view, &app, &conversation, due, window_ms)?;
                 planned.is_incomplete |= commands.len() == FORGETS;
-                planned.commands.extend(commands);
+                planned.commands.extend(commands.into_iter().map(Command::Retention));
+            }
+            let later_runs = imported.runs.iter().filter(|run| run.first > oldest_seq);
+            let of = (&app, &conversation);
+            let expired = imported::expire(&self.view, &self.log, of, later_runs, old_before_ms.unwrap_or(0))?;
+            if !expired.is_empty() && !is_on_hold(&self.policies.kept, &self.view, &app, &conversation)? {
+                planned.is_incomplete = true;
+                planned.commands.extend(expired);
             }
             if oldest_seq > floor.oldest_seq && !is_on_hold(&self.policies.kept, &self.view, &app, &conversation)? {
                 planned.is_incomplete |= oldest_seq >= floor.oldest_seq + limits::TRIM_EVENTS;
-                planned.commands.push(trim(app, conversation, oldest_seq, window_ms));
+                planned.commands.push(Command::Retention(trim(app, conversation, oldest_seq, window_ms)));
             }
         }
         Ok(planned)
@@ -288,14 +302,34 @@ struct EventTimes<'p> {
     at_once: usize,
     /// The last log entry that was read, with its time. Neighbours are often in the same entry.
     entry: (u64, Option<u64>),
+    imported: &'p ImportedHistory,
+    items: ImportedItems<'p>,
+    /// The latest plausible time so far.
+    latest_ms: u64,
 }
 
 impl<'p> EventTimes<'p> {
-    fn new(piece: &'p RetentionBatch, app: &'p AppId, conversation: &'p ConversationId) -> Self {
-        Self { piece, app, conversation, located: VecDeque::new(), at_once: 1, entry: (0, None) }
+    fn new(
+        piece: &'p RetentionBatch,
+        app: &'p AppId,
+        conversation: &'p ConversationId,
+        imported: &'p ImportedHistory,
+    ) -> Self {
+        let items = ImportedItems::new(&piece.log);
+        let located = VecDeque::new();
+        Self { piece, app, conversation, located, at_once: 1, entry: (0, None), imported, items, latest_ms: 0 }
     }
 
+    /// An imported event may be older than those before it without a wrong clock. It then counts as old as they are.
     fn of(&mut self, seq: u64) -> Result<Option<u64>, StorageError> {
+        let Some(time_ms) = self.read(seq)? else { return Ok(None) };
+        if time_ms <= self.piece.now.now_ms {
+            self.latest_ms = self.latest_ms.max(time_ms);
+        }
+        Ok(Some(if self.imported.contains(seq) { time_ms.max(self.latest_ms) } else { time_ms }))
+    }
+
+    fn read(&mut self, seq: u64) -> Result<Option<u64>, StorageError> {
         if self.located.is_empty() {
             let view = &self.piece.view;
             self.located = query::locate(view, self.app, self.conversation, seq, self.at_once)?.into();
@@ -305,6 +339,9 @@ impl<'p> EventTimes<'p> {
         let Some(located) = self.located.pop_front_if(|located| located.seq() == seq) else { return Ok(None) };
         Ok(match located {
             Located::Inline(_, time_ms, _) => Some(time_ms),
+            Located::Message { log_index, position_in_batch, .. } if is_imported(position_in_batch) => {
+                self.items.at(log_index, position_in_batch).map(|item| item.time_ms)
+            }
             Located::Message { log_index, .. } => {
                 if self.entry.0 != log_index {
                     // An entry that cannot be decoded is not deleted for its age, because it must be repaired first.

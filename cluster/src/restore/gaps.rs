@@ -11,6 +11,7 @@ use chat::codec::{self, Kind};
 use chat::command::{Command, ConversationCommand, EntryBatch, Original};
 use chat::event::BodyKind;
 use chat::ids::{AppId, ClientMsgId, ConversationId, UserId};
+use chat::import::{ImportCommand, ImportContent, ImportItem, split_position};
 use chat::state::query::{self, Located};
 use chat::state::record::Edit;
 use storage::backup::BackupGap;
@@ -66,11 +67,15 @@ impl GapFiller {
             }
         };
         for gap in gaps {
-            let position = gap.position as usize;
+            let imported = split_position(gap.position);
+            let position = imported.map_or(gap.position as usize, |(command, _)| command);
             if batch.commands.len() <= position {
                 batch.commands.resize(position + 1, Command::Compare);
             }
-            batch.commands[position] = self.command(gap)?;
+            match imported {
+                Some((_, item)) => put_item(&mut batch.commands[position], gap, (item, self.item(gap)?)),
+                None => batch.commands[position] = self.command(gap)?,
+            }
         }
         Ok((position, batch))
     }
@@ -96,6 +101,18 @@ impl GapFiller {
             }
         };
         Ok(Command::Conversation { app: gap.app.clone(), conversation: gap.conversation.clone(), actor, command })
+    }
+
+    /// The same for an imported message or edit. The time of the import stands for its own.
+    fn item(&self, gap: &BackupGap) -> Result<ImportItem, StorageError> {
+        let body = BodySealer::lost();
+        let time_ms = gap.near.time_ms;
+        let (user, id) = self.find_by_edit(gap)?.unwrap_or_else(|| unknown_author(gap));
+        let content = match gap.is_edit {
+            true => ImportContent::Edit { message: id, edited_ms: time_ms, body },
+            false => ImportContent::Message { body, relations: None, thread: None, reply_to: None },
+        };
+        Ok(ImportItem { id, user, time_ms, content })
     }
 
     /// Returns the message that a missing edit changed, as long as it is kept.
@@ -137,6 +154,9 @@ impl GapFiller {
             return Ok(None);
         };
         let Some((_, mut batch)) = self.read(log_index)?.filter(|_| found == seq) else { return Ok(None) };
+        if let Some((_, _, ImportItem { id, user, time_ms, content })) = batch.imported(position_in_batch) {
+            return Ok(Some((user.clone(), as_sent(*id, (user, *time_ms), content))));
+        }
         let at = position_in_batch as usize;
         match (at < batch.commands.len()).then(|| batch.commands.swap_remove(at)) {
             Some(Command::Conversation { actor, command, .. } | Command::FromBackend { actor, command, .. }) => {
@@ -151,6 +171,35 @@ impl GapFiller {
         let LogPayload::Batch(bytes) = &record.payload else { return Ok(None) };
         Ok(codec::decode(Kind::Entry, bytes).ok().map(|batch| (record.position, batch)))
     }
+}
+
+/// Puts an item at its place in a command of an import. Items before it that are not missing themselves are never read.
+fn put_item(command: &mut Command, gap: &BackupGap, (place, item): (usize, ImportItem)) {
+    let mut items = match std::mem::replace(command, Command::Compare) {
+        Command::Import { command: ImportCommand::History { items, .. }, .. } => items,
+        _ => Vec::new(),
+    };
+    items.resize(items.len().max(place + 1), item.clone());
+    items[place] = item;
+    let history = ImportCommand::History { conversation: gap.conversation.clone(), head: 0, head_ms: 0, items };
+    *command = Command::Import { app: gap.app.clone(), command: history };
+}
+
+/// Returns a command that names the same author and message as an imported item.
+fn as_sent(
+    client_msg_id: ClientMsgId,
+    (author, time_ms): (&UserId, u64),
+    content: &ImportContent,
+) -> ConversationCommand {
+    let digest = [0; 16];
+    let body = BodySealer::lost();
+    let ImportContent::Edit { message, .. } = content else {
+        return ConversationCommand::Send { client_msg_id, digest, body, relations: None };
+    };
+    let author = author.clone();
+    let kind = BodyKind::Text;
+    let original = Original { seq: 0, author, client_msg_id: *message, time_ms, kind, fixed: false, window_ms: 0 };
+    ConversationCommand::Edit { original: Box::new(original), client_msg_id, digest, body }
 }
 
 /// Returns a placeholder for an unknown author, with an id that no other message has.

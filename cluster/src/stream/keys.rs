@@ -46,7 +46,10 @@ pub(crate) fn of_participant(app: &AppId, conversation: &ConversationId, user: &
 pub(super) fn for_each_key(event: &Committed, mut visit: impl FnMut(u64)) {
     match event {
         Committed::Sequenced(event) => visit(of_conversation(&event.app, &event.conversation)),
-        Committed::ReadMoved { app, conversation, to_all: true, .. } => visit(of_conversation(app, conversation)),
+        Committed::ReadMoved { app, conversation, to_all: true, .. }
+        | Committed::Imported { app, conversation, .. } => {
+            visit(of_conversation(app, conversation));
+        }
         Committed::ReadMoved { app, conversation, user, .. }
         | Committed::ThreadMoved { app, conversation, user, .. }
         | Committed::DeletedForMe { app, conversation, user, .. } => visit(of_participant(app, conversation, user)),

@@ -46,6 +46,6 @@ pub use clients::{page, session};
 pub use messaging::{delivery, directory, drain, files, filters, history, presence, rates, router};
 pub use net::connection;
 pub use net::outbound::is_public_address;
-pub use operators::{admin, compaction, disk_space, nodes, outbound};
+pub use operators::{admin, compaction, disk_space, importing, nodes, outbound};
 pub use people::{actions, containment, html, notify, privacy, search, vault};
 pub use run::{acme, exit, init, local, start};

@@ -12,6 +12,7 @@ use chat::codec::{self, Kind};
 use chat::command::{Command, ConversationCommand, EntryBatch};
 use chat::event::{BodyKind, SealedBody};
 use chat::ids::{AppId, ClientMsgId, ConversationId, ShardId, UserId};
+use chat::import::ImportContent;
 use chat::state::record::Slot;
 use chat::state::walk::{self, EventIndexRecord};
 
@@ -308,6 +309,23 @@ fn message<'a>(
     of: (&AppId, &ConversationId),
     expected: &ExpectedMessage,
 ) -> Option<FoundMessage<'a>> {
+    if let Some((app, conversation, item)) = batch.imported(position).filter(|(app, at, _)| (*app, *at) == of) {
+        let body = match &item.content {
+            ImportContent::Message { body, .. } if !expected.is_edit => body,
+            ImportContent::Edit { body, .. } if expected.is_edit => body,
+            _ => return None,
+        };
+        return Some(FoundMessage {
+            app,
+            conversation,
+            seq: expected.seq,
+            time_ms: item.time_ms,
+            author: &item.user,
+            client_msg_id: item.id,
+            body,
+            is_edit: expected.is_edit,
+        });
+    }
     let (Command::Conversation { app, conversation, actor, command }
     | Command::FromBackend { app, conversation, actor, command }) = batch.commands.get(position as usize)?
     else {

@@ -341,6 +341,14 @@ impl StateMemory {
         Ok(must_announce)
     }
 
+    /// Makes the next checkpoint due if it has this many records. Returns true if the caller must announce the state.
+    pub(crate) fn hurry(&self, records: usize) -> bool {
+        let mut contents = self.contents.lock();
+        let is_due = contents.active.len() >= records && !contents.urgent;
+        contents.urgent |= is_due;
+        is_due
+    }
+
     /// Returns the position of the visible state. After opening it is that of the last checkpoint.
     pub(crate) fn applied(&self) -> AppliedPosition {
         self.contents.lock().applied.clone()

@@ -11,7 +11,7 @@ use parking_lot::Mutex;
 use super::copies::RunningCopies;
 use super::log::LogShared;
 use crate::error::StorageError;
-use crate::limits::{STATE_KEY_BYTES, STATE_VALUE_BYTES};
+use crate::limits::{EARLY_CHECKPOINT_RECORDS, STATE_KEY_BYTES, STATE_VALUE_BYTES};
 use crate::memory::{Memtable, StateMemory, StatePair};
 use crate::record::AppliedPosition;
 use crate::writer::{EngineShared, WriterJob, WriterWork};
@@ -120,6 +120,15 @@ impl StateStore {
     /// Up to `limit` pairs whose key starts with `prefix` and is greater than `after`, in order.
     pub fn scan(&self, prefix: &[u8], after: Option<&[u8]>, limit: usize) -> Result<Vec<(Bytes, Bytes)>, StorageError> {
         self.0.memory.scan(&self.0.shared.disk, prefix, after, limit)
+    }
+
+    /// For writes of many new records, which later ones do not replace. Commits wait for every checkpoint, so these are
+    /// written in small ones.
+    pub fn checkpoint_early(&self) -> Result<(), StorageError> {
+        if self.0.memory.hurry(EARLY_CHECKPOINT_RECORDS) {
+            self.0.shared.queue.announce(self.0.memory.clone())?;
+        }
+        Ok(())
     }
 
     /// True if [`StateStore::apply`] would not wait.

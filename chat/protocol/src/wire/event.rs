@@ -62,6 +62,9 @@ pub enum EventContent {
         /// Present if the message is a poll. Its body is then a text with the question and the options.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         poll: Option<Box<ShownPoll>>,
+        /// Staff imported the message from another service. It is never unread, and may be older than earlier events.
+        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+        imported: bool,
     },
     /// A message that the caller may not read or has hidden. The event only keeps its `seq`.
     Hidden,
@@ -188,6 +191,7 @@ impl EventContent {
             thread: None,
             answers: None,
             poll: None,
+            imported: false,
         }
     }
 }

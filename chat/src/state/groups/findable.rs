@@ -9,7 +9,7 @@ use crate::state::record::{Conversation, FindableGroup, FindableHead};
 use crate::state::view::View;
 
 /// Adds the group to the list, or removes it. Returns false if nothing changed.
-pub(super) fn set<V: View>(
+pub(crate) fn set<V: View>(
     overlay: &mut Overlay<'_, V>,
     scope: &CommandScope<'_>,
     conversation: &Conversation,

@@ -1,6 +1,6 @@
 //! Members of conversations and their permissions: groups, and pairs of users.
 
-mod findable;
+pub(crate) mod findable;
 pub(crate) mod group;
 pub(crate) mod joining;
 pub(crate) mod members;

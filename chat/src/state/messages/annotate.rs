@@ -84,15 +84,28 @@ pub(crate) fn expire<V: View>(
     scope: &CommandScope<'_>,
     original: &Original,
 ) -> ApplyResult<(), V> {
+    let Some(conversation) = sequence::conversation(overlay, scope)? else { return Ok(()) };
+    if remove_expired(overlay, scope, original, conversation.head + 1)? {
+        sequence::append(overlay, scope, conversation, Event::Expired { target: original.seq })?;
+    }
+    Ok(())
+}
+
+/// Removes the content of a message that expires with the event `seq`. Returns false if it was already removed.
+pub(crate) fn remove_expired<V: View>(
+    overlay: &mut Overlay<'_, V>,
+    scope: &CommandScope<'_>,
+    original: &Original,
+    seq: u64,
+) -> ApplyResult<bool, V> {
     let annotation = match load_annotation(overlay, scope, original.seq) {
         Ok(annotation) if annotation.recalled.is_none() => annotation,
-        Ok(_) | Err(ApplyError::Rejected(_)) => return Ok(()),
+        Ok(_) | Err(ApplyError::Rejected(_)) => return Ok(false),
         Err(error) => return Err(error),
     };
-    let Some(conversation) = sequence::conversation(overlay, scope)? else { return Ok(()) };
-    let recall = Recall { seq: conversation.head + 1, by: original.author.clone(), expired: true };
+    let recall = Recall { seq, by: original.author.clone(), expired: true };
     remove_content(overlay, scope, original, annotation, recall)?;
-    sequence::append(overlay, scope, conversation, Event::Expired { target: original.seq }).map(drop)
+    Ok(true)
 }
 
 /// Removes the message together with its reactions, its pin and its votes.
@@ -211,7 +224,7 @@ pub(crate) fn trim<V: View>(
 }
 
 /// The annotation of the message at `seq`, which must exist or have been recalled.
-fn load_annotation<V: View>(
+pub(crate) fn load_annotation<V: View>(
     overlay: &Overlay<'_, V>,
     scope: &CommandScope<'_>,
     seq: u64,

@@ -152,7 +152,7 @@ fn close<V: View>(overlay: &mut Overlay<'_, V>, scope: &CommandScope<'_>, seq: u
 }
 
 /// Returns the event that the caller must append as `closed_seq`.
-fn mark_closed<V: View>(
+pub(crate) fn mark_closed<V: View>(
     overlay: &mut Overlay<'_, V>,
     scope: &CommandScope<'_>,
     seq: u64,

@@ -14,7 +14,7 @@ use crate::state::view::View;
 
 /// Sets or removes the actor's reaction to the message at `seq`. Returns false if that changes nothing. The caller
 /// stores the annotation.
-pub(super) fn change<V: View>(
+pub(crate) fn change<V: View>(
     overlay: &mut Overlay<'_, V>,
     scope: &CommandScope<'_>,
     seq: u64,

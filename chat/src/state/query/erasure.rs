@@ -11,7 +11,7 @@ use crate::ids::{AppId, ConversationId, UserId};
 use crate::ledger::Subject;
 use crate::limits;
 use crate::state::key;
-use crate::state::record::{Certificate, Dedupe, DedupePage, Erasure, ErasureDue, Record};
+use crate::state::record::{Certificate, Dedupe, DedupePage, Erasure, ErasureDue, ImportedAuthor, Record};
 use crate::state::view::View;
 use crate::user::ItemKey;
 
@@ -73,7 +73,8 @@ pub fn count_messages_by<V: View>(
     author: &UserId,
 ) -> Result<u64, V::Error> {
     const STEP: usize = 256;
-    let mut count = 0;
+    let imported: Option<ImportedAuthor> = load(view, &key::imported_author(app, conversation, author))?;
+    let mut count = imported.map_or(0, |imported| imported.messages);
     for space in key::ID_SPACES {
         let prefix = key::ids(app, conversation, space);
         let mut after = None::<Bytes>;

@@ -3,6 +3,7 @@
 use super::load::load;
 use crate::event::Event;
 use crate::ids::{AppId, ClientMsgId, ConversationId, UserId};
+use crate::import::is_imported;
 use crate::state::key::{self, page_of};
 use crate::state::record::{Annotation, Dedupe, DedupePage, Floor, IndexPage, InlineEvent, Pins, Record, Slot};
 use crate::state::view::View;
@@ -11,7 +12,7 @@ use crate::state::view::View;
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Located {
     /// A message or an edit: the command at `position_in_batch` of the log entry `log_index`. The entry's `time_ms` is
-    /// the time of the event.
+    /// the time of the event, unless it is imported ([`crate::command::EntryBatch::imported`]).
     Message { seq: u64, log_index: u64, position_in_batch: u32 },
     /// The seq, the time and the event itself.
     Inline(u64, u64, Event),
@@ -145,7 +146,7 @@ pub fn pins<V: View>(view: &V, app: &AppId, conversation: &ConversationId) -> Re
 /// The number of index pages that are searched for the last message.
 const PAGES_BACK: usize = 8;
 
-/// Counts the messages of all authors from `from_seq` on, without recalled ones.
+/// Counts the messages of all authors from `from_seq` on, without recalled and imported ones.
 pub fn count_messages_from<V: View>(
     view: &V,
     app: &AppId,
@@ -161,7 +162,7 @@ pub fn count_messages_from<V: View>(
         else {
             return Ok(count);
         };
-        count += slots.iter().filter(|slot| is_message(slot)).count() as u64;
+        count += slots.iter().filter(|slot| is_news(slot)).count() as u64;
         seq += slots.len() as u64;
     }
 }
@@ -191,8 +192,13 @@ pub fn last_message<V: View>(
     Ok(None)
 }
 
-fn is_message(slot: &Slot) -> bool {
+pub(super) fn is_message(slot: &Slot) -> bool {
     matches!(slot, Slot::Message { .. })
+}
+
+/// Returns true for a message that can be unread.
+pub(super) fn is_news(slot: &Slot) -> bool {
+    matches!(slot, Slot::Message { position, .. } if !is_imported(*position))
 }
 
 #[cfg(test)]

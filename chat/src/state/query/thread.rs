@@ -2,8 +2,9 @@
 
 use std::collections::BTreeMap;
 
+use super::import::imported_history;
 use super::load::{Page, load, page_by_user};
-use super::messages::{last_message, oldest_seq};
+use super::messages::{is_message, is_news, last_message, oldest_seq};
 use super::user::mentions_after;
 use crate::ids::{AppId, ConversationId, UserId};
 use crate::state::key::{self, SeqOrder, page_of};
@@ -173,6 +174,26 @@ pub fn messages_among<V: View>(
     conversation: &ConversationId,
     seqs: &[u64],
 ) -> Result<Vec<u64>, V::Error> {
+    filter_by_slot(view, app, conversation, seqs, is_message)
+}
+
+/// The same without imported messages, which are never unread.
+pub fn news_among<V: View>(
+    view: &V,
+    app: &AppId,
+    conversation: &ConversationId,
+    seqs: &[u64],
+) -> Result<Vec<u64>, V::Error> {
+    filter_by_slot(view, app, conversation, seqs, is_news)
+}
+
+fn filter_by_slot<V: View>(
+    view: &V,
+    app: &AppId,
+    conversation: &ConversationId,
+    seqs: &[u64],
+    is_wanted: fn(&Slot) -> bool,
+) -> Result<Vec<u64>, V::Error> {
     let mut read = BTreeMap::new();
     for (page, _) in seqs.iter().copied().map(page_of) {
         // All are read before the first failure is returned, so that missing data is requested at once.
@@ -180,11 +201,11 @@ pub fn messages_among<V: View>(
     }
     let pages = read.into_iter().map(|(number, page)| page.map(|page| (number, page.unwrap_or_default())));
     let pages: BTreeMap<u64, IndexPage> = pages.collect::<Result<_, _>>()?;
-    let is_message = |seq: &u64| {
+    let has_wanted_slot = |seq: &u64| {
         let (page, index) = page_of(*seq);
-        matches!(pages.get(&page).and_then(|page| page.slots.get(index)), Some(Slot::Message { .. }))
+        pages.get(&page).and_then(|page| page.slots.get(index)).is_some_and(is_wanted)
     };
-    Ok(seqs.iter().copied().filter(is_message).collect())
+    Ok(seqs.iter().copied().filter(has_wanted_slot).collect())
 }
 
 /// Like [`last_message`], without answers.
@@ -258,12 +279,12 @@ pub fn last_unread_answer<V: View>(
     if head.last <= seen {
         return Ok(None);
     }
-    if let Some(last) = messages_among(view, app, conversation, &[head.last])?.pop() {
+    if let Some(last) = news_among(view, app, conversation, &[head.last])?.pop() {
         return Ok(Some(last));
     }
     let window = SeqWindow { first: seen + 1, last: head.last, limit: SEARCH_STEP, newest: true };
     let seqs = answer_seqs(view, app, conversation, thread, window)?.items;
-    Ok(messages_among(view, app, conversation, &seqs)?.pop())
+    Ok(news_among(view, app, conversation, &seqs)?.pop())
 }
 
 /// The last message from `next` to `head` that is news to the user: one outside of threads, or an unread answer in a
@@ -276,6 +297,14 @@ pub fn last_unread_message<V: View>(
     (next, head): (u64, u64),
 ) -> Result<Option<u64>, V::Error> {
     let mut newest = last_main_message(view, app, conversation, head + 1)?.filter(|seq| *seq >= next);
+    // Imported messages are no news, but those before their run may be.
+    while let Some(seq) = newest
+        && news_among(view, app, conversation, &[seq])?.is_empty()
+    {
+        let runs = imported_history(view, app, conversation)?.unwrap_or_default().runs;
+        let first = runs.iter().map(|run| run.first).rfind(|first| *first <= seq).unwrap_or(seq);
+        newest = last_main_message(view, app, conversation, first)?.filter(|seq| *seq >= next);
+    }
     if last_thread_run(view, app, conversation)?.is_none_or(|run| run.last < next) {
         return Ok(newest);
     }

@@ -35,19 +35,9 @@ pub(crate) fn add<V: View>(
     mentioned: &[UserId],
     seq: u64,
 ) -> ApplyResult<(), V> {
-    let CommandScope { app, conversation, actor } = scope;
+    let CommandScope { actor, .. } = scope;
     let thread = *first;
-    let head_key = key::thread(app, conversation, thread);
-    let before: Option<ThreadHead> = overlay.load(&head_key)?;
-    let count = before.map_or(0, |head| head.count) + 1;
-    let last_ms = overlay.time_ms;
-    overlay.store(head_key, &ThreadHead { count, last: seq, last_ms });
-    let answer = ThreadAnswer { thread };
-    overlay.store(key::thread_answer(app, conversation, seq), &answer);
-    for order in SeqOrder::BOTH {
-        overlay.store(order.key(&key::thread_order(app, conversation, thread, order), seq), &answer);
-    }
-
+    let before = store(overlay, scope, thread, seq)?;
     if let (None, Some(author)) = (before, first_author)
         && author != *actor
         && sequence::member(overlay, scope, author)?.is_some()
@@ -63,6 +53,26 @@ pub(crate) fn add<V: View>(
         following::follow(overlay, scope, actor, thread, |read| read.filter(|read| *read < previous).unwrap_or(seq))?;
     }
     Ok(())
+}
+
+/// Stores the message at `seq` as the last answer of its thread. Returns the thread as it was before.
+pub(crate) fn store<V: View>(
+    overlay: &mut Overlay<'_, V>,
+    CommandScope { app, conversation, .. }: &CommandScope<'_>,
+    thread: u64,
+    seq: u64,
+) -> ApplyResult<Option<ThreadHead>, V> {
+    let head_key = key::thread(app, conversation, thread);
+    let before: Option<ThreadHead> = overlay.load(&head_key)?;
+    let count = before.map_or(0, |head| head.count) + 1;
+    let last_ms = overlay.time_ms;
+    overlay.store(head_key, &ThreadHead { count, last: seq, last_ms });
+    let answer = ThreadAnswer { thread };
+    overlay.store(key::thread_answer(app, conversation, seq), &answer);
+    for order in SeqOrder::BOTH {
+        overlay.store(order.key(&key::thread_order(app, conversation, thread, order), seq), &answer);
+    }
+    Ok(before)
 }
 
 /// Removes the events in `deleted` from their threads. A thread ends with its last answer.

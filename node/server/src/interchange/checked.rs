@@ -25,6 +25,8 @@ pub enum CheckedLine {
 
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct CheckedUser {
+    /// Made of the id in the source, so it stays when the source renames the user.
+    pub id: Uuid,
     pub user: UserId,
     pub profile: Profile<String>,
     pub email: Option<String>,

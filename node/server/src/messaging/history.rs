@@ -19,6 +19,7 @@ use storage::{BodyContext, BodySealer, SealError, StorageError, TextKind, Texts}
 
 use crate::net::frames::encode;
 
+mod imported;
 mod kept;
 mod nickname;
 mod now;
@@ -230,8 +231,8 @@ impl HistoryReader {
         let mut events = Vec::with_capacity(located.len());
         let mut bytes = 0;
         for at in located {
-            let (seq, time_ms, LoggedEvent { event, from_backend }) = match at {
-                Located::Inline(seq, time_ms, event) => (seq, time_ms, LoggedEvent { event, from_backend: false }),
+            let (seq, time_ms, LoggedEvent { event, from_backend, is_imported }) = match at {
+                Located::Inline(seq, time_ms, event) => (seq, time_ms, LoggedEvent::new(event)),
                 Located::Message { seq, log_index, position_in_batch } => {
                     if entry.as_ref().is_none_or(|(index, _)| *index != log_index) {
                         let read = match remote_entries.remove(&log_index) {
@@ -242,8 +243,17 @@ impl HistoryReader {
                         entry = Some((log_index, read));
                     }
                     let batch = entry.as_ref().map(|(_, batch)| batch).ok_or(HistoryError::Missing { seq })?;
-                    let event = message(batch, position_in_batch, conversation).ok_or(HistoryError::Missing { seq })?;
-                    (seq, batch.time_ms, event)
+                    match batch.imported(position_in_batch).filter(|(_, of, _)| *of == conversation) {
+                        Some((_, _, item)) => {
+                            let view = self.cluster.view(shard).ok_or(HistoryError::NoShard)?;
+                            let event = imported::event(&view, (app, conversation), seq, item)?;
+                            (seq, item.time_ms, LoggedEvent { is_imported: true, ..LoggedEvent::new(event) })
+                        }
+                        None => {
+                            let event = message(batch, position_in_batch, conversation);
+                            (seq, batch.time_ms, event.ok_or(HistoryError::Missing { seq })?)
+                        }
+                    }
                 }
             };
             bytes += json_bound(&event);
@@ -252,7 +262,8 @@ impl HistoryReader {
             }
             let app = app.clone();
             let conversation = conversation.clone();
-            events.push(ShownEvent::new(SequencedEvent { app, conversation, seq, time_ms, event }, from_backend));
+            let event = SequencedEvent { app, conversation, seq, time_ms, event };
+            events.push(ShownEvent::new(event, from_backend, is_imported));
         }
         Ok(events)
     }
@@ -348,6 +359,13 @@ struct LoggedEvent {
     event: Event,
     /// The app's backend sent it through the server API.
     from_backend: bool,
+    is_imported: bool,
+}
+
+impl LoggedEvent {
+    fn new(event: Event) -> Self {
+        Self { event, from_backend: false, is_imported: false }
+    }
 }
 
 /// The message or the edit at a position of an entry.
@@ -374,5 +392,5 @@ fn message(batch: &EntryBatch, position: u32, expected: &ConversationId) -> Opti
         }
         _ => return None,
     };
-    Some(LoggedEvent { event, from_backend: matches!(logged, Command::FromBackend { .. }) })
+    Some(LoggedEvent { from_backend: matches!(logged, Command::FromBackend { .. }), ..LoggedEvent::new(event) })
 }

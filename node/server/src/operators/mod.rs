@@ -2,7 +2,7 @@
 //!
 //! `admin` serves requests. `compaction`, `disk_space` and `renewal` act without one: they compact the database, hand
 //! over leaderships when a disk fills up, and decide when the node renews its certificate. `backup_source` streams
-//! shards to a backup.
+//! shards to a backup. `importing` writes history from other services.
 //!
 //! Imports: all rooms but `run`, and the modules at the crate's root.
 //!
@@ -14,6 +14,7 @@ pub(crate) mod backup_times;
 pub(crate) mod certificates;
 pub mod compaction;
 pub mod disk_space;
+pub mod importing;
 pub(crate) mod node_reports;
 pub mod nodes;
 pub mod outbound;

@@ -2,12 +2,14 @@
 
 pub(super) mod check;
 mod convert;
+mod run;
 
 use clap::Subcommand;
 
 use super::CommandFailure;
 use check::ImportCheckArgs;
 use convert::ConvertSubcommand;
+use run::ImportRunArgs;
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum ImportSubcommand {
@@ -16,11 +18,14 @@ pub(crate) enum ImportSubcommand {
     /// Make such a folder from the history of Slack, Mattermost, Matrix or Telegram. It needs no node
     #[command(subcommand)]
     Convert(Box<ConvertSubcommand>),
+    /// Import a folder. Run it again after an interruption, or with a newer folder: it adds only what is new
+    Run(ImportRunArgs),
 }
 
 pub(super) fn run(command: ImportSubcommand) -> Result<(), CommandFailure> {
     match command {
         ImportSubcommand::Check(args) => check::run(&args),
         ImportSubcommand::Convert(command) => super::block_on(convert::run(*command)),
+        ImportSubcommand::Run(args) => super::block_on(run::import(args)),
     }
 }

@@ -38,6 +38,10 @@ impl SourceIds {
         ClientMsgId(self.derive(&["part", &first.0.to_string(), &number.to_string()]))
     }
 
+    pub(super) fn person(&self, id: &str) -> Uuid {
+        self.derive(&["person", id])
+    }
+
     pub(super) fn file(&self, id: &str) -> Uuid {
         self.derive(&["file", id])
     }

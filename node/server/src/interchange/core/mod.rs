@@ -189,7 +189,14 @@ impl LineChecker {
             },
             fields: self.fit_fields(line.fields),
         };
-        self.checked.push_back(CheckedLine::User(CheckedUser { user, profile, email, deactivated: line.deactivated }));
+        let id = self.ids.person(&line.id);
+        self.checked.push_back(CheckedLine::User(CheckedUser {
+            id,
+            user,
+            profile,
+            email,
+            deactivated: line.deactivated,
+        }));
         Ok(())
     }
 

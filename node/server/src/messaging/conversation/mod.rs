@@ -315,7 +315,7 @@ fn settings(cluster: &Cluster, app: &AppId) -> AppSettings {
     apps::record(cluster, app).ok().flatten().map(|app| app.settings).unwrap_or_default()
 }
 
-fn message_owner(cluster: &Cluster, ConversationKey { app, conversation }: &ConversationKey) -> Owner {
+pub(crate) fn message_owner(cluster: &Cluster, ConversationKey { app, conversation }: &ConversationKey) -> Owner {
     let is_unattributed = || settings(cluster, app).group_messages == GroupMessages::Unattributed;
     if matches!(conversation, ConversationId::Group(_)) && is_unattributed() { Owner::Group } else { Owner::Author }
 }

@@ -188,6 +188,10 @@ impl DeliveryCore {
                     deliver(self.sessions_of(app, user), now_ms, LiveDelivery::LaterChanged);
                 }
                 Committed::Voted(vote) => self.deliver_vote(now_ms, vote),
+                Committed::Imported { app, conversation, head, .. } => {
+                    let live = LiveDelivery::HeadMoved { conversation, head: *head };
+                    deliver(self.listeners(app, conversation), now_ms, live);
+                }
                 Committed::JoinAsked { app, conversation, user, text, admins } => {
                     let text = encoder.join_text(app, conversation, user, text);
                     let live = LiveDelivery::JoinAsked { conversation, user, text: &text };

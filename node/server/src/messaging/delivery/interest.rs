@@ -70,7 +70,8 @@ fn workers_for_event(apps: &HashMap<AppId, InterestedWorkers>, event: &Committed
         Committed::LaterChanged { app, user: of } => user(app, of),
         Committed::ConversationListed { app, user: of, .. } => user(app, of),
         Committed::ItemChanged { app, user: of, .. } | Committed::DeletedForMe { app, user: of, .. } => user(app, of),
-        Committed::ReadMoved { app, conversation: at @ ConversationId::Group(_), to_all: true, .. } => {
+        Committed::Imported { app, conversation: at, .. }
+        | Committed::ReadMoved { app, conversation: at @ ConversationId::Group(_), to_all: true, .. } => {
             apps.get(app).and_then(|audience| audience.conversations.get(at)).copied().unwrap_or(0)
         }
         Committed::ReadMoved { app, conversation, user: reader, .. } => {

@@ -69,6 +69,10 @@ impl OverflowedEvents {
                 let head = self.heads.entry(key).or_default();
                 *head = (*head).max(event.seq);
             }
+            Committed::Imported { app, conversation, head, .. } => {
+                let newest = self.heads.entry((app.clone(), conversation.clone())).or_default();
+                *newest = (*newest).max(*head);
+            }
             Committed::ConversationListed { app, user, conversation, seq } => {
                 let first = self.listed.entry((app.clone(), user.clone(), conversation.clone())).or_insert(*seq);
                 *first = (*first).min(*seq);

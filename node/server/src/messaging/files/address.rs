@@ -137,8 +137,7 @@ impl FileService {
                 let Identity { app, user } = owner.clone();
                 let until_ms = unix_ms() + limits::FILE_ADDRESS_MS;
                 let grant = UploadGrant { file: file.id, key: file.key, app, user, size: file.size, until_ms };
-                let plain = codec::encode(Kind::Peer, &Grant::Upload(grant)).expect("ids are short");
-                *name = self.url(&plain);
+                *name = self.upload_address(grant);
             }
         };
         let each = &mut |attachment: &mut Attachment| {
@@ -147,6 +146,11 @@ impl FileService {
             Ok::<(), Infallible>(())
         };
         let Ok(()) = for_each_file(body, each);
+    }
+
+    /// The address of an upload that no login or API key holds.
+    pub(super) fn upload_address(&self, grant: UploadGrant) -> String {
+        self.url(&codec::encode(Kind::Peer, &Grant::Upload(grant)).expect("ids are short"))
     }
 
     fn url(&self, plain: &[u8]) -> String {

@@ -243,7 +243,10 @@ fn has_file(history: &HistoryReader, named: &NamedFile, name: &NamedBy) -> Resul
     let app = &named.app;
     let unavailable = |_| FileFailure::Unavailable;
     let view = cluster.view(cluster.conversation_shard(app, conversation)).ok_or(FileFailure::Unavailable)?;
-    let place = query::seq_of_message(&view, app, conversation, author, *message).map_err(unavailable)?;
+    let place = match query::seq_of_message(&view, app, conversation, author, *message).map_err(unavailable)? {
+        None => query::imported_id(&view, app, conversation, *message).map_err(unavailable)?.map(|known| known.seq),
+        sent => sent,
+    };
     let Some(seq) = place else {
         let held = query::held_message(&view, app, conversation, author, *message).map_err(unavailable)?;
         return Ok(named.is_recent(*at_ms) || held.is_some());

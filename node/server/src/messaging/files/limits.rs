@@ -45,6 +45,11 @@ impl FileService {
         {
             return Err(ErrorCode::FilesFull);
         }
+        Ok(self.address(&Grant::Upload(self.create_upload(identity, size).await?), holder))
+    }
+
+    /// Creates an upload whose limits are checked.
+    pub(super) async fn create_upload(&self, identity: &Identity, size: u64) -> Result<UploadGrant, ErrorCode> {
         // A time-ordered id would reveal the time of the message on the disk.
         let file = Uuid::new_v4();
         let key = FileSealer::random_key();
@@ -73,7 +78,7 @@ impl FileService {
             // An empty file is complete at once.
             self.upload(grant.clone()).await?.finish().await?;
         }
-        Ok(self.address(&Grant::Upload(grant), holder))
+        Ok(grant)
     }
 
     /// Checks that the rest of a file still fits into the app's limit. A declared size reserves nothing of it.
@@ -111,7 +116,7 @@ impl FileService {
 
     /// Returns the space that the user's and the app's files take. Adds up all copies and divides by their number.
     /// Nodes that do not respond `within` this time are missing in the sum.
-    async fn used_space(&self, identity: &Identity, within: Duration) -> UsedSpace {
+    pub(super) async fn used_space(&self, identity: &Identity, within: Duration) -> UsedSpace {
         let request = FileRequest::Used { app: identity.app.clone(), owner: identity.user.clone() };
         let mut sum = UsedSpace::default();
         for (_, answer) in self.request_all_within(request, within).await {

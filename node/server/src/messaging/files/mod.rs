@@ -6,7 +6,7 @@
 //! - `upload`, `reading`: receive and read the bytes of files, part by part. `buffers`: shares the memory for this.
 //! - `threads`: the threads for this. `turns`: allows one upload request for a file at a time.
 //! - `address`: addresses for uploads and downloads. `rights`: access to files.
-//! - `bucket`, `offload`: the operator's S3 store. `copying`: copies for backups.
+//! - `bucket`, `offload`: the operator's S3 store. `copying`: copies for backups. `importing`: imported files.
 //! - `comparing`, `schedule`, `spreading`, `small_copies`: compare the nodes' files, make and remove copies. `figures`:
 //!   statistics.
 //! - `judging`, `sweeping`: remove files without a message, and repair damaged parts. ADR 97.
@@ -17,6 +17,7 @@ mod buffers;
 mod comparing;
 mod copying;
 mod figures;
+mod importing;
 mod judging;
 mod limits;
 mod members;

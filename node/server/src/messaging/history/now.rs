@@ -23,6 +23,8 @@ pub(crate) struct ShownEvent {
     /// The app's backend sent this message or edit through the server API. Unknown for those from before feature level
     /// 6, and for recalled ones.
     pub(crate) from_backend: bool,
+    /// An import added this message or edit. Unknown for recalled ones.
+    pub(crate) is_imported: bool,
     state: Option<Box<MessageState>>,
     pub(super) poll: Option<Box<PollState>>,
 }
@@ -43,8 +45,8 @@ impl std::fmt::Debug for MessageState {
 
 impl ShownEvent {
     /// An event without changes.
-    pub(super) fn new(event: SequencedEvent, from_backend: bool) -> Self {
-        Self { event, from_backend, state: None, poll: None }
+    pub(super) fn new(event: SequencedEvent, from_backend: bool, is_imported: bool) -> Self {
+        Self { event, from_backend, is_imported, state: None, poll: None }
     }
 
     pub(crate) fn seq(&self) -> u64 {
@@ -113,7 +115,7 @@ impl HistoryReader {
         &self,
         view: &ShardView,
         shard: ShardId,
-        ShownEvent { event, from_backend, .. }: ShownEvent,
+        ShownEvent { event, from_backend, is_imported, .. }: ShownEvent,
         annotation: Annotation,
     ) -> Result<ShownEvent, HistoryError> {
         let SequencedEvent { app, conversation, .. } = &event;
@@ -123,12 +125,12 @@ impl HistoryReader {
             Some(edit) => match self.edited_body(view, shard, app, conversation, edit.seq)? {
                 Some(body) => Some((edit, body)),
                 // Recalled a moment ago.
-                None => return Ok(ShownEvent::new(without_body(event), from_backend)),
+                None => return Ok(ShownEvent::new(without_body(event), from_backend, is_imported)),
             },
         };
         let event = if annotation.recalled.is_some() { without_body(event) } else { event };
         let state = Some(Box::new(MessageState { annotation, view: view.clone(), edit }));
-        Ok(ShownEvent { state, ..ShownEvent::new(event, from_backend) })
+        Ok(ShownEvent { state, ..ShownEvent::new(event, from_backend, is_imported) })
     }
 
     fn edited_body(
@@ -232,6 +234,9 @@ impl EventEncoder {
             return Ok(event);
         }
         let mut event = self.open(&shown.event)?;
+        if let EventContent::Message { imported, .. } = &mut event.content {
+            *imported = shown.is_imported;
+        }
         if let (Some(state), EventContent::Message { poll: Some(poll), .. }) = (&shown.poll, &mut event.content) {
             state.show(&shown.event, viewer, poll)?;
         }

@@ -38,7 +38,7 @@ impl HistoryReader {
         }
         let events = self.events(app, conversation, from_seq, EXACT_EVENTS, usize::MAX)?.events;
         let Some(last) = events.last().map(ShownEvent::seq) else { return Ok(0) };
-        let others = events.iter().filter(|shown| viewer.can_read(shown) && !viewer.is_author(&shown.event));
+        let others = events.iter().filter(|shown| viewer.is_news(shown));
         Ok(others.count() as u64 + query::count_messages_from(&view, app, conversation, last + 1)?)
     }
 
@@ -50,10 +50,10 @@ impl HistoryReader {
         viewer: &Viewer<'_>,
         seqs: &[u64],
     ) -> Result<u64, HistoryError> {
-        let messages = query::messages_among(&self.view_of(app, conversation)?, app, conversation, seqs)?;
+        let messages = query::news_among(&self.view_of(app, conversation)?, app, conversation, seqs)?;
         let (checked, rest) = messages.split_at(messages.len().min(EXACT_EVENTS));
         let events = self.events_at(app, conversation, checked)?;
-        let others = events.iter().filter(|shown| viewer.can_read(shown) && !viewer.is_author(&shown.event));
+        let others = events.iter().filter(|shown| viewer.is_news(shown));
         Ok((others.count() + rest.len()) as u64)
     }
 
@@ -90,6 +90,10 @@ impl Viewer<'_> {
         matches!(&shown.event.event, Event::Message { body: Some(_), .. })
             && self.may_see(&shown.event)
             && !self.is_expired(shown)
+    }
+
+    fn is_news(&self, shown: &ShownEvent) -> bool {
+        self.can_read(shown) && !self.is_author(&shown.event) && !shown.is_imported
     }
 
     fn is_author(&self, event: &chat::event::SequencedEvent) -> bool {

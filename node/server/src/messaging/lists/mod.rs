@@ -11,6 +11,7 @@ use std::time::Duration;
 
 use chat::command::{Command, ConversationCommand};
 use chat::ids::{AppId, ConversationId, ShardId, UserId};
+use chat::import::is_imported;
 use chat::limits;
 use chat::state::query::{self, Located};
 use chat::state::record::CrowdedList;
@@ -145,7 +146,15 @@ fn activity_at(
     (app, conversation): (&AppId, &ConversationId),
     seq: u64,
 ) -> Result<LastActivity, StorageError> {
-    Ok(match query::locate(view, app, conversation, seq, 1)?.pop().filter(|found| found.seq() == seq) {
+    let located = query::locate(view, app, conversation, seq, 1)?.pop().filter(|found| found.seq() == seq);
+    let was_sent =
+        matches!(located, Some(Located::Message { position_in_batch, .. }) if !is_imported(position_in_batch));
+    // An imported event may be older than the events before it.
+    if !was_sent && let Some(imported) = query::imported_history(view, app, conversation)?.filter(|it| it.contains(seq))
+    {
+        return Ok(LastActivity::At(imported.latest_ms));
+    }
+    Ok(match located {
         Some(Located::Message { log_index, .. }) => LastActivity::With(shard, log_index),
         Some(Located::Inline(_, time_ms, _)) => LastActivity::At(time_ms),
         // Retention has deleted the event.

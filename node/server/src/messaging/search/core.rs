@@ -51,7 +51,8 @@ pub(super) trait MessageSource {
     fn number_of(&self, user: &UserId) -> u64;
 }
 
-/// The events of a conversation that the user may read.
+/// Events of a conversation that the user may read, in the order of their times.
+#[derive(Clone)]
 pub(super) struct ReadableRange {
     pub(super) conversation: ConversationId,
     /// At least 1.
@@ -61,7 +62,27 @@ pub(super) struct ReadableRange {
     pub(super) blocks: Arc<ConversationBlocks>,
 }
 
-/// The progress in one conversation.
+impl ReadableRange {
+    /// Begins a new range at each of these ascending seqs, because imports let the time go back there.
+    pub(super) fn split_at(mut self, seqs: impl Iterator<Item = u64>) -> Vec<Self> {
+        let mut ranges = Vec::new();
+        for seq in seqs {
+            if self.first_seq < seq && seq <= self.head {
+                ranges.push(Self { head: seq - 1, ..self.clone() });
+                self.first_seq = seq;
+            }
+        }
+        ranges.push(self);
+        ranges
+    }
+
+    /// The block that has this event, or else the last one before it in this range.
+    fn block_up_to(&self, seq: u64) -> Option<Arc<SignatureBlock>> {
+        self.blocks.up_to(seq).filter(|block| block.last_seq >= self.first_seq)
+    }
+}
+
+/// The progress in one range.
 struct ConversationWalk {
     range: ReadableRange,
     /// Later events are done.
@@ -87,7 +108,7 @@ impl ConversationWalk {
     /// The block that has the next event, or else the last one before it.
     fn next_block(&self) -> Option<Arc<SignatureBlock>> {
         let built = self.built.as_ref().filter(|block| block.first_seq <= self.next_seq);
-        built.cloned().or_else(|| self.range.blocks.up_to(self.next_seq))
+        built.cloned().or_else(|| self.range.block_up_to(self.next_seq))
     }
 }
 
@@ -232,7 +253,7 @@ impl<'a, S: MessageSource> MessageScan<'a, S> {
         let mut first_seq = (last_seq + 1).saturating_sub(length).max(gap_seq);
         // Small blocks are joined once they are of similar size. So a conversation that grows between all searches gets
         // full blocks, too, and each message is read a few times only.
-        while let Some(small) = blocks.up_to(first_seq - 1)
+        while let Some(small) = walk.range.block_up_to(first_seq - 1)
             && small.last_seq + 1 == first_seq
             && small.events() <= 2 * (last_seq + 1 - first_seq)
             && last_seq + 1 - small.first_seq <= BLOCK_EVENTS

@@ -286,6 +286,10 @@ impl MessageSearch {
             {
                 self.0.cache.forget_message(&(app.clone(), conversation.clone()), *target);
             }
+            if let Committed::Imported { app, conversation, changed, .. } = event {
+                let key = (app.clone(), conversation.clone());
+                changed.iter().for_each(|seq| self.0.cache.forget_message(&key, *seq));
+            }
         }
     }
 

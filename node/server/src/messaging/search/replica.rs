@@ -75,7 +75,9 @@ impl<'a> ReplicaSource<'a> {
             };
             let blocks = cache.blocks_of((app.clone(), conversation.clone()), shard, app_number);
             blocks.forget_before(oldest_seq);
-            ranges.push(ReadableRange { conversation, first_seq, head: record.head, deleted, blocks });
+            let runs = query::imported_history(&view, app, &conversation)?.unwrap_or_default().runs;
+            let whole = ReadableRange { conversation, first_seq, head: record.head, deleted, blocks };
+            ranges.extend(whole.split_at(runs.iter().map(|run| run.first)));
         }
         Ok(ranges)
     }

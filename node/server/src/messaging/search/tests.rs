@@ -283,3 +283,27 @@ fn a_conversation_that_grows_between_all_searches_gets_large_blocks() {
     let count = std::iter::successors(blocks.up_to(640), |last| blocks.up_to(last.first_seq - 1)).count();
     assert!(count < 30 && chats.read.get() < 640 * 10, "{count} blocks, {} reads", chats.read.get());
 }
+
+#[test]
+fn messages_before_imported_older_ones_are_found_by_their_own_times() {
+    let mut chats = Chats::new(1 << 20);
+    for number in 0..100 {
+        chats.say(1, 9_000 + number, "ann", "new word");
+    }
+    for number in 0..100 {
+        chats.say(1, 1_000 + number, "bob", "old word");
+    }
+    let seqs = |since_ms, before_ms| {
+        let request = ScanRequest { since_ms, before_ms, limit: 2, ..request("word") };
+        let conversation = group(1);
+        let blocks = chats.blocks(&conversation);
+        let whole = ReadableRange { conversation, first_seq: 1, head: 200, deleted: Deleted::default(), blocks };
+        let scan = MessageScan::new(&chats, &chats.cache, &chats.key, &request, NOW_MS);
+        chats.candidates.borrow_mut().clear();
+        scan.run(whole.split_at([101].into_iter()), || false).unwrap();
+        chats.candidates.borrow().clone()
+    };
+    assert_eq!(seqs(0, u64::MAX), [100, 99]);
+    assert_eq!(seqs(0, 1_050), [150, 149]);
+    assert_eq!(seqs(9_000, 9_010), [10, 9]);
+}

@@ -20,6 +20,7 @@ use serde::Deserialize;
 use serde_json::Value;
 use uuid::Uuid;
 
+use super::imports;
 use super::server::{AdminShared, refusal_response};
 use super::staff::AdminCaller;
 use super::staff::routes::ReadBody;
@@ -80,6 +81,9 @@ const READS_LOG: &str = "log.read";
 fn change_action(method: &Method, path: &str, body: &Value) -> Option<AuditedAction> {
     if matches!(*method, Method::GET | Method::HEAD) {
         return None;
+    }
+    if let Some((verb, subject)) = imports::action(path) {
+        return Some(AuditedAction { verb, subject });
     }
     let path = path.strip_prefix("/v1/").unwrap_or(path);
     let parts: Vec<&str> = path.split('/').collect();
@@ -427,7 +431,8 @@ pub(crate) async fn record_requests(
         }
         return Ok(response);
     }
-    let body = request.extract::<web::Bytes>().await?;
+    let is_import = imports::action(request.path()).is_some();
+    let body = if is_import { web::Bytes::new() } else { request.extract::<web::Bytes>().await? };
     let form = serde_json::from_slice(&body).unwrap_or(Value::Null);
     let (Some(act), Some(shared)) = (change_action(request.method(), request.path(), &form), shared) else {
         let answer = refusal_response(&OperatorRefusal::new(ErrorCode::Internal, "cannot record the request"));
@@ -438,7 +443,9 @@ pub(crate) async fn record_requests(
     if let Err(error) = shared.security.administration(record.clone()).await {
         return Ok(request.into_response(refusal_response(&not_recorded(error))));
     }
-    request.set_payload(replayed(body));
+    if !is_import {
+        request.set_payload(replayed(body));
+    }
     let response = next.call(request).await?.map_into_boxed_body();
     let result = result_of(&response);
     // The action is done, and recorded as requested. An error response would only hide that.

@@ -152,6 +152,11 @@ impl AdminClient {
         self.request(Method::POST, path, json(what)).await
     }
 
+    /// Sends a large body that the node needs long for.
+    pub async fn post_bytes<T: DeserializeOwned>(&self, path: &str, body: Vec<u8>) -> Result<T, AdminError> {
+        self.patient().request(Method::POST, path, body).await
+    }
+
     /// Replaces a resource.
     pub async fn put<T: DeserializeOwned>(&self, path: &str, what: &impl Serialize) -> Result<T, AdminError> {
         self.request(Method::PUT, path, json(what)).await

@@ -16,6 +16,7 @@ mod evidence;
 mod exports;
 mod filters;
 mod history;
+mod imports;
 mod incidents;
 mod keys;
 mod metrics;

@@ -30,6 +30,7 @@ use crate::operator_error::OperatorRefusal;
 use crate::operators::backup_source::BackupService;
 use crate::operators::compaction::CompactionWatch;
 use crate::operators::disk_space::DiskSpaceWatch;
+use crate::operators::importing::ImportService;
 use crate::people::notify::Notifier;
 use crate::people::privacy::ClaimsService;
 use crate::tls::PublicCertificate;
@@ -52,6 +53,7 @@ pub struct NodeParts {
     pub proxies: Proxies,
     pub(crate) metrics: Arc<ClientMetrics>,
     pub(crate) message_search: MessageSearch,
+    pub(crate) imports: ImportService,
     /// The certificates, with the listeners that use them.
     pub certificates: [(&'static str, Arc<LiveCertificate>); 2],
     /// `None` without `[acme] name`.

@@ -54,7 +54,7 @@ use super::retention;
 use super::staff::routes::Routes;
 use super::staff::{StaffService, account_routes, authenticate, factor_routes};
 use super::{
-    app_people, case_files, console, disclosures, evidence, filters, keys, node_queries, nodes, privacy, push,
+    app_people, case_files, console, disclosures, evidence, filters, imports, keys, node_queries, nodes, privacy, push,
     requests, rules, user_lists, webhooks,
 };
 use crate::operator_error::OperatorRefusal;
@@ -279,6 +279,7 @@ fn add_routes(routes: &mut Routes<'_>) {
     disclosures::routes(routes);
     super::exports::routes(routes);
     user_lists::routes(routes);
+    imports::routes(routes);
     app_people::routes(routes);
 }
 

@@ -21,6 +21,7 @@ use crate::clients::services::Services;
 use crate::clients::session::WorkerContext;
 use crate::config::{self, NodeConfig, NodeKeys};
 use crate::operators::admin::{self, AdminServices, NodeParts, StaffService};
+use crate::operators::importing::ImportService;
 use crate::operators::nodes::NodesService;
 use crate::tls;
 
@@ -62,6 +63,7 @@ impl NodeListeners {
             serving: serving.clone(),
             metrics: replicas.metrics.clone(),
             message_search: replicas.message_search.clone(),
+            imports: ImportService::new(cluster.clone(), stored.vault.clone(), replicas.files.clone()),
             certificates: [
                 ("clients", replicas.client_certificate.clone()),
                 ("nodes", replicas.peer_certificate.clone()),

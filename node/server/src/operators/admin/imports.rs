@@ -1,0 +1,95 @@
+//! `/v1/apps/APP/imports`: the requests of `campanile import run`.
+
+use actix_web::{HttpResponse, web};
+use bytes::Bytes;
+use chat::errors::ErrorCode;
+use chat::ids::{AppId, ConversationId};
+use chat::limits;
+use chat::staff::StaffRole;
+use serde::Deserialize;
+use serde::de::DeserializeOwned;
+
+use super::node_parts::NodeParts;
+use super::server::respond;
+use super::staff::routes::Routes;
+use crate::messaging::conversation::ConversationKey;
+use crate::operator_error::OperatorRefusal;
+
+/// An import writes in the names of users, as the app's backend can. So it needs the role that makes API keys.
+pub(super) fn routes(routes: &mut Routes<'_>) {
+    routes.post("/apps/{app}/imports/users", &[StaffRole::AppAdmin], users);
+    routes.post("/apps/{app}/imports/wanted/{conversation}", &[StaffRole::AppAdmin], wanted);
+    routes.post("/apps/{app}/imports/files", &[StaffRole::AppAdmin], file);
+    routes.post("/apps/{app}/imports/history/{conversation}", &[StaffRole::AppAdmin], history);
+}
+
+/// The name and the subject of such a request in the admin log. Its body is too large for the log to read.
+pub(super) fn action(path: &str) -> Option<(String, String)> {
+    match path.strip_prefix("/v1/apps/")?.split('/').collect::<Vec<_>>()[..] {
+        [app, "imports", what] => Some((format!("import.{what}"), format!("app={app}"))),
+        [app, "imports", what, of] => Some((format!("import.{what}"), format!("app={app} conversation={of}"))),
+        _ => None,
+    }
+}
+
+async fn read_bytes(body: web::Payload) -> Result<Bytes, OperatorRefusal> {
+    let too_long = || OperatorRefusal::invalid(format!("a request has at most {} bytes", limits::IMPORT_REQUEST_BYTES));
+    let read = body.to_bytes_limited(limits::IMPORT_REQUEST_BYTES).await.map_err(|_| too_long())?;
+    read.map_err(|error| OperatorRefusal::new(ErrorCode::Unavailable, error.to_string()))
+}
+
+/// Parses on the blocking pool, because the listener has only one thread.
+async fn read_json<T: DeserializeOwned + Send + 'static>(body: web::Payload) -> Result<T, OperatorRefusal> {
+    let bytes = read_bytes(body).await?;
+    let parsed = web::block(move || serde_json::from_slice(&bytes)).await.map_err(OperatorRefusal::internal)?;
+    parsed.map_err(|error| OperatorRefusal::invalid(error.to_string()))
+}
+
+fn key_of(path: web::Path<(AppId, ConversationId)>) -> ConversationKey {
+    let (app, conversation) = path.into_inner();
+    ConversationKey { app, conversation }
+}
+
+async fn users(node: web::Data<NodeParts>, app: web::Path<AppId>, body: web::Payload) -> HttpResponse {
+    respond(Box::pin(async { node.imports.write_people(&app, read_json(body).await?).await }).await)
+}
+
+async fn wanted(
+    node: web::Data<NodeParts>,
+    of: web::Path<(AppId, ConversationId)>,
+    body: web::Payload,
+) -> HttpResponse {
+    respond(Box::pin(async { node.imports.wanted_files(key_of(of), read_json(body).await?).await }).await)
+}
+
+async fn history(
+    node: web::Data<NodeParts>,
+    of: web::Path<(AppId, ConversationId)>,
+    body: web::Payload,
+) -> HttpResponse {
+    respond(Box::pin(async { node.imports.write_history(key_of(of), read_json(body).await?).await }).await)
+}
+
+#[derive(Deserialize)]
+struct FilePartQuery {
+    /// The size of the whole file.
+    size: u64,
+    /// The address from the response to the first part.
+    address: Option<String>,
+    #[serde(default)]
+    offset: u64,
+}
+
+async fn file(
+    node: web::Data<NodeParts>,
+    app: web::Path<AppId>,
+    query: web::Query<FilePartQuery>,
+    body: web::Payload,
+) -> HttpResponse {
+    let FilePartQuery { size, address, offset } = query.into_inner();
+    let written = async {
+        let bytes = read_bytes(body).await?;
+        node.imports.write_file(&app, (address, size), (offset, &bytes)).await
+    };
+    respond(Box::pin(written).await)
+}
