@@ -7,6 +7,7 @@ use crate::app_client::AppClientKind;
 use crate::command::{ClusterCommand, Command, ConversationAction, ConversationCommand, RetentionCommand, UserCommand};
 use crate::event::BodyKind;
 use crate::group::GroupChange;
+use crate::provider::ProviderCommand;
 use crate::webhook::WebhookCommand;
 
 /// The level of clusters without a stored level, and of releases that do not report one.
@@ -53,6 +54,9 @@ pub const EXPORTS: u16 = 6;
 
 /// From this level on, users and staff log in at OpenID Connect providers, and apps have other token keys than Ed25519.
 pub const PROVIDERS: u16 = 6;
+
+/// From this level on, users and staff log in with the passwords of LDAP directories.
+pub const LDAP: u16 = 6;
 
 /// From this level on, there are polls.
 pub const POLLS: u16 = 6;
@@ -159,6 +163,7 @@ pub const LEVELS: [FeatureLevel; NEWEST as usize] = [
                  history from other services (campanile import); \
                  search in messages of shards on other nodes; \
                  logins at OpenID Connect providers, key sets, and tokens with RS256 and ES256; \
+                 logins with the passwords of LDAP directories; \
                  archived and hidden conversations, folders, and groups that users find by name; \
                  apps list clients by origins such as capacitor://localhost; \
                  nodes sign and share certificates; \
@@ -273,7 +278,10 @@ pub fn required_level(command: &Command) -> u16 {
             | ClusterCommand::Erased { .. } => 4,
             ClusterCommand::Disclosure { command } => command.required_level(),
             ClusterCommand::RenewCertificate { .. } => 5,
-            ClusterCommand::Provider { .. } => PROVIDERS,
+            ClusterCommand::Provider { command } => match **command {
+                ProviderCommand::SetLdap { .. } | ProviderCommand::RemoveLdap { .. } => LDAP,
+                _ => PROVIDERS,
+            },
         },
         Command::User { command, .. } => match command {
             UserCommand::CreateAccount { .. }

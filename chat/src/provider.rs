@@ -1,4 +1,4 @@
-//! OpenID Connect providers of apps and of the staff, and the logins that came through them.
+//! OpenID Connect providers and LDAP directories of apps and of the staff, and the logins that came through them.
 
 use std::collections::BTreeSet;
 use std::fmt;
@@ -105,6 +105,15 @@ impl ProviderSettings {
     }
 }
 
+/// An LDAP directory. For staff accounts, it counts as a provider.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct LdapDirectory {
+    pub owner: ProviderOwner,
+    pub id: KeyId,
+    /// JSON with the servers, the bind account and the searches. Only nodes read it.
+    pub settings: Sealed,
+}
+
 /// The provider through which a device logged in. The device is in the key.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ProviderSession {
@@ -148,6 +157,10 @@ pub enum ProviderCommand {
     },
     /// Ends the logins with these hashes.
     EndStaffLogins { name: KeyId, hashes: Vec<[u8; 32]> },
+    /// Sets the owner's LDAP directory. Rejected with `IdConflict` if it has another id so far, or a provider has this one.
+    SetLdap { directory: LdapDirectory },
+    /// Removes the owner's LDAP directory. Staff accounts that it made are revoked.
+    RemoveLdap { owner: ProviderOwner },
 }
 
 impl ProviderCommand {
@@ -156,7 +169,9 @@ impl ProviderCommand {
             + match self {
                 Self::Set { settings, .. } => settings.size_bound(),
                 Self::EndStaffLogins { hashes, .. } => 32 * hashes.len(),
-                Self::Remove { .. } | Self::BeginStaffLogin { .. } => 0,
+                Self::SetLdap { directory } => directory.settings.len(),
+                Self::BeginStaffLogin { subject, .. } => subject.len(),
+                Self::Remove { .. } | Self::RemoveLdap { .. } => 0,
             }
     }
 }

@@ -993,6 +993,16 @@ fn backends_at_level_6() {
 }
 
 #[test]
+fn ldap_directories_at_level_6() {
+    use chat::provider::{LdapDirectory, ProviderCommand, ProviderOwner};
+    let settings = Bytes::from_static(b"sealed");
+    let directory = LdapDirectory { owner: ProviderOwner::App(app()), id: key_id("bell"), settings };
+    state("ldap_directory", directory.clone());
+    let remove = ProviderCommand::RemoveLdap { owner: ProviderOwner::Staff };
+    state("ldap_commands", vec![ProviderCommand::SetLdap { directory }, remove]);
+}
+
+#[test]
 fn providers_at_level_6() {
     use chat::provider::{
         ClaimNames, ProvidedLogin, ProviderCommand, ProviderOwner, ProviderSession, ProviderSettings, RoleRule,

@@ -15,6 +15,7 @@ pub mod places;
 pub mod raw;
 pub mod sentences;
 pub mod slack;
+pub mod slapd;
 pub mod slow_mail;
 pub mod source_server;
 pub mod volume;

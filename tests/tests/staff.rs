@@ -111,6 +111,16 @@ POST   /v1/containments/release        security
 POST   /v1/join-tokens                 -
 DELETE /v1/join-tokens                 operator security
 PUT    /v1/level                       operator
+GET    /v1/apps/{app}/ldap             operator security auditor app_admin
+PUT    /v1/apps/{app}/ldap             app_admin
+DELETE /v1/apps/{app}/ldap             operator security app_admin
+POST   /v1/apps/{app}/ldap/try         app_admin
+POST   /v1/apps/{app}/ldap/sync        security app_admin
+GET    /v1/staff-ldap                  operator security auditor
+PUT    /v1/staff-ldap                  -
+DELETE /v1/staff-ldap                  security
+POST   /v1/staff-ldap/try              -
+POST   /v1/staff-ldap/sync             security
 DELETE /v1/nodes/{node}                operator
 GET    /v1/plan                        operator auditor
 POST   /v1/rebalance                   operator

@@ -183,6 +183,26 @@ pub const RETURN_ADDRESS_BYTES: usize = 512;
 /// Logins of one staff account through a provider, and the lifetime of each, in milliseconds (12 hours).
 pub const PROVIDER_STAFF_LOGINS: usize = 16;
 pub const PROVIDER_STAFF_LOGIN_MS: u64 = 12 * 3_600 * 1_000;
+/// LDAP: servers of one directory, and bytes of its settings.
+pub const LDAP_SERVERS: usize = 3;
+pub const LDAP_SETTINGS_BYTES: usize = 20 * 1024;
+/// LDAP: the time for a connection, for an answer, and for all requests of a login, in milliseconds.
+pub const LDAP_CONNECT_MS: u64 = 2_500;
+pub const LDAP_ANSWER_MS: u64 = 5_000;
+pub const LDAP_LOGIN_MS: u64 = 8_000;
+/// LDAP: bytes of an answer, and groups that are read of one person.
+pub const LDAP_ANSWER_BYTES: usize = 512 * 1024;
+pub const LDAP_GROUPS: u32 = 500;
+/// LDAP: logins on one node that wait for directories, and attempts a minute at one name of the staff.
+pub const LDAP_LOGINS: usize = 128;
+pub const LDAP_STAFF_TRIES_PER_MINUTE: u32 = 5;
+/// LDAP: the interval at which a directory is asked who is disabled, in milliseconds, and people in one such search.
+pub const LDAP_SYNC_MS: u64 = 15_000;
+pub const LDAP_PEOPLE_PER_SEARCH: u32 = 100;
+/// LDAP: people whose names and groups are read in one interval.
+pub const LDAP_PEOPLE_PER_ROUND: usize = 100;
+/// LDAP: if more people than these are missing at once, and they are more than half, an operator has to confirm it.
+pub const LDAP_MISSING_PEOPLE: usize = 5;
 /// Bytes of a user agent in the security log, after escaping.
 pub const USER_AGENT_BYTES: usize = 512;
 /// Bytes of the subject of an administrative action in the security log, after escaping.
@@ -955,6 +975,7 @@ const _: () = {
     assert!(ITEMS_PAGE * (DRAFT_BYTES + 512) <= SERVER_FRAME_BYTES, "a page of drafts fits one frame");
     assert!(BURNING * (ID_BYTES + 48) + 512 < VALUE_BYTES && DELETED_RANGES * 20 < VALUE_BYTES);
     assert!(SECURITY_SYNC_MS <= 50 && SECURITY_BATCH < SECURITY_MAILBOX);
+    assert!(LDAP_SERVERS as u64 * LDAP_CONNECT_MS < LDAP_LOGIN_MS && LDAP_LOGIN_MS < REQUEST_TIMEOUT_MS);
     assert!(REQUEST_TIMEOUT_MS > 2 * PEER_TIMEOUT_MS);
     assert!(DEDUPE_WINDOW_MS_MIN > 10 * REQUEST_TIMEOUT_MS, "longer than a request is repeated");
     assert!(DEDUPE_WINDOW_MS_MIN < DEDUPE_WINDOW_MS);

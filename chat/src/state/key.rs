@@ -18,6 +18,7 @@ mod findable;
 mod import;
 mod incident;
 pub(crate) mod later;
+pub(crate) mod ldap;
 mod ledger;
 mod list;
 mod login;

@@ -32,7 +32,7 @@ mod users;
 mod view;
 pub mod walk;
 
-pub use self::cluster::{checkpoint, outside, provider, staff};
+pub use self::cluster::{checkpoint, ldap, outside, provider, staff};
 pub use apply::apply;
 pub use incidents::{containment, incident, muting, notice};
 pub use privacy::disclosure;

@@ -62,6 +62,8 @@ pub enum AuthError {
     Unavailable,
     #[error("the app's key set cannot be fetched")]
     KeySetUnavailable,
+    #[error("the app's directory does not answer")]
+    DirectoryUnavailable,
     #[error("the login could not be checked")]
     Internal,
     #[error("the app is frozen")]
@@ -96,7 +98,7 @@ impl AuthError {
             Self::TokenExpired => ErrorCode::TokenExpired,
             Self::Revoked => ErrorCode::LoginRevoked,
             Self::Overloaded => ErrorCode::Overloaded,
-            Self::Unavailable | Self::KeySetUnavailable => ErrorCode::Unavailable,
+            Self::Unavailable | Self::KeySetUnavailable | Self::DirectoryUnavailable => ErrorCode::Unavailable,
             Self::Internal => ErrorCode::Internal,
             Self::Frozen => ErrorCode::AppFrozen,
             Self::Deactivated => ErrorCode::UserDeactivated,

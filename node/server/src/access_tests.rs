@@ -136,6 +136,20 @@ const OPEN: &[(&str, &str, [&str; 3])] = &[
         "POST /v1/login/end",
         ["ends the caller's token from such a login", "a read of the metadata shard", "`provider.logout`"],
     ),
+    (
+        "operators",
+        "GET /v1/login/ldap",
+        ["the id of the staff's LDAP directory", "a read of the node's own data", "nothing"],
+    ),
+    (
+        "operators",
+        "POST /v1/login/ldap",
+        [
+            "a staff token, with a name and a password",
+            "as a login, and calls to the directory; 5 a minute for one name",
+            "`provider.login`, or a refused login",
+        ],
+    ),
     ("operators", "any other request", ["404, or 401 below `/v1`", "memory only", "a wrong token as a refused login"]),
     ("operators", "GET /healthz", ["whether the process answers", "memory only", "nothing"]),
     (
@@ -169,6 +183,7 @@ const HANDLERS: &[(&str, usize, usize)] = &[
     ("operators/admin/nodes.rs", 1, 0),
     ("operators/admin/server.rs", 3, 0),
     ("operators/admin/staff/provider_login.rs", 5, 0),
+    ("operators/admin/staff/ldap_login.rs", 2, 0),
     ("operators/admin/staff/routes.rs", 0, 6),
 ];
 

@@ -16,6 +16,7 @@ mod golden;
 #[path = "../../../chat/protocol/src/growth.rs"]
 mod growth;
 pub mod interchange;
+pub mod ldap;
 pub mod log_level;
 mod mail_address;
 #[cfg(test)]

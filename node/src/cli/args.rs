@@ -27,6 +27,7 @@ use super::hooks_args::HooksSubcommand;
 use super::import::ImportSubcommand;
 use super::incident_args::IncidentSubcommand;
 use super::keys_args::KeysSubcommand;
+use super::ldap_args::LdapSubcommand;
 use super::node_health::HealthArgs;
 use super::privacy_args::{PolicyCommand, PrivacyCommand};
 use super::provider_args::ProviderSubcommand;
@@ -110,7 +111,10 @@ pub(crate) enum CliCommand {
     /// Let users or staff log in with the company's account (OpenID Connect)
     #[command(subcommand)]
     Provider(ProviderSubcommand),
-    /// Log in as staff at a provider, and get a token for other commands
+    /// Let users or staff log in with the passwords of an LDAP directory
+    #[command(subcommand)]
+    Ldap(LdapSubcommand),
+    /// Log in as staff by a provider or an LDAP directory, and get a token for other commands
     Login(ProviderLoginArgs),
     /// End a login of `campanile login`
     #[command(after_help = "Example:\n  campanile logout --admin https://chat.acme.example:7413 --ca ca.pem")]

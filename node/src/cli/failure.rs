@@ -61,6 +61,8 @@ codes! {
     SendUnknown = 2303;
     /// A webhook rejected a call, or events cannot be received.
     Webhook = 2304;
+    /// An LDAP directory does not work, or a person cannot log in by it.
+    Ldap = 2305;
     /// The node did not start, or ended with an error.
     Node = 2401;
     /// The disk of the node is full, read-only or broken.

@@ -56,6 +56,8 @@ mod installed;
 mod keyboard;
 mod keys_args;
 mod keys_commands;
+mod ldap_args;
+mod ldap_commands;
 mod logging;
 mod login;
 #[cfg(test)]
@@ -213,6 +215,7 @@ fn dispatch(command: CliCommand) -> Result<(), CommandFailure> {
         CliCommand::Keys(command) => block_on(keys_commands::run(command)),
         CliCommand::Staff(command) => block_on(staff_commands::run(command)),
         CliCommand::Provider(command) => block_on(provider_commands::run(command)),
+        CliCommand::Ldap(command) => block_on(ldap_commands::run(command)),
         CliCommand::Login(args) => block_on(provider_login::log_in(args)),
         CliCommand::Logout(args) => block_on(provider_login::log_out(args)),
         CliCommand::Retention(RetentionSubcommand::Show { target }) => block_on(retention_commands::show(target)),

@@ -10,15 +10,20 @@ use zeroize::Zeroizing;
 
 use super::{Code, CommandFailure, Exit, read_secret};
 
-pub(super) fn read_password(file: Option<&Path>) -> Result<Zeroizing<String>, CommandFailure> {
-    let password = match file {
-        Some(file) => read_secret(file)?,
+/// Reads a password of any length, for a directory that has its own rules.
+pub(super) fn read_any_password(file: Option<&Path>) -> Result<Zeroizing<String>, CommandFailure> {
+    match file {
+        Some(file) => read_secret(file),
         None => prompt().map_err(|error| {
             CommandFailure::new(Code::File, Exit::Failed, "no password was read")
                 .because(&error)
                 .next("name a file that holds it: --password-file FILE")
-        })?,
-    };
+        }),
+    }
+}
+
+pub(super) fn read_password(file: Option<&Path>) -> Result<Zeroizing<String>, CommandFailure> {
+    let password = read_any_password(file)?;
     let allowed = limits::PASSWORD_BYTES_MIN..=limits::PASSWORD_BYTES_MAX;
     if !allowed.contains(&password.len()) {
         let message = format!("a password has {} to {} bytes", allowed.start(), allowed.end());

@@ -123,7 +123,7 @@ fn claim(text: &str) -> Result<(String, String), String> {
 }
 
 /// The names of groups may have `=` themselves, as in LDAP.
-fn role(text: &str) -> Result<RoleRule, String> {
+pub(super) fn role(text: &str) -> Result<RoleRule, String> {
     let (group, role) = text.rsplit_once('=').ok_or("expected GROUP=ROLE, or GROUP=app_admin:APP")?;
     let (role, app) = role.split_once(':').map_or((role, None), |(role, app)| (role, Some(app)));
     let app = app.map(str::parse::<AppId>).transpose().map_err(|error| error.to_string())?;

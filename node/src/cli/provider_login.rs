@@ -7,12 +7,12 @@ use std::path::{Path, PathBuf};
 use std::process::Stdio;
 use std::time::Duration;
 
-use chat::ids::KeyId;
+use chat::ids::{KeyId, UserId};
 use chat::limits;
 use clap::Args;
 use node::admin::{
-    AdminClient, BeginProviderLogin, CreatedStaff, EndedProviderLogin, FinishProviderLogin, ProviderButtons,
-    ProviderPage, TicketReceiver,
+    AdminClient, AdminError, BeginProviderLogin, CreatedStaff, EndedProviderLogin, FinishProviderLogin, LdapStaffLogin,
+    ProviderButtons, ProviderPage, TicketReceiver,
 };
 use node::auth::ticket::{digest_of, new_verifier};
 use node::clock::unix_ms;
@@ -29,6 +29,7 @@ use super::at::AdminTarget;
 use super::cluster_status::admin_client;
 use super::factor_args::OwnFactorArgs;
 use super::factor_commands::complete_login;
+use super::password::read_any_password;
 use super::when::span;
 use super::{Code, CommandFailure, Exit, load_config, output, read_file, read_secret};
 
@@ -60,8 +61,9 @@ pub(crate) struct TokenFileArgs {
 Opens a browser, and writes a token for 12 hours. Name its file with --token-file in other commands. Over SSH, or with --no-browser, it
 prints an address instead: open it on any machine, and paste the code that you get there.
 
-Example:
-  campanile login --admin https://chat.acme.example:7413 --ca ca.pem --provider acme")]
+Examples:
+  campanile login --admin https://chat.acme.example:7413 --ca ca.pem --provider acme
+  campanile login --admin https://chat.acme.example:7413 --ca ca.pem --ldap ann      asks for the password, without a browser")]
 pub(crate) struct ProviderLoginArgs {
     #[command(flatten)]
     node: TokenFileArgs,
@@ -71,6 +73,12 @@ pub(crate) struct ProviderLoginArgs {
     /// Print the address, and ask for the code that the browser shows
     #[arg(long)]
     no_browser: bool,
+    /// Your login name in the staff's LDAP directory, instead of a provider
+    #[arg(long, value_name = "NAME", conflicts_with_all = ["provider", "no_browser"])]
+    ldap: Option<UserId>,
+    /// File with your password in that directory [default: asked for]
+    #[arg(long, value_name = "FILE", requires = "ldap")]
+    password_file: Option<PathBuf>,
     /// One-time code or recovery code of your second factor [default: asked for if it is needed]
     #[arg(long)]
     code: Option<String>,
@@ -115,14 +123,10 @@ pub(super) async fn log_in(args: ProviderLoginArgs) -> Result<(), CommandFailure
         return Err(CommandFailure::new(Code::File, Exit::Configuration, message).next("name another --token-file"));
     }
     let client = args.node.client("")?;
-    let provider = match args.provider {
-        Some(provider) => provider,
-        None => only_provider(&client).await?,
+    let made = match args.ldap {
+        Some(user) => log_in_by_ldap(&client, user, args.password_file.as_deref()).await?,
+        None => log_in_at_provider(&client, args.provider, args.no_browser).await?,
     };
-    let verifier = new_verifier().map_err(|error| failed(format!("cannot get random bytes: {error}")))?;
-    let browser = browser_program().filter(|_| !args.no_browser);
-    let ticket = get_ticket(&client, (provider, digest_of(&verifier)), browser).await?;
-    let made: CreatedStaff = client.post("/v1/login/finish", &FinishProviderLogin { ticket, verifier }).await?;
     let at = args.node.target(&file);
     write_token(&file, &made.token)?;
     let is_complete = complete_login(&OwnFactorArgs { at: at.clone(), code: args.code }).await?;
@@ -135,6 +139,33 @@ pub(super) async fn log_in(args: ProviderLoginArgs) -> Result<(), CommandFailure
         let left = span(made.expires_ms.saturating_sub(unix_ms()));
         format!("you are logged in as {} for {left}\nnext: {next}{}", made.name, at.options())
     })
+}
+
+async fn log_in_at_provider(
+    client: &AdminClient,
+    provider: Option<KeyId>,
+    no_browser: bool,
+) -> Result<CreatedStaff, CommandFailure> {
+    let provider = match provider {
+        Some(provider) => provider,
+        None => only_provider(&client).await?,
+    };
+    let verifier = new_verifier().map_err(|error| failed(format!("cannot get random bytes: {error}")))?;
+    let browser = browser_program().filter(|_| !no_browser);
+    let ticket = get_ticket(&client, (provider, digest_of(&verifier)), browser).await?;
+    Ok(client.post("/v1/login/finish", &FinishProviderLogin { ticket, verifier }).await?)
+}
+
+async fn log_in_by_ldap(
+    client: &AdminClient,
+    user: UserId,
+    password_file: Option<&Path>,
+) -> Result<CreatedStaff, CommandFailure> {
+    let login = LdapStaffLogin { user, password: read_any_password(password_file)? };
+    match client.post("/v1/login/ldap", &login).await {
+        Err(AdminError::Unauthorized { .. }) => Err(failed("the name or the password is wrong")),
+        result => Ok(result?),
+    }
 }
 
 pub(super) async fn log_out(args: TokenFileArgs) -> Result<(), CommandFailure> {
@@ -158,7 +189,8 @@ async fn only_provider(client: &AdminClient) -> Result<KeyId, CommandFailure> {
     let usage = |message: String| CommandFailure::new(Code::Argument, Exit::Usage, message);
     match providers.as_slice() {
         [only] => Ok(only.id.clone()),
-        [] => Err(usage("the staff has no provider".to_owned()).next("campanile provider add --help")),
+        [] => Err(usage("the staff has no provider".to_owned())
+            .next("with an LDAP directory, add --ldap NAME; or see campanile provider add --help")),
         all => {
             let ids: Vec<&str> = all.iter().map(|provider| provider.id.as_str()).collect();
             Err(usage(format!("name one of these with --provider: {}", ids.join(", "))))

@@ -5,6 +5,7 @@ pub(crate) mod broadcast;
 pub mod checkpoint;
 pub(crate) mod filter;
 pub(crate) mod founding;
+pub mod ldap;
 pub(crate) mod level;
 pub(crate) mod nodes;
 pub mod outside;

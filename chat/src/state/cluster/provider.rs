@@ -4,7 +4,7 @@ use std::str::FromStr;
 
 use bytes::Bytes;
 
-use super::{app, staff};
+use super::{app, ldap, staff};
 use crate::command::Outcome;
 use crate::errors::ErrorCode;
 use crate::ids::{AppId, DeviceId, KeyId, UserId};
@@ -23,6 +23,8 @@ pub(crate) fn apply<V: View>(overlay: &mut Overlay<'_, V>, command: &ProviderCom
     match command {
         ProviderCommand::Set { owner, id, settings } => set(overlay, owner, id, settings),
         ProviderCommand::Remove { owner, id } => remove(overlay, owner, id),
+        ProviderCommand::SetLdap { directory } => ldap::set(overlay, directory),
+        ProviderCommand::RemoveLdap { owner } => ldap::remove(overlay, owner),
         ProviderCommand::BeginStaffLogin { provider, subject, name, roles, app, login } => {
             let is_app_admin = roles.contains(&StaffRole::AppAdmin);
             require(!roles.is_empty() && is_app_admin == app.is_some(), ErrorCode::InvalidField)?;
@@ -60,6 +62,8 @@ fn set<V: View>(
     if let Some(id) = owner.app() {
         app::require_app(overlay, id)?;
     }
+    // The LDAP directory would disable the provider's people, whom it does not find.
+    require(!ldap::has_id(overlay, owner, id)?, ErrorCode::IdConflict)?;
     let key = key::provider::settings(owner, id.as_str());
     let stored: Option<ProviderSettings> = overlay.load(&key)?;
     let count = overlay.scan(&key::provider::settings(owner, ""), limits::PROVIDERS)?.len();
@@ -75,13 +79,19 @@ fn remove<V: View>(overlay: &mut Overlay<'_, V>, owner: &ProviderOwner, id: &Key
     }
     overlay.remove(key);
     if *owner == ProviderOwner::Staff {
-        let prefix = key::provider::staff("");
-        let people: Vec<(KeyId, ProvidedStaff)> = parse(&prefix, &overlay.scan(&prefix, limits::STAFF)?);
-        for (name, _) in people.into_iter().filter(|(_, person)| person.provider == *id) {
-            staff::apply(overlay, &StaffCommand::Revoke { name })?;
-        }
+        revoke_staff(overlay, id)?;
     }
     Ok(done(false))
+}
+
+/// Revokes the staff accounts that a provider has made.
+pub(super) fn revoke_staff<V: View>(overlay: &mut Overlay<'_, V>, id: &KeyId) -> ApplyResult<(), V> {
+    let prefix = key::provider::staff("");
+    let people: Vec<(KeyId, ProvidedStaff)> = parse(&prefix, &overlay.scan(&prefix, limits::STAFF)?);
+    for (name, _) in people.into_iter().filter(|(_, person)| person.provider == *id) {
+        staff::apply(overlay, &StaffCommand::Revoke { name })?;
+    }
+    Ok(())
 }
 
 fn begin_login<V: View>(
@@ -92,7 +102,8 @@ fn begin_login<V: View>(
     login: &ProvidedLogin,
 ) -> ApplyResult<Outcome, V> {
     let provider_key = key::provider::settings(&ProviderOwner::Staff, person.provider.as_str());
-    require(overlay.load::<ProviderSettings>(&provider_key)?.is_some(), ErrorCode::NoSuchResource)?;
+    let is_directory = ldap::has_id(overlay, &ProviderOwner::Staff, &person.provider)?;
+    require(is_directory || overlay.load::<ProviderSettings>(&provider_key)?.is_some(), ErrorCode::NoSuchResource)?;
     let person_key = key::provider::staff(name.as_str());
     if let Some(stored) = overlay.load::<StaffAccount>(&key::staff(name))? {
         let known: Option<ProvidedStaff> = overlay.load(&person_key)?;

@@ -164,6 +164,7 @@ pub(crate) enum Space {
     PollDue = 204,
     FindableGroup = 205,
     FindableHead = 206,
+    LdapDirectory = 207,
 }
 
 /// Allocates exactly the required bytes at once, because every message needs several keys.

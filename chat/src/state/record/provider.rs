@@ -3,14 +3,14 @@
 use serde::{Deserialize, Serialize};
 
 use crate::ids::KeyId;
-use crate::provider::{ProvidedLogin, ProviderSession, ProviderSettings};
+use crate::provider::{LdapDirectory, ProvidedLogin, ProviderSession, ProviderSettings};
 use crate::stored;
 
 /// A staff account that a provider has made. Its name is in the key.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ProvidedStaff {
     pub provider: KeyId,
-    /// A hash of the person's id at the provider.
+    /// A hash of the person's id at the provider, or the id of the entry in an LDAP directory.
     pub subject: String,
     /// The oldest comes first.
     pub logins: Vec<ProvidedLogin>,
@@ -20,6 +20,7 @@ stored! {
     ProviderSettings: APP {
         name: G1, issuer: G1, client_id: G1, client_secret: G1, address: G1, scopes: G1, claims: G1, roles: G1, takes_over: G1
     }
+    LdapDirectory: APP { owner: G1, id: G1, settings: G1 }
     ProviderSession: DEVICE { provider: G2, session: G2, since_ms: G2 }
     ProvidedStaff: STAFF { provider: G2, subject: G2, logins: G2 }
 }

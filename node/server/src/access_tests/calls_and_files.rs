@@ -11,6 +11,7 @@ use super::{sources, table};
 const CALLS: &[&str] = &[
     "outbound.head(",
     "outbound.exchange(",
+    "outbound.open_stream(",
     "TcpStream::connect(",
     "TcpSocket::",
     "UdpSocket::",
@@ -74,6 +75,7 @@ fn outgoing_calls() -> Vec<OutgoingCall> {
         limits::PREVIEW_IMAGE_BYTES >> 10,
         limits::PREVIEWS_PER_MINUTE
     );
+    let ldap = format!("{}, {} KiB of an answer", seconds(limits::LDAP_ANSWER_MS), limits::LDAP_ANSWER_BYTES >> 10);
     let staff = "staff, by the admin listener";
     vec![
         call(
@@ -102,6 +104,10 @@ fn outgoing_calls() -> Vec<OutgoingCall> {
                 &provider_limits(),
                 "`provider.set`, `app.key.add`; failures in the node's log",
             ],
+        ),
+        call(
+            &[("ldap/wire/connection.rs", 1)],
+            ["LDAP directories", staff, &ldap, "`ldap.set`; failures in the node's log"],
         ),
         call(&[("people/notify/webhook.rs", 1)], ["webhooks for notices", "`[notify]`", &http, "in the incident"]),
         call(

@@ -72,7 +72,7 @@ pub(super) enum LoginFacts {
         account: Option<LoginAccount>,
         app: AppAccess,
     },
-    /// A valid ticket of a provider. Its account was made with it.
+    /// A valid ticket of a provider, or a password that a directory has accepted. Its account was made with it.
     Provider {
         login: Login,
         account: Option<LoginAccount>,

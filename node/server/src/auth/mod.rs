@@ -6,7 +6,7 @@
 //! - [`accounts`]: the accounts and apps of the cluster, behind a trait. [`app_key`]: checks new keys of apps.
 //! - `registration`: creates accounts. `new_password`: changes and resets passwords. `kept`: devices that stay logged
 //!   in.
-//! - `directory`: accounts and groups that an organization's directory owns.
+//! - `directory`: accounts and groups that an organization's directory owns. `directory_password`: its passwords.
 //! - [`factor`]: the second factor of users and staff.
 //! - `public_key`: keys and their algorithms. `key_sets`: keys at an address. [`ticket`]: logins at providers.
 //! - `devices`: lists a user's devices. `unknown_keys`: refuses made-up API keys and staff tokens cheaply.
@@ -21,6 +21,7 @@ mod common;
 mod core;
 pub(crate) mod devices;
 pub(crate) mod directory;
+pub(crate) mod directory_password;
 mod explanation;
 pub mod factor;
 pub(crate) mod foreign;
@@ -47,6 +48,7 @@ pub(crate) use accounts::{account_in, account_status};
 pub use caller::Caller;
 pub(crate) use caller::Tenant;
 use core::{LoginFacts, LoginVerdict};
+use directory_password::DirectoryPasswords;
 pub(crate) use explanation::{LoginExplanation, explain};
 pub(crate) use key_sets::KeySets;
 pub use new_password::generate_password;
@@ -146,11 +148,12 @@ pub struct Authenticator {
     passwords: Passwords,
     tickets: Option<TicketSealer>,
     key_sets: Option<Arc<dyn KeySets>>,
+    directories: Option<Arc<dyn DirectoryPasswords>>,
 }
 
 impl Authenticator {
     pub fn new(accounts: Arc<dyn Accounts>, passwords: Passwords) -> Self {
-        Self { accounts, passwords, tickets: None, key_sets: None }
+        Self { accounts, passwords, tickets: None, key_sets: None, directories: None }
     }
 
     /// Also accepts logins at providers, and tokens whose keys are at an address.
@@ -214,9 +217,12 @@ impl Authenticator {
         if let Credentials::Password { app, user, .. }
         | Credentials::NewPassword { app, user, .. }
         | Credentials::Stay { app, user, .. } = &mut credentials
-            && let Ok(Some(existing)) = self.accounts.other_spelling(app, user).await
+            && let Ok(existing) = self.accounts.other_spelling(app, user).await
         {
-            *user = existing;
+            let meant = if existing.is_some() { existing } else { self.directory_spelling(app, user).await };
+            if let Some(meant) = meant {
+                *user = meant;
+            }
         }
         credentials
     }
@@ -245,8 +251,15 @@ impl Authenticator {
         device: &DeviceId,
         purpose: LoginPurpose<'_>,
     ) -> Result<LoginVerdict, AuthError> {
-        core::password_length(password).map_err(AuthError::Refused)?;
         let app = self.accounts.app(&identity.app).await?;
+        if let Some(app) = app.as_ref().filter(|_| self.directory_of(&identity.app).is_some())
+            && let Some(verdict) =
+                Box::pin(self.check_directory_password(&identity, password, device, purpose, app)).await?
+        {
+            return Ok(verdict);
+        }
+        // A directory has its own rules for the length.
+        core::password_length(password).map_err(AuthError::Refused)?;
         let account = self.accounts.account(&identity.app, &identity.user, device).await?.filter(|_| app.is_some());
         let account = account.map(|account| purpose.adjust_account(account));
         let hash = core::password_check(account.as_ref()).hash();

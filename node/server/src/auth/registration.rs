@@ -147,7 +147,7 @@ async fn submit(
     }
 }
 
-async fn has_account(cluster: &Cluster, app: &AppId, user: &UserId) -> Result<bool, StorageError> {
+pub(crate) async fn has_account(cluster: &Cluster, app: &AppId, user: &UserId) -> Result<bool, StorageError> {
     read(cluster, app, user, |view| Ok(query::account(view, app, user)?.is_some())).await
 }
 

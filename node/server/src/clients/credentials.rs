@@ -27,6 +27,8 @@ use crate::refusal_log;
 /// The error that the client receives.
 pub(crate) type LoginRefusal = (ErrorCode, &'static str);
 
+const DIRECTORY_UNAVAILABLE: &str = "the organization's directory does not answer now";
+
 /// Reason why credentials are not checked.
 #[derive(Debug)]
 pub(crate) enum AttemptRefusal {
@@ -189,6 +191,15 @@ pub(crate) async fn is_new_device(services: &Services, identity: &Identity, devi
     device_record.await.flatten().map(|device_record| device_record.is_none())
 }
 
+/// Adds the name of a directory that does not answer to the message about it.
+pub(crate) fn name_directory(services: &Services, claimed: Option<&Identity>, message: &str) -> String {
+    let about = claimed.filter(|_| message == DIRECTORY_UNAVAILABLE);
+    match about.and_then(|claimed| services.authenticator.directory_of(&claimed.app)) {
+        Some(name) => format!("the organization's directory {name} does not answer now"),
+        None => message.to_owned(),
+    }
+}
+
 /// The message that explains a rejection to the client.
 pub(crate) fn refusal_message(error: AuthError) -> &'static str {
     match error {
@@ -206,6 +217,7 @@ pub(crate) fn refusal_message(error: AuthError) -> &'static str {
         AuthError::Revoked => "the user's logins were revoked after the token was issued: get a new one",
         AuthError::Overloaded => "too many logins at once",
         AuthError::Unavailable => "accounts cannot be read now",
+        AuthError::DirectoryUnavailable => DIRECTORY_UNAVAILABLE,
         AuthError::Internal => "the login could not be checked",
         AuthError::Frozen => "the app accepts no logins now",
         AuthError::Deactivated => "the user is deactivated",

@@ -97,6 +97,8 @@ pub struct RateLimits {
     /// Web pages that are fetched for users' previews of links.
     previews: PerKey<(AppId, UserId)>,
     searches: PerKey<(AppId, UserId)>,
+    /// Attempts at the directory password of staff, by login name.
+    staff_passwords: PerKey<UserId>,
     apps: AppRates,
     per_device: u32,
     /// Lower rates during an incident.
@@ -169,6 +171,7 @@ impl RateLimits {
             ephemeral_kib: PerKey::new(limits::ASIDE_KIB_PER_S),
             previews: PerKey::per_minute(limits::PREVIEWS_PER_MINUTE),
             searches: PerKey::new(limits::SEARCHES_PER_S),
+            staff_passwords: PerKey::per_minute(limits::LDAP_STAFF_TRIES_PER_MINUTE),
             apps: AppRates::new(config.messages_per_app),
             per_device: config.requests_per_device,
             throttles: Throttles::default(),
@@ -191,6 +194,10 @@ impl RateLimits {
         let Some(ip) = self.proxies.unless_proxy(ip) else { return Ok(()) };
         self.throttles.check_address(ip, known)?;
         self.logins.check(&subscriber_prefix(ip))
+    }
+
+    pub(crate) fn staff_password(&self, name: &UserId) -> Result<(), RateExceeded> {
+        self.staff_passwords.check(name)
     }
 
     pub(crate) fn request(&self, app: &AppId, user: &UserId, ip: IpAddr) -> Result<(), RateExceeded> {
@@ -245,6 +252,7 @@ impl RateLimits {
             self.ephemeral_kib.remove_unused();
             self.previews.remove_unused();
             self.searches.remove_unused();
+            self.staff_passwords.remove_unused();
         }
     }
 }

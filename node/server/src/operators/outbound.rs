@@ -14,6 +14,7 @@ use uuid::Uuid;
 use crate::backends::push::PushNotifier;
 use crate::backends::webhooks::WebhookService;
 use crate::config::{NodeConfig, host_in_url};
+use crate::ldap::LdapService;
 use crate::messaging::files::Bucket;
 use crate::messaging::filters::MessageFilters;
 use crate::net::outbound::{CallPurpose, Outbound};
@@ -66,6 +67,7 @@ pub(crate) async fn try_all(
     push: &PushNotifier,
     filters: &MessageFilters,
     providers: &ProviderService,
+    ldap: &LdapService,
 ) -> Vec<TriedService> {
     let outbound = webhooks.outbound();
     let mut attempts = settings_attempts(outbound.config(), outbound);
@@ -80,6 +82,17 @@ pub(crate) async fn try_all(
     for LoginServer { app, purpose, url, settings } in providers.servers().unwrap_or_default() {
         let client = app.map_or(outbound, |app| outbound.for_app(&app));
         attempts.push(server_attempt(client.clone(), purpose, url, settings));
+    }
+    for (owner, id) in ldap.directories() {
+        let purpose = format!("LDAP directory of {owner}");
+        let option = owner.app().map_or_else(|| "--staff".to_owned(), |app| format!("--app {app}"));
+        let attempt = Box::pin(async move { ldap.try_servers(&owner).await });
+        attempts.push(Attempt {
+            purpose,
+            service: id.to_string(),
+            settings: format!("campanile ldap show {option}"),
+            attempt,
+        });
     }
     let mut has_browsers = false;
     for (app, carrier, service) in push.carriers() {

@@ -195,7 +195,7 @@ pub(super) fn person_of(subject: &str, claims: &Value, names: &ClaimNames) -> Ou
 }
 
 /// The roles of a person with these groups. An app admin has no other role, so that one only counts if it is alone.
-pub(super) fn roles_of(groups: &[String], rules: &[RoleRule]) -> (BTreeSet<StaffRole>, Option<AppId>) {
+pub(crate) fn roles_of(groups: &[String], rules: &[RoleRule]) -> (BTreeSet<StaffRole>, Option<AppId>) {
     let fitting = || rules.iter().filter(|rule| groups.contains(&rule.group));
     let roles: BTreeSet<StaffRole> = fitting().filter(|rule| rule.app.is_none()).map(|rule| rule.role).collect();
     match fitting().next() {

@@ -25,11 +25,13 @@ use security::watch::Detector;
 use serde::{Deserialize, Serialize};
 use storage::{Texts, WordSealer};
 
+pub(crate) use self::core::roles_of;
 use crate::auth::ticket::TicketSealer;
 use crate::config::host_in_url;
 use crate::net::outbound::Outbound;
 use crate::operator_error::OperatorRefusal;
 use calls::ProviderCalls;
+pub(crate) use people::staff_name_in;
 pub(crate) use settings::LoginServer;
 pub use settings::{NewProvider, ProviderInfo};
 pub(crate) use visit::{BrowserReturn, LoginWish, ProviderAnswer, visitor_of};

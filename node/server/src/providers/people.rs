@@ -122,7 +122,8 @@ impl ProviderService {
 
     /// The name of the person's staff account, or a free one.
     pub(crate) async fn staff_name(&self, ticket: &StaffTicket) -> Result<KeyId, OperatorRefusal> {
-        name_in(&self.metadata().await?, ticket)
+        let login = Some(ticket.login.as_str()).filter(|login| !login.is_empty()).or(ticket.mail_address.as_deref());
+        staff_name_in(&self.metadata().await?, &ticket.provider, &digest_of(&ticket.subject), login.unwrap_or_default())
     }
 
     /// Creates or updates the account, and lets the token with this hash in. Returns the end of the login.
@@ -211,14 +212,18 @@ impl ProviderService {
     }
 }
 
-fn name_in(meta: &ShardView, ticket: &StaffTicket) -> Result<KeyId, OperatorRefusal> {
-    let subject = digest_of(&ticket.subject);
-    let mut known = provider::staff_of(meta, &ticket.provider)?.into_iter();
+/// The name of the staff account that has this stored subject, or a free one for the login name.
+pub(crate) fn staff_name_in(
+    meta: &ShardView,
+    id: &KeyId,
+    subject: &str,
+    login: &str,
+) -> Result<KeyId, OperatorRefusal> {
+    let mut known = provider::staff_of(meta, id)?.into_iter();
     if let Some((name, _)) = known.find(|(_, person)| person.subject == subject) {
         return Ok(name);
     }
-    let login = Some(ticket.login.as_str()).filter(|login| !login.is_empty()).or(ticket.mail_address.as_deref());
-    for name in core::staff_names(login.unwrap_or_default(), &ticket.provider) {
+    for name in core::staff_names(login, id) {
         if staff::get(meta, &name)?.is_none() {
             return Ok(name);
         }

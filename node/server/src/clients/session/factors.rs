@@ -81,6 +81,12 @@ async fn answer(
 async fn has_password(reader: &SessionReader) -> bool {
     let Identity { app, user } = &*reader.caller;
     let home = reader.cluster.home_shard(app, user);
+    if let Some(directory) = reader.services.authenticator.directory_of(app) {
+        let link = reader.cluster.reading(home, |view| query::linked_account(view, app, user).ok().flatten()).await;
+        if link.flatten().is_some_and(|link| link.directory == directory) {
+            return true;
+        }
+    }
     let account = reader.cluster.reading(home, |view| query::account(view, app, user).ok().flatten()).await;
     account.flatten().is_some_and(|account| account.password.is_some())
 }

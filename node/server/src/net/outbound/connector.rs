@@ -38,11 +38,11 @@ const LOOKUP_TIMEOUT: Duration = Duration::from_secs(2);
 /// Addresses of a host that a proxy is asked for.
 const PROXY_ATTEMPTS: usize = 3;
 
-pub(super) trait AsyncStream: AsyncRead + AsyncWrite + Send + Unpin {}
+pub(crate) trait AsyncStream: AsyncRead + AsyncWrite + Send + Unpin {}
 impl<S: AsyncRead + AsyncWrite + Send + Unpin> AsyncStream for S {}
 
 /// A connection, before or after its encryption.
-pub(super) type Stream = Box<dyn AsyncStream>;
+pub(crate) type Stream = Box<dyn AsyncStream>;
 
 /// Finds the addresses of a host.
 pub(super) type Lookup = Arc<dyn Fn(String, u16) -> BoxFuture<'static, io::Result<Vec<SocketAddr>>> + Send + Sync>;
@@ -127,6 +127,11 @@ impl Connector {
         Ok(OutboundStream { stream: TokioIo::new(stream), is_http2 })
     }
 
+    /// Opens a connection without a proxy and without TLS.
+    pub(super) async fn open_directly(&self, uri: &Uri, target: &Target) -> Result<Stream, ConnectError> {
+        self.open(uri, target, None).await
+    }
+
     /// Opens a connection to addresses that the guard has checked.
     async fn open(&self, uri: &Uri, target: &Target, proxy: Option<ProxyServer>) -> Result<Stream, ConnectError> {
         let ConnectorInner { guard, lookup, .. } = &*self.0;
@@ -198,7 +203,7 @@ fn target(uri: &Uri) -> Target {
     Target { host, port: uri.port_u16().unwrap_or(if is_encrypted { 443 } else { 80 }), is_encrypted }
 }
 
-fn server_name(host: &str) -> io::Result<ServerName<'static>> {
+pub(super) fn server_name(host: &str) -> io::Result<ServerName<'static>> {
     ServerName::try_from(host.to_owned()).map_err(io::Error::other)
 }
 

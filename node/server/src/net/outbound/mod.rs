@@ -2,12 +2,13 @@
 //! allows ([`guard`]). Calls without encryption can only go to these networks. Redirects are not followed.
 //!
 //! - [`connector`]: opens the connections. [`proxy`]: the proxy through which they go. [`signing`]: signatures of
-//!   webhooks.
+//!   webhooks. [`streams`]: connections for other protocols.
 
 mod connector;
 mod guard;
 mod proxy;
 pub mod signing;
+mod streams;
 
 use std::collections::HashMap;
 use std::error::Error;
@@ -30,6 +31,7 @@ use rustls_pki_types::pem::PemObject;
 use tokio::time::timeout;
 
 use crate::config::{NodeConfig, SecretError, host_in_url};
+pub(crate) use connector::Stream;
 use connector::{ConnectError, Connector};
 pub(crate) use guard::CallPurpose;
 use guard::Guard;

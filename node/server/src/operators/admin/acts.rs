@@ -158,6 +158,8 @@ fn change_action(method: &Method, path: &str, body: &Value) -> Option<AuditedAct
         }
         (method, parts) => {
             let known = privacy_action(method, parts, &fields_of).or_else(|| factor_action(method, parts, body));
+            let ldap = super::ldap::action(method, parts, &fields_of);
+            let known = known.or(ldap.map(|(verb, subject)| AuditedAction { verb: verb.to_owned(), subject }));
             return Some(
                 known.unwrap_or_else(|| AuditedAction { verb: format!("{method} {path}"), subject: String::new() }),
             );

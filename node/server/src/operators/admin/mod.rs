@@ -19,6 +19,7 @@ mod history;
 mod imports;
 mod incidents;
 mod keys;
+mod ldap;
 mod metrics;
 mod names;
 mod node_parts;
@@ -69,6 +70,7 @@ pub use rules::{EndMute, EndTrial, JudgedRule, NewMute, NewTrial, Rules, Verdict
 #[cfg(test)]
 pub(crate) use server::all_routes;
 pub use server::{AdminServices, serve};
+pub use staff::ldap_login::LdapStaffLogin;
 pub use staff::provider_login::{BeginProviderLogin, EndedProviderLogin, FinishProviderLogin, TicketReceiver};
 pub use staff::{AddStaff, CreatedStaff, Me, StaffInfo, StaffService};
 pub use staff::{FactorPolicy, OwnFactors, StaffPass};

@@ -28,6 +28,7 @@ use crate::backends::push::PushNotifier;
 use crate::backends::webhooks::WebhookService;
 use crate::clients::server_api::{self, StaffApi, WrongKeys};
 use crate::config::ProxyProtocol;
+use crate::ldap::LdapService;
 use crate::messaging::files::{CopiedParts, FileFailure};
 use crate::messaging::filters::MessageFilters;
 use crate::net::connection::{AcceptedStream, tls_acceptor};
@@ -109,6 +110,7 @@ pub struct AdminServices {
     pub webhooks: WebhookService,
     pub push: PushNotifier,
     pub(crate) providers: ProviderService,
+    pub(crate) ldap: LdapService,
     pub filters: MessageFilters,
     pub node_reports: NodeReports,
     pub staff_api: StaffApi,
@@ -130,6 +132,7 @@ impl AdminServices {
         let push = web::Data::new(push);
         let filters = web::Data::new(filters);
         let providers = web::Data::new(self.providers);
+        let ldap = web::Data::new(self.ldap);
         // Any node returns the reports of all others.
         let history = FigureHistory::default();
         actix_web::rt::spawn(history.clone().run(node.clone()));
@@ -137,7 +140,7 @@ impl AdminServices {
         let node_reports = web::Data::new(self.node_reports);
         let staff_api = web::Data::new(self.staff_api);
         move |config| {
-            config.app_data(providers);
+            config.app_data(providers).app_data(ldap);
             config.app_data(nodes).app_data(staff).app_data(incidents).app_data(erasures).app_data(keys);
             config.app_data(privacy).app_data(disclosures).app_data(webhooks).app_data(push).app_data(filters);
             config.app_data(node_reports).app_data(staff_api).app_data(node);
@@ -217,6 +220,7 @@ fn resources(config: &mut web::ServiceConfig) {
         .route("/readyz", get_or_head().to(ready))
         .configure(console::routes)
         .configure(super::staff::provider_login::routes)
+        .configure(super::staff::ldap_login::routes)
         .service(
             web::scope("/v1")
                 .wrap(middleware::from_fn(record_requests))
@@ -263,6 +267,7 @@ fn add_routes(routes: &mut Routes<'_>) {
     webhooks::routes(routes);
     push::routes(routes);
     super::providers::routes(routes);
+    super::ldap::routes(routes);
     filters::routes(routes);
     containments::routes(routes);
     node_queries::routes(routes);
@@ -346,8 +351,9 @@ async fn try_outbound(
     push: web::Data<PushNotifier>,
     filters: web::Data<MessageFilters>,
     providers: web::Data<ProviderService>,
+    ldap: web::Data<LdapService>,
 ) -> HttpResponse {
-    HttpResponse::Ok().json(outbound::try_all(&webhooks, &push, &filters, &providers).await)
+    HttpResponse::Ok().json(outbound::try_all(&webhooks, &push, &filters, &providers, &ldap).await)
 }
 
 /// Starts to check every stored record. The status shows the progress.

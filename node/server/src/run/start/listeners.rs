@@ -86,6 +86,7 @@ impl NodeListeners {
             webhooks: parts.webhooks.clone(),
             push: parts.push.clone(),
             providers: parts.providers.clone(),
+            ldap: parts.ldap.clone(),
             filters: replicas.filters.clone(),
             node_reports: replicas.node_reports.clone(),
             staff_api: people.clone(),

@@ -144,6 +144,7 @@ fn start_background_tasks(config: &NodeConfig, RunningNode { replicas, parts, ..
     let push = parts.push.clone();
     let later = parts.later.clone();
     let broadcasts = parts.broadcasts.clone();
+    let ldap = parts.ldap.clone();
     let read = replicas.notified_keys.lock().take();
     // Tasks that call other servers or send messages by themselves have a thread of their own, which may wait for disks.
     Arbiter::new().spawn_fn(move || {
@@ -151,6 +152,7 @@ fn start_background_tasks(config: &NodeConfig, RunningNode { replicas, parts, ..
         actix::spawn(webhooks.run());
         actix::spawn(later.run());
         actix::spawn(broadcasts.run());
+        actix::spawn(ldap.run_sync());
         actix::spawn(push.clone().run_away_mail(teller));
         if let Some(read) = read {
             actix::spawn(push.run(read));

@@ -20,6 +20,7 @@ use crate::backends::broadcasts::Broadcasts;
 use crate::backends::push::{AwayLimits, PushNotifier, PushParts};
 use crate::backends::webhooks::{WebhookParts, WebhookService};
 use crate::config::NodeConfig;
+use crate::ldap::{LdapParts, LdapService};
 use crate::messaging::drain::DrainControl;
 use crate::messaging::history::{EventEncoder, HistoryReader};
 use crate::messaging::router::Router;
@@ -46,6 +47,7 @@ pub(super) struct NodeServices {
     pub(super) passwords: Passwords,
     pub(super) texts: Texts,
     pub(super) providers: ProviderService,
+    pub(super) ldap: LdapService,
     pub(super) notifier: Notifier,
     pub(super) incidents: IncidentService,
     pub(super) login_questions: LoginQuestions,
@@ -136,6 +138,16 @@ pub(super) fn start(
         sealer: WordSealer::new(&keys.cluster),
     });
     let authenticator = authenticator.with_providers(providers.tickets.clone(), Arc::new(providers.calls.clone()));
+    let ldap = LdapService::new(LdapParts {
+        cluster: cluster.clone(),
+        texts: texts.clone(),
+        outbound: outbound.clone(),
+        sealer: WordSealer::new(&keys.cluster),
+        security: security.clone(),
+        rate_limits: replicas.rate_limits.clone(),
+        containments: replicas.containments.clone(),
+    });
+    let authenticator = authenticator.with_directories(Arc::new(ldap.clone()));
     let receipts = Arc::new(Receipts::new(&config.cluster.id, &keys.cluster));
     let erasures = ErasureService::new(cluster.clone(), vault.clone(), receipts.clone());
     let records = replicas.records.clone();
@@ -206,6 +218,7 @@ pub(super) fn start(
         passwords,
         texts,
         providers,
+        ldap,
         notifier,
         incidents,
         login_questions,

@@ -101,7 +101,8 @@ impl SessionContext {
                     context.step(|core, now| core.login_needs_factor(now, re, refusal));
                 }
                 Err(refusal) => {
-                    let refused = (refusal.code, refusal.message);
+                    let message = credentials::name_directory(&context.services, claimed.as_ref(), refusal.message);
+                    let refused = (refusal.code, message.as_str());
                     let left_ms = context.services.containments.refused_for_ms(refused.0, ip, claimed.as_ref());
                     context.step(|core, now| core.login_failed(now, re, refused, left_ms));
                 }

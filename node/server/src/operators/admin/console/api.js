@@ -41,7 +41,8 @@ async function answerOf(method, path, body) {
   const asksForProof = method === "POST" && path === "/me/factors" && !Object(body).factor;
   const hasEnded = response.status === 401 || (problem.name === "factor_required" && !asksForProof);
   const needsSetup = problem.name === "factor_setup_required";
-  if (path === "/session" || !(hasEnded || needsSetup)) throw new Refusal(response.status, message, problem);
+  const isSigningIn = path === "/session" || path === "/login/ldap";
+  if (isSigningIn || !(hasEnded || needsSetup)) throw new Refusal(response.status, message, problem);
   dispatchEvent(new Event(needsSetup ? "setup-required" : "signed-out"));
   throw new Refusal(401, message);
 }

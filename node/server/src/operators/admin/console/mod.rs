@@ -51,6 +51,7 @@ const FILES: Assets = texts![
     "incident/history.js",
     "incident/reports.js",
     "incidents.js",
+    "ldap.js",
     "logs.js",
     "logs/sentences.js",
     "metrics.js",

@@ -3,6 +3,7 @@
 import { begin } from "./api.js";
 import { make } from "./dom.js";
 import { command, deed, field, fold } from "./forms.js";
+import { directoryForm } from "./ldap.js";
 import { providerButtons, returnFromProvider } from "./providers.js";
 import { t } from "./words.js";
 
@@ -29,6 +30,7 @@ export function signIn(then) {
     { className: "card" },
     make("h1", null, t("Campanile console")),
     providerButtons(),
+    directoryForm(then),
     form,
     fold(
       t("No token yet?"),

@@ -3,6 +3,7 @@
 
 mod accounts;
 mod factors;
+pub(super) mod ldap_login;
 mod pass;
 pub(super) mod provider_login;
 mod refused;

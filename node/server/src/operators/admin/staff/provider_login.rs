@@ -115,7 +115,6 @@ async fn finish(
     response
 }
 
-/// The token is only revealed once the login is recorded.
 async fn issue_token(
     service: &ProviderService,
     accounts: &StaffService,
@@ -127,6 +126,18 @@ async fn issue_token(
     let name = service.staff_name(&ticket).await?;
     let token = StaffToken::generate(name.clone()).map_err(OperatorRefusal::internal)?;
     let expires_ms = service.begin_staff_login(ticket, &name, token.hash()).await?;
+    reveal_token(accounts, (request, shared), &provider, &token, expires_ms).await
+}
+
+/// The token of a login is only revealed once that is recorded.
+pub(super) async fn reveal_token(
+    accounts: &StaffService,
+    (request, shared): (&HttpRequest, &AdminShared),
+    provider: &KeyId,
+    token: &StaffToken,
+    expires_ms: u64,
+) -> Result<CreatedStaff, OperatorRefusal> {
+    let name = token.name.clone();
     let token = token.reveal();
     let suspended = || OperatorRefusal::new(ErrorCode::Forbidden, format!("the account {name} is suspended"));
     let caller = accounts.identify(&token).await?.ok_or_else(suspended)?;
@@ -162,7 +173,8 @@ async fn end_login(
     request.extensions_mut().insert(AdminCaller::staff(&name, account));
     service.propose(ProviderCommand::EndStaffLogins { name, hashes: vec![login.hash] }).await?;
     record_read(request, shared, "provider.logout", &format!("provider={id}")).await?;
-    if of_console.is_none() {
+    // An LDAP directory has no page for a logout.
+    if of_console.is_none() || provider::get(&meta, &ProviderOwner::Staff, &id)?.is_none() {
         return Ok(EndedProviderLogin { ended: true, url: None });
     }
     let provider = service.find(ProviderOwner::Staff, id).await?;

@@ -346,6 +346,8 @@ export const ofPages = {
   "Write {user} to be sure": "输入 {user} 以确认",
   "Sign in with {name}": "使用 {name} 登录",
   "Your token": "您的令牌",
+  "Your login name": "您的登录名",
+  "Your password": "您的密码",
   "by the law level {level}": "法定 {level} 级",
   "does not answer": "没有响应",
   "fails since {ago}": "从{ago}起失败",

@@ -86,6 +86,7 @@ export const ofResults = {
   "the token is signed with a shared secret": "令牌使用共享密钥签名",
   "the ticket or its verifier is wrong": "票据或其验证码有误",
   "the app's key set cannot be fetched": "无法获取应用的密钥集",
+  "the app's directory does not answer": "应用的目录没有响应",
   "the token claims to need no signature": "令牌声称不需要签名",
   "the token's header names keys or extensions of its own": "令牌头部自带密钥或扩展",
   "the token's audience is not one app id": "令牌的 aud 不是单个应用标识",

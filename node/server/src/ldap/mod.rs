@@ -1,0 +1,137 @@
+//! Logins with the password of an LDAP directory, for the users of an app and for the staff (ADR 122).
+//!
+//! - `wire`: the protocol. `reader`: people, groups and passwords on one connection. `person`: what an entry means.
+//! - `settings`: what operators configure. `setup`: their requests.
+//! - `users`, `staff`: logins. `sync`: keeps accounts as the directory describes them.
+//!
+//! **Invariant:** only a complete answer of the directory disables a person. No password of a person is stored.
+
+mod person;
+mod reader;
+mod settings;
+mod setup;
+mod staff;
+mod sync;
+mod users;
+mod wire;
+
+use std::net::{IpAddr, Ipv4Addr};
+use std::sync::Arc;
+use std::time::Duration;
+
+use chat::errors::ErrorCode;
+use chat::ids::{AppId, KeyId, ShardId};
+use chat::limits;
+use chat::provider::{LdapDirectory, ProviderOwner};
+use chat::state::ldap;
+use cluster::Cluster;
+use security::SecurityLog;
+use security::record::{Administration, AdministrationResult};
+use storage::{Texts, WordSealer};
+use uuid::Uuid;
+use zeroize::Zeroizing;
+
+use crate::auth::directory::Directory;
+use crate::fair_limit::FairLimit;
+use crate::messaging::rates::RateLimits;
+use crate::net::outbound::Outbound;
+use crate::operator_error::OperatorRefusal;
+use crate::people::containment::Containments;
+use reader::{LdapFailure, LdapReader};
+pub use settings::{LdapAttributes, LdapSettings};
+pub use setup::{LdapServerCheck, LdapStatus, LdapTrial, LdapTrialResult};
+pub use sync::{LdapSync, LdapSyncResult};
+
+/// The purpose for which settings are sealed.
+const SEALED_FOR: &str = "ldap settings";
+/// Shorter than a client waits, so that it learns who does not answer.
+const LOGIN_TIMEOUT: Duration = Duration::from_millis(limits::LDAP_LOGIN_MS);
+
+pub(crate) struct LdapParts {
+    pub(crate) cluster: Cluster,
+    pub(crate) texts: Texts,
+    pub(crate) outbound: Outbound,
+    pub(crate) sealer: WordSealer,
+    pub(crate) security: SecurityLog,
+    pub(crate) rate_limits: Arc<RateLimits>,
+    pub(crate) containments: Containments,
+}
+
+/// The directories of the cluster. Clones share the limit of logins.
+#[derive(Clone)]
+pub(crate) struct LdapService {
+    parts: Arc<LdapParts>,
+    /// Logins that wait for a directory.
+    logins: FairLimit<ProviderOwner>,
+}
+
+/// A directory with its settings.
+struct OpenedLdap {
+    owner: ProviderOwner,
+    settings: LdapSettings,
+}
+
+impl LdapService {
+    pub(crate) fn new(parts: LdapParts) -> Self {
+        Self { parts: Arc::new(parts), logins: FairLimit::in_quarters(limits::LDAP_LOGINS) }
+    }
+
+    /// The id of the owner's directory, as far as this node knows.
+    pub(crate) fn directory_id(&self, owner: &ProviderOwner) -> Option<KeyId> {
+        self.stored(owner).ok().flatten().map(|directory| directory.id)
+    }
+
+    fn stored(&self, owner: &ProviderOwner) -> Result<Option<LdapDirectory>, OperatorRefusal> {
+        let Some(meta) = self.parts.cluster.view(ShardId::META) else { return Ok(None) };
+        Ok(ldap::get(&meta, owner)?)
+    }
+
+    /// The owner's directory, as far as this node knows.
+    fn opened(&self, owner: &ProviderOwner) -> Result<OpenedLdap, OperatorRefusal> {
+        let missing = || OperatorRefusal::new(ErrorCode::NoSuchResource, format!("{owner} has no LDAP directory"));
+        let stored = self.stored(owner)?.ok_or_else(missing)?;
+        let plain = self.parts.sealer.open(SEALED_FOR, &stored.settings).map_err(OperatorRefusal::internal)?;
+        // The parser's error could quote the password.
+        let unreadable = |_| OperatorRefusal::internal("the settings of the directory cannot be read");
+        let settings = serde_json::from_slice(&Zeroizing::new(plain)).map_err(unreadable)?;
+        Ok(OpenedLdap { owner: stored.owner, settings })
+    }
+
+    fn outbound(&self, owner: &ProviderOwner) -> &Outbound {
+        owner.app().map_or(&self.parts.outbound, |app| self.parts.outbound.for_app(app))
+    }
+
+    async fn connect<'a>(&self, ldap: &'a OpenedLdap) -> Result<LdapReader<'a>, LdapFailure> {
+        Box::pin(LdapReader::open(self.outbound(&ldap.owner), &ldap.settings)).await
+    }
+
+    /// The accounts that an app has from its directory.
+    fn accounts(&self, app: &AppId, ldap: &OpenedLdap) -> Directory {
+        let LdapParts { cluster, texts, .. } = &*self.parts;
+        Directory::new(cluster.clone(), texts.clone(), app.clone(), ldap.settings.id.clone())
+    }
+
+    /// Records a change that the directory has caused.
+    fn record(&self, ldap: &OpenedLdap, verb: &str, subject: String) {
+        self.parts.security.administered(Administration {
+            act: Uuid::now_v7(),
+            by: format!("directory {} of {}", ldap.settings.id, ldap.owner),
+            ip: IpAddr::V4(Ipv4Addr::UNSPECIFIED),
+            port: 0,
+            user_agent: String::new(),
+            verb: verb.to_owned(),
+            subject,
+            result: AdministrationResult::Done,
+        });
+    }
+}
+
+/// Limits the time that a login waits for the directory, and logs why it gave no answer.
+async fn ask_in_time<T>(ldap: &OpenedLdap, asking: impl Future<Output = Result<T, LdapFailure>>) -> Option<T> {
+    let late = |_| Err(LdapFailure("no server answers in time".to_owned()));
+    let log = |error: &LdapFailure| {
+        let OpenedLdap { owner, settings } = ldap;
+        tracing::warn!(event = "ldap_login_failed", %owner, directory = %settings.id, %error, "cannot ask the directory");
+    };
+    tokio::time::timeout(LOGIN_TIMEOUT, asking).await.unwrap_or_else(late).inspect_err(log).ok()
+}

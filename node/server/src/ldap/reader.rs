@@ -1,0 +1,209 @@
+//! Reads people and groups over one connection, and checks passwords.
+
+use std::collections::HashMap;
+
+use chat::errors::ErrorCode;
+use chat::limits;
+
+use super::person::{self, COMMON_NAME, LdapPerson, STATUS_ATTRIBUTES};
+use super::settings::{LdapAttributes, LdapSettings};
+use super::wire::{LdapAddress, LdapConnection, LdapEntry, LdapResult, LdapSearch, WireFault, codes};
+use crate::clock::unix_ms;
+use crate::net::outbound::Outbound;
+use crate::operator_error::OperatorRefusal;
+
+/// The directory gives no usable answer. The text is for operators, and names the server.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[error("{0}")]
+pub(super) struct LdapFailure(pub(super) String);
+
+impl From<LdapFailure> for OperatorRefusal {
+    fn from(failure: LdapFailure) -> Self {
+        Self::new(ErrorCode::Unavailable, failure.0)
+    }
+}
+
+/// A connection with the rights of the bind account.
+pub(super) struct LdapReader<'a> {
+    settings: &'a LdapSettings,
+    url: &'a str,
+    connection: LdapConnection,
+}
+
+impl<'a> LdapReader<'a> {
+    /// Connects to the first server that answers.
+    pub(super) async fn open(outbound: &Outbound, settings: &'a LdapSettings) -> Result<Self, LdapFailure> {
+        let mut failures = Vec::new();
+        for url in &settings.urls {
+            match Self::open_at(outbound, settings, url).await {
+                Ok(reader) => return Ok(reader),
+                Err(failure) => failures.push(failure.0),
+            }
+        }
+        Err(LdapFailure(failures.join("; ")))
+    }
+
+    pub(super) async fn open_at(
+        outbound: &Outbound,
+        settings: &'a LdapSettings,
+        url: &'a str,
+    ) -> Result<Self, LdapFailure> {
+        let address = LdapAddress::parse(url).ok_or_else(|| LdapFailure(format!("{url}: not an address")))?;
+        let opened =
+            LdapConnection::open(outbound, &address, settings.uses_tls(&address), &settings.authorities()).await;
+        let connection = opened.map_err(|fault| {
+            let is_untrusted = matches!(&fault, WireFault::Tls(failure) if failure.reason.contains("UnknownIssuer"));
+            let advice = if is_untrusted { ": name the authority of its certificate with --ldap-ca" } else { "" };
+            LdapFailure(format!("{url}: {fault}{advice}"))
+        })?;
+        let mut reader = Self { settings, url, connection };
+        reader.bind_account().await?;
+        Ok(reader)
+    }
+
+    pub(super) async fn close(self) {
+        self.connection.close().await;
+    }
+
+    fn failure(&self, problem: impl std::fmt::Display) -> LdapFailure {
+        LdapFailure(format!("{}: {problem}", self.url))
+    }
+
+    async fn bind_account(&mut self) -> Result<(), LdapFailure> {
+        let LdapSettings { bind_dn, bind_password, .. } = self.settings;
+        let bound = match bind_password.as_ref().filter(|_| !bind_dn.is_empty()) {
+            Some(password) => self.connection.bind(bind_dn, password).await,
+            None => self.connection.bind_anonymously().await,
+        };
+        let result = bound.map_err(|fault| self.failure(fault))?;
+        let problem = match result.code {
+            codes::SUCCESS => return Ok(()),
+            codes::STRONGER_AUTH_REQUIRED | codes::CONFIDENTIALITY_REQUIRED => "the server requires TLS",
+            _ if bind_dn.is_empty() => "the server requires a bind account",
+            codes::INVALID_CREDENTIALS | codes::INVALID_DN_SYNTAX => "the bind account or its password is wrong",
+            _ => "the server refuses the bind account",
+        };
+        Err(self.failure(format!("{problem} ({result})")))
+    }
+
+    /// The entries, and whether they are all that match.
+    async fn search(&mut self, search: &LdapSearch<'_>) -> Result<(Vec<LdapEntry>, bool), LdapFailure> {
+        let (entries, result) = self.connection.search(search).await.map_err(|fault| self.failure(fault))?;
+        match result.code {
+            codes::SUCCESS => Ok((entries, true)),
+            codes::SIZE_LIMIT_EXCEEDED => Ok((entries, false)),
+            _ => Err(self.search_failure(search.base, &result)),
+        }
+    }
+
+    fn search_failure(&self, base: &str, result: &LdapResult) -> LdapFailure {
+        match result.code {
+            codes::NO_SUCH_OBJECT | codes::INVALID_DN_SYNTAX | codes::REFERRAL => self
+                .failure(format!("the base {base:?} does not exist, or the bind account may not read it ({result})")),
+            _ => self.failure(format!("the search below {base:?} fails ({result})")),
+        }
+    }
+
+    /// Fails unless the bind account sees people. Without this, an empty answer says nothing about one person.
+    pub(super) async fn require_people(&mut self) -> Result<(), LdapFailure> {
+        let LdapSettings { base, filter, attributes: LdapAttributes { user, id, .. }, .. } = self.settings;
+        let usable = format!("(&{filter}({user}=*)({id}=*))");
+        let search = LdapSearch { base, filter: &usable, attributes: &[user.as_str(), id.as_str()], max_entries: 1 };
+        let (entries, _) = self.search(&search).await?;
+        if entries.iter().any(|entry| LdapPerson::of(entry, &self.settings.attributes, 0).is_some()) {
+            return Ok(());
+        }
+        Err(self.failure(format!(
+            "the bind account sees no entry below {base:?} that matches {filter} and has {user} and {id}"
+        )))
+    }
+
+    /// Fails unless the bind account sees groups, if groups are read.
+    pub(super) async fn require_groups(&mut self) -> Result<(), LdapFailure> {
+        let base = self.settings.group_base.as_str();
+        let search = LdapSearch { base, filter: "(cn=*)", attributes: &[COMMON_NAME], max_entries: 1 };
+        if base.is_empty() || !self.search(&search).await?.0.is_empty() {
+            return Ok(());
+        }
+        Err(self.failure(format!("the bind account sees no group below {base:?}")))
+    }
+
+    /// The person with this login name. Fails if there are several.
+    pub(super) async fn person_of_name(&mut self, name: &str) -> Result<Option<LdapPerson>, LdapFailure> {
+        self.one_person(&self.settings.people_filter(Some(name), [])).await
+    }
+
+    pub(super) async fn person_of_subject(&mut self, subject: &str) -> Result<Option<LdapPerson>, LdapFailure> {
+        self.one_person(&self.settings.people_filter(None, [subject])).await
+    }
+
+    async fn one_person(&mut self, filter: &str) -> Result<Option<LdapPerson>, LdapFailure> {
+        let LdapSettings { base, attributes: wanted, .. } = self.settings;
+        let LdapAttributes { user, id, name, mail } = wanted;
+        let own = [user.as_str(), id.as_str(), name.as_str(), mail.as_str(), COMMON_NAME];
+        let attributes = [own, STATUS_ATTRIBUTES].concat();
+        match self.search(&LdapSearch { base, filter, attributes: &attributes, max_entries: 2 }).await? {
+            (entries, true) if entries.len() < 2 => {
+                Ok(entries.first().and_then(|entry| LdapPerson::of(entry, wanted, unix_ms())))
+            }
+            _ => Err(self.failure(format!("several entries have the same {user}: narrow the base or the filter"))),
+        }
+    }
+
+    /// Whether each of these people is disabled. Those who are deleted, or do not match the filter, are left out.
+    pub(super) async fn disabled_of(&mut self, subjects: &[&str]) -> Result<HashMap<String, bool>, LdapFailure> {
+        let LdapSettings { base, attributes: wanted, .. } = self.settings;
+        let mut attributes = vec![wanted.id.as_str()];
+        attributes.extend(STATUS_ATTRIBUTES);
+        let mut found = HashMap::new();
+        for part in subjects.chunks(limits::LDAP_PEOPLE_PER_SEARCH as usize) {
+            let filter = self.settings.people_filter(None, part.iter().copied());
+            // Reaching the limit must mean that entries are left out.
+            let max_entries = limits::LDAP_PEOPLE_PER_SEARCH + 1;
+            let search = LdapSearch { base, filter: &filter, attributes: &attributes, max_entries };
+            let (entries, true) = self.search(&search).await? else {
+                return Err(self.failure(format!("the bind account may not read {} entries in one search", part.len())));
+            };
+            for entry in &entries {
+                let subject = person::subject(entry, wanted).ok_or_else(|| self.failure("an entry has no id"))?;
+                found.insert(subject, person::is_disabled(entry, unix_ms()));
+            }
+        }
+        Ok(found)
+    }
+
+    /// The names of the person's groups. `None` if groups are not read.
+    pub(super) async fn groups_of(&mut self, person: &LdapPerson) -> Result<Option<Vec<String>>, LdapFailure> {
+        let base = self.settings.group_base.as_str();
+        if base.is_empty() {
+            return Ok(None);
+        }
+        let filter = self.settings.groups_filter(&person.dn, &person.login);
+        let search = LdapSearch { base, filter: &filter, attributes: &[COMMON_NAME], max_entries: limits::LDAP_GROUPS };
+        let (entries, _) = self.search(&search).await?;
+        if entries.is_empty() {
+            self.require_groups().await?;
+        }
+        let mut names: Vec<String> =
+            entries.iter().filter_map(|entry| entry.text(COMMON_NAME)).map(str::to_owned).collect();
+        names.sort();
+        names.dedup();
+        Ok(Some(names))
+    }
+
+    /// Asks the server whether this is the person's password.
+    pub(super) async fn has_password(&mut self, person: &LdapPerson, password: &str) -> Result<bool, LdapFailure> {
+        let result = self.connection.bind(&person.dn, password).await.map_err(|fault| self.failure(fault))?;
+        let is_right = match result.code {
+            codes::SUCCESS => true,
+            // Servers differ in how they say that an account is locked, or has no password.
+            codes::INVALID_CREDENTIALS
+            | codes::CONSTRAINT_VIOLATION
+            | codes::INAPPROPRIATE_AUTHENTICATION
+            | codes::UNWILLING_TO_PERFORM => false,
+            _ => return Err(self.failure(format!("the server cannot check the password ({result})"))),
+        };
+        self.bind_account().await?;
+        Ok(is_right)
+    }
+}

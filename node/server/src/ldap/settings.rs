@@ -1,0 +1,204 @@
+//! The settings of a directory. The cluster stores them as sealed JSON.
+
+use chat::ids::KeyId;
+use chat::limits;
+use chat::provider::{ProviderOwner, RoleRule};
+use chat::staff::StaffRole;
+use rustls_pki_types::CertificateDer;
+use rustls_pki_types::pem::PemObject;
+use serde::{Deserialize, Serialize};
+use zeroize::Zeroizing;
+
+use super::wire::{LdapAddress, filter};
+
+/// The placeholders of a filter for groups: the person's entry, and the person's login name.
+const DN: &str = "{dn}";
+const USER: &str = "{user}";
+
+/// `PUT /v1/apps/APP/ldap` and `PUT /v1/staff-ldap`. An empty text stands for the default.
+#[derive(Clone, Serialize, Deserialize)]
+pub struct LdapSettings {
+    pub id: KeyId,
+    /// Servers with the same content. The first one that answers is used.
+    pub urls: Vec<String>,
+    /// Passwords travel in plain text.
+    #[serde(default)]
+    pub no_tls: bool,
+    /// The authorities of the servers' certificates, as PEM.
+    #[serde(default)]
+    pub ca: String,
+    /// The account that searches. Without it, searches are anonymous.
+    #[serde(default)]
+    pub bind_dn: String,
+    /// Responses leave it out.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub bind_password: Option<Zeroizing<String>>,
+    /// Chooses the defaults.
+    #[serde(default)]
+    pub active_directory: bool,
+    pub base: String,
+    /// Matches the people who may log in.
+    #[serde(default)]
+    pub filter: String,
+    #[serde(default)]
+    pub attributes: LdapAttributes,
+    /// Without it, groups are not read.
+    #[serde(default)]
+    pub group_base: String,
+    /// Matches the groups of one person.
+    #[serde(default)]
+    pub group_filter: String,
+    /// Only for the staff.
+    #[serde(default)]
+    pub roles: Vec<RoleRule>,
+    /// A local account with a person's login name becomes this person's.
+    #[serde(default)]
+    pub takes_over: bool,
+}
+
+/// The attribute for each fact about a person.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct LdapAttributes {
+    /// The login name.
+    pub user: String,
+    /// Never changes, and is never given to another person.
+    pub id: String,
+    pub name: String,
+    pub mail: String,
+}
+
+impl std::fmt::Debug for LdapSettings {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(f, "LdapSettings({})", self.id)
+    }
+}
+
+impl LdapSettings {
+    pub(super) fn with_defaults(mut self) -> Self {
+        let is_active_directory = self.active_directory;
+        let fill = |setting: &mut String, open_ldap: &str, active_directory: &str| {
+            if setting.is_empty() {
+                setting.push_str(if is_active_directory { active_directory } else { open_ldap });
+            }
+        };
+        fill(&mut self.filter, "(objectClass=person)", "(&(objectCategory=person)(objectClass=user))");
+        let any_member = "(|(member={dn})(uniqueMember={dn})(memberUid={user}))";
+        fill(&mut self.group_filter, any_member, "(&(objectCategory=group)(member={dn}))");
+        fill(&mut self.attributes.user, "uid", "sAMAccountName");
+        fill(&mut self.attributes.id, "entryUUID", "objectGUID");
+        fill(&mut self.attributes.name, "displayName", "displayName");
+        fill(&mut self.attributes.mail, "mail", "mail");
+        self
+    }
+
+    /// Checks what can be checked without the server. The error says what to change.
+    pub(super) fn check(&self, owner: &ProviderOwner) -> Result<(), String> {
+        let require = |holds: bool, problem: &str| if holds { Ok(()) } else { Err(problem.to_owned()) };
+        let count = format!("urls: name 1 to {} servers", limits::LDAP_SERVERS);
+        require((1..=limits::LDAP_SERVERS).contains(&self.urls.len()), &count)?;
+        for url in &self.urls {
+            let address = LdapAddress::parse(url).ok_or("urls: expected ldaps://HOST[:PORT] or ldap://HOST[:PORT]")?;
+            require(!(self.no_tls && address.is_ldaps()), "no_tls: ldaps:// always uses TLS")?;
+        }
+        require(self.ca.is_empty() || !self.authorities().is_empty(), "ca: expected certificates as PEM")?;
+        let has_password = self.bind_password.as_ref().is_some_and(|password| !password.is_empty());
+        require(self.bind_dn.is_empty() != has_password, "bind_dn and bind_password: name both, or neither")?;
+        require(!self.base.is_empty(), "base: expected an entry such as ou=people,dc=bell,dc=example")?;
+        require(filter::encode(&self.filter).is_some(), "filter: expected one filter such as (objectClass=person)")?;
+        let LdapAttributes { user, id, name, mail } = &self.attributes;
+        let are_names = [user, id, name, mail].into_iter().all(|attribute| filter::is_attribute(attribute));
+        require(are_names, "attributes: expected names such as uid")?;
+        let names_person = self.group_filter.contains(DN) || self.group_filter.contains(USER);
+        let is_filter = filter::encode(&self.groups_filter("cn=ann", "ann")).is_some();
+        require(
+            names_person && is_filter,
+            "group_filter: expected one filter with {dn} or {user}, such as (member={dn})",
+        )?;
+        match owner {
+            ProviderOwner::App(_) => require(self.roles.is_empty(), "roles: only staff have roles"),
+            ProviderOwner::Staff => {
+                require(!self.takes_over, "takes_over: accounts of staff are not taken over")?;
+                let fits = |rule: &RoleRule| (rule.role == StaffRole::AppAdmin) == rule.app.is_some();
+                require(self.roles.iter().all(fits), "roles: app_admin needs an app, and no other role has one")?;
+                let has_roles = !self.roles.is_empty() && !self.group_base.is_empty();
+                require(has_roles, "roles: name the groups that may log in, with --group-base and --role GROUP=ROLE")
+            }
+        }
+    }
+
+    pub(super) fn authorities(&self) -> Vec<CertificateDer<'static>> {
+        CertificateDer::pem_slice_iter(self.ca.as_bytes()).filter_map(Result::ok).collect()
+    }
+
+    /// `ldap://` uses StartTLS, except on this machine if no authority is named.
+    pub(super) fn uses_tls(&self, address: &LdapAddress) -> bool {
+        address.is_ldaps() || !(self.no_tls || (address.is_loopback() && self.ca.is_empty()))
+    }
+
+    /// The filter for people who may log in, and have one of these login names or ids.
+    pub(super) fn people_filter<'a>(&self, name: Option<&str>, subjects: impl IntoIterator<Item = &'a str>) -> String {
+        let by_name = name.map(|name| format!("({}={})", self.attributes.user, filter::escape(name.as_bytes())));
+        // A subject is an escaped id. One that is not cannot be found, whatever it contains.
+        let id = |subject: &str| filter::unescape(subject).unwrap_or_else(|| subject.as_bytes().to_vec());
+        let by_id =
+            subjects.into_iter().map(|subject| format!("({}={})", self.attributes.id, filter::escape(&id(subject))));
+        format!("(&{}(|{}))", self.filter, by_name.into_iter().chain(by_id).collect::<String>())
+    }
+
+    /// The filter for the groups of one person. Escaped values contain no placeholders.
+    pub(super) fn groups_filter(&self, dn: &str, login: &str) -> String {
+        self.group_filter.replace(DN, &filter::escape(dn.as_bytes())).replace(USER, &filter::escape(login.as_bytes()))
+    }
+}
+
+#[cfg(test)]
+pub(super) mod tests {
+    use chat::ids::AppId;
+    use serde_json::{Value, json};
+
+    use super::*;
+
+    /// The least settings, with `more`.
+    pub(in crate::ldap) fn settings(more: Value) -> LdapSettings {
+        let mut all = json!({ "id": "bell", "urls": ["ldap://dc.bell.example"], "base": "dc=bell" });
+        all.as_object_mut().unwrap().extend(more.as_object().unwrap().clone());
+        serde_json::from_value::<LdapSettings>(all).unwrap().with_defaults()
+    }
+
+    #[test]
+    fn a_wrong_setting_is_named() {
+        let app = ProviderOwner::App(AppId::new("main").unwrap());
+        assert_eq!(settings(json!({})).check(&app), Ok(()));
+        assert_eq!(settings(json!({ "active_directory": true })).check(&app), Ok(()));
+        for (wrong, named) in [
+            (json!({ "urls": [] }), "urls"),
+            (json!({ "urls": ["dc.bell.example"] }), "urls"),
+            (json!({ "urls": ["ldaps://dc"], "no_tls": true }), "no_tls"),
+            (json!({ "ca": "not a certificate" }), "ca"),
+            (json!({ "bind_dn": "cn=chat", "bind_password": "" }), "bind_dn"),
+            (json!({ "filter": "(a=b))(|(c=d" }), "filter"),
+            (json!({ "attributes": { "user": "uid=*)(uid" } }), "attributes"),
+            (json!({ "group_filter": "(objectClass=group)" }), "group_filter"),
+        ] {
+            assert!(settings(wrong).check(&app).unwrap_err().starts_with(named), "{named}");
+        }
+        assert!(settings(json!({})).check(&ProviderOwner::Staff).is_err());
+    }
+
+    #[test]
+    fn passwords_are_only_plain_on_this_machine_or_on_request() {
+        let uses_tls = |url: &str, more| settings(more).uses_tls(&LdapAddress::parse(url).unwrap());
+        assert!(uses_tls("ldap://10.0.0.9", json!({})) && uses_tls("ldaps://127.0.0.1", json!({})));
+        assert!(uses_tls("ldap://127.0.0.1", json!({ "ca": "named" })));
+        assert!(!uses_tls("ldap://127.0.0.1", json!({})) && !uses_tls("ldap://10.0.0.9", json!({ "no_tls": true })));
+    }
+
+    #[test]
+    fn names_stay_values_in_filters() {
+        let settings = settings(json!({ "group_filter": "(|(member={dn})(memberUid={user}))" }));
+        let people = settings.people_filter(Some("a*)(b"), ["1-2\\ff", "*"]);
+        assert_eq!(people, r"(&(objectClass=person)(|(uid=a\2a\29\28b)(entryUUID=1-2\ff)(entryUUID=\2a)))");
+        assert_eq!(settings.groups_filter("cn={user}", "*"), r"(|(member=cn\3d\7buser\7d)(memberUid=\2a))");
+    }
+}

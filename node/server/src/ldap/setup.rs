@@ -1,0 +1,225 @@
+//! Requests of operators: set, check and remove a directory, and try a person.
+
+use chat::app::Registration;
+use chat::command::{ClusterCommand, Command};
+use chat::errors::ErrorCode;
+use chat::ids::{AppId, KeyId, ShardId, UserId};
+use chat::limits;
+use chat::provider::{LdapDirectory, ProviderCommand, ProviderOwner};
+use chat::staff::StaffRole;
+use chat::state::{ldap, query};
+use cluster::ShardView;
+use futures_util::future::join_all;
+use serde::{Deserialize, Serialize};
+use zeroize::Zeroizing;
+
+use super::person::LdapPerson;
+use super::reader::{LdapFailure, LdapReader};
+use super::settings::LdapSettings;
+use super::{LdapService, OpenedLdap, SEALED_FOR, staff};
+use crate::auth::registration::other_spelling;
+use crate::fresh_read::read_fresh;
+use crate::metadata;
+use crate::operator_error::OperatorRefusal;
+use crate::providers::roles_of;
+
+/// A directory, and what its servers answer now.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct LdapStatus {
+    /// Without the password.
+    pub settings: LdapSettings,
+    pub servers: Vec<LdapServerCheck>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct LdapServerCheck {
+    pub url: String,
+    /// `None` if the server works.
+    pub problem: Option<String>,
+}
+
+/// `POST …/ldap/try`.
+#[derive(Clone, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct LdapTrial {
+    pub user: String,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub password: Option<Zeroizing<String>>,
+}
+
+/// What a login of this person would find.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct LdapTrialResult {
+    pub dn: String,
+    pub name: Option<String>,
+    pub mail_address: Option<String>,
+    pub groups: Vec<String>,
+    /// Only for the staff.
+    pub roles: Vec<StaffRole>,
+    /// The user id, after the first login.
+    pub account: Option<UserId>,
+    /// Why the person cannot log in.
+    pub problem: Option<String>,
+}
+
+impl LdapStatus {
+    /// Fails with the problems of all servers that have one.
+    pub fn check(&self) -> Result<(), String> {
+        let problems: Vec<&str> = self.servers.iter().filter_map(|server| server.problem.as_deref()).collect();
+        if problems.is_empty() { Ok(()) } else { Err(problems.join("; ")) }
+    }
+}
+
+impl LdapService {
+    /// Stores the settings if all their servers work. They replace all earlier ones, so that a stored password never
+    /// goes to another server.
+    pub(crate) async fn set(
+        &self,
+        owner: ProviderOwner,
+        settings: LdapSettings,
+    ) -> Result<LdapStatus, OperatorRefusal> {
+        let cluster = &self.parts.cluster;
+        let settings = settings.with_defaults();
+        settings.check(&owner).map_err(OperatorRefusal::invalid)?;
+        let meta = metadata::read(cluster).await?;
+        for app in owner.app().into_iter().chain(settings.roles.iter().filter_map(|rule| rule.app.as_ref())) {
+            metadata::require_app(&meta, app)?;
+        }
+        let ldap = OpenedLdap { owner, settings };
+        let status = self.status_of(&ldap).await;
+        status.check().map_err(OperatorRefusal::invalid)?;
+        let OpenedLdap { owner, settings } = ldap;
+        let plain = Zeroizing::new(serde_json::to_vec(&settings).expect("plain fields serialize"));
+        let sealed = self.parts.sealer.seal_same(SEALED_FOR, &plain).into();
+        let directory = LdapDirectory { owner, id: settings.id, settings: sealed };
+        self.submit(ProviderCommand::SetLdap { directory }).await?;
+        Ok(status)
+    }
+
+    /// Returns true if there was a directory.
+    pub(crate) async fn remove(&self, owner: ProviderOwner) -> Result<bool, OperatorRefusal> {
+        self.submit(ProviderCommand::RemoveLdap { owner }).await
+    }
+
+    /// Returns true if the command changed something.
+    pub(super) async fn submit(&self, command: ProviderCommand) -> Result<bool, OperatorRefusal> {
+        let explain = |code: ErrorCode| match code {
+            ErrorCode::IdConflict => {
+                "id: a provider has this id, or the directory has another one, which only changes by removing it"
+                    .to_owned()
+            }
+            ErrorCode::InvalidField => format!("the settings may have {} bytes", limits::LDAP_SETTINGS_BYTES),
+            other => other.name().to_owned(),
+        };
+        let command = Command::Cluster(ClusterCommand::Provider { command: Box::new(command) });
+        Ok(!metadata::submit(&self.parts.cluster, command, explain).await?.duplicate)
+    }
+
+    /// The owner's directory, with all changes that were made before the call.
+    pub(super) async fn current(&self, owner: &ProviderOwner) -> Result<OpenedLdap, OperatorRefusal> {
+        metadata::read(&self.parts.cluster).await?;
+        self.opened(owner)
+    }
+
+    pub(crate) async fn status(&self, owner: &ProviderOwner) -> Result<LdapStatus, OperatorRefusal> {
+        Ok(self.status_of(&self.current(owner).await?).await)
+    }
+
+    /// For the check of all outgoing calls.
+    pub(crate) async fn try_servers(&self, owner: &ProviderOwner) -> Result<String, String> {
+        let status = self.status(owner).await.map_err(|refusal| refusal.message)?;
+        status.check().map(|()| "answers, and accepts the bind account".to_owned())
+    }
+
+    /// All directories, as far as this node knows.
+    pub(crate) fn directories(&self) -> Vec<(ProviderOwner, KeyId)> {
+        let stored = self.parts.cluster.view(ShardId::META).and_then(|meta| ldap::all(&meta).ok());
+        stored.into_iter().flatten().map(|directory| (directory.owner, directory.id)).collect()
+    }
+
+    async fn status_of(&self, ldap: &OpenedLdap) -> LdapStatus {
+        let checks: Vec<_> = ldap.settings.urls.iter().map(|url| Box::pin(self.check_server(ldap, url))).collect();
+        let results = join_all(checks).await;
+        let results = ldap.settings.urls.iter().zip(results);
+        let servers =
+            results.map(|(url, result)| LdapServerCheck { url: url.clone(), problem: result.err().map(|why| why.0) });
+        LdapStatus {
+            servers: servers.collect(),
+            settings: LdapSettings { bind_password: None, ..ldap.settings.clone() },
+        }
+    }
+
+    async fn check_server(&self, ldap: &OpenedLdap, url: &str) -> Result<(), LdapFailure> {
+        let mut reader = LdapReader::open_at(self.outbound(&ldap.owner), &ldap.settings, url).await?;
+        reader.require_people().await?;
+        reader.require_groups().await?;
+        reader.close().await;
+        Ok(())
+    }
+
+    /// Looks a person up as a login would. It changes nothing.
+    pub(crate) async fn try_person(
+        &self,
+        owner: &ProviderOwner,
+        trial: &LdapTrial,
+    ) -> Result<LdapTrialResult, OperatorRefusal> {
+        let ldap = self.current(owner).await?;
+        let LdapSettings { base, filter, attributes, .. } = &ldap.settings;
+        let mut reader = self.connect(&ldap).await?;
+        let Some(person) = reader.person_of_name(&trial.user).await? else {
+            let message = format!("no entry below {base:?} matches {filter} and has this {}", attributes.user);
+            return Err(OperatorRefusal::new(ErrorCode::UserNotFound, message));
+        };
+        let is_wrong = match &trial.password {
+            Some(password) => !reader.has_password(&person, password).await?,
+            None => false,
+        };
+        let groups = reader.groups_of(&person).await?.unwrap_or_default();
+        reader.close().await;
+        let LdapPerson { dn, name, mail_address, .. } = person.clone();
+        let mut result =
+            LdapTrialResult { dn, name, mail_address, groups, roles: Vec::new(), account: None, problem: None };
+        match owner.app() {
+            Some(app) => {
+                let found = self.accounts(app, &ldap).find(&person.subject).await;
+                result.account = found.map_err(|error| OperatorRefusal::new(error.code(), error.to_string()))?;
+                result.problem = self.name_problem(app, &person.login, ldap.settings.takes_over).await?;
+                let record = metadata::require_app(&metadata::read(&self.parts.cluster).await?, app)?;
+                if result.account.is_none() && record.settings.registration != Registration::FirstLogin {
+                    result.problem =
+                        Some("the app makes no account at a login: see its setting registration".to_owned());
+                }
+            }
+            None => {
+                result.roles = roles_of(&result.groups, &ldap.settings.roles).0.into_iter().collect();
+                result.problem = result.roles.is_empty().then(|| staff::NO_ROLE.to_owned());
+            }
+        }
+        if person.is_disabled {
+            result.problem = Some("the account is disabled in the directory".to_owned());
+        } else if is_wrong {
+            result.problem = Some("the directory refuses the password".to_owned());
+        }
+        Ok(result)
+    }
+
+    /// The reason why a user cannot log in with the login name.
+    async fn name_problem(
+        &self,
+        app: &AppId,
+        login: &str,
+        takes_over: bool,
+    ) -> Result<Option<String>, OperatorRefusal> {
+        let cluster = &self.parts.cluster;
+        let user = match login.parse::<UserId>() {
+            Ok(_) if takes_over => return Ok(None),
+            Ok(user) => other_spelling(cluster, app, &user).await?.unwrap_or(user),
+            Err(error) => return Ok(Some(format!("the login name cannot be typed here: {error}"))),
+        };
+        let read = |home: &ShardView| query::account(home, app, &user);
+        let account = read_fresh(cluster, cluster.home_shard(app, &user), read).await;
+        let account = account.map_err(|code| OperatorRefusal::new(code, "accounts cannot be read now"))?;
+        let problem = format!("the local account {user} has its own password: --take-over gives it to this person");
+        Ok(account.is_some_and(|account| account.password.is_some()).then_some(problem))
+    }
+}

@@ -1,0 +1,55 @@
+//! `/v1/login/ldap`: staff log in with the name and password of their LDAP directory. The result is a token of their
+//! account for some hours, as after a login at a provider.
+
+use actix_web::http::header::{CACHE_CONTROL, HeaderValue};
+use actix_web::{HttpRequest, HttpResponse, web};
+use chat::ids::UserId;
+use chat::provider::ProviderOwner;
+use serde::{Deserialize, Serialize};
+use zeroize::Zeroizing;
+
+use super::provider_login::reveal_token;
+use super::secret::StaffToken;
+use super::{CreatedStaff, StaffService};
+use crate::ldap::LdapService;
+use crate::operator_error::OperatorRefusal;
+use crate::operators::admin::server::{AdminShared, respond};
+use crate::providers::{STAFF_LOGIN_PATH, visitor_of};
+
+/// `POST /v1/login/ldap`.
+#[derive(Clone, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct LdapStaffLogin {
+    pub user: UserId,
+    pub password: Zeroizing<String>,
+}
+
+/// These routes come before everything else behind `/v1`.
+pub(in crate::operators::admin) fn routes(config: &mut web::ServiceConfig) {
+    let path = format!("{STAFF_LOGIN_PATH}/ldap");
+    config.route(&path, web::get().to(directory)).route(&path, web::post().to(log_in));
+}
+
+/// Tells the console whether to ask for a password.
+async fn directory(ldap: web::Data<LdapService>) -> HttpResponse {
+    HttpResponse::Ok().json(serde_json::json!({ "directory": ldap.directory_id(&ProviderOwner::Staff) }))
+}
+
+async fn log_in(
+    ldap: web::Data<LdapService>,
+    accounts: web::Data<StaffService>,
+    shared: web::Data<AdminShared>,
+    request: HttpRequest,
+    body: web::Json<LdapStaffLogin>,
+) -> HttpResponse {
+    let issued = async {
+        let person = ldap.verify_staff(&visitor_of(&request), &body.user, &body.password).await?;
+        let directory = person.directory.clone();
+        let token = StaffToken::generate(person.name.clone()).map_err(OperatorRefusal::internal)?;
+        let expires_ms = ldap.begin_staff_login(person, token.hash()).await?;
+        reveal_token(&accounts, (&request, &shared), &directory, &token, expires_ms).await
+    };
+    let mut response = respond::<CreatedStaff>(Box::pin(issued).await);
+    response.headers_mut().insert(CACHE_CONTROL, HeaderValue::from_static("no-store"));
+    response
+}
