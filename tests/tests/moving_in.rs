@@ -98,7 +98,9 @@ async fn works(stage: &TestStage, team: &SlackWorkspace, channel: &str, answer: 
     granted(&mut ben, json!({ "type": "vote", "conversation": channel, "seq": poll, "choices": [1] })).await?;
     say(&mut ben, &to, json!({ "kind": "location", "latitude": 52.5163, "longitude": 13.3777, "label": "Here" }))
         .await?;
-    let seq = say(&mut anna, &to, json!({ "kind": "text", "text": "Wlecome" })).await?;
+    let body = json!({ "kind": "text", "text": "Wlecome" });
+    let reply = json!({ "type": "send", "to": to, "client_msg_id": Uuid::now_v7(), "body": body, "reply_to": poll });
+    let seq = granted(&mut anna, reply).await?["seq"].clone();
     let body = json!({ "kind": "text", "text": "Welcome" });
     let edit =
         json!({ "type": "edit", "conversation": channel, "seq": seq, "client_msg_id": Uuid::now_v7(), "body": body });
@@ -201,7 +203,7 @@ async fn a_team_moves_in_from_slack_and_on_to_another_cluster() -> Result<()> {
     let first = export(&stage, 1, &key, &dir.path().join("first")).await?;
     let (lines, files) = content(&first)?;
     let has = |words: &str| lines.iter().any(|line| line.contains(words));
-    for words in [slack::ANSWER, "🚰", r#""choices":[1]"#, "52.5163", r#""text":"Welcome","edited""#] {
+    for words in [slack::ANSWER, "🚰", r#""choices":[1]"#, "52.5163", r#""text":"Welcome","edited""#, "reply_to"] {
         ensure!(has(words), "the export lacks {words}");
     }
     ensure!(!GONE.into_iter().chain([LEAVER, "Wlecome"]).any(has), "the export has what was removed");
