@@ -150,6 +150,7 @@ function foot(message, { own, read, time }) {
     "span",
     { className: "foot" },
     message.pinned && icon("pin", t("pinned")),
+    message.imported && make("span", {}, t("imported")),
     message.edited && message.body && make("span", {}, t("edited")),
     time,
     own && icon(state, t(state === "failed" ? "not sent" : state)),

@@ -197,6 +197,8 @@ export interface Message {
   /** Those named, and whether everybody is. */
   mentions?: { users: string[]; all: boolean };
   forwardedFrom?: string;
+  /** Staff imported it from another service. It is never unread, and may be older than the message before it. */
+  imported?: boolean;
 }
 
 /** Made by `send` with a body of the kind `poll`. Options are named by their places, from 0. */

@@ -372,6 +372,7 @@ export default {
   "A newer version of this page can show this message": "يمكن لإصدار أحدث من هذه الصفحة عرض هذه الرسالة",
   "An earlier message": "رسالة سابقة",
   edited: "معدّلة",
+  imported: "مستوردة",
   failed: "فشلت",
   "not sent": "لم تُرسل",
   "and {count} others": "و{count} غيرهم",

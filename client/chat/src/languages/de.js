@@ -382,6 +382,7 @@ export default {
     "Eine neuere Version dieser Seite kann diese Nachricht anzeigen",
   "An earlier message": "Eine frühere Nachricht",
   edited: "bearbeitet",
+  imported: "importiert",
   failed: "fehlgeschlagen",
   "not sent": "nicht gesendet",
   "and {count} others": "und {count} weitere",

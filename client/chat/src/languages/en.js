@@ -375,6 +375,7 @@ export default {
   "A newer version of this page can show this message": "A newer version of this page can show this message",
   "An earlier message": "An earlier message",
   edited: "edited",
+  imported: "imported",
   failed: "failed",
   "not sent": "not sent",
   "and {count} others": "and {count} others",

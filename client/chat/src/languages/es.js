@@ -379,6 +379,7 @@ export default {
     "Una versión más reciente de esta página puede mostrar este mensaje",
   "An earlier message": "Un mensaje anterior",
   edited: "editado",
+  imported: "importado",
   failed: "fallido",
   "not sent": "no enviado",
   "and {count} others": "y {count} más",

@@ -384,6 +384,7 @@ export default {
     "Une version plus récente de cette page peut afficher ce message",
   "An earlier message": "Un message précédent",
   edited: "modifié",
+  imported: "importé",
   failed: "échec",
   "not sent": "non envoyé",
   "and {count} others": "et {count} de plus",

@@ -364,6 +364,7 @@ export default {
   "A newer version of this page can show this message": "新版页面才能显示这条消息",
   "An earlier message": "较早的消息",
   edited: "已编辑",
+  imported: "已导入",
   failed: "失败",
   "not sent": "未发送",
   "and {count} others": "等另外 {count} 人",

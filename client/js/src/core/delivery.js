@@ -103,6 +103,6 @@ export class Delivery {
     if (/^(recalled|expired|edited)$/.test(event.event))
       store.outdated(conversation, event.target, event.target, event.event !== "edited");
     if (event.event !== "message" || event.from === store.user || !event.body || !store.threads.belongs(event)) return;
-    store.out.push({ emit: "message", value: shown(event, store.user) });
+    if (!event.imported) store.out.push({ emit: "message", value: shown(event, store.user) });
   }
 }

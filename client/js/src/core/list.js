@@ -260,7 +260,9 @@ export class List {
     if (!isKnown) this.look();
     if (isAside) return this.update(conversation, { head: seq });
     const changes = event.event === "message" ? this.#message(conversation, event) : this.#member(view, event);
-    this.update(conversation, { ...changes, head: seq, activeAt: event.time_ms }, true);
+    // An imported event may be older than those before it.
+    const activeAt = Math.max(event.time_ms, view.activeAt ?? 0);
+    this.update(conversation, { ...changes, head: seq, activeAt }, true);
   }
 
   /** @param {Entry} conversation @param {any} event @returns {Partial<Conversation>} */
@@ -269,8 +271,8 @@ export class List {
     const { seq, from, body } = event;
     const { read, role, mentions, typing } = conversation.view;
     conversation.last = /** @type {Message} */ (shown(event, user));
-    // One's own message is read if everything before it was.
-    if (from === user) return read >= seq - 1 ? { read: seq } : {};
+    // One's own message, or an imported one, is read if everything before it was.
+    if (from === user || event.imported) return read >= seq - 1 ? { read: seq } : {};
     if (body) conversation.unread += 1;
     const { all, users = [], roles = [] } = event.mentions ?? {};
     const isMeant = body && (all || users.includes(user) || (role !== "member" && roles.includes("admin")));

@@ -75,6 +75,7 @@ export function shown(event, user) {
     thread: event.thread,
     mentions: mentions && { users: [], all: false, ...mentions },
     forwardedFrom: event.forwarded?.from,
+    ...(event.imported && { imported: true }),
   };
 }
 

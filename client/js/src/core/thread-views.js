@@ -148,7 +148,7 @@ export class ThreadViews {
     const { list, people, user } = this.#store;
     const { seq, from, body, time_ms: activeAt } = event;
     const message = /** @type {Message} */ (shown(event, user));
-    const isNews = Boolean(body) && from !== user;
+    const isNews = Boolean(body) && from !== user && !event.imported;
     if (this.#store.threads.areApart && isNews) this.#untold = message;
     // If the whole list is here, the user does not follow the others.
     const mayBeFollowed = this.#store.threads.areApart && (this.#loading || this.#cursor);

@@ -91,3 +91,15 @@ test("a conversation that the user left leaves the list, and comes back with an 
   talk.up([{ ...resumed(8), gone: true }]);
   assert.equal(talk.store.getConversations().items.length, 0);
 });
+
+test("an imported message is shown, but is no news and does not move its conversation down", () => {
+  const talk = opened();
+  talk.say(message(2, "two"));
+  const before = talk.store.getConversation(BOB);
+  talk.heard("message");
+  talk.say(message(3, "old", { imported: true, time_ms: 5, mentions: { users: ["alice"] } }));
+  const { unread, mentions, activeAt } = talk.store.getConversation(BOB);
+  assert.deepEqual([unread, mentions, activeAt], [before.unread, 0, 10_002]);
+  assert.deepEqual(talk.heard("message"), []);
+  assert.equal(talk.store.getMessages(BOB).items.at(-1).imported, true);
+});

@@ -70,7 +70,7 @@ impl PeopleImport {
             return Ok(());
         }
         let message = "accounts with these ids exist and have other mail addresses, so they may be other people";
-        let next = "give those people another `user` in the folder; if they are the same, add --accept-existing";
+        let next = "give them other ids in user-ids.txt and convert again; if they are the same, add --accept-existing";
         let failure = CommandFailure::new(Code::Import, Exit::Failed, message).next(next);
         Err(conflicts.into_iter().fold(failure, CommandFailure::detail))
     }
