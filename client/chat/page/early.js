@@ -4,7 +4,7 @@ import "../../../node/server/src/net/http/loading.js";
 
 try {
   const hasStaying = localStorage.getItem("campanile/staying")?.startsWith("[{");
-  document.documentElement.classList.toggle("stays", Boolean(hasStaying));
+  document.documentElement.classList.toggle("stays", Boolean(hasStaying) || location.hash.startsWith("#campanile_"));
 } catch {
   // Some private windows have no storage: there no login is kept.
 }

@@ -8,10 +8,7 @@ import { at } from "../src/dom.js";
 import { frameRefusal } from "../src/framing.js";
 import { t } from "../src/language.js";
 import { socketAddress } from "../src/service.js";
-import { chooseNew, refuse, remember } from "./login.js";
-
-/** It may live under a path. */
-const service = new URL(".", location.href).href;
+import { askForFactor, chooseNew, refuse, remember, service } from "./login.js";
 
 /** This page's own node first: a browser has accepted its certificate, perhaps no other's. */
 async function addresses() {
@@ -27,7 +24,7 @@ async function addresses() {
   }
 }
 
-/** `chat(client, {user, app, token})` is called once the user is in. */
+/** `chat(client, {user, app, token, provider, usedRecoveryCode})` is called once the user is in. */
 export function enterWith(chat) {
   return function start(login) {
     begin(login, chat, start).catch((error) => refuse(error.message));
@@ -35,8 +32,8 @@ export function enterWith(chat) {
 }
 
 async function begin(login, chat, start) {
-  const { user, app, password, newPassword, token, stay } = login;
-  const account = { user, app, token };
+  const { user, app, password, newPassword, factor, secret, ticket, verifier, token, stay, usedRecoveryCode } = login;
+  const account = { user, app, token, provider: token || password ? undefined : login.provider, usedRecoveryCode };
   // The app of a token is known only after the login.
   const problem = token ? "" : await frameRefusal(app);
   if (problem) return refuse(problem);
@@ -47,14 +44,14 @@ async function begin(login, chat, start) {
     app,
     deviceName: deviceName(navigator.userAgent),
     threads: true,
-    ...(token ? { getToken: () => account.token } : { password, newPassword, stay }),
+    ...(token ? { getToken: () => account.token } : { password, newPassword, factor, secret, ticket, verifier, stay }),
   });
   const drawConnection = makeConnectionLine(client, at("login-state"));
   const unsubscribe = client.subscribe(() => {
     drawConnection();
     const connection = client.getConnection();
     if (connection.status === "online") {
-      if (!token) setStaying(login, Boolean(stay));
+      if (!token) setStaying(account, Boolean(stay));
       admit(client, Object.assign(account, { app: connection.app ?? app }), chat);
     } else if (connection.status === "closed") refused(login, connection, start);
     else return;
@@ -70,13 +67,15 @@ async function admit(client, account, chat) {
   refuse(problem);
 }
 
-function refused(login, connection, start) {
+function refused({ factor, wrongFactor, usedRecoveryCode, ...login }, connection, start) {
+  const offer = connection.error?.factor;
+  if (offer) return wrongFactor ? wrongFactor(connection.error) : askForFactor(login, offer, start);
   const { password, newPassword, ...account } = login;
-  const { name, user: owner } = connection.error ?? {};
+  const { name, user: owner, secret } = connection.error ?? {};
   const nowPassword = newPassword ?? password;
   // "Alice" and "alice" are one person. The account says how the name is written.
   if (name === "wrong_user" && owner?.toLowerCase() === login.user.toLowerCase())
-    return start({ ...account, user: owner, password: nowPassword });
+    return start({ ...account, user: owner, password: nowPassword, secret, usedRecoveryCode });
   if (name === "password_change_required") return chooseNew(login, start);
   if (newPassword && name === "weak_password") return refuse(ending(connection), true);
   // Perhaps it was changed by the attempt before, whose answer got lost.
@@ -87,7 +86,7 @@ function refused(login, connection, start) {
     );
   if (password || login.token) return refuse(ending(connection));
   // What lasted on this device is over.
-  const isOver = ["password_needed", "bad_credentials"].includes(name);
+  const isOver = ["password_needed", "bad_credentials", "token_expired"].includes(name);
   if (isOver || name === "device_logged_out") setStaying(login, false);
   refuse(isOver ? undefined : ending(connection));
 }

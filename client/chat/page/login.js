@@ -1,10 +1,15 @@
 // The first screen: who logs in, and how. A login can last on this device: then the client keeps a secret for it, never the password.
 
-import { appNotice, broughtBy, staying, stays } from "../src/account.js";
-import { at } from "../src/dom.js";
+import { appNotice, broughtBy, staying, stayingAs, stays } from "../src/account.js";
+import { at, make } from "../src/dom.js";
+import { isFramed } from "../src/framing.js";
 import { t, translate } from "../src/language.js";
 import { memory } from "../src/memory.js";
 import { cleanAddress } from "./address.js";
+
+/** It may live under a path. */
+export const service = new URL(".", location.href).href;
+export const loadLoginParts = () => import("../src/login/index.js");
 
 const tab = memory(location.pathname);
 /** One of them is in the page at a time: password managers would fill in the others, too. */
@@ -13,6 +18,7 @@ const screens = {
   login: at("login"),
   choose: others.querySelector("#choose"),
   waiting: others.querySelector("#waiting"),
+  factor: make("section", { className: "card" }),
 };
 
 /** Of what an earlier page left for this one: it is good for one time. */
@@ -23,17 +29,19 @@ function taken(name) {
 }
 
 /**
- * Calls `begin({user, app, password, newPassword, token, stay})`: at once if a link brings all that is needed, or if the login of this
- * tab's user lasts on this device.
+ * Calls `begin({user, app, password, newPassword, token, ticket, verifier, provider, stay})`: at once if a link or a provider brings all
+ * that is needed, or if the login of this tab's user lasts on this device. `back` is what the tab has brought from a provider.
  */
-export function askForLogin(begin) {
+export function askForLogin(begin, back = {}) {
   translate(others);
   const link = broughtBy(location.hash);
   const before = tab.get("login");
   const wantsAnother = taken("another");
   const known = wantsAnother ? undefined : (before ?? staying()[0]);
-  const account = link.user ? { user: link.user, app: link.app ?? "main" } : known;
-  prepareForm(begin, account, before && before.user === account?.user);
+  const named = link.user && { user: link.user, app: link.app ?? "main" };
+  const account = back.login ?? (named ? (stayingAs(named) ?? named) : known);
+  prepareForm(begin, account, before && before.user === account?.user && !back.app);
+  if (back.app) screens.login.elements.app.value = back.app;
   screens.waiting.querySelector(".link").onclick = () => {
     tab.set("another", true);
     history.replaceState(null, "", location.pathname + location.search);
@@ -47,7 +55,7 @@ export function askForLogin(begin) {
   const token = link.token ?? (link.user ? undefined : account?.token);
   // Who came by an app's link has no password here.
   const goBack = before?.byApp && !token && t("This login has ended. Open the chat from your app again.");
-  const reason = taken("reason") || goBack || "";
+  const reason = taken("reason") || back.problem || goBack || "";
   const mustAsk = taken("paused");
   say(screens.login, reason);
 
@@ -58,7 +66,9 @@ export function askForLogin(begin) {
     screens.waiting.querySelector(".link").hidden = Boolean(login.token);
     begin({ ...account, ...login });
   };
-  if (token) wait({ token });
+  if (back.login) wait({});
+  else if (back.problem) showForm();
+  else if (token) wait({ token });
   else if (link.password) chooseNew({ ...account, password: link.password, stay: true }, begin);
   else if (!account || !stays(account)) showForm();
   // The last session was ended by another one: neither shall end the other again and again.
@@ -71,6 +81,28 @@ function turnTo(screen) {
   at("login-state").before(screen);
   document.documentElement.classList.remove("stays");
   at("forgotten").hidden = screen !== screens.login;
+  if (screen === screens.login) listProviders();
+}
+
+/** The app whose providers the form shows. */
+let listed;
+
+/** Most apps have none, so the code for them is loaded only for those that do. Providers refuse to be shown in frames. */
+async function listProviders() {
+  const form = screens.login;
+  const app = form.elements.app.value.trim();
+  if (app === listed || isFramed()) return;
+  listed = app;
+  form.querySelector(".providers")?.remove();
+  try {
+    const { providers } = await (await fetch(`v1/providers?${new URLSearchParams({ app })}`)).json();
+    const parts = providers?.length && (await loadLoginParts());
+    if (parts && app === listed)
+      parts.offerProviders(form, { service, app }, providers, () => ({ stay: form.elements.stay.checked }));
+  } catch {
+    // The next time that the form is shown asks again.
+    listed = undefined;
+  }
 }
 
 const say = (screen, sentence) => {
@@ -81,8 +113,9 @@ function prepareForm(begin, account, isBack) {
   const form = screens.login;
   const { user, password, app, stay } = form.elements;
   // The user may have been quicker than this script.
-  user.value ||= account?.user ?? "";
+  user.value ||= (!account?.provider && account?.user) || "";
   app.value = account?.app ?? "main";
+  app.onchange = listProviders;
   form.querySelector("details").open = app.value !== "main";
   if (isBack) form.querySelector("p").textContent = t("Welcome back. Your drafts and unsent messages are still here.");
   // Not before now: the browser itself would send the form.
@@ -98,8 +131,27 @@ function prepareForm(begin, account, isBack) {
 
 function showForm() {
   turnTo(screens.login);
+  focusForm();
+}
+
+function focusForm() {
   const { user, password } = screens.login.elements;
-  (user.value ? password : user).focus();
+  (user.value ? password : (screens.login.querySelector(".provider") ?? user)).focus();
+}
+
+/** After the password. `begin` is called with each proof, and with `wrongFactor` for its refusal. */
+export async function askForFactor(login, offer, begin) {
+  const parts = await loadLoginParts().catch(() => undefined);
+  if (!parts) return refuse(t("This did not load. Check the connection, or reload the page."));
+  const submit = (factor) =>
+    new Promise((_, wrongFactor) =>
+      begin({ ...login, factor, wrongFactor, usedRecoveryCode: parts.isRecoveryCode(factor) }),
+    );
+  const step = parts.factorStep(offer, submit);
+  const cancel = make("button", { className: "link", type: "button", onclick: () => refuse("") }, t("Cancel"));
+  screens.factor.replaceChildren(make("h2", {}, t("Second factor")), step.node, cancel);
+  turnTo(screens.factor);
+  step.focus();
 }
 
 /** For a user who need not enter anything. With `again` it goes on by a press. */
@@ -142,11 +194,13 @@ export function refuse(reason, isNew = false) {
   turnTo(form);
   form.querySelector("button.main").disabled = false;
   say(form, reason ?? (form.querySelector(".problem").textContent || t("Please log in again.")));
-  form.elements.password.focus();
+  if (isNew) form.elements.password.focus();
+  else focusForm();
 }
 
-/** Whom a reload of this tab is for. */
-export const remember = ({ user, app, token }) => tab.set("login", { user, app, token, byApp: Boolean(token) });
+/** Whom a reload of this tab is for. @param {import("../src/account.js").Account & { token?: string }} login */
+export const remember = ({ user, app, token, provider }) =>
+  tab.set("login", { user, app, token, provider, byApp: Boolean(token) });
 
 function forgetToken() {
   const login = tab.get("login");

@@ -9,22 +9,26 @@ import { bestLanguage, number, setLanguage, translate } from "../src/language.js
 import { memory } from "../src/memory.js";
 import { followAddress } from "./address.js";
 import { enterWith } from "./entry.js";
-import { askForLogin, beginAnew, remember } from "./login.js";
+import { askForLogin, beginAnew, loadLoginParts, remember, service } from "./login.js";
 import { stayCurrent } from "./version.js";
 
 const RELOAD_MS = 5_000;
-/** The first screen does not wait for them. A module that did not arrive is asked for again only after a reload. */
-const elements = import("./kit.js").catch(() => new Promise(() => setTimeout(() => location.reload(), RELOAD_MS)));
+/** A module that did not arrive is asked for again only after a reload. @returns {Promise<never>} */
+const reloadLater = () => new Promise(() => setTimeout(() => location.reload(), RELOAD_MS));
+/** The first screen does not wait for them. */
+const elements = import("./kit.js").catch(reloadLater);
 
 /** Another session has ended this one. */
 const ELSEWHERE = ["connected_again", "logged_in_elsewhere"];
 
 /**
  * @param {import("@campanile/client").ChatClient} client
- * @param {{ user: string, app: string, token?: string }} login Its token is replaced when the site brings a new one.
+ * @param {import("../src/account.js").Account & { token?: string, usedRecoveryCode?: boolean }} login
+ *   Its token is replaced when the site brings a new one.
  */
 async function show(client, login) {
   await elements;
+  const { app, provider, usedRecoveryCode } = login;
   let isLeaving = false;
   /** A page that is loaded anew keeps nothing of the user before. @param {string} reason */
   function end(reason, paused = false) {
@@ -37,15 +41,19 @@ async function show(client, login) {
     isLeaving = true;
     setStaying(login, false);
     await client.logout().catch(() => {});
-    chat.remove();
     memory(client.user).clear();
-    end("");
+    const parts = provider && (await loadLoginParts().catch(() => undefined));
+    const reason = parts ? await parts.leaveProvider({ service, app }, provider) : "";
+    chat.remove();
+    if (reason !== undefined) end(reason);
+    // The browser's way back from the provider may show this page as it was left.
+    else addEventListener("pageshow", () => end(""));
   }
 
   const chat = make("campanile-chat", { client });
-  const way = login.token ? { getToken: () => login.token } : { hasPassword: true };
+  const way = login.token ? { getToken: () => login.token } : { hasPassword: !provider, provider, usedRecoveryCode };
   // In a frame it is the site that logs its users out.
-  chat.account = { ...way, app: login.app, isWholePage: true, logout: isFramed() ? undefined : logout };
+  chat.account = { ...way, app, isWholePage: true, logout: isFramed() ? undefined : logout };
   const address = followAddress(chat, ({ user, token, password }) => {
     if (user !== login.user || password || (token && !login.token)) return false;
     if (token) remember(Object.assign(login, { token }));
@@ -72,9 +80,10 @@ for (const name of ["dragover", "drop"]) {
   });
 }
 
-// A reload would lose the password of such a link.
-if (!broughtBy(location.hash).password) stayCurrent();
-setLanguage(bestLanguage(navigator.languages)).then(() => {
+const loginParts = location.hash.startsWith("#campanile_") ? loadLoginParts().catch(reloadLater) : undefined;
+// A reload would lose the password of such a link, or the provider's ticket.
+if (!broughtBy(location.hash).password && !loginParts) stayCurrent();
+setLanguage(bestLanguage(navigator.languages)).then(async () => {
   translate(document.body);
-  askForLogin(enterWith(show));
+  askForLogin(enterWith(show), loginParts && (await loginParts).backFromProvider());
 });

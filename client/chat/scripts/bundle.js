@@ -84,7 +84,7 @@ const fewFiles = {
   name: "few files",
   setup(esbuild) {
     esbuild.onLoad(
-      { filter: /src.(extras|files.viewer|emoji.picker|push|core.thread-views)\.js$/ },
+      { filter: /src.(extras|files.viewer|emoji.picker|login.index|push|core.thread-views)\.js$/ },
       async ({ path }) => ({
         contents: `import "#chat/index.js";\n${await readFile(path, "utf8")}`,
       }),
@@ -97,6 +97,9 @@ const CLIENT_PARTS = {
   "pictures.js": ["preview.js"],
   "search.js": ["search.js"],
   "schedule.js": ["later.js", "saved.js"],
+  "providers.js": ["providers.js"],
+  "factor-step.js": ["passkeys.js"],
+  "factor-settings.js": ["passkeys.js"],
 };
 
 /**

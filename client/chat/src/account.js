@@ -1,6 +1,6 @@
 // Who uses this browser: whose login lasts on this device, and whom a link brings.
 
-/** @typedef {{ user: string, app: string }} Account */
+/** `provider`: where the user logged in, if not here. @typedef {{ user: string, app: string, provider?: { id: string, name: string } }} Account */
 
 const KEY = "campanile/staying";
 const MOST = 8;
@@ -18,12 +18,15 @@ export function staying() {
 /** @param {Account} one @param {Account} other */
 const isSame = (one, other) => one.user === other.user && one.app === other.app;
 
+/** With its provider, if its login lasts here. @param {Account} account */
+export const stayingAs = (account) => staying().find((one) => isSame(one, account));
+
 /** @param {Account} account */
-export const stays = (account) => staying().some((one) => isSame(one, account));
+export const stays = (account) => Boolean(stayingAs(account));
 
 /** @param {Account} account @param {boolean} on */
-export function setStaying({ user, app }, on) {
-  const account = { user, app };
+export function setStaying({ user, app, provider }, on) {
+  const account = { user, app, provider };
   const others = staying().filter((one) => !isSame(one, account));
   try {
     localStorage.setItem(KEY, JSON.stringify(on ? [account, ...others].slice(0, MOST) : others));

@@ -19,7 +19,7 @@ const PATIENCE_MS = 1_500;
 const GROUP = /^g:[\da-f-]{36}$/;
 
 /**
- * `account`: {service, getToken; of the node's own page: hasPassword, logout, isWholePage}. `stored` lasts over a reload. With `only` there
+ * `account`: {service, getToken; of the node's own page: hasPassword, usedRecoveryCode, isWholePage; provider, logout}. `stored` lasts over a reload. With `only` there
  * is that conversation and no list. `emit(name, detail)` tells the site. `again` connects anew, if the site has not brought its own client.
  * Everything ends with `signal`.
  */

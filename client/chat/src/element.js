@@ -18,6 +18,8 @@ const ATTRIBUTES = {
   user: "user",
   token: "token",
   tokenUrl: "token-url",
+  provider: "provider",
+  app: "app",
   service: "service",
   peer: "peer",
   group: "group",
@@ -44,6 +46,8 @@ export class ChatElement extends Base {
   #made;
   /** @type {{ shows: unknown[], end: AbortController, chat: ReturnType<typeof startChat>, stored: ReturnType<typeof memory> } | undefined} */
   #running;
+  /** With `provider`: the login that the element leads. @type {{ of: string, end: AbortController, part?: ReturnType<typeof import("./login/gate.js").joinGate> } | undefined} */
+  #gated;
   #hasLanguage = false;
   #isDue = false;
   /** What `open` was asked for before there was a chat. @type {{ target: Target, seq?: number } | undefined} */
@@ -73,7 +77,7 @@ export class ChatElement extends Base {
   }
 
   get client() {
-    return this.#given ?? this.#made?.client;
+    return this.#given ?? this.#made?.client ?? this.#gated?.part?.gate.client;
   }
 
   set client(client) {
@@ -134,6 +138,7 @@ export class ChatElement extends Base {
     const address = this.getAttribute("service") || ChatElement.usualService;
     const service = address && serviceAddress(address);
     const outdated = this.#updateClient(service);
+    this.#updateGate(service);
     const client = this.isConnected && this.#hasLanguage ? this.client : undefined;
     const peer = this.getAttribute("peer");
     const group = this.getAttribute("group");
@@ -141,7 +146,7 @@ export class ChatElement extends Base {
     const shows = [client, only, language];
     if (this.#running?.shows.some((value, place) => value !== shows[place])) this.#stop();
     outdated?.close();
-    if (!client) return;
+    if (!client) return this.#gated?.part?.draw(this.#root);
     this.#running ??= this.#start(client, { service, only, shows });
     const { chat, stored } = this.#running;
     const open = this.getAttribute("conversation") ?? stored.get("open") ?? "";
@@ -163,7 +168,7 @@ export class ChatElement extends Base {
     const hasNewChance = before?.token !== token && before?.client.getConnection().status === "closed";
     if (isNeeded && before?.login === login && !hasNewChance) return undefined;
     this.#made = undefined;
-    if (isNeeded && !service)
+    if ((isNeeded || this.getAttribute("provider")) && !service && this.isConnected)
       reportError(new TypeError("<campanile-chat> needs the attribute service, such as https://chat.example.org"));
     if (isNeeded && service) {
       const client = createClient({
@@ -177,6 +182,24 @@ export class ChatElement extends Base {
       client.connect();
     }
     return before?.client;
+  }
+
+  /** @param {string | undefined} service */
+  async #updateGate(service) {
+    const provider = this.getAttribute("provider");
+    const app = this.getAttribute("app") || "main";
+    const isNeeded = provider && service && this.isConnected && this.#hasLanguage && !this.#given && !this.#made;
+    const of = isNeeded ? `${service} ${app} ${provider}` : undefined;
+    if (of === this.#gated?.of) return;
+    this.#gated?.end.abort();
+    this.#stop();
+    this.#gated = of ? { of, end: new AbortController() } : undefined;
+    const gated = this.#gated;
+    if (!gated || !isNeeded) return;
+    const { joinGate } = await import("./login/index.js");
+    if (gated !== this.#gated) return;
+    gated.part = joinGate({ service, app }, provider, () => this.#updateSoon(), gated.end.signal);
+    this.#updateSoon();
   }
 
   async #token() {
@@ -207,7 +230,7 @@ export class ChatElement extends Base {
       this.#updateSoon();
     };
     const own = this.#given ? {} : { getToken: () => this.#token() };
-    const account = { service, ...own, ...this.account };
+    const account = { service, ...own, ...this.#gated?.part?.gate.account, ...this.account };
     this.#root.replaceChildren(views.chat);
     setViews(this, views.parts);
     const chat = startChat(client, {
@@ -216,7 +239,7 @@ export class ChatElement extends Base {
       stored,
       only,
       emit,
-      again: this.#given ? undefined : again,
+      again: this.#made ? again : undefined,
       signal: end.signal,
     });
     return { shows, end, chat, stored };

@@ -6,7 +6,7 @@ import { appNotice } from "./account.js";
 import { makeAlerts } from "./alerts.js";
 import { ask } from "./dialogs/asks.js";
 import { details } from "./dialogs/details.js";
-import { newConversation, own } from "./dialogs/dialogs.js";
+import { newConversation, own, show } from "./dialogs/dialogs.js";
 import { make } from "./dom.js";
 import css from "./extras.css";
 import { makeAttachments } from "./files/attachments.js";
@@ -89,7 +89,16 @@ export function makeExtras(client, chat) {
   const threads = makeThreads(client, { ...chat, extend, withExtras: (use) => use(extras) });
 
   const withApp = () => ({ ...account, app: /** @type {any} */ (client.getConnection()).app ?? account.app ?? "main" });
-  if (!only) whenOnline(client, signal, () => ask(client, withApp(), { box: at("asks"), dialog }));
+  /** @param {boolean} [beginsWithApp] */
+  const showFactors = (beginsWithApp) =>
+    later(import("./login/index.js"), ({ factorSettings }) => {
+      if (signal.aborted) return;
+      show(dialog, t("Second factor"), factorSettings(client, beginsWithApp));
+      // A slip of the hand would lose codes that are shown once.
+      dialog.onclick = null;
+      dialog.querySelector(".factors").focus();
+    });
+  if (!only) whenOnline(client, signal, () => ask(client, withApp(), { box: at("asks"), dialog, showFactors }));
 
   /** @param {HTMLElement} source @param {(sign: string) => void} take */
   const pickEmoji = (source, take) => later(import("./emoji/picker.js"), ({ pick }) => pick(emojiDialog, source, take));
@@ -120,7 +129,7 @@ export function makeExtras(client, chat) {
     },
     async showOwn() {
       const policy = account.service && (await appNotice(withApp().app, account.service)).policy;
-      if (!signal.aborted) own(client, dialog, { alerts, account: { ...withApp(), policy } });
+      if (!signal.aborted) own(client, dialog, { alerts, showFactors, account: { ...withApp(), policy } });
     },
   };
   return extras;

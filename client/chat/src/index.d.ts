@@ -12,6 +12,10 @@ export interface ChatOptions {
   tokenUrl?: string;
   /** Instead of both. Set a new one before it ends. */
   token?: string;
+  /** Instead of `user` and a token: the id of a provider, with which the chat logs its user in. */
+  provider?: string;
+  /** With `provider`. `main` if it is missing. */
+  app?: string;
   /** A client that the site connects and closes itself, instead of `user` and a token. */
   client?: ChatClient;
   /** Shows only the private conversation with this user, without the list. */

@@ -19,7 +19,20 @@ export const Chat = defineComponent(
   },
   {
     name: "CampanileChat",
-    props: ["service", "user", "getToken", "tokenUrl", "token", "client", "peer", "group", "conversation", "thread"],
+    props: [
+      "service",
+      "user",
+      "getToken",
+      "tokenUrl",
+      "token",
+      "provider",
+      "app",
+      "client",
+      "peer",
+      "group",
+      "conversation",
+      "thread",
+    ],
     emits: EVENTS,
   },
 );

@@ -32,6 +32,8 @@ const REFUSALS = {
     "This device was logged out. Let it in again under “My data” on another device, or ask the people who run this chat.",
   token_expired: "This login has ended. Open the chat from your app again.",
   password_needed: "Please log in with your password.",
+  factor_required: "Please log in again.",
+  managed_by_directory: "Your organization manages this. It cannot be changed here.",
   logged_out: "You logged out.",
   session_ended: "You were logged out from another device, or by the people who run this chat.",
   logged_in_elsewhere: "You logged in on another device.",

@@ -2,15 +2,19 @@
 /** @import { Kept } from "./kept.js" */
 /** @import { ClientOptions } from "./types.js" */
 
-/** What the user logs in with: a token, a password, or the secret of an earlier login that lasts on this device. */
+/** What the user logs in with: a token, a password, a provider's ticket, or the secret of an earlier login that lasts on this device. */
 export class Login {
   #options;
   #kept;
   #app;
   #password;
   #newPassword;
-  /** The password was typed for this login: a secret from before may be of one that has ended. */
+  #factor;
+  #ticket;
+  /** The password or the ticket is for this login: a secret from before may be of one that has ended. */
   #typed;
+  /** After a login with a factor or a ticket, which cannot be repeated. @type {import("./core/link.js").Secret} */
+  #secret;
 
   /** @param {ClientOptions} options @param {Kept} kept */
   constructor(options, kept) {
@@ -19,27 +23,40 @@ export class Login {
     this.#app = options.app ?? "main";
     this.#password = options.password;
     this.#newPassword = options.newPassword;
-    this.#typed = Boolean(options.password);
+    this.#factor = options.factor;
+    this.#ticket = options.ticket;
+    this.#secret = options.secret;
+    this.#typed = Boolean(options.password || options.ticket);
   }
 
   /** Undefined if the user has to enter a password. @returns {Promise<Credentials | undefined>} */
   async credentials() {
-    const { getToken, user, stay } = this.#options;
+    const { getToken, user, stay, verifier = "" } = this.#options;
     if (getToken) return { token: await tokenOf(getToken) };
     const app = this.#app;
-    if (this.#typed) this.keep(undefined);
+    if (this.#typed) this.keep(stay ? this.#secret : undefined);
     this.#typed = false;
-    const secret = stay && (await this.#kept.secret(app));
+    const secret = (stay && (await this.#kept.secret(app))) || this.#secret;
     if (secret) return { stay: { app, user, secret } };
+    const factor = this.#factor;
+    if (this.#ticket) return { provider: { app, user, ticket: this.#ticket, verifier }, factor };
     const password = this.#password;
     if (!password) return undefined;
-    if (this.#newPassword) return { new_password: { app, user, password, new: this.#newPassword } };
-    return { password: { app, user, password } };
+    if (this.#newPassword) return { new_password: { app, user, password, new: this.#newPassword }, factor };
+    return { password: { app, user, password }, factor };
+  }
+
+  /** Another tab may have the connection. When this one takes it over, its ticket or its factor is too old. */
+  online() {
+    if (this.#ticket || this.#factor) this.#typed = false;
   }
 
   /** After each login, and when a secret ends. @param {import("./core/link.js").Secret} secret */
   answered(secret) {
-    if (secret !== undefined) this.keep(secret);
+    if (this.#ticket || this.#factor || secret === null) this.#secret = secret;
+    if (secret !== undefined && this.#options.stay) this.keep(secret);
+    this.#ticket = undefined;
+    this.#factor = undefined;
     // The user is in: a new password is now the one that counts.
     if (this.#newPassword) this.changed(this.#newPassword);
   }

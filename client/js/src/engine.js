@@ -217,6 +217,7 @@ export class Engine {
         this.#clockOffsetMs = news.clockOffsetMs;
         this.url = news.url;
         this.pushKey = news.up.push_key ?? undefined;
+        this.login.online();
         this.store.up(news.up, news.resumed);
         this.#tellFiles("wake");
       } else if ("down" in news) this.store.down(news.down && serviceError(news.down));

@@ -1,3 +1,14 @@
+import type {
+  FactorProof,
+  NewPasskey,
+  PasskeyRequest,
+  PasskeySetup,
+  Provider,
+  ProviderLogin,
+  ProviderLoginOptions,
+  ProviderRequest,
+  ProviderService,
+} from "./login-types.js";
 import type { Change, ChatClient, ClientOptions, Later, Saved, Search } from "./types.js";
 
 export * from "./types.js";
@@ -16,6 +27,27 @@ export declare function createLater(client: ChatClient): Later;
 
 /** The messages that the user has saved. The list is read while it has listeners. */
 export declare function createSaved(client: ChatClient): Saved;
+
+/** The providers that users of an app can log in with. Empty with an older service. */
+export declare function listProviders(service: ProviderService): Promise<Provider[]>;
+
+/** Sends this tab to the provider, which sends it back to this page. Rejects with a `ServiceError`: `unavailable` if the provider is down. */
+export declare function beginProviderLogin(options: ProviderLoginOptions): Promise<void>;
+
+/**
+ * Call it once when the page starts. Undefined unless the tab comes back from a provider; throws a `ServiceError` if the login was refused.
+ * It takes the result out of the address, and puts back what stood behind `#`.
+ */
+export declare function finishProviderLogin(): ProviderLogin | undefined;
+
+/** After `client.logout()`: sends this tab to the provider's logout, and from there back. Resolves to false if the provider has none. */
+export declare function logOutOfProvider(request: ProviderRequest): Promise<boolean>;
+
+/** Lets the browser make a passkey. Rejects with the browser's error, such as `NotAllowedError` if the user cancels. */
+export declare function newPasskey(setup: PasskeySetup, name: string): Promise<NewPasskey>;
+
+/** Lets the browser answer `error.factor.passkey`. The result is the `factor` of `createClient` or of a request. */
+export declare function passkeyProof(request: PasskeyRequest): Promise<FactorProof>;
 
 // `InstanceType` because the array is generic only since TypeScript 5.7.
 /** The pixels of an attachment's `preview`, as `ImageData` takes them: draw them large and smooth. Undefined if it is none. */

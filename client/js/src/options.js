@@ -6,6 +6,10 @@ const TYPES = {
   getToken: "function",
   password: "string",
   newPassword: "string",
+  factor: "object",
+  secret: "string",
+  ticket: "string",
+  verifier: "string",
   stay: "boolean",
   app: "string",
   deviceName: "string",
@@ -33,6 +37,7 @@ export function checkOptions({ url, storage, ...options }) {
     demand(value === undefined || typeof value === TYPES[name], `${name} must be of type ${TYPES[name]}`);
   }
   demand(options.user, "user is missing");
-  const hasLogin = options.stay && !options.getToken ? true : !options.getToken !== !options.password;
-  demand(hasLogin, "either getToken or password is needed");
+  const ways = [options.getToken, options.password, options.ticket].filter(Boolean).length;
+  demand(ways === 1 || (!ways && options.stay), "either getToken or password is needed");
+  demand(!options.ticket || options.verifier, "verifier is missing");
 }

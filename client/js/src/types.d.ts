@@ -1,9 +1,11 @@
 // What an app sees of the client. Names of the service's own fields are in docs/build; here they are as JavaScript writes them.
+import type { FactorOffer, FactorProof } from "./login-types.js";
 import type { AskFrame, Body, TellFrame, WireEvent } from "./protocol.js";
 import type { Outdated } from "./search-types.js";
 import type { ThreadFields, ThreadList } from "./thread-types.js";
 
 export * from "./later-types.js";
+export * from "./login-types.js";
 export type { AskFrame, Body, TellFrame, WireEvent } from "./protocol.js";
 export * from "./search-types.js";
 export type { Thread, ThreadList } from "./thread-types.js";
@@ -31,6 +33,12 @@ export interface ServiceError extends Error {
    * With `user_not_found`: the user who does not exist, if the service names one.
    */
   user?: string;
+  /** With `factor_required`, `wrong_factor` and `factor_locked`: what the user can prove. */
+  factor?: FactorOffer;
+  /** With `wrong_user` after a second factor: the option `secret` of the client for `user`. */
+  secret?: string;
+  /** Of a login at a provider: its id. */
+  provider?: string;
 }
 
 export interface ClientOptions {
@@ -44,9 +52,16 @@ export interface ClientOptions {
   password?: string;
   /** Changes the password while logging in. Needed after `password_change_required`: `password` is then the one from the office. */
   newPassword?: string;
+  /** With `password`, after `factor_required`. It is used for the first login; later connections need none. */
+  factor?: FactorProof;
+  /** With `password`, instead of a `factor` that a login with other capitals has used up: that of the error `wrong_user`. */
+  secret?: string;
+  /** Instead of `getToken`, after a login at a provider: `finishProviderLogin` returns both. */
+  ticket?: string;
+  verifier?: string;
   /**
-   * A login with a password lasts on this device until `logout()`, or until it ends elsewhere. Later clients with `stay` need no
-   * `password`. If there is no such login, the connection is closed with the error `password_needed`.
+   * A login with a password or a ticket lasts on this device until `logout()`, or until it ends elsewhere. Later clients with `stay` need
+   * neither. If there is no such login, the connection is closed with the error `password_needed`.
    */
   stay?: boolean;
   /** Only without `getToken`. `main` if it is missing. */

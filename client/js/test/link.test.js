@@ -1,6 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Link } from "../src/core/link.js";
+import { Login } from "../src/credentials.js";
+import { Kept } from "../src/kept.js";
+import { memoryStorage } from "../src/storage.js";
 
 const limits = { frame_bytes: 65_536, in_flight: 64, heartbeat_ms: 20_000 };
 const MINUTE_MS = 60_000;
@@ -100,6 +103,30 @@ test("a login with a password can last, and its secret is kept until it ends", (
   const end = later.does();
   assert.ok(end.some((effect) => effect.secret === null));
   assert.equal(state(end).refusal.name, "device_logged_out");
+});
+
+test("a ticket and a second factor are sent once, and later connections use the secret", async () => {
+  const stored = memoryStorage();
+  const ways = [
+    [{ ticket: "t", verifier: "v" }, { provider: { app: "main", user: "alice", ticket: "t", verifier: "v" } }],
+    [{ password: "p", factor: { code: "123456" } }, { password: { app: "main", user: "alice", password: "p" } }],
+  ];
+  for (const [options, auth] of ways) {
+    const login = new Login({ user: "alice", ...options }, new Kept(stored, "alice", "tab"));
+    const { link, does, hello } = scripted();
+    link.start(0);
+    link.credentials(await login.credentials(), 0);
+    link.opened(0);
+    link.received({ type: "error", re: sent(does(), "login").id, name: "overloaded", retryable: true }, 0);
+    link.tick(MINUTE_MS);
+    link.opened(MINUTE_MS);
+    const frame = sent(does(), "login");
+    assert.deepEqual([frame.auth, frame.factor, frame.stay], [auth, options.factor, true]);
+    link.received(hello(frame.id, { stay: "secret" }), MINUTE_MS);
+    login.answered(does()[0].secret);
+    assert.deepEqual(await login.credentials(), { stay: { app: "main", user: "alice", secret: "secret" } });
+    assert.deepEqual(await stored.keys(""), [], "the user did not want to stay");
+  }
 });
 
 test("without anything to log in with, the user has to enter a password", () => {

@@ -75,6 +75,16 @@ export class Server extends MessageApi {
     return this.request("POST /users/{user}/password/reset", { user, body: { mail } });
   }
 
+  /** The user's authenticator app, passkeys and recovery codes, without their secrets. @param {string} user */
+  listFactors(user) {
+    return this.request("GET /users/{user}/factors", { user });
+  }
+
+  /** Removes all second factors of a user who has lost them, and ends the user's sessions. @param {string} user */
+  resetFactors(user) {
+    return this.request("DELETE /users/{user}/factors", { user });
+  }
+
   /** What others see of a user. @param {string} user */
   getProfile(user) {
     return this.request("GET /users/{user}/profile", { user });

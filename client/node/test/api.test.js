@@ -40,6 +40,8 @@ test("users", options, async () => {
   const { users, more } = await server.listUsers({ after: "bob", limit: 1 });
   assert.deepEqual([users.map(({ user }) => user), more], [["carol"], false]);
   assert.deepEqual(await server.listDevices("carol"), { devices: [] });
+  assert.deepEqual(await server.listFactors("carol"), { code: false, recovery_codes: 0, passkeys: [] });
+  assert.equal((await server.resetFactors("carol")).duplicate, true);
   await server.revokeLogins("carol", { device: "phone" });
   await assert.rejects(server.getUser(".."), { name: "user_not_found", code: 1303, status: 404 });
 });

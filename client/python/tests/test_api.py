@@ -41,6 +41,8 @@ class Api(unittest.TestCase):
         carol = server.get_user("carol")
         self.assertEqual((carol["kind"], carol["active"], carol["has_password"]), ("bot", False, True))
         server.activate_user("carol")
+        self.assertEqual(server.list_factors("carol"), {"code": False, "recovery_codes": 0, "passkeys": []})
+        self.assertTrue(server.reset_factors("carol")["duplicate"])
         server.revoke_logins("carol", device="phone")
         self.assertEqual(server.list_devices("carol"), {"devices": []})
         self.assertEqual([user["user"] for user in server.list_users(after="bob")["users"]], ["carol"])

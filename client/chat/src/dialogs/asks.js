@@ -8,7 +8,8 @@ import { unusualActs } from "../unusual.js";
 import { myDataLink, show } from "./dialogs.js";
 
 /** `box` is below the list of conversations. */
-export async function ask(client, account, { box, dialog }) {
+export async function ask(client, account, { box, dialog, showFactors }) {
+  if (account.usedRecoveryCode) return showIn(box, aboutNewPhone(box, showFactors));
   const answers = [unusualActs(client), client.request({ type: "get_consent" })];
   const [unusual, consent] = await Promise.all(answers.map((answer) => answer.catch(() => undefined)));
   if (account.service && unusual?.questions.length) showIn(box, aboutLogins(client, account));
@@ -18,6 +19,22 @@ export async function ask(client, account, { box, dialog }) {
 function showIn(box, contents) {
   box.replaceChildren(...contents);
   box.hidden = false;
+}
+
+function aboutNewPhone(box, showFactors) {
+  const answer = (className, label, act) => {
+    const onclick = () => {
+      box.hidden = true;
+      act?.();
+    };
+    return make("button", { className, type: "button", onclick }, label);
+  };
+  const setUp = answer("main", t("Set up a new phone"), () => showFactors(true));
+  return [
+    make("h2", {}, t("You used a recovery code")),
+    make("p", {}, t("If your phone is lost, set up a new one now. The codes of the old one then stop working.")),
+    make("div", { className: "buttons" }, setUp, answer("quiet", t("Not now"))),
+  ];
 }
 
 /** The answers, and what follows from them, are on the page for one's own data. */

@@ -6,6 +6,7 @@ import { t } from "../language.js";
 import { inShort } from "../message.js";
 import { face, isolated, nameOf } from "../people.js";
 import { refusal } from "../words.js";
+import { withAnswer } from "./answers.js";
 import { show } from "./dialogs.js";
 import { peopleField } from "./find-people.js";
 import { newcomers } from "./findable.js";
@@ -64,6 +65,13 @@ export function details(client, dialog, id, { open, jumpTo, pickEmoji, arranging
     ),
   );
   const settings = role !== "member" && groupSettings(client, id, pickEmoji);
+  const owned = make("small", { hidden: true }, t("Your organization manages the name and the members of this group."));
+  withAnswer(client, { type: "group", group }, ({ directory }) => {
+    if (!directory) return;
+    owned.hidden = false;
+    for (const node of [settings?.[0], ...invite.nodes, leave]) if (node) node.hidden = true;
+    members.fix();
+  });
   show(
     dialog,
     t("Details"),
@@ -72,6 +80,7 @@ export function details(client, dialog, id, { open, jumpTo, pickEmoji, arranging
     contents,
     pins,
     make("h3", {}, t("Members")),
+    owned,
     members.node,
     invite.nodes,
     leave,

@@ -5,6 +5,7 @@ import { icon, make, tell } from "../dom.js";
 import { choice, form, passwordForm, rename } from "../forms.js";
 import { t } from "../language.js";
 import { face, isolated, nameOf } from "../people.js";
+import { withAnswer } from "./answers.js";
 import { peopleField } from "./find-people.js";
 import { foundGroups } from "./findable.js";
 
@@ -102,8 +103,25 @@ export function newConversation(client, dialog, open) {
   people.field.focus();
 }
 
-/** The user's own name, what may ring, the account, and the way out. `account`: {app, service, policy, hasPassword, getToken, logout}. */
-export function own(client, dialog, { alerts, account }) {
+/** The buttons that lead to the password and to the second factor. The second one appears if the service has it. */
+function loginWays(client, dialog, showFactors) {
+  const way = (onclick, ...words) => make("button", { type: "button", onclick }, make("span", {}, words), icon("next"));
+  const changePassword = () => {
+    show(dialog, t("Change the password"), passwordForm(client));
+    dialog.querySelector("form input:not([hidden])").focus();
+  };
+  const state = make("small");
+  const factor = way(() => showFactors(), t("Second factor"), state);
+  factor.hidden = true;
+  withAnswer(client, { type: "get_factors" }, ({ factors }) => {
+    factor.hidden = !factors?.available;
+    state.textContent = t(factors?.code || factors?.passkeys.length ? "Set up and in use." : "Not set up yet.");
+  });
+  return [way(changePassword, t("Change the password")), factor];
+}
+
+/** The user's own name, what may ring, the account, and the way out. `account`: {app, service, policy, hasPassword, provider, getToken, logout}. */
+export function own(client, dialog, { alerts, account, showFactors }) {
   const name = nameOf(client, client.user);
   const field = make("input", { name: "name", maxLength: 100, value: name, dir: "auto", "aria-label": t("Your name") });
   const nameForm = form(
@@ -126,10 +144,15 @@ export function own(client, dialog, { alerts, account }) {
         return now;
       },
     );
-  const changePassword = () => {
-    show(dialog, t("Change the password"), passwordForm(client));
-    dialog.querySelector("form input:not([hidden])").focus();
-  };
+  const ownedName = make("small", { hidden: true }, t("Your organization manages this. It cannot be changed here."));
+  const [passwordWay, factorWay] = account.hasPassword ? loginWays(client, dialog, showFactors) : [];
+  if (account.hasPassword || account.provider)
+    withAnswer(client, { type: "get_account" }, ({ directory }) => {
+      const owned = directory?.owns ?? [];
+      nameForm.hidden = owned.includes("name");
+      ownedName.hidden = !nameForm.hidden;
+      if (passwordWay) passwordWay.hidden = owned.includes("password");
+    });
   const link = (address, text, about) =>
     make(
       "a",
@@ -148,6 +171,7 @@ export function own(client, dialog, { alerts, account }) {
     ),
     make("h3", {}, t("Name")),
     nameForm,
+    ownedName,
     make("h3", {}, t("New messages")),
     choice(t("Play a sound"), alerts.settings.sound, (on) => alerts.change("sound", on)),
     notifications,
@@ -157,16 +181,11 @@ export function own(client, dialog, { alerts, account }) {
       { className: "ways" },
       account.service &&
         link(myDataLink(client, account), t("My data"), t("Devices, privacy, a copy of everything, deletion")),
-      account.hasPassword &&
-        make(
-          "button",
-          { type: "button", onclick: changePassword },
-          make("span", {}, t("Change the password")),
-          icon("next"),
-        ),
+      passwordWay,
+      factorWay,
       account.policy && link({ href: account.policy }, t("Privacy policy")),
     ),
-    account.hasPassword &&
+    (account.hasPassword || account.provider) &&
       stays({ user: client.user, app: account.app }) &&
       make("small", {}, t("You stay logged in on this device until you log out.")),
     account.logout && make("button", { className: "danger", type: "button", onclick: account.logout }, t("Log out")),

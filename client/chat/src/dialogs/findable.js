@@ -72,7 +72,8 @@ export function newcomers(client, id) {
   const group = id.slice(2);
   const node = make("div", { className: "findable", hidden: true });
   async function fill() {
-    const { findable = false, join } = await ask(client, { type: "group", group });
+    const { findable = false, join, directory } = await ask(client, { type: "group", group });
+    if (directory) return;
     if (role === "owner") node.append(...ownerSwitch(client, group, findable, join));
     if (join === "approval") node.append(...(await joinRequests(client, group)));
   }

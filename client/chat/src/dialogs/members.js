@@ -38,6 +38,8 @@ export function memberList(client, id, chatWith) {
   /** Whose actions are shown. @type {string | undefined} */
   let managed;
   let drawn = "";
+  /** A directory decides who is a member. */
+  let isFixed = false;
 
   /** @param {Member[]} [before] the pages so far */
   async function load(before = []) {
@@ -71,7 +73,7 @@ export function memberList(client, id, chatWith) {
       { className: "buttons" },
       own === "owner" && make("button", promote, t(isAdmin ? "Dismiss as admin" : "Make admin")),
       own === "owner" && twoSteps(t("Make owner"), t("Hand over the group?"), setRole("owner")),
-      twoSteps(t("Remove"), t("Remove from the group?"), () => change({ type: "kick", user })),
+      !isFixed && twoSteps(t("Remove"), t("Remove from the group?"), () => change({ type: "kick", user })),
     );
   }
 
@@ -95,6 +97,7 @@ export function memberList(client, id, chatWith) {
       { "data-user": user },
       make(press ? "button" : "div", { className: "person", ...press }, contents),
       RANKS[own] > RANKS[role] &&
+        (!isFixed || own === "owner") &&
         iconButton("more", t("Manage {name}", { name }), { "aria-expanded": `${managed === user}`, onclick: toggle }),
       managed === user && actions(member, own),
     );
@@ -104,7 +107,7 @@ export function memberList(client, id, chatWith) {
   function draw() {
     const named = members.map((member) => ({ ...member, name: member.nickname ?? nameOf(client, member.user) }));
     const { role } = client.getConversation(id);
-    const shown = JSON.stringify([named, managed, role]);
+    const shown = JSON.stringify([named, managed, role, isFixed]);
     if (shown === drawn) return;
     drawn = shown;
     const held = node.contains(focused()) && focused();
@@ -117,5 +120,10 @@ export function memberList(client, id, chatWith) {
     (same?.querySelector(held.matches(".person") ? ".person" : ".icon") ?? node).focus();
   }
 
-  return { node, load, draw };
+  function fix() {
+    isFixed = true;
+    draw();
+  }
+
+  return { node, load, draw, fix };
 }

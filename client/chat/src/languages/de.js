@@ -22,6 +22,81 @@ export default {
   "Log in": "Anmelden",
   "Forgotten your password, or no account yet? Ask the people who run this chat. They can give you a new one.":
     "Passwort vergessen oder noch kein Konto? Wenden Sie sich an die Betreiber dieses Chats.",
+  "Log in with {name}": "Mit {name} anmelden",
+  "or with a password": "oder mit Passwort",
+  "{name} cannot be reached. Try again in a moment.":
+    "{name} ist nicht erreichbar. Versuchen Sie es gleich noch einmal.",
+  "The login with {name} did not succeed: {reason}": "Die Anmeldung mit {name} ist fehlgeschlagen: {reason}",
+  "You are logged out here. {name} cannot be reached, so you may still be logged in there.":
+    "Hier sind Sie abgemeldet. {name} ist nicht erreichbar, dort sind Sie also vielleicht noch angemeldet.",
+  "This login is not set up. Ask the people who run this chat.":
+    "Diese Anmeldung ist nicht eingerichtet. Wenden Sie sich an die Betreiber.",
+  "Your organization manages this. It cannot be changed here.":
+    "Das verwaltet Ihre Organisation. Hier lässt es sich nicht ändern.",
+  "Your organization manages the name and the members of this group.":
+    "Name und Mitglieder dieser Gruppe verwaltet Ihre Organisation.",
+  "Second factor": "Zweiter Faktor",
+  Cancel: "Abbrechen",
+  Confirm: "Bestätigen",
+  Code: "Code",
+  "Recovery code": "Wiederherstellungscode",
+  "Recovery codes": "Wiederherstellungscodes",
+  "Enter the 6 digits that your authenticator app shows.": "Geben Sie die 6 Ziffern aus Ihrer Authenticator-App ein.",
+  "Enter one of the codes that you saved. If you have none, ask the people who run this chat.":
+    "Geben Sie einen der Codes ein, die Sie aufbewahrt haben. Wenn Sie keinen haben, wenden Sie sich an die Betreiber.",
+  "Use the authenticator app instead": "Stattdessen die Authenticator-App verwenden",
+  "Use a passkey instead": "Stattdessen einen Passkey verwenden",
+  "Use a recovery code instead": "Stattdessen einen Wiederherstellungscode verwenden",
+  "Use the passkey": "Passkey verwenden",
+  "Confirm that it is you with your passkey.": "Bestätigen Sie mit Ihrem Passkey, dass Sie es sind.",
+  "This code is wrong, or it was used already.": "Dieser Code ist falsch oder wurde schon verwendet.",
+  "This passkey was not accepted.": "Dieser Passkey wurde nicht angenommen.",
+  "Too many codes were wrong. Use a recovery code, or wait until {time}.":
+    "Zu viele Codes waren falsch. Verwenden Sie einen Wiederherstellungscode, oder warten Sie bis {time}.",
+  "This device has a passkey for your account already.": "Dieses Gerät hat schon einen Passkey für Ihr Konto.",
+  "The passkey did not work. It was cancelled, or this browser cannot use passkeys here.":
+    "Der Passkey hat nicht funktioniert. Der Vorgang wurde abgebrochen, oder dieser Browser kann hier keine Passkeys verwenden.",
+  "Set up and in use.": "Eingerichtet.",
+  "Not set up yet.": "Nicht eingerichtet.",
+  "With a second factor, your password alone is not enough to log in as you.":
+    "Mit einem zweiten Faktor reicht Ihr Passwort allein nicht, um sich als Sie anzumelden.",
+  "When you log in, you confirm with one of these after your password.":
+    "Bei der Anmeldung bestätigen Sie nach dem Passwort auf einem dieser Wege.",
+  "Authenticator app": "Authenticator-App",
+  "An app on your phone shows a code.": "Eine App auf Ihrem Telefon zeigt einen Code.",
+  "Set up": "Einrichten",
+  "New phone": "Neues Telefon",
+  Passkey: "Passkey",
+  "Passkey, added {day}": "Passkey, hinzugefügt am {day}",
+  "Fingerprint, face or security key.": "Fingerabdruck, Gesicht oder Sicherheitsschlüssel.",
+  "Unused: {count}": "Unbenutzt: {count}",
+  "Make new codes": "Neue Codes erzeugen",
+  "Scan this with an authenticator app, and enter the code that it shows.":
+    "Scannen Sie dies mit einer Authenticator-App, und geben Sie den angezeigten Code ein.",
+  "QR code for the authenticator app": "QR-Code für die Authenticator-App",
+  "Or type this key into the app:": "Oder tippen Sie diesen Schlüssel in die App:",
+  "Copy the key": "Schlüssel kopieren",
+  "Open in the app": "In der App öffnen",
+  "This code is wrong. Enter the newest one, and check the phone's clock.":
+    "Dieser Code ist falsch. Geben Sie den neuesten ein, und prüfen Sie die Uhr des Telefons.",
+  "The authenticator app is set up.": "Die Authenticator-App ist eingerichtet.",
+  "Name of the passkey": "Name des Passkeys",
+  "The passkey is added.": "Der Passkey ist hinzugefügt.",
+  "“{name}” is removed.": "„{name}“ ist entfernt.",
+  "Your password alone is then enough to log in.": "Danach reicht Ihr Passwort allein zur Anmeldung.",
+  "The codes that you have now will stop working.": "Ihre bisherigen Codes gelten dann nicht mehr.",
+  "Only the new codes work now.": "Jetzt gelten nur die neuen Codes.",
+  "Confirm with the second factor that you have now": "Bestätigen Sie mit Ihrem bisherigen zweiten Faktor",
+  "Save your recovery codes": "Bewahren Sie Ihre Wiederherstellungscodes auf",
+  "If you lose your phone or passkey, each of these codes lets you in once. They are not shown again.":
+    "Wenn Sie Telefon oder Passkey verlieren, können Sie sich mit jedem dieser Codes einmal anmelden. Sie werden nicht noch einmal angezeigt.",
+  "Copy the codes": "Codes kopieren",
+  "I have saved them": "Ich habe sie gesichert",
+  "You used a recovery code": "Sie haben einen Wiederherstellungscode verwendet",
+  "If your phone is lost, set up a new one now. The codes of the old one then stop working.":
+    "Wenn Ihr Telefon verloren ist, richten Sie jetzt ein neues ein. Die Codes des alten gelten dann nicht mehr.",
+  "Set up a new phone": "Neues Telefon einrichten",
+  "Not now": "Nicht jetzt",
   "My data": "Meine Daten",
   "Privacy policy": "Datenschutzerklärung",
   Thread: "Thread",

@@ -22,6 +22,83 @@ export default {
   "Log in": "Iniciar sesión",
   "Forgotten your password, or no account yet? Ask the people who run this chat. They can give you a new one.":
     "¿Olvidaste la contraseña o aún no tienes cuenta? Pide una a los responsables de este chat.",
+  "Log in with {name}": "Iniciar sesión con {name}",
+  "or with a password": "o con contraseña",
+  "{name} cannot be reached. Try again in a moment.":
+    "No se puede contactar con {name}. Inténtalo de nuevo en un momento.",
+  "The login with {name} did not succeed: {reason}": "No se pudo iniciar sesión con {name}: {reason}",
+  "You are logged out here. {name} cannot be reached, so you may still be logged in there.":
+    "Has cerrado la sesión aquí. No se puede contactar con {name}, así que allí puede seguir abierta.",
+  "This login is not set up. Ask the people who run this chat.":
+    "Este inicio de sesión no está configurado. Pregunta a quienes gestionan este chat.",
+  "Your organization manages this. It cannot be changed here.":
+    "Esto lo gestiona tu organización. No se puede cambiar aquí.",
+  "Your organization manages the name and the members of this group.":
+    "Tu organización gestiona el nombre y los miembros de este grupo.",
+  "Second factor": "Segundo factor",
+  Cancel: "Cancelar",
+  Confirm: "Confirmar",
+  Code: "Código",
+  "Recovery code": "Código de recuperación",
+  "Recovery codes": "Códigos de recuperación",
+  "Enter the 6 digits that your authenticator app shows.":
+    "Escribe los 6 dígitos que muestra tu aplicación de autenticación.",
+  "Enter one of the codes that you saved. If you have none, ask the people who run this chat.":
+    "Escribe uno de los códigos que guardaste. Si no tienes ninguno, pregunta a quienes gestionan este chat.",
+  "Use the authenticator app instead": "Usar la aplicación de autenticación",
+  "Use a passkey instead": "Usar una llave de acceso",
+  "Use a recovery code instead": "Usar un código de recuperación",
+  "Use the passkey": "Usar la llave de acceso",
+  "Confirm that it is you with your passkey.": "Confirma que eres tú con tu llave de acceso.",
+  "This code is wrong, or it was used already.": "Este código es incorrecto o ya se ha usado.",
+  "This passkey was not accepted.": "No se aceptó esta llave de acceso.",
+  "Too many codes were wrong. Use a recovery code, or wait until {time}.":
+    "Demasiados códigos incorrectos. Usa un código de recuperación o espera hasta el {time}.",
+  "This device has a passkey for your account already.":
+    "Este dispositivo ya tiene una llave de acceso para tu cuenta.",
+  "The passkey did not work. It was cancelled, or this browser cannot use passkeys here.":
+    "La llave de acceso no funcionó. Se canceló, o este navegador no puede usar llaves de acceso aquí.",
+  "Set up and in use.": "Configuración completa.",
+  "Not set up yet.": "Sin configurar.",
+  "With a second factor, your password alone is not enough to log in as you.":
+    "Con un segundo factor, tu contraseña no basta para entrar en tu cuenta.",
+  "When you log in, you confirm with one of these after your password.":
+    "Al iniciar sesión, tras la contraseña confirmas con uno de estos métodos.",
+  "Authenticator app": "Aplicación de autenticación",
+  "An app on your phone shows a code.": "Una aplicación de tu teléfono muestra un código.",
+  "Set up": "Configurar",
+  "New phone": "Nuevo teléfono",
+  Passkey: "Llave de acceso",
+  "Passkey, added {day}": "Llave de acceso, añadida el {day}",
+  "Fingerprint, face or security key.": "Huella, cara o llave de seguridad.",
+  "Unused: {count}": "Sin usar: {count}",
+  "Make new codes": "Crear códigos nuevos",
+  "Scan this with an authenticator app, and enter the code that it shows.":
+    "Escanea esto con una aplicación de autenticación y escribe el código que muestre.",
+  "QR code for the authenticator app": "Código QR para la aplicación de autenticación",
+  "Or type this key into the app:": "O escribe esta clave en la aplicación:",
+  "Copy the key": "Copiar la clave",
+  "Open in the app": "Abrir en la aplicación",
+  "This code is wrong. Enter the newest one, and check the phone's clock.":
+    "Este código es incorrecto. Escribe el más reciente y comprueba la hora del teléfono.",
+  "The authenticator app is set up.": "La aplicación de autenticación está configurada.",
+  "Name of the passkey": "Nombre de la llave de acceso",
+  "The passkey is added.": "Se añadió la llave de acceso.",
+  "“{name}” is removed.": "Se quitó «{name}».",
+  "Your password alone is then enough to log in.": "Después bastará tu contraseña para iniciar sesión.",
+  "The codes that you have now will stop working.": "Los códigos que tienes ahora dejarán de funcionar.",
+  "Only the new codes work now.": "Ahora solo funcionan los códigos nuevos.",
+  "Confirm with the second factor that you have now": "Confirma con el segundo factor que tienes ahora",
+  "Save your recovery codes": "Guarda tus códigos de recuperación",
+  "If you lose your phone or passkey, each of these codes lets you in once. They are not shown again.":
+    "Si pierdes el teléfono o la llave de acceso, cada código te deja entrar una vez. No se volverán a mostrar.",
+  "Copy the codes": "Copiar los códigos",
+  "I have saved them": "Ya los he guardado",
+  "You used a recovery code": "Has usado un código de recuperación",
+  "If your phone is lost, set up a new one now. The codes of the old one then stop working.":
+    "Si has perdido el teléfono, configura uno nuevo ahora. Los códigos del anterior dejarán de funcionar.",
+  "Set up a new phone": "Configurar un teléfono nuevo",
+  "Not now": "Ahora no",
   "My data": "Mis datos",
   "Privacy policy": "Política de privacidad",
   Thread: "Hilo",

@@ -22,6 +22,81 @@ export default {
   "Log in": "Se connecter",
   "Forgotten your password, or no account yet? Ask the people who run this chat. They can give you a new one.":
     "Mot de passe oublié, ou pas encore de compte ? Adressez-vous aux responsables de cette messagerie.",
+  "Log in with {name}": "Se connecter avec {name}",
+  "or with a password": "ou avec un mot de passe",
+  "{name} cannot be reached. Try again in a moment.": "{name} est injoignable. Réessayez dans un instant.",
+  "The login with {name} did not succeed: {reason}": "La connexion avec {name} a échoué : {reason}",
+  "You are logged out here. {name} cannot be reached, so you may still be logged in there.":
+    "Votre session est fermée ici. {name} est injoignable : elle y est peut-être encore ouverte.",
+  "This login is not set up. Ask the people who run this chat.":
+    "Cette connexion n’est pas configurée. Adressez-vous aux responsables de ce chat.",
+  "Your organization manages this. It cannot be changed here.":
+    "Votre organisation gère cette information. Elle ne peut pas être modifiée ici.",
+  "Your organization manages the name and the members of this group.":
+    "Votre organisation gère le nom et les membres de ce groupe.",
+  "Second factor": "Second facteur",
+  Cancel: "Annuler",
+  Confirm: "Confirmer",
+  Code: "Code",
+  "Recovery code": "Code de récupération",
+  "Recovery codes": "Codes de récupération",
+  "Enter the 6 digits that your authenticator app shows.":
+    "Saisissez les 6 chiffres affichés par votre application d’authentification.",
+  "Enter one of the codes that you saved. If you have none, ask the people who run this chat.":
+    "Saisissez l’un des codes que vous avez conservés. Si vous n’en avez pas, adressez-vous aux responsables de ce chat.",
+  "Use the authenticator app instead": "Utiliser plutôt l’application d’authentification",
+  "Use a passkey instead": "Utiliser plutôt une clé d’accès",
+  "Use a recovery code instead": "Utiliser plutôt un code de récupération",
+  "Use the passkey": "Utiliser la clé d’accès",
+  "Confirm that it is you with your passkey.": "Confirmez votre identité avec votre clé d’accès.",
+  "This code is wrong, or it was used already.": "Ce code est incorrect ou a déjà servi.",
+  "This passkey was not accepted.": "Cette clé d’accès n’a pas été acceptée.",
+  "Too many codes were wrong. Use a recovery code, or wait until {time}.":
+    "Trop de codes étaient incorrects. Utilisez un code de récupération, ou attendez jusqu’au {time}.",
+  "This device has a passkey for your account already.": "Cet appareil a déjà une clé d’accès pour votre compte.",
+  "The passkey did not work. It was cancelled, or this browser cannot use passkeys here.":
+    "La clé d’accès n’a pas fonctionné. L’opération a été annulée, ou ce navigateur ne peut pas en utiliser ici.",
+  "Set up and in use.": "Configuration terminée.",
+  "Not set up yet.": "Non configuré.",
+  "With a second factor, your password alone is not enough to log in as you.":
+    "Avec un second facteur, votre mot de passe ne suffit plus pour se connecter en votre nom.",
+  "When you log in, you confirm with one of these after your password.":
+    "À la connexion, vous confirmez par l’un de ces moyens après le mot de passe.",
+  "Authenticator app": "Application d’authentification",
+  "An app on your phone shows a code.": "Une application de votre téléphone affiche un code.",
+  "Set up": "Configurer",
+  "New phone": "Nouveau téléphone",
+  Passkey: "Clé d’accès",
+  "Passkey, added {day}": "Clé d’accès, ajoutée le {day}",
+  "Fingerprint, face or security key.": "Empreinte, visage ou clé de sécurité.",
+  "Unused: {count}": "Non utilisés : {count}",
+  "Make new codes": "Créer de nouveaux codes",
+  "Scan this with an authenticator app, and enter the code that it shows.":
+    "Scannez ceci avec une application d’authentification, puis saisissez le code affiché.",
+  "QR code for the authenticator app": "Code QR pour l’application d’authentification",
+  "Or type this key into the app:": "Ou saisissez cette clé dans l’application :",
+  "Copy the key": "Copier la clé",
+  "Open in the app": "Ouvrir dans l’application",
+  "This code is wrong. Enter the newest one, and check the phone's clock.":
+    "Ce code est incorrect. Saisissez le plus récent et vérifiez l’heure du téléphone.",
+  "The authenticator app is set up.": "L’application d’authentification est configurée.",
+  "Name of the passkey": "Nom de la clé d’accès",
+  "The passkey is added.": "La clé d’accès est ajoutée.",
+  "“{name}” is removed.": "Vous avez retiré « {name} ».",
+  "Your password alone is then enough to log in.": "Votre mot de passe suffira alors pour se connecter.",
+  "The codes that you have now will stop working.": "Vos codes actuels ne fonctionneront plus.",
+  "Only the new codes work now.": "Seuls les nouveaux codes fonctionnent désormais.",
+  "Confirm with the second factor that you have now": "Confirmez avec votre second facteur actuel",
+  "Save your recovery codes": "Conservez vos codes de récupération",
+  "If you lose your phone or passkey, each of these codes lets you in once. They are not shown again.":
+    "Si vous perdez votre téléphone ou votre clé d’accès, chacun de ces codes permet une connexion. Ils ne seront plus affichés.",
+  "Copy the codes": "Copier les codes",
+  "I have saved them": "Je les ai conservés",
+  "You used a recovery code": "Vous avez utilisé un code de récupération",
+  "If your phone is lost, set up a new one now. The codes of the old one then stop working.":
+    "Si votre téléphone est perdu, configurez-en un nouveau. Les codes de l’ancien ne fonctionneront plus.",
+  "Set up a new phone": "Configurer un nouveau téléphone",
+  "Not now": "Pas maintenant",
   "My data": "Mes données",
   "Privacy policy": "Politique de confidentialité",
   Thread: "Fil",

@@ -37,7 +37,17 @@ const SENTENCES = {
  * @param {Refused} refusal
  * @returns {ServiceError}
  */
-export function serviceError({ name, code = 0, message = "", retry_after_ms, trace_id, challenge, user }) {
+export function serviceError({
+  name,
+  code = 0,
+  message = "",
+  retry_after_ms,
+  trace_id,
+  challenge,
+  user,
+  factor,
+  secret,
+}) {
   // Which of several it is. Also from the sentence below, which is stored with a failed message.
   const unknown = name === "user_not_found" && message.match(/no user "?([^\s",]+)/)?.[1];
   const sentence = unknown ? `There is no user "${unknown}".` : SENTENCES[name];
@@ -48,6 +58,9 @@ export function serviceError({ name, code = 0, message = "", retry_after_ms, tra
   if (retry_after_ms) error.retryAfter = retry_after_ms;
   if (trace_id) error.traceId = trace_id;
   if (challenge) error.challenge = challenge;
+  if (factor) error.factor = factor;
+  // Not among the fields that logs print.
+  if (secret) Object.defineProperty(error, "secret", { value: secret });
   if (user || unknown) error.user = unknown || user;
   return error;
 }

@@ -1,7 +1,9 @@
-import type { Challenge, Credentials, Device, Limits, TellFrame } from "../protocol.js";
-import type { Connection } from "../types.js";
+import type { Credentials as Auth, Challenge, Device, Limits, TellFrame } from "../protocol.js";
+import type { Connection, FactorOffer, FactorProof } from "../types.js";
 
-export type { Challenge, Credentials, Device, Limits };
+export type { Challenge, Device, Limits };
+/** The `auth` of a login, and its `factor`. */
+export type Credentials = Auth & { factor?: FactorProof };
 /** What the service says of a session that began. */
 export type Hello = Extract<TellFrame, { type: "hello" }>;
 /** Where each conversation goes on. */
@@ -16,8 +18,10 @@ export interface Refused {
   retry_after_ms?: number | null;
   trace_id?: string;
   challenge?: Challenge | null;
+  factor?: FactorOffer | null;
   /** With `wrong_user`: whose login it is. */
   user?: string;
+  secret?: string;
 }
 
 /** A `Connection`, before its error is made. */

@@ -250,9 +250,11 @@ export class Link {
     if (!this.#credentials) return;
     this.#enter("login", now + ANSWER_MS);
     const { device, stay, threads } = this.options;
-    const asksToStay = stay && ("password" in this.#credentials || "new_password" in this.#credentials);
-    const more = { ...(proof && { proof }), ...(asksToStay && { stay }), ...(threads && { threads }) };
-    this.#asked.phase = this.#transmit({ type: "login", auth: this.#credentials, device, ...more });
+    const { factor, ...auth } = this.#credentials;
+    // A second factor and a provider's ticket are not good for the next connection, so that one needs a secret.
+    const asksToStay = factor || "provider" in auth || (stay && ("password" in auth || "new_password" in auth));
+    const more = { ...(proof && { proof }), ...(asksToStay && { stay: true }), ...(threads && { threads }) };
+    this.#asked.phase = this.#transmit({ type: "login", auth, device, factor, ...more });
   }
 
   /** @param {Refusal} refusal @param {number} now */
@@ -285,7 +287,9 @@ export class Link {
     const { user, threads } = this.options;
     if (hello.user !== user) {
       const message = `The login is of "${hello.user}", but this client is for "${user}".`;
-      return this.#end({ name: "wrong_user", message, user: hello.user });
+      // The second factor is used up, so the client for the right spelling needs what it has earned.
+      const earned = this.#credentials?.factor && secret ? { secret } : {};
+      return this.#end({ name: "wrong_user", message, user: hello.user, ...earned });
     }
     this.#effects.push({ secret });
     // A password may change meanwhile, so the next login asks for it again.

@@ -35,7 +35,7 @@ const LIMITS = {
 /** After a longer absence nobody waits for all that was missed, unless the app asks for every event. */
 const ABSENCE_MS = 600_000;
 /** Repeating these late, or twice, would mislead. */
-const ONCE = ["signal", "stream", "typing", "logout", "refresh"];
+const ONCE = ["signal", "stream", "typing", "logout", "refresh", "change_factors"];
 /** How the id of a thread begins. The id of its conversation follows. */
 const THREAD = /^t:(\d+):/;
 

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { after, afterEach, before, test } from "node:test";
 import { launch, noBrowser as skip } from "../chromium.js";
-import { enter, inspect, newPage, PHONE } from "./browser.js";
+import { enter, inspect, newPage, PHONE, problemsOf } from "./browser.js";
 import { servePage } from "./server.js";
 
 /** @type {import("playwright-core").Browser} */
@@ -144,6 +144,41 @@ test("a copy needs the password once more, and appears by itself", { skip }, asy
   await page.getByText("You can change your mind until").waitFor();
 });
 
+test("a second factor can be set up and used by everybody", { skip }, async () => {
+  const page = await newPage(browser, { ...PHONE, bypassCSP: true });
+  const problems = problemsOf(page);
+  await page.goto(`${server.url}/?factors#user=alice`);
+  await page.locator("#login button:enabled").waitFor();
+  await page.getByLabel("Password").fill("guarded");
+  await page.keyboard.press("Enter");
+  // Six digits are sent at once, also those of an Arabic keyboard.
+  await page.getByLabel("Code", { exact: true }).fill("٠٠٠ ٠٠٠");
+  await page.getByText("Too many codes were wrong. Use a recovery code").waitFor();
+  await inspect(page, "the question for the code");
+  await page.getByRole("button", { name: "Use a recovery code instead" }).click();
+  await page.keyboard.type("abcd-efgh-jkmn-pqr0\n");
+
+  await page.getByRole("button", { name: "Set up a new phone" }).click();
+  await page.getByLabel("Code", { exact: true }).fill("123456");
+  await page.getByLabel("Current password").fill("wrong");
+  await page.keyboard.press("Enter");
+  await page.getByText("The user or the password is wrong.").waitFor();
+  await inspect(page, "the QR code");
+  await page.keyboard.type("guarded\n");
+  await page.getByText("abcd-efgh-jkmn-pqr9").waitFor();
+  await page.getByRole("button", { name: "I have saved them" }).click();
+  await page.getByText("The authenticator app is set up.").waitFor();
+  await inspect(page, "the list of factors");
+
+  // The password still counts, but the service wants the factor.
+  await page.getByRole("button", { name: "Remove: Authenticator app" }).click();
+  await page.getByText("Your password alone is then enough").waitFor();
+  await page.getByRole("button", { name: "Remove" }).click();
+  await page.getByLabel("Code", { exact: true }).fill("123456");
+  await page.getByText("“Authenticator app” is removed.").waitFor();
+  assert.deepEqual(problems, []);
+});
+
 test("everybody can manage their account", { skip }, async () => {
   const page = await newPage(browser, { bypassCSP: true });
   await page.goto(`${server.url}/?policy#user=alice`);
@@ -160,6 +195,7 @@ test("everybody can manage their account", { skip }, async () => {
   await page.locator("#me").click();
   await page.getByRole("button", { name: "Log out" }).waitFor();
   await inspect(page, "what concerns the user alone");
+  assert.equal(await page.getByRole("button", { name: "Second factor" }).count(), 0, "this service has none");
   await page.getByRole("button", { name: "Close" }).click();
   await page.getByRole("button", { name: "New conversation", exact: true }).first().click();
   await page.getByLabel("As a group").check();

@@ -1,5 +1,7 @@
 // What the fake client answers about the user's own account: devices, privacy, requests, and who can be found.
 
+import { factorAnswers, factorRefusal } from "./fake-factors.js";
+
 const DAY_MS = 86_400_000;
 const now = Date.now();
 const error = (name, message = name) => Object.assign(new Error(message), { name, code: 1 });
@@ -25,7 +27,7 @@ const DEVICES = [
   { id: "old", name: "", platform: "desktop", last_login_ms: now - 90 * DAY_MS },
 ];
 
-/** `wanted` says what is there, as for the client: ?questions, ?policy. `people`: id → name. */
+/** `wanted` says what is there, as for the client: ?questions, ?policy, ?factors. `people`: id → name. */
 export function makeAccount(wanted, people) {
   let devices = DEVICES.map((one) => ({ ...one, first_seen_ms: one.last_login_ms }));
   let privacy = { last_seen: "everyone", online: "everyone", read: "everyone" };
@@ -77,6 +79,7 @@ export function makeAccount(wanted, people) {
       return { ...one, keep_until_ms: right === "deletion" ? now + 7 * DAY_MS : undefined };
     },
     get_account: () => ({ mail_address: "alice@example.org", may_change_mail_address: true }),
+    ...(wanted.has("factors") && factorAnswers()),
     set_mail_address() {},
     change_password({ password, new: next }) {
       if (password === "wrong") throw error("bad_credentials");
@@ -95,8 +98,8 @@ export function makeAccount(wanted, people) {
 }
 
 /** Why a login does not succeed, by what is typed. Undefined if it does. A login that lasts is one line in the browser's storage. */
-export function refusalOf({ user, password, newPassword, stay, getToken }) {
-  if (getToken) return undefined;
+export function refusalOf({ user, password, newPassword, factor, ticket, stay, getToken }) {
+  if (getToken || ticket) return undefined;
   const key = `fake/stay/${user}`;
   if (!password) return localStorage.getItem(key) ? undefined : error("password_needed");
   if (/[A-Z]/.test(user)) return Object.assign(error("wrong_user"), { user: user.toLowerCase() });
@@ -104,6 +107,7 @@ export function refusalOf({ user, password, newPassword, stay, getToken }) {
   if (password === "out") return error("device_logged_out");
   if (password === "first" && !newPassword) return error("password_change_required");
   if (newPassword && newPassword.length < 8) return error("weak_password");
+  if (password === "guarded" && factorRefusal(factor)) return factorRefusal(factor);
   if (stay) localStorage.setItem(key, "yes");
   return undefined;
 }

@@ -65,6 +65,11 @@ export async function underPath(node) {
 /** @param {Record<string, string>} [more] other files */
 export async function servePage(more = {}) {
   const files = await buildNodeFiles(fileURLToPath(new URL("fake-client.js", import.meta.url)));
-  const answers = { "v1/nodes": '{"nodes": []}', "my-data/app": JSON.stringify(NOTICE), ...more };
+  const answers = {
+    "v1/nodes": '{"nodes": []}',
+    "v1/providers": '{"providers": []}',
+    "my-data/app": JSON.stringify(NOTICE),
+    ...more,
+  };
   return serveFiles(new Map([...files, ...Object.entries(answers)]), () => POLICY);
 }

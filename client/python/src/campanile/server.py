@@ -71,6 +71,14 @@ class Server(MessageApi):
         answer = self.request("POST /users/{user}/password/reset", user=user, body={"mail": mail})
         return cast(t.FirstPassword, answer)
 
+    def list_factors(self, user: str) -> t.UserFactors:
+        """The user's authenticator app, passkeys and recovery codes, without their secrets."""
+        return cast(t.UserFactors, self.request("GET /users/{user}/factors", user=user))
+
+    def reset_factors(self, user: str) -> t.Done:
+        """Removes all second factors of a user who has lost them, and ends the user's sessions."""
+        return cast(t.Done, self.request("DELETE /users/{user}/factors", user=user))
+
     def get_profile(self, user: str) -> t.UserProfile:
         """What others see of a user."""
         return cast(t.UserProfile, self.request("GET /users/{user}/profile", user=user))

@@ -276,6 +276,7 @@ class _User(TypedDict):
 
 
 class User(_User, total=False):
+    directory: str
     last_seen_ms: int
     name: str
 
@@ -304,6 +305,20 @@ class FirstPassword(_FirstPassword, total=False):
     """A password that the user has to replace at the next login."""
 
     mail_problem: str
+
+
+class UserPasskey(TypedDict):
+    created_ms: int
+    id: str
+    name: str
+    origin: str
+    used_ms: int
+
+
+class UserFactors(TypedDict):
+    code: bool
+    passkeys: list[UserPasskey]
+    recovery_codes: int
 
 
 class _Device(TypedDict):
@@ -367,6 +382,7 @@ class _Group(TypedDict):
 
 
 class Group(_Group, total=False):
+    directory: str
     mute_all_until_ms: int
     owner: str
 

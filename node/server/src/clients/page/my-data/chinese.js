@@ -9,8 +9,14 @@ export const chinese = {
   "Is it you?": "是您本人吗？",
   "Enter your password once more. So a stranger cannot do this on a phone that you left lying about.":
     "请再次输入密码，以免他人在您的手机上进行此操作。",
+  "Log in with {name} once more. You then come back to this place.": "请再次通过 {name} 登录，之后会回到此处。",
+  "It is confirmed that it is you. Press the button once more.": "已确认是您本人，请再按一次按钮。",
+  "To keep your account, log in once more.": "如需保留账号，请再次登录。",
+  "All other devices are logged out.": "其他所有设备均已登出。",
 
   // Questions
+  "That device is logged out. Now change the password of your organization's account.":
+    "该设备已登出。请立即修改您在组织中的账号密码。",
   "A device logged in with your account.": "有一台设备登录了您的账号。",
   "A device logged out other devices of yours.": "有一台设备将您的其他设备登出。",
   "Your password was changed.": "您的密码已被修改。",
@@ -112,7 +118,6 @@ export const chinese = {
   "Your account is being deleted. You can still change your mind.": "您的账号正在注销。您仍可以反悔。",
   "Your account is deleted. This is final.": "您的账号已注销，不可撤销。",
   "Keep my account after all": "保留我的账号",
-  Cancel: "取消",
   "Go on": "继续",
   Saved: "已保存",
 };

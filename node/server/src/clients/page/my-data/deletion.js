@@ -2,11 +2,12 @@
 
 import { setStaying } from "#chat/account.js";
 import { at, make } from "#chat/dom.js";
-import { form, idField, passwordField } from "#chat/forms.js";
+import { answerLine, form, idField, passwordField } from "#chat/forms.js";
 import { counted, t } from "#chat/language.js";
+import { providerButton } from "#chat/login/providers.js";
 import { inFull } from "#chat/time.js";
 import { prove } from "#client/proof.js";
-import { section } from "./visit.js";
+import { askForFactor, freshAuth, section, service, TOO_OLD } from "./visit.js";
 
 /** @typedef {import("./visit.js").Visit} Visit */
 /** @typedef {import("./visit.js").Login} Login */
@@ -73,15 +74,22 @@ export function leaving(login, open) {
   const keep = form(
     async (elements) => {
       const proved = { ...login, password: elements.password?.value ?? login.password };
-      await keepAccount(proved);
+      try {
+        await keepAccount(proved);
+      } catch (/** @type {any} */ error) {
+        if (login.provider && TOO_OLD.includes(error.name)) return leaving({ ...login, fresh: false }, open);
+        if (!error.factor) throw error;
+        if (!(await askForFactor(error.factor, (factor) => keepAccount({ ...proved, factor })))) return;
+      }
       localStorage.removeItem(keyOf(login));
       at("gone").hidden = true;
-      open(proved);
+      open({ ...proved, place: undefined });
     },
     t("Keep my account after all"),
     // A user who stayed logged in here has not typed it yet.
     !login.password &&
       !login.token &&
+      !login.provider &&
       passwordField(t("Password"), { name: "password", autocomplete: "current-password" }),
   );
   const sentence = isOver
@@ -92,20 +100,37 @@ export function leaving(login, open) {
   at("state").textContent = "";
   at("all").hidden = true;
   at("enter").hidden = true;
-  at("gone").replaceChildren(make("p", { role: "status" }, sentence), isOver ? "" : keep);
+  at("gone").replaceChildren(make("p", { role: "status" }, sentence), isOver ? "" : (loginFirst(login) ?? keep));
   at("gone").hidden = false;
   at("gone").scrollIntoView({ block: "nearest" });
 }
 
+/** A user of a provider proves there who they are, and comes back to this page. @param {Login} login */
+function loginFirst(login) {
+  const { app, provider } = login;
+  if (!provider || freshAuth(login)) return undefined;
+  const line = answerLine();
+  const say = (/** @type {string} */ sentence) => line.refuse({ sentence });
+  const button = providerButton({ service, app }, provider, () => ({ fresh: true }), say);
+  return make(
+    "div",
+    { className: "ready" },
+    make("p", {}, t("To keep your account, log in once more.")),
+    line.nodes,
+    button,
+  );
+}
+
 /** @param {Login} login @returns {Promise<void>} */
-async function keepAccount({ user, app, password, token }) {
-  const auth = token ? { token } : { password: { app, user, password } };
+async function keepAccount(login) {
+  const { user, app, password, token, factor } = login;
+  const auth = token ? { token } : (freshAuth(login) ?? { password: { app, user, password } });
   /** @param {{ proof?: string }} more */
   const ask = async (more) => {
     const answer = await fetch("v1/account/keep", {
       method: "POST",
       headers: { "content-type": "application/json" },
-      body: JSON.stringify({ auth, ...more }),
+      body: JSON.stringify({ auth, factor, ...more }),
     });
     if (!answer.ok) throw await answer.json();
   };

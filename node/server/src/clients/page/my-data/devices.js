@@ -1,11 +1,12 @@
 // Where the user is logged in. A device that is logged out here stays out until the user lets it in again.
 
 import { setStaying } from "#chat/account.js";
-import { make } from "#chat/dom.js";
+import { at, make } from "#chat/dom.js";
 import { answerLine, run } from "#chat/forms.js";
 import { t } from "#chat/language.js";
+import { leaveProvider } from "#chat/login/providers.js";
 import { dayName } from "#chat/time.js";
-import { filled, section } from "./visit.js";
+import { filled, section, service } from "./visit.js";
 
 /** @typedef {import("./visit.js").Visit} Visit */
 
@@ -76,7 +77,10 @@ export function devices(visit) {
   async function leave() {
     setStaying(visit.login, false);
     await visit.client.logout();
-    location.replace("./");
+    const { app, provider } = visit.login;
+    const problem = provider ? await leaveProvider({ service, app }, provider) : "";
+    if (problem) at("problem").textContent = problem;
+    else if (problem !== undefined) location.replace("./");
   }
 
   others.onclick = () =>
@@ -84,6 +88,7 @@ export function devices(visit) {
       await visit.ask({ type: "revoke_logins", which: { others: own } });
       list.after(...line.nodes);
       await draw();
+      if (visit.login.provider) return t("All other devices are logged out.");
       return t("All other devices are logged out. To log in there, your password is needed.");
     });
   filled(list, draw);

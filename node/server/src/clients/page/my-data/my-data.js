@@ -1,21 +1,22 @@
 // Where users manage their account and their data. Apps link to it, or show it in a frame: docs/build/my-data.md.
 
 import { createClient } from "@campanile/client";
-import { appNotice, broughtBy, setStaying, staying } from "#chat/account.js";
+import { appNotice, broughtBy, setStaying, staying, stayingAs, stays } from "#chat/account.js";
 import { deviceName } from "#chat/device-name.js";
 import { at, tellIn } from "#chat/dom.js";
 import { frameRefusal, isFramed } from "#chat/framing.js";
 import { bestLanguage, setLanguage, t, translate } from "#chat/language.js";
+import { backFromProvider, offerProviders, providersOf } from "#chat/login/providers.js";
 import { socketAddress } from "#chat/service.js";
 import { refusal } from "#chat/words.js";
 import { copies } from "./copies.js";
 import { deletion, leaving } from "./deletion.js";
 import { devices } from "./devices.js";
 import { consent, privacy } from "./privacy.js";
-import { password, profile } from "./profile.js";
+import { password, profile, secondFactor } from "./profile.js";
 import { questions } from "./questions.js";
 import { corrections } from "./requests.js";
-import { Visit } from "./visit.js";
+import { askForFactor, returnTo, service, TOO_OLD, Visit } from "./visit.js";
 
 /** @typedef {import("./visit.js").Login} Login */
 
@@ -27,32 +28,45 @@ function askForLogin(problem = "") {
   at("enter").hidden = false;
   at("problem").textContent = problem;
   const { user, password } = at("enter").elements;
-  (user.value ? password : user).focus();
+  (user.value ? password : (at("enter").querySelector(".provider") ?? user)).focus();
 }
 
-/** Shares the connection of the chat if that is open in another tab. @param {Login} login */
-async function open(login) {
-  const { user, app, password, token } = login;
+/** Providers refuse to be shown in frames. @param {string} app */
+const providersFor = async (app) => (isFramed() ? [] : providersOf({ service, app }).catch(() => []));
+
+/**
+ * Shares the connection of the chat if that is open in another tab.
+ * @param {Login} login @param {(wrong?: Error) => void} [proved] learns what became of the login's `factor`
+ */
+async function open({ factor, secret, ...login }, proved) {
+  const { user, app, password, token, ticket, verifier } = login;
   at("enter").hidden = true;
   at("state").textContent = t("One moment…");
   // The app of a token is known only after the login.
   const problem = token ? "" : await frameRefusal(app);
   if (problem) return askForLogin(problem);
   const client = createClient({
-    url: socketAddress(new URL(".", location.href).href),
+    url: socketAddress(service),
     user,
     app,
     deviceName: deviceName(navigator.userAgent),
-    ...(token ? { getToken: () => token } : { password, stay: !password }),
+    ...(token
+      ? { getToken: () => token }
+      : { password, factor, secret, ticket, verifier, stay: ticket ? stays(login) : !password }),
   });
   let isShown = false;
   client.subscribe(() => {
     const connection = client.getConnection();
     if (connection.status === "online" && !isShown) {
       isShown = true;
+      proved?.();
       admit(client, login, connection.app);
-    } else if (connection.status === "closed") ended(login, connection);
-    else if (connection.status === "recovering") at("state").textContent = t("There is no connection.");
+    } else if (connection.status === "closed") {
+      const isWrong = proved && !isShown && connection.error?.factor;
+      if (isWrong) return proved(connection.error);
+      if (!isShown) proved?.();
+      ended(login, connection);
+    } else if (connection.status === "recovering") at("state").textContent = t("There is no connection.");
     else at("state").textContent = "";
   });
   client.connect();
@@ -73,11 +87,12 @@ async function admit(client, login, app = login.app) {
 /** @param {Login} login @param {any} connection */
 function ended(login, { reason, error }) {
   const { name, user: owner } = error ?? {};
-  at("enter").elements.user.value = login.user;
+  at("enter").elements.user.value = login.provider ? "" : login.user;
   // The page closed it itself.
   if (!error || name === "closed") return;
+  if (error.factor) return openWithFactor(login, error.factor);
   if (name === "wrong_user" && owner?.toLowerCase() === login.user.toLowerCase())
-    return open({ ...login, user: owner });
+    return open({ ...login, user: owner, secret: error.secret });
   if (name === "account_erasing") return leaving(login, open);
   // The chat page asks for a new one.
   if (name === "password_change_required") {
@@ -85,21 +100,43 @@ function ended(login, { reason, error }) {
     return location.replace(`./#${new URLSearchParams({ user, app, password })}`);
   }
   if (name === "password_needed") return askForLogin();
-  if (name === "bad_credentials" && !login.password && !login.token) {
+  if (TOO_OLD.includes(name) && !login.password && !login.token) {
     setStaying(login, false);
     return askForLogin(t("Please log in again."));
   }
   askForLogin(refusal(error) || reason);
 }
 
+/** @param {Login} login @param {import("@campanile/client").FactorOffer} offer */
+async function openWithFactor(login, offer) {
+  at("state").textContent = "";
+  const submit = (/** @type {Login["factor"]} */ factor) =>
+    new Promise((resolve, reject) =>
+      open({ ...login, factor }, (wrong) => (wrong ? reject(wrong) : resolve(undefined))),
+    );
+  if (!(await askForFactor(offer, submit))) askForLogin();
+}
+
 /** The most urgent first, the last step last. @param {Visit} visit */
 async function show(visit) {
-  const notice = await appNotice(visit.login.app);
-  const own = visit.login.token ? undefined : password(visit);
+  const { login } = visit;
+  // Services of an earlier version tell neither.
+  const told = (/** @type {string} */ type) => visit.ask({ type }).catch(() => ({}));
+  const [notice, account, { factors }] = await Promise.all([
+    appNotice(login.app),
+    told("get_account"),
+    login.token ? { factors: undefined } : told("get_factors"),
+  ]);
+  const { directory } = account;
+  // The connection may be that of the chat in another tab, which does not say how the user logged in.
+  if (directory && !login.token && !login.password)
+    login.provider ??= (await providersFor(login.app)).find(({ id }) => id === directory.name);
+  const own = login.token || directory?.owns.includes("password") ? undefined : password(visit);
   const sections = [
-    questions(visit, own),
-    profile(visit),
+    questions(visit, own, Boolean(directory)),
+    profile(visit, account),
     own,
+    factors?.available && secondFactor(visit),
     devices(visit),
     privacy(visit),
     consent(visit),
@@ -111,6 +148,7 @@ async function show(visit) {
   at("state").textContent = "";
   at("all").replaceChildren(...sections.filter(Boolean));
   at("all").hidden = false;
+  if (login.place) returnTo(/** @type {import("./visit.js").Place} */ (login.place));
 }
 
 async function begin() {
@@ -122,21 +160,29 @@ async function begin() {
   document.title = t("My data");
   // In an app's frame the way back is the app's.
   at("back").hidden = isFramed();
+  const back = backFromProvider();
   const given = broughtBy(location.hash);
   history.replaceState(null, "", location.pathname + location.search);
-  const account = given.user ? { user: given.user, app: given.app ?? "main" } : staying()[0];
-  at("enter").elements.user.value = account?.user ?? "";
+  const named = given.user ? { user: given.user, app: given.app ?? "main" } : undefined;
+  /** @type {import("#chat/account.js").Account | undefined} */
+  const account = named ? (stayingAs(named) ?? named) : staying()[0];
+  const app = back.app ?? account?.app ?? "main";
+  at("enter").elements.user.value = (!account?.provider && account?.user) || "";
+  providersFor(app).then(
+    (providers) => providers.length && offerProviders(at("enter"), { service, app }, providers, () => ({})),
+  );
   at("enter").onsubmit = (/** @type {Event} */ event) => {
     event.preventDefault();
     const { user, password: typed } = at("enter").elements;
     const name = user.value.trim();
     // With capitals it would be another connection of this device, and end that of the chat.
     const known = staying().find((one) => one.user.toLowerCase() === name.toLowerCase());
-    open({ user: known?.user ?? name, app: account?.app ?? "main", password: typed.value });
+    open({ user: known?.user ?? name, app, password: typed.value });
     typed.value = "";
   };
-  if (account) open({ ...account, token: given.token });
-  else askForLogin();
+  if (back.login) open(back.login);
+  else if (account && !back.problem) open({ ...account, token: given.token });
+  else askForLogin(back.problem);
 }
 
 begin();

@@ -3,19 +3,22 @@
 import { make } from "#chat/dom.js";
 import { form, passwordForm, rename } from "#chat/forms.js";
 import { t } from "#chat/language.js";
+import { factorSettings } from "#chat/login/factor-settings.js";
 import { section } from "./visit.js";
 
 /** @typedef {import("./visit.js").Visit} Visit */
 
-/** @param {Visit} visit */
-export function profile(visit) {
+/** @param {Visit} visit @param {any} account the answer to `get_account` */
+export function profile(visit, account) {
   const { client } = visit;
+  const isOwned = account.directory?.owns.includes("name");
   const name = make("input", {
     name: "name",
     maxLength: 100,
     autocomplete: "name",
     placeholder: client.user,
     dir: "auto",
+    readOnly: isOwned,
   });
   const element = form(
     async () => {
@@ -35,19 +38,13 @@ export function profile(visit) {
   const end = client.subscribe(fill);
   client.loadProfiles([client.user]);
   fill();
-  const mail = make("div", { className: "choices" });
-  // Services of an earlier version do not tell it: then there is nothing to show.
-  mailAddress(visit, mail).catch(() => {});
-  return section(t("About me"), element, mail);
+  const owned = [name.parentNode, make("small", {}, t("Your organization manages this. It cannot be changed here."))];
+  return section(t("About me"), isOwned ? owned : element, mailAddress(visit, account));
 }
 
-/** Notices about the account go there, so a new one needs the password. @param {Visit} visit @param {any} box */
-async function mailAddress(visit, box) {
-  const { mail_address: now, may_change_mail_address: isOwn } = await visit.ask({ type: "get_account" });
-  if (!isOwn) {
-    if (now) box.replaceChildren(make("p", {}, t("My mail address: {address}", { address: now })));
-    return;
-  }
+/** Notices about the account go there, so a new one needs the password. @param {Visit} visit @param {any} account */
+function mailAddress(visit, { mail_address: now, may_change_mail_address: isOwn }) {
+  if (!isOwn) return now && make("p", {}, t("My mail address: {address}", { address: now }));
   const field = make("input", { name: "mail", type: "email", maxLength: 254, autocomplete: "email", value: now ?? "" });
   const save = () =>
     visit.confirmed(async (auth) => {
@@ -55,8 +52,11 @@ async function mailAddress(visit, box) {
       await visit.ask({ type: "set_mail_address", address, auth });
       return t(address ? "Saved. Notices about your account go there." : "Saved. You get no more mail.");
     });
-  box.replaceChildren(form(save, t("Save the address"), make("label", {}, t("My mail address"), field)));
+  return form(save, t("Save the address"), make("label", {}, t("My mail address"), field));
 }
 
 /** @param {Visit} visit */
 export const password = ({ client }) => section(t("My password"), passwordForm(client));
+
+/** @param {Visit} visit */
+export const secondFactor = ({ client }) => section(t("Second factor"), factorSettings(client));

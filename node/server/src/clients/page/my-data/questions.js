@@ -17,8 +17,11 @@ const ACTS = {
   data_requested: "Somebody asked for a copy of your data, or for another change of it.",
 };
 
-/** `password` is where a new one is set: the next step after a "no". @param {Visit} visit @param {any} password */
-export function questions(visit, password) {
+/**
+ * `password` is where a new one is set: the next step after a "no".
+ * @param {Visit} visit @param {any} password @param {boolean} isManaged a directory has the password
+ */
+export function questions(visit, password, isManaged) {
   const box = make("div", { id: "questions", hidden: true });
 
   async function draw() {
@@ -41,6 +44,7 @@ export function questions(visit, password) {
           await visit.ask({ type: "answer_login_question", question: id, mine });
           buttons.hidden = true;
           if (mine) return t("Good. Nothing else is to be done.");
+          if (isManaged) return t("That device is logged out. Now change the password of your organization's account.");
           password?.scrollIntoView({ block: "center" });
           password?.querySelector("input:not([hidden])").focus({ preventScroll: true });
           return t("That device is logged out. Now set a new password, so that the old one stops working.");

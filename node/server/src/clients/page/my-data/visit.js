@@ -1,24 +1,92 @@
 // A user who looks at their data: the connection, and the proof that it is really them where that is needed.
 
-import { at, make } from "#chat/dom.js";
+import { at, make, tell } from "#chat/dom.js";
 import { answerLine, form, passwordField } from "#chat/forms.js";
 import { t } from "#chat/language.js";
+import { factorStep } from "#chat/login/factor-step.js";
+import { providerButton } from "#chat/login/providers.js";
 
-/** @typedef {{ user: string, app: string, password?: string, token?: string }} Login */
+/** @import { FactorOffer, FactorProof, Provider } from "@campanile/client" */
+/**
+ * `fresh`: the provider has asked for credentials before it gave the `ticket`.
+ * @typedef {{ user: string, app: string, password?: string, token?: string, factor?: FactorProof, secret?: string }
+ *   & Partial<import("#chat/login/providers.js").TicketLogin>} Login
+ */
+/** Where on the page the user was, and what they had written there. @typedef {{ section: number, text?: string }} Place */
+
+export const service = new URL(".", location.href).href;
 
 /** So long a password that was typed on this page counts for the next step. */
 const PROVED_MS = 5 * 60_000;
+/** What the service says of a ticket that no longer proves anything. */
+export const TOO_OLD = ["bad_credentials", "token_expired"];
+
+/** @param {Login} login */
+export const freshAuth = ({ app, user, ticket, verifier, fresh }) =>
+  fresh && ticket ? { provider: { app, user, ticket, verifier } } : undefined;
+
+/** @param {any} element @returns {Place} */
+function placeOf(element) {
+  const sheet = element?.closest("#all > *");
+  return {
+    section: [...at("all").children].indexOf(sheet),
+    text: sheet?.querySelector("textarea, [name=sure]")?.value,
+  };
+}
+
+/** After the way to the provider and back. @param {Place} place */
+export function returnTo({ section, text }) {
+  const sheet = at("all").children[section];
+  if (!sheet) return;
+  if (text) sheet.querySelector("textarea, [name=sure]").value = text;
+  sheet.scrollIntoView({ block: "center" });
+  [...sheet.querySelectorAll("button")].at(-1)?.focus();
+  tell(t("It is confirmed that it is you. Press the button once more."));
+}
+
+/** Resolves when the dialog is closed. @param {string} title @param {...any} contents */
+function inDialog(title, ...contents) {
+  const dialog = at("sure");
+  const cancel = make("button", { className: "link", type: "button", onclick: () => dialog.close() }, t("Cancel"));
+  dialog.replaceChildren(make("h2", { id: "sure-title" }, title), ...contents, cancel);
+  dialog.showModal();
+  return new Promise((resolve) => {
+    dialog.onclose = resolve;
+  });
+}
+
+/**
+ * Asks for the second factor until `submit` accepts one. Resolves to false if the user does not want to go on.
+ * @param {FactorOffer} offer @param {(proof: FactorProof) => Promise<unknown>} submit
+ */
+export async function askForFactor(offer, submit) {
+  let isProved = false;
+  const step = factorStep(offer, async (proof) => {
+    await submit(proof);
+    isProved = true;
+    at("sure").close();
+  });
+  await inDialog(t("Second factor"), step.node);
+  return isProved;
+}
 
 export class Visit {
   /** @type {string | undefined} */
   #password;
   #provedAt = 0;
+  /** What the user has used last. A button that waits has lost the focus. @type {any} */
+  #pressed;
 
   /** @param {import("@campanile/client").ChatClient} client @param {Login} login */
   constructor(client, login) {
     this.client = client;
     this.login = login;
     this.#proved(login.password);
+    for (const name of ["focusin", "click"]) {
+      at("all").addEventListener(name, (/** @type {Event} */ event) => {
+        this.#pressed = event.target;
+      });
+    }
   }
 
   /** @param {string | undefined} password */
@@ -37,8 +105,9 @@ export class Visit {
    * not want to go on. @param {(auth: any, login: Login) => Promise<any>} act
    */
   async confirmed(act) {
-    const { token } = this.login;
+    const { token, provider } = this.login;
     if (token) return act({ token }, this.login);
+    if (provider) return this.#byProvider(provider, act);
     const tried = (/** @type {string} */ password) => {
       const { user, app } = this.login;
       return act({ password: { app, user, password } }, { user, app, password });
@@ -53,6 +122,24 @@ export class Visit {
       }
     }
     return this.#askPassword(tried);
+  }
+
+  /** @param {Provider} provider @param {(auth: any, login: Login) => Promise<any>} act */
+  async #byProvider(provider, act) {
+    const place = placeOf(this.#pressed);
+    const auth = freshAuth(this.login);
+    try {
+      if (auth) return await act(auth, this.login);
+    } catch (error) {
+      if (!TOO_OLD.includes(/** @type {Error} */ (error).name)) throw error;
+    }
+    const line = answerLine();
+    const wishes = () => ({ fresh: true, place });
+    const say = (/** @type {string} */ sentence) => line.refuse({ sentence });
+    const hint = t("Log in with {name} once more. You then come back to this place.", { name: provider.name });
+    const button = providerButton({ service, app: this.login.app }, provider, wishes, say);
+    await inDialog(t("Is it you?"), make("p", {}, hint), ...line.nodes, button);
+    return undefined;
   }
 
   /** A refusal stands in the dialog, so one can correct what one typed. @param {(password: string) => Promise<any>} tried */
