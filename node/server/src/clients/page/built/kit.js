@@ -1,5 +1,5 @@
-import "./page/kit-ZBNPUW5X.js";
-import "./page/chunk-PR5OQXU4.js";
-import "./page/chunk-OP75X65L.js";
-import "./page/chunk-MU2GVOI2.js";
-import "./page/chunk-KXSGAA43.js";
+import "./page/kit-DAI2L75V.js";
+import "./page/chunk-HDEO6MQT.js";
+import "./page/chunk-3QEWWVPC.js";
+import "./page/chunk-4RO42ZU2.js";
+import "./page/chunk-NRX57EQJ.js";
