@@ -14,12 +14,11 @@ use super::attachments::{self, FileSources, WantedFile};
 use super::core::draft::Draft;
 use super::core::lines::{self, short_id};
 use super::core::people::SourcePeople;
-use super::report::{self, ConversionReport, REPORT_FILE};
+use super::report::{self, ConversionReport, REPORT_FILE, USER_IDS_FILE};
 use super::spool::Spool;
 use crate::cli::progress::Progress;
 use crate::cli::{Code, CommandFailure, Exit, read_text_file};
 
-const USER_IDS_FILE: &str = "user-ids.txt";
 /// The progress is shown each time that so many further messages are read.
 const PROGRESS_MESSAGES: usize = 10_000;
 

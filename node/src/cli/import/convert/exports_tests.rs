@@ -254,9 +254,11 @@ user1+user2 2 user2: "Look **here** now (https://example.org/)"
 async fn an_old_telegram_chat_needs_its_time_zone_and_may_be_cut_short() {
     let dir = tempfile::tempdir().unwrap();
     let export = dir.path().join("result.json");
-    let message =
-        r#"{"id": 7, "type": "message", "date": "2020-08-01T22:00:00", "from": "Anna", "from_id": 1, "text": "Hi"}"#;
-    write(&export, format!(r#"{{"name": "Ben", "type": "personal_chat", "id": 2, "messages": [{message}, {{"id"#));
+    let message = r#"{"id": 7, "type": "message", "date": "2020-08-01T22:00:00", "from": "Anna", "from_id": 4294967297, "text": "Hi"}"#;
+    write(
+        &export,
+        format!(r#"{{"name": "Ben", "type": "personal_chat", "id": 4294967298, "messages": [{message}, {{"id"#),
+    );
     let to = dir.path().join("history");
     assert!(telegram(export.clone(), None, &to).await.unwrap_err().to_string().contains("--time-zone"));
     let report = telegram(export, Some("Europe/Berlin"), &to).await.unwrap();

@@ -9,6 +9,7 @@ use serde::Serialize;
 use super::core::omissions::{Omissions, Omitted};
 
 pub(super) const REPORT_FILE: &str = "left-out.txt";
+pub(super) const USER_IDS_FILE: &str = "user-ids.txt";
 const NAMES_SHOWN: usize = 3;
 
 #[derive(Debug, Serialize)]
@@ -64,7 +65,7 @@ impl ConversionReport {
                 let _ = write!(text, "\n            {name}");
             }
         }
-        text
+        format!("{text}\nthe ids that users get are in {}", folder.join(USER_IDS_FILE).display())
     }
 }
 

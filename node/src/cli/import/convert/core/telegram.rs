@@ -21,6 +21,8 @@ pub(crate) const MEDIA: [&str; 7] =
     ["chats", "files", "photos", "round_video_messages", "stickers", "video_files", "voice_messages"];
 /// The account from which Telegram sends login codes.
 const SERVICE_ACCOUNT: &str = "777000";
+/// Until 2021 authors were numbers. Their ids had 32 bits, and exports added the kind of the id above these.
+const OLD_IDS: u64 = 1 << 32;
 
 /// The path of a piece below its chat. An export of one chat has it at the root.
 fn within_chat(path: &[String]) -> &[String] {
@@ -59,6 +61,7 @@ struct TelegramChat {
     kind: String,
     has_left: bool,
     has_messages: bool,
+    has_old_ids: bool,
     members: BTreeSet<String>,
     /// The topic of each message in a forum. Topics become threads.
     topics: HashMap<String, String>,
@@ -111,6 +114,9 @@ impl TelegramExport {
         if chat.kind.is_empty() && !chat.has_messages {
             return;
         }
+        if let Some(number) = chat.id.parse::<u64>().ok().filter(|_| chat.has_old_ids) {
+            chat.id = (number % OLD_IDS).to_string();
+        }
         chat.members.extend(self.owner.clone().filter(|_| !chat.has_left));
         let is_added = match chat.kind.as_str() {
             _ if chat.has_codes() => false,
@@ -146,8 +152,7 @@ impl TelegramExport {
         if record["type"] == "service" {
             return self.add_service_message(record, message, draft);
         }
-        let from = add_user(&record["from_id"], &record["from"], draft)?;
-        self.chat.members.insert(from.clone());
+        let from = self.chat.add_member(&record["from_id"], &record["from"], draft)?;
         let answered = record["reply_to_message_id"].id().filter(|_| record["reply_to_peer_id"].is_null());
         let thread = answered.as_ref().and_then(|answered| self.chat.topics.get(answered)).cloned();
         self.chat.topics.extend(thread.clone().map(|topic| (message.id.clone(), topic)));
@@ -173,15 +178,14 @@ impl TelegramExport {
                 draft.add_change(&self.key(), &record["message_id"].id()?, message.time_ms, DraftChange::Pin)
             }
             "topic_created" => {
-                let from = add_user(&record["actor_id"], &record["actor"], draft)?;
-                self.chat.members.insert(from.clone());
+                let from = self.chat.add_member(&record["actor_id"], &record["actor"], draft)?;
                 self.chat.topics.insert(message.id.clone(), message.id.clone());
                 let content = DraftContent::of(record["title"].text());
                 draft.add_message(&self.key(), DraftMessage { from, content, ..message });
             }
             _ => {
                 if action.starts_with("join_group") || action == "create_group" {
-                    self.chat.members.extend(add_user(&record["actor_id"], &record["actor"], draft));
+                    self.chat.add_member(&record["actor_id"], &record["actor"], draft);
                 } else if action == "remove_members" {
                     // The export has only their names.
                     let removed: BTreeSet<&str> = record["members"].list().iter().map(LooseValue::text).collect();
@@ -236,13 +240,21 @@ impl TelegramExport {
 }
 
 impl TelegramChat {
+    fn add_member(&mut self, id: &Value, name: &Value, draft: &mut Draft) -> Option<String> {
+        self.has_old_ids |= id.is_u64();
+        let bare = id.as_u64().map(|number| Value::from(number % OLD_IDS));
+        let user = add_user(bare.as_ref().unwrap_or(id), name, draft)?;
+        self.members.insert(user.clone());
+        Some(user)
+    }
+
     /// Login codes are secrets, and no history.
     fn has_codes(&self) -> bool {
         self.kind == "verification_codes" || self.kind == "personal_chat" && self.id == SERVICE_ACCOUNT
     }
 }
 
-/// Older exports have numbers without `user` in front.
+/// Some fields have the number of a user without `user` in front.
 fn user_key(id: &Value) -> Option<String> {
     id.id().map(|id| if id.starts_with(|c: char| c.is_ascii_alphabetic()) { id } else { format!("user{id}") })
 }
