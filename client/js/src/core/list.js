@@ -260,8 +260,9 @@ export class List {
     if (!isKnown) this.look();
     if (isAside) return this.update(conversation, { head: seq });
     const changes = event.event === "message" ? this.#message(conversation, event) : this.#member(view, event);
-    // An imported event may be older than those before it.
-    const activeAt = Math.max(event.time_ms, view.activeAt ?? 0);
+    // Imported messages, and the other events of an import, may be older than those before them.
+    const mayBeOld = event.imported || /^(edited|reacted|pinned|joined|poll_closed)$/.test(event.event);
+    const activeAt = mayBeOld ? Math.max(event.time_ms, view.activeAt) : event.time_ms;
     this.update(conversation, { ...changes, head: seq, activeAt }, true);
   }
 
