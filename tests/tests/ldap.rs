@@ -257,6 +257,9 @@ async fn people_change_and_leave(office: &Office, alice: &str, bob: &str, sales:
 
     directory.replace(alice, "pwdAccountLockedTime", &[])?;
     assert_eq!(office.logged_in("alice.lee", PASSWORD).await?.1["user"], "alice");
+    directory.add_person("alice", "Another Alice", SHORT)?;
+    assert_eq!(office.logged_in("alice", SHORT).await?.1["user"], "alice-bell");
+    assert_eq!(office.logged_in("alice", PASSWORD).await?.1["user"], "alice", "the chat page sends her id");
     directory.add_person("bob", "Another Bob", PASSWORD)?;
     assert_eq!(
         office.logged_in("bob", PASSWORD).await?.1["user"],

@@ -72,8 +72,8 @@ impl LdapService {
         }
     }
 
-    /// `subject`: the person whose user id is the name in the attempt. A login means the login name first, which may be
-    /// another person's by now. A session that confirms its user means the id.
+    /// `subject`: the person whose user id is the name in the attempt. After a rename, that can be another person's login
+    /// name. Both then log in with it, because clients send the id once they know it.
     async fn ask_password(
         &self,
         ldap: &OpenedLdap,
@@ -81,27 +81,27 @@ impl LdapService {
         subject: Option<&str>,
     ) -> Result<PasswordAnswer, LdapFailure> {
         let mut reader = self.connect(ldap).await?;
-        let mut person = None;
+        let mut meant: Vec<LdapPerson> = Vec::new();
         if attempt.begins_session || subject.is_none() {
-            person = reader.person_of_name(attempt.claimed.user.as_str()).await?;
+            meant.extend(reader.person_of_name(attempt.claimed.user.as_str()).await?);
         }
-        if let Some(subject) = subject.filter(|_| person.is_none()) {
-            person = reader.person_of_subject(subject).await?;
+        let other = subject.filter(|subject| meant.iter().all(|person| person.subject != *subject));
+        if let Some(subject) = other {
+            meant.extend(reader.person_of_subject(subject).await?);
         }
-        let answer = match person {
-            Some(person) => match reader.has_password(&person, attempt.password).await? {
+        let mut answer = PasswordAnswer::Wrong;
+        if meant.is_empty() {
+            reader.require_people().await?;
+            answer = PasswordAnswer::UnknownName;
+        }
+        for person in meant {
+            if reader.has_password(&person, attempt.password).await? {
                 // Groups that cannot be read stay as they are. The next sync reports the reason.
-                true => {
-                    let groups = reader.groups_of(&person).await.unwrap_or_default();
-                    PasswordAnswer::Right(Box::new(person), groups)
-                }
-                false => PasswordAnswer::Wrong,
-            },
-            None => {
-                reader.require_people().await?;
-                PasswordAnswer::UnknownName
+                let groups = reader.groups_of(&person).await.unwrap_or_default();
+                answer = PasswordAnswer::Right(Box::new(person), groups);
+                break;
             }
-        };
+        }
         reader.close().await;
         Ok(answer)
     }
