@@ -73,8 +73,8 @@ function refused({ factor, wrongFactor, usedRecoveryCode, ...login }, connection
   const { password, newPassword, ...account } = login;
   const { name, user: owner, secret } = connection.error ?? {};
   const nowPassword = newPassword ?? password;
-  // "Alice" and "alice" are one person. The account says how the name is written.
-  if (name === "wrong_user" && owner?.toLowerCase() === login.user.toLowerCase())
+  // "Alice" and "alice" are one person. A name in a directory may differ from the id altogether.
+  if (name === "wrong_user" && owner && (password || owner.toLowerCase() === login.user.toLowerCase()))
     return start({ ...account, user: owner, password: nowPassword, secret, usedRecoveryCode });
   if (name === "password_change_required") return chooseNew(login, start);
   if (newPassword && name === "weak_password") return refuse(ending(connection), true);

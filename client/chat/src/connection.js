@@ -7,17 +7,25 @@ import { refusal } from "./words.js";
 /** Why it ended for good. */
 export const ending = ({ error, reason }) => (error ? refusal(error) : reason);
 
+/** The sentence for a login that waits for an LDAP directory, if that is the reason. @param {string} [reason] */
+export function directoryOutage(reason) {
+  const name = /directory (\S+) does not answer/.exec(reason ?? "")?.[1];
+  return name && t("{name} cannot be reached. Try again in a moment.", { name });
+}
+
 /** Keeps `line` right. Returns what to call after each change. */
 export function makeConnectionLine(client, line) {
   let countdown;
   return function draw() {
     clearTimeout(countdown);
-    const { status, retryAt = 0 } = client.getConnection();
+    const { status, reason, retryAt = 0 } = client.getConnection();
     if (status === "online" || !line.isConnected) return set(line, "textContent", "");
     if (status === "closed") return;
     const seconds = Math.ceil((retryAt - Date.now()) / 1_000);
     const trying = seconds > 0 ? t("Next try in {seconds} s.", { seconds }) : t("Connecting…");
-    const lost = status === "recovering" && t(navigator.onLine ? "There is no connection." : "You are offline.");
+    const lost =
+      status === "recovering" &&
+      (directoryOutage(reason) ?? t(navigator.onLine ? "There is no connection." : "You are offline."));
     set(line, "textContent", [lost, trying].filter(Boolean).join(" "));
     if (seconds > 0) countdown = setTimeout(draw, 1_000);
   };

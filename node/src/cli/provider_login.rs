@@ -148,11 +148,11 @@ async fn log_in_at_provider(
 ) -> Result<CreatedStaff, CommandFailure> {
     let provider = match provider {
         Some(provider) => provider,
-        None => only_provider(&client).await?,
+        None => only_provider(client).await?,
     };
     let verifier = new_verifier().map_err(|error| failed(format!("cannot get random bytes: {error}")))?;
     let browser = browser_program().filter(|_| !no_browser);
-    let ticket = get_ticket(&client, (provider, digest_of(&verifier)), browser).await?;
+    let ticket = get_ticket(client, (provider, digest_of(&verifier)), browser).await?;
     Ok(client.post("/v1/login/finish", &FinishProviderLogin { ticket, verifier }).await?)
 }
 

@@ -191,7 +191,7 @@ pub(crate) async fn is_new_device(services: &Services, identity: &Identity, devi
     device_record.await.flatten().map(|device_record| device_record.is_none())
 }
 
-/// Adds the name of a directory that does not answer to the message about it.
+/// Adds the name of a directory that does not answer to the message about it. The chat page looks for these words.
 pub(crate) fn name_directory(services: &Services, claimed: Option<&Identity>, message: &str) -> String {
     let about = claimed.filter(|_| message == DIRECTORY_UNAVAILABLE);
     match about.and_then(|claimed| services.authenticator.directory_of(&claimed.app)) {

@@ -2,6 +2,7 @@
 
 import { createClient } from "@campanile/client";
 import { appNotice, broughtBy, setStaying, staying, stayingAs, stays } from "#chat/account.js";
+import { directoryOutage } from "#chat/connection.js";
 import { deviceName } from "#chat/device-name.js";
 import { at, tellIn } from "#chat/dom.js";
 import { frameRefusal, isFramed } from "#chat/framing.js";
@@ -66,7 +67,8 @@ async function open({ factor, secret, ...login }, proved) {
       if (isWrong) return proved(connection.error);
       if (!isShown) proved?.();
       ended(login, connection);
-    } else if (connection.status === "recovering") at("state").textContent = t("There is no connection.");
+    } else if (connection.status === "recovering")
+      at("state").textContent = directoryOutage(connection.reason) ?? t("There is no connection.");
     else at("state").textContent = "";
   });
   client.connect();
@@ -91,7 +93,8 @@ function ended(login, { reason, error }) {
   // The page closed it itself.
   if (!error || name === "closed") return;
   if (error.factor) return openWithFactor(login, error.factor);
-  if (name === "wrong_user" && owner?.toLowerCase() === login.user.toLowerCase())
+  // A name in a directory may differ from the id altogether.
+  if (name === "wrong_user" && owner && (login.password || owner.toLowerCase() === login.user.toLowerCase()))
     return open({ ...login, user: owner, secret: error.secret });
   if (name === "account_erasing") return leaving(login, open);
   // The chat page asks for a new one.
