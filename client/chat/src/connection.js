@@ -2,16 +2,10 @@
 
 import { set } from "./dom.js";
 import { t } from "./language.js";
-import { refusal } from "./words.js";
+import { directoryOutage, refusal } from "./words.js";
 
 /** Why it ended for good. */
 export const ending = ({ error, reason }) => (error ? refusal(error) : reason);
-
-/** The sentence for a login that waits for an LDAP directory, if that is the reason. @param {string} [reason] */
-export function directoryOutage(reason) {
-  const name = /directory (\S+) does not answer/.exec(reason ?? "")?.[1];
-  return name && t("{name} cannot be reached. Try again in a moment.", { name });
-}
 
 /** Keeps `line` right. Returns what to call after each change. */
 export function makeConnectionLine(client, line) {

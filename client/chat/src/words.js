@@ -65,6 +65,12 @@ const HELD_BACK = new Set([
   "password_reset_required",
 ]);
 
+/** The sentence for a login that waits for an LDAP directory, if that is the reason. @param {string} [reason] */
+export function directoryOutage(reason) {
+  const name = /directory (\S+) does not answer/.exec(reason ?? "")?.[1];
+  return name && t("{name} cannot be reached. Try again in a moment.", { name });
+}
+
 /** What a person needs to know of a refusal. @param {any} error @returns {string} */
 export function refusal(error) {
   const sentence = error && REFUSALS[error.name];

@@ -2,14 +2,13 @@
 
 import { createClient } from "@campanile/client";
 import { appNotice, broughtBy, setStaying, staying, stayingAs, stays } from "#chat/account.js";
-import { directoryOutage } from "#chat/connection.js";
 import { deviceName } from "#chat/device-name.js";
 import { at, tellIn } from "#chat/dom.js";
 import { frameRefusal, isFramed } from "#chat/framing.js";
 import { bestLanguage, setLanguage, t, translate } from "#chat/language.js";
 import { backFromProvider, offerProviders, providersOf } from "#chat/login/providers.js";
 import { socketAddress } from "#chat/service.js";
-import { refusal } from "#chat/words.js";
+import { directoryOutage, refusal } from "#chat/words.js";
 import { copies } from "./copies.js";
 import { deletion, leaving } from "./deletion.js";
 import { devices } from "./devices.js";
