@@ -44,7 +44,9 @@ pub(super) fn parse_line(json: &str) -> Result<ParsedLine, String> {
     }
     let mended = replace_lone_surrogates(json);
     let parsed = serde_json::from_str::<Map<String, Value>>(mended.as_deref().unwrap_or(json));
-    let mut fields = parsed.map_err(|error| error.to_string().replace(" at line 1 column ", " at column "))?;
+    let mut fields = parsed.map_err(|error| {
+        format!("each line must be one whole JSON object: {error}").replace(" at line 1 column ", " at column ")
+    })?;
     let kind = fields.remove("type");
     let kind = kind.as_ref().and_then(Value::as_str).unwrap_or_default();
     let Some((_, known)) = FIELDS.iter().find(|(name, _)| *name == kind) else {
