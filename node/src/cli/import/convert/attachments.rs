@@ -15,6 +15,8 @@ use super::export_files::ExportFiles;
 use super::source_client::{FetchError, SourceClient};
 use crate::cli::progress::Progress;
 
+/// So many files are copied too quickly for a line of progress.
+const QUIET_COPIES: usize = 100;
 const DOWNLOADS_AT_ONCE: usize = 4;
 /// After so many downloads in a row that reach no server, the others are left for the next run.
 const UNREACHED_DOWNLOADS: u32 = 8;
@@ -53,7 +55,9 @@ pub(super) async fn bring(
             // Many messages may name one file, which must not fill the disk.
             (Some((path, _)), ..) if copied.get(&path).is_some_and(|first| fs::hard_link(first, target).is_ok()) => {}
             (Some((path, export)), ..) => {
-                progress.write(&format!("{number} of {} files are copied", wanted.len()), Instant::now());
+                if number >= QUIET_COPIES {
+                    progress.write(&format!("{number} of {} files are copied", wanted.len()), Instant::now());
+                }
                 match copy(export, &path, target, max_bytes)? {
                     Ok(()) => drop(copied.insert(path, target)),
                     Err(why) => draft.omit(why, title),

@@ -190,7 +190,7 @@ async fn a_mattermost_export_gets_its_files_only_from_its_own_folder() {
     let dir = tempfile::tempdir().unwrap();
     let export = dir.path().join("export/import.jsonl");
     let lines = include_str!("core/data/mattermost.jsonl");
-    write(&export, format!("{lines}\n{{\"type\":\"post\",\"po"));
+    write(&export, format!("{lines}\n{{\"type\":\"board\"}}\n{{\"type\":\"post\",\"po"));
     write(&dir.path().join("export/data/2023/a1/plan.txt"), "the plan");
     write(&dir.path().join("outside.txt"), "a secret");
     let to = dir.path().join("history");
@@ -211,7 +211,7 @@ file outside.txt missing
 acme/town-square 1700000300000 anna: "Grüße" thread=1700000200000
 anna+ben 1700000400000 ben: Action { text: "waves" }"#;
     assert_eq!(shown(&to), expected);
-    assert_eq!(left_out(&report), "UnreadableRecord 1, SystemMessage 1, MissingFile 1, UnlistedUser 1");
+    assert_eq!(left_out(&report), "UnreadableRecord 2, SystemMessage 1, MissingFile 1, UnlistedUser 1");
 
     // Neither a link nor a file over the limit is copied.
     let plan = dir.path().join("export/data/2023/a1/plan.txt");

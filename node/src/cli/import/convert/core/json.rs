@@ -222,11 +222,13 @@ impl LooseValue for Value {
     }
 
     fn id(&self) -> Option<String> {
-        self.filled().map(str::to_owned).or_else(|| self.as_number().map(ToString::to_string))
+        // Scripts that rewrite an export may give whole numbers a fraction.
+        let number = || Some(self.as_number()?.to_string().trim_end_matches(".0").to_owned());
+        self.filled().map(str::to_owned).or_else(number)
     }
 
     fn number(&self) -> Option<u64> {
-        self.as_u64().or_else(|| self.as_str()?.trim().parse().ok())
+        self.as_u64().or_else(|| self.id()?.trim().parse().ok())
     }
 
     fn pixels(&self) -> Option<u32> {

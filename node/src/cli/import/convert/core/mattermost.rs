@@ -65,8 +65,8 @@ impl MattermostExport {
                 let chat = direct_channel(record["channel_members"].list().iter(), draft)?;
                 self.add_thread(&chat, record, draft)?;
             }
-            // Versions, roles, schemes and custom emoji.
-            _ => {}
+            "version" | "role" | "scheme" | "emoji" => {}
+            _ => draft.omit(Omitted::UnreadableRecord, &format!("lines of the type {kind}")),
         }
         Some(())
     }

@@ -60,7 +60,7 @@ struct TelegramChat {
     name: String,
     kind: String,
     has_left: bool,
-    has_messages: bool,
+    messages: u64,
     has_old_ids: bool,
     members: BTreeSet<String>,
     /// The topic of each message in a forum. Topics become threads.
@@ -86,8 +86,9 @@ impl TelegramExport {
                 self.chat.kind = kind.text().to_owned();
                 self.chat.has_left = path.get(1).is_some_and(|list| list == "left_chats");
             }
-            (["messages", _], JsonPiece::Value(_)) if self.chat.has_codes() => {}
+            (["messages", _], JsonPiece::Value(_)) if self.chat.has_codes() => self.chat.messages += 1,
             (["messages", _], JsonPiece::Value(record)) => {
+                self.chat.messages += 1;
                 if record["date_unixtime"].is_null() && record["date"].is_string() && self.time_zone.is_none() {
                     return Err(TimeZoneNeeded);
                 }
@@ -111,7 +112,7 @@ impl TelegramExport {
         let key = self.key();
         let mut chat = std::mem::take(&mut self.chat);
         self.finished += 1;
-        if chat.kind.is_empty() && !chat.has_messages {
+        if chat.kind.is_empty() && chat.messages == 0 {
             return;
         }
         if let Some(number) = chat.id.parse::<u64>().ok().filter(|_| chat.has_old_ids) {
@@ -128,7 +129,10 @@ impl TelegramExport {
             _ => false,
         };
         if !is_added {
-            draft.omit(Omitted::UnsupportedChat, format!("{} ({})", chat.name, chat.kind).trim());
+            draft.omit(
+                Omitted::UnsupportedChat,
+                format!("{} ({}, messages: {})", chat.name, chat.kind, chat.messages).trim(),
+            );
         }
     }
 
@@ -146,7 +150,6 @@ impl TelegramExport {
             draft.omit(Omitted::UnsupportedMessage, &self.chat.name);
             return Some(());
         }
-        self.chat.has_messages = true;
         let time_ms = self.time_ms(record, "date")?;
         let message = DraftMessage { id, time_ms, ..DraftMessage::default() };
         if record["type"] == "service" {
@@ -241,6 +244,10 @@ impl TelegramExport {
 
 impl TelegramChat {
     fn add_member(&mut self, id: &Value, name: &Value, draft: &mut Draft) -> Option<String> {
+        // Saved messages have one user, also where they name the chat that they were saved from.
+        if let Some(owner) = self.members.first().filter(|_| self.kind == "saved_messages") {
+            return Some(owner.clone());
+        }
         self.has_old_ids |= id.is_u64();
         let bare = id.as_u64().map(|number| Value::from(number % OLD_IDS));
         let user = add_user(bare.as_ref().unwrap_or(id), name, draft)?;
@@ -267,7 +274,8 @@ fn add_user(id: &Value, name: &Value, draft: &mut Draft) -> Option<String> {
             id: id.clone(),
             name: name.filled().unwrap_or("Deleted account").to_owned(),
             // Channels and anonymous admins write in the name of their chat.
-            deactivated: name.filled().is_none() || !id.starts_with("user"),
+            deactivated: name.filled().is_none()
+                || id.strip_prefix("user").is_none_or(|number| number == SERVICE_ACCOUNT),
             ..UserLine::default()
         };
         draft.people.add(line, &format!("tg{}", id.trim_start_matches("user")));
