@@ -303,3 +303,35 @@ test("a backend signs with the keys that it has", { skip }, async (t) => {
   // The node may only call 127.0.0.1.
   await assert.rejects(addKey("private", "--key-set", backend.url.replace("127.0.0.1", "127.0.0.2")), /is not public/);
 });
+
+test("SCIM and the provider of one office share each account, and who leaves there is out", { skip }, async () => {
+  const options = ["--name", "scim", "--directory", "acme", "--staff"];
+  const { key } = await office.run("app", "api-key", "create", "main", ...options);
+  /** @param {string} method @param {string} path @param {object} body @returns {Promise<any>} */
+  async function scim(method, path, body) {
+    const request = { method, headers: { authorization: `Bearer ${key}` }, body: JSON.stringify(body) };
+    return (await fetch(`${office.address}/scim/v2${path}`, request)).json();
+  }
+  const disable = (/** @type {string} */ id) =>
+    scim("PATCH", `/Users/${id}`, { Operations: [{ op: "replace", value: { active: false } }] });
+
+  // Alice has logged in before SCIM makes her. From then on, her logins do not rename her.
+  const browser = acme.browser();
+  const { answer } = await logIn(browser, "desk");
+  const made = await scim("POST", "/Users", { userName: "a.acme", externalId: "1", displayName: "Dr Acme" });
+  assert.equal(made.id, answer.user);
+  const alice = await logIn(browser, "desk");
+  assert.match(JSON.stringify(await alice.ask({ type: "profiles", users: [made.id] })), /Dr Acme/);
+  await disable(made.id);
+  assert.equal(await alice.closed, 4504);
+  assert.equal((await visit(browser)).error, "user_deactivated");
+  assert.equal((await office.connect(alice.stay, "desk")).answer.type, "error");
+
+  // SCIM makes Ann first. Her login as staff finds her by her name.
+  const ann = await scim("POST", "/Users", { userName: "Ann@acme.example" });
+  const { own } = await staffLogin(acme.browser(), "2", false);
+  await office.run("staff", "whoami", ...own);
+  await disable(ann.id);
+  await assert.rejects(office.run("staff", "whoami", ...own), /refused the admin token/);
+  assert.match((await staffLogin(acme.browser(), "2", false)).said, /disabled/);
+});
