@@ -121,7 +121,10 @@ impl Asker {
         ensure!(told.is_empty(), "{}", told.join("\n"));
         let have = |group: &str| json!({"conversation": format!("g:{group}"), "seq": 1});
         let resumed = self.done(json!({"type": "resume", "have": [have(GROUP), have(NO_GROUP)]})).await?;
-        let [foreign, missing] = &resumed["conversations"].as_array().context("both")?[..] else { bail!("{resumed}") };
+        // The user's own notes come, too.
+        let all = resumed["conversations"].as_array().context("both")?.iter();
+        let groups: Vec<&Value> = all.filter(|item| item["conversation"].to_string().contains("g:")).collect();
+        let [foreign, missing] = groups[..] else { bail!("{resumed}") };
         ensure!(*foreign == names.there(missing)?, "{resumed}");
         ensure!(compared > 30, "only {compared} frames are about others");
         Ok(())
