@@ -9,7 +9,7 @@ import { text } from "node:stream/consumers";
 import { after, before, test } from "node:test";
 import { decodeJwt, decodeProtectedHeader, exportJWK, exportSPKI, generateKeyPair, SignJWT, UnsecuredJWT } from "jose";
 import { launch, noBrowser } from "../chromium.js";
-import { noNode as skip, until } from "../node.js";
+import { isFullSize, noNode as skip, until } from "../node.js";
 import { newVerifier, serve, startOffice } from "./office.js";
 import { startProvider } from "./provider.js";
 
@@ -241,7 +241,9 @@ test("staff log in on the command line, with the roles of their groups", { skip 
   assert.deepEqual(await office.run("logout", ...own), { ended: true });
 });
 
-test("staff sign in to the console with a button, and out at the provider", { skip: skip || noBrowser }, async (t) => {
+const skipConsole = skip || noBrowser || (!isFullSize && "it is left to the full journeys");
+
+test("staff sign in to the console with a button, and out at the provider", { skip: skipConsole }, async (t) => {
   const browser = await launch();
   t.after(() => browser.close());
   const page = await browser.newPage({ ignoreHTTPSErrors: true, locale: "en" });

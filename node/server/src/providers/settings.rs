@@ -148,6 +148,7 @@ impl ProviderService {
             ErrorCode::LimitReached => format!("an app may have {} providers, and so may the staff", limits::PROVIDERS),
             ErrorCode::InvalidField => format!("the settings of a provider may have {} bytes", limits::PROVIDER_BYTES),
             ErrorCode::AccountExists => "another person has just taken the account's name: log in again".to_owned(),
+            ErrorCode::IdConflict => "the LDAP directory has this id: choose another one".to_owned(),
             other => other.name().to_owned(),
         };
         let command = Command::Cluster(ClusterCommand::Provider { command: Box::new(command) });
