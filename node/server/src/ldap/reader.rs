@@ -86,11 +86,14 @@ impl<'a> LdapReader<'a> {
         Err(self.failure(format!("{problem} ({result})")))
     }
 
-    /// The entries, and whether they are all that match.
+    /// The entries, and whether they are certainly all that match.
     async fn search(&mut self, search: &LdapSearch<'_>) -> Result<(Vec<LdapEntry>, bool), LdapFailure> {
-        let (entries, result) = self.connection.search(search).await.map_err(|fault| self.failure(fault))?;
+        // A search for any one entry matches the whole directory, and Samba would send all of it.
+        let is_paged = self.settings.active_directory && search.max_entries == 1;
+        let (entries, result) = self.connection.search(search, is_paged).await.map_err(|fault| self.failure(fault))?;
+        let is_below_limit = entries.len() < search.max_entries as usize;
         match result.code {
-            codes::SUCCESS => Ok((entries, true)),
+            codes::SUCCESS => Ok((entries, is_below_limit)),
             codes::SIZE_LIMIT_EXCEEDED => Ok((entries, false)),
             _ => Err(self.search_failure(search.base, &result)),
         }
@@ -143,9 +146,7 @@ impl<'a> LdapReader<'a> {
         let own = [user.as_str(), id.as_str(), name.as_str(), mail.as_str(), COMMON_NAME];
         let attributes = [own, STATUS_ATTRIBUTES].concat();
         match self.search(&LdapSearch { base, filter, attributes: &attributes, max_entries: 2 }).await? {
-            (entries, true) if entries.len() < 2 => {
-                Ok(entries.first().and_then(|entry| LdapPerson::of(entry, wanted, unix_ms())))
-            }
+            (entries, true) => Ok(entries.first().and_then(|entry| LdapPerson::of(entry, wanted, unix_ms()))),
             _ => Err(self.failure(format!("several entries have the same {user}: narrow the base or the filter"))),
         }
     }

@@ -121,11 +121,16 @@ impl LdapConnection {
         Ok(self.exchange(&messages::bind("", ""), 0).await?.1)
     }
 
+    /// `is_paged`: the limit is sent as the size of a page, too. The result then does not say whether there is more.
     pub(in crate::ldap) async fn search(
         &mut self,
         search: &LdapSearch<'_>,
+        is_paged: bool,
     ) -> Result<(Vec<LdapEntry>, LdapResult), WireFault> {
-        let request = messages::search(search).ok_or(WireFault::Filter)?;
+        let mut request = messages::search(search).ok_or(WireFault::Filter)?;
+        if is_paged {
+            request.extend(messages::first_page(search.max_entries));
+        }
         self.exchange(&request, search.max_entries as usize).await
     }
 
@@ -161,9 +166,9 @@ impl LdapConnection {
                     (0, LdapResponse::Done(result)) => return Err(WireFault::Ended(result)),
                     (id, _) if id != self.last_id => return Err(WireFault::Malformed),
                     (_, LdapResponse::Done(result)) => return Ok((entries, result)),
-                    (_, LdapResponse::Entry(_)) if entries.len() >= max_entries => return Err(WireFault::TooLong),
-                    (_, LdapResponse::Entry(entry)) => entries.push(entry),
-                    (_, LdapResponse::Reference) => {}
+                    (_, LdapResponse::Entry(entry)) if entries.len() < max_entries => entries.push(entry),
+                    // Samba ignores the limit of a search.
+                    (_, LdapResponse::Entry(_) | LdapResponse::Reference) => {}
                 }
             }
         };
@@ -225,6 +230,14 @@ mod tests {
         assert!(matches!(fault(&other).await, WireFault::Malformed), "it answers another request");
         other[4] = 0;
         assert!(matches!(fault(&other).await, WireFault::Ended(_)));
+    }
+
+    #[tokio::test]
+    async fn entries_beyond_the_limit_are_dropped() {
+        let entry: &[u8] = b"\x30\x09\x02\x01\x01\x64\x04\x04\0\x30\0";
+        let (mut connection, _server) = answered(&[entry, entry, SUCCESS].concat()).await;
+        let search = LdapSearch { base: "", filter: "(cn=*)", attributes: &[], max_entries: 1 };
+        assert_eq!(connection.search(&search, true).await.unwrap().0.len(), 1);
     }
 
     #[test]

@@ -133,6 +133,14 @@ pub(super) fn search(search: &LdapSearch<'_>) -> Option<Vec<u8>> {
     Some(element(SEARCH, &parts.concat()))
 }
 
+/// Follows a search, and asks for its first page alone (RFC 2696). A server may ignore it.
+pub(super) fn first_page(entries: u32) -> Vec<u8> {
+    const CONTROLS: u8 = 0xa0;
+    const PAGED_RESULTS: &str = "1.2.840.113556.1.4.319";
+    let page = element(SEQUENCE, &[number(INTEGER, entries), ber::text("")].concat());
+    element(CONTROLS, &element(SEQUENCE, &[ber::text(PAGED_RESULTS), element(OCTET_STRING, &page)].concat()))
+}
+
 /// Reads the content of a message: the number of its request, and the response.
 pub(super) fn response(message: &[u8]) -> Option<(u32, LdapResponse)> {
     let mut reader = BerReader(message);
