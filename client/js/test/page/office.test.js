@@ -44,6 +44,7 @@ before(async () => {
   const claims = ({ login, name }) => ({ preferred_username: login, name, groups: ["Bell ringers"] });
   const accounts = Object.fromEntries(PEOPLE.map((person) => [`id-${person.login}`, claims(person)]));
   [dev, provider, browser] = await Promise.all([startNode(), startProvider({ accounts }), launch()]);
+  await connectProvider();
   backend = new Server({ url: new URL(dev.api).origin, apiKey: dev.api_key });
   chatPage = dev.page.replace("127.0.0.1", "localhost");
   const service = new URL(dev.page).origin;
@@ -70,6 +71,17 @@ async function follow(page, words) {
   const script = `"$CAMPANILE_BIN" ${command.replace("https://login.acme.example", provider.issuer)} --json`;
   const env = { ...process.env, CAMPANILE_CONFIG: dev.config };
   return JSON.parse((await promisify(execFile)("sh", ["-c", script], { cwd: dev.directory, env })).stdout);
+}
+
+async function connectProvider() {
+  await writeFile(join(dev.directory, "acme.secret"), SECRET, { mode: 0o600 });
+  const added = await follow("operate/providers.md", "provider add");
+  provider.register({
+    clientId: added.client_id,
+    clientSecret: SECRET,
+    redirectUrls: added.redirect_urls,
+    backchannelUrl: added.backchannel_url,
+  });
 }
 
 /** For a moment a node goes by its last look at the provider. */
@@ -124,15 +136,7 @@ async function connectDirectory() {
   return scim;
 }
 
-test("an office connects its provider and its directory", { skip }, async (t) => {
-  await writeFile(join(dev.directory, "acme.secret"), SECRET, { mode: 0o600 });
-  const added = await follow("operate/providers.md", "provider add");
-  provider.register({
-    clientId: added.client_id,
-    clientSecret: SECRET,
-    redirectUrls: added.redirect_urls,
-    backchannelUrl: added.backchannel_url,
-  });
+test("an office has connected its provider, and connects its directory", { skip }, async (t) => {
   const scim = await connectDirectory();
   const maria = await open(dev.page);
   const lena = await open(`${intranet.url}/team?floor=2#news`, PHONE);
