@@ -1,5 +1,5 @@
-import "./page/kit-DAI2L75V.js";
-import "./page/chunk-HDEO6MQT.js";
-import "./page/chunk-3QEWWVPC.js";
-import "./page/chunk-4RO42ZU2.js";
-import "./page/chunk-NRX57EQJ.js";
+import "./page/kit-K6E7QLMC.js";
+import "./page/chunk-HFT6ELF3.js";
+import "./page/chunk-TUUZPY4V.js";
+import "./page/chunk-4SCEH22X.js";
+import "./page/chunk-24TPKR6P.js";
