@@ -2,6 +2,7 @@
 //! replica. Long because the whole log format is in one place.
 
 mod conversation;
+mod imported;
 
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
@@ -34,9 +35,10 @@ use crate::sealed::{SealedText, sealed_len};
 use crate::staff::StaffCommand;
 use crate::user::{AccountKind, Contact, Privacy, Profile, UserSettings};
 
+pub use crate::original::Original;
 pub use crate::wire::{ReadAudience, Revoked};
 pub use conversation::{
-    ConversationAction, ConversationCommand, Form, Original, PlainBody, PlainForm, SealTexts, SealedForm, ThreadChange,
+    ConversationAction, ConversationCommand, Form, PlainBody, PlainForm, SealTexts, SealedForm, ThreadChange,
 };
 
 /// The payload of one log entry: commands of many conversations, and the time at which they are applied.

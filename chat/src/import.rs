@@ -8,12 +8,12 @@ use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use crate::codec::{self, Kind};
-use crate::command::{Command, EntryBatch, Original};
 use crate::event::{Relations, Role, SealedBody};
 use crate::group::GroupSettings;
-use crate::ids::{AppId, ClientMsgId, ConversationId, UserId};
+use crate::ids::{ClientMsgId, ConversationId, UserId};
 use crate::ledger::Subject;
 use crate::limits;
+use crate::original::Original;
 use crate::permission::PermissionSet;
 use crate::sealed::SealedText;
 use crate::user::Profile;
@@ -178,17 +178,4 @@ pub fn split_position(position: u32) -> Option<(usize, usize)> {
 
 pub fn is_imported(position: u32) -> bool {
     split_position(position).is_some()
-}
-
-impl EntryBatch {
-    /// The imported item at a position from the index, with its conversation.
-    pub fn imported(&self, position: u32) -> Option<(&AppId, &ConversationId, &ImportItem)> {
-        let (command, item) = split_position(position)?;
-        match self.commands.get(command)? {
-            Command::Import { app, command: ImportCommand::History { conversation, items, .. } } => {
-                Some((app, conversation, items.get(item)?))
-            }
-            _ => None,
-        }
-    }
 }

@@ -56,6 +56,7 @@ pub mod login;
 mod mangled;
 pub mod muting;
 pub mod notice;
+mod original;
 pub mod poll;
 pub mod privacy;
 pub mod provider;

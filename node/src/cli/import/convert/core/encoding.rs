@@ -8,6 +8,7 @@ use crate::cli::user_import::decode;
 
 /// The encoding is recognized by this much of the text.
 const SAMPLE_BYTES: u64 = 64 * 1024;
+const DECODED_BYTES: usize = 8 * 1024;
 
 pub(crate) fn as_utf_8<'a>(mut input: impl Read + 'a) -> io::Result<Box<dyn BufRead + 'a>> {
     let mut start = Vec::new();
@@ -18,7 +19,7 @@ pub(crate) fn as_utf_8<'a>(mut input: impl Read + 'a) -> io::Result<Box<dyn BufR
         return Ok(Box::new(input));
     }
     let decoder = Some(encoding.new_decoder_without_bom_handling());
-    Ok(Box::new(BufReader::new(Transcoder { input, decoder })))
+    Ok(Box::new(BufReader::new(Transcoder { input, decoder, decoded: Cursor::default() })))
 }
 
 /// JSON begins with an ASCII character.
@@ -33,28 +34,32 @@ fn recognize(start: &[u8]) -> &'static Encoding {
     }
 }
 
-/// Needs a buffer that holds at least one character.
+/// Decodes into a buffer of its own, because a caller's may be too small for a character.
 struct Transcoder<R> {
     input: R,
     /// None after the end.
     decoder: Option<Decoder>,
+    decoded: Cursor<Vec<u8>>,
 }
 
 impl<R: BufRead> Read for Transcoder<R> {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
-        while let Some(decoder) = &mut self.decoder {
+        loop {
+            let taken = self.decoded.read(buffer)?;
+            let Some(decoder) = self.decoder.as_mut().filter(|_| taken == 0 && !buffer.is_empty()) else {
+                return Ok(taken);
+            };
             let bytes = self.input.fill_buf()?;
             let is_last = bytes.is_empty();
-            let (_, read, written, _) = decoder.decode_to_utf8(bytes, buffer, is_last);
+            let mut decoded = vec![0; DECODED_BYTES];
+            let (_, read, written, _) = decoder.decode_to_utf8(bytes, &mut decoded, is_last);
             self.input.consume(read);
+            decoded.truncate(written);
+            self.decoded = Cursor::new(decoded);
             if is_last {
                 self.decoder = None;
             }
-            if written > 0 || read == 0 {
-                return Ok(written);
-            }
         }
-        Ok(0)
     }
 }
 
