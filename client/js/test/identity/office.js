@@ -13,11 +13,11 @@ import WebSocket from "ws";
 import { startCluster } from "../console/cluster.js";
 
 /** @param {import("node:http").RequestListener} answer */
-export async function serve(answer) {
+export async function serve(answer, host = "127.0.0.1") {
   const server = createServer(answer);
-  await once(server.listen(0, "127.0.0.1"), "listening");
+  await once(server.listen(0, host), "listening");
   const { port } = /** @type {import("node:net").AddressInfo} */ (server.address());
-  return { url: `http://127.0.0.1:${port}`, close: () => server.close().closeAllConnections() };
+  return { url: `http://${host}:${port}`, close: () => server.close().closeAllConnections() };
 }
 
 export function newVerifier() {

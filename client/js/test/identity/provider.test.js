@@ -303,7 +303,11 @@ test("a backend signs with the keys that it has", { skip }, async (t) => {
   const shared = { ...single[0], alg: "HS256", privateKey: new TextEncoder().encode(single[0].pem) };
   assert.match((await answerTo(shared, "127.0.0.6")).message, /sign with RS256, ES256 or EdDSA/);
   // The node may only call 127.0.0.1.
-  await assert.rejects(addKey("private", "--key-set", backend.url.replace("127.0.0.1", "127.0.0.2")), /is not public/);
+  let calls = 0;
+  const forbidden = await serve((_, response) => response.end(String(++calls)), "127.0.0.2");
+  t.after(forbidden.close);
+  await assert.rejects(addKey("private", "--key-set", forbidden.url), /is not public/);
+  assert.equal(calls, 0);
 });
 
 test("SCIM and the provider of one office share each account, and who leaves there is out", { skip }, async () => {
