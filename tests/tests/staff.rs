@@ -111,6 +111,18 @@ POST   /v1/containments/release        security
 POST   /v1/join-tokens                 -
 DELETE /v1/join-tokens                 operator security
 PUT    /v1/level                       operator
+POST   /v1/apps/{app}/imports/users    app_admin
+POST   /v1/apps/{app}/imports/files    app_admin
+POST   /v1/apps/{app}/imports/wanted/{conversation}    app_admin
+POST   /v1/apps/{app}/imports/history/{conversation}   app_admin
+GET    /v1/apps/{app}/providers        operator security auditor app_admin
+GET    /v1/apps/{app}/providers/{id}   operator security auditor app_admin
+PUT    /v1/apps/{app}/providers/{id}   app_admin
+DELETE /v1/apps/{app}/providers/{id}   operator security app_admin
+GET    /v1/staff-providers             operator security auditor
+GET    /v1/staff-providers/{id}        operator security auditor
+PUT    /v1/staff-providers/{id}        -
+DELETE /v1/staff-providers/{id}        security
 GET    /v1/apps/{app}/ldap             operator security auditor app_admin
 PUT    /v1/apps/{app}/ldap             app_admin
 DELETE /v1/apps/{app}/ldap             operator security app_admin
@@ -227,6 +239,7 @@ fn harmless((method, path): &Resource, app: &str) -> (String, Option<Value>) {
         ("{carrier}", "web"),
         ("{group}", &backup),
         ("{review}", "none"),
+        ("{conversation}", "p:none:nobody"),
     ];
     let named = named.into_iter().chain([("{key}", "none"), ("{name}", "nobody"), ("{user}", "nobody")]);
     let path = named.fold(path.clone(), |path, (name, value)| path.replace(name, value));
@@ -329,7 +342,8 @@ async fn who_looks_after_one_app_reaches_no_other() -> Result<()> {
     stage.cluster.admin(1)?.call(&NewApp { app: chat::ids::AppId::new("shop")?, name: "Shop".to_owned() }).await?;
     let token = hire(&stage, "eve", &[StaffRole::AppAdmin], HOUR_MS).await?.token;
     let eve = at(&stage, 1, &token)?;
-    for (resource, roles) in matrix().iter().filter(|(resource, _)| resource.1 != "/v1/me") {
+    let is_own = |path: &str| path == "/v1/me" || path.starts_with("/v1/me/");
+    for (resource, roles) in matrix().iter().filter(|(resource, _)| !is_own(&resource.1)) {
         if roles.contains(&StaffRole::AppAdmin) {
             let (path, body) = harmless(resource, "shop");
             let answer = eve.ask(&resource.0, &path, body).await?;

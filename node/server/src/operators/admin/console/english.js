@@ -188,6 +188,8 @@ export const english = {
   "app.client.add": "let a page or app connect",
   "app.client.remove": "removed a page or app",
   "staff.add": "added staff",
+  "app.scim_key.make": "made a key for SCIM",
+  "staff.link": "linked staff to a person of a directory",
   "staff.revoke": "revoked staff",
   "provider.login": "logged in at a provider",
   "provider.logout": "ended a login from a provider",

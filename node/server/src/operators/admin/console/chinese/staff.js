@@ -59,6 +59,8 @@ export const ofStaff = {
   "app.client.add": "允许页面或应用连接",
   "app.client.remove": "移除页面或应用",
   "staff.add": "添加员工",
+  "app.scim_key.make": "生成 SCIM 密钥",
+  "staff.link": "将员工账号关联到目录中的人员",
   "staff.revoke": "撤销员工账号",
   "provider.login": "通过身份提供方登录",
   "provider.logout": "退出身份提供方的登录",
