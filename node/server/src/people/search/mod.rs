@@ -30,6 +30,7 @@ use storage::{StorageError, TextKind, Texts};
 
 use crate::apps::quota;
 use crate::auth::{AccountStatus, account_status};
+use crate::fresh_read::read_failure;
 use crate::peers::Topic;
 use crate::started_cluster::StartedCluster;
 use changes::{Changed, Changes};
@@ -92,7 +93,7 @@ impl UserSearch {
             return Err(ErrorCode::NotSwitchedOn);
         }
         quota::load_remote_counts(cluster, app).await;
-        if quota::users(cluster, app).map_err(unreadable)? > limits::FIND_USERS {
+        if quota::users(cluster, app).map_err(read_failure)? > limits::FIND_USERS {
             return Err(ErrorCode::LimitReached);
         }
         let mut by_node: BTreeMap<NodeId, Vec<ShardId>> = BTreeMap::new();
@@ -212,7 +213,7 @@ impl SearchInner {
             };
             if let Err(error) = updated {
                 names.remove(&shard);
-                return Err(unreadable(error));
+                return Err(read_failure(error));
             }
         }
         for shard in shards {
@@ -220,7 +221,7 @@ impl SearchInner {
                 // Noted before the first read, so that no change is missed.
                 self.changes.begin(app, *shard);
                 let view = cluster.view_here(*shard).ok_or(ErrorCode::Unavailable)?;
-                names.insert(*shard, self.read_all(&view, app).map_err(unreadable)?);
+                names.insert(*shard, self.read_all(&view, app).map_err(read_failure)?);
             }
         }
         Ok(names.values().map(ShardNames::len).sum())
@@ -286,12 +287,4 @@ impl SearchInner {
             self.changes.end(&oldest);
         }
     }
-}
-
-fn unreadable(error: StorageError) -> ErrorCode {
-    if error.is_repairable() {
-        return ErrorCode::Unavailable;
-    }
-    tracing::error!(event = "names_unreadable", %error, "cannot read the names of users");
-    ErrorCode::Internal
 }
