@@ -31,6 +31,28 @@ fn a_load_is_measured_and_every_promise_checked() -> Result<()> {
     check(&summarize(&plan, described, 1, measured?))
 }
 
+/// `campanile-bench connect --login-rate`, with more accounts than the admin listener accepts connections at once.
+#[test]
+fn a_storm_of_logins_is_measured() -> Result<()> {
+    let _place = crate::in_a_thread(crate::with_another());
+    let mut subject = SystemUnderTest::spawn(SpawnOptions { nodes: 1, shards: 2, tls: false }, Progress::Silent)?;
+    let mut shape = Shape::groups(1, 5, 1);
+    let first = shape.users;
+    shape.users += 60;
+    let second = Duration::from_secs(1);
+    let load = Load::steady(Some(Loop::Closed { window: 1 }), second / 5, second, Duration::from_secs(30));
+    let mut plan = RunPlan::new("connect", shape, Load { logins_per_s: Some(60.0), ..load });
+    plan.first = first;
+    plan.accounts_first = true;
+    let measured = subject.run(&plan, None, Progress::Silent);
+    let described = subject.described();
+    subject.stop(false, Progress::Silent);
+    let summary = summarize(&plan, described, 1, measured?);
+    assert_eq!(summary.checks.broken(), 0, "{:?}", summary.checks);
+    assert!(summary.latencies.get("login").context("no login latencies")?.count > 0);
+    Ok(())
+}
+
 fn check(summary: &Summary) -> Result<()> {
     let checks = &summary.checks;
     assert_eq!((checks.broken(), summary.exit_code), (0, 0), "{checks:?} {:?}", summary.counts.errors);

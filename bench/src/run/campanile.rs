@@ -24,7 +24,8 @@ use crate::workload::Shape;
 
 /// Groups created at once.
 const GROUPS_AT_ONCE: usize = 8;
-const ACCOUNTS_AT_ONCE: usize = 64;
+/// Each request opens a connection, and the admin listener refuses too many new ones from one address.
+const ACCOUNTS_AT_ONCE: usize = limits::ADMIN_GUESTS_PER_ADDRESS / 2;
 const TOKEN_LIFETIME: Duration = Duration::from_secs(20 * 3_600);
 
 /// A cluster and its processes.
