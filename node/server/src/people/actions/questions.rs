@@ -118,9 +118,10 @@ impl LoginQuestions {
         // The devices that the stranger has logged out are the user's.
         let found_ms =
             asked.filter(|asked| asked.kind == LoginQuestionKind::DevicesLoggedOut).map(|asked| asked.time_ms);
+        // Detection sees the request, so the question can get into the log before the logout.
+        let period = found_ms.map(|ms| ms.saturating_sub(FOUND_WITHIN_MS)..=ms + chat::limits::REQUEST_TIMEOUT_MS);
         for (own, at_ms) in logged_out {
-            let by_stranger =
-                found_ms.is_some_and(|found_ms| (found_ms.saturating_sub(FOUND_WITHIN_MS)..=found_ms).contains(&at_ms));
+            let by_stranger = period.as_ref().is_some_and(|period| period.contains(&at_ms));
             if by_stranger && Some(&own) != device.as_ref() {
                 self.change(app, user, LoginCommand::AllowDevice { device: own }).await?;
             }
