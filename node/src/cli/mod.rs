@@ -90,6 +90,7 @@ mod reference_tests;
 mod request_commands;
 mod retention_args;
 mod retention_commands;
+mod retryable;
 mod rule_commands;
 mod security_args;
 mod security_commands;

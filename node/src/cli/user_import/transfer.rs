@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use crate::cli::retryable::is_temporary;
 use chat::ids::AppId;
 use chat::limits;
 use futures_util::{StreamExt, stream};
@@ -119,14 +120,5 @@ fn outcome(created: bool, problem: Option<ListedUserProblem>, attempt: u32) -> I
         Some(problem) if problem.name == "account_exists" => ImportOutcome::Exists { repeated: attempt > 1 },
         Some(problem) if problem.retryable => ImportOutcome::Unknown(problem.message),
         Some(problem) => ImportOutcome::Failed(problem.message),
-    }
-}
-
-fn is_temporary(error: &AdminError) -> bool {
-    const TEMPORARY: [&str; 4] = ["overloaded", "unavailable", "rate_limited", "outcome_unknown"];
-    match error {
-        AdminError::Connect { .. } | AdminError::Timeout { .. } | AdminError::Http { .. } => true,
-        AdminError::Refused { problem } => TEMPORARY.contains(&problem.name.as_str()),
-        _ => false,
     }
 }

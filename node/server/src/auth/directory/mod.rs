@@ -44,7 +44,7 @@ pub(crate) struct Directory {
     name: KeyId,
 }
 
-/// What the operator allows for people who have no account yet.
+/// The operator's rules for people who have no account yet.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct AdmissionRules {
     pub(crate) creates: bool,

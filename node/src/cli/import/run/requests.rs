@@ -3,7 +3,6 @@
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
 
-use chat::errors::ErrorCode;
 use chat::ids::AppId;
 use node::admin::{AdminClient, AdminError};
 use node::importing::api::{ImportCounts, ImportPeople, PersonFate};
@@ -12,6 +11,7 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 use tokio::time::sleep;
 
+use crate::cli::retryable::{is_refused_for_now, is_temporary};
 use crate::cli::{Code, CommandFailure, Exit};
 
 /// A request is given up after this time. It is enough for a node to restart.
@@ -77,18 +77,4 @@ impl ImportTarget {
 
 pub(super) fn to_json(value: &impl Serialize) -> Vec<u8> {
     serde_json::to_vec(value).expect("checked lines have only texts for keys")
-}
-
-pub(super) fn has_code(error: &AdminError, code: ErrorCode) -> bool {
-    matches!(error, AdminError::Refused { problem } if problem.code == code.number())
-}
-
-fn is_refused_for_now(error: &AdminError) -> bool {
-    let codes = [ErrorCode::Overloaded, ErrorCode::Unavailable, ErrorCode::RateLimited, ErrorCode::OutcomeUnknown];
-    codes.into_iter().any(|code| has_code(error, code))
-}
-
-fn is_temporary(error: &AdminError) -> bool {
-    matches!(error, AdminError::Connect { .. } | AdminError::Timeout { .. } | AdminError::Http { .. })
-        || is_refused_for_now(error)
 }

@@ -16,8 +16,9 @@ use tokio::sync::{OnceCell, Semaphore};
 use uuid::Uuid;
 
 use super::interrupted;
-use super::requests::{ImportTarget, has_code};
+use super::requests::ImportTarget;
 use crate::cli::CommandFailure;
+use crate::cli::retryable::has_code;
 
 const UPLOADS_AT_ONCE: usize = 4;
 /// Bytes of a file in one request. They must arrive within the listener's time for a body.

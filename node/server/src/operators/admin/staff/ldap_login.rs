@@ -1,19 +1,18 @@
 //! `/v1/login/ldap`: staff log in with the name and password of their LDAP directory. The result is a token of their
 //! account for some hours, as after a login at a provider.
 
-use actix_web::http::header::{CACHE_CONTROL, HeaderValue};
 use actix_web::{HttpRequest, HttpResponse, web};
 use chat::ids::UserId;
 use chat::provider::ProviderOwner;
 use serde::{Deserialize, Serialize};
 use zeroize::Zeroizing;
 
-use super::provider_login::reveal_token;
+use super::StaffService;
+use super::provider_login::{respond_with_token, reveal_token};
 use super::secret::StaffToken;
-use super::{CreatedStaff, StaffService};
 use crate::ldap::LdapService;
 use crate::operator_error::OperatorRefusal;
-use crate::operators::admin::server::{AdminShared, respond};
+use crate::operators::admin::server::AdminShared;
 use crate::providers::{STAFF_LOGIN_PATH, visitor_of};
 
 /// `POST /v1/login/ldap`.
@@ -49,7 +48,5 @@ async fn log_in(
         let expires_ms = ldap.begin_staff_login(person, token.hash()).await?;
         reveal_token(&accounts, (&request, &shared), &directory, &token, expires_ms).await
     };
-    let mut response = respond::<CreatedStaff>(Box::pin(issued).await);
-    response.headers_mut().insert(CACHE_CONTROL, HeaderValue::from_static("no-store"));
-    response
+    respond_with_token(Box::pin(issued).await)
 }

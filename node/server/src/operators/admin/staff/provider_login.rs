@@ -110,6 +110,11 @@ async fn finish(
     if let Err(refusal) = &result {
         service.record_refusal(&visitor_of(&request), refusal).await;
     }
+    respond_with_token(result)
+}
+
+/// No cache may keep the token.
+pub(super) fn respond_with_token(result: Result<CreatedStaff, OperatorRefusal>) -> HttpResponse {
     let mut response = respond(result);
     response.headers_mut().insert(CACHE_CONTROL, HeaderValue::from_static("no-store"));
     response

@@ -1,14 +1,12 @@
 //! Records refused tokens as refused logins. So the same limit for their records applies, and detection counts them.
 
-use actix_web::http::header::USER_AGENT;
 use actix_web::{HttpRequest, HttpResponse};
 use chat::errors::ErrorCode;
-use chat::limits;
-use security::record::bounded;
 use security::watch::signals::{STAFF_TOKEN_REPEATED, STAFF_TOKEN_WRONG};
-use security::{LoginOutcome, Method, Visitor};
+use security::{LoginOutcome, Method};
 
 use crate::operators::admin::server::{AdminShared, unauthorized};
+use crate::providers::visitor_of;
 
 /// Records that the token was refused, and returns the response.
 pub(in crate::operators::admin) async fn refuse_token(
@@ -25,19 +23,10 @@ pub(in crate::operators::admin) async fn refuse_token(
 }
 
 pub(super) async fn record_refusal(request: &HttpRequest, shared: &AdminShared, code: ErrorCode, reason: String) {
-    let Some(from) = request.peer_addr() else { return };
-    let agent = request.headers().get(USER_AGENT).and_then(|value| value.to_str().ok()).unwrap_or_default();
-    let visitor = Visitor {
-        ip: from.ip(),
-        port: from.port(),
-        user_agent: bounded(agent, limits::USER_AGENT_BYTES),
-        tls: None,
-        page: None,
-        device: None,
-        new_device: None,
-        tag: None,
-    };
+    if request.peer_addr().is_none() {
+        return;
+    }
     let outcome = LoginOutcome::Refused { claimed: None, code, reason };
     // The request is refused without a record, too.
-    let _ = shared.security.login(&visitor, Method::Token, outcome).await;
+    let _ = shared.security.login(&visitor_of(request), Method::Token, outcome).await;
 }

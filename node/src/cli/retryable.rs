@@ -1,0 +1,18 @@
+//! Tells the errors of the admin API after which a command can try again.
+
+use chat::errors::ErrorCode;
+use node::admin::AdminError;
+
+pub(super) fn has_code(error: &AdminError, code: ErrorCode) -> bool {
+    matches!(error, AdminError::Refused { problem } if problem.code == code.number())
+}
+
+pub(super) fn is_refused_for_now(error: &AdminError) -> bool {
+    let codes = [ErrorCode::Overloaded, ErrorCode::Unavailable, ErrorCode::RateLimited, ErrorCode::OutcomeUnknown];
+    codes.into_iter().any(|code| has_code(error, code))
+}
+
+pub(super) fn is_temporary(error: &AdminError) -> bool {
+    matches!(error, AdminError::Connect { .. } | AdminError::Timeout { .. } | AdminError::Http { .. })
+        || is_refused_for_now(error)
+}
