@@ -139,7 +139,7 @@ fn encoded_len(value: &impl Serialize) -> usize {
     codec::encode_with(Kind::Entry, value, <[u8]>::len).unwrap_or(limits::PEER_FRAME_BYTES)
 }
 
-/// What a command has added, and the number of items that it refused.
+/// The numbers of items that a command has added and refused.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct ImportTally {
     pub groups: u8,

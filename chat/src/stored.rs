@@ -159,7 +159,7 @@ pub mod uses {
         "strangers write to the user",
         "sealed with the user's key, shown to no other user",
     );
-    /// What an organization's directory says about a person.
+    /// A person's attributes from an organization's directory.
     pub const DIRECTORY: Use =
         new_use("letting in the people of an organization", ACCOUNT_LIFE, "the user in the key", "profile")
             .with_impact(

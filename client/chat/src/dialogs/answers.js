@@ -1,5 +1,5 @@
 // @ts-check
-// What only the service knows and a dialog depends on, such as what the directory owns.
+// Answers of the service that a dialog depends on, such as the fields that the directory owns.
 
 /** @import { ChatClient } from "@campanile/client" */
 

@@ -1,5 +1,5 @@
 // @ts-check
-// What is shown only once: the key for the authenticator app, and the recovery codes.
+// Secrets that are shown only once: the key for the authenticator app, and the recovery codes.
 
 import { make, tell } from "../dom.js";
 import { t } from "../language.js";

@@ -1,4 +1,4 @@
-// What the fake client answers about the second factor. The right code is 123456, and 000000 is one wrong code too many.
+// The fake client's answers about the second factor. The right code is 123456, and 000000 is one wrong code too many.
 
 const CODES = Array.from({ length: 10 }, (_, place) => `abcd-efgh-jkmn-pqr${place}`);
 const SQUARE = '<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 9 9"><path d="M1 1h3v3H1zM5 5h3v3H5z"/></svg>';
