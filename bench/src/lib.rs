@@ -4,6 +4,7 @@
 mod backends;
 pub mod barrier;
 pub mod beside;
+pub mod budget;
 pub mod capacity;
 pub mod check;
 pub mod compare;

@@ -46,7 +46,7 @@ impl WatchedProcess {
     /// Bytes written to disk so far.
     pub fn written_bytes(&self) -> io::Result<u64> {
         let counters = std::fs::read_to_string(format!("/proc/{}/io", self.pid))?;
-        let bytes = counters.lines().find_map(|line| line.strip_prefix("write_bytes: ")?.trim().parse().ok());
+        let bytes = parse_written_bytes(&counters);
         bytes.ok_or_else(|| io::Error::other(format!("/proc/{}/io has an unexpected format", self.pid)))
     }
 
@@ -64,6 +64,11 @@ impl WatchedProcess {
             written_bytes: self.written_bytes().ok(),
         })
     }
+}
+
+/// Reads the file `io` of a process or a thread.
+pub(crate) fn parse_written_bytes(counters: &str) -> Option<u64> {
+    counters.lines().find_map(|line| line.strip_prefix("write_bytes: ")?.trim().parse().ok())
 }
 
 /// User and system time. The name in parentheses may contain any character.

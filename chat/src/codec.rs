@@ -55,6 +55,10 @@ const MAX_BYTES: usize = crate::limits::PEER_FRAME_BYTES;
 /// A larger buffer is freed after use.
 const KEPT_CAPACITY: usize = 256 * 1024;
 
+/// The longest list whose length bincode writes as one byte, and the position of that byte in an envelope.
+const SHORT_LIST_ITEMS: usize = 250;
+const LIST_LEN_AT: usize = 2;
+
 fn config() -> impl bincode::config::Config {
     bincode::config::standard().with_limit::<MAX_BYTES>()
 }
@@ -85,6 +89,24 @@ pub fn encode_with<T: Serialize, R>(kind: Kind, value: &T, read: impl FnOnce(&[u
         BUFFER.set(buffer);
     }
     result
+}
+
+/// The number of items in an envelope with a list of at most [`SHORT_LIST_ITEMS`].
+pub(crate) fn short_list_len(envelope: &[u8]) -> usize {
+    usize::from(envelope[LIST_LEN_AT])
+}
+
+/// Appends items to the list in an envelope without decoding it. It may have [`SHORT_LIST_ITEMS`] afterwards.
+pub(crate) fn extend_short_list<T: Serialize>(kind: Kind, envelope: &[u8], items: &[T]) -> Result<Bytes, CodecError> {
+    let len = short_list_len(envelope) + items.len();
+    if len > SHORT_LIST_ITEMS {
+        return Err(CodecError::TooLarge { len, max: SHORT_LIST_ITEMS });
+    }
+    encode_with(kind, &items, |appended| {
+        let mut joined = [envelope, &appended[LIST_LEN_AT + 1..]].concat();
+        joined[LIST_LEN_AT] = len as u8;
+        joined.into()
+    })
 }
 
 /// Decodes an envelope of `kind`; every byte must be used.

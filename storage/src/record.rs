@@ -110,7 +110,12 @@ pub(crate) struct IdentityRecord {
 }
 
 pub(crate) fn encode<T: Serialize>(value: &T) -> Bytes {
-    codec::encode(Kind::Engine, value).expect("engine records are bounded and have no unencodable parts")
+    encode_with(value, Bytes::copy_from_slice)
+}
+
+/// Passes the encoded value to `read`, without a copy.
+pub(crate) fn encode_with<T: Serialize, R>(value: &T, read: impl FnOnce(&[u8]) -> R) -> R {
+    codec::encode_with(Kind::Engine, value, read).expect("engine records are bounded and have no unencodable parts")
 }
 
 pub(crate) fn decode<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, CodecError> {

@@ -5,11 +5,12 @@
 use std::time::Duration;
 
 use anyhow::{Context, Result};
+use bench::budget;
 use bench::engine::{Load, LoadPhase, Loop};
 use bench::progress::Progress;
-use bench::run::RunPlan;
 use bench::run::subject::SystemUnderTest;
 use bench::run::summarize::summarize;
+use bench::run::{RunError, RunPlan};
 use bench::spawn::SpawnOptions;
 use bench::summary::Summary;
 use bench::workload::Shape;
@@ -50,6 +51,30 @@ fn a_storm_of_logins_is_measured() -> Result<()> {
     let summary = summarize(&plan, described, 1, measured?);
     assert_eq!(summary.checks.broken(), 0, "{:?}", summary.checks);
     assert!(summary.latencies.get("login").context("no login latencies")?.count > 0);
+    Ok(())
+}
+
+/// `campanile-bench group --budget`. It fails if a step's functions were renamed.
+#[test]
+fn a_budget_finds_the_steps_of_a_message() -> Result<()> {
+    let _place = crate::in_a_thread(crate::with_another());
+    let subject = SystemUnderTest::spawn(SpawnOptions { nodes: 3, shards: 2, tls: false }, Progress::Silent)?;
+    let second = Duration::from_secs(1);
+    let load = Load::steady(Some(Loop::Closed { window: 16 }), second, 3 * second, Duration::from_secs(30));
+    let measured = budget::measure(&subject, &RunPlan::new("group", Shape::groups(4, 2, 2), load), Progress::Silent);
+    subject.stop(false, Progress::Silent);
+    let (summary, budget) = match measured {
+        Err(RunError::Usage(reason)) => {
+            println!("SKIPPED the budget: {reason}");
+            return Ok(());
+        }
+        measured => measured?,
+    };
+    assert_eq!(summary.checks.broken(), 0, "{:?}", summary.checks);
+    let steps = ["client sockets", "session", "route", "admit", "Raft", "send to peers", "decode", "index", "deliver"];
+    for step in steps.into_iter().chain(["parse", "seal", "open, write JSON"]) {
+        assert!(budget.step_us(step) > 0.0, "{step}\n{budget}");
+    }
     Ok(())
 }
 

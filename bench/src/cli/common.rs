@@ -15,7 +15,7 @@ use bench::slo::{self, Slo};
 use bench::summary::Summary;
 use bench::systems::{Clients, RivalSystem};
 use bench::workload::Shape;
-use bench::{beside, files};
+use bench::{beside, budget, files};
 use clap::{ArgGroup, Args, ValueEnum};
 use serde_json::{Value, json};
 
@@ -63,6 +63,9 @@ pub(super) struct CommonArgs {
     /// Repeat this many times on the same system, with new users and groups, and report medians.
     #[arg(long, value_name = "COUNT", default_value_t = 1, value_parser = clap::value_parser!(u32).range(1..=100))]
     pub(super) runs: u32,
+    /// Also show the budget of a message: the CPU time of each of its steps, and the bytes written. Needs `perf`.
+    #[arg(long, requires = "spawn", conflicts_with_all = ["beside", "processes", "runs"])]
+    budget: bool,
     /// Write summary.json, timeline.csv, histograms and report.html to this directory.
     #[arg(long, value_name = "DIR")]
     pub(super) out: Option<PathBuf>,
@@ -128,6 +131,9 @@ impl CommonArgs {
         if !self.beside.is_empty() {
             return self.run_beside(plan, kills, slos);
         }
+        if self.budget {
+            return self.run_with_budget(plan, kills, slos);
+        }
         self.with_subject(plan.shape.users, |subject, progress| {
             let mut summaries = Vec::new();
             for number in 1..=self.runs {
@@ -142,6 +148,17 @@ impl CommonArgs {
             Ok(Summary::of_runs(summaries).context("there was no run")?)
         })
         .and_then(|summary| self.output(summary, slos))
+    }
+
+    fn run_with_budget(&self, plan: &RunPlan, kills: Option<&Kills>, slos: &[Slo]) -> Result<u8, BenchFailure> {
+        if kills.is_some() {
+            return Err(anyhow::anyhow!("a budget needs nodes that keep running: remove --budget").into());
+        }
+        let measure = |subject: &mut SystemUnderTest, progress| Ok(budget::measure(subject, plan, progress)?);
+        let (summary, budget) = self.with_subject(plan.shape.users, measure)?;
+        let code = self.output(summary, slos)?;
+        print(&budget);
+        Ok(code)
     }
 
     /// Starts the system, passes it to `work`, and stops it even if `work` fails.

@@ -23,7 +23,7 @@ pub enum IdError {
     Form { what: &'static str, text: String, expected: &'static str },
 }
 
-fn check(what: &'static str, text: &str, max: usize, allowed: fn(char) -> bool) -> Result<(), IdError> {
+fn check(what: &'static str, text: &str, max: usize, allowed: impl Fn(char) -> bool) -> Result<(), IdError> {
     if text.is_empty() {
         return Err(IdError::Empty { what });
     }

@@ -1,7 +1,8 @@
 //! Parses a client's text into a valid request, or returns an error that names the invalid field.
 //!
 //! Parsing has two steps: JSON with limits ([`strict`]), then field by field, so that errors name the field. The
-//! `Deserialize` derive of `wire::ClientFrame` gives the same frames, which a test checks.
+//! `Deserialize` derive of `wire::ClientFrame` gives the same frames, which a test checks. `plain_text` reads the most
+//! frequent frame in one step.
 
 use crate::body::tidy_body;
 use crate::group::GroupChange;
@@ -17,6 +18,7 @@ mod group;
 mod later;
 mod logins;
 mod mend;
+mod plain_text;
 mod polls;
 mod privacy;
 mod problem;
@@ -33,12 +35,19 @@ pub use problem::{ParseError, Problem};
 
 /// Parses one client frame and checks its values. Unknown fields are ignored.
 pub fn parse_frame(text: &str) -> Result<ClientFrame, ParseError> {
+    let ClientFrame { id, request } = plain_text::read(text).map_or_else(|| read_fields(text), Ok)?;
+    let request = validate(normalize(request));
+    request.map(|request| ClientFrame { id, request }).map_err(|problem| ParseError { re: Some(id), problem })
+}
+
+/// Reads any frame, field by field.
+fn read_fields(text: &str) -> Result<ClientFrame, ParseError> {
     let mut fields = match mend::read_mended(text, strict::parse_object) {
         Ok(fields) => Fields(fields),
         Err(problem) => return Err(ParseError { re: frame_id(text), problem }),
     };
     let id: u64 = fields.required("id").map_err(|problem| ParseError { re: None, problem })?;
-    let request = parse_request(&mut fields).map(normalize).and_then(validate);
+    let request = parse_request(&mut fields);
     request.map(|request| ClientFrame { id, request }).map_err(|problem| ParseError { re: Some(id), problem })
 }
 

@@ -7,9 +7,14 @@ use crate::limits;
 /// Normalizes line ends to `\n`. The input may have `\r\n`, `\r`, vertical tabs or form feeds.
 pub fn tidy(text: &mut String) {
     const LINE_ENDS: [char; 3] = ['\r', '\u{b}', '\u{c}'];
-    if text.contains(LINE_ENDS) {
+    if has_byte(text, |byte| (0x0b..=0x0d).contains(&byte)) {
         *text = text.replace("\r\n", "\n").replace(LINE_ENDS, "\n");
     }
+}
+
+/// Returns true if any byte matches. It never stops early, so that the compiler tests many bytes at once.
+pub fn has_byte(text: &str, matches: impl Fn(u8) -> bool) -> bool {
+    text.bytes().fold(false, |found, byte| found | matches(byte))
 }
 
 /// Normalizes an emoji, so that reactions which look the same are equal. The emoji presentation selector follows
@@ -110,6 +115,9 @@ fn check(text: &str, max: usize, allowed: fn(char) -> bool) -> Result<(), TextEr
     }
     if text.len() > max {
         return Err(TextError::TooLong { len: text.len(), max });
+    }
+    if !has_byte(text, |byte| byte.is_ascii_control()) {
+        return Ok(());
     }
     match text.chars().find(|c| c.is_ascii_control() && !allowed(*c)) {
         Some(found) => Err(TextError::Control { found }),

@@ -67,7 +67,7 @@ pub(crate) use review::{
     open_reports, open_reports_in, parse_held, parse_report, parse_review_order, report, reports_of, review_indexing,
     review_order, review_orders,
 };
-pub(crate) use space::{ConversationPart, conversation_of};
+pub(crate) use space::{ConversationPart, StackKey, conversation_of};
 pub(crate) use staff::{all_staff, mute, mutes, staff, trial, trials};
 pub(crate) use thread::{
     SeqOrder, followed_threads, last_thread_run, thread, thread_answer, thread_follower, thread_followers,
@@ -128,8 +128,8 @@ pub(crate) fn list_order(app: &AppId, user: &UserId, order: u64) -> Bytes {
     of_app(app, Space::ListOrder, &[user.as_str().as_bytes()], &order.to_be_bytes())
 }
 
-pub(crate) fn conversation(app: &AppId, conversation: &ConversationId) -> Bytes {
-    of_app(app, Space::Conversation, &[], ConversationPart::new(conversation).get())
+pub(crate) fn conversation(app: &AppId, conversation: &ConversationId) -> StackKey {
+    StackKey::of_conversation(app, Space::Conversation, conversation)
 }
 
 /// The prefix of the app's groups, without its private conversations.
@@ -145,8 +145,8 @@ pub(crate) fn members(app: &AppId, conversation: &ConversationId) -> Bytes {
     of_app(app, Space::Member, &[ConversationPart::new(conversation).get()], b"")
 }
 
-pub(crate) fn member(app: &AppId, conversation: &ConversationId, user: &UserId) -> Bytes {
-    of_app(app, Space::Member, &[ConversationPart::new(conversation).get()], user.as_str().as_bytes())
+pub(crate) fn member(app: &AppId, conversation: &ConversationId, user: &UserId) -> StackKey {
+    StackKey::in_conversation(app, Space::Member, conversation, &[user.as_str().as_bytes()])
 }
 
 pub(crate) fn group_settings(app: &AppId, conversation: &ConversationId) -> Bytes {
@@ -185,8 +185,8 @@ pub(crate) fn invite(app: &AppId, conversation: &ConversationId, code: &[u8; 32]
     of_app(app, Space::Invite, &[ConversationPart::new(conversation).get()], code)
 }
 
-pub(crate) fn index_page(app: &AppId, conversation: &ConversationId, page: u64) -> Bytes {
-    of_app(app, Space::IndexPage, &[ConversationPart::new(conversation).get()], &page.to_be_bytes())
+pub(crate) fn index_page(app: &AppId, conversation: &ConversationId, page: u64) -> StackKey {
+    StackKey::in_conversation(app, Space::IndexPage, conversation, &[&page.to_be_bytes()])
 }
 
 pub(crate) fn inline(app: &AppId, conversation: &ConversationId, seq: u64) -> Bytes {
@@ -200,12 +200,11 @@ pub(crate) fn dedupe(app: &AppId, conversation: &ConversationId, author: &UserId
 }
 
 /// The page for ids that an author created at about the same time. A UUIDv7 begins with its milliseconds.
-pub(crate) fn dedupe_page(app: &AppId, conversation: &ConversationId, author: &UserId, id: ClientMsgId) -> Bytes {
+pub(crate) fn dedupe_page(app: &AppId, conversation: &ConversationId, author: &UserId, id: ClientMsgId) -> StackKey {
     const MILLISECONDS: u32 = 8;
     let (time_ms, _) = id.0.as_u64_pair();
     let bucket = (time_ms >> (16 + MILLISECONDS)).to_be_bytes();
-    let rest = [&bucket[3..], author.as_str().as_bytes()].concat();
-    of_app(app, Space::DedupePage, &[ConversationPart::new(conversation).get()], &rest)
+    StackKey::in_conversation(app, Space::DedupePage, conversation, &[&bucket[3..], author.as_str().as_bytes()])
 }
 
 pub(crate) fn cluster_settings() -> Bytes {

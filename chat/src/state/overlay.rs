@@ -3,10 +3,11 @@
 use std::any::Any;
 use std::cell::OnceCell;
 use std::collections::BTreeMap;
-use std::ops::Bound;
+use std::ops::{Bound, Deref};
 
 use bytes::Bytes;
 
+use crate::codec::{self, Kind};
 use crate::command::Outcome;
 use crate::errors::ErrorCode;
 use crate::event::{Committed, SequencedEvent};
@@ -59,6 +60,16 @@ impl StoredRecord {
         record.downcast_ref::<T>().map_or_else(|| T::from_bytes(self.bytes()), T::clone)
     }
 
+    /// Reuses the memory if the record has the same type.
+    fn replace<T: Record>(&mut self, record: &T) {
+        let stored: &mut dyn Any = &mut *self.record;
+        match stored.downcast_mut::<T>() {
+            Some(stored) => stored.clone_from(record),
+            None => self.record = Box::new(record.clone()),
+        }
+        self.bytes = OnceCell::new();
+    }
+
     fn bytes(&self) -> &Bytes {
         self.bytes.get_or_init(|| self.record.encoded())
     }
@@ -75,11 +86,47 @@ struct Ids {
     changed: bool,
 }
 
+/// An index page that this entry changes. A message only appends to it, so the stored slots stay encoded.
+struct ChangedPage {
+    /// The slots before those of `decoded`.
+    encoded: Option<Bytes>,
+    decoded: IndexPage,
+}
+
+impl ChangedPage {
+    fn len(&self) -> usize {
+        self.encoded.as_deref().map_or(0, codec::short_list_len) + self.decoded.slots.len()
+    }
+
+    fn slot(&self, index: usize) -> Option<Slot> {
+        let earlier = self.encoded.as_deref().map(IndexPage::from_bytes).unwrap_or_default();
+        earlier.slots.iter().chain(&self.decoded.slots).nth(index).copied()
+    }
+
+    fn decode(&mut self) -> &mut IndexPage {
+        if let Some(encoded) = self.encoded.take() {
+            let appended = std::mem::replace(&mut self.decoded, IndexPage::from_bytes(&encoded));
+            self.decoded.slots.extend(appended.slots);
+        }
+        &mut self.decoded
+    }
+
+    fn to_bytes(&self) -> Bytes {
+        let Some(encoded) = &self.encoded else { return self.decoded.to_bytes() };
+        codec::extend_short_list(Kind::State, encoded, &self.decoded.slots).expect("a page has 64 small slots")
+    }
+}
+
+/// A key that is copied only if it is stored for the first time in this entry.
+pub(crate) trait StateKey: Deref<Target = [u8]> + Into<Bytes> {}
+
+impl<K: Deref<Target = [u8]> + Into<Bytes>> StateKey for K {}
+
 pub(crate) struct Overlay<'v, V> {
     view: &'v V,
     writes: BTreeMap<Bytes, Option<StoredRecord>>,
-    /// Decoded index pages. Hundreds of messages of one entry may append to the same page.
-    pages: BTreeMap<Bytes, IndexPage>,
+    /// Index pages. Hundreds of messages of one entry may append to the same page.
+    pages: BTreeMap<Bytes, ChangedPage>,
     /// Decoded pages of message ids, for the same reason.
     ids: BTreeMap<Bytes, Ids>,
     events: Vec<Committed>,
@@ -121,50 +168,67 @@ impl<'v, V: View> Overlay<'v, V> {
         }
     }
 
-    pub(crate) fn store<T: Record>(&mut self, key: Bytes, record: &T) {
-        self.writes.insert(key, Some(StoredRecord::new(record)));
-    }
-
-    pub(crate) fn remove(&mut self, key: Bytes) {
-        self.writes.insert(key, None);
-    }
-
-    /// The index page under `key`, for appending. It is created if it does not exist.
-    pub(crate) fn page(&mut self, key: Bytes) -> ApplyResult<&mut IndexPage, V> {
-        if !self.pages.contains_key(&key) {
-            let page = self.load(&key)?.unwrap_or_default();
-            self.pages.insert(key.clone(), page);
+    pub(crate) fn store<T: Record>(&mut self, key: impl StateKey, record: &T) {
+        match self.writes.get_mut(&key[..]) {
+            Some(Some(stored)) => stored.replace(record),
+            _ => drop(self.writes.insert(key.into(), Some(StoredRecord::new(record)))),
         }
-        Ok(self.pages.entry(key).or_default())
+    }
+
+    pub(crate) fn remove(&mut self, key: impl StateKey) {
+        self.writes.insert(key.into(), None);
+    }
+
+    /// Appends a slot to the index page under `key`, which is created if it does not exist. Returns the slot's index.
+    pub(crate) fn push_slot(&mut self, key: &[u8], slot: Slot) -> ApplyResult<usize, V> {
+        let page = self.changed_page(key)?;
+        page.decoded.slots.push(slot);
+        Ok(page.len() - 1)
+    }
+
+    /// The index page under `key`, for changing its slots. It is created if it does not exist.
+    pub(crate) fn page(&mut self, key: &[u8]) -> ApplyResult<&mut IndexPage, V> {
+        self.changed_page(key).map(ChangedPage::decode)
+    }
+
+    fn changed_page(&mut self, key: &[u8]) -> ApplyResult<&mut ChangedPage, V> {
+        if self.pages.contains_key(key) {
+            return Ok(self.pages.get_mut(key).expect("it was found just now"));
+        }
+        let page = ChangedPage { encoded: self.get(key).map_err(ApplyError::View)?, decoded: IndexPage::default() };
+        Ok(self.pages.entry(Bytes::copy_from_slice(key)).or_insert(page))
     }
 
     /// Reads a slot of the index page under `key`.
     pub(crate) fn slot(&self, key: &[u8], index: usize) -> ApplyResult<Option<Slot>, V> {
         match self.pages.get(key) {
-            Some(page) => Ok(page.slots.get(index).copied()),
+            Some(page) => Ok(page.slot(index)),
             None => Ok(self.load::<IndexPage>(key)?.and_then(|page| page.slots.get(index).copied())),
         }
     }
 
     /// The page of message ids under `key`, for reading. It is empty if it does not exist.
-    pub(crate) fn ids(&mut self, key: &Bytes) -> ApplyResult<&DedupePage, V> {
-        if !self.ids.contains_key(key) {
-            let page = self.load(key)?.unwrap_or_default();
-            self.ids.insert(key.clone(), Ids { page, changed: false });
+    pub(crate) fn ids(&mut self, key: &[u8]) -> ApplyResult<&DedupePage, V> {
+        if self.ids.contains_key(key) {
+            return Ok(&self.ids[key].page);
         }
-        Ok(&self.ids.entry(key.clone()).or_default().page)
+        let ids = Ids { page: self.load(key)?.unwrap_or_default(), changed: false };
+        Ok(&self.ids.entry(Bytes::copy_from_slice(key)).or_insert(ids).page)
     }
 
     /// Adds an id to the page under `key`.
-    pub(crate) fn push_id(&mut self, key: Bytes, id: ClientMsgId, used: &Dedupe) {
-        let ids = self.ids.entry(key).or_default();
+    pub(crate) fn push_id(&mut self, key: &[u8], id: ClientMsgId, used: &Dedupe) {
+        let ids = match self.ids.get_mut(key) {
+            Some(ids) => ids,
+            None => self.ids.entry(Bytes::copy_from_slice(key)).or_default(),
+        };
         ids.page.push(id, used);
         ids.changed = true;
     }
 
     /// Removes the index page under `key` and its pending changes.
-    pub(crate) fn remove_page(&mut self, key: Bytes) {
-        self.pages.remove(&key);
+    pub(crate) fn remove_page(&mut self, key: impl StateKey) {
+        self.pages.remove(&key[..]);
         self.remove(key);
     }
 
@@ -175,7 +239,7 @@ impl<'v, V: View> Overlay<'v, V> {
     }
 
     /// The newest seq in the page of message ids under `key`, including changes of this entry.
-    pub(crate) fn newest_id(&mut self, key: &Bytes) -> ApplyResult<u64, V> {
+    pub(crate) fn newest_id(&mut self, key: &[u8]) -> ApplyResult<u64, V> {
         Ok(self.ids(key)?.newest_seq())
     }
 
@@ -223,8 +287,9 @@ impl<'v, V: View> Overlay<'v, V> {
     }
 
     pub(crate) fn finish(self, outcomes: Vec<Outcome>) -> Delta {
+        let encode = |written: StoredRecord| written.bytes.into_inner().unwrap_or_else(|| written.record.encoded());
         let mut writes: BTreeMap<_, _> =
-            self.writes.into_iter().map(|(key, written)| (key, encoded(&written))).collect();
+            self.writes.into_iter().map(|(key, written)| (key, written.map(encode))).collect();
         writes.extend(self.pages.into_iter().map(|(key, page)| (key, Some(page.to_bytes()))));
         let ids = self.ids.into_iter().filter(|(_, ids)| ids.changed);
         writes.extend(ids.map(|(key, ids)| (key, Some(ids.page.to_bytes()))));
@@ -304,6 +369,28 @@ mod tests {
         assert_eq!(keys(2), [b"a0".as_slice(), b"a2"]);
         assert_eq!(overlay.load::<Account>(b"a0").unwrap(), Some(account(2)));
         assert_eq!(overlay.load::<Account>(b"a1").unwrap(), None);
+    }
+
+    #[test]
+    fn slots_that_are_appended_without_decoding_give_the_same_page() {
+        let slots: Vec<Slot> = (0..64).map(|n| Slot::Message { log_index: 1 << n, position: n * 5 }).collect();
+        for stored in 0..slots.len() {
+            let mut state = MemoryState::default();
+            let page = IndexPage { slots: slots[..stored].to_vec() };
+            state.write([(Bytes::from_static(b"page"), Some(page.to_bytes()))]);
+            for is_decoded in [false, true] {
+                let mut overlay = Overlay::new(&state, 1, 0);
+                for (index, slot) in slots.iter().enumerate().skip(stored) {
+                    assert_eq!(overlay.push_slot(b"page", *slot).unwrap(), index);
+                }
+                assert_eq!(overlay.slot(b"page", 40).unwrap(), Some(slots[40]));
+                if is_decoded {
+                    assert_eq!(overlay.page(b"page").unwrap().slots, slots);
+                }
+                let written = overlay.finish(Vec::new()).writes.remove(b"page".as_slice()).flatten();
+                assert_eq!(written, Some(IndexPage { slots: slots.clone() }.to_bytes()));
+            }
+        }
     }
 
     #[test]

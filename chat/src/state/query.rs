@@ -178,7 +178,7 @@ pub fn members<V: View>(
     after: Option<&UserId>,
     limit: usize,
 ) -> Result<Page<(UserId, Member)>, V::Error> {
-    let after = after.map(|user| key::member(app, conversation, user));
+    let after = after.map(|user| key::member(app, conversation, user).into());
     page_by_user(view, &key::members(app, conversation), after, limit)
 }
 

@@ -574,10 +574,12 @@ stored! {
 
 /// Extends the digest of a conversation by one event.
 pub(crate) fn chain_digest(before: &[u8; 32], seq: u64, time_ms: u64, event: &Event) -> [u8; 32] {
-    let encoded = codec::encode(Kind::State, event).expect("an event is smaller than the entry it came in");
-    let mut hasher = blake3::Hasher::new();
-    hasher.update(before).update(&seq.to_be_bytes()).update(&time_ms.to_be_bytes()).update(&encoded);
-    *hasher.finalize().as_bytes()
+    let chain = |encoded: &[u8]| {
+        let mut hasher = blake3::Hasher::new();
+        hasher.update(before).update(&seq.to_be_bytes()).update(&time_ms.to_be_bytes()).update(encoded);
+        *hasher.finalize().as_bytes()
+    };
+    codec::encode_with(Kind::State, event, chain).expect("an event is smaller than the entry it came in")
 }
 
 #[cfg(test)]

@@ -134,9 +134,8 @@ pub(crate) fn append<V: View>(
         }
     };
     let (page, slot_index) = page_of(seq);
-    let page = work.page(key::index_page(scope.app, scope.conversation, page))?;
-    assert_eq!(page.slots.len(), slot_index, "the index has a slot for every seq up to the head");
-    page.slots.push(slot);
+    let index = work.push_slot(&key::index_page(scope.app, scope.conversation, page), slot)?;
+    assert_eq!(index, slot_index, "the index has a slot for every seq up to the head");
     conversation.head = seq;
     conversation.digest = chain_digest(&conversation.digest, seq, time_ms, &event);
     work.store(key::conversation(scope.app, scope.conversation), &conversation);

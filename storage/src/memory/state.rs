@@ -324,9 +324,6 @@ impl StateMemory {
         is_open: impl Fn() -> Result<(), StorageError>,
     ) -> Result<bool, StorageError> {
         let mut contents = self.lock_with_room(is_open)?;
-        if !writes.is_empty() {
-            contents.record_change();
-        }
         for (key, value) in writes {
             contents.insert(key, value);
         }
@@ -395,7 +392,8 @@ impl StagedSnapshot {
         contents.ready = 0;
         contents.cache.clear();
         contents.cache_epoch += 1;
-        contents.record_change();
+        contents.version += 1;
+        contents.scans.clear();
         contents.generation = self.marker.generation;
         *self.state.layout.write() = self.layout;
         contents.applied = self.marker.applied.clone();
@@ -417,13 +415,9 @@ impl StateContents {
         self.bytes() <= MEMTABLE_BYTES
     }
 
-    /// Invalidates cached scans after a visible change.
-    fn record_change(&mut self) {
-        self.version += 1;
-        self.scans.clear();
-    }
-
     fn insert(&mut self, key: Bytes, value: Option<Bytes>) {
+        self.version += 1;
+        self.scans.invalidate(&key);
         let key_bytes = key.len();
         self.active_bytes += key_bytes + value.as_ref().map_or(0, Bytes::len);
         if let Some(replaced) = self.active.insert(key, value) {

@@ -89,7 +89,7 @@ impl BodySealer {
 
     /// Uses the conversation's id in place of a user's id, which never contains a colon.
     fn group_keys(&self, context: &BodyContext<'_>) -> Result<Arc<SubjectKeys>, Destroyed> {
-        self.0.keys(self.0.name(context.app.as_str(), Some(&context.conversation.to_string())))
+        self.0.keys(self.0.name(context.app.as_str(), Some(context.conversation.text().as_str())))
     }
 
     /// Returns a digest that is the same for the same message with the same content, on all nodes and in all
@@ -140,10 +140,10 @@ fn associated_data(context: &BodyContext<'_>, kind: BodyKind, key_id: u32) -> Ve
     data.push(BODY_FORMAT);
     data.extend_from_slice(&key_id.to_be_bytes());
     data.push(kind_number(kind));
-    let conversation = context.conversation.to_string();
+    let conversation = context.conversation.text();
     let fields = [
         context.app.as_str().as_bytes(),
-        conversation.as_bytes(),
+        conversation.as_str().as_bytes(),
         context.author.as_str().as_bytes(),
         context.client_msg_id.0.as_bytes(),
     ];

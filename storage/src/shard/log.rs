@@ -107,7 +107,7 @@ impl LogStore {
                 return Err(StorageError::TooLarge { what: "a log record's payload", len, max: PAYLOAD_BYTES });
             }
             let key = key::log(log.shard, record.position.index);
-            Ok(log.shared.disk.seal(key, &record::encode(record.as_ref())))
+            Ok(record::encode_with(record.as_ref(), |plain| log.shared.disk.seal(key, plain)))
         };
         records.iter().map(seal).collect()
     }

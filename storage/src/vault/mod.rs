@@ -101,19 +101,29 @@ impl Vault {
     /// Returns the keys of a user, which are cached. Callers must not keep them, because they may be destroyed
     /// meanwhile.
     pub fn subject(&self, app: &AppId, user: &UserId) -> Result<Arc<SubjectKeys>, Destroyed> {
-        self.keys(self.name(app.as_str(), Some(user.as_str())))
+        let id = (app.clone(), user.clone());
+        if let Some(keys) = self.0.cache.read().by_user.get(&id) {
+            return Ok(keys);
+        }
+        let held = self.0.held.read();
+        let keys = self.keys_from(&held, held.contents.subject(app.as_str(), Some(user.as_str())))?;
+        self.0.cache.write().by_user.put(id, keys.clone());
+        Ok(keys)
     }
 
     /// Returns the keys of a subject from the ledger or the audit logs.
     pub fn keys(&self, subject: Subject) -> Result<Arc<SubjectKeys>, Destroyed> {
-        if let Some(keys) = self.0.cache.read().get(subject) {
+        self.keys_from(&self.0.held.read(), subject)
+    }
+
+    /// `held` stays locked until the keys are in the cache: a destruction clears the cache after that.
+    fn keys_from(&self, held: &HeldKeys, subject: Subject) -> Result<Arc<SubjectKeys>, Destroyed> {
+        if let Some(keys) = self.0.cache.read().by_subject.get(&subject) {
             return Ok(keys);
         }
-        // Held until the keys are in the cache: a destruction clears the cache after that.
-        let held = self.0.held.read();
         let keys = SubjectKeys::derive(&held.contents, held.active, subject, &self.0.open_failures);
         let keys = Arc::new(keys.ok_or(Destroyed)?);
-        self.0.cache.write().put(subject, keys.clone());
+        self.0.cache.write().by_subject.put(subject, keys.clone());
         Ok(keys)
     }
 
@@ -202,7 +212,7 @@ impl Vault {
     fn update_held(&self, change: impl FnOnce(&mut HeldKeys)) {
         let mut held = self.0.held.write();
         change(&mut held);
-        self.0.cache.write().clear();
+        *self.0.cache.write() = KeyCache::default();
     }
 }
 

@@ -49,6 +49,8 @@ struct WaitingJobs {
     bytes: usize,
     /// States that have new changes since the last drain.
     dirty: Vec<Arc<StateMemory>>,
+    /// While the storage thread lingers: the number of requests that it waits for. Fewer do not wake it.
+    awaited_jobs: usize,
     /// New requests are rejected. Waiting ones are still processed.
     closing: bool,
     /// The error of all later requests, set when the storage thread has ended.
@@ -78,7 +80,9 @@ impl Queue {
         }
         waiting.bytes += bytes;
         waiting.jobs.push(job);
-        self.not_empty.notify_one();
+        if waiting.has_enough() {
+            self.not_empty.notify_one();
+        }
         Ok(())
     }
 
@@ -147,11 +151,13 @@ impl Queue {
     pub(crate) fn linger(&self, time: Duration, max_jobs: usize) {
         let until = Instant::now() + time;
         let mut waiting = self.waiting.lock();
-        while !waiting.closing && waiting.jobs.len() < max_jobs && waiting.bytes < QUEUE_BYTES / 2 {
+        waiting.awaited_jobs = max_jobs;
+        while !waiting.closing && !waiting.has_enough() {
             if self.not_empty.wait_until(&mut waiting, until).timed_out() {
                 break;
             }
         }
+        waiting.awaited_jobs = 0;
     }
 
     pub(crate) fn drain(&self) -> Drained {
@@ -174,6 +180,10 @@ impl Queue {
 }
 
 impl WaitingJobs {
+    fn has_enough(&self) -> bool {
+        self.jobs.len() >= self.awaited_jobs || self.bytes >= QUEUE_BYTES / 2
+    }
+
     fn is_full(&self) -> bool {
         self.jobs.len() >= QUEUE_JOBS || self.bytes >= QUEUE_BYTES
     }

@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 
-use super::space::{ConversationPart, Space, of_app, of_cluster};
+use super::space::{Space, StackKey, of_cluster};
 use crate::ids::{AppId, ConversationId, UserId};
 
 /// Full lists of all apps in this home shard.
@@ -15,6 +15,6 @@ pub(crate) fn crowded_list(app: &AppId, user: &UserId) -> Bytes {
     of_cluster(Space::CrowdedList, &[app.as_str().as_bytes(), b":", user.as_str().as_bytes()].concat())
 }
 
-pub(crate) fn unlisted(app: &AppId, conversation: &ConversationId) -> Bytes {
-    of_app(app, Space::Unlisted, &[], ConversationPart::new(conversation).get())
+pub(crate) fn unlisted(app: &AppId, conversation: &ConversationId) -> StackKey {
+    StackKey::of_conversation(app, Space::Unlisted, conversation)
 }

@@ -1,5 +1,8 @@
 //! The components of keys: the app, the key space, and further parts.
 
+use std::ops::Deref;
+
+use arrayvec::ArrayVec;
 use bytes::Bytes;
 use uuid::Uuid;
 
@@ -167,7 +170,7 @@ pub(crate) enum Space {
     LdapDirectory = 207,
 }
 
-/// Allocates exactly the required bytes at once, because every message needs several keys.
+/// Allocates exactly the required bytes at once.
 pub(crate) fn key(app: &[u8], space: Space, parts: &[&[u8]], last: &[u8]) -> Bytes {
     let length = 2 + app.len() + parts.iter().map(|part| 1 + part.len()).sum::<usize>() + last.len();
     let mut key = Vec::with_capacity(length);
@@ -188,6 +191,60 @@ pub(crate) fn of_app(app: &AppId, space: Space, parts: &[&[u8]], last: &[u8]) ->
 
 pub(crate) fn of_cluster(space: Space, last: &[u8]) -> Bytes {
     key(b"", space, &[], last)
+}
+
+/// The longest [`StackKey`]: app, space, a private conversation, the time of a page of ids, and its author.
+const STACK_KEY_BYTES: usize = 4 * limits::ID_BYTES + 16;
+
+/// A key of a conversation that is built without an allocation. Every message reads several, and stores few of them.
+#[derive(Debug, Clone)]
+pub(crate) struct StackKey(ArrayVec<u8, STACK_KEY_BYTES>);
+
+impl StackKey {
+    /// The key of the conversation's only record in `space`.
+    pub(crate) fn of_conversation(app: &AppId, space: Space, conversation: &ConversationId) -> Self {
+        let mut key = Self::begin(app, space);
+        key.push(ConversationPart::new(conversation).get());
+        key
+    }
+
+    /// The key of one of the conversation's records in `space`. The pieces of `last` form one part.
+    pub(crate) fn in_conversation(app: &AppId, space: Space, conversation: &ConversationId, last: &[&[u8]]) -> Self {
+        let mut key = Self::begin(app, space);
+        key.push_part(ConversationPart::new(conversation).get());
+        last.iter().for_each(|piece| key.push(piece));
+        key
+    }
+
+    fn begin(app: &AppId, space: Space) -> Self {
+        let mut key = Self(ArrayVec::new());
+        key.push_part(app.as_str().as_bytes());
+        key.0.push(space as u8);
+        key
+    }
+
+    fn push_part(&mut self, part: &[u8]) {
+        self.0.push(part_length(part));
+        self.push(part);
+    }
+
+    fn push(&mut self, bytes: &[u8]) {
+        self.0.try_extend_from_slice(bytes).expect("ids are at most 64 bytes, and a key has four of them");
+    }
+}
+
+impl Deref for StackKey {
+    type Target = [u8];
+
+    fn deref(&self) -> &[u8] {
+        &self.0
+    }
+}
+
+impl From<StackKey> for Bytes {
+    fn from(key: StackKey) -> Self {
+        Self::copy_from_slice(&key)
+    }
 }
 
 fn part_length(part: &[u8]) -> u8 {

@@ -4,7 +4,7 @@ use std::borrow::Cow;
 
 use bytes::Bytes;
 
-use super::space::{ConversationPart, Space, conversation_of, of_app};
+use super::space::{ConversationPart, Space, StackKey, conversation_of, of_app};
 use crate::ids::{AppId, ConversationId, DeviceId, UserId};
 use crate::user::ItemKey;
 
@@ -34,8 +34,8 @@ pub(crate) fn parse_expiring(key: &[u8], prefix: &[u8]) -> Option<(u64, Conversa
     Some((u64::from_be_bytes(*at_ms), conversation_of(conversation)?, u64::from_be_bytes(*seq)))
 }
 
-pub(crate) fn burning(app: &AppId, conversation: &ConversationId) -> Bytes {
-    of_app(app, Space::Burning, &[], ConversationPart::new(conversation).get())
+pub(crate) fn burning(app: &AppId, conversation: &ConversationId) -> StackKey {
+    StackKey::of_conversation(app, Space::Burning, conversation)
 }
 
 pub(crate) fn deleted(app: &AppId, conversation: &ConversationId, user: &UserId) -> Bytes {

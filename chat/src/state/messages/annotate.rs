@@ -287,7 +287,7 @@ fn replace<V: View>(
     event: InlineEvent,
 ) -> ApplyResult<(), V> {
     let (page, slot_index) = key::page_of(seq);
-    let page = overlay.page(key::index_page(scope.app, scope.conversation, page))?;
+    let page = overlay.page(&key::index_page(scope.app, scope.conversation, page))?;
     let slot = page.slots.get_mut(slot_index).expect("a kept event has its slot");
     *slot = Slot::Inline;
     overlay.store(key::inline(scope.app, scope.conversation, seq), &event);

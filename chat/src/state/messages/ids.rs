@@ -1,11 +1,9 @@
 //! Deduplication: each id of a message or an edit takes effect once.
 
-use bytes::Bytes;
-
 use crate::command::Outcome;
 use crate::errors::ErrorCode;
 use crate::ids::ClientMsgId;
-use crate::state::key;
+use crate::state::key::{self, StackKey};
 use crate::state::overlay::{ApplyResult, CommandScope, Overlay, require};
 use crate::state::record::Dedupe;
 use crate::state::view::View;
@@ -14,7 +12,7 @@ use crate::state::view::View;
 pub(crate) struct FirstUse {
     id: ClientMsgId,
     digest: [u8; 16],
-    page_key: Bytes,
+    page_key: StackKey,
     /// True if the page is full, so that the id gets a record of its own.
     page_is_full: bool,
 }
@@ -46,7 +44,7 @@ impl FirstUse {
         if self.page_is_full {
             overlay.store(key::dedupe(scope.app, scope.conversation, scope.actor, self.id), &used);
         } else {
-            overlay.push_id(self.page_key, self.id, &used);
+            overlay.push_id(&self.page_key, self.id, &used);
         }
     }
 }

@@ -36,10 +36,13 @@ pub(crate) fn send<V: View>(
         poll::require_valid(body.kind, relations)?;
     }
     let (conversation, mut author) = load_or_create(overlay, scope)?;
+    let author_before = author;
     moderation::require_may_send(overlay, scope, &conversation, &mut author)?;
     let seen = seen_up_to(overlay, &conversation, relations);
     read::mark_read_by_sending(overlay, scope, &conversation, &mut author, seen)?;
-    sequence::store_member(overlay, scope, scope.actor, &author);
+    if author != author_before || conversation.head == 0 {
+        sequence::store_member(overlay, scope, scope.actor, &author);
+    }
     let event = Event::Message {
         author: scope.actor.clone(),
         client_msg_id,

@@ -115,7 +115,7 @@ fn trim<V: View>(
     for page in page_of(before).0..=page_of(oldest_seq - 1).0 {
         let first_seq = page * PAGE_SLOTS + 1;
         let page_key = key::index_page(app, conversation, page);
-        let slots = &overlay.page(page_key.clone())?.slots;
+        let slots = &overlay.page(&page_key)?.slots;
         let inline: Vec<u64> = (first_seq..oldest_seq)
             .zip(slots)
             .filter(|(seq, slot)| *seq >= before && **slot == Slot::Inline)

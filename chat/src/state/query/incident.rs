@@ -20,11 +20,10 @@ pub fn incidents<V: View>(view: &V, after: u64, limit: usize) -> Result<Vec<(u64
     Ok(records.iter().filter_map(parse).collect())
 }
 
-/// The incident's history from line `from` on.
+/// The incident's history from line `from` on. Lines have no gaps, and are read by their numbers: the newest ones are in
+/// memory, while a scan would decrypt all their neighbours on the disk after every new alert.
 pub fn incident_lines<V: View>(view: &V, id: u64, from: u32, limit: usize) -> Result<Vec<IncidentLine>, V::Error> {
-    let before = from.checked_sub(1).map(|line| key::incident_line(id, line));
-    let records = view.scan(&key::incident_lines(id), before.as_deref(), limit)?;
-    Ok(records.iter().map(|(_, value)| IncidentLine::from_bytes(value)).collect())
+    (from..=u32::MAX).take(limit).map_while(|number| load(view, &key::incident_line(id, number)).transpose()).collect()
 }
 
 /// The playbook runs of an incident, by the playbooks' ids.

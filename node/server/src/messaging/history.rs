@@ -7,7 +7,7 @@ use bytestring::ByteString;
 use chat::app::DELETED_USER;
 use chat::body::{BodyUnreadable, open_body};
 use chat::command::{Command, ConversationCommand, EntryBatch};
-use chat::event::{Event, Relations, SealedBody, SequencedEvent};
+use chat::event::{BodyKind, Event, Relations, SealedBody, SequencedEvent};
 use chat::ids::{AppId, ClientMsgId, ConversationId, ShardId, UserId};
 use chat::limits;
 use chat::render::{BodyMissing, wire_event};
@@ -17,7 +17,7 @@ use chat::wire::{Body, EventContent, ServerFrame, WireEvent};
 use cluster::{Cluster, ReplicaReadError, ShardView};
 use storage::{BodyContext, BodySealer, SealError, StorageError, TextKind, Texts};
 
-use crate::net::frames::encode;
+use crate::net::frames::{encode, encode_text};
 
 mod imported;
 mod kept;
@@ -143,7 +143,22 @@ impl EventEncoder {
 
     /// The `event` frame.
     pub(crate) fn frame(&self, event: &SequencedEvent) -> Result<ByteString, HistoryError> {
-        Ok(encode(&ServerFrame::Event { event: self.open(event)? }))
+        match self.text_frame(event)? {
+            Some(frame) => Ok(frame),
+            None => Ok(encode(&ServerFrame::Event { event: self.open(event)? })),
+        }
+    }
+
+    /// The frame of a readable text with an author and nothing else. `None` for all other events.
+    fn text_frame(&self, event: &SequencedEvent) -> Result<Option<ByteString>, HistoryError> {
+        let SequencedEvent { app, conversation, seq, .. } = event;
+        let Event::Message { author, client_msg_id, body: Some(body), relations: None } = &event.event else {
+            return Ok(None);
+        };
+        let context = BodyContext { app, conversation, author, client_msg_id: *client_msg_id };
+        let plain = if body.kind == BodyKind::Text { self.plain(*seq, &context, body)? } else { None };
+        let Some(plain) = plain.filter(|_| !self.sealer.is_unattributed(&context, body)) else { return Ok(None) };
+        Ok(std::str::from_utf8(&plain).ok().map(|text| encode_text(event, author, *client_msg_id, text)))
     }
 }
 
