@@ -46,8 +46,30 @@ pub(super) const STEPS: &[BudgetStep] = &[
         "each",
         &["node::messaging::delivery", "node::clients::session::core::delivery", "cluster::stream"],
     ),
-    step("ack", "sender's", &["node::clients::session::answers", "SessionCore>::settle"]),
-    step("detection", "each", &["security::usage", "security::watch", "security::detect", "security::response"]),
+    step(
+        "ack",
+        "sender's",
+        &[
+            "node::clients::session::answers",
+            "core::SessionCore>::settle",
+            "core::SessionCore>::on_answer",
+            "pending::PendingRequests::settle",
+            "pending::PendingRequests::on_answer",
+            "pending::PendingRequests::ack_from_event",
+        ],
+    ),
+    step(
+        "detection",
+        "each",
+        &[
+            "security::usage",
+            "security::texts",
+            "security::addresses",
+            "security::watch",
+            "security::detect",
+            "security::response",
+        ],
+    ),
     step("audit", "each", &["storage::audit", "security::"]),
     step(OTHER, "each", &[]),
 ];
