@@ -507,8 +507,18 @@ mod tests {
             let (part, last) = rest_of(&page).and_then(split_part).unwrap();
             assert_eq!((conversation_of(part), last), (Some(c), 3u64.to_be_bytes().as_slice()));
             assert!(Walk::IndexPages.is_of(&page) && !Walk::Floors.is_of(&page));
-            assert!(page < end_of_app(&page).unwrap());
+            assert!(page[..] < end_of_app(&page).unwrap()[..]);
         }
+    }
+
+    #[test]
+    fn a_key_on_the_stack_has_room_for_the_longest_ids() {
+        let long = |sign: &str| sign.repeat(crate::limits::ID_BYTES);
+        let app = AppId::new(long("a")).unwrap();
+        let pair = ConversationId::private(user(&long("b")), user(&long("c")));
+        let key = dedupe_page(&app, &pair, &user(&long("b")), ClientMsgId(Uuid::max()));
+        let prefix = ids(&app, &pair, ID_PAGES);
+        assert_eq!(key[..], [&prefix[..], &[0xff; ID_TIME], long("b").as_bytes()].concat());
     }
 
     #[test]
