@@ -148,10 +148,7 @@ async fn a_message_to_a_user_with_many_chats_costs_few_questions_and_holds_up_no
         let users: Vec<Value> = some.iter().map(|name| json!({ "user": name })).collect();
         backends[0].done("POST", "/v1/users/import", Some(json!({ "users": users }))).await?;
     }
-    let mut senders = Vec::new();
-    for name in ["alice", "carol", "dave"] {
-        senders.push(stage.connect(name, &[1]).await?);
-    }
+    let (alice, _events) = stage.connect("alice", &[1]).await?;
     let mut phone = stage.logged_in("bob", "phone", 2).await?;
     let push = json!({ "carrier": "backend", "token": "phone" });
     phone.text(json!({ "id": 2, "type": "set_push", "push": push }).to_string()).await?;
@@ -176,13 +173,13 @@ async fn a_message_to_a_user_with_many_chats_costs_few_questions_and_holds_up_no
     admin.set_push(&app(), &carrier).await?;
     // Consumers that start and shards that change their leader ask, too. They only add, so the cheapest message counts.
     let mut asked = Vec::new();
-    for (number, (sender, _events)) in (1..).zip(&senders) {
+    for number in 1..=3 {
         let before = questions(&stage).await?;
-        sender.send_text(Target::User(user("bob")), "and another").await?;
+        alice.send_text(Target::User(user("bob")), "and another").await?;
         until("both are called", async || Ok(hooks.calls().len() >= number && pushes.calls().len() >= number)).await?;
         asked.push(questions(&stage).await? - before);
-        let calls = pushes.calls();
-        ensure!(only(&calls[number - 1..])?.body()?["data"]["badge"] == CHATS + number, "{calls:?}");
+        let pushed = only(&pushes.calls()[number - 1..])?.body()?;
+        ensure!(pushed["data"]["badge"] == CHATS + 1, "message {number}: {pushed}");
     }
     ensure!(asked.iter().any(|asked| *asked <= QUESTIONS), "messages made nodes ask each other {asked:?} times");
     Ok(())

@@ -168,16 +168,6 @@ impl UnreadConversations {
         let bytes: usize = all.iter().map(|conversation| conversation.text().as_str().len() + 3).sum();
         Self { count: all.len() as u64, names: (bytes <= UNREAD_BYTES).then_some(all) }
     }
-
-    /// Includes the conversation of a new message: a first message can arrive before its conversation is in the user's
-    /// list.
-    pub(super) fn with(mut self, conversation: &ConversationId) -> Self {
-        if let Some(names) = self.names.as_mut().filter(|names| !names.contains(conversation)) {
-            names.push(conversation.clone());
-            self.count += 1;
-        }
-        self
-    }
 }
 
 /// Names that a notification shows.
@@ -383,8 +373,15 @@ impl Audience {
         Ok(read.unwrap_or(Ok(None))?.map(|conversation| conversation.head))
     }
 
-    /// Returns the conversations with unread messages. `None` if there are too many to count.
-    pub(super) async fn unread(&self, app: &AppId, user: &UserId) -> Result<Option<UnreadConversations>, StorageError> {
+    /// Returns the conversations with unread messages. `None` if there are too many to count. `just_written` is the
+    /// conversation of a new message: a first message can arrive before its conversation is in the user's list.
+    pub(super) async fn unread(
+        &self,
+        app: &AppId,
+        user: &UserId,
+        just_written: Option<&ConversationId>,
+    ) -> Result<Option<UnreadConversations>, StorageError> {
+        let just_written = just_written.cloned();
         let app = app.clone();
         let user = user.clone();
         self.gather(move |audience| {
@@ -395,7 +392,10 @@ impl Audience {
             }
             let unread = read_each(&listed, |conversation| audience.has_unread(&app, &user, conversation))?;
             let unread = listed.into_iter().zip(unread).filter(|(_, is_unread)| *is_unread);
-            Ok(Some(UnreadConversations::new(unread.map(|(conversation, _)| conversation).collect())))
+            let mut unread: Vec<_> = unread.map(|(conversation, _)| conversation).collect();
+            let missing = just_written.clone().filter(|conversation| !unread.contains(conversation));
+            unread.extend(missing);
+            Ok(Some(UnreadConversations::new(unread)))
         })
         .await
     }

@@ -225,7 +225,7 @@ impl PushSink {
         let to = (self.app.clone(), user, conversation);
         let shown = if let Replacement::Message(message) = &replacement { message.seq } else { seq };
         let Some(notice) = notifier.0.notified.begin(&to, shown, true) else { return };
-        let unread = if with_badge { notifier.unread(&self.app, &to.1).await } else { None };
+        let unread = if with_badge { notifier.unread(&self.app, &to.1, None).await } else { None };
         let notification = match replacement {
             Replacement::Message(message) => {
                 let origin = notifier.0.audience.origin(&self.app, &message.from).await;

@@ -325,10 +325,15 @@ impl PushNotifier {
     }
 
     /// Returns the conversations with unread messages. `None` if counting takes too long.
-    async fn unread(&self, app: &AppId, user: &UserId) -> Option<UnreadConversations> {
+    async fn unread(
+        &self,
+        app: &AppId,
+        user: &UserId,
+        just_written: Option<&ConversationId>,
+    ) -> Option<UnreadConversations> {
         let count = async {
             let _turn = self.0.count_permits.acquire().await.ok()?;
-            self.0.audience.unread(app, user).await.ok()?
+            self.0.audience.unread(app, user, just_written).await.ok()?
         };
         timeout(COUNT_TIMEOUT, count).await.ok()?
     }

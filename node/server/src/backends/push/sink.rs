@@ -151,8 +151,7 @@ impl PushSink {
         let notifier = &self.notifier;
         let to = (self.app.clone(), user, message.conversation.clone());
         let Some(notice) = notifier.0.notified.begin(&to, message.seq, false) else { return };
-        let unread = if with_badge { notifier.unread(&self.app, &to.1).await } else { None };
-        let unread = unread.map(|unread| unread.with(&message.conversation));
+        let unread = if with_badge { notifier.unread(&self.app, &to.1, Some(&to.2)).await } else { None };
         let notification = self.notification(message, origin, &to.1, unread, NotificationKind::Message);
         notifier.send_to_devices(&to, notice, devices, notification).await;
     }
