@@ -143,7 +143,7 @@ pub(super) fn work_of(sample: &StackSample<'_>) -> Work {
     known.map_or(Work::Other, |(work, _)| *work)
 }
 
-/// Whose code spends the time, with the helpers that it calls.
+/// The package that a sample counts for. Time in the standard library and in small packages counts for their caller.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Owner {
     Campanile,
@@ -184,7 +184,7 @@ pub(super) fn owner_of(sample: &StackSample<'_>) -> Owner {
 }
 
 fn owner_of_function(symbol: &str) -> Option<Owner> {
-    // Tasks and threads begin in these, whoever runs them.
+    // These functions are at the bottom of the stack of every task, so they say nothing about its package.
     if symbol.starts_with("actix_rt::") || symbol.starts_with("campanile::") || symbol == "node::run::start::run" {
         return None;
     }
