@@ -10,7 +10,6 @@ use chat::level;
 use node::admin::AdminClient;
 use node::init::InitOptions;
 use node::local::{LocalCluster, LocalError, find_binary};
-use rustix::process::{Pid, Signal, kill_process};
 use tempfile::TempDir;
 
 use crate::namespaces::NodeNetworks;
@@ -34,7 +33,7 @@ pub struct SpawnOptions {
 pub enum SpawnError {
     #[error("cannot make a temporary directory")]
     Directory(#[from] io::Error),
-    #[error("cannot disconnect or freeze a node")]
+    #[error("cannot disconnect a node")]
     Outside(#[source] io::Error),
     #[error(transparent)]
     Local(#[from] LocalError),
@@ -185,10 +184,7 @@ impl Spawned {
 
     /// Sends SIGSTOP or SIGCONT.
     pub fn freeze(&self, node: NodeId, frozen: bool) -> Result<(), SpawnError> {
-        let pid = self.cluster.pid(node).and_then(|pid| Pid::from_raw(pid as i32));
-        let signal = if frozen { Signal::STOP } else { Signal::CONT };
-        let pid = pid.ok_or(LocalError::NotRunning { node })?;
-        kill_process(pid, signal).map_err(|error| SpawnError::Outside(error.into()))
+        Ok(if frozen { self.cluster.freeze(node) } else { self.cluster.resume(node) }?)
     }
 
     /// Drops traffic from `from` to `to`, or lets it through again.

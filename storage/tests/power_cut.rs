@@ -9,6 +9,8 @@
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
+use rustix::process::{Signal, WaitId, WaitIdOptions, kill_process, waitid};
+
 use crate::support::crash::{Acks, BUSY, COMPACT, Writer, check, random};
 use crate::support::{create, open, sized};
 
@@ -64,10 +66,12 @@ fn disk(dir: &Path) -> Result<Mounted, String> {
 /// Copies the image while the writer is stopped, because a real power cut is one moment and a copy takes longer.
 /// Stopping a process writes nothing to the disk: data that is only in the page cache stays there.
 fn cut(disk: &Mounted, writer: &Writer, to: &Path) {
-    let pid = writer.pid().to_string();
-    run("kill", &["-STOP", &pid]).unwrap();
+    let pid = writer.pid();
+    kill_process(pid, Signal::STOP).unwrap();
+    // Its threads go on writing until one of them has handled the signal.
+    waitid(WaitId::Pid(pid), WaitIdOptions::STOPPED | WaitIdOptions::EXITED | WaitIdOptions::NOWAIT).unwrap();
     run("cp", &["--sparse=always", text(&disk.image), text(to)]).unwrap();
-    run("kill", &["-CONT", &pid]).unwrap();
+    kill_process(pid, Signal::CONT).unwrap();
 }
 
 /// Cuts the power of one database several times. The copy of each cut is the disk of the next one.

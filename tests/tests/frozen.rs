@@ -6,17 +6,10 @@ use anyhow::{Context, Result};
 use campanile_client::Range;
 use chat::ids::{ConversationId, NodeId, ShardId};
 use chat::wire::Target;
-use node::local::LocalCluster;
-use rustix::process::{Pid, Signal, kill_process};
 use tests::{TestStage, app, until, user};
 
 const SHARDS: u16 = 4;
 const FROZEN: Duration = Duration::from_secs(15);
-
-fn signal(cluster: &LocalCluster, node: NodeId, signal: Signal) -> Result<()> {
-    let pid = cluster.pid(node).and_then(|pid| Pid::from_raw(pid as i32)).context("the node runs")?;
-    Ok(kill_process(pid, signal)?)
-}
 
 async fn leader(stage: &TestStage, asked: NodeId, shard: ShardId) -> Result<Option<NodeId>> {
     let status = stage.cluster.admin(asked)?.status().await?;
@@ -49,7 +42,7 @@ async fn a_leader_that_wakes_up_shows_and_acks_nothing_stale() -> Result<()> {
     let to_bob = || Target::User(user("bob"));
     let mut last = alice.send_text(to_bob(), "before").await?.seq;
 
-    signal(&stage.cluster, frozen, Signal::STOP)?;
+    stage.cluster.freeze(frozen)?;
     let since = Instant::now();
     // What they ask meanwhile waits in the sockets: it is the first that the node sees when it wakes up.
     let reading = tokio::spawn({
@@ -67,7 +60,7 @@ async fn a_leader_that_wakes_up_shows_and_acks_nothing_stale() -> Result<()> {
     }
     let new = leader(&stage, awake[0], shard).await?;
     assert!(new.is_some_and(|leader| leader != frozen), "{new:?}");
-    signal(&stage.cluster, frozen, Signal::CONT)?;
+    stage.cluster.resume(frozen)?;
 
     // The read was asked for before the end, but is answered after it: it must show all that was acked by then.
     let page = reading.await??;

@@ -5,7 +5,6 @@ use anyhow::{Context, Result, ensure};
 use chat::ids::{ConversationId, NodeId, ShardId};
 use chat::wire::Target;
 use futures_util::future::try_join_all;
-use rustix::process::{Pid, Signal, kill_process};
 use serde_json::json;
 use tests::figures::figure;
 use tests::raw::{Raw, RawHeard};
@@ -75,11 +74,6 @@ fn talk(name: &str) -> ConversationId {
     ConversationId::private(user("alice"), user(name))
 }
 
-fn signal(stage: &TestStage, signal: Signal) -> Result<()> {
-    let pid = stage.cluster.pid(FROZEN).and_then(|pid| Pid::from_raw(pid as i32)).context("the node runs")?;
-    Ok(kill_process(pid, signal)?)
-}
-
 /// The last purged entry of the shard on a node, and the number of copies that it has received.
 async fn purged(stage: &TestStage, node: NodeId, shard: ShardId) -> Result<(u64, u64)> {
     let shards = stage.cluster.admin(node)?.status().await?.cluster.shards;
@@ -100,7 +94,7 @@ async fn a_gap_in_one_shard_is_noticed_by_its_clients_alone() -> Result<()> {
     }
     let applied = stage.cluster.admin(FROZEN)?.status().await?.cluster.shards[usize::from(MISSED.0)].applied;
 
-    signal(&stage, Signal::STOP)?;
+    stage.cluster.freeze(FROZEN)?;
     let missing: Vec<usize> = (0..readers.len()).filter(|number| readers[*number].misses_events()).collect();
     for number in missing.iter().cycle().take(ENTRIES) {
         let reader = &mut readers[*number];
@@ -111,7 +105,7 @@ async fn a_gap_in_one_shard_is_noticed_by_its_clients_alone() -> Result<()> {
         Ok(purged(&stage, 1, MISSED).await?.0 > applied && purged(&stage, 2, MISSED).await?.0 > applied)
     })
     .await?;
-    signal(&stage, Signal::CONT)?;
+    stage.cluster.resume(FROZEN)?;
     until("the node has a copy of the shard", async || Ok(purged(&stage, FROZEN, MISSED).await?.1 == 1)).await?;
     let (mut at_home, mut others): (Vec<_>, Vec<_>) = readers.into_iter().partition(Reader::is_at_home);
     for reader in &mut at_home {

@@ -174,8 +174,8 @@ impl Writer {
         Self { child, acks, listener: Some(listener) }
     }
 
-    pub(crate) fn pid(&self) -> u32 {
-        self.child.id()
+    pub(crate) fn pid(&self) -> rustix::process::Pid {
+        rustix::process::Pid::from_child(&self.child)
     }
 
     pub(crate) fn acks(&self) -> Acks {

@@ -59,6 +59,8 @@ pub enum LocalError {
     NoBinary,
     #[error("cannot start node {node}")]
     Spawn { node: NodeId, source: std::io::Error },
+    #[error("cannot freeze or resume node {node}")]
+    Signal { node: NodeId, source: std::io::Error },
     #[error("node {node} ended ({status}) before it was ready; the end of {}:\n{tail}", log.display())]
     Ended { node: NodeId, status: String, log: PathBuf, tail: String },
     #[error("node {node} was not ready within {waited:?}: {why}")]
@@ -324,6 +326,18 @@ impl LocalCluster {
     pub fn terminate(&self, node: NodeId) -> Result<(), LocalError> {
         self.running.get(&node).ok_or(LocalError::NotRunning { node })?.terminate();
         Ok(())
+    }
+
+    /// Sends SIGSTOP. The node does nothing from the return of this call until [`Self::resume`].
+    pub fn freeze(&self, node: NodeId) -> Result<(), LocalError> {
+        let process = self.running.get(&node).ok_or(LocalError::NotRunning { node })?;
+        process.freeze().map_err(|source| LocalError::Signal { node, source })
+    }
+
+    /// Sends SIGCONT.
+    pub fn resume(&self, node: NodeId) -> Result<(), LocalError> {
+        let process = self.running.get(&node).ok_or(LocalError::NotRunning { node })?;
+        process.resume().map_err(|source| LocalError::Signal { node, source })
     }
 
     /// Sends SIGTERM, then SIGKILL if the process still runs after `timeout`. Returns true if it ended by itself.

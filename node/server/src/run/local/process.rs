@@ -6,6 +6,8 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::time::Instant;
 
+use rustix::process::{Pid, Signal, WaitId, WaitIdOptions, kill_process, waitid};
+
 use super::pauses::PollPauses;
 
 const BINARY: &str = "campanile";
@@ -53,12 +55,28 @@ impl NodeProcess {
 
     /// Sends SIGTERM. A process that has ended already needs no signal.
     pub(super) fn terminate(&self) {
-        // The process id cannot be reused before the process was waited for.
-        let result =
-            rustix::process::kill_process(rustix::process::Pid::from_child(&self.child), rustix::process::Signal::TERM);
-        if let Err(error) = result {
+        if let Err(error) = kill_process(self.pid(), Signal::TERM) {
             tracing::debug!(%error, "cannot send SIGTERM: the node has ended already");
         }
+    }
+
+    /// Sends SIGSTOP, and waits until all threads have stopped. One thread receives the signal and stops the others,
+    /// which go on working while that one waits for a processor.
+    pub(super) fn freeze(&self) -> io::Result<()> {
+        kill_process(self.pid(), Signal::STOP)?;
+        let options = WaitIdOptions::STOPPED | WaitIdOptions::EXITED | WaitIdOptions::NOWAIT;
+        rustix::io::retry_on_intr(|| waitid(WaitId::Pid(self.pid()), options))?;
+        Ok(())
+    }
+
+    /// Sends SIGCONT.
+    pub(super) fn resume(&self) -> io::Result<()> {
+        Ok(kill_process(self.pid(), Signal::CONT)?)
+    }
+
+    /// It cannot be reused before the process was waited for.
+    fn pid(&self) -> Pid {
+        Pid::from_child(&self.child)
     }
 
     /// Waits for the end, and kills the process at the deadline. Returns true if it ended by itself.
