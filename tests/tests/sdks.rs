@@ -1,11 +1,13 @@
 //! The packages for app developers in `client`, tried with their developers' tools: lints, types, and tests on real nodes and in a
 //! real browser.
 
+use std::fs::{self, File};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
 use anyhow::{Context, Result, ensure};
 use node::local::find_binary;
+use serde_json::Value;
 use tests::developer::python_with;
 
 /// Runs its arguments where no interface comes or goes: a browser gives up what it is loading then, and other tests make networks.
@@ -49,20 +51,92 @@ fn failures(said: &str) -> String {
     failed.flat_map(block).map(|line| format!("{line}\n")).collect()
 }
 
-#[test]
-fn javascript_packages_do_what_they_promise() -> Result<()> {
+/// The parts of `npm test`. Each is a test of its own here, so that a failure names it and only that part is repeated.
+#[derive(Clone, Copy, PartialEq)]
+enum JavaScriptPart {
+    Client,
+    ChatPage,
+    Console,
+    Backends,
+    React,
+}
+
+impl JavaScriptPart {
+    fn of_file(file: &str) -> Self {
+        match file.split('/').collect::<Vec<_>>()[..] {
+            ["js", _, "page", ..] => Self::ChatPage,
+            ["js", _, "console" | "identity", ..] => Self::Console,
+            ["node", ..] => Self::Backends,
+            ["react", ..] => Self::React,
+            _ => Self::Client,
+        }
+    }
+}
+
+/// The files that `npm test` runs.
+fn javascript_test_files(client: &Path) -> Result<Vec<String>> {
+    let package: Value = serde_json::from_slice(&fs::read(client.join("package.json"))?)?;
+    let script = package["scripts"]["test"].as_str().context("package.json has a test script")?;
+    let listed = Command::new("sh").arg("-c").arg(format!("echo {script}")).current_dir(client).output()?;
+    let words = String::from_utf8(listed.stdout)?;
+    Ok(words.split_whitespace().filter(|word| word.ends_with(".test.js")).map(str::to_owned).collect())
+}
+
+fn install_javascript_packages(client: &Path) -> Result<()> {
+    let changed = |file: &str| fs::metadata(client.join(file)).and_then(|file| file.modified()).ok();
+    // npm writes this file at the end of an installation.
+    if changed("node_modules/.package-lock.json") < changed("package-lock.json") {
+        run(client, "npm", &["ci", "--no-audit", "--no-fund"])?;
+    }
+    Ok(())
+}
+
+fn test_javascript(part: JavaScriptPart) -> Result<()> {
     if !is_here("npm") {
         println!("SKIPPED JavaScript packages: there is no npm here");
         return Ok(());
     }
     let client = client();
-    run(&client, "npm", &["ci", "--no-audit", "--no-fund"])?;
+    // The parts share the installed packages and the generated types, so they run one after the other.
+    let lock = File::open(client.join("package.json"))?;
+    lock.lock()?;
+    install_javascript_packages(&client)?;
     run(&client, "npm", &["run", "check"])?;
+    let mut files = javascript_test_files(&client)?;
+    files.retain(|file| JavaScriptPart::of_file(file) == part);
+    ensure!(!files.is_empty(), "this part has no test files");
+    let mut test = vec!["--test", "--test-concurrency=2"];
+    test.extend(files.iter().map(String::as_str));
     let has_network = Command::new("unshare").args(["--net", "sh", "-c", OWN_NETWORK, "true"]).output();
     if has_network.is_ok_and(|done| done.status.success()) {
-        return run(&client, "unshare", &["--net", "sh", "-c", OWN_NETWORK, "npm", "test"]);
+        return run(&client, "unshare", &[&["--net", "sh", "-c", OWN_NETWORK, "node"][..], &test].concat());
     }
-    run(&client, "npm", &["test"])
+    run(&client, "node", &test)
+}
+
+#[test]
+fn javascript_client_does_what_it_promises() -> Result<()> {
+    test_javascript(JavaScriptPart::Client)
+}
+
+#[test]
+fn javascript_chat_page_works_in_a_browser() -> Result<()> {
+    test_javascript(JavaScriptPart::ChatPage)
+}
+
+#[test]
+fn javascript_console_and_logins_at_providers_work_in_a_browser() -> Result<()> {
+    test_javascript(JavaScriptPart::Console)
+}
+
+#[test]
+fn javascript_package_for_backends_does_what_it_promises() -> Result<()> {
+    test_javascript(JavaScriptPart::Backends)
+}
+
+#[test]
+fn javascript_package_for_react_does_what_it_promises() -> Result<()> {
+    test_javascript(JavaScriptPart::React)
 }
 
 #[test]
