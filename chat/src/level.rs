@@ -201,6 +201,8 @@ pub(crate) mod since {
     pub(crate) const REPORTS_BY_USER: u16 = 6;
     /// Reviews have an index in the order of time.
     pub(crate) const REVIEWS_IN_ORDER: u16 = 6;
+    /// The ids that an author creates within four seconds share a page, while it has room.
+    pub(crate) const WIDE_ID_PAGES: u16 = 6;
 }
 
 /// Returns true if the log of a cluster at `level` may have the command.

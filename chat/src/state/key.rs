@@ -199,12 +199,31 @@ pub(crate) fn dedupe(app: &AppId, conversation: &ConversationId, author: &UserId
     of_app(app, Space::Dedupe, &[ConversationPart::new(conversation).get()], &rest)
 }
 
-/// The page for ids that an author created at about the same time. A UUIDv7 begins with its milliseconds.
+/// The page for ids that an author created within a quarter of a second.
 pub(crate) fn dedupe_page(app: &AppId, conversation: &ConversationId, author: &UserId, id: ClientMsgId) -> StackKey {
-    const MILLISECONDS: u32 = 8;
-    let (time_ms, _) = id.0.as_u64_pair();
-    let bucket = (time_ms >> (16 + MILLISECONDS)).to_be_bytes();
-    StackKey::in_conversation(app, Space::DedupePage, conversation, &[&bucket[3..], author.as_str().as_bytes()])
+    dedupe_page_at(app, conversation, author, quarter_second_of(id))
+}
+
+/// The page for ids that an author created within four seconds. It is the [`dedupe_page`] of their first quarter of a
+/// second, so that all pages are forgotten and counted alike.
+pub(crate) fn wide_dedupe_page(
+    app: &AppId,
+    conversation: &ConversationId,
+    author: &UserId,
+    id: ClientMsgId,
+) -> StackKey {
+    const QUARTER_SECONDS: u64 = 16;
+    dedupe_page_at(app, conversation, author, quarter_second_of(id) / QUARTER_SECONDS * QUARTER_SECONDS)
+}
+
+/// The time in an id, in units of 256 ms. A UUIDv7 begins with six bytes of milliseconds.
+fn quarter_second_of(id: ClientMsgId) -> u64 {
+    id.0.as_u64_pair().0 >> (8 * (8 - ID_TIME))
+}
+
+fn dedupe_page_at(app: &AppId, conversation: &ConversationId, author: &UserId, quarter_second: u64) -> StackKey {
+    let time = &quarter_second.to_be_bytes()[8 - ID_TIME..];
+    StackKey::in_conversation(app, Space::DedupePage, conversation, &[time, author.as_str().as_bytes()])
 }
 
 pub(crate) fn cluster_settings() -> Bytes {
@@ -356,7 +375,7 @@ pub(crate) const ID_PAGES: u8 = Space::DedupePage as u8;
 /// Ids with a record of their own.
 pub(crate) const OWN_IDS: u8 = Space::Dedupe as u8;
 
-/// Bytes of time that the ids of one page share: about a quarter of a second in a UUIDv7.
+/// Bytes of time in the key of a page of ids. The last one counts quarters of a second in a UUIDv7.
 pub(crate) const ID_TIME: usize = 5;
 
 /// The prefix of a conversation's ids in one of [`ID_SPACES`].

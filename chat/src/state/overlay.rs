@@ -90,6 +90,8 @@ struct Ids {
 struct ChangedPage {
     /// The slots before those of `decoded`.
     encoded: Option<Bytes>,
+    /// The slots of `encoded`, once one of them was read.
+    earlier: OnceCell<IndexPage>,
     decoded: IndexPage,
 }
 
@@ -99,8 +101,8 @@ impl ChangedPage {
     }
 
     fn slot(&self, index: usize) -> Option<Slot> {
-        let earlier = self.encoded.as_deref().map(IndexPage::from_bytes).unwrap_or_default();
-        earlier.slots.iter().chain(&self.decoded.slots).nth(index).copied()
+        let earlier = self.encoded.as_deref().map(|bytes| self.earlier.get_or_init(|| IndexPage::from_bytes(bytes)));
+        earlier.into_iter().flat_map(|page| &page.slots).chain(&self.decoded.slots).nth(index).copied()
     }
 
     fn decode(&mut self) -> &mut IndexPage {
@@ -195,7 +197,8 @@ impl<'v, V: View> Overlay<'v, V> {
         if self.pages.contains_key(key) {
             return Ok(self.pages.get_mut(key).expect("it was found just now"));
         }
-        let page = ChangedPage { encoded: self.get(key).map_err(ApplyError::View)?, decoded: IndexPage::default() };
+        let encoded = self.get(key).map_err(ApplyError::View)?;
+        let page = ChangedPage { encoded, earlier: OnceCell::new(), decoded: IndexPage::default() };
         Ok(self.pages.entry(Bytes::copy_from_slice(key)).or_insert(page))
     }
 

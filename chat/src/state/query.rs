@@ -5,15 +5,15 @@ use crate::command::Owed;
 use crate::errors::ErrorCode;
 use crate::event::Role;
 use crate::group::{GroupSettings, Visibility};
-use crate::ids::{AppId, ClientMsgId, ConversationId, DeviceId, UserId};
+use crate::ids::{AppId, ConversationId, DeviceId, UserId};
 use crate::limits;
 use crate::retention::Retention;
 use crate::sealed::SealedText;
 use crate::state::groups::moderation;
 use crate::state::key;
 use crate::state::record::{
-    Account, App, Ban, Conversation, Dedupe, DedupePage, Device, IdWindow, JoinRequest, LastSeen, Member, Nickname,
-    OutboxHead, Privacy, Record,
+    Account, App, Ban, Conversation, Device, IdWindow, JoinRequest, LastSeen, Member, Nickname, OutboxHead, Privacy,
+    Record,
 };
 use crate::state::view::{Delta, View};
 use crate::wire::Audience;
@@ -140,22 +140,6 @@ pub fn role<V: View>(
     user: &UserId,
 ) -> Result<Option<Role>, V::Error> {
     Ok(member(view, app, conversation, user)?.map(|member| member.role))
-}
-
-/// The seq of the message or edit for which its author used this id in the conversation.
-pub fn event_with_id<V: View>(
-    view: &V,
-    app: &AppId,
-    conversation: &ConversationId,
-    author: &UserId,
-    id: ClientMsgId,
-) -> Result<Option<u64>, V::Error> {
-    let page: Option<DedupePage> = load(view, &key::dedupe_page(app, conversation, author, id))?;
-    let used = match page.and_then(|page| page.find(id)) {
-        None => load::<V, Dedupe>(view, &key::dedupe(app, conversation, author, id))?,
-        used => used,
-    };
-    Ok(used.map(|used| used.seq))
 }
 
 /// The number of events that the member has not read. None for users who are not members.

@@ -189,15 +189,17 @@ impl StateLayout {
             (Bound::Included(first_key), self.end_of_bucket(first_key).map_or(Bound::Unbounded, Bound::Excluded));
         let incoming: Vec<&Bytes> =
             incoming.range::<Bytes, _>(within).filter(|(_, value)| value.is_some()).map(|(key, _)| key).collect();
-        // Keys that exist already count twice. `split` counts exactly.
-        let records = self.count_records(disk, number) + incoming.len();
+        // Counted by their hashes, because a split decrypts the whole bucket, and busy records are replaced all the time.
+        let stored = self.record_keys(disk, number);
+        let is_new = |key: &[u8]| stored.binary_search(&self.hashed_key(disk, number, key)).is_err();
+        let records = stored.len() + incoming.iter().filter(|key| is_new(key)).count();
         if records > BUCKET_RECORDS {
             return self.split(disk, number, &incoming);
         }
         let before = self.buckets.range::<Bytes, _>(..first_key).next_back().map(|(_, before)| before.number);
         match before {
             Some(before)
-                if records < BUCKET_MIN_RECORDS && records + self.count_records(disk, before) <= BUCKET_RECORDS =>
+                if records < BUCKET_MIN_RECORDS && records + self.record_keys(disk, before).len() <= BUCKET_RECORDS =>
             {
                 self.merge(disk, first_key, number)
             }
@@ -290,9 +292,9 @@ impl StateLayout {
         later.map(|(first_key, _)| first_key).or(self.plain_from.as_ref())
     }
 
-    fn count_records(&self, disk: &RecordDatabase, number: u32) -> usize {
-        let range = key::bucket_range(self.shard, self.generation, number);
-        disk.keys(range, usize::MAX).map_or(0, |keys| keys.len())
+    /// Returns the keys in sled of a bucket's records, in order.
+    fn record_keys(&self, disk: &RecordDatabase, number: u32) -> Vec<Vec<u8>> {
+        disk.keys(key::bucket_range(self.shard, self.generation, number), usize::MAX).unwrap_or_default()
     }
 
     /// Returns all records of a bucket, in order.

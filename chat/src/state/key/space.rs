@@ -170,18 +170,25 @@ pub(crate) enum Space {
     LdapDirectory = 207,
 }
 
+/// Passes the bytes of a key to `write`, in pieces. The pieces of `last` form one part.
+fn write_key(mut write: impl FnMut(&[u8]), app: &[u8], space: Space, parts: &[&[u8]], last: &[&[u8]]) {
+    write(&[part_length(app)]);
+    write(app);
+    write(&[space as u8]);
+    for part in parts {
+        write(&[part_length(part)]);
+        write(part);
+    }
+    for piece in last {
+        write(piece);
+    }
+}
+
 /// Allocates exactly the required bytes at once.
 pub(crate) fn key(app: &[u8], space: Space, parts: &[&[u8]], last: &[u8]) -> Bytes {
     let length = 2 + app.len() + parts.iter().map(|part| 1 + part.len()).sum::<usize>() + last.len();
     let mut key = Vec::with_capacity(length);
-    key.push(part_length(app));
-    key.extend_from_slice(app);
-    key.push(space as u8);
-    for part in parts {
-        key.push(part_length(part));
-        key.extend_from_slice(part);
-    }
-    key.extend_from_slice(last);
+    write_key(|bytes| key.extend_from_slice(bytes), app, space, parts, &[last]);
     key.into()
 }
 
@@ -203,33 +210,21 @@ pub(crate) struct StackKey(ArrayVec<u8, STACK_KEY_BYTES>);
 impl StackKey {
     /// The key of the conversation's only record in `space`.
     pub(crate) fn of_conversation(app: &AppId, space: Space, conversation: &ConversationId) -> Self {
-        let mut key = Self::begin(app, space);
-        key.push(ConversationPart::new(conversation).get());
-        key
+        Self::new(app, space, &[], &[ConversationPart::new(conversation).get()])
     }
 
     /// The key of one of the conversation's records in `space`. The pieces of `last` form one part.
     pub(crate) fn in_conversation(app: &AppId, space: Space, conversation: &ConversationId, last: &[&[u8]]) -> Self {
-        let mut key = Self::begin(app, space);
-        key.push_part(ConversationPart::new(conversation).get());
-        last.iter().for_each(|piece| key.push(piece));
-        key
+        Self::new(app, space, &[ConversationPart::new(conversation).get()], last)
     }
 
-    fn begin(app: &AppId, space: Space) -> Self {
-        let mut key = Self(ArrayVec::new());
-        key.push_part(app.as_str().as_bytes());
-        key.0.push(space as u8);
-        key
-    }
-
-    fn push_part(&mut self, part: &[u8]) {
-        self.0.push(part_length(part));
-        self.push(part);
-    }
-
-    fn push(&mut self, bytes: &[u8]) {
-        self.0.try_extend_from_slice(bytes).expect("ids are at most 64 bytes, and a key has four of them");
+    fn new(app: &AppId, space: Space, parts: &[&[u8]], last: &[&[u8]]) -> Self {
+        let mut key = ArrayVec::new();
+        let write = |bytes: &[u8]| {
+            key.try_extend_from_slice(bytes).expect("ids are at most 64 bytes, and a key has four of them");
+        };
+        write_key(write, app.as_str().as_bytes(), space, parts, last);
+        Self(key)
     }
 }
 

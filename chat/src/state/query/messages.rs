@@ -45,10 +45,13 @@ pub fn seq_of_message<V: View>(
     author: &UserId,
     id: ClientMsgId,
 ) -> Result<Option<u64>, V::Error> {
-    let page = view.get(&key::dedupe_page(app, conversation, author, id))?;
-    let Some(page) = page.as_deref().map(DedupePage::from_bytes) else { return Ok(None) };
-    let used = match page.find(id) {
-        None if page.is_full() => load::<V, Dedupe>(view, &key::dedupe(app, conversation, author, id))?,
+    let wide: DedupePage = load(view, &key::wide_dedupe_page(app, conversation, author, id))?.unwrap_or_default();
+    if let Some(used) = wide.find(id) {
+        return Ok(Some(used.seq));
+    }
+    let narrow: DedupePage = load(view, &key::dedupe_page(app, conversation, author, id))?.unwrap_or_default();
+    let used = match narrow.find(id) {
+        None if narrow.is_full() => load::<V, Dedupe>(view, &key::dedupe(app, conversation, author, id))?,
         found => found,
     };
     Ok(used.map(|used| used.seq))

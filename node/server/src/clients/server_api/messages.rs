@@ -113,7 +113,7 @@ async fn find_same_file(
     let conversation = conversation.clone();
     let call = call.clone();
     blocking(move || {
-        let seq = query::event_with_id(&view, &call.app, &conversation, &from, id).map_err(storage_problem)?;
+        let seq = query::seq_of_message(&view, &call.app, &conversation, &from, id).map_err(storage_problem)?;
         let Some(seq) = seq else { return Ok(None) };
         let reader = &call.services().history;
         let span = reader.events(&call.app, &conversation, seq, 1, usize::MAX).map_err(history_problem)?;
