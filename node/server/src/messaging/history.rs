@@ -156,8 +156,10 @@ impl EventEncoder {
             return Ok(None);
         };
         let context = BodyContext { app, conversation, author, client_msg_id: *client_msg_id };
-        let plain = if body.kind == BodyKind::Text { self.plain(*seq, &context, body)? } else { None };
-        let Some(plain) = plain.filter(|_| !self.sealer.is_unattributed(&context, body)) else { return Ok(None) };
+        if body.kind != BodyKind::Text || self.sealer.is_unattributed(&context, body) {
+            return Ok(None);
+        }
+        let Some(plain) = self.plain(*seq, &context, body)? else { return Ok(None) };
         Ok(std::str::from_utf8(&plain).ok().map(|text| encode_text(event, author, *client_msg_id, text)))
     }
 }

@@ -207,7 +207,8 @@ impl SessionRegistry {
     /// A slot for one more session of `user`, unless the user has `max_sessions` already.
     pub(crate) fn acquire_session(&self, user: &Identity, info: SessionInfo, max_sessions: usize) -> Option<UserSlot> {
         let mut users = self.0.users.lock();
-        let entries = users.entry(user.clone()).or_default();
+        // Most users have one session on a node, and an empty list would grow to four.
+        let entries = users.entry(user.clone()).or_insert_with(|| Vec::with_capacity(1));
         if entries.len() >= max_sessions {
             return None;
         }

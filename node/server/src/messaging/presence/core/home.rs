@@ -309,7 +309,7 @@ impl PresenceHome {
             user.nodes.get(&node).is_some_and(|stored| stored.pull_number == pull_number && stored.version > version);
         if !newer {
             // The node may have missed a message, so it receives the presence again.
-            user.nodes.insert(node, NodePresence { version, pull_number, devices, watch, last_sent: None });
+            user.nodes.insert(node, Box::new(NodePresence { version, pull_number, devices, watch, last_sent: None }));
         }
         !newer
     }

@@ -31,7 +31,8 @@ struct OfflineDelay {
 
 #[derive(Default)]
 pub(super) struct HomeUser {
-    pub(super) nodes: BTreeMap<NodeId, NodePresence>,
+    /// Boxed, because the map has room for eleven values from the start, and most users are on one node.
+    pub(super) nodes: BTreeMap<NodeId, Box<NodePresence>>,
     /// The presence that others saw while the user was online. It stays until the delay is over.
     last_shown: Option<ShownPresence>,
     offline_delay: Option<OfflineDelay>,
@@ -57,7 +58,8 @@ impl HomeUser {
         }
         // Under an earlier leader the user was online, and may be moving from one node to another.
         let was_online = |node: &NodePresence| node.watch == (PresenceInterest::Held { there: true });
-        let was_there = self.last_shown.is_some() || (!self.went_offline && self.nodes.values().any(was_online));
+        let was_there =
+            self.last_shown.is_some() || (!self.went_offline && self.nodes.values().map(Box::as_ref).any(was_online));
         if was_there && self.offline_delay.is_none() {
             self.offline_delay =
                 Some(OfflineDelay { until_ms: now.ms + limits::PRESENCE_FADE_MS, seen_ms: now.unix_ms });
@@ -134,7 +136,7 @@ impl HomeUser {
         self.offline_delay.is_some()
             || self.facts_are_stale
             || self.unsaved_ms.is_some()
-            || self.nodes.values().any(is_unsent)
+            || self.nodes.values().map(Box::as_ref).any(is_unsent)
     }
 
     pub(super) fn is_empty(&self) -> bool {
