@@ -20,16 +20,11 @@ use crate::run::summarize::summarize;
 use crate::run::{RunError, RunPlan, campanile};
 use crate::summary::Summary;
 
-/// Samples of one step: all of them, and those of each kind of work.
-#[derive(Debug, Clone, Default)]
-struct StepSamples {
-    all: u64,
-    by_work: BTreeMap<Work, u64>,
-}
+/// Samples of one step, by the kind of work.
+type StepSamples = BTreeMap<Work, u64>;
 
 #[derive(Debug, Clone)]
 pub struct Budget {
-    samples: u64,
     /// By the step's name.
     steps: BTreeMap<&'static str, StepSamples>,
     owners: BTreeMap<Owner, u64>,
@@ -55,7 +50,6 @@ impl Budget {
     fn new(profile: &Profile, summary: &Summary) -> Result<Self, RunError> {
         let unhealthy = |reason: &str| RunError::Unhealthy(format!("there is no budget: {reason}"));
         let mut budget = Self {
-            samples: 0,
             steps: BTreeMap::new(),
             owners: BTreeMap::new(),
             cpu_us: summary.cost.server_cpu_us_per_ack.ok_or_else(|| unhealthy("no message was acknowledged"))?,
@@ -64,10 +58,8 @@ impl Budget {
         };
         for sample in samples::parse(&profile.stacks) {
             let step = budget.steps.entry(steps::step_of(&sample)).or_default();
-            step.all += 1;
-            *step.by_work.entry(steps::work_of(&sample)).or_default() += 1;
+            *step.entry(steps::work_of(&sample)).or_default() += 1;
             *budget.owners.entry(steps::owner_of(&sample)).or_default() += 1;
-            budget.samples += 1;
         }
         if budget.step_us("apply") == 0.0 {
             return Err(unhealthy("no sample shows a step. Build campanile with its symbols, and without RUSTFLAGS"));
@@ -77,21 +69,25 @@ impl Budget {
 
     /// CPU time of all nodes for this step of one message.
     pub fn step_us(&self, step: &str) -> f64 {
-        self.steps.get(step).map_or(0.0, |step| self.us(step.all))
+        self.steps.get(step).map_or(0.0, |step| self.us(step.values().sum()))
     }
 
     /// Bytes that all nodes write to their write-ahead logs for one message.
-    pub fn wal_bytes(&self) -> f64 {
+    fn wal_bytes(&self) -> f64 {
         self.written_bytes * self.wal_share
     }
 
+    fn samples(&self) -> u64 {
+        self.owners.values().sum()
+    }
+
     fn us(&self, samples: u64) -> f64 {
-        self.cpu_us * samples as f64 / self.samples as f64
+        self.cpu_us * samples as f64 / self.samples() as f64
     }
 
     fn row(&self, name: &str, runs_on: &str, steps: &[&StepSamples]) -> Vec<String> {
-        let all = steps.iter().map(|step| step.all).sum();
-        let of_work = Work::SHOWN.map(|(work, _)| steps.iter().filter_map(|step| step.by_work.get(&work)).sum());
+        let all = steps.iter().flat_map(|step| step.values()).sum();
+        let of_work = Work::SHOWN.map(|(work, _)| steps.iter().filter_map(|step| step.get(&work)).sum());
         let times = std::iter::once(all).chain(of_work).map(|samples| format!("{:.1}", self.us(samples)));
         [name.to_owned(), runs_on.to_owned()].into_iter().chain(times).collect()
     }
@@ -111,7 +107,7 @@ impl fmt::Display for Budget {
         let mut written = TextTable::new(["written to", "bytes"]);
         written.row(["write-ahead logs".to_owned(), bytes(self.wal_bytes())]);
         written.row(["sled and audit logs".to_owned(), bytes(self.written_bytes - self.wal_bytes())]);
-        writeln!(f, "budget of one message, all nodes together, from {} samples\n", count(self.samples))?;
+        writeln!(f, "budget of one message, all nodes together, from {} samples\n", count(self.samples()))?;
         write!(f, "{}\n{}\n{}", steps.lines(), owners.lines(), written.lines())
     }
 }
