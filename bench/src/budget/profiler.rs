@@ -103,7 +103,8 @@ fn check_perf(output: io::Result<Output>) -> Result<String, RunError> {
         RunError::Usage(format!("a budget needs the program perf (Debian: linux-perf), which does not start: {error}"))
     })?;
     if !output.status.success() {
-        return Err(RunError::Usage(format!("perf failed: {}", String::from_utf8_lossy(&output.stderr).trim())));
+        let reason = String::from_utf8_lossy(&output.stderr);
+        return Err(RunError::Usage(format!("perf failed ({}): {}", output.status, reason.trim())));
     }
     Ok(String::from_utf8_lossy(&output.stdout).into_owned())
 }
