@@ -91,6 +91,7 @@ fn install_javascript_packages(client: &Path) -> Result<()> {
     Ok(())
 }
 
+#[expect(clippy::print_stdout, reason = "tests that are skipped say so")]
 fn test_javascript(part: JavaScriptPart) -> Result<()> {
     if !is_here("npm") {
         println!("SKIPPED JavaScript packages: there is no npm here");
