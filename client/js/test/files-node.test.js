@@ -63,11 +63,10 @@ test("a picture arrives as it was, can be forwarded, and is gone when its messag
   const group = await bob.createGroup("Colours", ["alice"]);
   bob.open(group);
   assert.equal((await bob.forward(group, seen)).status, "acked");
-  const forwarded = await until(
-    () => bob.getMessages(group).items.at(-1)?.seq > 1 && bob.getMessages(group).items.at(-1),
-    "forwarded",
-  );
-  assert.deepEqual([forwarded.body.file, forwarded.forwardedFrom], [seen.body.file, "alice"]);
+  // Between its ack and its event, the message still has the body that was sent, with the address of the file.
+  const hasTheFile = (message) => message.body?.file === seen.body.file;
+  const forwarded = await until(() => bob.getMessages(group).items.find(hasTheFile), "the same file is forwarded");
+  assert.deepEqual([forwarded.seq, forwarded.forwardedFrom], [2, "alice"]);
 
   await alice.edit({ user: "bob" }, sent.seq, "very red");
   await until(() => last(bob, "alice").text === "very red", "the new caption");

@@ -96,8 +96,9 @@ test("Firefox shows a message while the app is closed, until the next one or the
   // Each push has to show something, so there is none for what was read.
   const group = await alice.createGroup("Team", ["bob"]);
   await alice.send(group, "hello");
-  await until(async () => (await shown())[0]?.body === "hello", "the next one closes it");
-  assert.deepEqual([(await shown()).length, push.calls.length], [1, 2]);
+  // The browser closes a notification a moment after it is told to.
+  await until(async () => (await shown()).map(({ body }) => body).join() === "hello", "the next one closes it");
+  assert.equal(push.calls.length, 2);
 
   await connect();
   await until(async () => (await shown()).length === 0, "the page is open");
