@@ -96,7 +96,7 @@ test("Firefox shows a message while the app is closed, until the next one or the
   // Each push has to show something, so there is none for what was read.
   const group = await alice.createGroup("Team", ["bob"]);
   await alice.send(group, "hello");
-  // The browser closes a notification a moment after it is told to.
+  // The service worker shows the new notification before it closes the old one.
   await until(async () => (await shown()).map(({ body }) => body).join() === "hello", "the next one closes it");
   assert.equal(push.calls.length, 2);
 

@@ -33,7 +33,8 @@ pub(crate) fn first_use<V: View>(
     let narrow_key = key::dedupe_page(app, conversation, actor, id);
     let fills_wide_pages = overlay.level >= since::WIDE_ID_PAGES;
     let wide = overlay.ids(&wide_key)?;
-    let (in_wide, wide_has_room) = (wide.find(id), fills_wide_pages && !wide.is_full());
+    let in_wide = wide.find(id);
+    let wide_has_room = fills_wide_pages && !wide.is_full();
     let narrow = overlay.ids(&narrow_key)?;
     let narrow_has_room = !narrow.is_full();
     let stored = match in_wide.or_else(|| narrow.find(id)) {
@@ -143,7 +144,8 @@ mod tests {
                 (state >> 33) % end
             };
             let mut shard = Shard::default();
-            let (upgrade_at, span_ms) = (1 + below(250), [300, 600, 9_000][seed as usize % 3]);
+            let upgrade_at = 1 + below(250);
+            let span_ms = [300, 600, 9_000][seed as usize % 3];
             let ids: Vec<u128> = (0..250).map(|number| made_at(below(span_ms), number)).collect();
             for (seq, id) in (1..).zip(&ids) {
                 if seq == upgrade_at {
