@@ -108,6 +108,12 @@ impl Shard {
         self.entry(vec![command]).outcomes[0].clone()
     }
 
+    /// Applies a command in an entry with this time.
+    pub(crate) fn at(&mut self, time_ms: u64, command: Command) -> Outcome {
+        self.index += 1;
+        self.state.apply(self.index, &EntryBatch { time_ms, commands: vec![command] }).outcomes.remove(0)
+    }
+
     pub(crate) fn act(&mut self, actor: &str, conversation: &ConversationId, command: ConversationCommand) -> Outcome {
         self.one(by(actor, conversation, command))
     }

@@ -5,7 +5,7 @@ use uuid::Uuid;
 
 use super::*;
 use crate::command::ConversationCommand::{Leave, Pin, React, SetRole};
-use crate::command::{Command, ConversationCommand, EntryBatch, RetentionCommand};
+use crate::command::{Command, ConversationCommand, RetentionCommand};
 use crate::state::query::{self, Located};
 use crate::state::record::Reaction;
 use crate::state::testing::{Shard, app, by, create, duplicate, group, ok, private, rejected, send, user};
@@ -65,11 +65,6 @@ fn located(shard: &Shard, talk: &ConversationId, seq: u64) -> Located {
 }
 
 /// Applies a command at the given time.
-fn at(shard: &mut Shard, time_ms: u64, command: Command) -> Outcome {
-    shard.index += 1;
-    shard.state.apply(shard.index, &EntryBatch { time_ms, commands: vec![command] }).outcomes.remove(0)
-}
-
 #[test]
 fn an_author_edits_and_each_edit_has_one_effect() {
     let (mut shard, talk) = talking();
@@ -124,11 +119,11 @@ fn edits_are_few_and_soon() {
     let (mut shard, talk) = talking();
     let first = || original(1, "alice", 1);
     let late = by("alice", &talk, edit(first(), 99, "x"));
-    assert_eq!(at(&mut shard, 1_001 + limits::EDIT_WINDOW_MS, late.clone()), rejected(ErrorCode::TooLate));
+    assert_eq!(shard.at(1_001 + limits::EDIT_WINDOW_MS, late.clone()), rejected(ErrorCode::TooLate));
     for n in 0..limits::EDITS as u128 {
         assert_eq!(shard.act("alice", &talk, edit(first(), 10 + n, "x")), ok(2 + n as u64));
     }
-    assert_eq!(at(&mut shard, 1_000 + limits::EDIT_WINDOW_MS, late), rejected(ErrorCode::LimitReached));
+    assert_eq!(shard.at(1_000 + limits::EDIT_WINDOW_MS, late), rejected(ErrorCode::LimitReached));
 }
 
 #[test]
@@ -178,7 +173,7 @@ fn who_runs_a_group_recalls_and_pins_and_others_only_soon_or_not() {
     shard.act("bob", &g, send(2, "two"));
     let first = || original(2, "bob", 1);
     let late = 2_001 + limits::RECALL_WINDOW_MS;
-    assert_eq!(at(&mut shard, late, by("bob", &g, recall(first()))), rejected(ErrorCode::TooLate));
+    assert_eq!(shard.at(late, by("bob", &g, recall(first()))), rejected(ErrorCode::TooLate));
     assert_eq!(shard.act("bob", &g, Pin { seq: 2, on: true }), rejected(ErrorCode::Forbidden));
     assert_eq!(shard.act("alice", &g, Pin { seq: 1, on: true }), rejected(ErrorCode::EventNotFound), "no message");
     shard.act("alice", &g, SetRole { user: user("carol"), role: Role::Admin });
@@ -188,7 +183,7 @@ fn who_runs_a_group_recalls_and_pins_and_others_only_soon_or_not() {
     assert_eq!(pinned(&shard, &g), [2, 3]);
     assert_eq!(shard.act("alice", &g, Pin { seq: 2, on: false }), ok(7));
     assert_eq!((shard.act("alice", &g, Pin { seq: 2, on: false }), pinned(&shard, &g)), (duplicate(0), vec![3]));
-    assert_eq!(at(&mut shard, late, by("carol", &g, recall(first()))), ok(8));
+    assert_eq!(shard.at(late, by("carol", &g, recall(first()))), ok(8));
     assert_eq!(shard.act("alice", &g, recall(original(3, "bob", 2))), ok(9));
     assert!(pinned(&shard, &g).is_empty());
 }

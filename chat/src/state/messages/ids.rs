@@ -65,7 +65,7 @@ mod tests {
     use uuid::Uuid;
 
     use super::*;
-    use crate::command::{Command, EntryBatch, RetentionCommand};
+    use crate::command::{Command, RetentionCommand};
     use crate::ids::ConversationId;
     use crate::state::testing::{Shard, app, duplicate, ok, private, rejected, send, user};
     use crate::state::{query, walk};
@@ -95,9 +95,7 @@ mod tests {
         let trim = RetentionCommand::Trim { app: app(), conversation: talk(), oldest_seq: below };
         assert_eq!(shard.one(Command::Retention(trim)), ok(below));
         let forget = RetentionCommand::Forget { app: app(), conversation: talk(), below, after: None, through: None };
-        let batch = EntryBatch { time_ms: 2 * limits::DEDUPE_WINDOW_MS, commands: vec![Command::Retention(forget)] };
-        shard.index += 1;
-        assert_eq!(shard.state.apply(shard.index, &batch).outcomes, [ok(0)]);
+        assert_eq!(shard.at(2 * limits::DEDUPE_WINDOW_MS, Command::Retention(forget)), ok(0));
     }
 
     #[test]

@@ -216,7 +216,7 @@ fn id_positions<V: View>(
 mod tests {
     use bytes::Bytes;
 
-    use crate::command::{ClusterCommand, Command, ConversationCommand, EntryBatch, Outcome, RetentionCommand};
+    use crate::command::{ClusterCommand, Command, ConversationCommand, EntryBatch, RetentionCommand};
     use crate::errors::ErrorCode;
     use crate::ids::ConversationId;
     use crate::limits;
@@ -235,11 +235,6 @@ mod tests {
     }
 
     /// Applies a command at the given time.
-    fn at(shard: &mut Shard, time_ms: u64, command: Command) -> Outcome {
-        shard.index += 1;
-        shard.state.apply(shard.index, &EntryBatch { time_ms, commands: vec![command] }).outcomes.remove(0)
-    }
-
     fn messages(shard: &mut Shard, talk: &ConversationId, count: u128) {
         for n in 0..count {
             // Each id has another time and so a page of its own.
@@ -338,14 +333,14 @@ mod tests {
             let command = RetentionCommand::ForgetWithin { app, conversation, below, after, through, window_ms };
             Command::Retention(command)
         };
-        assert_eq!(at(&mut shard, day, trim_within(shortest - 1)), rejected(ErrorCode::InvalidField));
-        assert_eq!(at(&mut shard, day, trim_within(shortest)), ok(6));
+        assert_eq!(shard.at(day, trim_within(shortest - 1)), rejected(ErrorCode::InvalidField));
+        assert_eq!(shard.at(day, trim_within(shortest)), ok(6));
         let later = day + shortest + shortest / limits::FORGET_STEPS;
         let ids = |shard: &Shard| walk::ids(&shard.state, &app(), &talk, None, 100).unwrap().len();
-        assert_eq!(at(&mut shard, day + shortest - 1, forget_within(shortest)), rejected(ErrorCode::Forbidden));
-        assert_eq!(at(&mut shard, later, forget_within(longest)), rejected(ErrorCode::Forbidden));
-        assert_eq!(at(&mut shard, later, forget_within(1)), rejected(ErrorCode::InvalidField));
-        assert_eq!((ids(&shard), at(&mut shard, later, forget_within(shortest)), ids(&shard)), (10, ok(0), 5));
+        assert_eq!(shard.at(day + shortest - 1, forget_within(shortest)), rejected(ErrorCode::Forbidden));
+        assert_eq!(shard.at(later, forget_within(longest)), rejected(ErrorCode::Forbidden));
+        assert_eq!(shard.at(later, forget_within(1)), rejected(ErrorCode::InvalidField));
+        assert_eq!((ids(&shard), shard.at(later, forget_within(shortest)), ids(&shard)), (10, ok(0), 5));
     }
 
     #[test]
@@ -354,19 +349,12 @@ mod tests {
         let talk = private("alice", "bob");
         messages(&mut shard, &talk, 10);
         let day = 24 * 3_600 * 1_000;
-        assert_eq!(at(&mut shard, day, trim(&talk, 6)), ok(6));
+        assert_eq!(shard.at(day, trim(&talk, 6)), ok(6));
         let ids = |shard: &Shard| walk::ids(&shard.state, &app(), &talk, None, 100).unwrap().len();
-        assert_eq!(
-            at(&mut shard, day + limits::DEDUPE_WINDOW_MS - 1, forget(&talk, 6)),
-            rejected(ErrorCode::Forbidden)
-        );
+        assert_eq!(shard.at(day + limits::DEDUPE_WINDOW_MS - 1, forget(&talk, 6)), rejected(ErrorCode::Forbidden));
         let later = day + limits::DEDUPE_WINDOW_MS + limits::DEDUPE_WINDOW_MS / limits::FORGET_STEPS;
-        assert_eq!(
-            at(&mut shard, later, forget(&talk, 7)),
-            rejected(ErrorCode::Forbidden),
-            "of messages that are kept"
-        );
-        assert_eq!((ids(&shard), at(&mut shard, later, forget(&talk, 6)), ids(&shard)), (10, ok(0), 5));
+        assert_eq!(shard.at(later, forget(&talk, 7)), rejected(ErrorCode::Forbidden), "of messages that are kept");
+        assert_eq!((ids(&shard), shard.at(later, forget(&talk, 6)), ids(&shard)), (10, ok(0), 5));
         assert_eq!(query::floor(&shard.state, &app(), &talk).unwrap().marks, []);
         assert_eq!(shard.act("alice", &talk, send(5 << 90, "x")), duplicate(6), "ids of remaining messages are known");
         assert_eq!(shard.act("alice", &talk, send(0, "x")), ok(11));
@@ -383,13 +371,13 @@ mod tests {
         }
         shard.act("bob", &talk, send(1, "x"));
         let day = 24 * 3_600 * 1_000;
-        assert_eq!(at(&mut shard, day, trim(&talk, 66)), ok(66));
+        assert_eq!(shard.at(day, trim(&talk, 66)), ok(66));
         let later = day + 2 * limits::DEDUPE_WINDOW_MS;
-        assert_eq!(at(&mut shard, later, forget(&talk, 66)), ok(0));
+        assert_eq!(shard.at(later, forget(&talk, 66)), ok(0));
         assert_eq!(shard.act("alice", &talk, send(66, "x")), duplicate(66), "its message is kept");
         // Now all of them can be forgotten.
-        assert_eq!(at(&mut shard, later, trim(&talk, 68)), ok(68));
-        assert_eq!(at(&mut shard, 2 * later, forget(&talk, 68)), ok(0));
+        assert_eq!(shard.at(later, trim(&talk, 68)), ok(68));
+        assert_eq!(shard.at(2 * later, forget(&talk, 68)), ok(0));
         assert_eq!(walk::ids(&shard.state, &app(), &talk, None, 9).unwrap(), []);
     }
 
