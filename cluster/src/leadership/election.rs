@@ -22,7 +22,9 @@ pub(crate) async fn run(inner: Arc<ClusterInner>, timing: Timing) {
     let begun = Instant::now();
     let random_timeout = || timing.election_min + (timing.election_max - timing.election_min).mul_f64(chance());
     let new_timer = |replica: &Replica| {
-        let (from, spread) = first_attempt(begun, replica.lease_granted_until(inner.node), timing.election_min);
+        // The random delay keeps candidates apart. The only voter has no rival.
+        let spread = if replica.is_only_voter(inner.node) { Duration::ZERO } else { timing.election_min };
+        let (from, spread) = first_attempt(begun, replica.lease_granted_until(inner.node), spread);
         ElectionTimer::new(from, spread.mul_f64(chance()), random_timeout())
     };
     let mut timers: BTreeMap<ShardId, ElectionTimer> = BTreeMap::new();

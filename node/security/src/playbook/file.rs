@@ -1,6 +1,7 @@
 //! The written form of playbooks: TOML, strictly read and checked.
 
 use std::collections::BTreeMap;
+use std::sync::LazyLock;
 
 use chat::incident::Level;
 use chat::limits;
@@ -194,8 +195,11 @@ const APPROVAL_TIMEOUT_MS: u64 = 30 * 60 * 1_000;
 
 /// The shipped playbooks.
 pub fn shipped() -> Vec<Playbook> {
-    let read = |(file, text): &(&str, &str)| Playbook::built_in(file, text).expect("the shipped playbooks are tested");
-    SHIPPED.iter().map(read).collect()
+    static PARSED: LazyLock<Vec<Playbook>> = LazyLock::new(|| {
+        let parsed = SHIPPED.iter().map(|(file, text)| Playbook::built_in(file, text));
+        parsed.collect::<Result<_, _>>().expect("the shipped playbooks are tested")
+    });
+    PARSED.clone()
 }
 
 impl Playbook {

@@ -2,7 +2,7 @@
 
 use std::borrow::Cow;
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
+use std::sync::{Arc, LazyLock};
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
@@ -56,8 +56,9 @@ const RUN_SEPARATOR: char = '#';
 
 impl Tables {
     pub fn shipped() -> Self {
+        static RULES: LazyLock<Arc<Ruleset>> = LazyLock::new(|| Arc::new(Ruleset::shipped()));
         Self {
-            rules: Arc::new(Ruleset::shipped()),
+            rules: RULES.clone(),
             levels: Levels::shipped(),
             deadlines: Deadlines::shipped(),
             playbooks: shipped(),

@@ -67,7 +67,7 @@ pub(crate) struct Api {
     pub(super) key_usages: KeyUsages,
     unknown_keys: UnknownKeys,
     wrong_keys: WrongKeys,
-    endpoints: Endpoints,
+    endpoints: &'static Endpoints,
     /// The first of this node's session ids for backends.
     session_base: Uuid,
     next_ticket: AtomicU64,

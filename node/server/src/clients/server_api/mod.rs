@@ -43,7 +43,7 @@ mod users;
 mod uses;
 mod wrong_keys;
 
-use std::sync::Arc;
+use std::sync::{Arc, LazyLock};
 
 use actix_web::error::JsonPayloadError;
 use actix_web::{HttpRequest, HttpResponse, middleware, web};
@@ -208,13 +208,27 @@ fn document() -> utoipa::openapi::OpenApi {
     ApiDocument::openapi()
 }
 
+/// The parts of the document that a node needs. Generating it is slow, and every thread for clients needs them.
+struct ApiDescription {
+    json: web::Bytes,
+    endpoints: Endpoints,
+}
+
+static DESCRIPTION: LazyLock<ApiDescription> = LazyLock::new(|| {
+    let document = document();
+    ApiDescription {
+        json: serde_json::to_vec(&document).expect("a description serializes").into(),
+        endpoints: Endpoints::new(&serde_json::to_value(document).expect("a description serializes")),
+    }
+});
+
 fn too_large(bytes: usize) -> ApiProblem {
     ApiProblem::new(ErrorCode::FrameTooLarge, format!("at most {bytes} bytes"))
 }
 
 /// The endpoints with their scopes and parameters, as their descriptions say.
-pub(crate) fn described_endpoints() -> Endpoints {
-    Endpoints::new(&serde_json::to_value(document()).expect("a description serializes"))
+pub(crate) fn described_endpoints() -> &'static Endpoints {
+    &DESCRIPTION.endpoints
 }
 
 /// `GET /v1/archives/LINK`: downloads the archive of a user's data.
@@ -253,11 +267,8 @@ pub(crate) fn routes(api: Arc<Api>) -> impl FnOnce(&mut web::ServiceConfig) {
     move |config| {
         let scope = web::scope(ROOT).app_data(json(limits::API_BODY_BYTES)).app_data(path).app_data(query);
         let scope = scope.app_data(web::PayloadConfig::new(limits::API_BODY_BYTES));
-        let document_json = web::Bytes::from(serde_json::to_vec(&document()).expect("a description serializes"));
-        let get_document = move || {
-            let document_json = document_json.clone();
-            async move { HttpResponse::Ok().content_type("application/json").body(document_json) }
-        };
+        let get_document =
+            || async { HttpResponse::Ok().content_type("application/json").body(DESCRIPTION.json.clone()) };
         config
             .app_data(web::Data::from(api))
             .app_data(json(limits::LOGIN_BODY_BYTES))
