@@ -94,6 +94,7 @@ mod rates;
 mod receivers;
 mod recent;
 mod released;
+mod restarts;
 mod resumes;
 mod retention;
 mod returns;
