@@ -56,13 +56,16 @@ const ARROWS: &[(&str, &[&str])] = &[
 
 /// These are `storage` and `cluster` once more, on simulated ground: what simulates a node has to see all of it.
 const SIMULATION: &str = "bench/simulation/";
+/// It measures the given packages without Campanile.
+const FLOOR: &str = "bench/floor/";
 
 #[test]
 fn each_given_package_has_one_home() {
     let sources = sources();
     let mut findings = Vec::new();
     for (package, home) in HOMES {
-        let outside = sources.iter().filter(|source| !source.path.starts_with(home) && source.mentions(package));
+        let outside = sources.iter().filter(|source| !source.path.starts_with(home) && !source.path.starts_with(FLOOR));
+        let outside = outside.filter(|source| source.mentions(package));
         let path = format!("{package}::");
         let import = format!("use {package}");
         let used = |line: &str, _| names(line, &path) || names(line, &import);
@@ -165,6 +168,7 @@ const FORBIDDEN: &[(&str, &str)] = &[
 
 /// `(file, call, why)`: where a forbidden call is right.
 const EXCEPTIONS: &[(&str, &str, &str)] = &[
+    ("bench/floor/src/actors.rs", ".do_send(", "the client's window bounds all mailboxes"),
     ("bench/src/replay/drive.rs", "unbounded_channel(", "a window of permits bounds all its queues together"),
     (
         "bench/src/usage.rs",
