@@ -1,10 +1,11 @@
 #!/bin/sh
 # Makes all that a release consists of: a Debian package, a container image, an archive for other systems, and a signed list of their
-# SHA-256 sums. The same commit, built on the same system, gives the same files in any directory.
+# SHA-256 sums. The same commit and profile, built on the same system, give the same files in any directory.
 #
-#   release.sh [--sign KEY] [--to DIR] [--no-image] [PROGRAM]
+#   release.sh [--sign KEY] [--to DIR] [--no-image] [--profile FILE | PROGRAM]
 #
-# KEY is a private SSH key: `ssh-keygen -t ed25519 -f release.key` makes one. DIR is target/release-files. Without PROGRAM it builds one.
+# KEY is a private SSH key: `ssh-keygen -t ed25519 -f release.key` makes one. DIR is target/release-files. Without PROGRAM it builds one
+# with pgo.sh, and adds the profile to the files. --profile builds with the profile of a release, to reproduce that release.
 set -eu
 
 here=$(cd "$(dirname "$0")" && pwd)
@@ -13,6 +14,7 @@ target=${CARGO_TARGET_DIR:-$root/target}
 to=$target/release-files
 key=
 image=yes
+profile=
 
 fail() {
     echo "error: $1" >&2
@@ -23,12 +25,14 @@ while [ $# -gt 0 ]; do
     case $1 in
         --sign) key=${2:?names a private SSH key} && shift 2 ;;
         --to) to=${2:?names a directory} && shift 2 ;;
+        --profile) profile=${2:?names the profile of a release} && shift 2 ;;
         --no-image) image= && shift ;;
         -*) fail "there is no option $1; next: read the first lines of $0" ;;
         *) break ;;
     esac
 done
 [ -z "$key" ] || [ -r "$key" ] || fail "there is no key $key; next: ssh-keygen -t ed25519 -f $key"
+[ -z "$profile" ] || [ $# -eq 0 ] || fail "a program that is built already has no use for a profile; next: name only one of them"
 
 # Everything in the files has the time of the commit, and one thread compresses, as the number of threads would show.
 SOURCE_DATE_EPOCH=${SOURCE_DATE_EPOCH:-$(git -C "$root" log -1 --format=%ct)}
@@ -36,13 +40,8 @@ export SOURCE_DATE_EPOCH DPKG_DEB_THREADS_MAX=1 LC_ALL=C TZ=UTC
 umask 022
 
 if [ $# -eq 0 ]; then
-    # No path of this machine gets into the program.
-    registry=${CARGO_HOME:-$HOME/.cargo}
-    CFLAGS="${CFLAGS:-} -ffile-prefix-map=$root=campanile -ffile-prefix-map=$registry=cargo"
-    CXXFLAGS="${CXXFLAGS:-} -ffile-prefix-map=$root=campanile -ffile-prefix-map=$registry=cargo"
-    export CFLAGS CXXFLAGS
-    (cd "$root" && cargo --config "build.rustflags=['--remap-path-prefix=$root=campanile', '--remap-path-prefix=$registry=cargo']" \
-        build --locked --package campanile --profile dist)
+    "$here/pgo.sh" ${profile:+"$profile"} >&2
+    profile=${profile:-$target/pgo/campanile.profdata}
     set -- "$target/dist/campanile"
 fi
 program=$(realpath "$1")
@@ -72,6 +71,7 @@ if [ -n "$image" ]; then
     "$here/container/build.sh" "$program" "$tag" "$work/image.tar" >/dev/null
     gzip -9nc "$work/image.tar" >"$files/campanile-$version-image-$machine.tar.gz"
 fi
+[ -z "$profile" ] || cp "$profile" "$files/$name.profdata"
 
 (cd "$files" && sha256sum -- *.* >"$work/sums" && mv "$work/sums" SHA256SUMS)
 if [ -n "$key" ]; then
