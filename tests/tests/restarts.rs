@@ -15,12 +15,12 @@ async fn the_chat_goes_on_and_the_logs_have_no_error_about_stopped_replicas() ->
         let mut stage = TestStage::start(nodes, 16).await?;
         stage.connect("bob", &[1]).await?;
         let before = send(&stage).await?;
-        ensure!(stage.stop_all(DEADLINE).await, "a node did not stop by itself");
-        stage.start_all()?;
-        stage.wait_all_ready(DEADLINE).await?;
+        ensure!(stage.cluster.stop_all(DEADLINE).await, "a node did not stop by itself");
+        stage.cluster.start_all()?;
+        stage.cluster.wait_all_ready(DEADLINE).await?;
         assert_eq!(send(&stage).await?, before + 1);
-        for node in stage.nodes() {
-            let log = std::fs::read_to_string(stage.log(node))?;
+        for node in stage.cluster.nodes() {
+            let log = std::fs::read_to_string(stage.cluster.log(node))?;
             assert!(log.contains("node_stopped"), "{log}");
             assert_eq!(log.lines().find(|line| line.contains("ERROR") && line.contains("RaftCore")), None);
         }
