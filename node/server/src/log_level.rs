@@ -27,14 +27,16 @@ pub fn init<S: 'static>(level: &str, handle: Handle<EnvFilter, S>) {
 /// Logs these parts at `debug` from now on, and all others at the configured level.
 pub(crate) fn raise(parts: &BTreeSet<LogPart>) {
     let Some(log) = LOG.get() else { return };
-    (log.set)(env_filter(&filter(&log.level, parts)));
+    if let Ok(filter) = EnvFilter::try_new(filter(&log.level, parts)) {
+        (log.set)(filter);
+    }
 }
 
-/// The log's filter for a level, which the configuration has checked.
-pub fn env_filter(level: &str) -> EnvFilter {
-    // openraft logs an error for each request that reaches a stopped replica. That is normal while a node stops or a
-    // shard moves, and a replica that has failed is logged as `replica_failed`.
-    EnvFilter::new(level).add_directive("openraft::raft::raft_inner=off".parse().expect("the directive is valid"))
+/// Turns openraft's log off before the replicas stop. It would log an error for each request that finds them stopped.
+pub(crate) fn silence_raft() {
+    if let Some(log) = LOG.get() {
+        (log.set)(EnvFilter::new(format!("{},openraft=off", log.level)));
+    }
 }
 
 fn filter(level: &str, parts: &BTreeSet<LogPart>) -> String {

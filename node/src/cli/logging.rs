@@ -2,11 +2,14 @@
 
 use std::io::{self, IsTerminal};
 
+use tracing_subscriber::EnvFilter;
+
 use node::config::{LogFormat, LogSection};
 use node::log_level;
 
 pub(super) fn start(config: &LogSection) {
-    let filter = log_level::env_filter(&config.level);
+    // The configuration was checked, so the filter is valid.
+    let filter = EnvFilter::try_new(&config.level).unwrap_or_else(|_| EnvFilter::new("info"));
     let json = match config.format {
         LogFormat::Json => true,
         LogFormat::Text => false,

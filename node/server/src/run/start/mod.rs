@@ -32,6 +32,7 @@ use cluster::{Cluster, StartError};
 use security::response;
 
 use crate::config::NodeConfig;
+use crate::log_level;
 use crate::messaging::files;
 use crate::messaging::lists;
 use crate::messaging::shard_level;
@@ -253,6 +254,7 @@ async fn stop(node: RunningNode) -> anyhow::Result<NodeEnd> {
         tracing::warn!(event = "security_log_failed", "the audit logs' last records may be missing");
     }
     replicas.health_check.abort();
+    log_level::silence_raft();
     replicas.cluster.shutdown().await;
     web::block(move || stored.engine.close()).await?;
     tracing::info!(event = "node_stopped", "stopped");
