@@ -77,5 +77,6 @@ check_profile_fits() {
 [ $# -gt 0 ] || make_profile
 build "'-Cprofile-use=$profile'"
 check_profile_fits
-cp "$program" "$target/dist/campanile"
+# Unlike cp, it does not write through the hard link that Cargo may have put there.
+install "$program" "$target/dist/campanile"
 echo "$target/dist/campanile"
