@@ -47,9 +47,11 @@ export function askForLogin(begin, back = {}) {
     history.replaceState(null, "", location.pathname + location.search);
     location.reload();
   };
+  // The chat may have replaced this screen when the notice arrives.
+  const policyLink = at("policy");
   appNotice(account?.app ?? "main").then(({ policy }) => {
-    at("policy").hidden = !policy;
-    if (policy) at("policy").href = policy;
+    policyLink.hidden = !policy;
+    if (policy) policyLink.href = policy;
   });
   // A reload goes on with the token that this tab came with.
   const token = link.token ?? (link.user ? undefined : account?.token);

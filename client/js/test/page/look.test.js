@@ -76,6 +76,22 @@ test("nothing typed to one person stands in front of another", { skip }, async (
   assert.deepEqual(problems, []);
 });
 
+test("the privacy policy's address may arrive after the chat has opened", { skip }, async () => {
+  const page = await newPage(browser);
+  const problems = problemsOf(page);
+  const policy = "https://example.org/privacy";
+  await page.route("**/my-data/app?*", async (route) => {
+    await page.locator("#menu").waitFor({ state: "attached" });
+    await route.fulfill({ json: { policy } });
+  });
+  await page.addInitScript(() => {
+    addEventListener("DOMContentLoaded", () => Object.assign(window, { link: document.getElementById("policy") }));
+  });
+  await page.goto(`${server.url.replace(/\/$/, "")}/#user=alice&token=any`);
+  await page.waitForFunction((address) => /** @type {any} */ (window).link?.href === address, policy);
+  assert.deepEqual(problems, []);
+});
+
 test("an input method's Enter sends nothing, and a line break is one", { skip }, async () => {
   const { page } = await enter(browser, { url: server.url });
   await row(page, "Bob Okafor").click();

@@ -32,7 +32,7 @@ pub(super) const FILES: Assets = texts![
     "page/kit-K6E7QLMC.js",
     "page/link-previews-72RNFEQT.js",
     "page/login-TVVC2CPN.js",
-    "page/main-27YTSXZY.js",
+    "page/main-QUFC6IQI.js",
     "page/my-data-DABBFFIQ.css",
     "page/my-data-X3K7K3CN.js",
     "page/page-S2AEHZOJ.css",
