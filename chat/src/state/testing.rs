@@ -100,8 +100,12 @@ impl Shard {
     }
 
     pub(crate) fn entry(&mut self, commands: Vec<Command>) -> Delta {
+        self.entry_at((self.index + 1) * 1_000, commands)
+    }
+
+    pub(crate) fn entry_at(&mut self, time_ms: u64, commands: Vec<Command>) -> Delta {
         self.index += 1;
-        self.state.apply(self.index, &EntryBatch { time_ms: self.index * 1_000, commands })
+        self.state.apply(self.index, &EntryBatch { time_ms, commands })
     }
 
     pub(crate) fn one(&mut self, command: Command) -> Outcome {
@@ -110,8 +114,7 @@ impl Shard {
 
     /// Applies a command in an entry with this time.
     pub(crate) fn at(&mut self, time_ms: u64, command: Command) -> Outcome {
-        self.index += 1;
-        self.state.apply(self.index, &EntryBatch { time_ms, commands: vec![command] }).outcomes.remove(0)
+        self.entry_at(time_ms, vec![command]).outcomes.remove(0)
     }
 
     pub(crate) fn act(&mut self, actor: &str, conversation: &ConversationId, command: ConversationCommand) -> Outcome {

@@ -179,7 +179,7 @@ pub fn all<V: View>(view: &V) -> Result<Vec<(Contained, Containment)>, V::Error>
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::command::{ClusterCommand, Command, EntryBatch};
+    use crate::command::{ClusterCommand, Command};
     use crate::containment::LoginScope;
     use crate::state::testing::{Shard, app, duplicate, group, ok, rejected, user};
 
@@ -201,8 +201,7 @@ mod tests {
 
     /// Applies a command at the given time. Returns the outcome and the events.
     fn at(shard: &mut Shard, time_ms: u64, command: Command) -> (Outcome, Vec<Committed>) {
-        shard.index += 1;
-        let mut delta = shard.state.apply(shard.index, &EntryBatch { time_ms, commands: vec![command] });
+        let mut delta = shard.entry_at(time_ms, vec![command]);
         (delta.outcomes.remove(0), delta.events)
     }
 

@@ -64,7 +64,6 @@ fn located(shard: &Shard, talk: &ConversationId, seq: u64) -> Located {
     query::locate(&shard.state, &app(), talk, seq, 1).unwrap().remove(0)
 }
 
-/// Applies a command at the given time.
 #[test]
 fn an_author_edits_and_each_edit_has_one_effect() {
     let (mut shard, talk) = talking();

@@ -234,7 +234,6 @@ mod tests {
         Command::Retention(RetentionCommand::Forget { app, conversation, below, after: None, through: None })
     }
 
-    /// Applies a command at the given time.
     fn messages(shard: &mut Shard, talk: &ConversationId, count: u128) {
         for n in 0..count {
             // Each id has another time and so a page of its own.
