@@ -100,6 +100,9 @@ pub const FILE_HOLDERS: u16 = 6;
 /// From this level on, filtered parts of streamed messages travel between nodes with a link to the part before them.
 pub const LINKED_STREAMS: u16 = 6;
 
+/// From this level on, the logs in nodes' databases have placeholders. Older releases would take them for damage.
+pub const LOG_PLACEHOLDERS: u16 = 6;
+
 /// A feature level.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct FeatureLevel {

@@ -4,8 +4,14 @@
 //! disks and the network need, and the next one follows at once. Any additional time was spent waiting for processors.
 //! Fewer and larger entries then leave more time for other work. All clients are served sooner, although commands
 //! gather for twice as long as the entry has waited.
+//!
+//! The delays of a node's shards end together where they can. Their entries then share one sync of each disk and one
+//! write to each peer.
 
 use std::time::Duration;
+
+use parking_lot::Mutex;
+use tokio::time::Instant;
 
 /// Entries with fewer commands say nothing about the load.
 const COMMANDS_MIN: usize = 4;
@@ -14,6 +20,8 @@ const WAIT_MIN: Duration = Duration::from_millis(1);
 const DELAY_MAX: Duration = Duration::from_millis(100);
 /// Milliseconds of delay for each millisecond that the last entry waited for processors.
 const DELAY_FACTOR: u32 = 2;
+/// A shard waits up to this many times its own delay in order to propose together with others.
+const JOIN_FACTOR: u32 = 2;
 
 #[derive(Debug)]
 pub(crate) struct BatchDelay {
@@ -39,6 +47,23 @@ impl BatchDelay {
     }
 }
 
+/// The end of the running delay, which all shards of a node share.
+#[derive(Debug, Default)]
+pub(crate) struct SharedDelay(Mutex<Option<Instant>>);
+
+impl SharedDelay {
+    /// Returns the end of a shard's delay that begins now.
+    pub(crate) fn end(&self, now: Instant, delay: Duration) -> Instant {
+        let mut shared = self.0.lock();
+        match shared.filter(|end| *end > now) {
+            None => *shared.insert(now + delay),
+            Some(end) if end - now <= delay * JOIN_FACTOR => end,
+            // One slow entry of another shard must not hold up this one.
+            Some(_) => now + delay,
+        }
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -54,6 +79,17 @@ mod tests {
         assert!(batch_delay.next(9, 13 * MS).abs_diff(20 * MS) < MS / 10);
         assert_eq!(batch_delay.next(3, 13 * MS), Duration::ZERO, "few of them are no load");
         assert_eq!(batch_delay.next(9, 900 * MS), DELAY_MAX);
+    }
+
+    #[test]
+    fn shards_end_their_delays_together_unless_one_would_wait_much_longer() {
+        let shared = SharedDelay::default();
+        let start = Instant::now();
+        let end = |now_ms: u32, delay_ms: u32| (shared.end(start + MS * now_ms, MS * delay_ms) - start).as_millis();
+        assert_eq!(end(0, 40), 40);
+        assert_eq!(end(5, 2), 7, "a short delay stays short");
+        assert_eq!((end(10, 15), end(30, 90)), (40, 40), "others become longer or shorter");
+        assert_eq!((end(40, 20), end(41, 20)), (60, 60), "the next delay begins anew");
     }
 
     #[test]

@@ -87,6 +87,7 @@ async fn start_replica(inner: &Arc<ClusterInner>, shard: ShardId) -> Result<(), 
         feature_levels: inner.feature_levels.clone(),
         clock: &inner.clock,
         event_streams: inner.event_streams.clone(),
+        shared_delay: inner.shared_delay.clone(),
     });
     let replica = Arc::new(replica.await?);
     inner.held_shards.insert(replica.clone());

@@ -17,11 +17,11 @@ use chat::command::{Command, EntryBatch, Outcome};
 use chat::ids::{NodeId, ShardId};
 use chat::limits::{ENTRY_BYTES, ENTRY_COMMANDS, LEASE_WAIT_MS, PROPOSER_QUEUE};
 use tokio::sync::{mpsc, oneshot};
-use tokio::time::{Instant, sleep};
+use tokio::time::{Instant, sleep, sleep_until};
 
 use crate::admission::{AdmissionCore as Admission, AdmissionGate};
 use crate::clock::stamps::EntryTimestamps;
-use crate::gathering::BatchDelay;
+use crate::gathering::{BatchDelay, SharedDelay};
 use crate::level::FeatureLevels;
 use crate::proposal::{Fence, ProposeError, ProposeReply, Proposed};
 
@@ -96,11 +96,12 @@ impl Proposer {
         log: impl EntryLog,
         level: Arc<FeatureLevels>,
         stamps: EntryTimestamps,
+        shared_delay: Arc<SharedDelay>,
     ) -> Self {
         let (queue, waiting) = mpsc::channel(PROPOSER_QUEUE);
         let fence = Arc::new(AtomicU64::new(0));
         let gate = Arc::new(AdmissionGate::default());
-        tokio::spawn(run(shard, log, stamps, waiting, fence.clone(), gate.clone()));
+        tokio::spawn(run(shard, log, stamps, waiting, fence.clone(), gate.clone(), shared_delay));
         Self { queue, fence, gate, level }
     }
 
@@ -145,6 +146,7 @@ async fn run(
     mut waiting: mpsc::Receiver<PendingCommand>,
     fence: Arc<AtomicU64>,
     gate: Arc<AdmissionGate>,
+    shared_delay: Arc<SharedDelay>,
 ) {
     let mut carried_over = None;
     let mut admission = Admission::new();
@@ -186,8 +188,10 @@ async fn run(
                 }
                 let more = batch_delay.next(outcomes.len(), took);
                 if waiting.len() < ENTRY_COMMANDS && !more.is_zero() {
-                    last_delay = more;
-                    sleep(more).await;
+                    let now = Instant::now();
+                    let end = shared_delay.end(now, more);
+                    last_delay = end - now;
+                    sleep_until(end).await;
                 }
             }
             Err(error) => {
@@ -324,7 +328,8 @@ mod tests {
             script.refusals.lock().extend(refusals);
             let (answer, answers) = mpsc::unbounded_channel();
             let stamps = EntryTimestamps::new(Clock::default(), script.clone());
-            let proposer = Proposer::start(SHARD, script.clone(), Arc::new(FeatureLevels::new(1)), stamps);
+            let proposer =
+                Proposer::start(SHARD, script.clone(), Arc::new(FeatureLevels::new(1)), stamps, Arc::default());
             Self { proposer, script, answer, answers }
         }
 

@@ -8,6 +8,7 @@ use std::sync::mpsc::{SyncSender, sync_channel};
 use bytes::Bytes;
 use chat::ids::ShardId;
 
+use crate::disk::is_placeholder;
 use crate::error::StorageError;
 use crate::key;
 use crate::limits::{SEGMENT_BYTES, SLED_FLUSH_MS};
@@ -52,7 +53,8 @@ impl Database {
             key: key::display(&raw),
             raw: raw.to_vec(),
         };
-        self.0.iter().keys().map(|key| key.map(record).map_err(|error| error.to_string())).collect()
+        let stored: Vec<_> = self.0.iter().collect::<Result<_, _>>().map_err(text)?;
+        Ok(stored.into_iter().filter(|(key, value)| !is_placeholder(key, value)).map(|(key, _)| record(key)).collect())
     }
 
     /// Flips one bit in the middle of each sealed value.

@@ -55,6 +55,12 @@ pub(crate) const SLED_FLUSH_MS: u64 = 500;
 /// Time that sled's threads have to release the file of a closed database, in milliseconds. They need a few.
 pub(crate) const SLED_CLOSE_MS: u64 = 10_000;
 
+/// Placeholders behind the newest log record: as many keys as a page of sled can have.
+pub(crate) const PLACEHOLDERS_AHEAD: u64 = 16;
+/// Smallest log record that gets placeholders, in bytes. Each record that is written once takes some bytes of sled's
+/// page table, in memory, which small records are not worth.
+pub(crate) const PLACEHOLDER_MIN_RECORD_BYTES: usize = if SIMULATED { 192 } else { 2 * 1024 };
+
 /// Requests that may wait for the storage thread, and their bytes. Callers wait while either limit is reached.
 pub(crate) const QUEUE_JOBS: usize = 4_096;
 pub(crate) const QUEUE_BYTES: usize = 32 * 1024 * 1024;

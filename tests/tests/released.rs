@@ -132,6 +132,41 @@ async fn data_with_files_of_the_last_release_opens_whole() -> Result<()> {
     its_backup_restores_whole(&stage, &LEVEL_5, &["--files", &copies]).await
 }
 
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn data_of_the_last_release_keeps_its_format_until_the_upgrade_and_survives_a_crash_after_it() -> Result<()> {
+    let (cluster, dir) = released(&LEVEL_5)?;
+    let home = cluster.dir().to_string_lossy().into_owned();
+    let identity = cluster.dir().join("node-1/data/identity.toml");
+    let has_format =
+        |format: u32| std::fs::read_to_string(&identity).map(|text| text.contains(&format!("format = {format}")));
+    // Long enough for placeholders in the log.
+    let text = "All of this is one message. ".repeat(120) + "The end.";
+    let send = |number: u32| {
+        let id = format!("01936f3e-7c00-7000-8000-{number:012}");
+        json!({"type": "send", "to": {"user": "alice"}, "client_msg_id": id, "body": {"kind": "text", "text": text}})
+    };
+    let mut stage = TestStage::of(cluster, dir).await?;
+    let first = ask(&mut connected(&stage, "bob").await?, 2, send(901)).await?;
+    let first_seq = first["seq"].as_u64().with_context(|| first.to_string())?;
+    ensure!(has_format(2)?, "the node can still return to the last release");
+
+    done(&["cluster", "upgrade", "--dir", &home, "--yes"]).await?;
+    until("the data directory has format 3", async || Ok(has_format(3)?)).await?;
+    for (number, seq) in [(902, first_seq + 1), (903, first_seq + 2)] {
+        let acked = ask(&mut connected(&stage, "bob").await?, 2, send(number)).await?;
+        ensure!(acked["seq"] == seq, "{acked}");
+        stage.cluster.kill(1)?;
+        stage.cluster.start(1)?;
+        stage.cluster.wait_ready(1, DEADLINE).await?;
+    }
+    all_is_there(&stage, &LEVEL_5).await?;
+    let history = json!({"type": "history", "conversation": "p:alice:bob"});
+    let page = ask(&mut connected(&stage, "bob").await?, 2, history).await?;
+    let events = page["events"].as_array().context("events")?;
+    ensure!(events.iter().filter(|event| event["body"]["text"] == text.as_str()).count() == 3, "{page}");
+    Ok(())
+}
+
 async fn its_backup_restores_whole(stage: &TestStage, release: &Release, more: &[&str]) -> Result<()> {
     let home = stage.cluster.dir();
     let path = |name: &str| home.join(name).to_string_lossy().into_owned();

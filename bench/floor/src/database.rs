@@ -11,7 +11,11 @@ use crate::usage::Usage;
 const SEGMENT_BYTES: usize = 8 * 1024 * 1024;
 const CACHE_BYTES: u64 = 64 * 1024 * 1024;
 
-pub(crate) fn measure(load: Load) -> anyhow::Result<Usage> {
+/// The keys that a page of sled can have. So many placeholders make pages split before they have entries.
+pub(crate) const PLACEHOLDERS: u64 = 16;
+
+/// `placeholders` is the number of empty values that each shard has behind its newest entry.
+pub(crate) fn measure(load: Load, placeholders: u64) -> anyhow::Result<Usage> {
     let dir = tempfile::tempdir().context("cannot create a temporary directory")?;
     let mut replicas = Vec::new();
     for replica in 0..REPLICAS {
@@ -20,11 +24,18 @@ pub(crate) fn measure(load: Load) -> anyhow::Result<Usage> {
         replicas.push((db, File::open(path.join("db"))?));
     }
     let entry = load.entry();
+    let key = |shard: u64, index: u64| [shard.to_be_bytes(), index.to_be_bytes()].concat();
     let before = Usage::now()?;
     for index in 0..load.rounds() {
         for (db, file) in &replicas {
             for shard in 0..load.shards() {
-                db.insert([shard.to_be_bytes(), index.to_be_bytes()].as_flattened(), entry.as_slice())?;
+                if placeholders > 0 {
+                    let first = if index == 0 { 0 } else { index + placeholders };
+                    for ahead in first..=index + placeholders {
+                        db.insert(key(shard, ahead), &[])?;
+                    }
+                }
+                db.insert(key(shard, index), entry.as_slice())?;
             }
             db.flush()?;
             file.sync_data()?;
@@ -32,7 +43,7 @@ pub(crate) fn measure(load: Load) -> anyhow::Result<Usage> {
     }
     let usage = before.elapsed()?;
     for (db, _) in &replicas {
-        ensure!(db.len() as u64 == load.rounds() * load.shards(), "a database lacks entries");
+        ensure!(db.len() as u64 == (load.rounds() + placeholders) * load.shards(), "a database lacks entries");
     }
     Ok(usage)
 }

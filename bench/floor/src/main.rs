@@ -30,12 +30,16 @@ fn main() -> ExitCode {
 #[expect(clippy::print_stdout, reason = "it is the program's output")]
 fn report(load: Load) -> anyhow::Result<()> {
     println!("{} messages, {} in each log entry, three replicas", load.total(), load.entry_messages());
-    println!("{:<10}{:>16}{:>20}", "package", "µs per message", "bytes per message");
-    let measured =
-        [("actix", actors::measure(load)?), ("openraft", raft::measure(load)?), ("sled", database::measure(load)?)];
+    println!("{:<20}{:>16}{:>20}", "package", "µs per message", "bytes per message");
+    let measured = [
+        ("actix", actors::measure(load)?),
+        ("openraft", raft::measure(load)?),
+        ("sled", database::measure(load, 0)?),
+        ("sled-placeholders", database::measure(load, database::PLACEHOLDERS)?),
+    ];
     for (package, usage) in measured {
         let micros = usage.cpu.as_secs_f64() * 1e6 / load.total() as f64;
-        println!("{package:<10}{micros:>16.1}{:>20}", usage.written_bytes / load.total());
+        println!("{package:<20}{micros:>16.1}{:>20}", usage.written_bytes / load.total());
     }
     Ok(())
 }

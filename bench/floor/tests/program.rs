@@ -20,9 +20,12 @@ fn each_package_has_a_cost_and_sled_writes_each_text_three_times_or_more() {
         let table = String::from_utf8(output.stdout).unwrap();
         assert!(table.starts_with(title), "{table}");
         let rows: Vec<Vec<&str>> = table.lines().skip(2).map(|line| line.split_whitespace().collect()).collect();
-        assert_eq!(rows.iter().map(|row| row[0]).collect::<Vec<_>>(), ["actix", "openraft", "sled"]);
+        assert_eq!(
+            rows.iter().map(|row| row[0]).collect::<Vec<_>>(),
+            ["actix", "openraft", "sled", "sled-placeholders"]
+        );
         assert!(rows.iter().all(|row| row[1].parse::<f64>().unwrap() > 0.0), "{table}");
-        assert!(rows[2][2].parse::<u64>().unwrap() >= 3 * 200, "{table}");
+        assert!(rows[2..].iter().all(|row| row[2].parse::<u64>().unwrap() >= 3 * 200), "{table}");
     }
 }
 

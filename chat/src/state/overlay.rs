@@ -291,8 +291,9 @@ impl<'v, V: View> Overlay<'v, V> {
 
     pub(crate) fn finish(self, outcomes: Vec<Outcome>) -> Delta {
         let encode = |written: StoredRecord| written.bytes.into_inner().unwrap_or_else(|| written.record.encoded());
-        let mut writes: BTreeMap<_, _> =
-            self.writes.into_iter().map(|(key, written)| (key, written.map(encode))).collect();
+        let mut writes = Vec::with_capacity(self.writes.len() + self.pages.len() + self.ids.len());
+        writes.extend(self.writes.into_iter().map(|(key, written)| (key, written.map(encode))));
+        // Pages come last: one that was removed and then written again exists.
         writes.extend(self.pages.into_iter().map(|(key, page)| (key, Some(page.to_bytes()))));
         let ids = self.ids.into_iter().filter(|(_, ids)| ids.changed);
         writes.extend(ids.map(|(key, ids)| (key, Some(ids.page.to_bytes()))));
@@ -390,8 +391,8 @@ mod tests {
                 if is_decoded {
                     assert_eq!(overlay.page(b"page").unwrap().slots, slots);
                 }
-                let written = overlay.finish(Vec::new()).writes.remove(b"page".as_slice()).flatten();
-                assert_eq!(written, Some(IndexPage { slots: slots.clone() }.to_bytes()));
+                let written = (Bytes::from_static(b"page"), Some(IndexPage { slots: slots.clone() }.to_bytes()));
+                assert_eq!(overlay.finish(Vec::new()).writes, [written]);
             }
         }
     }
@@ -403,7 +404,17 @@ mod tests {
         overlay.store(Bytes::from_static(b"a1"), &account(2));
         overlay.store(Bytes::from_static(b"a1"), &account(3));
         let delta = overlay.finish(Vec::new());
-        assert_eq!(delta.writes.len(), 1);
-        assert_eq!(delta.writes[b"a1".as_slice()].as_deref().map(Account::from_bytes), Some(account(3)));
+        assert_eq!(delta.writes, [(Bytes::from_static(b"a1"), Some(account(3).to_bytes()))]);
+    }
+
+    #[test]
+    fn a_page_that_is_removed_and_written_again_exists() {
+        let mut state = MemoryState::default();
+        let mut overlay = Overlay::new(&state, 1, 0);
+        overlay.remove_page(Bytes::from_static(b"page"));
+        overlay.push_slot(b"page", Slot::Inline).unwrap();
+        let delta = overlay.finish(Vec::new());
+        state.write(delta.writes);
+        assert_eq!(state.get(b"page"), Ok(Some(IndexPage { slots: vec![Slot::Inline] }.to_bytes())));
     }
 }

@@ -279,7 +279,8 @@ pub fn outbox<V: View>(view: &V, limit: usize) -> Result<Vec<(u64, Owed)>, V::Er
 
 /// Returns true if `delta` changed the outbox. The shard's leader then delivers new items.
 pub fn touches_outbox(delta: &Delta) -> bool {
-    delta.writes.contains_key(&key::outbox_head())
+    let head = key::outbox_head();
+    delta.writes.iter().any(|(key, _)| *key == head)
 }
 
 /// The app (metadata shard).

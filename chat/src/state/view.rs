@@ -1,7 +1,5 @@
 //! The interface of the state machine: the state that it reads, and its result.
 
-use std::collections::BTreeMap;
-
 use bytes::Bytes;
 
 use crate::command::Outcome;
@@ -21,8 +19,8 @@ pub trait View {
 /// The result of applying an entry. The caller writes it.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Delta {
-    /// New values. Removed keys have none.
-    pub writes: BTreeMap<Bytes, Option<Bytes>>,
+    /// Keys with their new values, or with none if they were removed. If a key occurs twice, the later value counts.
+    pub writes: Vec<(Bytes, Option<Bytes>)>,
     /// The events, in order.
     pub events: Vec<Committed>,
     /// The outcome of each command, in order.

@@ -31,6 +31,7 @@ use crate::clock::Clock;
 use crate::consensus::copies::ShardCopies;
 use crate::consensus::timing::Timing;
 use crate::disk_space::DiskSpaceGauge;
+use crate::gathering::SharedDelay;
 use crate::level::FeatureLevels;
 use crate::load::{ShardLoad, ShardLoads};
 use crate::outside::WorkHandle;
@@ -63,6 +64,7 @@ pub(crate) struct ClusterInner {
     pub(crate) shards: u16,
     pub(crate) held_shards: HeldShards,
     pub(crate) event_streams: Arc<EventStreams>,
+    pub(crate) shared_delay: Arc<SharedDelay>,
     pub(crate) subscriptions: Subscriptions,
     pub(crate) engine: Engine,
     pub(crate) runtime: WorkHandle,

@@ -23,6 +23,7 @@ use crate::context::reach::PeerReach;
 use crate::context::subscriptions::Subscriptions;
 use crate::context::writable::AnnouncedShards;
 use crate::disk_space::DiskSpaceGauge;
+use crate::gathering::SharedDelay;
 use crate::integrity::{Health, ShardView};
 use crate::level::FeatureLevels;
 use crate::maintenance::scrub::Scrub;
@@ -70,7 +71,8 @@ pub(super) async fn start(
     let streams = EventStreams::new(listener, peers.clone(), options.shards, |shard| held.contains_key(&shard));
     let streams = Arc::new(streams);
     let copies = Arc::new(ShardCopies::new(options.copy_bytes_per_s));
-    let replicas = replicas(&options, &peers, &copies, &level, &streams, held).await?;
+    let shared_delay = Arc::default();
+    let replicas = replicas(&options, &peers, &copies, &level, &streams, &shared_delay, held).await?;
     let inner = Arc::new(ClusterInner {
         node: options.node,
         cluster: options.cluster,
@@ -82,6 +84,7 @@ pub(super) async fn start(
         shards: options.shards,
         held_shards: HeldShards::new(options.shards, replicas),
         event_streams: streams,
+        shared_delay,
         subscriptions: Subscriptions::new(options.shards),
         engine: options.engine.clone(),
         runtime: WorkHandle::current(),
@@ -209,6 +212,7 @@ async fn replicas(
     copies: &Arc<ShardCopies>,
     level: &Arc<FeatureLevels>,
     streams: &Arc<EventStreams>,
+    shared_delay: &Arc<SharedDelay>,
     held: BTreeMap<ShardId, bool>,
 ) -> Result<Vec<Replica>, StartError> {
     let founders: BTreeSet<NodeId> = options.members.iter().map(|peer| peer.id).collect();
@@ -225,6 +229,7 @@ async fn replicas(
             feature_levels: level.clone(),
             clock: &options.clock,
             event_streams: streams.clone(),
+            shared_delay: shared_delay.clone(),
         });
         replicas.push(replica.await?);
     }

@@ -1,9 +1,9 @@
 //! Background tasks that keep a node's data intact and its disk from filling up.
 
 pub(crate) mod clock_watch;
+pub(crate) mod format_upgrade;
 pub(crate) mod housekeeping;
 mod imported;
-pub(crate) mod key_hiding;
 pub(crate) mod log_gc;
 pub(crate) mod log_purge;
 pub(crate) mod maintenance_slot;

@@ -39,6 +39,7 @@ use crate::consensus::serve::{Raft, SnapshotReceiver};
 use crate::consensus::state_machine::{MachineShared, MaintenanceHints, ShardStateMachine};
 use crate::consensus::timing::Timing;
 use crate::consensus::types::{EncodedProposal, Types};
+use crate::gathering::SharedDelay;
 use crate::integrity::{Digests, Health, LogRepair, ShardView, StateSource};
 use crate::level::FeatureLevels;
 use crate::peer::message::VoteRecord;
@@ -111,6 +112,7 @@ pub(crate) struct ReplicaOptions<'a> {
     pub(crate) feature_levels: Arc<FeatureLevels>,
     pub(crate) clock: &'a Clock,
     pub(crate) event_streams: Arc<EventStreams>,
+    pub(crate) shared_delay: Arc<SharedDelay>,
 }
 
 /// Configures openraft without automatic purges and snapshots: `crate::maintenance::log_purge` decides when to purge,
@@ -200,7 +202,8 @@ impl Replica {
         initialize(&raft, options.founders).await.map_err(consensus)?;
         health.set_has_peers(!options.peers.is_empty());
         let stamps = EntryTimestamps::new(options.clock.clone(), log.clone());
-        let proposer = Proposer::start(shard, RaftWriter(raft.clone()), options.feature_levels, stamps);
+        let proposer =
+            Proposer::start(shard, RaftWriter(raft.clone()), options.feature_levels, stamps, options.shared_delay);
         Ok(Self {
             shard,
             metrics: raft.server_metrics(),

@@ -1,8 +1,10 @@
 //! Access to sled: reads from any thread, writes from the storage thread alone.
 //!
-//! **Invariant:** every value in sled is sealed, with its key space and full key as associated data.
+//! **Invariant:** every value in sled is sealed, with its key space and full key as associated data, or is an empty
+//! [`placeholder`].
 
 mod live;
+mod placeholder;
 mod space;
 #[cfg(not(feature = "simulation"))]
 mod synced;
@@ -25,6 +27,8 @@ use crate::medium::{File, sled};
 use crate::record;
 pub(crate) use live::LiveShards;
 use live::{LiveBytes, estimate};
+pub(crate) use placeholder::is_placeholder;
+use placeholder::is_record;
 pub use space::{Compaction, DatabaseSpace};
 
 /// Records of a shard's log that are read to estimate its size.
@@ -124,7 +128,7 @@ impl RecordDatabase {
 
     fn count_live(&self) -> Result<LiveShards, WriterError> {
         let live = LiveBytes::default();
-        for record in self.db.iter() {
+        for record in self.db.iter().filter(is_record) {
             let record = record.map_err(WriterError::sled("reading", &self.path))?;
             live.grow(&record.0, len(&record));
         }
@@ -135,7 +139,7 @@ impl RecordDatabase {
     fn sample_shards(&self) -> Result<Vec<(ShardId, u64)>, WriterError> {
         let mut samples = Vec::new();
         let mut next = key::shard_start(ShardId(0));
-        while let Some(found) = self.db.range(next..key::shard_start(key::ENGINE)).next() {
+        while let Some(found) = self.stored(next..key::shard_start(key::ENGINE)).next() {
             let (found, _) = found.map_err(WriterError::sled("reading", &self.path))?;
             let Some(shard) = key::shard_of(&found) else { break };
             samples.push((shard, self.sample_shard(shard)?));
@@ -149,7 +153,7 @@ impl RecordDatabase {
         let end = |record: Option<sled::Result<RawRecord>>| {
             record.transpose().map(|record| record.and_then(|(key, _)| key::log_index(&key)))
         };
-        let mut all = self.db.range(key::log_range(shard, 0..u64::MAX));
+        let mut all = self.stored(key::log_range(shard, 0..u64::MAX));
         let first = end(all.next()).map_err(reading())?;
         let last = end(all.next_back()).map_err(reading())?.or(first);
         let (Some(first), Some(last)) = (first, last) else { return Ok(0) };
@@ -157,10 +161,15 @@ impl RecordDatabase {
         let records = last - first + 1;
         for at in 0..SAMPLES {
             let from = first + records * at / SAMPLES;
-            let found = self.db.range(key::log_range(shard, from..u64::MAX)).next().transpose().map_err(reading())?;
+            let found = self.stored(key::log_range(shard, from..u64::MAX)).next().transpose().map_err(reading())?;
             bytes += found.map_or(0, |record| raw_bytes(&record));
         }
         Ok((bytes / SAMPLES).saturating_mul(records))
+    }
+
+    /// Returns the records in `range` as they are stored, in order.
+    fn stored(&self, range: Range<Vec<u8>>) -> impl DoubleEndedIterator<Item = sled::Result<RawRecord>> + use<> {
+        self.db.range(range).filter(is_record)
     }
 
     pub(crate) fn seal(&self, key: Vec<u8>, plain: &[u8]) -> Write {
@@ -178,7 +187,7 @@ impl RecordDatabase {
     /// Returns the decrypted value at `key`.
     pub(crate) fn get(&self, key: &[u8]) -> Result<Option<Vec<u8>>, StorageError> {
         let sealed = self.db.get(key).map_err(|error| read_error(key, error))?;
-        sealed.map(|sealed| self.open_value(key, &sealed)).transpose()
+        sealed.filter(|value| !is_placeholder(key, value)).map(|sealed| self.open_value(key, &sealed)).transpose()
     }
 
     /// Returns the decoded record at `key`.
@@ -192,7 +201,7 @@ impl RecordDatabase {
         range: Range<Vec<u8>>,
     ) -> impl DoubleEndedIterator<Item = Result<RecordPair, StorageError>> + use<'_> {
         let first = range.start.clone();
-        self.db.range(range).map(move |item| {
+        self.stored(range).map(move |item| {
             let (key, sealed) = item.map_err(|error| read_error(&first, error))?;
             let plain = self.open_value(&key, &sealed)?;
             Ok((key.to_vec(), plain))
@@ -205,7 +214,7 @@ impl RecordDatabase {
         range: Range<Vec<u8>>,
     ) -> impl DoubleEndedIterator<Item = Result<CheckedRecord, StorageError>> + use<'_> {
         let first = range.start.clone();
-        self.db.range(range).map(move |item| {
+        self.stored(range).map(move |item| {
             let (key, sealed) = item.map_err(|error| read_error(&first, error))?;
             let opened = self.open_value(&key, &sealed).map(drop);
             Ok(CheckedRecord { key: key.to_vec(), bytes: sealed.len() as u64, opened })
@@ -215,14 +224,15 @@ impl RecordDatabase {
     /// Returns the first key in `range` without reading its value.
     pub(crate) fn first_key(&self, range: Range<Vec<u8>>) -> Result<Option<Vec<u8>>, StorageError> {
         let first = range.start.clone();
-        match self.db.range(range).next() {
+        match self.stored(range).next() {
             None => Ok(None),
             Some(Ok((key, _))) => Ok(Some(key.to_vec())),
             Some(Err(error)) => Err(read_error(&first, error)),
         }
     }
 
-    /// Returns up to `limit` keys in `range` without reading their values.
+    /// Returns up to `limit` keys in `range` without reading their values. Those of placeholders are among them, so that
+    /// they are removed with the records.
     pub(crate) fn keys(&self, range: Range<Vec<u8>>, limit: usize) -> Result<Vec<Vec<u8>>, StorageError> {
         let first = range.start.clone();
         self.db
@@ -242,7 +252,7 @@ impl RecordDatabase {
                 None => self.db.remove(&key),
             };
             let before = before.map_err(WriterError::sled("writing to", &self.path))?;
-            self.live.grow(&key, growth(key.len(), before.map(|before| before.len()), len));
+            self.live.grow(&key, growth(&key, before, len));
         }
         Ok(())
     }
@@ -255,8 +265,7 @@ impl RecordDatabase {
         for Write { key, value } in writes {
             // The batch needs this page anyway.
             let before = self.db.get(&key).map_err(WriterError::sled("reading", &self.path))?;
-            let before = before.map(|before| before.len());
-            let growth = growth(key.len(), before, value.as_ref().map(Vec::len));
+            let growth = growth(&key, before, value.as_ref().map(Vec::len));
             match value {
                 Some(value) => batch.insert(&key[..], value),
                 None => batch.remove(&key[..]),
@@ -316,7 +325,7 @@ impl RecordDatabase {
 
     /// Returns all records as they are stored, in order.
     pub(crate) fn raw_records(&self) -> impl Iterator<Item = Result<RawRecord, StorageError>> {
-        self.db.iter().map(|record| record.map_err(|error| read_error(&[], error)))
+        self.db.iter().filter(is_record).map(|record| record.map_err(|error| read_error(&[], error)))
     }
 
     /// Inserts a record of another database under the same key.
@@ -374,9 +383,10 @@ fn len(record: &RawRecord) -> i64 {
     (record.0.len() + record.1.len()) as i64
 }
 
-/// Returns how much a record with this key grows when its value of `before` bytes is replaced by one of `after` bytes.
-fn growth(key: usize, before: Option<usize>, after: Option<usize>) -> i64 {
-    let bytes = |value: Option<usize>| value.map_or(0, |value| (key + value) as i64);
+/// Returns how much a record with this key grows when its value is replaced by one of `after` bytes.
+fn growth(key: &[u8], before: Option<sled::IVec>, after: Option<usize>) -> i64 {
+    let before = before.filter(|value| !is_placeholder(key, value)).map(|value| value.len());
+    let bytes = |value: Option<usize>| value.map_or(0, |value| (key.len() + value) as i64);
     bytes(after) - bytes(before)
 }
 

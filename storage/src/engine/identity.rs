@@ -9,12 +9,10 @@ use chat::ids::NodeId;
 use serde::{Deserialize, Serialize};
 
 use crate::error::OpenError;
+use crate::format::DirectoryFormat;
 use crate::secret::NodeKey;
 
 const FILE: &str = "identity.toml";
-/// In this format the keys of state records are encrypted ([`crate::memory`]); in the one before they are plain.
-const FORMAT: u32 = 2;
-const PLAIN_KEYS_FORMAT: u32 = 1;
 const CHECK_CONTEXT: &str = "campanile 2026 storage node key check v1";
 
 /// The owner of a data directory.
@@ -52,10 +50,10 @@ pub(crate) fn write(
     dir: &Path,
     identity: &DirectoryIdentity,
     key: &NodeKey,
-    encrypts_keys: bool,
+    format: DirectoryFormat,
 ) -> Result<(), OpenError> {
     let content = IdentityFile {
-        format: if encrypts_keys { FORMAT } else { PLAIN_KEYS_FORMAT },
+        format: format.number(),
         cluster: identity.cluster.clone(),
         node: identity.node,
         name: identity.name.clone(),
@@ -64,9 +62,9 @@ pub(crate) fn write(
     write_file(dir, &content)
 }
 
-/// Marks the keys of state records as encrypted. Earlier releases that cannot decrypt them refuse the directory then.
-pub(crate) fn encrypt_keys(dir: &Path) -> Result<(), OpenError> {
-    write_file(dir, &IdentityFile { format: FORMAT, ..read(dir)? })
+/// Releases that do not know the format refuse the directory from then on.
+pub(crate) fn set_format(dir: &Path, format: DirectoryFormat) -> Result<(), OpenError> {
+    write_file(dir, &IdentityFile { format: format.number(), ..read(dir)? })
 }
 
 fn write_file(dir: &Path, content: &IdentityFile) -> Result<(), OpenError> {
@@ -77,13 +75,14 @@ fn write_file(dir: &Path, content: &IdentityFile) -> Result<(), OpenError> {
     sync_dir(dir)
 }
 
-/// Fails if the directory belongs to another node. Returns true if the keys of its state records are encrypted.
-pub(crate) fn check(dir: &Path, expected: &DirectoryIdentity, key: &NodeKey) -> Result<bool, OpenError> {
+/// Fails if the directory belongs to another node. Returns its format.
+pub(crate) fn check(dir: &Path, expected: &DirectoryIdentity, key: &NodeKey) -> Result<DirectoryFormat, OpenError> {
     let file = read(dir)?;
-    if !(PLAIN_KEYS_FORMAT..=FORMAT).contains(&file.format) {
-        let what = format!("unknown format {}: this release supports up to {FORMAT}", file.format);
+    let Some(format) = DirectoryFormat::from_number(file.format) else {
+        let newest = DirectoryFormat::NEWEST.number();
+        let what = format!("unknown format {}: this release supports up to {newest}", file.format);
         return Err(corrupt(dir.join(FILE), what));
-    }
+    };
     if file.cluster != expected.cluster {
         let expected = expected.cluster.clone();
         return Err(OpenError::OtherCluster { dir: dir.into(), found: file.cluster, expected });
@@ -94,7 +93,7 @@ pub(crate) fn check(dir: &Path, expected: &DirectoryIdentity, key: &NodeKey) -> 
     if file.key_check != key_check(key) {
         return Err(OpenError::WrongKey { dir: dir.into() });
     }
-    Ok(file.format > PLAIN_KEYS_FORMAT)
+    Ok(format)
 }
 
 fn read(dir: &Path) -> Result<IdentityFile, OpenError> {

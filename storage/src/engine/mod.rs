@@ -20,6 +20,7 @@ use crate::cipher::ValueSealer;
 use crate::disk::{Compaction, DatabaseSpace, RecordDatabase, RecordPair};
 use crate::durations::DurationCounts;
 use crate::error::{CompactError, OpenError, StorageError, WriterError};
+use crate::format::DirectoryFormat;
 use crate::key::{self, ENGINE, meta};
 use crate::record::{self, IdentityRecord};
 use crate::secret::NodeKey;
@@ -91,16 +92,11 @@ struct Shards {
 impl Engine {
     /// Creates a new data directory with this identity.
     pub fn create(options: &EngineOptions) -> Result<(), OpenError> {
-        Self::create_as(options, true)
+        Self::create_as(options, DirectoryFormat::NEWEST)
     }
 
-    /// As [`Engine::create`], with plain record keys: an earlier release may open the directory until
-    /// [`Engine::encrypt_keys`] is called.
-    pub fn create_legible(options: &EngineOptions) -> Result<(), OpenError> {
-        Self::create_as(options, false)
-    }
-
-    fn create_as(options: &EngineOptions, encrypts_keys: bool) -> Result<(), OpenError> {
+    /// As [`Engine::create`], in a format that an earlier release may open until [`Engine::upgrade`] is called.
+    pub fn create_as(options: &EngineOptions, format: DirectoryFormat) -> Result<(), OpenError> {
         let dir = &options.dir;
         fs::create_dir_all(dir).map_err(io_error("creating", dir))?;
         let _lock = lock(dir)?;
@@ -117,7 +113,7 @@ impl Engine {
         create_database(&creating, options).map_err(write_failed)?;
         Wal::create(dir).map_err(wal_failed)?;
         fs::rename(&creating, dir.join(DATABASE)).map_err(io_error("naming", &creating))?;
-        identity::write(dir, &options.identity, &options.node_key, encrypts_keys)?;
+        identity::write(dir, &options.identity, &options.node_key, format)?;
         match dir.parent() {
             Some(parent) if !parent.as_os_str().is_empty() => identity::sync_dir(parent),
             _ => Ok(()),
@@ -136,7 +132,7 @@ impl Engine {
         compaction: Compaction,
     ) -> Result<(Self, Option<Compacted>), OpenError> {
         let dir = &options.dir;
-        let encrypts_keys = identity::check(dir, &options.identity, &options.node_key)?;
+        let format = identity::check(dir, &options.identity, &options.node_key)?;
         let lock = lock(dir)?;
         let database = dir.join(DATABASE);
         compact::finish_interrupted(dir).map_err(|error| compact_failed(&database, error))?;
@@ -153,7 +149,7 @@ impl Engine {
         let (disk, compacted) = compact_if_needed(dir, disk, compaction, open)?;
         let engine_records = load_engine_records(&disk).map_err(|error| corrupt(&database, error.to_string()))?;
         let spools = Spools::in_dir(dir).map_err(io_error("emptying the spools of", dir))?;
-        let started = Self::start(dir, EngineShared::new(disk, lock, encrypts_keys), wal, engine_records, spools);
+        let started = Self::start(dir, EngineShared::new(disk, lock, format), wal, engine_records, spools);
         started.map(|engine| (engine, compacted)).map_err(io_error("starting the storage thread of", dir))
     }
 
@@ -236,18 +232,23 @@ impl Engine {
         self.0.close();
     }
 
-    /// True if the keys of state records are encrypted in the database.
-    pub fn encrypts_keys(&self) -> bool {
-        self.0.shared.encrypts_keys()
+    pub fn format(&self) -> DirectoryFormat {
+        self.0.shared.format()
     }
 
-    /// Encrypts the keys of state records from now on, and existing ones in batches, in the background. Releases
-    /// without this feature refuse the directory from then on.
-    pub fn encrypt_keys(&self) -> Result<(), OpenError> {
+    /// Changes to a newer format; an older one is ignored. Releases that do not know it refuse the directory from then
+    /// on. Plain keys of state records are encrypted in batches, in the background.
+    pub fn upgrade(&self, format: DirectoryFormat) -> Result<(), OpenError> {
         let shards = self.0.shards.lock();
-        identity::encrypt_keys(&self.0.dir)?;
-        self.0.shared.encrypt_keys();
-        shards.states.values().for_each(|state| state.encrypt_keys());
+        let before = self.format();
+        if format <= before {
+            return Ok(());
+        }
+        identity::set_format(&self.0.dir, format)?;
+        self.0.shared.set_format(format);
+        if before == DirectoryFormat::PlainKeys {
+            shards.states.values().for_each(|state| state.encrypt_keys());
+        }
         Ok(())
     }
 

@@ -5,7 +5,7 @@
 //! bucket, whose number comes first. The first key of each bucket is sealed in a record of its own, and in memory here.
 //! A range of keys is read bucket by bucket: each is decrypted as a whole and sorted (ADR 93).
 //!
-//! Older records have plain keys. After [`crate::Engine::encrypt_keys`] they are encrypted in batches, from the first
+//! Older records have plain keys. After [`crate::Engine::upgrade`] they are encrypted in batches, from the first
 //! key on. `plain_from` is the first one that is left.
 //!
 //! **Invariant:** only the storage thread changes a layout in use. It holds the lock until sled has the change, too.

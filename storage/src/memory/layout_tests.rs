@@ -3,7 +3,7 @@ use std::fs;
 use std::path::Path;
 
 use super::*;
-use crate::{AppliedPosition, DirectoryIdentity, Engine, EngineOptions, NodeKey, StateStore};
+use crate::{AppliedPosition, DirectoryFormat, DirectoryIdentity, Engine, EngineOptions, NodeKey, StateStore};
 
 const SHARD: ShardId = ShardId(2);
 
@@ -63,8 +63,8 @@ fn a_state_is_the_same_however_its_records_lie() {
     for (seed, hides) in [(1, true), (2, false), (3, false)] {
         let dir = tempfile::tempdir().unwrap();
         let mut numbers = Numbers(seed);
-        let create = if hides { Engine::create } else { Engine::create_legible };
-        create(&options(dir.path())).unwrap();
+        let format = if hides { DirectoryFormat::EncryptedKeys } else { DirectoryFormat::PlainKeys };
+        Engine::create_as(&options(dir.path()), format).unwrap();
         let mut model = BTreeMap::new();
         let mut digests = Vec::new();
         for round in 0..8 {
@@ -72,7 +72,7 @@ fn a_state_is_the_same_however_its_records_lie() {
             let state = engine.state(SHARD).unwrap();
             compare(&state, &model, &mut numbers);
             if round == 3 {
-                engine.encrypt_keys().unwrap();
+                engine.upgrade(DirectoryFormat::NEWEST).unwrap();
             }
             for _ in 0..4 {
                 let changes = numbers.below(600);

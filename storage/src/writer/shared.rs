@@ -1,7 +1,7 @@
 //! Data that all stores of an engine share with the storage thread.
 
 use std::fs::File;
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::mpsc;
 use std::time::Duration;
 
@@ -13,6 +13,7 @@ use super::slot::WriterSlot;
 use crate::disk::{RecordDatabase, Write};
 use crate::durations::{DurationCounts, Durations};
 use crate::error::StorageError;
+use crate::format::DirectoryFormat;
 use crate::medium::Instant;
 
 pub(crate) struct EngineShared {
@@ -20,8 +21,7 @@ pub(crate) struct EngineShared {
     pub(crate) queue: Queue,
     pub(crate) counters: EngineCounters,
     pub(crate) failure: EngineFailure,
-    /// True if keys of state records are encrypted ([`crate::memory`]).
-    encrypts_keys: AtomicBool,
+    format: Mutex<DirectoryFormat>,
     #[cfg(feature = "simulation")]
     pub(super) slot: WriterSlot,
     /// Locks the directory against other processes and other engines, as long as sled is open.
@@ -29,25 +29,30 @@ pub(crate) struct EngineShared {
 }
 
 impl EngineShared {
-    pub(crate) fn new(disk: RecordDatabase, lock: File, encrypts_keys: bool) -> Self {
+    pub(crate) fn new(disk: RecordDatabase, lock: File, format: DirectoryFormat) -> Self {
         Self {
             disk,
             queue: Queue::default(),
             counters: EngineCounters::default(),
             failure: EngineFailure::default(),
-            encrypts_keys: AtomicBool::new(encrypts_keys),
+            format: Mutex::new(format),
             #[cfg(feature = "simulation")]
             slot: WriterSlot::default(),
             _lock: lock,
         }
     }
 
-    pub(crate) fn encrypts_keys(&self) -> bool {
-        self.encrypts_keys.load(Ordering::Acquire)
+    pub(crate) fn format(&self) -> DirectoryFormat {
+        *self.format.lock()
     }
 
-    pub(crate) fn encrypt_keys(&self) {
-        self.encrypts_keys.store(true, Ordering::Release);
+    pub(crate) fn set_format(&self, format: DirectoryFormat) {
+        *self.format.lock() = format;
+    }
+
+    /// True if keys of state records are encrypted ([`crate::memory`]).
+    pub(crate) fn encrypts_keys(&self) -> bool {
+        self.format() >= DirectoryFormat::EncryptedKeys
     }
 
     /// Submits writes that become durable with the next commit.

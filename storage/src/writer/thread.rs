@@ -18,6 +18,7 @@ use super::queue::{OnDurable, WriterJob, WriterWork};
 use super::shared::EngineShared;
 use crate::disk::Write;
 use crate::error::{DiskFault, StorageError, WriterError};
+use crate::format::DirectoryFormat;
 use crate::limits::{
     CHECKPOINT_MS, CHECKPOINT_ROUNDS, GROUP_COMMIT_JOBS, GROUP_COMMIT_MAX_WAIT, GROUP_COMMIT_MIN_RECORDS,
     GROUP_COMMIT_WAIT_COMMITS, KEY_ENCRYPTION_PAUSE_MS, WAL_PENDING_BYTES,
@@ -288,7 +289,11 @@ impl StorageWriter {
         self.shared.counters.record_sync(started.elapsed());
         self.last_records = std::mem::take(&mut self.records);
         self.shared.counters.record_commit(self.last_records, self.wal.bytes_on_disk());
+        let has_placeholders = self.shared.format() >= DirectoryFormat::Placeholders;
         for PendingWrite { writes, entries } in self.pending.drain(..) {
+            if has_placeholders && entries.is_some() {
+                self.shared.disk.insert_placeholders(&writes)?;
+            }
             self.shared.disk.write(writes)?;
             if let Some(AppendedEntries { log, through, epoch }) = entries {
                 log.mark_written(through, epoch);

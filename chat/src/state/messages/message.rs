@@ -63,7 +63,7 @@ pub(crate) fn send<V: View>(
             Original { seq, author, client_msg_id, time_ms, kind, fixed: relations.is_fixed(), window_ms: u64::MAX };
         life::remember_expiry(overlay, scope, relations, original)?;
     }
-    if matches!(scope.conversation, ConversationId::Private(..)) {
+    if seen > 0 && matches!(scope.conversation, ConversationId::Private(..)) {
         life::expire_read(overlay, scope, seen)?;
     }
     id.keep(overlay, scope, seq);
@@ -113,8 +113,9 @@ fn load_or_create<V: View>(
         return sequence::require_member(overlay, scope);
     };
     let peer = scope.conversation.peer_of(scope.actor).ok_or(ApplyError::Rejected(ErrorCode::NotAMember))?;
-    if sequence::conversation(overlay, scope)?.is_some() {
-        return sequence::require_member(overlay, scope);
+    if let Some(conversation) = sequence::conversation(overlay, scope)? {
+        let author = sequence::member(overlay, scope, scope.actor)?;
+        return Ok((conversation, author.ok_or(ApplyError::Rejected(ErrorCode::NotAMember))?));
     }
     let guarded = pair::has_block(overlay, scope)?;
     if guarded {
@@ -304,7 +305,7 @@ mod tests {
         let talk = private(&long("a"), &long("b"));
         let commands = (0..limits::ENTRY_COMMANDS as u128).map(|n| by(&long("a"), &talk, send(n, "x"))).collect();
         let delta = shard.entry(commands);
-        let largest = delta.writes.values().flatten().map(bytes::Bytes::len).max().unwrap();
+        let largest = delta.writes.iter().flat_map(|(_, value)| value).map(bytes::Bytes::len).max().unwrap();
         assert!(largest < 4_096, "{largest}");
     }
 }

@@ -33,7 +33,7 @@ use storage::StorageError;
 use tokio::time::{Instant, timeout_at};
 use uuid::Uuid;
 
-use super::endpoint::Endpoints;
+use super::described_endpoints;
 use super::events;
 use super::for_staff::StaffName;
 use super::problem::ApiProblem;
@@ -67,7 +67,6 @@ pub(crate) struct Api {
     pub(super) key_usages: KeyUsages,
     unknown_keys: UnknownKeys,
     wrong_keys: WrongKeys,
-    endpoints: &'static Endpoints,
     /// The first of this node's session ids for backends.
     session_base: Uuid,
     next_ticket: AtomicU64,
@@ -113,7 +112,6 @@ impl Api {
         let request_slots = FairLimit::in_quarters(limits::API_AT_ONCE);
         let body_slots = FairLimit::in_quarters(limits::API_BODIES_AT_ONCE);
         let key_usages = KeyUsages::default();
-        let endpoints = super::described_endpoints();
         Self {
             services,
             limiter,
@@ -123,7 +121,6 @@ impl Api {
             key_usages,
             unknown_keys: UnknownKeys::default(),
             wrong_keys: WrongKeys::default(),
-            endpoints,
             session_base: new_backend_session(),
             next_ticket: AtomicU64::new(0),
         }
@@ -131,10 +128,6 @@ impl Api {
 
     pub(crate) fn services(&self) -> &Arc<Services> {
         &self.services
-    }
-
-    pub(super) fn explain_missing(&self, method: &str, path: &str) -> ApiProblem {
-        self.endpoints.explain_missing(method, path)
     }
 
     /// Authenticates the caller. The error is the same for every problem with the key.
@@ -282,7 +275,7 @@ pub(super) async fn admit(
             .authenticate(request.request())
             .await
             .inspect_err(|problem| api.report_bad_key(request.request(), problem))?;
-        let unknown = match api.endpoints.of(request.request())? {
+        let unknown = match described_endpoints().of(request.request())? {
             Some(endpoint) => {
                 endpoint.check_scope(&call.scopes)?;
                 endpoint.unknown_parameters(request.request())?

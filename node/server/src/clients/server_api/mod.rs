@@ -246,8 +246,8 @@ async fn receipt_key(api: web::Data<Api>) -> web::Json<serde_json::Value> {
 }
 
 /// Answers requests that nothing else serves.
-async fn not_found(api: web::Data<Api>, request: HttpRequest) -> Result<HttpResponse, ApiProblem> {
-    Err(api.explain_missing(request.method().as_str(), request.path()))
+async fn not_found(request: HttpRequest) -> Result<HttpResponse, ApiProblem> {
+    Err(described_endpoints().explain_missing(request.method().as_str(), request.path()))
 }
 
 /// Adds the API to the client listener. Add it last: it answers all requests that nothing else serves.

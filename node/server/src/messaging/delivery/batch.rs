@@ -1,6 +1,7 @@
 //! The events of one applied entry, by conversation. The first worker that needs an event encodes it for all workers.
 
 use std::borrow::Cow;
+use std::collections::HashMap;
 use std::sync::OnceLock;
 
 use bytestring::ByteString;
@@ -58,18 +59,7 @@ pub(super) struct EventBatch {
 impl EventBatch {
     pub(super) fn new(applied: AppliedEvents, recalls: RecallPoint) -> Self {
         let AppliedEvents { events, frames } = &applied;
-        let mut runs: Vec<EventRun> = Vec::new();
-        for (index, event) in events.iter().enumerate() {
-            let Committed::Sequenced(event) = event else { continue };
-            // An entry has few conversations.
-            let is_same_conversation = |run: &&mut EventRun| {
-                sequenced(events, run.events[0]).is_some_and(|first| same_conversation(first, event))
-            };
-            match runs.iter_mut().find(is_same_conversation) {
-                Some(run) => run.events.push(index),
-                None => runs.push(EventRun { events: vec![index], encoded: OnceLock::new() }),
-            }
-        }
+        let runs = runs_of(events);
         let written: usize = frames.iter().flatten().map(|frame| frame.len()).sum();
         let bytes = events.iter().map(size_of_event).sum::<usize>() + written;
         Self { applied, runs, bytes, recalls }
@@ -130,8 +120,19 @@ fn sequenced(events: &[Committed], index: usize) -> Option<&SequencedEvent> {
     }
 }
 
-fn same_conversation(one: &SequencedEvent, other: &SequencedEvent) -> bool {
-    one.conversation == other.conversation && one.app == other.app
+/// Groups the events by conversation. An entry can have a thousand private conversations.
+fn runs_of(events: &[Committed]) -> Vec<EventRun> {
+    let mut runs = Vec::new();
+    let mut positions = HashMap::with_capacity(events.len());
+    for (index, event) in events.iter().enumerate() {
+        let Committed::Sequenced(event) = event else { continue };
+        let position = *positions.entry((&event.app, &event.conversation)).or_insert_with(|| {
+            runs.push(EventRun { events: Vec::new(), encoded: OnceLock::new() });
+            runs.len() - 1
+        });
+        runs[position].events.push(index);
+    }
+    runs
 }
 
 fn size_of_event(event: &Committed) -> usize {

@@ -5,8 +5,7 @@ use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 
 use chat::ids::NodeId;
-use chat::level::HIDDEN_KEYS;
-use storage::{DirectoryIdentity, Engine, EngineOptions, NodeKey};
+use storage::{DirectoryFormat, DirectoryIdentity, Engine, EngineOptions, NodeKey};
 
 use super::{InitError, InitWriteError};
 
@@ -28,8 +27,8 @@ pub(super) fn create(
         identity: DirectoryIdentity { cluster: cluster.to_owned(), node, name: format!("node-{node}") },
         cache_bytes: CACHE_BYTES,
     };
-    let create = if level < HIDDEN_KEYS { Engine::create_legible } else { Engine::create };
-    create(&options).map_err(|source| InitError::Data { path: path.to_owned(), source })?;
+    Engine::create_as(&options, DirectoryFormat::of_level(level))
+        .map_err(|source| InitError::Data { path: path.to_owned(), source })?;
     let private = std::fs::set_permissions(path, Permissions::from_mode(0o700));
     Ok(private.map_err(|source| InitWriteError { path: path.to_owned(), source })?)
 }
