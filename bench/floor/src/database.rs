@@ -43,7 +43,8 @@ pub(crate) fn measure(load: Load, placeholders: u64) -> anyhow::Result<Usage> {
     }
     let usage = before.elapsed()?;
     for (db, _) in &replicas {
-        ensure!(db.len() as u64 == (load.rounds() + placeholders) * load.shards(), "a database lacks entries");
+        let entries = db.iter().values().flatten().filter(|value| *value == entry).count();
+        ensure!(entries as u64 == load.rounds() * load.shards(), "a database lacks entries");
     }
     Ok(usage)
 }
