@@ -19,7 +19,7 @@ use crate::{
 const SHARD: ShardId = ShardId(2);
 const DEADLINE: Duration = Duration::from_secs(30);
 
-fn options(dir: &Path) -> EngineOptions {
+pub(crate) fn options(dir: &Path) -> EngineOptions {
     EngineOptions {
         dir: dir.to_owned(),
         node_key: NodeKey::from_bytes([3; 32]),

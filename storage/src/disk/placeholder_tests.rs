@@ -4,22 +4,11 @@ use std::sync::{Arc, mpsc};
 use std::time::Duration;
 
 use super::*;
-use crate::{
-    Compaction, DirectoryFormat, DirectoryIdentity, Engine, EngineOptions, LogPayload, LogPosition, LogRecord, NodeKey,
-    OpenError,
-};
+use crate::damage_tests::options;
+use crate::{Compaction, DirectoryFormat, Engine, LogPayload, LogPosition, LogRecord, OpenError};
 
 const SHARD: ShardId = ShardId(2);
 const LARGE: usize = 16 * 1024;
-
-fn options(dir: &Path) -> EngineOptions {
-    EngineOptions {
-        dir: dir.to_owned(),
-        node_key: NodeKey::from_bytes([3; 32]),
-        identity: DirectoryIdentity { cluster: "test".to_owned(), node: 1, name: "node-1".to_owned() },
-        cache_bytes: 16 * 1024 * 1024,
-    }
-}
 
 fn create(dir: &Path, format: DirectoryFormat) -> Engine {
     Engine::create_as(&options(dir), format).unwrap();

@@ -1,20 +1,11 @@
 use std::collections::BTreeMap;
 use std::fs;
-use std::path::Path;
 
 use super::*;
-use crate::{AppliedPosition, DirectoryFormat, DirectoryIdentity, Engine, EngineOptions, NodeKey, StateStore};
+use crate::damage_tests::options;
+use crate::{AppliedPosition, DirectoryFormat, Engine, StateStore};
 
 const SHARD: ShardId = ShardId(2);
-
-fn options(dir: &Path) -> EngineOptions {
-    EngineOptions {
-        dir: dir.to_owned(),
-        node_key: NodeKey::from_bytes([3; 32]),
-        identity: DirectoryIdentity { cluster: "test".to_owned(), node: 1, name: "node-1".to_owned() },
-        cache_bytes: 16 * 1024 * 1024,
-    }
-}
 
 /// A pseudo-random sequence (xorshift) that is always the same.
 struct Numbers(u64);

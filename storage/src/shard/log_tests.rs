@@ -6,21 +6,13 @@ use std::thread;
 use std::time::Duration;
 
 use super::*;
-use crate::{AppliedPosition, DirectoryIdentity, Engine, EngineOptions, LogPayload, NodeKey};
+use crate::damage_tests::options;
+use crate::{AppliedPosition, Engine, LogPayload};
 
 const SHARD: ShardId = ShardId(2);
 const DEADLINE: Duration = Duration::from_secs(30);
 /// Longer than an operation takes that does not wait.
 const LONG: Duration = Duration::from_millis(300);
-
-fn options(dir: &Path) -> EngineOptions {
-    EngineOptions {
-        dir: dir.to_owned(),
-        node_key: NodeKey::from_bytes([3; 32]),
-        identity: DirectoryIdentity { cluster: "test".to_owned(), node: 1, name: "node-1".to_owned() },
-        cache_bytes: 16 * 1024 * 1024,
-    }
-}
 
 fn record(index: u64) -> Arc<LogRecord> {
     let position = LogPosition { term: 1, node: 1, index };
