@@ -3,7 +3,7 @@
 use std::pin::Pin;
 use std::time::Duration;
 
-use anyhow::{Context, anyhow, bail};
+use anyhow::{Context, anyhow};
 use bytes::Bytes;
 use http_body_util::{BodyExt, Full};
 use hyper::Request;
@@ -93,21 +93,24 @@ impl OpenOrder {
         let mut authorizations = self.order.authorizations();
         let mut authorization = authorizations.next().await.context("the order has no name")?.map_err(reason)?;
         let mut challenge = authorization.challenge(ChallengeType::TlsAlpn01).context("the challenge is gone")?;
-        challenge.set_ready().await.map_err(reason)
+        // An authority that is quick has the result of the check in its answer.
+        challenge.set_ready().await.map_err(|error| match error {
+            Error::Api(problem) => unconfirmed(&self.name, problem.detail),
+            error => reason(error),
+        })
     }
 
     /// Returns a new private key and its chain, PEM.
     pub(super) async fn finish(mut self) -> anyhow::Result<Zeroizing<String>> {
         // Some authorities give the reason with the order, others with its challenge.
-        let refusal = match self.order.poll_ready(&POLLING).await {
-            Ok(OrderStatus::Ready) => None,
-            Ok(_) => Some(self.refusal().await),
-            Err(Error::Api(problem)) => Some(problem.detail),
+        match self.order.poll_ready(&POLLING).await {
+            Ok(OrderStatus::Ready) => {}
+            Ok(_) => {
+                let refusal = self.refusal().await;
+                return Err(unconfirmed(&self.name, refusal));
+            }
+            Err(Error::Api(problem)) => return Err(unconfirmed(&self.name, problem.detail)),
             Err(error) => return Err(reason(error)),
-        };
-        if let Some(refusal) = refusal {
-            let refusal = refusal.as_deref().unwrap_or("it gives no reason");
-            bail!("the authority could not confirm {}: {refusal}", self.name);
         }
         let key = KeyPair::generate()?;
         let mut params = CertificateParams::new([self.name.clone()])?;
@@ -131,6 +134,10 @@ fn is_account_gone(error: &Error) -> bool {
     problem.r#type.as_ref().is_some_and(|kind| ACCOUNT_IS_GONE.iter().any(|gone| kind.ends_with(gone)))
 }
 
+fn unconfirmed(name: &str, refusal: Option<String>) -> anyhow::Error {
+    anyhow!("the authority could not confirm {name}: {}", refusal.as_deref().unwrap_or("it gives no reason"))
+}
+
 fn reason(error: Error) -> anyhow::Error {
     match error {
         Error::Api(problem) => {
@@ -151,3 +158,7 @@ pub(super) fn challenge_certificate(name: &str, digest: &ChallengeDigest) -> any
     let key = rustls::crypto::aws_lc_rs::sign::any_supported_type(&PrivateKeyDer::Pkcs8(key.serialize_der().into()))?;
     Ok(CertifiedKey::new(chain, key))
 }
+
+#[cfg(test)]
+#[path = "order_tests.rs"]
+mod tests;
