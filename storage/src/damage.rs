@@ -8,7 +8,7 @@ use std::sync::mpsc::{SyncSender, sync_channel};
 use bytes::Bytes;
 use chat::ids::ShardId;
 
-use crate::disk::is_placeholder;
+use crate::disk::is_record;
 use crate::error::StorageError;
 use crate::key;
 use crate::limits::{SEGMENT_BYTES, SLED_FLUSH_MS};
@@ -53,8 +53,7 @@ impl Database {
             key: key::display(&raw),
             raw: raw.to_vec(),
         };
-        let stored: Vec<_> = self.0.iter().collect::<Result<_, _>>().map_err(text)?;
-        Ok(stored.into_iter().filter(|(key, value)| !is_placeholder(key, value)).map(|(key, _)| record(key)).collect())
+        self.0.iter().filter(is_record).map(|item| item.map(|(key, _)| record(key)).map_err(text)).collect()
     }
 
     /// Flips one bit in the middle of each sealed value.

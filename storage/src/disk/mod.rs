@@ -27,8 +27,8 @@ use crate::medium::{File, sled};
 use crate::record;
 pub(crate) use live::LiveShards;
 use live::{LiveBytes, estimate};
-pub(crate) use placeholder::is_placeholder;
-use placeholder::is_record;
+use placeholder::is_placeholder;
+pub(crate) use placeholder::is_record;
 pub use space::{Compaction, DatabaseSpace};
 
 /// Records of a shard's log that are read to estimate its size.

@@ -15,12 +15,12 @@ use crate::key::{self, KeySpace};
 use crate::limits::{PLACEHOLDER_MIN_RECORD_BYTES, PLACEHOLDERS_AHEAD};
 
 /// No record looks like a placeholder, because a sealed value is never empty.
-pub(crate) fn is_placeholder(key: &[u8], value: &[u8]) -> bool {
+pub(super) fn is_placeholder(key: &[u8], value: &[u8]) -> bool {
     value.is_empty() && key::space_of(key) == Some(KeySpace::Log)
 }
 
 /// Filters the items of sled's iterators. Errors pass.
-pub(super) fn is_record<E>(item: &Result<RawRecord, E>) -> bool {
+pub(crate) fn is_record<E>(item: &Result<RawRecord, E>) -> bool {
     !item.as_ref().is_ok_and(|(key, value)| is_placeholder(key, value))
 }
 

@@ -240,15 +240,12 @@ impl Engine {
     /// on. Plain keys of state records are encrypted in batches, in the background.
     pub fn upgrade(&self, format: DirectoryFormat) -> Result<(), OpenError> {
         let shards = self.0.shards.lock();
-        let before = self.format();
-        if format <= before {
+        if format <= self.format() {
             return Ok(());
         }
         identity::set_format(&self.0.dir, format)?;
         self.0.shared.set_format(format);
-        if before == DirectoryFormat::PlainKeys {
-            shards.states.values().for_each(|state| state.encrypt_keys());
-        }
+        shards.states.values().for_each(|state| state.encrypt_keys());
         Ok(())
     }
 

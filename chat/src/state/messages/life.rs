@@ -79,6 +79,10 @@ pub(crate) fn expire_read<V: View>(
     scope: &CommandScope<'_>,
     seq: u64,
 ) -> ApplyResult<(), V> {
+    // Most messages are sent without a reply, and so without reading any.
+    if seq == 0 {
+        return Ok(());
+    }
     let key = key::burning(scope.app, scope.conversation);
     let Some(burning) = overlay.load::<Burning>(&key)? else { return Ok(()) };
     let (expired, remaining): (Vec<_>, Vec<_>) =

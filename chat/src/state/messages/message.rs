@@ -63,7 +63,7 @@ pub(crate) fn send<V: View>(
             Original { seq, author, client_msg_id, time_ms, kind, fixed: relations.is_fixed(), window_ms: u64::MAX };
         life::remember_expiry(overlay, scope, relations, original)?;
     }
-    if seen > 0 && matches!(scope.conversation, ConversationId::Private(..)) {
+    if matches!(scope.conversation, ConversationId::Private(..)) {
         life::expire_read(overlay, scope, seen)?;
     }
     id.keep(overlay, scope, seq);
