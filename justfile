@@ -31,18 +31,21 @@ journeys:
     cat "$JOURNEY_FIGURES"
     exit $ended
 
-# Mangled input for all parsers, with new seeds, for about MINUTES. It stops at the first failure, which prints its seed.
+# Mangled input for all parsers, and the property tests, with new seeds, for about MINUTES. It stops at the first failure, which prints its seed.
 fuzz MINUTES="10":
     #!/usr/bin/env bash
     set -euo pipefail
     # A filter chooses the tests: `--lib` would also compile those of the simulated crates, which cannot be built.
-    tests='(kind(lib) | kind(bin)) & test(mangled)'
+    tests='(kind(lib) | kind(bin)) & test(mangled) | binary(model)'
+    # The other property tests are among the unit tests of these packages.
+    tests="$tests | kind(lib) & (package(storage) | package(cluster) | package(security) | package(node))"
     cargo nextest run --workspace --no-run
     export CAMPANILE_CASES="${CAMPANILE_CASES:-200000}"
     end=$((SECONDS + 60 * {{MINUTES}}))
     while ((SECONDS < end)); do
         export CAMPANILE_SEED=$(($(od -An -N4 -tu4 /dev/urandom) + 1))
-        echo "CAMPANILE_SEED=$CAMPANILE_SEED CAMPANILE_CASES=$CAMPANILE_CASES"
+        export PROPTEST_RNG_SEED=$CAMPANILE_SEED
+        echo "PROPTEST_RNG_SEED=$PROPTEST_RNG_SEED CAMPANILE_SEED=$CAMPANILE_SEED CAMPANILE_CASES=$CAMPANILE_CASES"
         cargo nextest run --workspace --status-level fail -E "$tests"
         node --test client/js/test/upload/mangled.test.js
     done

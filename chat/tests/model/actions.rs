@@ -91,22 +91,19 @@ fn role() -> impl Strategy<Value = Role> {
     prop_oneof![2 => Just(Role::Owner), 4 => Just(Role::Admin), 2 => Just(Role::Member)]
 }
 
+fn send_command(id: u128, text: u8) -> ConversationCommand {
+    let body = SealedBody { key_id: 1, kind: BodyKind::Text, bytes: Bytes::from(vec![id as u8, text]) };
+    let client_msg_id = ClientMsgId(Uuid::from_u128(id));
+    ConversationCommand::Send { client_msg_id, digest: [text; 16], body, relations: None }
+}
+
 fn send() -> impl Strategy<Value = ConversationCommand> {
-    (0..12u128, prop_oneof![9 => 0..1u8, 1 => 1..3u8]).prop_map(|(id, text)| {
-        let bytes = Bytes::from(vec![id as u8, text]);
-        let body = SealedBody { key_id: 1, kind: BodyKind::Text, bytes };
-        ConversationCommand::Send {
-            client_msg_id: ClientMsgId(Uuid::from_u128(id)),
-            digest: [text; 16],
-            body,
-            relations: None,
-        }
-    })
+    (0..12u128, prop_oneof![9 => 0..1u8, 1 => 1..3u8]).prop_map(|(id, text)| send_command(id, text))
 }
 
 /// A reference to a message of ann.
-fn original() -> impl Strategy<Value = Original> {
-    (0..16u64).prop_map(|seq| Original {
+fn original_at(seq: u64) -> Original {
+    Original {
         seq,
         author: users()[0].clone(),
         client_msg_id: ClientMsgId(Uuid::from_u128(1)),
@@ -114,6 +111,19 @@ fn original() -> impl Strategy<Value = Original> {
         kind: BodyKind::Text,
         fixed: false,
         window_ms: u64::MAX,
+    }
+}
+
+fn original() -> impl Strategy<Value = Original> {
+    (0..16u64).prop_map(original_at)
+}
+
+/// Ann writes a note to herself, and recalls it.
+pub(crate) fn note_and_recall() -> [Action; 2] {
+    [send_command(1, 0), ConversationCommand::Recall { original: Box::new(original_at(1)) }].map(|command| {
+        let actor = users()[0].clone();
+        let conversation = ConversationId::private(actor.clone(), actor.clone());
+        Action::Do(Command::Conversation { app: app(), conversation, actor, command })
     })
 }
 

@@ -99,6 +99,7 @@ impl Twin {
         }
         let role = self.roles(id).get(actor).map(|(role, _)| *role).ok_or(ErrorCode::NotAMember)?;
         let runs = matches!(id, ConversationId::Group(_)) && role >= Role::Admin;
+        let stays_recallable = self.upgraded && matches!(id, ConversationId::Private(a, b) if a == b);
         let talk = self.talk(id);
         let target = match command {
             ConversationCommand::Edit { original, .. } => original.seq,
@@ -122,6 +123,8 @@ impl Twin {
                 }
                 if !runs {
                     is_authors(talk, target, actor)?;
+                }
+                if !runs && !stays_recallable {
                     soon(time_ms, talk, target, limits::RECALL_WINDOW_MS)?;
                 }
                 Event::Recalled { target, by }

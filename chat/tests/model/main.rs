@@ -187,35 +187,51 @@ fn lists_agree(cluster: &mut Cluster, twin: &Twin) -> Result<(), TestCaseError> 
     Ok(())
 }
 
+/// Applies the batches to the state machine and to its twin, and compares the two.
+fn agree_on(batches: &[Vec<Action>], upgraded: bool) -> Result<(), TestCaseError> {
+    let mut cluster = Cluster::default();
+    let mut twin = Twin::new(upgraded);
+    if upgraded {
+        let upgrade = Command::Upgrade { level: chat::level::NEWEST };
+        cluster.entry(0, vec![upgrade.clone()]);
+        cluster.arrive(upgrade);
+    }
+    for (step, batch) in (1..).zip(batches) {
+        // The steps are so far apart that ids are forgotten in between.
+        let time_ms = step * DEDUPE_WINDOW_MS / 8;
+        let commands = batch.iter().filter_map(Action::command);
+        let commands: Vec<Command> = commands.filter_map(|command| cluster.proposed(command)).collect();
+        let expected: Vec<Outcome> = commands.iter().map(|command| twin.apply(time_ms, command)).collect();
+        let delta = cluster.entry(time_ms, commands);
+        prop_assert_eq!(delta.outcomes, expected);
+        prop_assert_eq!(delta.events, twin.take_events());
+        for action in batch {
+            if let Action::Carry { limit, crash } = action {
+                cluster.carry(*limit, *crash);
+            }
+        }
+    }
+    agree(&cluster, &twin)?;
+    lists_agree(&mut cluster, &twin)
+}
+
+/// Random commands reach this case only rarely.
+#[test]
+fn both_agree_on_the_late_recall_of_a_note_to_oneself() {
+    let [note, recall] = actions::note_and_recall();
+    // Three steps are longer than the time for a recall.
+    let batches = [vec![note], vec![], vec![], vec![recall]];
+    for upgraded in [false, true] {
+        agree_on(&batches, upgraded).unwrap();
+    }
+}
+
 proptest! {
     #![proptest_config(ProptestConfig { cases: 300, failure_persistence: None, ..ProptestConfig::default() })]
 
     #[test]
     fn the_state_machine_and_its_twin_agree(batches in vec(vec(action(), 1..12), 1..24), upgraded in any::<bool>()) {
-        let mut cluster = Cluster::default();
-        let mut twin = Twin::new(upgraded);
-        if upgraded {
-            let upgrade = Command::Upgrade { level: chat::level::NEWEST };
-            cluster.entry(0, vec![upgrade.clone()]);
-            cluster.arrive(upgrade);
-        }
-        for (step, batch) in (1..).zip(&batches) {
-            // The steps are so far apart that ids are forgotten in between.
-            let time_ms = step * DEDUPE_WINDOW_MS / 8;
-            let commands = batch.iter().filter_map(Action::command);
-            let commands: Vec<Command> = commands.filter_map(|command| cluster.proposed(command)).collect();
-            let expected: Vec<Outcome> = commands.iter().map(|command| twin.apply(time_ms, command)).collect();
-            let delta = cluster.entry(time_ms, commands);
-            prop_assert_eq!(delta.outcomes, expected);
-            prop_assert_eq!(delta.events, twin.take_events());
-            for action in batch {
-                if let Action::Carry { limit, crash } = action {
-                    cluster.carry(*limit, *crash);
-                }
-            }
-        }
-        agree(&cluster, &twin)?;
-        lists_agree(&mut cluster, &twin)?;
+        agree_on(&batches, upgraded)?;
     }
 
     #[test]

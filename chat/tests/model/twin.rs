@@ -37,8 +37,9 @@ pub(crate) struct Twin {
     seen: HashMap<UserId, u64>,
     privacy: HashMap<UserId, Privacy>,
     events: Vec<Committed>,
-    /// From feature level 5 on, sending a message does not mark earlier ones as read.
-    upgraded: bool,
+    /// At the newest feature level, sending a message does not mark earlier ones as read, and a note to oneself can be
+    /// recalled at any time.
+    pub(crate) upgraded: bool,
 }
 
 pub(crate) type Answer = Result<Outcome, ErrorCode>;
