@@ -39,6 +39,7 @@ mod evidence;
 mod expiry;
 mod file_copies;
 mod file_guards;
+mod file_outage;
 mod files;
 mod filters;
 mod find_people;

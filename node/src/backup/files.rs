@@ -4,6 +4,7 @@
 use std::io;
 use std::path::Path;
 
+use chat::errors::ErrorCode;
 use chat::limits::FILE_PART_BYTES;
 use storage::ClusterKey;
 use storage::files::{FileFacts, FileStore, PartFor, SealedPart};
@@ -48,7 +49,7 @@ pub(crate) async fn mirror(
         for (index, file) in files.iter().enumerate() {
             let is_copied = copy.facts(*file)?.is_some_and(|facts| facts.is_whole && !(facts.in_bucket && with_bucket));
             if is_copied && let Some(names) = names.get(index) {
-                update_names(admin, &copy, *file, names).await?;
+                done.incomplete |= !update_names(admin, &copy, *file, names).await?;
             }
             if is_copied || copy_file(admin, &copy, (*file, with_bucket), &mut done).await? {
                 done.files += 1;
@@ -62,21 +63,24 @@ pub(crate) async fn mirror(
     Ok(done)
 }
 
-/// Updates the list of messages that have a file. `names` is the digest of the current list.
-async fn update_names(admin: &AdminClient, copy: &FileStore, file: Uuid, names: &str) -> Result<(), MirrorError> {
+/// Updates the list of messages that have a file. `names` is the digest of the current list. Returns false if
+/// the file is unavailable.
+async fn update_names(admin: &AdminClient, copy: &FileStore, file: Uuid, names: &str) -> Result<bool, MirrorError> {
     let digest = copy.digest(&copy.all_names(file)?.unwrap_or_default());
     if format!("{digest:032x}") == names {
-        return Ok(());
+        return Ok(true);
     }
     match admin.file_facts(file).await {
-        Ok(Some(sealed)) => Ok(copy.begin(file, &copy.opened_facts(file, &sealed)?)?),
+        Ok(Some(sealed)) => copy.begin(file, &copy.opened_facts(file, &sealed)?)?,
+        Err(error) if error.has_code(ErrorCode::Unavailable) => return Ok(false),
         // The file was deleted meanwhile.
-        Ok(None) | Err(AdminError::Refused { .. }) => Ok(()),
-        Err(error) => Err(error.into()),
+        Ok(None) | Err(AdminError::Refused { .. }) => {}
+        Err(error) => return Err(error.into()),
     }
+    Ok(true)
 }
 
-/// Copies a file. Returns false if it is not complete yet, or was deleted meanwhile.
+/// Copies a file. Returns false if it is not complete yet, was deleted meanwhile, or is unavailable.
 async fn copy_file(
     admin: &AdminClient,
     copy: &FileStore,
@@ -84,7 +88,10 @@ async fn copy_file(
     done: &mut Mirrored,
 ) -> Result<bool, MirrorError> {
     let mut frames = match admin.copy_file(file, with_bucket).await {
-        Err(AdminError::Refused { .. }) => return Ok(false),
+        Err(error @ AdminError::Refused { .. }) => {
+            done.incomplete |= error.has_code(ErrorCode::Unavailable);
+            return Ok(false);
+        }
         frames => frames?,
     };
     let cut = || MirrorError::CutShort(file);

@@ -3,13 +3,9 @@
 use chat::errors::ErrorCode;
 use node::admin::AdminError;
 
-pub(super) fn has_code(error: &AdminError, code: ErrorCode) -> bool {
-    matches!(error, AdminError::Refused { problem } if problem.code == code.number())
-}
-
 pub(super) fn is_refused_for_now(error: &AdminError) -> bool {
     let codes = [ErrorCode::Overloaded, ErrorCode::Unavailable, ErrorCode::RateLimited, ErrorCode::OutcomeUnknown];
-    codes.into_iter().any(|code| has_code(error, code))
+    codes.into_iter().any(|code| error.has_code(code))
 }
 
 pub(super) fn is_temporary(error: &AdminError) -> bool {

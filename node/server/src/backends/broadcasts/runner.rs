@@ -175,9 +175,7 @@ impl Broadcasts {
         for file in &message.files {
             let conversation = conversation.clone();
             let name = NamedBy { conversation, author: system.clone(), message: message_id(open.id), at_ms: unix_ms() };
-            if !Box::pin(self.files.add_name(file.id, name)).await {
-                return Err(ErrorCode::FileNotFound);
-            }
+            Box::pin(self.files.add_name(file.id, name)).await?;
         }
         Ok(())
     }

@@ -81,7 +81,7 @@ fn error_message(code: ErrorCode) -> &'static str {
         ErrorCode::FilesFull => "the files of the user or of the app have reached their limit",
         ErrorCode::AddressBlocked => "your network address is blocked",
         ErrorCode::NotSwitchedOn => "files need the command campanile cluster upgrade first",
-        _ => "too few nodes with disk space for files are available now",
+        _ => "too few nodes with the file, or with disk space for it, are available now",
     }
 }
 
@@ -223,7 +223,7 @@ async fn read_offset(files: &FileService, grant: &UploadGrant) -> Result<HttpRes
 }
 
 async fn delete_upload(files: &FileService, grant: &UploadGrant) -> Result<HttpResponse, HttpResponse> {
-    if files.is_named(grant.file).await {
+    if files.is_named(grant.file).await.map_err(failure_response)? {
         return Err(error_response(ErrorCode::Forbidden, "a message uses the file: recall the message"));
     }
     files.delete_upload(grant.file).await.map_err(failure_response)?;

@@ -86,9 +86,7 @@ impl FileResolver {
             let conversation = self.key.conversation.clone();
             let author = self.author.clone();
             let named_by = NamedBy { conversation, author, message, at_ms: unix_ms() };
-            if !self.files.add_name(*id, named_by).await {
-                return Err(missing);
-            }
+            self.files.add_name(*id, named_by).await.map_err(|failure| ActionFailure::Rejected(failure.into()))?;
         }
         let rename = &mut |attachment: &mut Attachment| {
             let file = files_by_address.get(&attachment.file).ok_or(missing)?;

@@ -12,7 +12,6 @@ use storage::files::{FileFacts, NamedBy};
 use tokio::sync::mpsc;
 use uuid::Uuid;
 
-use super::peers::FileStatus;
 use super::plan::FileCopy;
 use super::{FileFailure, FileService};
 
@@ -62,8 +61,7 @@ impl FileService {
     /// Returns frames with a length prefix: the file's metadata, then its parts. The stream ends early if a part cannot
     /// be read.
     pub(crate) async fn copy_out(&self, file: Uuid, copied: CopiedParts) -> Result<mpsc::Receiver<Bytes>, FileFailure> {
-        let mut whole: Vec<(NodeId, FileStatus)> = self.find_copies(file).await;
-        whole.retain(|(_, seen)| seen.facts.is_whole);
+        let whole = self.find_copies(file, |seen| seen.facts.is_whole).await?;
         let facts = whole.first().map(|(_, seen)| seen.facts.clone()).ok_or(FileFailure::Missing)?;
         let members = self.members()?;
         let mut named_by = Vec::new();

@@ -33,7 +33,7 @@ pub(super) struct FileMembers {
 }
 
 impl FileMembers {
-    fn new(own: NodeId, peers: Vec<PeerStatus>, away: &BTreeSet<NodeId>) -> Self {
+    pub(super) fn new(own: NodeId, peers: Vec<PeerStatus>, away: &BTreeSet<NodeId>) -> Self {
         let member = |peer: &PeerStatus| FileMember {
             node: peer.node,
             is_active: peer.state == "active",

@@ -1,6 +1,6 @@
 //! Files of messages. Their sealed bytes are on the disks of two nodes, their keys in the messages that refer to them.
 //!
-//! - `members`, `places`: the nodes for each file. `peers`: requests between nodes.
+//! - `members`, `places`: the nodes for each file. `peers`: requests between nodes. `finding`: finds a file's copies.
 //! - `plan`: rules for making and removing copies.
 //! - `naming`: stores the references from messages to files.
 //! - `upload`, `reading`: receive and read the bytes of files, part by part. `buffers`: shares the memory for this.
@@ -17,6 +17,7 @@ mod buffers;
 mod comparing;
 mod copying;
 mod figures;
+mod finding;
 mod importing;
 mod judging;
 mod limits;
@@ -52,7 +53,6 @@ use serde::{Deserialize, Serialize};
 use storage::files::FileStore;
 use storage::{ClusterKey, WordSealer};
 use tokio::sync::Semaphore;
-use uuid::Uuid;
 
 use crate::auth::UnknownKeys;
 use crate::peers::Topic;
@@ -67,7 +67,7 @@ use figures::ComparedFigures;
 pub use figures::{ClusterFiles, FileCounts, LeavingFiles};
 use offload::OffloadQueue;
 pub(crate) use peers::FilesMessage;
-use peers::{FileRequest, FileResponse, FileStatus, RequestContext};
+use peers::{FileRequest, FileResponse, RequestContext};
 use recent_barriers::RecentBarriers;
 pub(crate) use rights::{MessageFile, file_for, may_use};
 use spreading::PendingBatches;
@@ -90,7 +90,7 @@ pub(crate) enum FileFailure {
     /// The number of bytes that have arrived.
     #[error("the upload continues at another offset")]
     Elsewhere(u64),
-    #[error("too few nodes with disk space are reachable")]
+    #[error("too few nodes respond or have disk space")]
     Unavailable,
     #[error("the files of the app have reached their limit")]
     Full,
@@ -193,16 +193,6 @@ impl FileService {
             async move { Some((node, self.request_within(node, request, within).await?)) }
         });
         join_all(responses).await.into_iter().flatten().collect()
-    }
-
-    /// Returns the nodes that have any of the file, with its state there.
-    async fn find_copies(&self, file: Uuid) -> Vec<(NodeId, FileStatus)> {
-        let seen = self.request_all(FileRequest::Look(file)).await;
-        let there = |(node, answer)| match answer {
-            FileResponse::Seen(Some(seen)) => Some((node, *seen)),
-            _ => None,
-        };
-        seen.into_iter().filter_map(there).collect()
     }
 
     /// Handles a request for this node's files.

@@ -12,7 +12,7 @@ use uuid::Uuid;
 
 use super::members::FileMembers;
 use super::peers::{FileRequest, FileResponse, StoredNames};
-use super::{FileService, RESPONSE_TIMEOUT};
+use super::{FileFailure, FileService, RESPONSE_TIMEOUT};
 
 /// Time limit for a home, if another node can replace it.
 const HOME_TIMEOUT: Duration = Duration::from_secs(1);
@@ -35,9 +35,9 @@ struct Naming {
 
 impl FileService {
     /// Stores that a message refers to the file, before the message is sent. The file stays as long as the message.
-    /// Returns false if no node has all of the file.
-    pub(crate) async fn add_name(&self, file: Uuid, named: NamedBy) -> bool {
-        let Ok(members) = self.members() else { return false };
+    /// Fails if no node that responds has all of the file.
+    pub(crate) async fn add_name(&self, file: Uuid, named: NamedBy) -> Result<(), FileFailure> {
+        let members = self.members()?;
         let ranked = members.ranked(file);
         let copies = members.copies();
         let reached: Vec<NodeId> = ranked.iter().copied().filter(|node| members.is_reached(*node)).collect();
@@ -46,12 +46,17 @@ impl FileService {
         let homes = ranked.iter().take(copies).copied().filter(|node| members.is_reached(*node)).collect();
         self.name_on(&members, homes, (file, &named), time_limit, &mut naming).await;
         if naming.durable.len() >= copies {
-            return true;
+            return Ok(());
         }
         let others = members.all.iter().filter(|member| member.is_reached && !naming.asked.contains(&member.node));
         let others = others.map(|member| member.node).collect();
         self.name_on(&members, others, (file, &named), time_limit, &mut naming).await;
-        let Some(holder) = naming.holder else { return false };
+        if naming.holder.is_none() && time_limit < RESPONSE_TIMEOUT {
+            // No other node can replace the slow ones.
+            let slow = std::mem::take(&mut naming.silent).into_iter().collect();
+            self.name_on(&members, slow, (file, &named), RESPONSE_TIMEOUT, &mut naming).await;
+        }
+        let holder = naming.holder.ok_or_else(|| members.why_not_found(&(&naming.asked - &naming.silent)))?;
         if naming.durable.len() < copies {
             self.name_without_file(&members, &reached, (file, &named), holder, &mut naming).await;
             // The homes get the name from the nodes that have it.
@@ -60,7 +65,7 @@ impl FileService {
         if naming.durable.len() < copies {
             tracing::warn!(event = "file_name_on_one_node", %file, "only one node can store the reference to a file now, others will follow");
         }
-        true
+        Ok(())
     }
 
     /// Asks nodes to store the name if they have the file.

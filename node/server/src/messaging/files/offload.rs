@@ -65,7 +65,7 @@ impl FileService {
         let Some(facts) = self.facts(file).await?.filter(|facts| facts.is_whole && !facts.in_bucket) else {
             return Ok(());
         };
-        let seen = self.find_copies(file).await;
+        let seen = self.find_copies(file, |_| true).await.unwrap_or_default();
         let size = sealed_bytes(facts.size);
         if seen.iter().any(|(_, seen)| seen.facts.in_bucket) && bucket.size(file).await? == Some(size) {
             // This node was not reachable when the others were notified.
@@ -88,8 +88,11 @@ impl FileService {
     }
 
     /// True if any message refers to the file, or has done so.
-    pub(crate) async fn is_named(&self, file: Uuid) -> bool {
-        self.find_copies(file).await.iter().any(|(_, seen)| !seen.facts.named_by.is_empty())
+    pub(crate) async fn is_named(&self, file: Uuid) -> Result<bool, FileFailure> {
+        match self.find_copies(file, |seen| !seen.facts.named_by.is_empty()).await {
+            Err(FileFailure::Missing) => Ok(false),
+            found => found.map(|_| true),
+        }
     }
 
     /// Deletes a file that no message refers to, at the request of its sender.

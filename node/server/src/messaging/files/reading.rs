@@ -37,12 +37,17 @@ pub(crate) struct FileReader {
 
 impl FileService {
     pub(crate) async fn reader(&self, key: FileKey) -> Result<FileReader, FileFailure> {
-        let seen = self.find_copies(key.id).await;
-        if !seen.iter().any(|(_, seen)| seen.facts.is_whole && seen.facts.size == key.size) {
-            return Err(FileFailure::Missing);
-        }
+        let seen = self.find_copies(key.id, |seen| seen.facts.is_whole && seen.facts.size == key.size).await?;
         let sealer = FileSealer::new(key.id, &key.key);
         Ok(FileReader { parts: self.sealed_reader(key.id, &seen)?, key, sealer })
+    }
+
+    /// Like [`Self::reader`], for archives: they leave out a file that is missing, but not one that is unavailable.
+    pub(crate) async fn reader_unless_missing(&self, key: FileKey) -> Result<Option<FileReader>, FileFailure> {
+        match self.reader(key).await {
+            Err(FileFailure::Missing) => Ok(None),
+            found => found.map(Some),
+        }
     }
 
     pub(super) fn sealed_reader(&self, file: Uuid, seen: &[(NodeId, FileStatus)]) -> Result<SealedReader, FileFailure> {
@@ -61,7 +66,7 @@ impl SealedReader {
         }
         if !self.homes.is_empty() {
             // Copies move when nodes join or leave.
-            let seen = self.files.find_copies(self.file).await;
+            let seen = self.files.find_copies(self.file, |_| true).await.unwrap_or_default();
             self.homes = self.files.sealed_reader(self.file, &seen).ok()?.homes;
             if let Some(part) = self.part_from_nodes(number).await {
                 return Some(part);

@@ -42,7 +42,7 @@ impl FileService {
     /// Returns the number of bytes that have arrived.
     pub(crate) async fn offset(&self, grant: &UploadGrant) -> Result<u64, FileFailure> {
         self.request_all(FileRequest::Rest(grant.file)).await;
-        let seen = self.find_copies(grant.file).await;
+        let seen = self.find_copies(grant.file, |_| true).await?;
         seen.iter().map(|(_, seen)| length(seen)).max().ok_or(FileFailure::Missing)
     }
 
@@ -50,7 +50,7 @@ impl FileService {
     pub(crate) async fn upload(&self, grant: UploadGrant) -> Result<Upload, FileFailure> {
         self.request_all(FileRequest::Rest(grant.file)).await;
         let turn = self.0.active_uploads.begin(grant.file);
-        let seen = self.find_copies(grant.file).await;
+        let seen = self.find_copies(grant.file, |_| true).await?;
         let (_, furthest) = seen.iter().max_by_key(|(_, seen)| length(seen)).ok_or(FileFailure::Missing)?;
         let written = length(furthest);
         let facts = furthest.facts.clone();

@@ -5,6 +5,7 @@ use std::error::Error;
 use std::time::Duration;
 
 use bytes::Bytes;
+use chat::errors::ErrorCode;
 use chat::ids::{NodeId, ShardId};
 use cluster::{Comparison, ShardDigest};
 use reqwest::header::{CONTENT_TYPE, HeaderMap};
@@ -60,6 +61,11 @@ impl AdminError {
     /// The node runs an earlier release, which does not have the request.
     pub fn is_unknown_request(&self) -> bool {
         matches!(self, Self::Refused { problem } if problem.code == 404)
+    }
+
+    /// The node refused the request with this code.
+    pub fn has_code(&self, code: ErrorCode) -> bool {
+        matches!(self, Self::Refused { problem } if problem.code == code.number())
     }
 }
 

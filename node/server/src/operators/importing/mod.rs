@@ -138,7 +138,7 @@ impl ImportService {
         let sealed = tokio::task::spawn_blocking(move || sealer.seal(&part, selection)).await;
         let PartItems { items, names, mut counts } = sealed.map_err(|_| stopping())?.map_err(file_refusal)?;
         let named = join_all(names.into_iter().map(|(file, name)| self.files.add_name(file, name))).await;
-        if named.contains(&false) {
+        if named.iter().any(Result::is_err) {
             return Err(file_refusal(ErrorCode::Unavailable));
         }
         let ConversationKey { app, conversation } = key;

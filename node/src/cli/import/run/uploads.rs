@@ -18,7 +18,6 @@ use uuid::Uuid;
 use super::interrupted;
 use super::requests::ImportTarget;
 use crate::cli::CommandFailure;
-use crate::cli::retryable::has_code;
 
 const UPLOADS_AT_ONCE: usize = 4;
 /// Bytes of a file in one request. They must arrive within the listener's time for a body.
@@ -73,11 +72,11 @@ impl FileUploader {
                     return Ok(Some(arrived.address));
                 }
                 Ok(arrived) => Some(arrived),
-                Err(error) if has_code(&error, ErrorCode::FileTooLarge) => {
+                Err(error) if error.has_code(ErrorCode::FileTooLarge) => {
                     self.target.count(|counts| counts.files_left_out += 1);
                     return Ok(None);
                 }
-                Err(error) if has_code(&error, ErrorCode::FileNotFound) && attempts < ATTEMPTS => {
+                Err(error) if error.has_code(ErrorCode::FileNotFound) && attempts < ATTEMPTS => {
                     attempts += 1;
                     None
                 }

@@ -38,7 +38,7 @@ pub(super) async fn write(
             && let Some(key) = keys.into_iter().find(|key| key.id.to_string() == file.file)
         {
             if names.get(key.id).is_none()
-                && let Ok(reader) = archives.files.reader(key.clone()).await
+                && let Some(reader) = archives.files.reader_unless_missing(key.clone()).await?
             {
                 let path = names.add(archive.format(), key.id, &file.name, &file.media_type);
                 archive.stream_file(&path, (key.size, unix_ms()), Box::pin(reader.bytes(0, key.size))).await?;

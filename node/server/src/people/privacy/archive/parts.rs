@@ -404,7 +404,7 @@ async fn add_file(
     if let Some(path) = names.get(key.id) {
         return Ok(Some(path.to_owned()));
     }
-    let Ok(reader) = archives.files.reader(key.clone()).await else { return Ok(None) };
+    let Some(reader) = archives.files.reader_unless_missing(key.clone()).await? else { return Ok(None) };
     let path = names.add(archive.format(), key.id, name, media_type);
     archive.stream_file(&path, (key.size, *time_ms), Box::pin(reader.bytes(0, key.size))).await?;
     Ok(Some(path))

@@ -17,12 +17,19 @@ use tokio::time::{Instant, timeout};
 
 use super::zip::{self, DosTime, Written, ZipDirectory};
 use crate::clock::unix_ms;
+use crate::messaging::files::FileFailure;
 
 const BLOCK: usize = 512;
 
 /// The reader has gone, or the archive must not continue: the file is incomplete.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct ArchiveAborted;
+
+impl From<FileFailure> for ArchiveAborted {
+    fn from(_: FileFailure) -> Self {
+        Self
+    }
+}
 
 /// The format of an archive.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]

@@ -197,7 +197,7 @@ async fn write_export(
             }
             ExportPiece::File { path, key, time_ms } => {
                 let size = key.size;
-                let Ok(file) = archives.files.reader(key).await else {
+                let Some(file) = archives.files.reader_unless_missing(key).await? else {
                     missing_files += 1;
                     continue;
                 };

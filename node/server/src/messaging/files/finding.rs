@@ -1,0 +1,59 @@
+//! Finds the copies of a file, and tells a missing file from one whose nodes do not respond.
+
+use std::collections::BTreeSet;
+
+use chat::ids::NodeId;
+use uuid::Uuid;
+
+use super::members::FileMembers;
+use super::peers::{FileRequest, FileResponse, FileStatus};
+use super::{FileFailure, FileService};
+
+impl FileService {
+    /// Returns the nodes that have the file in a state for which `is_wanted` holds, with that state. Fails if there is
+    /// none.
+    pub(super) async fn find_copies(
+        &self,
+        file: Uuid,
+        is_wanted: impl Fn(&FileStatus) -> bool,
+    ) -> Result<Vec<(NodeId, FileStatus)>, FileFailure> {
+        let responses = self.request_all(FileRequest::Look(file)).await;
+        let responded = responses.iter().map(|(node, _)| *node).collect();
+        let wanted = |(node, response)| match response {
+            FileResponse::Seen(Some(seen)) if is_wanted(&seen) => Some((node, *seen)),
+            _ => None,
+        };
+        let copies: Vec<_> = responses.into_iter().filter_map(wanted).collect();
+        if copies.is_empty() { Err(self.members()?.why_not_found(&responded)) } else { Ok(copies) }
+    }
+}
+
+impl FileMembers {
+    /// Returns why a file was not found on the nodes that responded. It is missing only if the other members are too
+    /// few to have all of its copies.
+    pub(super) fn why_not_found(&self, responded: &BTreeSet<NodeId>) -> FileFailure {
+        let silent = self.all.iter().filter(|member| !responded.contains(&member.node)).count();
+        if silent < self.copies() { FileFailure::Missing } else { FileFailure::Unavailable }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use cluster::PeerStatus;
+
+    use super::*;
+
+    #[test]
+    fn a_file_is_not_missing_while_silent_nodes_may_have_all_its_copies() {
+        let failure = |nodes: NodeId, responded: &[NodeId]| {
+            let peer = |node| PeerStatus { node, connected: true, state: "active".into(), ..PeerStatus::default() };
+            let members = FileMembers::new(1, (1..=nodes).map(peer).collect(), &BTreeSet::new());
+            members.why_not_found(&responded.iter().copied().collect())
+        };
+        assert_eq!(failure(1, &[1]), FileFailure::Missing);
+        assert_eq!(failure(1, &[]), FileFailure::Unavailable);
+        assert_eq!(failure(3, &[1, 3]), FileFailure::Missing);
+        assert_eq!(failure(3, &[1]), FileFailure::Unavailable);
+        assert_eq!(failure(5, &[1, 2, 3]), FileFailure::Unavailable);
+    }
+}
