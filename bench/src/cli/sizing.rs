@@ -63,7 +63,7 @@ impl SizingArgs {
             listener_us: self.listener_us,
             delivery_us: self.delivery_us,
             connection_bytes: 20e3,
-            message_bytes: 4.0,
+            message_bytes: 10.0,
             disk_bytes: 600.0,
         };
         let machine = Machine { cores: self.cores, memory: self.memory * 1e9, disk: self.disk * 1e9, used: self.used };
