@@ -1,4 +1,4 @@
-//! While both nodes with a file are slow or down, the file is unavailable. Nobody is told that it is gone.
+//! While both nodes with a file are slow or down, requests for it fail with `unavailable`, never with `file_not_found`.
 
 use std::collections::BTreeSet;
 use std::io::Cursor;

@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use chat::errors::ErrorCode;
 use chat::ids::KeyId;
 use chat::wire::{FactorChange, FactorKind, FactorProof, FactorSetup, PasskeyItem, Password};
-use node::admin::{AdminClient, AdminError, ContainmentChanged, FactorPolicy, OwnFactors, StaffPass};
+use node::admin::{AdminClient, ContainmentChanged, FactorPolicy, OwnFactors, StaffPass};
 use node::auth::factor::qr_rows;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
@@ -94,8 +94,8 @@ pub(super) async fn log_in(args: &OwnFactorArgs) -> Result<(), CommandFailure> {
 /// Adds a pass to a new token, if its account has a second factor. Returns false if the account has to set one up.
 pub(super) async fn complete_login(args: &OwnFactorArgs) -> Result<bool, CommandFailure> {
     match args.at.client()?.get::<Value>("/v1/me").await {
-        Err(error) if is_refusal(&error, ErrorCode::FactorRequired) => get_pass(args).await.map(|_| true),
-        Err(error) if is_refusal(&error, ErrorCode::FactorSetupRequired) => Ok(false),
+        Err(error) if error.has_code(ErrorCode::FactorRequired) => get_pass(args).await.map(|_| true),
+        Err(error) if error.has_code(ErrorCode::FactorSetupRequired) => Ok(false),
         answer => Ok(answer.map(|_| true)?),
     }
 }
@@ -125,7 +125,7 @@ impl<'a> FactorChanger<'a> {
         let at = &args.at;
         let file = TokenFile::open(at)?;
         let (own, code) = match at.client()?.get::<OwnFactors>(OWN_FACTORS).await {
-            Err(error) if is_refusal(&error, ErrorCode::FactorRequired) => {
+            Err(error) if error.has_code(ErrorCode::FactorRequired) => {
                 get_pass(args).await?;
                 (at.client()?.get(OWN_FACTORS).await?, None)
             }
@@ -137,7 +137,7 @@ impl<'a> FactorChanger<'a> {
     /// Proves the present factor if the last proof is not fresh.
     async fn send(&self, change: &FactorChange) -> Result<OwnFactors, CommandFailure> {
         match self.client.post::<OwnFactors>(OWN_FACTORS, &json!({ "change": change })).await {
-            Err(error) if is_refusal(&error, ErrorCode::FactorRequired) => {
+            Err(error) if error.has_code(ErrorCode::FactorRequired) => {
                 let factor = self.code.clone().map_or_else(ask_proof, |code| Ok(FactorProof::Code(Password(code))))?;
                 Ok(self.client.post(OWN_FACTORS, &json!({ "change": change, "factor": factor })).await?)
             }
@@ -156,10 +156,6 @@ impl<'a> FactorChanger<'a> {
         print_own(self.at, &own)?;
         self.file.store(token.as_ref())
     }
-}
-
-fn is_refusal(error: &AdminError, code: ErrorCode) -> bool {
-    matches!(error, AdminError::Refused { problem } if problem.code == code.number())
 }
 
 async fn add(args: &OwnFactorArgs) -> Result<(), CommandFailure> {

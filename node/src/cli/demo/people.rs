@@ -88,7 +88,7 @@ pub(super) async fn add_samples(admin: &AdminClient, samples: &[DemoUser]) -> Re
         let new = NewUser { app: main_app(), user: user.clone(), password: Some(password.clone()) };
         match admin.call(&new).await {
             Ok(_) => {}
-            Err(AdminError::Refused { problem }) if problem.code == ErrorCode::AccountExists.number() => {}
+            Err(error) if error.has_code(ErrorCode::AccountExists) => {}
             Err(error) => return Err(error),
         }
     }

@@ -94,7 +94,7 @@ pub(super) fn token(key_pem: &str, user: &UserId) -> Result<String, CommandFailu
 async fn add(admin: &AdminClient, DevUser { user, password, .. }: &DevUser) -> Result<(), AdminError> {
     let new = NewUser { app: main_app(), user: user.clone(), password: Some((*password).to_owned()) };
     match admin.add_user(&new).await {
-        Err(AdminError::Refused { problem }) if problem.code == ErrorCode::AccountExists.number() => Ok(()),
+        Err(error) if error.has_code(ErrorCode::AccountExists) => Ok(()),
         added => added,
     }
 }
