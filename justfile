@@ -36,7 +36,7 @@ fuzz MINUTES="10":
     #!/usr/bin/env bash
     set -euo pipefail
     # A filter chooses the tests: `--lib` would also compile those of the simulated crates, which cannot be built.
-    tests='(kind(lib) | kind(bin)) & test(mangled) | binary(model)'
+    tests='(kind(lib) | kind(bin)) & test(mangled) | binary(model) | package(storage) & test(/^model::/)'
     # The other property tests are among the unit tests of these packages.
     tests="$tests | kind(lib) & (package(storage) | package(cluster) | package(security) | package(node))"
     cargo nextest run --workspace --no-run
