@@ -2,7 +2,7 @@
 //! the same nodes.
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
-use std::net::{SocketAddr, TcpListener};
+use std::net::TcpListener;
 use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -214,10 +214,17 @@ impl Node {
     }
 }
 
+/// Peers whose ports stay free while a node is down: they are below those of outgoing connections. A listener on the
+/// first of ten ports reserves them, as in local clusters of other tests.
 pub(crate) fn free_peers(count: u64) -> Vec<Peer> {
-    let listeners: Vec<_> = (0..count).map(|_| TcpListener::bind("127.0.0.1:0").unwrap()).collect();
-    let address = |listener: &TcpListener| -> SocketAddr { listener.local_addr().unwrap() };
-    listeners.iter().zip(1..).map(|(listener, id)| Peer { id, address: address(listener).to_string() }).collect()
+    static RESERVED: Mutex<Vec<TcpListener>> = Mutex::new(Vec::new());
+    let listen = |port: u16| TcpListener::bind(("127.0.0.1", port)).ok();
+    let reserve = |first: u16| {
+        RESERVED.lock().push(listen(first)?);
+        listen(first + 2)?.local_addr().ok()
+    };
+    let addresses = (10_000..30_000).step_by(10).filter_map(reserve);
+    (1..=count).zip(addresses).map(|(id, address)| Peer { id, address: address.to_string() }).collect()
 }
 
 pub(crate) fn user(name: &str) -> UserId {

@@ -1,13 +1,13 @@
 //! What nodes tell from outside: a real mail server, a receiver of webhooks, a pager and a browser.
 
 use std::collections::{BTreeMap, HashSet};
-use std::net::TcpListener;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::sync::{Arc, Mutex, MutexGuard};
 
 use anyhow::{Context, Result, ensure};
 use hyper::HeaderMap;
+use node::local::LocalCluster;
 use rustls::ServerConfig;
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
@@ -32,8 +32,11 @@ fn python() -> Option<&'static str> {
     })
 }
 
+/// A port that stays free until a program takes it, and while that program restarts. One that the kernel chooses would not: it
+/// gives the same ports to outgoing connections.
 pub fn free_port() -> Result<u16> {
-    Ok(TcpListener::bind("127.0.0.1:0")?.local_addr()?.port())
+    // The port that the first node of a cluster would have for its clients.
+    Ok(LocalCluster::free_port(1)? + 11)
 }
 
 impl MailServer {

@@ -1,14 +1,15 @@
 //! A node that is given another address tells the others itself, over the connections that it makes.
 
 use std::fs;
-use std::net::{SocketAddr, TcpListener};
+use std::net::{Ipv4Addr, SocketAddr};
 
 use anyhow::{Context, Result, ensure};
 use chat::ids::{NodeId, ShardId};
+use tests::outside::free_port;
 use tests::{DEADLINE, TestStage, until};
 
 fn free() -> Result<SocketAddr> {
-    Ok(TcpListener::bind("127.0.0.1:0")?.local_addr()?)
+    Ok((Ipv4Addr::LOCALHOST, free_port()?).into())
 }
 
 /// Where the node says that another one is reached, if it is connected to it.
