@@ -20,6 +20,7 @@ pub mod signal;
 mod state;
 mod table;
 pub mod trace;
+mod values;
 
 pub use alert::Alert;
 pub use delta::DetectionDelta;

@@ -31,6 +31,10 @@ impl WindowSeries {
             slot.n = slot.n.saturating_add(n);
             return;
         }
+        // Most keys have one signal.
+        if self.slots.is_empty() {
+            self.slots.reserve_exact(1);
+        }
         self.slots.insert(index.map_or(0, |index| index + 1), SeriesSlot { at_ms, n });
     }
 

@@ -1,7 +1,5 @@
 //! The state of a rule for one key, and the evaluation of its tests.
 
-use std::collections::BTreeMap;
-
 use chat::limits;
 
 use super::alert::MeasuredTest;
@@ -9,6 +7,7 @@ use super::geo::distance_km;
 use super::rule::{Learning, RESET, Rule, RuleMeasure, RuleTest};
 use super::series::WindowSeries;
 use super::signal::{Flag, GeoPoint, SignalFacts};
+use super::values::SeenValues;
 
 /// A signal as one rule counts it, from this node or from another node's delta.
 #[derive(Debug, Clone, Copy)]
@@ -22,11 +21,11 @@ pub(super) struct SignalMark<'a> {
     pub(super) facts: &'a SignalFacts,
 }
 
+/// Large variants are boxed, because every key has these.
 #[derive(Debug, Clone)]
 enum TestState {
     Count(WindowSeries),
-    /// Each value with the last time it was seen.
-    Values(BTreeMap<Box<str>, u64>),
+    Values(SeenValues),
     /// The last value, and when it changed.
     Changes {
         last: Option<Box<str>>,
@@ -35,8 +34,8 @@ enum TestState {
     /// The time at which the bucket is empty.
     Bucket(u64),
     Ratio {
-        part: WindowSeries,
-        whole: WindowSeries,
+        part: Box<WindowSeries>,
+        whole: Box<WindowSeries>,
     },
     /// For each step, the start of its sequence and the last time of the step.
     Chain(Box<[Option<(u64, u64)>]>),
@@ -45,7 +44,7 @@ enum TestState {
         values: Vec<Box<str>>,
         hit: bool,
     },
-    Travel(Travel),
+    Travel(Box<Travel>),
     Alive {
         facts: Box<SignalFacts>,
         reported: bool,
@@ -145,8 +144,8 @@ impl KeyState {
             TestState::Values(values) => Some(values),
             _ => None,
         });
-        let names = counted.into_iter().flat_map(BTreeMap::keys);
-        names.take(limits::DETECT_ALERT_VALUES).map(|value| value.to_string()).collect()
+        let names = counted.into_iter().flat_map(SeenValues::iter);
+        names.take(limits::DETECT_ALERT_VALUES).map(str::to_owned).collect()
     }
 
     /// For rules about silence: the facts of a key that has been silent for too long. Returned once.
@@ -166,15 +165,15 @@ impl TestState {
     fn new(test: &RuleTest) -> Self {
         match &test.measure {
             RuleMeasure::EventCount { .. } => Self::Count(WindowSeries::default()),
-            RuleMeasure::ValueCount { .. } => Self::Values(BTreeMap::new()),
+            RuleMeasure::ValueCount { .. } => Self::Values(SeenValues::default()),
             RuleMeasure::ValueChanges { .. } => Self::Changes { last: None, changes: WindowSeries::default() },
             RuleMeasure::Bucket { .. } => Self::Bucket(0),
-            RuleMeasure::Ratio { .. } => Self::Ratio { part: WindowSeries::default(), whole: WindowSeries::default() },
+            RuleMeasure::Ratio { .. } => Self::Ratio { part: Box::default(), whole: Box::default() },
             RuleMeasure::Temporal { .. } => Self::Chain(vec![None; test.matches.len()].into()),
             RuleMeasure::FirstSeen { .. } => {
                 Self::Seen { progress: LearningProgress::default(), values: Vec::new(), hit: false }
             }
-            RuleMeasure::GeoVelocity { .. } => Self::Travel(Travel::default()),
+            RuleMeasure::GeoVelocity { .. } => Self::Travel(Box::default()),
             // Silence counts only after a first signal.
             RuleMeasure::Absence => Self::Alive { facts: Box::default(), reported: true },
         }
@@ -187,7 +186,8 @@ impl TestState {
             (Self::Count(series), _) if first => series.add(mark.at_ms, mark.n, rule.window_ms),
             (Self::Values(values), _) if first => {
                 if let Some(value) = mark.value {
-                    record_value(values, value, mark.at_ms, rule);
+                    // Twice the threshold is enough to decide.
+                    values.record(value, mark.at_ms, 2 * rule.max_values());
                 }
             }
             (Self::Changes { last, changes }, _) if first => {
@@ -253,7 +253,7 @@ impl TestState {
             (Self::Values(values), RuleMeasure::ValueCount { at_least, .. }) => {
                 let wanted = at_least * factor;
                 if values.len() as u64 >= wanted {
-                    values.retain(|_, at_ms| at_ms.saturating_add(window_ms) > now_ms);
+                    values.keep_window(now_ms, window_ms);
                 }
                 (values.len() as f64, wanted as f64, values.len() as u64 >= wanted)
             }
@@ -281,8 +281,8 @@ impl TestState {
                 (f64::from(u8::from(done)), 1.0, done)
             }
             (Self::Seen { hit, .. }, _) => (f64::from(u8::from(*hit)), 1.0, *hit),
-            (Self::Travel(Travel { hit, .. }), RuleMeasure::GeoVelocity { over_kmh, .. }) => {
-                (hit.unwrap_or_default(), *over_kmh, hit.is_some())
+            (Self::Travel(travel), RuleMeasure::GeoVelocity { over_kmh, .. }) => {
+                (travel.hit.unwrap_or_default(), *over_kmh, travel.hit.is_some())
             }
             // Silence is checked by the clock, not with a signal.
             _ => return None,
@@ -291,25 +291,12 @@ impl TestState {
     }
 }
 
-fn record_value(values: &mut BTreeMap<Box<str>, u64>, value: &str, at_ms: u64, rule: &Rule) {
-    if let Some(last_ms) = values.get_mut(value) {
-        *last_ms = at_ms.max(*last_ms);
-        return;
-    }
-    // Twice the threshold is enough to decide. Above that, the oldest value is dropped.
-    if values.len() >= 2 * rule.max_values()
-        && let Some(oldest) = values.iter().min_by_key(|(_, at_ms)| **at_ms).map(|(value, _)| value.clone())
-    {
-        values.remove(&oldest);
-    }
-    values.insert(value.into(), at_ms);
-}
-
 /// Adds an item, and drops the oldest one if there are too many.
 fn push_recent<T>(items: &mut Vec<T>, new: T) {
     if items.len() >= limits::DETECT_SEEN {
         items.remove(0);
     }
+    items.reserve_exact(1);
     items.push(new);
 }
 
