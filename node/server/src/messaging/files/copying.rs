@@ -62,15 +62,15 @@ impl FileService {
     /// be read.
     pub(crate) async fn copy_out(&self, file: Uuid, copied: CopiedParts) -> Result<mpsc::Receiver<Bytes>, FileFailure> {
         let whole = self.find_copies(file, |seen| seen.facts.is_whole).await?;
-        let facts = whole.first().map(|(_, seen)| seen.facts.clone()).ok_or(FileFailure::Missing)?;
+        let facts = whole.longest().facts.clone();
         let members = self.members()?;
         let mut named_by = Vec::new();
-        for (node, _) in &whole {
+        for (node, _) in whole.all() {
             named_by.extend(self.names_of(&members, *node, file).await.ok_or(FileFailure::Unavailable)?);
         }
         let in_bucket = facts.in_bucket && copied != CopiedParts::All;
         let facts = FileFacts { in_bucket, named_by: limit_names(named_by), ..facts };
-        let mut parts = self.sealed_reader(file, &whole)?;
+        let mut parts = self.sealed_reader(file, whole.all())?;
         let (sender, pieces) = mpsc::channel(PIECES);
         let files = self.clone();
         tokio::spawn(async move {

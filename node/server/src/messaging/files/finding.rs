@@ -9,14 +9,36 @@ use super::members::FileMembers;
 use super::peers::{FileRequest, FileResponse, FileStatus};
 use super::{FileFailure, FileService};
 
+/// The nodes that have a file, each with the state of its copy. There is at least one.
+pub(super) struct FoundCopies(Vec<(NodeId, FileStatus)>);
+
+impl FoundCopies {
+    pub(super) fn all(&self) -> &[(NodeId, FileStatus)] {
+        &self.0
+    }
+
+    /// The copy with the most bytes.
+    pub(super) fn longest(&self) -> &FileStatus {
+        let states = self.0.iter().map(|(_, status)| status);
+        states.max_by_key(|status| status.received_bytes()).expect("`find_copies` fails without a copy")
+    }
+}
+
+/// Turns a missing file into `None`. A file that is unavailable stays an error.
+pub(super) fn unless_missing<T>(found: Result<T, FileFailure>) -> Result<Option<T>, FileFailure> {
+    match found {
+        Err(FileFailure::Missing) => Ok(None),
+        found => found.map(Some),
+    }
+}
+
 impl FileService {
-    /// Returns the nodes that have the file in a state for which `is_wanted` holds, with that state. Fails if there is
-    /// none.
+    /// Finds the copies of the file for whose state `is_wanted` holds. Fails if there is none.
     pub(super) async fn find_copies(
         &self,
         file: Uuid,
         is_wanted: impl Fn(&FileStatus) -> bool,
-    ) -> Result<Vec<(NodeId, FileStatus)>, FileFailure> {
+    ) -> Result<FoundCopies, FileFailure> {
         let responses = self.request_all(FileRequest::Look(file)).await;
         let responded = responses.iter().map(|(node, _)| *node).collect();
         let wanted = |(node, response)| match response {
@@ -24,7 +46,7 @@ impl FileService {
             _ => None,
         };
         let copies: Vec<_> = responses.into_iter().filter_map(wanted).collect();
-        if copies.is_empty() { Err(self.members()?.why_not_found(&responded)) } else { Ok(copies) }
+        if copies.is_empty() { Err(self.members()?.why_not_found(&responded)) } else { Ok(FoundCopies(copies)) }
     }
 }
 

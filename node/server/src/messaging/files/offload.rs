@@ -9,6 +9,7 @@ use tokio::sync::Notify;
 use uuid::Uuid;
 
 use super::bucket::BucketError;
+use super::finding::unless_missing;
 use super::peers::FileRequest;
 use super::sweeping::blocking;
 use super::{FileFailure, FileService};
@@ -65,7 +66,8 @@ impl FileService {
         let Some(facts) = self.facts(file).await?.filter(|facts| facts.is_whole && !facts.in_bucket) else {
             return Ok(());
         };
-        let seen = self.find_copies(file, |_| true).await.unwrap_or_default();
+        let Ok(copies) = self.find_copies(file, |_| true).await else { return Ok(()) };
+        let seen = copies.all();
         let size = sealed_bytes(facts.size);
         if seen.iter().any(|(_, seen)| seen.facts.in_bucket) && bucket.size(file).await? == Some(size) {
             // This node was not reachable when the others were notified.
@@ -89,10 +91,8 @@ impl FileService {
 
     /// True if any message refers to the file, or has done so.
     pub(crate) async fn is_named(&self, file: Uuid) -> Result<bool, FileFailure> {
-        match self.find_copies(file, |seen| !seen.facts.named_by.is_empty()).await {
-            Err(FileFailure::Missing) => Ok(false),
-            found => found.map(|_| true),
-        }
+        let named = self.find_copies(file, |seen| !seen.facts.named_by.is_empty()).await;
+        Ok(unless_missing(named)?.is_some())
     }
 
     /// Deletes a file that no message refers to, at the request of its sender.

@@ -108,6 +108,13 @@ pub(crate) struct FileStatus {
     pub(crate) facts: FileFacts,
 }
 
+impl FileStatus {
+    /// The number of bytes that have arrived. A file in the bucket is complete.
+    pub(super) fn received_bytes(&self) -> u64 {
+        if self.facts.is_whole { self.facts.size } else { self.length }
+    }
+}
+
 /// A position among all files of a node. Files are ordered by directory, and then by id.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct FileCursor {

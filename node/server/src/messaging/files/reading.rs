@@ -10,6 +10,7 @@ use futures_util::{Stream, stream};
 use storage::files::{FileSealer, SEALED_PART_BYTES, SealedPart};
 use uuid::Uuid;
 
+use super::finding::{FoundCopies, unless_missing};
 use super::peers::{FileRequest, FileResponse, FileStatus};
 use super::{FileFailure, FileService};
 
@@ -39,15 +40,12 @@ impl FileService {
     pub(crate) async fn reader(&self, key: FileKey) -> Result<FileReader, FileFailure> {
         let seen = self.find_copies(key.id, |seen| seen.facts.is_whole && seen.facts.size == key.size).await?;
         let sealer = FileSealer::new(key.id, &key.key);
-        Ok(FileReader { parts: self.sealed_reader(key.id, &seen)?, key, sealer })
+        Ok(FileReader { parts: self.sealed_reader(key.id, seen.all())?, key, sealer })
     }
 
     /// Like [`Self::reader`], for archives: they leave out a file that is missing, but not one that is unavailable.
     pub(crate) async fn reader_unless_missing(&self, key: FileKey) -> Result<Option<FileReader>, FileFailure> {
-        match self.reader(key).await {
-            Err(FileFailure::Missing) => Ok(None),
-            found => found.map(Some),
-        }
+        unless_missing(self.reader(key).await)
     }
 
     pub(super) fn sealed_reader(&self, file: Uuid, seen: &[(NodeId, FileStatus)]) -> Result<SealedReader, FileFailure> {
@@ -66,8 +64,8 @@ impl SealedReader {
         }
         if !self.homes.is_empty() {
             // Copies move when nodes join or leave.
-            let seen = self.files.find_copies(self.file, |_| true).await.unwrap_or_default();
-            self.homes = self.files.sealed_reader(self.file, &seen).ok()?.homes;
+            let seen = self.files.find_copies(self.file, |_| true).await;
+            self.homes = self.files.sealed_reader(self.file, seen.as_ref().map_or(&[], FoundCopies::all)).ok()?.homes;
             if let Some(part) = self.part_from_nodes(number).await {
                 return Some(part);
             }

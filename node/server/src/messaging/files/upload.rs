@@ -42,8 +42,7 @@ impl FileService {
     /// Returns the number of bytes that have arrived.
     pub(crate) async fn offset(&self, grant: &UploadGrant) -> Result<u64, FileFailure> {
         self.request_all(FileRequest::Rest(grant.file)).await;
-        let seen = self.find_copies(grant.file, |_| true).await?;
-        seen.iter().map(|(_, seen)| length(seen)).max().ok_or(FileFailure::Missing)
+        Ok(self.find_copies(grant.file, |_| true).await?.longest().received_bytes())
     }
 
     /// Starts or continues an upload.
@@ -51,21 +50,16 @@ impl FileService {
         self.request_all(FileRequest::Rest(grant.file)).await;
         let turn = self.0.active_uploads.begin(grant.file);
         let seen = self.find_copies(grant.file, |_| true).await?;
-        let (_, furthest) = seen.iter().max_by_key(|(_, seen)| length(seen)).ok_or(FileFailure::Missing)?;
-        let written = length(furthest);
-        let facts = furthest.facts.clone();
+        let longest = seen.longest();
+        let written = longest.received_bytes();
+        let facts = longest.facts.clone();
         let sealer = FileSealer::new(grant.file, &grant.key);
-        let is_level = |(node, seen): &(NodeId, FileStatus)| (length(seen) == written).then_some(*node);
-        let homes = seen.iter().filter_map(is_level).collect();
+        let is_level = |(node, seen): &(NodeId, FileStatus)| (seen.received_bytes() == written).then_some(*node);
+        let homes = seen.all().iter().filter_map(is_level).collect();
         let mut upload = Upload { files: self.clone(), grant, sealer, homes, written, tail: Vec::new(), facts, turn };
-        upload.complete_copies(&seen).await;
+        upload.complete_copies(seen.all()).await;
         Ok(upload)
     }
-}
-
-/// A file in the bucket is complete.
-fn length(seen: &FileStatus) -> u64 {
-    if seen.facts.is_whole { seen.facts.size } else { seen.length }
 }
 
 impl Upload {
