@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 use std::io::Cursor;
+use std::path::Path;
 use std::time::Instant;
 
 use anyhow::{Context, Result, ensure};
@@ -9,6 +10,7 @@ use chat::ids::NodeId;
 use chat::privacy::Right;
 use serde_json::{Value, json};
 use tests::attachments::{address, ask, brought, client, content, fetched, file_of, message, on_disk, send};
+use tests::cli::{Operator, done};
 use tests::http::HttpBackend;
 use tests::raw::Raw;
 use tests::{DEADLINE, TestStage, until};
@@ -16,6 +18,8 @@ use uuid::Uuid;
 
 const NODES: u16 = 5;
 const TALK: &str = "p:alice:alice";
+/// The public key for which exports are encrypted.
+const READER: &str = "age1snvutea4dgr6zfsva88wnpu0dpczjzjyz6xeyu0722uf7mk4dapq80hagt";
 
 /// A picture that alice has sent to herself.
 struct OutagePicture {
@@ -51,6 +55,10 @@ async fn a_picture_is_unavailable_while_its_nodes_are_and_is_there_afterwards() 
     desk.ask_right(Uuid::now_v7(), Right::Access, stage.credentials("alice")?).await?;
     let link = desk.rights().await?.pop().and_then(|item| item.archive).context("a link to the copy of her data")?;
     let backend = HttpBackend::of(&stage, node).await?;
+    let dir = tempfile::tempdir()?;
+    let staff = ExportStaff::hired(&stage, node).await?;
+    let before = back_up_files(&stage, node, dir.path()).await?;
+    ensure!(before["complete"] == true && before["copied"] != 0, "{before}");
     for home in &picture.homes {
         stage.cluster.kill(*home)?;
     }
@@ -64,6 +72,13 @@ async fn a_picture_is_unavailable_while_its_nodes_are_and_is_there_afterwards() 
         ensure!(answer.status == 503, "{method}: {answer:?}");
     }
     ensure!(pictures_in_copy(&backend, &link).await.is_err(), "a copy of her data lacks a picture");
+    logs_unavailable_file(&stage, node, "archive_incomplete").await?;
+    let export = dir.path().join("export").display().to_string();
+    staff.approve("1").await?;
+    staff.pia.is_refused(&["export", "fetch", "1", "--to", &export], 4, "campanile export ask").await?;
+    logs_unavailable_file(&stage, node, "export_incomplete").await?;
+    let during = back_up_files(&stage, node, dir.path()).await?;
+    ensure!(during["complete"] == false && during["removed"] == 0, "{during}");
 
     for home in &picture.homes {
         stage.cluster.start(*home)?;
@@ -74,7 +89,43 @@ async fn a_picture_is_unavailable_while_its_nodes_are_and_is_there_afterwards() 
     until("she sees the picture", async || Ok(fetched(&stage, node, &picture.download).await?.body == picture_bytes()))
         .await?;
     until("the link gives her pictures", async || Ok(pictures_in_copy(&backend, &link).await.is_ok_and(|all| all > 0)))
-        .await
+        .await?;
+    until("the backup is complete", async || Ok(back_up_files(&stage, node, dir.path()).await?["complete"] == true))
+        .await?;
+    staff.approve("2").await?;
+    staff.pia.does(&["export", "fetch", "2", "--to", &export]).await.map(drop)
+}
+
+/// The two people that an export needs.
+struct ExportStaff {
+    pia: Operator,
+    sam: Operator,
+}
+
+impl ExportStaff {
+    async fn hired(stage: &TestStage, node: NodeId) -> Result<Self> {
+        let pia = Operator::hired(stage, "pia", "privacy", node).await?;
+        Ok(Self { pia, sam: Operator::hired(stage, "sam", "security", node).await? })
+    }
+
+    /// Requests the next export, which has this number, and approves it.
+    async fn approve(&self, number: &str) -> Result<()> {
+        self.pia.does(&["export", "ask", "--reason", "We move on", "--for-reader", READER]).await?;
+        self.sam.does(&["export", "agree", number]).await.map(drop)
+    }
+}
+
+/// Updates the copy of all files in `dir`, and returns the command's result.
+async fn back_up_files(stage: &TestStage, node: NodeId, dir: &Path) -> Result<Value> {
+    let to = dir.join("files").display().to_string();
+    let printed = done(&["backup", "files", "--config", &stage.config_file(node), "--to", &to, "--json"]).await?;
+    Ok(serde_json::from_str(&printed)?)
+}
+
+/// Waits until the node has logged the event, with an unavailable file as its reason.
+async fn logs_unavailable_file(stage: &TestStage, node: NodeId, event: &str) -> Result<()> {
+    let has_reason = |line: &str| line.contains(event) && line.contains("a file cannot be read: too few nodes respond");
+    until(event, async || Ok(std::fs::read_to_string(stage.cluster.log(node))?.lines().any(has_reason))).await
 }
 
 /// Ids of files are random. Returns the first picture whose nodes no shard needs.

@@ -6,7 +6,7 @@ use serde_json::json;
 
 use super::at::AdminTarget;
 use super::disclosure_args::{AskArgs, DisclosureSubcommand, PartArg};
-use super::download::{download, file_sha256};
+use super::download::{RUN_AGAIN, download, file_sha256};
 use super::export::describe;
 use super::output::table;
 use super::{CommandFailure, when};
@@ -63,7 +63,7 @@ async fn fetch(at: &AdminTarget, number: u64, to: Option<PathBuf>) -> Result<(),
     let to = to.unwrap_or_else(|| format!("disclosure-{number}.tar{extension}").into());
     let name = to.to_string_lossy().to_lowercase();
     let format = if name.trim_end_matches(".age").ends_with(".zip") { "zip" } else { "tar" };
-    download(&to, async |file| admin.disclosed(number, format, file).await).await?;
+    download(&to, RUN_AGAIN, async |file| admin.disclosed(number, format, file).await).await?;
     let sha256 = file_sha256(&to)?;
     at.print(&json!({ "file": to, "sha256": sha256 }), || {
         format!("{sha256}  {}\nthe ledger has this hash; next: pass the file on, then delete it", to.display())

@@ -7,11 +7,16 @@ use aws_lc_rs::digest::{Context, SHA256};
 use node::admin::AdminError;
 use tokio::fs::{File, OpenOptions};
 
-use super::CommandFailure;
+use super::{Code, CommandFailure, Exit};
+
+/// How most downloads are repeated.
+pub(super) const RUN_AGAIN: &str = "run the same command again";
 
 /// Creates a file and writes to it what `receive` gets. If that fails, the file is removed: a part of it is useless.
+/// `repeat` tells the operator how to repeat the download.
 pub(super) async fn download<T>(
     to: &Path,
+    repeat: &str,
     receive: impl AsyncFnOnce(&mut File) -> Result<T, AdminError>,
 ) -> Result<T, CommandFailure> {
     let unwritable = |error: io::Error| CommandFailure::unwritable(to, &error);
@@ -20,11 +25,25 @@ pub(super) async fn download<T>(
         Ok(received) => received,
         Err(error) => {
             drop(std::fs::remove_file(to));
-            return Err(error.into());
+            return Err(download_failure(error, to, repeat));
         }
     };
     file.sync_all().await.map_err(unwritable)?;
     Ok(received)
+}
+
+fn download_failure(error: AdminError, to: &Path, repeat: &str) -> CommandFailure {
+    match error {
+        AdminError::Write(error) => CommandFailure::unwritable(to, &error)
+            .next(format!("make room on that disk or choose another; then {repeat}")),
+        // A node closes the connection if it cannot read the rest, so it is usually still running.
+        AdminError::Http { address, .. } => {
+            let message = format!("the download is incomplete: the connection to {address} ended early");
+            CommandFailure::new(Code::AdminUnreachable, Exit::Unreachable, message)
+                .next(format!("find the reason in the node's log and in campanile cluster status; then {repeat}"))
+        }
+        error => error.into(),
+    }
 }
 
 /// The SHA-256 of a file in hexadecimal. The file can be larger than the memory.
@@ -55,6 +74,13 @@ mod tests {
     use aws_lc_rs::digest::digest;
 
     use super::*;
+
+    #[test]
+    fn a_full_disk_is_not_reported_as_an_unreachable_node() {
+        let full = AdminError::Write(io::ErrorKind::StorageFull.into());
+        let text = download_failure(full, Path::new("copy.tar"), RUN_AGAIN).to_string();
+        assert!(text.contains("cannot write copy.tar") && text.contains(RUN_AGAIN), "{text}");
+    }
 
     #[test]
     fn a_file_is_hashed_in_pieces() {

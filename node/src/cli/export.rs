@@ -120,7 +120,8 @@ pub(super) fn describe(ExportRequest { app, reason, readers }: &ExportRequest) -
 async fn fetch(at: &AdminTarget, number: u64, to: Option<PathBuf>) -> Result<(), CommandFailure> {
     let admin = at.client()?;
     let to = to.unwrap_or_else(|| format!("export-{number}.tar.age").into());
-    download(&to, async |file| admin.exported(number, file).await).await?;
+    let repeat = "request a new approval: campanile export ask --help";
+    download(&to, repeat, async |file| admin.exported(number, file).await).await?;
     let sha256 = file_sha256(&to)?;
     at.print(&json!({ "file": to, "sha256": sha256 }), || {
         let next = format!("age --decrypt -i KEY {} | tar x", shell_quoted(to.display()));

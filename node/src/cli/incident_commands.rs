@@ -12,7 +12,7 @@ use serde_json::json;
 use uuid::Uuid;
 
 use super::at::AdminTarget;
-use super::download::{download, file_sha256, file_starts_with};
+use super::download::{RUN_AGAIN, download, file_sha256, file_starts_with};
 use super::incident_args::{Confirmation, IncidentSubcommand, IncidentTarget, StepArgs};
 use super::incident_show::{describe_lowering, level, next, overview, show};
 use super::output::confirm;
@@ -205,7 +205,7 @@ async fn export(
     let extension = if readers.is_empty() { "" } else { ".age" };
     let to = to.unwrap_or_else(|| format!("incident-{incident}.tar.gz{extension}").into());
     let admin = at.client()?;
-    let hash = download(&to, async |file| admin.evidence(incident, readers, file).await).await?;
+    let hash = download(&to, RUN_AGAIN, async |file| admin.evidence(incident, readers, file).await).await?;
     if file_sha256(&to)? != hash {
         let message = format!("{} differs from what the node sent: export it again", to.display());
         return Err(CommandFailure::new(Code::File, Exit::Unreachable, message));

@@ -9,7 +9,7 @@ use storage::audit::Day;
 
 use super::CommandFailure;
 use super::cluster_status::reachable_node;
-use super::download::download;
+use super::download::{RUN_AGAIN, download};
 use super::output::print;
 use super::privacy_args::EvidenceArgs;
 use super::when::parse_day;
@@ -20,7 +20,7 @@ pub(super) async fn pack(args: EvidenceArgs) -> Result<(), CommandFailure> {
     let until_ms = parse_day(until.as_deref())?.map(|day| Day(day.0 + 1).start_ms());
     let (admin, _) = reachable_node(&node).await?;
     let receive = async |file: &mut _| admin.period_evidence((since_ms, until_ms), &readers, file).await;
-    let missing = download(&to, receive).await?;
+    let missing = download(&to, RUN_AGAIN, receive).await?;
     let from = if since_ms == 0 { "the beginning".to_owned() } else { display_utc(since_ms) };
     let end = until_ms.map_or_else(|| "now".to_owned(), display_utc);
     print(format_args!("evidence from {from} to {end}: {}", to.display()));

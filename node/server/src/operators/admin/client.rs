@@ -55,6 +55,8 @@ pub enum AdminError {
     Refused { problem: AdminProblem },
     #[error("{address} responded with {status} in a format that this version does not support")]
     Form { address: String, status: u16 },
+    #[error("cannot write the download")]
+    Write(#[source] std::io::Error),
 }
 
 impl AdminError {
@@ -253,9 +255,9 @@ impl AdminClient {
     ) -> Result<HeaderMap, AdminError> {
         let mut response = self.within(DOWNLOAD_TIMEOUT, self.open(method, path, Vec::new())).await?;
         while let Some(part) = self.within(self.timeout, self.next_part(&mut response)).await? {
-            to.write_all(&part).await.map_err(|error| self.http_error(error))?;
+            to.write_all(&part).await.map_err(AdminError::Write)?;
         }
-        to.flush().await.map_err(|error| self.http_error(error))?;
+        to.flush().await.map_err(AdminError::Write)?;
         Ok(std::mem::take(response.headers_mut()))
     }
 

@@ -29,7 +29,7 @@ pub(super) async fn write(
     let page = read_fresh(&archives.cluster, home, |view| query::later_items(view, app, user, None, all)).await;
     let mut lines = String::new();
     let mut rows = Vec::new();
-    for (id, stored) in page.map_err(|_| ArchiveAborted)?.items {
+    for (id, stored) in page.map_err(|_| ArchiveAborted::Data)?.items {
         let Some(content) = LaterContent::open(&archives.texts, &order.identity, id, &stored) else { continue };
         let keys = content.files.clone();
         let item = content.into_item(id, stored.stage, stored.from_backend);

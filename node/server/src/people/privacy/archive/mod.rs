@@ -194,13 +194,22 @@ pub(crate) async fn fetch(archives: Arc<Archives>, request: &HttpRequest, link: 
         // The reader has received the whole archive.
         let is_delivered = result == Ok(true) && delivered.await.is_ok();
         if !is_delivered {
-            tracing::warn!(event = "archive_incomplete", request = %id, "the download of an archive was interrupted: it can be repeated");
+            let reason = match result {
+                Ok(true) => ArchiveAborted::ReaderGone,
+                Ok(false) => ArchiveAborted::AuditLogs,
+                Err(reason) => reason,
+            };
+            log_incomplete(id, reason);
         } else if let Err(code) = archives.privacy.advance(&identity, id, RequestState::Delivered, String::new()).await
         {
             tracing::warn!(event = "archive_not_noted", request = %id, code = code.name(), "an archive was delivered, but this cannot be recorded");
         }
     });
     response_head(format).streaming(response_stream(pieces, on_delivered))
+}
+
+fn log_incomplete(request: Uuid, reason: ArchiveAborted) {
+    tracing::warn!(event = "archive_incomplete", %request, %reason, "the download of an archive is incomplete: it can be repeated");
 }
 
 /// Returns the head of all responses with an archive.
@@ -255,7 +264,8 @@ pub(super) async fn write_copy(
     format: ArchiveFormat,
     reader: mpsc::Sender<Bytes>,
 ) -> bool {
-    write_archive(archives, order, ArchiveWriter::new(format, reader, || false)).await.is_ok()
+    let written = write_archive(archives, order, ArchiveWriter::new(format, reader, || false)).await;
+    written.inspect_err(|reason| log_incomplete(order.id, *reason)).is_ok()
 }
 
 /// Writes a whole archive. Returns false if some logs could not be read.

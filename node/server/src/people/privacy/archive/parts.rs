@@ -167,7 +167,7 @@ async fn blocking(
     let shards = (0..=archives.cluster.shards()).map(ShardId);
     let barriers = join_all(shards.map(|shard| archives.cluster.read_barrier(shard))).await;
     if barriers.iter().any(Result::is_err) {
-        return Err(ArchiveAborted);
+        return Err(ArchiveAborted::Data);
     }
     let archives = archives.clone();
     let identity = identity.clone();
@@ -180,9 +180,9 @@ fn read_or_abort<T>(read: Result<Result<T, HistoryError>, tokio::task::JoinError
         Ok(Ok(read)) => Ok(read),
         Ok(Err(error)) => {
             tracing::error!(event = "archive_failed", %error, "cannot read a user's data for an archive");
-            Err(ArchiveAborted)
+            Err(ArchiveAborted::Data)
         }
-        Err(_) => Err(ArchiveAborted),
+        Err(_) => Err(ArchiveAborted::Data),
     }
 }
 
@@ -528,7 +528,7 @@ async fn readers(
     let mut until_ms = Some(u64::MAX);
     while let Some(last_ms) = until_ms {
         let found = archives.records.data_reads(&order.identity, 0, last_ms).await;
-        let DataReads { reads, missing, more_until_ms } = found.map_err(|_| ArchiveAborted)?;
+        let DataReads { reads, missing, more_until_ms } = found.map_err(|_| ArchiveAborted::AuditLogs)?;
         until_ms = more_until_ms;
         summary.missing.extend(missing);
         let told: Vec<Value> = reads.into_iter().filter_map(DataRead::for_the_user).map(|read| json!(read)).collect();

@@ -21,14 +21,23 @@ use crate::messaging::files::FileFailure;
 
 const BLOCK: usize = 512;
 
-/// The reader has gone, or the archive must not continue: the file is incomplete.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct ArchiveAborted;
-
-impl From<FileFailure> for ArchiveAborted {
-    fn from(_: FileFailure) -> Self {
-        Self
-    }
+/// The reason why an archive is incomplete.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+pub(crate) enum ArchiveAborted {
+    #[error("the client has gone or has stopped reading")]
+    ReaderGone,
+    #[error("copies of this data are paused")]
+    Paused,
+    #[error("a file cannot be read: {0}")]
+    File(#[from] FileFailure),
+    #[error("a file's content cannot be read to its end")]
+    FileIncomplete,
+    #[error("a file's path is too long for the tar format")]
+    Path,
+    #[error("the stored data cannot be read")]
+    Data,
+    #[error("the audit logs cannot be read")]
+    AuditLogs,
 }
 
 /// The format of an archive.
@@ -179,7 +188,7 @@ impl ArchiveWriter {
         let mut checksum = Crc::new();
         let mut bytes = 0;
         while let Some(piece) = pieces.next().await {
-            let piece = piece.map_err(|_| ArchiveAborted)?;
+            let piece = piece.map_err(|_| ArchiveAborted::FileIncomplete)?;
             hash.update(&piece);
             bytes += piece.len();
             match self.format {
@@ -191,7 +200,7 @@ impl ArchiveWriter {
             }
         }
         if bytes as u64 != size {
-            return Err(ArchiveAborted);
+            return Err(ArchiveAborted::FileIncomplete);
         }
         match self.format {
             ArchiveFormat::Tar => self.write(tar_padding(size)).await?,
@@ -225,7 +234,7 @@ impl ArchiveWriter {
         self.position += piece.len() as u64;
         match piece.is_empty() {
             true => Ok(()),
-            false if (self.is_stopped)() => Err(ArchiveAborted),
+            false if (self.is_stopped)() => Err(ArchiveAborted::Paused),
             false => {
                 let is_stored = match &self.copy {
                     Some(copy) => copy.pieces.send(piece.clone()).await.is_ok(),
@@ -235,7 +244,7 @@ impl ArchiveWriter {
                     self.copy = None;
                 }
                 let is_received = self.send_to_reader(piece).await;
-                if is_received || is_stored { Ok(()) } else { Err(ArchiveAborted) }
+                if is_received || is_stored { Ok(()) } else { Err(ArchiveAborted::ReaderGone) }
             }
         }
     }
@@ -284,7 +293,7 @@ fn dos_time(ms: u64) -> DosTime {
 
 fn tar_header(path: &str, size: u64, time_ms: u64) -> Result<Header, ArchiveAborted> {
     let mut header = Header::new_ustar();
-    header.set_path(path).map_err(|_| ArchiveAborted)?;
+    header.set_path(path).map_err(|_| ArchiveAborted::Path)?;
     header.set_size(size);
     header.set_entry_type(EntryType::Regular);
     header.set_mode(0o600);
@@ -462,7 +471,7 @@ mod tests {
     async fn nothing_more_leaves_once_it_is_stopped() {
         let (sender, mut pieces) = mpsc::channel(64);
         let mut archive = ArchiveWriter::new(ArchiveFormat::Tar, sender, || true);
-        assert_eq!(archive.add_file("profile.ndjson", b"{}\n".to_vec()).await, Err(ArchiveAborted));
+        assert_eq!(archive.add_file("profile.ndjson", b"{}\n".to_vec()).await, Err(ArchiveAborted::Paused));
         drop(archive);
         assert!(pieces.recv().await.is_none());
     }

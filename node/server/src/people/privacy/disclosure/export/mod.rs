@@ -135,7 +135,13 @@ impl DisclosureService {
         let readers = request.check()?;
         self.propose(DisclosureCommand::BeginExport { number, by: by.to_owned() }).await?;
         let reader = AppReader::new(self.archives.clone(), request.app);
-        let write = async move |to| write_export(reader, users, to).await.is_ok();
+        let write = async move |to| {
+            let written = write_export(reader, users, to).await;
+            if let Err(reason) = written {
+                tracing::warn!(event = "export_incomplete", export = number, %reason, "the export of an app is incomplete");
+            }
+            written.is_ok()
+        };
         let service = self.clone();
         let record_copy = async move |sha256, bytes| {
             let recorded = service.propose(DisclosureCommand::CompleteExport { number, sha256, bytes }).await;
@@ -207,9 +213,9 @@ async fn write_export(
             }
         }
     }
-    let mut left_out = walk.await.map_err(|_| ArchiveAborted)?.map_err(|error| {
+    let mut left_out = walk.await.map_err(|_| ArchiveAborted::Data)?.map_err(|error| {
         tracing::error!(event = "export_failed", %error, "cannot read an app's data for its export");
-        ArchiveAborted
+        ArchiveAborted::Data
     })?;
     left_out.missing_files = missing_files;
     archive.add_file(&format!("{FOLDER}/left-out.json"), pretty_json(&left_out)).await?;
