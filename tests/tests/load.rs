@@ -45,6 +45,8 @@ fn a_storm_of_logins_is_measured() -> Result<()> {
     let mut plan = RunPlan::new("connect", shape, Load { logins_per_s: Some(60.0), ..load });
     plan.first = first;
     plan.accounts_first = true;
+    // Without events to read back, the head of the history must still match the acks.
+    plan.read_back = 0;
     let measured = subject.run(&plan, None, Progress::Silent);
     let described = subject.described();
     subject.stop(false, Progress::Silent);

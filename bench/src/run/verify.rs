@@ -160,7 +160,8 @@ async fn read(
 ) -> Result<GroupHistory, campanile_client::RequestError> {
     let mut history = GroupHistory { node: node.to_owned(), head: 0, events: Vec::new() };
     let mut before = u64::MAX;
-    while history.events.len() < events_at_most {
+    // The first page is always read, because it has the head.
+    while history.events.len() < events_at_most.max(1) {
         let page = match client.history(conversation.clone(), Range::Before(before)).await {
             Ok(page) => page,
             Err(campanile_client::RequestError::Rejected { error, .. }) if error.name == "not_a_member" => break,
