@@ -8,25 +8,21 @@ pub(super) struct SeenValues(Vec<(Box<str>, u64)>);
 impl SeenValues {
     /// Adds a value or renews it. If there are `limit` others, the one that was seen longest ago is dropped.
     pub(super) fn record(&mut self, value: &str, at_ms: u64, limit: usize) {
-        match self.0.binary_search_by(|(known, _)| (**known).cmp(value)) {
-            Ok(index) => self.0[index].1 = at_ms.max(self.0[index].1),
-            Err(index) => {
-                if self.0.is_empty() {
-                    self.0.reserve_exact(1);
-                }
-                self.0.insert(index, (value.into(), at_ms));
-                if self.0.len() > limit {
-                    self.drop_oldest_except(index);
-                }
-            }
+        if let Ok(index) = self.0.binary_search_by(|(known, _)| (**known).cmp(value)) {
+            let (_, last_ms) = &mut self.0[index];
+            *last_ms = at_ms.max(*last_ms);
+            return;
         }
-    }
-
-    fn drop_oldest_except(&mut self, kept: usize) {
-        let others = (0..self.0.len()).filter(|index| *index != kept);
-        if let Some(oldest) = others.min_by_key(|index| self.0[*index].1) {
+        if self.0.len() >= limit
+            && let Some(oldest) = (0..self.0.len()).min_by_key(|index| self.0[*index].1)
+        {
             self.0.remove(oldest);
         }
+        if self.0.is_empty() {
+            self.0.reserve_exact(1);
+        }
+        let index = self.0.partition_point(|(known, _)| **known < *value);
+        self.0.insert(index, (value.into(), at_ms));
     }
 
     /// Keeps the values of the window that ends at `now_ms`.
