@@ -7,8 +7,8 @@ use anyhow::{Context, Result, ensure};
 use campanile_client::Range;
 use chat::ids::{ConversationId, NodeId};
 use chat::wire::Target;
-use node::local::LocalCluster;
 use tests::cli::done;
+use tests::outside::free_port;
 use tests::{DEADLINE, TestStage, until, user};
 
 /// The node that is down.
@@ -45,12 +45,11 @@ fn copy_dir(from: &Path, to: &Path) -> Result<()> {
 /// Gives the stopped node other ports.
 fn move_away(config: &Path) -> Result<()> {
     let mut text = std::fs::read_to_string(config)?;
-    let port = LocalCluster::free_port(1)? + 20;
-    for (number, section) in (1..).zip(["client", "peer", "admin"]) {
+    for section in ["client", "peer", "admin"] {
         let (before, rest) = text.split_once(&format!("\n[{section}]\n")).context("a section")?;
         let (lines, after) = rest.split_once("listen = ").context("an address")?;
         let (_, after) = after.split_once('\n').context("a line")?;
-        text = format!("{before}\n[{section}]\n{lines}listen = \"127.0.0.1:{}\"\n{after}", port + number);
+        text = format!("{before}\n[{section}]\n{lines}listen = \"127.0.0.1:{}\"\n{after}", free_port()?);
     }
     Ok(std::fs::write(config, text)?)
 }
