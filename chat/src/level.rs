@@ -1,6 +1,8 @@
 //! Feature levels: the commands that a cluster's log may have. A release adds new commands with a new level. A command
 //! raises the level once every node runs a release that supports it, and the level never goes down. Until then every
 //! node can return to the previous release. ADR 22.
+//!
+//! **Invariant:** the levels up to [`CLOSED`] are released, and get no further commands or rules.
 
 use crate::app::{AppChange, AppCommand, Scope};
 use crate::app_client::AppClientKind;
@@ -14,6 +16,9 @@ use crate::webhook::WebhookCommand;
 pub const OLDEST: u16 = 1;
 /// The highest level that this release supports. It supports all lower ones too.
 pub const NEWEST: u16 = 6;
+/// The highest level that a release has. A new log command, and any change in what `apply` decides or writes, needs the
+/// next one: raise [`NEWEST`] for it.
+pub const CLOSED: u16 = 6;
 
 /// From this level on, nodes hide names in their database keys. Older releases would not find these keys.
 pub const HIDDEN_KEYS: u16 = 5;
@@ -404,6 +409,16 @@ mod tests {
         let levels: Vec<u16> = LEVELS.iter().map(|level| level.level).collect();
         assert_eq!(levels, (OLDEST..=NEWEST).collect::<Vec<_>>());
         assert!(LEVELS.iter().all(|level| !level.description.is_empty()));
+    }
+
+    /// A gate or a rule that is added to a closed level would let released nodes apply the same log differently.
+    #[test]
+    fn closed_levels_get_no_new_gates_or_rules() {
+        let declared =
+            include_str!("level.rs").lines().filter(|line| line.contains("const ") && !line.contains("EST:"));
+        let levels = declared.filter_map(|line| line.split_once(": u16 = ")?.1.strip_suffix(';')?.parse::<u16>().ok());
+        let closed = levels.filter(|level| *level <= CLOSED).count();
+        assert_eq!(closed, 44, "what is new needs level {}", CLOSED + 1);
     }
 
     #[test]

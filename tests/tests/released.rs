@@ -2,7 +2,7 @@
 //!
 //! `fixtures/level-N.tar.gz` is the directory of a cluster of one node of the last release with feature level N, killed with messages in
 //! its write-ahead log, and a backup made just before. `level-N.json` has the release's own answers for both conversations, and
-//! `level-5-files.json` the SHA-256 of each of their files.
+//! `level-N-files.json` the SHA-256 of each of their files. `level-N-answers.json` has its answers to other requests.
 
 use std::path::Path;
 
@@ -27,14 +27,26 @@ struct Release {
     histories: &'static str,
     /// By conversation, seq and field of the body.
     files: &'static str,
+    answers: &'static str,
 }
 
-const LEVEL_4: Release =
-    Release { archive: "level-4.tar.gz", histories: include_str!("../fixtures/level-4.json"), files: "{}" };
+const LEVEL_4: Release = Release {
+    archive: "level-4.tar.gz",
+    histories: include_str!("../fixtures/level-4.json"),
+    files: "{}",
+    answers: "[]",
+};
 const LEVEL_5: Release = Release {
     archive: "level-5.tar.gz",
     histories: include_str!("../fixtures/level-5.json"),
     files: include_str!("../fixtures/level-5-files.json"),
+    answers: "[]",
+};
+const LEVEL_6: Release = Release {
+    archive: "level-6.tar.gz",
+    histories: include_str!("../fixtures/level-6.json"),
+    files: include_str!("../fixtures/level-6-files.json"),
+    answers: include_str!("../fixtures/level-6-answers.json"),
 };
 
 /// Unpacks the directory, and gives its node ports that are free here.
@@ -72,9 +84,7 @@ async fn all_is_there(stage: &TestStage, release: &Release) -> Result<()> {
         let now = page["events"].as_array().context("events")?;
         ensure!(now.len() >= before.len(), "{page}");
         for (before, now) in before.iter().zip(now) {
-            let fields = before.as_object().context("an event")?;
-            let changed = fields.iter().find(|(name, value)| now.get(name) != Some(value));
-            ensure!(changed.is_none(), "{changed:?} of {before} is not in {now}");
+            ensure!(is_kept(before, now), "{before} is not in {now}");
         }
         for (seq, digests) in files[conversation].as_object().into_iter().flatten() {
             let seq: u64 = seq.parse()?;
@@ -87,7 +97,25 @@ async fn all_is_there(stage: &TestStage, release: &Release) -> Result<()> {
             }
         }
     }
+    for asked in serde_json::from_str::<Vec<Value>>(release.answers)? {
+        let mut user = connected(stage, asked["user"].as_str().context("a user")?).await?;
+        let now = ask(&mut user, 2, asked["request"].clone()).await?;
+        ensure!(is_kept(&asked["answer"], &now), "{asked} is not in {now}");
+    }
     Ok(())
+}
+
+/// Equal, except that objects may have more fields now.
+fn is_kept(before: &Value, now: &Value) -> bool {
+    match (before, now) {
+        (Value::Object(before), Value::Object(now)) => {
+            before.iter().all(|(name, before)| now.get(name).is_some_and(|now| is_kept(before, now)))
+        }
+        (Value::Array(before), Value::Array(now)) => {
+            before.len() == now.len() && before.iter().zip(now).all(|(before, now)| is_kept(before, now))
+        }
+        _ => before == now,
+    }
 }
 
 /// Whether a key of the stopped node's database does.
@@ -124,7 +152,7 @@ async fn data_without_files_of_an_earlier_release_opens_whole() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn data_with_files_of_the_last_release_opens_whole() -> Result<()> {
+async fn data_with_files_of_an_earlier_release_opens_whole() -> Result<()> {
     let (cluster, dir) = released(&LEVEL_5)?;
     let copies = cluster.dir().join("files").to_string_lossy().into_owned();
     let stage = TestStage::of(cluster, dir).await?;
@@ -133,7 +161,19 @@ async fn data_with_files_of_the_last_release_opens_whole() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn data_of_the_last_release_keeps_its_format_until_the_upgrade_and_survives_a_crash_after_it() -> Result<()> {
+async fn data_with_threads_polls_and_folders_of_the_last_release_opens_whole() -> Result<()> {
+    let (cluster, dir) = released(&LEVEL_6)?;
+    let copies = cluster.dir().join("files").to_string_lossy().into_owned();
+    let stage = TestStage::of(cluster, dir).await?;
+    all_is_there(&stage, &LEVEL_6).await?;
+    let history = json!({"type": "history", "conversation": "p:alice:bob", "after": 7});
+    let page = ask(&mut connected(&stage, "bob").await?, 2, history).await?;
+    ensure!(page["events"][0]["body"]["text"] == "only in the write-ahead log", "{page}");
+    its_backup_restores_whole(&stage, &LEVEL_6, &["--files", &copies]).await
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn data_of_format_2_keeps_its_format_until_the_upgrade_and_survives_a_crash_after_it() -> Result<()> {
     let (cluster, dir) = released(&LEVEL_5)?;
     let home = cluster.dir().to_string_lossy().into_owned();
     let identity = cluster.dir().join("node-1/data/identity.toml");
@@ -148,7 +188,7 @@ async fn data_of_the_last_release_keeps_its_format_until_the_upgrade_and_survive
     let mut stage = TestStage::of(cluster, dir).await?;
     let first = ask(&mut connected(&stage, "bob").await?, 2, send(901)).await?;
     let first_seq = first["seq"].as_u64().with_context(|| first.to_string())?;
-    ensure!(has_format(2)?, "the node can still return to the last release");
+    ensure!(has_format(2)?, "the node can still return to its release");
 
     done(&["cluster", "upgrade", "--dir", &home, "--yes"]).await?;
     until("the data directory has format 3", async || Ok(has_format(3)?)).await?;
