@@ -67,6 +67,7 @@ mod local_reads;
 mod lock_screens;
 mod logins;
 mod lost_phone;
+mod mail_login;
 mod manual;
 mod many_files;
 mod messages;

@@ -137,6 +137,26 @@ text_id! {
     /// A user within an app.
     UserId, "a user id", limits::ID_BYTES, user_character
 }
+
+impl UserId {
+    /// Reads the `user` of a login with a password: an id, or a mail address, which no id can be. A node replaces an
+    /// address by an id before it uses, stores or sends the credentials.
+    pub(crate) fn deserialize_login<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        let text = String::deserialize(deserializer)?;
+        if !text.contains('@') {
+            return text.parse().map_err(serde::de::Error::custom);
+        }
+        let address = text.trim().to_lowercase();
+        let checked = check("a mail address", &address, limits::ADDRESS_BYTES, |c| !c.is_control());
+        checked.map(|()| Self(address.into())).map_err(serde::de::Error::custom)
+    }
+
+    /// The mail address in small letters, if a login has one in the place of its user.
+    pub fn as_mail_address(&self) -> Option<&str> {
+        Some(self.as_str()).filter(|text| text.contains('@'))
+    }
+}
+
 text_id! {
     /// One installation of a client, chosen by the client and kept over restarts.
     DeviceId, "a device id", limits::ID_BYTES, user_character

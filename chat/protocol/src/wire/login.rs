@@ -14,31 +14,28 @@ use crate::ids::{AppId, DeviceId, UserId};
 pub enum Credentials {
     Password {
         app: AppId,
+        /// The user's id, or the mail address of the account.
+        #[serde(deserialize_with = "UserId::deserialize_login")]
+        #[cfg_attr(test, schemars(with = "String"))]
         user: UserId,
         password: String,
     },
     /// A JWT that the app has signed (EdDSA, ES256 or RS256). `sub` is the user and `aud` the app. `exp` is at most a day ahead.
     Token(String),
     /// The secret from `stay` in an earlier `hello`, from the same device.
-    Stay {
-        app: AppId,
-        user: UserId,
-        secret: String,
-    },
+    Stay { app: AppId, user: UserId, secret: String },
     /// Logs in with the old password and replaces it by a new one.
     NewPassword {
         app: AppId,
+        /// The user's id, or the mail address of the account.
+        #[serde(deserialize_with = "UserId::deserialize_login")]
+        #[cfg_attr(test, schemars(with = "String"))]
         user: UserId,
         password: String,
         new: String,
     },
     /// The result of a login at one of the app's OpenID Connect providers, and the secret with which it was begun.
-    Provider {
-        app: AppId,
-        user: UserId,
-        ticket: String,
-        verifier: String,
-    },
+    Provider { app: AppId, user: UserId, ticket: String, verifier: String },
 }
 
 impl std::fmt::Debug for Credentials {

@@ -8,7 +8,7 @@ use std::net::IpAddr;
 use std::time::Duration;
 
 use chat::errors::ErrorCode;
-use chat::ids::DeviceId;
+use chat::ids::{DeviceId, UserId};
 use chat::limits;
 use chat::proof::Challenge;
 use chat::state::query;
@@ -36,6 +36,31 @@ pub(crate) enum AttemptRefusal {
     ProofRequired,
     /// The number is the time until the reason ends, in milliseconds, if it is known.
     Refused(LoginRefusal, Option<u64>),
+}
+
+/// The same credentials with the id of the account that they mean, so that all attempts at one account count together.
+/// This comes before every other use of a client's credentials.
+pub(crate) async fn find_account(services: &Services, mut auth: Credentials) -> Result<Credentials, LoginRefusal> {
+    if let Credentials::Password { app, user, .. } | Credentials::NewPassword { app, user, .. } = &mut auth
+        && let Some(address) = user.as_mail_address()
+    {
+        let owner = Box::pin(services.user_search.owner_of_mail_address(app, address)).await;
+        // An unknown address goes on as an unknown id: it is counted, recorded and refused in the same way and time.
+        let unknown = || UserId::new(format!("mail-{}", services.security.name_of("login", address)));
+        *user =
+            owner.map_err(address_not_searched)?.unwrap_or_else(|| unknown().expect("hexadecimal digits fit an id"));
+    }
+    Ok(services.authenticator.find_account(auth).await)
+}
+
+fn address_not_searched(code: ErrorCode) -> LoginRefusal {
+    match code {
+        ErrorCode::LimitReached | ErrorCode::NotSwitchedOn => {
+            (code, "mail addresses are not searched here: log in with the id")
+        }
+        ErrorCode::Overloaded => (code, refusal_message(AuthError::Overloaded)),
+        _ => (ErrorCode::Unavailable, refusal_message(AuthError::Unavailable)),
+    }
 }
 
 /// Returns true if the client is known: the user has used the device before, or the app vouches for the user.

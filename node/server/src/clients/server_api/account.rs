@@ -51,7 +51,7 @@ async fn cancel_erasure(services: &Services, request: &HttpRequest, body: KeepAc
     let tried = StatelessChallenge::new(services, &auth);
     let wire_error = |(code, message): LoginRefusal| WireError::new(code, message, "");
     // The client's proof is about the credentials as it sent them.
-    let auth = services.authenticator.find_account(auth).await;
+    let auth = credentials::find_account(services, auth).await.map_err(wire_error)?;
     let is_known = credentials::is_known(services, (&auth, &id)).await;
     match credentials::check_attempt(services, ip, &auth, is_known, || tried.is_met_by(proof.as_deref())) {
         Ok(()) => {}

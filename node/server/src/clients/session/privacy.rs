@@ -129,7 +129,7 @@ pub(super) async fn confirm_identity(
     purpose: LoginPurpose<'_>,
 ) -> Result<(), ErrorCode> {
     let SessionReader { services, device, .. } = reader;
-    let auth = services.authenticator.find_account(auth.clone()).await;
+    let auth = credentials::find_account(services, auth.clone()).await.map_err(|(code, _)| code)?;
     let login = credentials::authenticate(services, &mut visitor, (&auth, device), purpose).await;
     login.map(drop).map_err(|(code, _)| code)
 }

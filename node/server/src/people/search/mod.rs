@@ -6,11 +6,13 @@
 //! - [`fold`]: names in a form in which they are found.
 //! - `changes`: users whose names have to be read again.
 //! - `groups`: the search for groups.
+//! - `mail_address`: the account of a login by mail address.
 
 mod changes;
 pub mod fold;
 mod groups;
 mod index;
+mod mail_address;
 
 use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
@@ -27,6 +29,7 @@ use futures_util::future::try_join_all;
 use parking_lot::{Mutex, RwLock};
 use serde::{Deserialize, Serialize};
 use storage::{StorageError, TextKind, Texts};
+use tokio::sync::Semaphore;
 
 use crate::apps::quota;
 use crate::auth::{AccountStatus, account_status};
@@ -68,6 +71,7 @@ struct SearchInner {
     changes: Changes,
     apps: Mutex<HashMap<AppId, SearchedApp>>,
     pending_calls: Questions<Result<Vec<FoundUser>, ErrorCode>>,
+    logins: Semaphore,
 }
 
 /// The names of an app's users, by shard.
@@ -83,7 +87,8 @@ impl UserSearch {
     pub(crate) fn new(cluster: StartedCluster, texts: Texts) -> Self {
         let changes = Changes::default();
         let apps = Mutex::default();
-        Self(Arc::new(SearchInner { cluster, texts, changes, apps, pending_calls: Questions::default() }))
+        let logins = Semaphore::new(mail_address::LOGIN_SEARCHES);
+        Self(Arc::new(SearchInner { cluster, texts, changes, apps, pending_calls: Questions::default(), logins }))
     }
 
     /// Finds users of the app on all nodes. Fails with `LimitReached` if the app has too many users to keep their names.

@@ -40,7 +40,14 @@ impl SessionContext {
         let context = Rc::downgrade(self);
         let services = self.services.clone();
         actix::spawn(poll_eagerly(async move {
-            let auth = services.authenticator.find_account(auth).await;
+            let auth = match credentials::find_account(&services, auth).await {
+                Ok(auth) => auth,
+                Err(refused) => {
+                    let Some(context) = context.upgrade() else { return };
+                    return context
+                        .spawn_then(ready(()), move |core, now, ()| core.login_failed(now, re, refused, None));
+                }
+            };
             let is_known = credentials::is_known(&services, (&auth, &device.id)).await;
             if let Some(context) = context.upgrade() {
                 context.try_login(re, auth, device, is_known, (proof.as_deref(), stay), factor);
@@ -118,7 +125,10 @@ impl SessionContext {
     ) -> Option<Result<EphemeralDone, ErrorCode>> {
         let SessionReader { services, caller, device, .. } = reader;
         let (auth, proof) = request.confirmation(caller)?;
-        let auth = services.authenticator.find_account(auth).await;
+        let auth = match credentials::find_account(services, auth).await {
+            Ok(auth) => auth,
+            Err((code, _)) => return Some(Err(code)),
+        };
         let is_known = credentials::is_known(services, (&auth, device)).await;
         let context = context.upgrade()?;
         let proven = || context.login_challenge.verify(proof);
