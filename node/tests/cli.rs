@@ -30,7 +30,9 @@ fn text(path: &Path) -> &str {
 fn help_names_commands_exit_codes_and_examples() {
     let help = campanile(&["--help"]);
     assert_eq!(help.status.code(), Some(0));
-    for wanted in ["demo", "node", "cluster", "config", "user", "send", "tail", "Exit codes:", "Examples:"] {
+    for wanted in
+        ["Try it:\n  demo", "Run it:\n  cluster", "user", "tail", "Exit codes:", "Examples:", "docs/README.md"]
+    {
         assert!(out(&help).contains(wanted), "{wanted}");
     }
     let wrong = campanile(&["cluster", "statsu"]);

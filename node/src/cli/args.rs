@@ -52,14 +52,14 @@ Exit codes:
   6  the outcome is unknown: it is safe to retry
  70  node start: a replica cannot continue, restart the node
  74  node start: the disk failed, check it first
- 75  node start: the disk is full or read-only, restart the node once that is fixed
- 78  node start: the node cannot run again as it is, for example because it was removed from its cluster
+ 75  node start: the disk is full or read-only: fix that, then restart the node
+ 78  node start: the node cannot run again, for example after it was removed
 
 Examples:
-  campanile demo                                             three nodes and a chat page on this machine
-  campanile cluster init --dir chat --nodes 3                keys, certificates and configuration of a new cluster
-  campanile node start --config chat/node-1/campanile.toml   one of its nodes
-  campanile cluster status --dir chat                        its nodes, shards and replicas";
+  campanile demo
+  campanile cluster init --dir chat --nodes 3
+  campanile node start --config chat/node-1/campanile.toml
+  campanile cluster status --dir chat";
 
 /// Self-hosted instant messaging: a cluster of equal nodes, one binary.
 #[derive(Debug, Parser)]
@@ -171,7 +171,7 @@ pub(crate) enum CliCommand {
 
 #[derive(Debug, Args)]
 #[command(after_help = "\
-Keys on a terminal: k kills a random node (SIGKILL), r restarts it, q quits.
+Keys on a terminal: k kills a node (SIGKILL), each in turn; r restarts it; q quits.
 
 Examples:
   campanile demo
@@ -182,7 +182,7 @@ pub(crate) struct DemoArgs {
     /// Directory for the data [default: a temporary one, removed at the end]
     #[arg(long)]
     pub(crate) dir: Option<PathBuf>,
-    /// First port: node i listens on PORT + 10 * i + 1, 2 and 3 [default: free ports]
+    /// First port: node i uses PORT + 10 * i + 1 to 4 [default: free ports]
     #[arg(long, default_value_t = 0, hide_default_value = true)]
     pub(crate) port: u16,
     /// Ignore the keyboard, even on a terminal
@@ -191,7 +191,7 @@ pub(crate) struct DemoArgs {
     /// Keys to press in turn, for scripts. Without a terminal, the demo then quits
     #[arg(long, value_name = "KEYS", default_value = "", hide_default_value = true, value_parser = keys)]
     pub(crate) keys: String,
-    /// Number of sample users. Each has a password
+    /// Number of sample users whose addresses are printed
     #[arg(long, default_value_t = 3, value_parser = clap::value_parser!(u8).range(2..=12))]
     pub(crate) users: u8,
 }

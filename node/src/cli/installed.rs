@@ -3,11 +3,11 @@
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 
-use clap::Parser;
+use clap::FromArgMatches;
 use clap::error::ErrorKind;
 
 use super::args::Cli;
-use super::set_aside;
+use super::{help, set_aside};
 
 const VARIABLE: &str = "CAMPANILE_CONFIG";
 /// The path that packages use.
@@ -39,7 +39,7 @@ pub(super) fn restart_command(config: &Path) -> Option<String> {
 
 /// Parses the command line. If only `--config` is missing, it is set to that of the installed node.
 pub(super) fn parse(arguments: Vec<OsString>, installed: Option<&Path>) -> Result<Cli, clap::Error> {
-    let error = match Cli::try_parse_from(&arguments) {
+    let error = match parse_exactly(&arguments) {
         Ok(cli) => return Ok(cli),
         Err(error) => error,
     };
@@ -48,10 +48,14 @@ pub(super) fn parse(arguments: Vec<OsString>, installed: Option<&Path>) -> Resul
     let end = arguments.iter().position(|argument| argument == "--").unwrap_or(arguments.len());
     let mut completed = arguments;
     completed.splice(end..end, [OsString::from("--config"), config.into()]);
-    Cli::try_parse_from(completed).map_err(|second| match second.kind() {
+    parse_exactly(&completed).map_err(|second| match second.kind() {
         ErrorKind::MissingRequiredArgument => second,
         _ => error,
     })
+}
+
+fn parse_exactly(arguments: &[OsString]) -> Result<Cli, clap::Error> {
+    Cli::from_arg_matches_mut(&mut help::command_line().try_get_matches_from(arguments)?)
 }
 
 #[cfg(test)]

@@ -44,6 +44,7 @@ mod factor_commands;
 mod failure;
 mod filter_args;
 mod filter_commands;
+mod help;
 mod hooks_args;
 mod hooks_commands;
 mod hooks_listen;

@@ -11,7 +11,7 @@ use super::CommandFailure;
 /// Prints one or more lines to standard output.
 pub(crate) fn print(text: impl Display) {
     let mut out = io::stdout().lock();
-    drop(writeln!(out, "{}", escape_controls(&text.to_string())).and_then(|()| out.flush()));
+    drop(out.write_all(lines(text).as_bytes()).and_then(|()| out.flush()));
 }
 
 /// Prints text for programs to standard output, unchanged.
@@ -46,7 +46,13 @@ pub(crate) fn print_result<T: Display>(
 
 /// Prints one or more lines to standard error.
 pub(crate) fn eprint(text: impl Display) {
-    drop(writeln!(io::stderr().lock(), "{}", escape_controls(&text.to_string())));
+    drop(io::stderr().lock().write_all(lines(text).as_bytes()));
+}
+
+/// Escapes the text, and ends its last line. A terminal in raw mode does not return to the first column by itself.
+fn lines(text: impl Display) -> String {
+    let lines = escape_controls(&format!("{text}\n"));
+    if crossterm::terminal::is_raw_mode_enabled().unwrap_or(false) { lines.replace('\n', "\r\n") } else { lines }
 }
 
 /// Replaces the current line of the terminal's standard error. An empty text clears it. Text beyond the width of the

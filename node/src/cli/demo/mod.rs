@@ -1,15 +1,17 @@
 //! `campanile demo`: three real node processes, sample users, and a key that kills a node and counts lost messages.
 //!
-//! - `people`, `excerpt`: users and a real conversation. `probe`, `ledger`: writers that measure pauses.
+//! - `people`, `team`: users and their conversations. `gateway`: links that open the chat at once.
+//! - `probe`, `ledger`: writers that measure pauses.
 //! - `stage`: the actions of the keys. `report`: their results as text. `keys`: the terminal.
 
-mod excerpt;
+mod gateway;
 mod keys;
 mod ledger;
 mod people;
 mod probe;
 mod report;
 mod stage;
+mod team;
 
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
@@ -20,17 +22,18 @@ use tokio::signal::unix::{Signal, SignalKind, signal};
 
 use crate::cli::output::print;
 use crate::cli::{Code, CommandFailure, DemoArgs, Exit};
+use gateway::Gateways;
 use keys::{DemoKey, TerminalKeys};
 use node::local::{LocalCluster, LocalError};
 use node::quoting::shell_quoted;
-use people::{AnyError, DemoConnector, DemoUser};
-use probe::{GroupProbe, probe_user};
+use people::{AnyError, DemoUser};
+use probe::ShardProbe;
 use stage::RunningDemo;
 
 const NODES: u16 = 3;
 const READY: Duration = Duration::from_secs(30);
 const STOP: Duration = Duration::from_secs(10);
-const KEYS: &str = "keys: k kills a random node (kill -9) · r restarts it · q quits";
+const KEYS: &str = "keys: k kills a node (kill -9) · r restarts it · q quits";
 
 pub(crate) async fn run(args: DemoArgs) -> Result<(), CommandFailure> {
     let start = Instant::now();
@@ -87,53 +90,49 @@ async fn prepare(
 ) -> Result<RunningDemo, AnyError> {
     cluster.start_all()?;
     cluster.wait_all_ready(READY).await?;
-    let samples = people::samples(args.users);
-    let connector = DemoConnector::new(&cluster)?;
-    people::add_samples(&cluster.admin(cluster.nodes()[0])?, &samples).await?;
-    let messages = people::fill_group(&connector, &samples).await?;
-    let shards = cluster.config(cluster.nodes()[0])?.cluster.shards;
-    let probe = GroupProbe::start(&connector.connect(&probe_user()).await?, shards).await?;
-    print(introduction(&cluster, &samples, messages, home, start)?);
-    Ok(RunningDemo::new(cluster, connector, probe))
+    let shown = usize::from(args.users);
+    let samples = people::samples(shown.max(people::TEAM));
+    let is_new = people::add_samples(&cluster, &samples).await?;
+    let group = if is_new { Some(team::write_conversations(&cluster, &samples).await?) } else { None };
+    let probe = ShardProbe::start(&cluster).await?;
+    let gateways = Gateways::start(&cluster, group).await?;
+    print(introduction(&cluster, &gateways, &samples[..shown], home, start)?);
+    Ok(RunningDemo::new(cluster, probe))
 }
 
+/// Its lines fit 80 columns, and all of it 24 rows.
 fn introduction(
     cluster: &LocalCluster,
+    gateways: &Gateways,
     samples: &[DemoUser],
-    messages: usize,
     home: &DemoHome,
     start: Instant,
 ) -> Result<String, LocalError> {
-    let mut lines = vec![
-        format!(
-            "{} nodes are running, each in its own process, all connections use TLS; ready in {:.1} s",
-            cluster.nodes().len(),
-            start.elapsed().as_secs_f64()
-        ),
-        String::new(),
-        "chat page, open one user in each tab:".to_owned(),
-    ];
-    for (sample, node) in samples.iter().zip(cluster.nodes().into_iter().cycle()) {
-        let address = cluster.config(node)?.client.listen;
-        let DemoUser { user, password } = sample;
-        lines.push(format!("  https://{address}/#{user}   password {password}   (node {node})"));
+    let nodes = cluster.nodes();
+    let mut links = String::new();
+    let mut logins = String::new();
+    for (DemoUser { user, password, .. }, (index, node)) in samples.iter().zip(nodes.iter().enumerate().cycle()) {
+        links += &format!("  node {node}   {}\n", gateways.link(index, user));
+        logins += &format!(
+            "  https://{}/#{user}   password {password}   (node {node})\n",
+            cluster.config(*node)?.client.listen
+        );
     }
-    lines.push(format!("  it has a group with {messages} messages of a real conversation"));
-    lines.push(
-        "  The browser warns once for each node, because the demo has its own certificate authority. If a tab's node dies,"
-            .to_owned(),
-    );
-    lines.push("  the tab continues at another node whose certificate the browser has accepted.".to_owned());
-    lines.push(String::new());
-    let first = cluster.nodes()[0];
+    let count = nodes.len();
+    let seconds = start.elapsed().as_secs_f64();
+    let console = cluster.admin_url(nodes[0])?;
+    let dir = shell_quoted(cluster.dir().display());
     let token = cluster.dir().join("admin.token");
-    lines.push("console for operators:".to_owned());
-    lines.push(format!("  {}/   its token is in {}", cluster.admin_url(first)?, token.display()));
-    lines.push(String::new());
+    let token = token.display();
     let kept = if home.temporary.is_some() { "removed at the end" } else { "kept" };
-    lines.push(format!("data and logs: {} ({kept})", cluster.dir().display()));
-    lines.push(format!("status: campanile cluster status --dir {}", cluster.dir().display()));
-    Ok(lines.join("\n"))
+    Ok(format!(
+        "{count} nodes are running, each in its own process; ready in {seconds:.1} s\n\n\
+         Open two of these links, and chat:\n{links}\n\
+         Or log in over TLS. The browser warns once for each node's certificate:\n{logins}\n\
+         console for operators: {console}/\n  its token is in {token}\n\
+         data and logs: {dir} ({kept})\n\
+         status: campanile cluster status --dir {dir}\n"
+    ))
 }
 
 /// Handles keys until a key or a signal ends the demo.
@@ -158,7 +157,7 @@ async fn run_keys(demo: &mut RunningDemo, args: &DemoArgs) -> Result<(), AnyErro
         }
         return Ok(());
     };
-    print_raw_mode(KEYS);
+    print(KEYS);
     loop {
         let key = tokio::select! {
             key = keys.next() => key,
@@ -182,11 +181,11 @@ async fn handle_key(
             DemoKey::Quit => Ok(None),
             DemoKey::Other => Ok(Some(KEYS.to_owned())),
             DemoKey::Kill => {
-                print_raw_mode("k: killing a node, once each node leads its share of the shards");
+                print("k: killing a node, once each node leads its share of the shards");
                 demo.kill().await.map(Some)
             }
             DemoKey::Revive => {
-                print_raw_mode("r: restarting the node");
+                print("r: restarting the node");
                 demo.revive().await.map(Some)
             }
         }
@@ -196,7 +195,7 @@ async fn handle_key(
         () = wait_for_signal(interrupt, terminate) => None,
     };
     if let Some(text) = &outcome {
-        print_raw_mode(text);
+        print(text);
     }
     Ok(outcome.is_some())
 }
@@ -206,11 +205,6 @@ async fn wait_for_signal(interrupt: &mut Signal, terminate: &mut Signal) {
         _ = interrupt.recv() => {}
         _ = terminate.recv() => {}
     }
-}
-
-/// Adds carriage returns, which raw mode needs. They do no harm elsewhere.
-fn print_raw_mode(text: &str) {
-    print(format_args!("{}\r", text.replace('\n', "\r\n")));
 }
 
 fn failure(error: &(dyn std::error::Error + 'static)) -> CommandFailure {

@@ -1,46 +1,50 @@
-//! The demo's users, and the group with a real conversation. All ids are fixed, so that a restarted demo directory has
-//! each user, group and message once.
+//! The demo's users, and their connections.
 
-use std::collections::BTreeMap;
-
-use campanile_client::{Auth, Client, ClientOptions, Events, Range, Tls};
+use campanile_client::{Auth, Client, ClientOptions, Events, Tls};
+use chat::app::AppChange;
 use chat::errors::ErrorCode;
-use chat::ids::{AppId, ClientMsgId, DeviceId, GroupId, UserId};
-use chat::wire::Target;
-use uuid::Uuid;
+use chat::ids::{AppId, DeviceId, UserId};
+use chat::user::Profile;
 
-use super::excerpt::{ExcerptLine, lines};
 use node::admin::{AdminClient, AdminError, NewUser};
 use node::auth::signer::TokenSigner;
 use node::init::MAIN_APP;
 use node::local::LocalCluster;
 
-const NAMES: [&str; 12] =
-    ["alice", "bob", "carol", "dave", "erin", "frank", "grace", "heidi", "ivan", "judy", "mallory", "peggy"];
-/// A UUIDv7 with only its version and variant. The demo's ids count up from here.
-const IDS: u128 = 0x0190_c0de_0000_7000_8000_0000_0000_0000;
-const GROUP_NAME: &str = "#ubuntu, 25 December 2004";
+/// The id of each user is the first name in small letters.
+const NAMES: [&str; 12] = [
+    "Alice Moreau",
+    "Bob Okafor",
+    "Carol Lindqvist",
+    "Dave Szabó",
+    "Erin O’Sullivan",
+    "Frank Ito",
+    "Grace Haddad",
+    "Heidi Brunner",
+    "Ivan Petrov",
+    "Judy Chen",
+    "Mallory Diaz",
+    "Peggy Nair",
+];
+/// The first users write in the sample conversations, so they always exist.
+pub(super) const TEAM: usize = 5;
 
 pub(super) type AnyError = Box<dyn std::error::Error + Send + Sync>;
-
-/// The id with this number among the ids of one kind.
-pub(super) fn fixed_id(kind: u16, number: u32) -> Uuid {
-    Uuid::from_u128(IDS | u128::from(kind) << 32 | u128::from(number))
-}
 
 /// A user with a password.
 #[derive(Debug, Clone)]
 pub(super) struct DemoUser {
     pub(super) user: UserId,
     pub(super) password: String,
+    name: &'static str,
 }
 
-pub(super) fn samples(count: u8) -> Vec<DemoUser> {
-    let sample = |name: &&str| DemoUser {
-        user: UserId::new(*name).expect("the names are user ids"),
-        password: format!("{name}-rings"),
+pub(super) fn samples(count: usize) -> Vec<DemoUser> {
+    let sample = |name: &&'static str| {
+        let id = name.split(' ').next().unwrap_or_default().to_lowercase();
+        DemoUser { password: format!("{id}-rings"), user: UserId::new(id).expect("first names are user ids"), name }
     };
-    NAMES.iter().take(count.into()).map(sample).collect()
+    NAMES.iter().take(count).map(sample).collect()
 }
 
 pub(super) fn main_app() -> AppId {
@@ -56,10 +60,10 @@ pub(super) struct DemoConnector {
 }
 
 impl DemoConnector {
-    pub(super) fn new(cluster: &LocalCluster) -> Result<Self, AnyError> {
+    pub(super) fn new(cluster: &LocalCluster, app: AppId) -> Result<Self, AnyError> {
         Ok(Self {
             tls: Tls::from_ca_pem(cluster.ca_pem())?,
-            signer: TokenSigner::new(main_app(), cluster.app_key_pem())?,
+            signer: TokenSigner::new(app, cluster.app_key_pem())?,
             urls: cluster.client_urls(),
         })
     }
@@ -82,52 +86,33 @@ impl DemoConnector {
     }
 }
 
-/// Adds the sample users. Existing ones are kept.
-pub(super) async fn add_samples(admin: &AdminClient, samples: &[DemoUser]) -> Result<(), AdminError> {
-    for DemoUser { user, password } in samples {
+/// Adds the sample users with their names. Existing ones are kept. Returns true if all are new.
+pub(super) async fn add_samples(cluster: &LocalCluster, samples: &[DemoUser]) -> Result<bool, AnyError> {
+    let admin = cluster.admin(cluster.nodes()[0])?;
+    let connector = DemoConnector::new(cluster, main_app())?;
+    let mut are_all_new = true;
+    for DemoUser { user, password, name } in samples {
         let new = NewUser { app: main_app(), user: user.clone(), password: Some(password.clone()) };
-        match admin.call(&new).await {
-            Ok(_) => {}
-            Err(error) if error.has_code(ErrorCode::AccountExists) => {}
-            Err(error) => return Err(error),
+        if add_user(&admin, &new).await? {
+            let profile = Profile { name: (*name).to_owned(), ..Profile::default() };
+            connector.connect(user).await?.set_profile(profile).await?;
+        } else {
+            are_all_new = false;
         }
     }
-    Ok(())
+    if are_all_new {
+        admin.set_app(&main_app(), vec![AppChange::Directory(true)]).await?;
+    }
+    Ok(are_all_new)
 }
 
-/// Creates the group with its members and messages. Returns the number of messages from the real conversation.
-pub(super) async fn fill_group(connector: &DemoConnector, samples: &[DemoUser]) -> Result<usize, AnyError> {
-    let excerpt = lines();
-    let speakers = connect_speakers(connector, &excerpt).await?;
-    let group = GroupId(fixed_id(1, 0));
-    let (Some(first), Some(owner)) = (excerpt.first(), excerpt.first().and_then(|line| speakers.get(&line.nick)))
-    else {
-        return Ok(0);
-    };
-    let nicks = speakers.keys().filter(|nick| **nick != first.nick).cloned();
-    let members: Vec<UserId> = nicks.chain(samples.iter().map(|sample| sample.user.clone())).collect();
-    owner.create_group(group, GROUP_NAME, members.clone()).await?;
-    // Messages are sent one after the other, because their order matters.
-    for (number, line) in (0..).zip(&excerpt) {
-        let Some(speaker) = speakers.get(&line.nick) else { continue };
-        let id = ClientMsgId(fixed_id(2, number));
-        speaker.send_with_id(Target::Group(group), id, line.body.clone()).await?;
+/// Returns false if the user exists already.
+pub(super) async fn add_user(admin: &AdminClient, new: &NewUser) -> Result<bool, AdminError> {
+    match admin.call(new).await {
+        Ok(_) => Ok(true),
+        Err(error) if error.has_code(ErrorCode::AccountExists) => Ok(false),
+        Err(error) => Err(error),
     }
-    let page = owner.history(group.into(), Range::After(0)).await?;
-    Ok(page.events.len().min(excerpt.len()))
-}
-
-async fn connect_speakers(
-    connector: &DemoConnector,
-    excerpt: &[ExcerptLine],
-) -> Result<BTreeMap<UserId, Client>, AnyError> {
-    let mut speakers = BTreeMap::new();
-    for line in excerpt {
-        if !speakers.contains_key(&line.nick) {
-            speakers.insert(line.nick.clone(), connector.connect(&line.nick).await?);
-        }
-    }
-    Ok(speakers)
 }
 
 #[cfg(test)]
@@ -135,14 +120,6 @@ mod tests {
     use chat::limits;
 
     use super::*;
-
-    #[test]
-    fn fixed_ids_are_uuids_of_version_7_and_differ() {
-        let id = fixed_id(2, 41);
-        assert_eq!((id.get_version_num(), id.get_variant()), (7, uuid::Variant::RFC4122));
-        assert_ne!(fixed_id(1, 0), fixed_id(2, 0));
-        assert_ne!(fixed_id(2, 1), fixed_id(2, 0));
-    }
 
     #[test]
     fn sample_passwords_are_long_enough() {

@@ -1,4 +1,5 @@
-//! Writes to every shard all the time, to measure how long writes pause and which messages are lost.
+//! Writes to every shard all the time, to measure how long writes pause and which messages are lost. The writers
+//! have private chats in an app of their own, so that neither the sample users nor the list of groups shows them.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -6,30 +7,35 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
 use campanile_client::{Client, Range};
-use chat::ids::{ClientMsgId, ConversationId, GroupId, NodeId, ShardId, UserId};
+use chat::errors::ErrorCode;
+use chat::ids::{AppId, ClientMsgId, ConversationId, NodeId, ShardId, UserId};
 use chat::wire::{Body, EventContent, Target, WireEvent};
+use futures_util::future::try_join_all;
+use node::admin::{AdminClient, AppInfo, NewApp, NewTokenKey, NewUser};
+use node::local::LocalCluster;
 use parking_lot::Mutex;
 use tokio::task::JoinSet;
 use uuid::Uuid;
 
 use super::ledger::{Acked, DemoLedger};
-use super::people::{AnyError, DemoConnector, fixed_id, main_app};
+use super::people::{AnyError, DemoConnector, add_user, main_app};
 
 /// Interval between two messages to a shard: normally, and while a fault is measured.
 const IDLE_INTERVAL: Duration = Duration::from_millis(1_000);
 const FAULT_INTERVAL: Duration = Duration::from_millis(25);
 
-/// Writes to one group per shard, one message at a time in each.
-pub(super) struct GroupProbe {
+/// Writes to one private chat per shard, one message at a time in each.
+pub(super) struct ShardProbe {
+    connector: DemoConnector,
     client: Client,
-    shards: BTreeMap<ShardId, Arc<WatchedGroup>>,
+    shards: BTreeMap<ShardId, Arc<WatchedChat>>,
     interval_ms: Arc<AtomicU64>,
     /// Stops the writers when the probe is dropped.
     _writers: JoinSet<()>,
 }
 
-struct WatchedGroup {
-    group: GroupId,
+struct WatchedChat {
+    peer: UserId,
     ledger: Mutex<DemoLedger>,
 }
 
@@ -40,23 +46,54 @@ pub(super) struct ReadBack {
     pub(super) lost: usize,
 }
 
-pub(super) fn probe_user() -> UserId {
-    UserId::new("probe").expect("the literal is a user id")
+fn probe_app() -> AppId {
+    AppId::new("loss-check").expect("the literal is an app id")
 }
 
-impl GroupProbe {
-    pub(super) async fn start(client: &Client, shards: u16) -> Result<Self, AnyError> {
-        let now = Instant::now();
-        let interval_ms = Arc::new(AtomicU64::new(millis(IDLE_INTERVAL)));
-        let mut groups = BTreeMap::new();
-        let mut writers = JoinSet::new();
-        for (shard, group) in group_per_shard(shards) {
-            client.create_group(group, format!("probe of shard {shard}"), Vec::new()).await?;
-            let one = Arc::new(WatchedGroup { group, ledger: Mutex::new(DemoLedger::new(now)) });
-            writers.spawn(keep_writing(client.clone(), one.clone(), interval_ms.clone()));
-            groups.insert(shard, one);
+fn probe_user() -> UserId {
+    UserId::new("writer").expect("the literal is a user id")
+}
+
+fn chat_with(peer: &UserId) -> ConversationId {
+    ConversationId::private(probe_user(), peer.clone())
+}
+
+/// Creates the probe's app, for the tokens of the main app's key.
+async fn add_app(admin: &AdminClient) -> Result<(), AnyError> {
+    let app =
+        match admin.call(&NewApp { app: probe_app(), name: "The demo's check for lost messages".to_owned() }).await {
+            Err(error) if error.has_code(ErrorCode::AppExists) => admin.app(&probe_app()).await?,
+            created => created?,
+        };
+    if app.token_keys.is_empty() {
+        for key in admin.app(&main_app()).await?.token_keys {
+            let key = NewTokenKey { id: key.id, pem: key.pem };
+            admin.post::<AppInfo>(&format!("/v1/apps/{}/keys", app.app), &key).await?;
         }
-        Ok(Self { client: client.clone(), shards: groups, interval_ms, _writers: writers })
+    }
+    Ok(())
+}
+
+impl ShardProbe {
+    pub(super) async fn start(cluster: &LocalCluster) -> Result<Self, AnyError> {
+        let first = cluster.nodes()[0];
+        let admin = cluster.admin(first)?;
+        add_app(&admin).await?;
+        let peers = peer_per_shard(cluster.config(first)?.cluster.shards);
+        let accounts: Vec<_> =
+            peers.values().map(|peer| NewUser { app: probe_app(), user: peer.clone(), password: None }).collect();
+        try_join_all(accounts.iter().map(|account| add_user(&admin, account))).await?;
+        let connector = DemoConnector::new(cluster, probe_app())?;
+        let client = connector.connect(&probe_user()).await?;
+        let interval_ms = Arc::new(AtomicU64::new(millis(IDLE_INTERVAL)));
+        let mut shards = BTreeMap::new();
+        let mut writers = JoinSet::new();
+        for (shard, peer) in peers {
+            let watched = Arc::new(WatchedChat { peer, ledger: Mutex::new(DemoLedger::new(Instant::now())) });
+            writers.spawn(keep_writing(client.clone(), watched.clone(), interval_ms.clone()));
+            shards.insert(shard, watched);
+        }
+        Ok(Self { connector, client, shards, interval_ms, _writers: writers })
     }
 
     /// The node that the writers are connected to.
@@ -86,7 +123,7 @@ impl GroupProbe {
 
     /// Acknowledged messages that were not counted yet.
     pub(super) fn acked(&self) -> AckedSnapshot {
-        let of = |watched: &Arc<WatchedGroup>| (watched.group, watched.ledger.lock().acked());
+        let of = |watched: &Arc<WatchedChat>| (chat_with(&watched.peer), watched.ledger.lock().acked());
         AckedSnapshot(self.shards.iter().map(|(shard, watched)| (*shard, of(watched))).collect())
     }
 
@@ -101,16 +138,16 @@ impl GroupProbe {
 }
 
 /// Messages that were acknowledged up to a moment, in order of seq.
-pub(super) struct AckedSnapshot(BTreeMap<ShardId, (GroupId, Vec<Acked>)>);
+pub(super) struct AckedSnapshot(BTreeMap<ShardId, (ConversationId, Vec<Acked>)>);
 
 impl AckedSnapshot {
-    /// Reads the history from one node, and counts acknowledged messages that are missing or changed there.
-    pub(super) async fn count(&self, connector: &DemoConnector) -> Result<ReadBack, AnyError> {
-        let client = connector.connect(&probe_user()).await?;
+    /// Reads the history from the node at `url`, and counts acknowledged messages that are missing or changed there.
+    pub(super) async fn count(&self, probe: &ShardProbe, url: String) -> Result<ReadBack, AnyError> {
+        let client = probe.connector.only(url).connect(&probe_user()).await?;
         let mut counted = ReadBack::default();
-        for (group, acked) in self.0.values() {
+        for (chat, acked) in self.0.values() {
             let Some(first) = acked.first() else { continue };
-            let stored = read_from(&client, (*group).into(), first.seq).await?;
+            let stored = read_from(&client, chat.clone(), first.seq).await?;
             counted.acked += acked.len();
             counted.lost += lost(acked, &stored);
         }
@@ -122,27 +159,26 @@ fn millis(duration: Duration) -> u64 {
     duration.as_millis() as u64
 }
 
-/// Finds a group for each shard.
-fn group_per_shard(shards: u16) -> BTreeMap<ShardId, GroupId> {
-    let app = main_app();
-    let mut groups = BTreeMap::new();
-    for number in 0.. {
-        if groups.len() == usize::from(shards) {
+/// Finds a user for each shard, whose chat with the writer is on that shard.
+fn peer_per_shard(shards: u16) -> BTreeMap<ShardId, UserId> {
+    let mut peers = BTreeMap::new();
+    for number in 1.. {
+        if peers.len() == usize::from(shards) {
             break;
         }
-        let group = GroupId(fixed_id(3, number));
-        groups.entry(ShardId::of_conversation(&app, &group.into(), shards)).or_insert(group);
+        let peer = UserId::new(format!("reader-{number}")).expect("the text is a user id");
+        peers.entry(ShardId::of_conversation(&probe_app(), &chat_with(&peer), shards)).or_insert(peer);
     }
-    groups
+    peers
 }
 
-async fn keep_writing(client: Client, watched: Arc<WatchedGroup>, interval_ms: Arc<AtomicU64>) {
+async fn keep_writing(client: Client, watched: Arc<WatchedChat>, interval_ms: Arc<AtomicU64>) {
     loop {
         let id = ClientMsgId(Uuid::now_v7());
         let began = Instant::now();
         let body = Body::Text { text: "ding".to_owned() };
         // A send without an acknowledgement is not counted. The next one shows whether writes work again.
-        if let Ok(sent) = client.send_with_id(Target::Group(watched.group), id, body).await {
+        if let Ok(sent) = client.send_with_id(Target::User(watched.peer.clone()), id, body).await {
             watched.ledger.lock().ack(Acked { seq: sent.seq, id }, began, Instant::now());
         }
         wait_for_turn(&interval_ms, began).await;
@@ -187,18 +223,19 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_shard_has_a_group_of_its_own() {
-        let groups = group_per_shard(16);
-        assert_eq!(groups.keys().map(|shard| shard.0).collect::<Vec<_>>(), (1..=16).collect::<Vec<_>>());
-        let app = main_app();
-        assert!(groups.iter().all(|(shard, group)| ShardId::of_conversation(&app, &(*group).into(), 16) == *shard));
+    fn every_shard_has_a_chat_of_its_own() {
+        let peers = peer_per_shard(16);
+        assert_eq!(peers.keys().map(|shard| shard.0).collect::<Vec<_>>(), (1..=16).collect::<Vec<_>>());
+        assert!(
+            peers.iter().all(|(shard, peer)| ShardId::of_conversation(&probe_app(), &chat_with(peer), 16) == *shard)
+        );
     }
 
     #[test]
     fn a_missing_message_and_one_with_another_id_are_lost() {
         let id = |n| ClientMsgId(Uuid::from_u128(n));
         let event = |seq, n| WireEvent {
-            conversation: ConversationId::Group(GroupId(Uuid::nil())),
+            conversation: chat_with(&probe_user()),
             seq,
             time_ms: 0,
             content: EventContent::message(probe_user(), id(n), Body::Text { text: String::new() }),

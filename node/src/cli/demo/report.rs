@@ -20,7 +20,7 @@ pub(super) fn has_live_leaders(leaders: &Leaders, killed: NodeId) -> bool {
     leaders.values().all(|leader| leader.is_some_and(|node| node != killed))
 }
 
-/// `node 2 led 6 shards: 1, 4, 7 → node 1; 10, 13, 16 → node 3`
+/// Names the new leaders, one in each line.
 pub(super) fn moves(moved: &BTreeMap<ShardId, Option<NodeId>>, killed: NodeId) -> String {
     if moved.is_empty() {
         return format!("node {killed} led no shard: no leader had to move");
@@ -33,7 +33,7 @@ pub(super) fn moves(moved: &BTreeMap<ShardId, Option<NodeId>>, killed: NodeId) -
     let parts: Vec<_> =
         by_leader.into_iter().map(|(leader, shards)| format!("{} → {}", shards.join(", "), to(leader))).collect();
     let plural = if moved.len() == 1 { "" } else { "s" };
-    format!("node {killed} led {} shard{plural}: {}", moved.len(), parts.join("; "))
+    format!("node {killed} led {} shard{plural}:\n  {}", moved.len(), parts.join("\n  "))
 }
 
 /// Describes how long writes paused, separately for shards whose leader moved and for the others.
@@ -54,7 +54,7 @@ pub(super) fn pauses(
     match of_moved.len() {
         0 => format!("writes to all {others} shards paused {}", longest(of_others)),
         moved => format!(
-            "writes to {moved} of these shards paused {}; to the other {others}, {}",
+            "writes to these {moved} shards paused {}\nwrites to the other {others} paused {}",
             longest(of_moved),
             longest(of_others)
         ),
@@ -63,10 +63,8 @@ pub(super) fn pauses(
 
 /// Describes lost messages, as each running node reports them.
 pub(super) fn losses(counted: &BTreeMap<NodeId, ReadBack>) -> String {
-    let parts: Vec<_> = counted
-        .iter()
-        .map(|(node, ReadBack { acked, lost })| format!("{lost} of {acked} read back from node {node}"))
-        .collect();
+    let parts: Vec<_> =
+        counted.iter().map(|(node, ReadBack { acked, lost })| format!("{lost} of {acked} on node {node}")).collect();
     format!("acknowledged messages lost: {}", parts.join(", "))
 }
 
@@ -83,7 +81,7 @@ mod tests {
         let before = leaders(&[(0, Some(1)), (1, Some(2)), (2, Some(3)), (3, Some(2)), (4, Some(2))]);
         let after = leaders(&[(0, Some(1)), (1, Some(1)), (2, Some(3)), (3, Some(3)), (4, None)]);
         let moved = moved(&before, &after, 2);
-        assert_eq!(moves(&moved, 2), "node 2 led 3 shards: 4 → no node yet; 1 → node 1; 3 → node 3");
+        assert_eq!(moves(&moved, 2), "node 2 led 3 shards:\n  4 → no node yet\n  1 → node 1\n  3 → node 3");
         assert!(!has_live_leaders(&after, 2));
         assert!(!has_live_leaders(&before, 2));
         assert!(has_live_leaders(&before, 7));
@@ -97,7 +95,7 @@ mod tests {
             [(1, 812), (2, 640), (3, 31)].map(|(s, ms)| (ShardId(s), Some(Duration::from_millis(ms)))).into();
         assert_eq!(
             pauses(&moved, &measured),
-            "writes to 2 of these shards paused 0.81 s at the longest; to the other 1, 0.03 s at the longest"
+            "writes to these 2 shards paused 0.81 s at the longest\nwrites to the other 1 paused 0.03 s at the longest"
         );
         measured.insert(ShardId(2), None);
         assert!(pauses(&moved, &measured).contains("1 of them still do"));
@@ -106,9 +104,6 @@ mod tests {
     #[test]
     fn losses_are_counted_per_node() {
         let counted = [(1, ReadBack { acked: 120, lost: 0 }), (3, ReadBack { acked: 120, lost: 2 })].into();
-        assert_eq!(
-            losses(&counted),
-            "acknowledged messages lost: 0 of 120 read back from node 1, 2 of 120 read back from node 3"
-        );
+        assert_eq!(losses(&counted), "acknowledged messages lost: 0 of 120 on node 1, 2 of 120 on node 3");
     }
 }

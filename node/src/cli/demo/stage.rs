@@ -5,8 +5,8 @@ use std::time::{Duration, Instant};
 
 use chat::ids::{NodeId, ShardId};
 
-use super::people::{AnyError, DemoConnector};
-use super::probe::GroupProbe;
+use super::people::AnyError;
+use super::probe::ShardProbe;
 use super::report::{self, Leaders};
 use node::local::LocalCluster;
 
@@ -19,14 +19,14 @@ const POLL: Duration = Duration::from_millis(25);
 
 pub(super) struct RunningDemo {
     pub(super) cluster: LocalCluster,
-    pub(super) connector: DemoConnector,
-    pub(super) probe: GroupProbe,
+    probe: ShardProbe,
     dead: Option<NodeId>,
+    kills: usize,
 }
 
 impl RunningDemo {
-    pub(super) fn new(cluster: LocalCluster, connector: DemoConnector, probe: GroupProbe) -> Self {
-        Self { cluster, connector, probe, dead: None }
+    pub(super) fn new(cluster: LocalCluster, probe: ShardProbe) -> Self {
+        Self { cluster, probe, dead: None, kills: 0 }
     }
 
     /// Waits until every node leads its share of the shards, because killing a node that leads none shows little. Gives
@@ -44,7 +44,7 @@ impl RunningDemo {
         Ok(())
     }
 
-    /// Kills a random node, and returns a report of the effect.
+    /// Kills the nodes in turn, that of the first link first. Returns a report of the effect.
     pub(super) async fn kill(&mut self) -> Result<String, AnyError> {
         if let Some(dead) = self.dead {
             return Ok(format!(
@@ -52,7 +52,8 @@ impl RunningDemo {
             ));
         }
         let nodes = self.cluster.nodes();
-        let killed = nodes[random_below(nodes.len())?];
+        let killed = nodes[self.kills % nodes.len()];
+        self.kills += 1;
         self.wait_until_spread().await?;
         let before = self.leaders(None).await?;
         let writers_affected = self.probe.node() == Some(killed);
@@ -71,13 +72,11 @@ impl RunningDemo {
         lines.push(report::moves(&moved, killed));
         lines.push(report::pauses(&moved, &pauses));
         if writers_affected {
-            lines.push(format!(
-                "  (the writers were connected to node {killed}, so this includes their login at another one)"
-            ));
+            lines.push(format!("(this includes a new login of the writers, who were at node {killed})"));
         }
         lines.push(self.count(killed).await?);
         lines.push(format!("next: r restarts node {killed} · q quits"));
-        Ok(lines.join("\n  "))
+        Ok(lines.join("\n").replace('\n', "\n  "))
     }
 
     /// Restarts the killed node.
@@ -104,8 +103,7 @@ impl RunningDemo {
         let acked = self.probe.acked();
         let mut counted = BTreeMap::new();
         for node in except(&self.cluster.nodes(), killed) {
-            let connector = self.connector.only(self.cluster.client_url(node)?);
-            counted.insert(node, acked.count(&connector).await?);
+            counted.insert(node, acked.count(&self.probe, self.cluster.client_url(node)?).await?);
         }
         self.probe.forget_counted(&acked);
         Ok(report::losses(&counted))
@@ -162,10 +160,4 @@ fn except(nodes: &[NodeId], node: NodeId) -> Vec<NodeId> {
 
 fn caught_up(target: &BTreeMap<ShardId, u64>, applied: &BTreeMap<ShardId, u64>) -> bool {
     target.iter().all(|(shard, index)| applied.get(shard).is_some_and(|own| own >= index))
-}
-
-fn random_below(bound: usize) -> Result<usize, getrandom::Error> {
-    let mut bytes = [0; 8];
-    getrandom::fill(&mut bytes)?;
-    Ok((u64::from_le_bytes(bytes) % bound as u64) as usize)
 }

@@ -59,6 +59,8 @@ pub(super) async fn run(args: UserImportArgs) -> Result<(), CommandFailure> {
             .next("--yes imports without a question, --dry-run only shows the list"));
     }
     import(&admin, &mut report, passwords.as_mut()).await?;
+    // It is only a hint, so the import succeeds without it.
+    report.is_directory_off = admin.app(&args.app).await.is_ok_and(|app| !app.settings.directory);
     report.finish()
 }
 

@@ -52,6 +52,8 @@ impl ReportedUser {
 pub(super) struct ImportReport {
     pub(super) app: AppId,
     pub(super) users: Vec<ReportedUser>,
+    /// Users find only people whom they know by name.
+    pub(super) is_directory_off: bool,
     at: AdminTarget,
     file: PathBuf,
     passwords: Option<PathBuf>,
@@ -68,6 +70,7 @@ impl ImportReport {
         Self {
             app: args.app.clone(),
             users: users.into_iter().map(reported).collect(),
+            is_directory_off: false,
             at: args.at.clone(),
             file: args.file.clone(),
             passwords: args.passwords.clone(),
@@ -244,6 +247,14 @@ impl ImportReport {
         let results = results.into_iter().filter(|(count, ..)| *count > 0);
         let mut text: Vec<String> =
             results.map(|(count, noun, done)| format!("{} {done}", counted(count, noun))).collect();
+        if self.is_directory_off {
+            let options = self.at.options();
+            text.push(format!(
+                "users find only people whom they know, or a complete id; to let them find all others by name:\n  \
+                 campanile app set{options} {} --directory on",
+                self.app
+            ));
+        }
         text.push(format!("next: {}", self.next(created + completed > 0)));
         text.join("\n")
     }
