@@ -8,6 +8,7 @@ import { at } from "../src/dom.js";
 import { frameRefusal } from "../src/framing.js";
 import { t } from "../src/language.js";
 import { socketAddress } from "../src/service.js";
+import { loginRefusal, refusal } from "../src/words.js";
 import { askForFactor, chooseNew, refuse, remember, service } from "./login.js";
 
 /** This page's own node first: a browser has accepted its certificate, perhaps no other's. */
@@ -27,7 +28,7 @@ async function addresses() {
 /** `chat(client, {user, app, token, provider, usedRecoveryCode})` is called once the user is in. */
 export function enterWith(chat) {
   return function start(login) {
-    begin(login, chat, start).catch((error) => refuse(error.message));
+    begin(login, chat, start).catch((error) => refuse(refusal(error)));
   };
 }
 
@@ -68,12 +69,13 @@ async function admit(client, account, chat) {
 }
 
 function refused({ factor, wrongFactor, usedRecoveryCode, ...login }, connection, start) {
+  at("login-state").textContent = "";
   const offer = connection.error?.factor;
   if (offer) return wrongFactor ? wrongFactor(connection.error) : askForFactor(login, offer, start);
   const { password, newPassword, ...account } = login;
   const { name, user: owner, secret } = connection.error ?? {};
   const nowPassword = newPassword ?? password;
-  // "Alice" and "alice" are one person. A name in a directory may differ from the id altogether.
+  // "Alice" and "alice" are one person. A mail address or a name in a directory differs from the id altogether.
   if (name === "wrong_user" && owner && (password || owner.toLowerCase() === login.user.toLowerCase()))
     return start({ ...account, user: owner, password: nowPassword, secret, usedRecoveryCode });
   if (name === "password_change_required") return chooseNew(login, start);
@@ -84,7 +86,8 @@ function refused({ factor, wrongFactor, usedRecoveryCode, ...login }, connection
     return refuse(
       t("This first password was used already, or it is too old. Enter your own one, or ask for a new one."),
     );
-  if (password || login.token) return refuse(ending(connection));
+  if (password) return refuse(loginRefusal(connection.error));
+  if (login.token) return refuse(ending(connection));
   // What lasted on this device is over.
   const isOver = ["password_needed", "bad_credentials", "token_expired"].includes(name);
   if (isOver || name === "device_logged_out") setStaying(login, false);

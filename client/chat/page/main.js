@@ -6,13 +6,14 @@ import { ending } from "../src/connection.js";
 import { at, make } from "../src/dom.js";
 import { isFramed } from "../src/framing.js";
 import { bestLanguage, number, setLanguage, translate } from "../src/language.js";
-import { memory } from "../src/memory.js";
+import { deviceMemory, memory } from "../src/memory.js";
 import { followAddress } from "./address.js";
 import { enterWith } from "./entry.js";
 import { askForLogin, beginAnew, loadLoginParts, remember, service } from "./login.js";
 import { stayCurrent } from "./version.js";
 
 const RELOAD_MS = 5_000;
+const IDLE_MS = 1_000;
 /** A module that did not arrive is asked for again only after a reload. @returns {Promise<never>} */
 const reloadLater = () => new Promise(() => setTimeout(() => location.reload(), RELOAD_MS));
 /** The first screen does not wait for them. */
@@ -42,6 +43,7 @@ async function show(client, login) {
     setStaying(login, false);
     await client.logout().catch(() => {});
     memory(client.user).clear();
+    deviceMemory("emoji").clear();
     const parts = provider && (await loadLoginParts().catch(() => undefined));
     const reason = parts ? await parts.leaveProvider({ service, app }, provider) : "";
     chat.remove();
@@ -68,6 +70,13 @@ async function show(client, login) {
   });
   // Password managers would find the fields of the first screen.
   at("welcome").replaceWith(make("main", {}, make("h1", { className: "unseen" }, "Campanile"), chat));
+  loadRestSoon();
+}
+
+/** After what the first conversation needs, and again until it has come. */
+function loadRestSoon(pause = IDLE_MS) {
+  const load = async () => (await import("./rest.js")).loadRest();
+  setTimeout(() => load().catch(() => loadRestSoon(RELOAD_MS)), pause);
 }
 
 // A file that misses the conversation would replace the page.

@@ -1,12 +1,18 @@
 // What tells of new messages while one looks elsewhere: a sound and notifications. Both are the user's choice.
 
 import { t } from "./language.js";
+import { deviceMemory } from "./memory.js";
 import { inShort } from "./message.js";
 import { nameOf } from "./people.js";
 import { whereIs } from "./place.js";
 
-export function makeAlerts(client, { memory, said, isOpen, open, signal }) {
-  const settings = { sound: true, notifications: false, ...memory.get("alerts") };
+/** `reminderIn(message)` is what a notice reminds of, if it is one. */
+export function makeAlerts(client, { said, isOpen, open, reminderIn, signal }) {
+  const memory = deviceMemory("alerts");
+  /** For browsers that keep nothing. */
+  const chosen = { sound: true, notifications: false };
+  /** Another tab may have changed them. */
+  const settings = () => ({ ...chosen, ...memory.get("settings") });
   let audio;
 
   /** Two short tones of a bell. There is no file to load. */
@@ -50,8 +56,11 @@ export function makeAlerts(client, { memory, said, isOpen, open, signal }) {
     }
     const named = message.mentions?.all || message.mentions?.users.includes(client.user);
     if (mutedUntil > Date.now() && !named) return;
-    if (settings.sound && navigator.userActivation?.hasBeenActive !== false) ring();
-    if (looking || !settings.notifications || Notification.permission !== "granted") return;
+    const { sound, notifications } = settings();
+    if (sound && navigator.userActivation?.hasBeenActive !== false) ring();
+    if (looking || !notifications || Notification.permission !== "granted") return;
+    const reminder = reminderIn(message);
+    if (reminder) return notify(id, t("Reminder"), reminder);
     notify(id, kind === "group" ? t("{name} in {title}", { name, title }) : name, inShort(client, message));
   });
 
@@ -65,10 +74,10 @@ export function makeAlerts(client, { memory, said, isOpen, open, signal }) {
     /** Returns whether it is so now: the browser asks the user before the first notification. */
     async change(name, on) {
       const allowed = name !== "notifications" || !on || (await Notification.requestPermission()) === "granted";
-      settings[name] = on && allowed;
-      memory.set("alerts", settings);
+      chosen[name] = on && allowed;
+      memory.set("settings", { ...settings(), [name]: chosen[name] });
       if (name === "sound" && on) ring();
-      return settings[name];
+      return chosen[name];
     },
   };
 }

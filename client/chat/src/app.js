@@ -134,7 +134,7 @@ export function startChat(client, { views, account, stored, only, emit, again, s
     members = [];
     memberCount = undefined;
     wasHere = false;
-    at("dialog").close();
+    for (const dialog of at("chat").querySelectorAll("dialog[open]")) dialog.close();
     closeConversation = next ? client.open(next, { at: seq ?? "unread" }) : () => {};
     const peer = next && client.getConversation(next).peer;
     endPresence = peer ? client.watchPresence([peer]) : () => {};

@@ -7,7 +7,7 @@ import { isFile } from "./files/about.js";
 import { parts, t } from "./language.js";
 import { ALL, findMentions } from "./mentions.js";
 import { inShort } from "./message.js";
-import { isolated, nameOf } from "./people.js";
+import { isolated, nameOf, titleIn } from "./people.js";
 import { refusal } from "./words.js";
 
 /** As the service has it: docs/reference/limits.md. */
@@ -92,12 +92,12 @@ export function makeCompose(client, { form, about, memory, members, wrote, withE
   function draw() {
     if (!id) return;
     const { answers, edits, typed } = desk();
-    const { title, draft, thread } = client.getConversation(id);
+    const { peer, title, draft, thread } = client.getConversation(id);
     // Begun on another device.
     if (!typed && !edits) set(field, "value", draft);
     const files = !edits && tray?.count();
     form.classList.toggle("editing", Boolean(edits));
-    const prompt = isPhone() ? t("Message") : t("Message to {title}", { title });
+    const prompt = isPhone() ? t("Message") : t("Message to {title}", { title: titleIn({ peer, title }) });
     const usual = thread ? t("Answer in the thread") : prompt;
     set(field, "placeholder", files || isFile(edits?.body) ? t("Add a caption") : usual);
     const nothing = !field.value.trim() && !files && !isFile(edits?.body);

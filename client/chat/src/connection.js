@@ -5,7 +5,7 @@ import { t } from "./language.js";
 import { directoryOutage, refusal } from "./words.js";
 
 /** Why it ended for good. */
-export const ending = ({ error, reason }) => (error ? refusal(error) : reason);
+export const ending = ({ error }) => (error ? refusal(error) : t("There is no connection."));
 
 /** Keeps `line` right. Returns what to call after each change. */
 export function makeConnectionLine(client, line) {

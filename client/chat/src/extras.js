@@ -17,6 +17,7 @@ import { makeArranging } from "./folders/arrange.js";
 import folders from "./folders/folders.css";
 import { makeTabs } from "./folders/tabs.js";
 import forms from "./forms.css";
+import { isFramed } from "./framing.js";
 import { t } from "./language.js";
 import { later } from "./later.js";
 import { makeMenu } from "./menu.js";
@@ -60,7 +61,6 @@ export function makeExtras(client, chat) {
   dialog.after(menu, viewerDialog, emojiDialog, said);
 
   const isOpen = (/** @type {string} */ id) => id === opened.id() || id === threads.openId();
-  const alerts = makeAlerts(client, { memory: stored, said, isOpen, open, signal });
   makeSuggestions(client, {
     field: at("compose").elements.text,
     box: at("suggestions"),
@@ -71,7 +71,8 @@ export function makeExtras(client, chat) {
     makeSearch: (/** @type {unknown} */ _, /** @type {any} */ { answered }) =>
       makeSearch(client, { at, only, open, opened, answered, signal }),
   });
-  const { makeSendLater, makeReferences, actions } = makeSchedule(client, { at, only, open, signal });
+  const { makeSendLater, makeReferences, actions, reminderIn } = makeSchedule(client, { at, only, open, signal });
+  const alerts = makeAlerts(client, { said, isOpen, open, reminderIn, signal });
   /** For the open conversation, and for the open thread. @param {Pick<Chat, "at" | "opened" | "compose" | "conversation">} parts */
   function extend({ at, opened, compose, conversation }) {
     compose.extend({ makeTray, makeSendLater });
@@ -113,7 +114,7 @@ export function makeExtras(client, chat) {
     view: (message, source) =>
       later(import("./files/viewer.js"), ({ makeViewer }) => {
         if (signal.aborted) return;
-        viewer ??= makeViewer(client, viewerDialog, signal);
+        viewer ??= makeViewer(client, viewerDialog, { ownsHistory: account.isWholePage && !isFramed(), signal });
         viewer.open(message, source, threads.composeAt(source) && threads.openId());
       }),
     showNew: () => newConversation(client, dialog, open),

@@ -2,13 +2,13 @@
 
 import { set } from "./dom.js";
 import { counted, t } from "./language.js";
-import { face, nameOf } from "./people.js";
+import { face, nameOf, SYSTEM, titleIn } from "./people.js";
 import { lastSeen } from "./time.js";
 
 export function makeHead(client, { title, state, about, typing }) {
   function standing({ kind, members, peer }, presence) {
     if (kind === "group") return members ? counted(members, "1 member", "{count} members") : "";
-    if (peer === client.user || !presence) return "";
+    if (peer === client.user || peer === SYSTEM || !presence) return "";
     return presence.lastSeen && presence.state === "offline"
       ? lastSeen(presence.lastSeen, Date.now())
       : t(presence.state);
@@ -24,14 +24,15 @@ export function makeHead(client, { title, state, about, typing }) {
   return function draw(id) {
     const conversation = client.getConversation(id);
     const { peer } = conversation;
+    const name = titleIn(conversation);
     const presence = peer && client.getPresence(peer);
-    set(title, "textContent", conversation.title);
+    set(title, "textContent", name);
     set(state, "textContent", standing(conversation, presence));
     set(typing, "textContent", writing(conversation.typing));
-    const drawn = [id, conversation.title, conversation.avatar, presence?.state].join(" ");
+    const drawn = [id, name, conversation.avatar, presence?.state].join(" ");
     if (about.dataset.drawn === drawn) return;
     about.dataset.drawn = drawn;
-    const picture = face(peer ?? id, conversation.title, conversation.avatar, presence?.state);
+    const picture = face(peer ?? id, name, conversation.avatar, presence?.state);
     about.firstElementChild.replaceWith(picture);
   };
 }

@@ -4,7 +4,7 @@
 import { icon, make, set } from "./dom.js";
 import { number, parts, t } from "./language.js";
 import { fileIcon, inShort } from "./message.js";
-import { face, isolated, nameOf, peopleIn } from "./people.js";
+import { face, isolated, nameOf, peopleIn, titleIn } from "./people.js";
 import { whereIs } from "./place.js";
 import { fold } from "./text.js";
 import { dayOf, shortTime } from "./time.js";
@@ -45,7 +45,9 @@ export function makeList(client, { box, search, open, drawn, signal }) {
     const wanted = search.value.trim();
     const small = fold(wanted);
     const has = (text) => text && fold(text).includes(small);
-    const found = wanted ? items.filter((item) => has(item.title) || has(item.peer)) : items.filter(inPart ?? isInMain);
+    const found = wanted
+      ? items.filter((item) => has(titleIn(item)) || has(item.peer))
+      : items.filter(inPart ?? isInMain);
     return searcher?.withFound(found, wanted) ?? found;
   }
 
@@ -224,7 +226,8 @@ export function makeList(client, { box, search, open, drawn, signal }) {
 }
 
 function contents(client, entry, { presence, isOpen, now }) {
-  const { id, title, avatar, activeAt, unread, mentions, pinned, mutedUntil } = entry;
+  const { id, avatar, activeAt, unread, mentions, pinned, mutedUntil } = entry;
+  const title = titleIn(entry);
   const muted = mutedUntil > now;
   const top = make(
     "span",

@@ -1,9 +1,24 @@
 // @ts-check
-// What a tab keeps over a reload. Two tabs may be two users.
+// What the browser keeps for the chat, beside what the client stores.
 
-/** @param {string} owner */
-export function memory(owner) {
+/** What a tab keeps over a reload. Two tabs may be two users. @param {string} owner */
+export const memory = (owner) => keptIn(() => sessionStorage, owner);
+
+/** What holds for this device, in all tabs and after they are closed. @param {string} topic */
+export const deviceMemory = (topic) => keptIn(() => localStorage, `/${topic}`);
+
+/** @param {() => Storage} storage @param {string} owner */
+function keptIn(storage, owner) {
   const prefix = `campanile/${owner}/`;
+  /** @param {(storage: Storage) => any} act */
+  function withStorage(act) {
+    try {
+      return act(storage());
+    } catch {
+      // Browsers may refuse storage to frames of other sites. The chat works without it.
+      return null;
+    }
+  }
   return {
     /** @param {string} name @returns {any} */
     get: (name) => withStorage((storage) => JSON.parse(storage.getItem(prefix + name) ?? "null")),
@@ -14,14 +29,4 @@ export function memory(owner) {
         for (const key of Object.keys(storage)) if (key.startsWith(prefix)) storage.removeItem(key);
       }),
   };
-}
-
-/** @param {(storage: Storage) => any} act */
-function withStorage(act) {
-  try {
-    return act(sessionStorage);
-  } catch {
-    // Browsers may refuse storage to frames of other sites. The chat works without it.
-    return null;
-  }
 }

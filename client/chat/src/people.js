@@ -23,8 +23,14 @@ export function face(id, name, picture, presence) {
   return make("span", { className: `face tone-${toneOf(id)}`, "aria-hidden": "true" }, inner, dot);
 }
 
+/** The app itself, which sends reminders. It is no person, and has a name only if the app gave it one. */
+export const SYSTEM = "system";
+
 /** How a user is called: by the profile, else by the id. */
-export const nameOf = (client, user) => client.getProfile(user)?.name || user;
+export const nameOf = (client, user) => client.getProfile(user)?.name || (user === SYSTEM ? t("Notices") : user);
+
+/** How a conversation is called. @param {{ peer?: string, title: string }} conversation */
+export const titleIn = ({ peer, title }) => (peer === SYSTEM && title === SYSTEM ? t("Notices") : title);
 
 /** Whom a message mentions, with their names. */
 export function mentioned(client, { mentions }) {

@@ -47,23 +47,41 @@ const REFUSALS = {
   overloaded: "The service is busy. Try again.",
   unavailable: "The service cannot do this now. Try again.",
   outcome_unknown: "No answer came in time. Try again.",
+  login_timeout: "No answer came in time. Try again.",
+  too_many_in_flight: "That was too much at once. Wait a little.",
+  invalid_field: "This cannot be used. Check what you entered.",
+  frame_too_large: "That is more than the service allows.",
+  not_logged_in: "Please log in again.",
+  invite_invalid: "This invitation is no longer valid.",
+  not_switched_on: "This is not switched on here. Ask the people who run this chat.",
+  predecessor_missing: "The message before this one was not sent.",
+  message_refused: "This text is not allowed here.",
+  held_for_review: "A moderator has to approve it.",
+  storage_full: "The service has no room for anything new now. Try again later.",
+  policy_outdated: "The privacy policy has changed. Reload the page to read it.",
+  erasure_begun: "This account is deleted.",
+  user_erased: "This account is deleted.",
+  wrong_factor: "This code is wrong, or it was used already.",
+  factor_locked: "That was too much at once. Wait a little.",
+  // Who is held back for the safety of the account or the app reads the cause, and what to do.
+  account_locked:
+    "Your account is locked for a while, because somebody else may have used it. Ask whoever runs this service.",
+  account_muted: "You cannot write for a while, because of what was sent in your name.",
+  account_read_only: "Nothing can be changed now, because of a security incident. You can still read everything.",
+  app_read_only: "Nothing can be changed now, because of a security incident. You can still read everything.",
+  address_blocked:
+    "Many wrong passwords came from your network. For a while it only lets in devices that were used before. Use such a device or another network, such as that of your phone, or ask whoever runs this service.",
+  app_frozen: "Nobody can log in now. Please try again later.",
+  client_denied:
+    "This version of the app is not let in any more, because it is not safe. Please install the newest one.",
+  exports_paused:
+    "Copies of your data wait, because somebody else may have used your account. You get yours when that is settled.",
+  group_quarantined: "Nobody can write in this group now, because of a security incident.",
+  link_blocked: "Messages with this link are not sent, because it leads to a harmful page.",
+  login_revoked: "You were logged out here. Please log in again.",
+  password_reset_required:
+    "Your password is no longer valid, because somebody else may know it. Ask whoever runs this service for a new one.",
 };
-
-/** Who is held back for the safety of the account or the app. The service itself says why, and what to do. */
-const HELD_BACK = new Set([
-  "account_locked",
-  "account_muted",
-  "account_read_only",
-  "address_blocked",
-  "app_frozen",
-  "app_read_only",
-  "client_denied",
-  "exports_paused",
-  "group_quarantined",
-  "link_blocked",
-  "login_revoked",
-  "password_reset_required",
-]);
 
 /** The sentence for a login that waits for an LDAP directory, if that is the reason. @param {string} [reason] */
 export function directoryOutage(reason) {
@@ -71,14 +89,25 @@ export function directoryOutage(reason) {
   return name && t("{name} cannot be reached. Try again in a moment.", { name });
 }
 
-/** What a person needs to know of a refusal. @param {any} error @returns {string} */
+/** An app's filter hook may give a reason for the sender. The service's own reasons begin like this. */
+const SERVICE_REASON = /^the app /;
+
+/**
+ * What a person needs to know of a refusal. The error's own message is for programmers, so an error without a sentence shows only its
+ * number, for whoever is asked for help.
+ * @param {any} error @returns {string}
+ */
 export function refusal(error) {
-  const sentence = error && REFUSALS[error.name];
-  if (sentence) return t(sentence);
-  if (!error) return t("Something went wrong. Try again.");
-  if (HELD_BACK.has(error.name) && error.message) return t(error.message);
-  return `${error.message || error.name}${error.code ? ` (${error.code})` : ""}`;
+  if (error?.name === "message_refused" && error.message && !SERVICE_REASON.test(error.message)) return error.message;
+  if (Object.hasOwn(REFUSALS, error?.name)) return t(REFUSALS[error.name]);
+  return `${t("Something went wrong. Try again.")}${error?.code ? ` (${error.code})` : ""}`;
 }
+
+/**
+ * A name that can be neither an id nor a mail address is as wrong as an unknown one.
+ * @param {any} error of a login with a password
+ */
+export const loginRefusal = (error) => refusal(error?.name === "invalid_field" ? { name: "bad_credentials" } : error);
 
 /** @param {string} user */
 const person = (user) => ({ user });

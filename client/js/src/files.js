@@ -169,7 +169,9 @@ export class Files {
     const place = upload?.from ?? { conversation, seq, ...body };
     const file = (thumbnail && place.thumbnail) || place.file;
     if (!file) throw Object.assign(new Error("This message has no file."), { name: "file_not_found" });
-    return this.#bases()[0] + (await this.#address(place, file)) + (download ? "?download" : "");
+    // The node that answers may be another one than that which was asked.
+    const path = await this.#address(place, file);
+    return this.#bases()[0] + path + (download ? "?download" : "");
   }
 
   /**

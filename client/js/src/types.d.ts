@@ -493,7 +493,7 @@ export interface ChatClient {
   enablePush(options?: PushOptions): Promise<boolean>;
   disablePush(options?: PushOptions): Promise<void>;
 
-  /** Resolves to the conversation's id. */
+  /** Resolves to the conversation's id. Without `{ kind: "work" }` every user who knows that id can join, and read everything. */
   createGroup(name: string, members: string[], options?: Record<string, unknown>): Promise<string>;
   invite(group: string, users: string[]): Promise<void>;
   leave(group: string): Promise<void>;

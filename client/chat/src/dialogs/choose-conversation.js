@@ -3,7 +3,7 @@
 
 import { make } from "../dom.js";
 import { t } from "../language.js";
-import { face, isolated } from "../people.js";
+import { face, isolated, titleIn } from "../people.js";
 import { fold } from "../text.js";
 import { show } from "./dialogs.js";
 
@@ -25,7 +25,9 @@ export function chooseConversation(client, dialog, heading, choose) {
 
   function draw() {
     const wanted = fold(search.value);
-    const found = items.filter(({ title, peer }) => fold(`${title}\n${peer ?? ""}`).includes(wanted));
+    const found = items
+      .map((item) => ({ ...item, title: titleIn(item) }))
+      .filter(({ title, peer }) => fold(`${title}\n${peer ?? ""}`).includes(wanted));
     const rows = found.slice(0, MOST).map((conversation) => {
       const { id, peer, title, avatar } = conversation;
       const button = make("button", { className: "person", type: "button", onclick: () => choose(conversation) });

@@ -4,13 +4,13 @@ import { make, tell } from "../dom.js";
 import { choice, form } from "../forms.js";
 import { t } from "../language.js";
 import { inShort } from "../message.js";
-import { face, isolated, nameOf } from "../people.js";
+import { face, isolated, nameOf, titleIn } from "../people.js";
 import { refusal } from "../words.js";
+import { access } from "./access.js";
 import { withAnswer } from "./answers.js";
 import { show } from "./dialogs.js";
 import { peopleField } from "./find-people.js";
-import { newcomers } from "./findable.js";
-import { memberList, twoSteps } from "./members.js";
+import { addMember, memberList, twoSteps } from "./members.js";
 
 /** Until the user unmutes it: the year 2100. */
 const FOREVER_MS = 4_102_444_800_000;
@@ -21,7 +21,8 @@ export function details(client, dialog, id, { open, jumpTo, pickEmoji, arranging
   const group = kind === "group" ? id.slice(2) : undefined;
   const about = make("div", { className: "person large" });
   function drawAbout() {
-    const { title, avatar } = client.getConversation(id);
+    const { avatar } = client.getConversation(id);
+    const title = titleIn(client.getConversation(id));
     if (about.dataset.drawn === `${title} ${avatar}`) return;
     about.dataset.drawn = `${title} ${avatar}`;
     about.classList.toggle("pictured", Boolean(avatar));
@@ -37,7 +38,7 @@ export function details(client, dialog, id, { open, jumpTo, pickEmoji, arranging
       client.mark(id, { mutedUntil: on ? FOREVER_MS : 0 }),
     ),
     arranging?.(id),
-    group && newcomers(client, id),
+    group && access(client, id),
   ];
   const pins = make("div", { hidden: true });
   fillPins(client, pins, id, (seq) => {
@@ -49,7 +50,7 @@ export function details(client, dialog, id, { open, jumpTo, pickEmoji, arranging
   const members = memberList(client, id, open && ((user) => open({ user })));
   const add = async ({ user, name }) => {
     try {
-      await client.invite(group, [user]);
+      await addMember(client, id, user);
       tell(t("{name} is in the group now.", { name }));
       invite.clear();
       await members.load();

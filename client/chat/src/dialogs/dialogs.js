@@ -5,6 +5,7 @@ import { icon, make, tell } from "../dom.js";
 import { choice, form, passwordForm, rename } from "../forms.js";
 import { t } from "../language.js";
 import { face, isolated, nameOf } from "../people.js";
+import { kindField } from "./access.js";
 import { withAnswer } from "./answers.js";
 import { peopleField } from "./find-people.js";
 import { foundGroups } from "./findable.js";
@@ -72,10 +73,12 @@ export function newConversation(client, dialog, open) {
     placeholder: t("Bell ringers"),
     dir: "auto",
   });
+  const joining = kindField();
   const group = form(
-    async () => begin(await client.createGroup(name.value.trim(), [...members.keys()])),
+    async () => begin(await client.createGroup(name.value.trim(), [...members.keys()], { kind: joining.kind() })),
     t("Create the group"),
     make("label", {}, t("Name of the group"), name),
+    joining.node,
   );
   group.className = "group";
 
@@ -137,7 +140,7 @@ export function own(client, dialog, { alerts, account, showFactors }) {
     "Notification" in window &&
     choice(
       t("Show notifications"),
-      alerts.settings.notifications && Notification.permission === "granted",
+      alerts.settings().notifications && Notification.permission === "granted",
       async (on) => {
         const now = await alerts.change("notifications", on);
         if (on && !now) tell(t("The browser does not let this page show notifications."));
@@ -173,7 +176,7 @@ export function own(client, dialog, { alerts, account, showFactors }) {
     nameForm,
     ownedName,
     make("h3", {}, t("New messages")),
-    choice(t("Play a sound"), alerts.settings.sound, (on) => alerts.change("sound", on)),
+    choice(t("Play a sound"), alerts.settings().sound, (on) => alerts.change("sound", on)),
     notifications,
     make("h3", {}, t("Account")),
     make(

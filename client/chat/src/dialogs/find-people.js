@@ -3,7 +3,7 @@
 import { focused, make } from "../dom.js";
 import { makeFinder, withIds } from "../finder.js";
 import { counted, t } from "../language.js";
-import { face, isolated, nameOf } from "../people.js";
+import { face, isolated, nameOf, SYSTEM } from "../people.js";
 import { refusal } from "../words.js";
 
 const MOST = 20;
@@ -31,7 +31,7 @@ export function peopleField(client, { label, choose, isChosen = () => false, atF
 
   const known = () => {
     if (!atFirst) return [];
-    const peers = client.getConversations().items.filter(({ peer }) => peer && peer !== client.user);
+    const peers = client.getConversations().items.filter(({ peer }) => peer && peer !== client.user && peer !== SYSTEM);
     return withIds(peers.map(({ peer, avatar }) => ({ user: peer, name: nameOf(client, peer), avatar })));
   };
 
@@ -49,7 +49,9 @@ export function peopleField(client, { label, choose, isChosen = () => false, atF
 
   const find = makeFinder(client, (people, text, error) => {
     shown = text ? people : known().slice(0, MOST);
-    const none = error ? refusal(error) : t("No user has this name.");
+    const none = error
+      ? refusal(error)
+      : t("Nobody was found. People with whom you share no conversation may be found only by their complete user id.");
     state.textContent = !text ? "" : people.length ? counted(people.length, "1 person", "{count} people") : none;
     state.classList.toggle("unseen", people.length > 0);
     draw();

@@ -65,42 +65,25 @@ function groupRow(client, { group, name, members, join, avatar, member, asked },
   return make("li", { className: "person" }, face(id, name, avatar), make("div", {}, isolated(name), size), button);
 }
 
-/** The part of a group's details that is about those who are no members yet. @param {ChatClient} client @param {string} id */
-export function newcomers(client, id) {
-  const { role } = client.getConversation(id);
-  if (role === "member" || !client.supports("findableGroups")) return undefined;
-  const group = id.slice(2);
-  const node = make("div", { className: "findable", hidden: true });
-  async function fill() {
-    const { findable = false, join, directory } = await ask(client, { type: "group", group });
-    if (directory) return;
-    if (role === "owner") node.append(...ownerSwitch(client, group, findable, join));
-    if (join === "approval") node.append(...(await joinRequests(client, group)));
-  }
-  fill()
-    .catch((error) => tell(refusal(error)))
-    .then(() => {
-      node.hidden = !node.children.length;
-    });
-  return node;
-}
-
-/** @param {ChatClient} client @param {string} group @param {boolean} findable @param {string} join */
-function ownerSwitch(client, group, findable, join) {
-  const change = async (/** @type {boolean} */ on) => {
-    await ask(client, { type: "change_group", group, change: { findable: on } });
-  };
+/** The owner's switch. What it does depends on who may join. @param {boolean} findable @param {string} join @param {(change: object) => Promise<unknown>} change */
+export function findableSwitch(findable, join, change) {
+  const effect = make("small");
   /** @type {{ [join: string]: string }} */
   const effects = {
     open: t("All users can then join it."),
     approval: t("All users can then ask to join it."),
     invite: t("This has no effect while the group is by invitation only."),
   };
-  return [choice(t("Let users find this group by its name"), findable, change), make("small", {}, effects[join])];
+  const explain = (/** @type {string} */ now) => effect.replaceChildren(effects[now]);
+  explain(join);
+  const box = choice(t("Let users find this group by its name"), findable, async (on) => {
+    await change({ findable: on });
+  });
+  return { nodes: [box, effect], explain };
 }
 
 /** @param {ChatClient} client @param {string} group */
-async function joinRequests(client, group) {
+export async function joinRequests(client, group) {
   /** @type {{ requests: { user: string, text?: string }[] }} */
   const { requests } = await ask(client, { type: "join_requests", group, limit: MOST });
   if (!requests.length) return [];
@@ -114,6 +97,7 @@ async function joinRequests(client, group) {
       const done = () => {
         list.focus();
         row.remove();
+        if (!list.children.length) list.append(make("li", { className: "hint" }, t("Nobody is waiting.")));
       };
       const onclick = () =>
         ask(client, { type: "answer_join", group, user, accept }).then(done, (error) => tell(refusal(error)));

@@ -25,6 +25,29 @@ export function twoSteps(label, question, act) {
   return button;
 }
 
+/** A ban, because after a kick the user could join again, or be added by any member. @param {ChatClient} client @param {string} group @param {string} user */
+async function removeMember(client, group, user) {
+  try {
+    await client.request({ type: "ban", group, user });
+  } catch (error) {
+    const { name } = /** @type {Error} */ (error);
+    if (name !== "limit_reached" && name !== "group_dissolved") throw error;
+    await client.request({ type: "kick", group, user });
+    if (name === "limit_reached") tell(t("Removed. The group has too many bans to keep this person out."));
+  }
+}
+
+/** An admin who adds a removed member takes the removal back. @param {ChatClient} client @param {string} id @param {string} user */
+export async function addMember(client, id, user) {
+  try {
+    await client.invite(id, [user]);
+  } catch (error) {
+    if (/** @type {Error} */ (error).name !== "banned" || client.getConversation(id).role === "member") throw error;
+    await client.request({ type: "unban", group: id.slice(2), user });
+    await client.invite(id, [user]);
+  }
+}
+
 /**
  * @param {ChatClient} client @param {string} id the group's conversation
  * @param {((user: string) => void) | undefined} chatWith missing where the page shows this group alone
@@ -56,16 +79,17 @@ export function memberList(client, id, chatWith) {
     }
   }
 
-  /** @param {any} frame */
-  async function change(frame) {
-    await client.request({ group, ...frame }).catch((error) => tell(refusal(error)));
+  /** @param {Promise<unknown>} request */
+  async function change(request) {
+    await request.catch((error) => tell(refusal(error)));
     managed = undefined;
     await load();
   }
 
   /** @param {Member} member @param {string} own the user's role */
   function actions({ user, role }, own) {
-    const setRole = (/** @type {string} */ next) => () => change({ type: "set_role", user, role: next });
+    const setRole = (/** @type {string} */ next) => () =>
+      change(client.request({ type: "set_role", group, user, role: /** @type {any} */ (next) }));
     const isAdmin = role === "admin";
     const promote = { className: "quiet", type: "button", onclick: setRole(isAdmin ? "member" : "admin") };
     return make(
@@ -73,7 +97,7 @@ export function memberList(client, id, chatWith) {
       { className: "buttons" },
       own === "owner" && make("button", promote, t(isAdmin ? "Dismiss as admin" : "Make admin")),
       own === "owner" && twoSteps(t("Make owner"), t("Hand over the group?"), setRole("owner")),
-      !isFixed && twoSteps(t("Remove"), t("Remove from the group?"), () => change({ type: "kick", user })),
+      !isFixed && twoSteps(t("Remove"), t("Remove from the group?"), () => change(removeMember(client, group, user))),
     );
   }
 

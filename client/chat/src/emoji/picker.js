@@ -3,7 +3,7 @@
 
 import { focused, make, placeAt, tell } from "../dom.js";
 import { direction, t } from "../language.js";
-import { memory } from "../memory.js";
+import { deviceMemory } from "../memory.js";
 import { addStyles } from "../styles.js";
 import css from "./picker.css";
 import { emoji, findEmoji, loadEmoji } from "./shortcodes.js";
@@ -13,7 +13,7 @@ addStyles(css);
 /** As in picker.css. */
 const COLUMNS = 8;
 const FOUND_MOST = 200;
-const recent = memory("emoji");
+const recent = deviceMemory("emoji");
 
 /** In the order of the list. */
 const groups = () => [

@@ -51,22 +51,28 @@ export function makePictures(client, scroller) {
     }
 
     let tries = 0;
-    const load = async () => {
+    const isOnline = () => client.getConnection().status === "online";
+    /** The next connection may lead to another node. */
+    function loadLater() {
+      tries = 0;
+      const end = client.subscribe(() => {
+        if (!isOnline()) return;
+        end();
+        if (node.isConnected) load();
+      });
+    }
+    async function load() {
       tries++;
       try {
         image.src = await client.getFileUrl(current(), { thumbnail: current().attachment.hasThumbnail });
       } catch {
-        // Perhaps there is no connection: the next one asks again.
-        const end = client.subscribe(() => {
-          if (client.getConnection().status !== "online") return;
-          end();
-          if (node.isConnected) load();
-        });
+        loadLater();
       }
-    };
+    }
     image.onload = () => node.classList.add("loaded");
     image.onerror = () => {
-      if (tries < TRIES) load();
+      if (!isOnline()) loadLater();
+      else if (tries < TRIES) load();
       else if (!film) broken();
     };
     loads.set(node, load);

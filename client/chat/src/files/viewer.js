@@ -17,7 +17,16 @@ const SWIPE_PX = 60;
 const ahead = () => (direction() === "rtl" ? -1 : 1);
 const isVisual = ({ attachment }) => ["image", "video"].includes(attachment?.kind);
 
-export function makeViewer(client, dialog, signal) {
+/** Makes the browser's way back close the dialog, and nothing else. Returns what to call when it opens. */
+function closedByBack(dialog, signal) {
+  addEventListener("popstate", () => dialog.close(), { signal });
+  dialog.addEventListener("close", () => history.state?.viewer && history.back());
+  return () => history.pushState({ viewer: true }, "");
+}
+
+/** `ownsHistory`: the chat is the whole page. In a site the way back is the site's. */
+export function makeViewer(client, dialog, { ownsHistory, signal }) {
+  const opened = ownsHistory ? closedByBack(dialog, signal) : () => {};
   let message;
   /** The conversation or thread that it was opened in. */
   let where;
@@ -50,6 +59,7 @@ export function makeViewer(client, dialog, signal) {
     where = place;
     back = source;
     show(wanted);
+    if (!dialog.open) opened();
     dialog.showModal();
     stage.focus();
   }

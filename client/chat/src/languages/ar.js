@@ -25,7 +25,6 @@ export default {
   "Log in with {name}": "تسجيل الدخول عبر {name}",
   "or with a password": "أو بكلمة مرور",
   "{name} cannot be reached. Try again in a moment.": "تعذّر الوصول إلى {name}. حاول مجددًا بعد قليل.",
-  "The login with {name} did not succeed: {reason}": "لم ينجح تسجيل الدخول عبر {name}: {reason}",
   "You are logged out here. {name} cannot be reached, so you may still be logged in there.":
     "تم تسجيل خروجك هنا. تعذّر الوصول إلى {name}، فقد تكون جلستك هناك ما زالت مفتوحة.",
   "This login is not set up. Ask the people who run this chat.":
@@ -280,7 +279,6 @@ export default {
   "Log out": "تسجيل الخروج",
   "Name or mail address": "الاسم أو البريد الإلكتروني",
   People: "الأشخاص",
-  "No user has this name.": "لا يوجد مستخدم بهذا الاسم.",
   "1 person": "شخص واحد",
   "{count} people": { two: "شخصان", few: "{count} أشخاص", many: "{count} شخصًا", other: "{count} شخص" },
   Search: "بحث",
@@ -515,6 +513,33 @@ export default {
   "The file is larger than the service allows.": "الملف أكبر مما تسمح به الخدمة.",
   "The file cannot be read any more. Choose it again.": "تعذّرت قراءة الملف. اختره مجددًا.",
   "There is no room for more files.": "لا توجد مساحة لملفات أخرى.",
+  "User or mail address": "اسم المستخدم أو عنوان البريد",
+  "This cannot be used. Check what you entered.": "لا يمكن استخدام هذا. تحقّق مما أدخلته.",
+  "This invitation is no longer valid.": "لم تعد هذه الدعوة صالحة.",
+  "This is not switched on here. Ask the people who run this chat.":
+    "هذه الميزة غير مفعّلة هنا. اسأل القائمين على هذه الدردشة.",
+  "The message before this one was not sent.": "لم تُرسل الرسالة السابقة.",
+  "This text is not allowed here.": "هذا النص غير مسموح به هنا.",
+  "The service has no room for anything new now. Try again later.":
+    "لا توجد مساحة في الخدمة لأي جديد الآن. حاول لاحقًا.",
+  "The privacy policy has changed. Reload the page to read it.": "تغيّرت سياسة الخصوصية. أعد تحميل الصفحة لقراءتها.",
+  "This account is deleted.": "هذا الحساب محذوف.",
+  "Nobody can log in now. Please try again later.": "لا يمكن لأحد تسجيل الدخول الآن. حاول لاحقًا.",
+  "The login with {name} did not succeed. Try again, or ask the people who run this chat.":
+    "لم ينجح تسجيل الدخول عبر {name}. حاول مرة أخرى أو اسأل القائمين على هذه الدردشة.",
+  "Only people who are invited": "المدعوون فقط",
+  "People whom an admin lets in": "من يقبلهم مشرف",
+  "Everybody who knows its address": "كل من يعرف عنوانها",
+  "All earlier messages too": "كل الرسائل السابقة أيضًا",
+  "Only messages after they join": "الرسائل بعد انضمامهم فقط",
+  "Who may join": "من يمكنه الانضمام",
+  "What new members read": "ما يقرؤه الأعضاء الجدد",
+  "Nobody is waiting.": "لا أحد ينتظر.",
+  Notices: "تنبيهات",
+  "Removed. The group has too many bans to keep this person out.":
+    "تمت الإزالة. في المجموعة حالات حظر كثيرة، فلا يمكن منع هذا الشخص من العودة.",
+  "Nobody was found. People with whom you share no conversation may be found only by their complete user id.":
+    "لم يُعثر على أحد. من لا تجمعك به محادثة قد لا يظهر إلا بمعرّف المستخدم الكامل.",
   "The user or the password is wrong.": "اسم المستخدم أو كلمة المرور غير صحيحة.",
   "This password is too short, or too easy to guess. Take at least 8 characters, best several words.":
     "كلمة المرور قصيرة أو سهلة التخمين. استخدم 8 أحرف على الأقل، والأفضل عدة كلمات.",
@@ -546,8 +571,6 @@ export default {
     "حسابك مقفل مؤقتًا لاحتمال أن شخصًا آخر استخدمه. تواصل مع المسؤولين.",
   "Your password is no longer valid, because somebody else may know it. Ask whoever runs this service for a new one.":
     "لم تعد كلمة مرورك صالحة لاحتمال أن غيرك يعرفها. اطلب كلمة جديدة من المسؤولين.",
-  "Nobody can log in now, because of a security incident. Please try again later.":
-    "لا يمكن الدخول الآن بسبب حادث أمني. حاول لاحقًا.",
   "You were logged out here. Please log in again.": "سُجّل خروجك هنا. يُرجى الدخول مجددًا.",
   "This version of the app is not let in any more, because it is not safe. Please install the newest one.":
     "لم يعد هذا الإصدار مسموحًا لأنه غير آمن. يُرجى تثبيت أحدث إصدار.",

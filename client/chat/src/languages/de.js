@@ -26,7 +26,6 @@ export default {
   "or with a password": "oder mit Passwort",
   "{name} cannot be reached. Try again in a moment.":
     "{name} ist nicht erreichbar. Versuchen Sie es gleich noch einmal.",
-  "The login with {name} did not succeed: {reason}": "Die Anmeldung mit {name} ist fehlgeschlagen: {reason}",
   "You are logged out here. {name} cannot be reached, so you may still be logged in there.":
     "Hier sind Sie abgemeldet. {name} ist nicht erreichbar, dort sind Sie also vielleicht noch angemeldet.",
   "This login is not set up. Ask the people who run this chat.":
@@ -286,7 +285,6 @@ export default {
   "Log out": "Abmelden",
   "Name or mail address": "Name oder E-Mail-Adresse",
   People: "Personen",
-  "No user has this name.": "Niemand hat diesen Namen.",
   "1 person": "1 Person",
   "{count} people": "{count} Personen",
   Search: "Suchen",
@@ -524,6 +522,35 @@ export default {
   "The file is larger than the service allows.": "Die Datei ist größer, als der Dienst erlaubt.",
   "The file cannot be read any more. Choose it again.": "Die Datei lässt sich nicht mehr lesen. Wählen Sie sie erneut.",
   "There is no room for more files.": "Für weitere Dateien ist kein Platz.",
+  "User or mail address": "Benutzername oder E-Mail-Adresse",
+  "This cannot be used. Check what you entered.": "Das lässt sich nicht verwenden. Bitte die Eingabe prüfen.",
+  "This invitation is no longer valid.": "Diese Einladung gilt nicht mehr.",
+  "This is not switched on here. Ask the people who run this chat.":
+    "Das ist hier nicht eingeschaltet. Die Betreiber dieses Chats helfen weiter.",
+  "The message before this one was not sent.": "Die Nachricht davor wurde nicht gesendet.",
+  "This text is not allowed here.": "Dieser Text ist hier nicht erlaubt.",
+  "The service has no room for anything new now. Try again later.":
+    "Der Dienst hat gerade keinen Platz für Neues. Bitte später noch einmal versuchen.",
+  "The privacy policy has changed. Reload the page to read it.":
+    "Die Datenschutzerklärung hat sich geändert. Zum Lesen bitte die Seite neu laden.",
+  "This account is deleted.": "Dieses Konto ist gelöscht.",
+  "Nobody can log in now. Please try again later.":
+    "Zurzeit kann sich niemand anmelden. Bitte später noch einmal versuchen.",
+  "The login with {name} did not succeed. Try again, or ask the people who run this chat.":
+    "Die Anmeldung mit {name} ist fehlgeschlagen. Bitte noch einmal versuchen oder die Betreiber dieses Chats fragen.",
+  "Only people who are invited": "Nur Eingeladene",
+  "People whom an admin lets in": "Wen ein Admin hereinlässt",
+  "Everybody who knows its address": "Alle, die ihre Adresse kennen",
+  "All earlier messages too": "Auch alle früheren Nachrichten",
+  "Only messages after they join": "Nur Nachrichten nach dem Beitritt",
+  "Who may join": "Wer beitreten darf",
+  "What new members read": "Was neue Mitglieder lesen",
+  "Nobody is waiting.": "Niemand wartet.",
+  Notices: "Mitteilungen",
+  "Removed. The group has too many bans to keep this person out.":
+    "Entfernt. Die Gruppe hat zu viele Sperren, um diese Person fernzuhalten.",
+  "Nobody was found. People with whom you share no conversation may be found only by their complete user id.":
+    "Niemand gefunden. Wer in keiner Ihrer Unterhaltungen ist, lässt sich vielleicht nur mit dem vollständigen Benutzernamen finden.",
   "The user or the password is wrong.": "Benutzername oder Passwort ist falsch.",
   "This password is too short, or too easy to guess. Take at least 8 characters, best several words.":
     "Dieses Passwort ist zu kurz oder zu leicht zu erraten. Nehmen Sie mindestens 8 Zeichen, am besten mehrere Wörter.",
@@ -558,8 +585,6 @@ export default {
     "Ihr Konto ist vorübergehend gesperrt, weil es vielleicht von anderen benutzt wurde. Wenden Sie sich an die Betreiber.",
   "Your password is no longer valid, because somebody else may know it. Ask whoever runs this service for a new one.":
     "Ihr Passwort gilt nicht mehr, weil andere es kennen könnten. Bitten Sie die Betreiber um ein neues.",
-  "Nobody can log in now, because of a security incident. Please try again later.":
-    "Wegen eines Sicherheitsvorfalls ist gerade keine Anmeldung möglich. Bitte versuchen Sie es später.",
   "You were logged out here. Please log in again.": "Sie wurden hier abgemeldet. Bitte melden Sie sich erneut an.",
   "This version of the app is not let in any more, because it is not safe. Please install the newest one.":
     "Diese Version der App ist unsicher und wird nicht mehr zugelassen. Bitte installieren Sie die neueste.",

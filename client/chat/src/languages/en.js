@@ -25,7 +25,6 @@ export default {
   "Log in with {name}": "Log in with {name}",
   "or with a password": "or with a password",
   "{name} cannot be reached. Try again in a moment.": "{name} cannot be reached. Try again in a moment.",
-  "The login with {name} did not succeed: {reason}": "The login with {name} did not succeed: {reason}",
   "You are logged out here. {name} cannot be reached, so you may still be logged in there.":
     "You are logged out here. {name} cannot be reached, so you may still be logged in there.",
   "This login is not set up. Ask the people who run this chat.":
@@ -283,7 +282,6 @@ export default {
   "Log out": "Log out",
   "Name or mail address": "Name or mail address",
   People: "People",
-  "No user has this name.": "No user has this name.",
   "1 person": "1 person",
   "{count} people": "{count} people",
   Search: "Search",
@@ -516,6 +514,34 @@ export default {
   "The file is larger than the service allows.": "The file is larger than the service allows.",
   "The file cannot be read any more. Choose it again.": "The file cannot be read any more. Choose it again.",
   "There is no room for more files.": "There is no room for more files.",
+  "User or mail address": "User or mail address",
+  "This cannot be used. Check what you entered.": "This cannot be used. Check what you entered.",
+  "This invitation is no longer valid.": "This invitation is no longer valid.",
+  "This is not switched on here. Ask the people who run this chat.":
+    "This is not switched on here. Ask the people who run this chat.",
+  "The message before this one was not sent.": "The message before this one was not sent.",
+  "This text is not allowed here.": "This text is not allowed here.",
+  "The service has no room for anything new now. Try again later.":
+    "The service has no room for anything new now. Try again later.",
+  "The privacy policy has changed. Reload the page to read it.":
+    "The privacy policy has changed. Reload the page to read it.",
+  "This account is deleted.": "This account is deleted.",
+  "Nobody can log in now. Please try again later.": "Nobody can log in now. Please try again later.",
+  "The login with {name} did not succeed. Try again, or ask the people who run this chat.":
+    "The login with {name} did not succeed. Try again, or ask the people who run this chat.",
+  "Only people who are invited": "Only people who are invited",
+  "People whom an admin lets in": "People whom an admin lets in",
+  "Everybody who knows its address": "Everybody who knows its address",
+  "All earlier messages too": "All earlier messages too",
+  "Only messages after they join": "Only messages after they join",
+  "Who may join": "Who may join",
+  "What new members read": "What new members read",
+  "Nobody is waiting.": "Nobody is waiting.",
+  Notices: "Notices",
+  "Removed. The group has too many bans to keep this person out.":
+    "Removed. The group has too many bans to keep this person out.",
+  "Nobody was found. People with whom you share no conversation may be found only by their complete user id.":
+    "Nobody was found. People with whom you share no conversation may be found only by their complete user id.",
   "The user or the password is wrong.": "The user or the password is wrong.",
   "This password is too short, or too easy to guess. Take at least 8 characters, best several words.":
     "This password is too short, or too easy to guess. Take at least 8 characters, best several words.",
@@ -549,8 +575,6 @@ export default {
     "Your account is locked for a while, because somebody else may have used it. Ask whoever runs this service.",
   "Your password is no longer valid, because somebody else may know it. Ask whoever runs this service for a new one.":
     "Your password is no longer valid, because somebody else may know it. Ask whoever runs this service for a new one.",
-  "Nobody can log in now, because of a security incident. Please try again later.":
-    "Nobody can log in now, because of a security incident. Please try again later.",
   "You were logged out here. Please log in again.": "You were logged out here. Please log in again.",
   "This version of the app is not let in any more, because it is not safe. Please install the newest one.":
     "This version of the app is not let in any more, because it is not safe. Please install the newest one.",

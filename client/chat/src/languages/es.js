@@ -26,7 +26,6 @@ export default {
   "or with a password": "o con contraseña",
   "{name} cannot be reached. Try again in a moment.":
     "No se puede contactar con {name}. Inténtalo de nuevo en un momento.",
-  "The login with {name} did not succeed: {reason}": "No se pudo iniciar sesión con {name}: {reason}",
   "You are logged out here. {name} cannot be reached, so you may still be logged in there.":
     "Has cerrado la sesión aquí. No se puede contactar con {name}, así que allí puede seguir abierta.",
   "This login is not set up. Ask the people who run this chat.":
@@ -287,7 +286,6 @@ export default {
   "Log out": "Cerrar sesión",
   "Name or mail address": "Nombre o correo electrónico",
   People: "Personas",
-  "No user has this name.": "Nadie tiene este nombre.",
   "1 person": "1 persona",
   "{count} people": "{count} personas",
   Search: "Buscar",
@@ -522,6 +520,34 @@ export default {
   "The file is larger than the service allows.": "El archivo supera el tamaño permitido.",
   "The file cannot be read any more. Choose it again.": "Ya no se puede leer el archivo. Vuelve a elegirlo.",
   "There is no room for more files.": "No queda espacio para más archivos.",
+  "User or mail address": "Usuario o dirección de correo",
+  "This cannot be used. Check what you entered.": "Esto no se puede usar. Revisa lo que has escrito.",
+  "This invitation is no longer valid.": "Esta invitación ya no es válida.",
+  "This is not switched on here. Ask the people who run this chat.":
+    "Esto no está activado aquí. Pregunta a quienes gestionan este chat.",
+  "The message before this one was not sent.": "El mensaje anterior no se envió.",
+  "This text is not allowed here.": "Este texto no está permitido aquí.",
+  "The service has no room for anything new now. Try again later.":
+    "El servicio no tiene espacio para nada nuevo ahora. Inténtalo más tarde.",
+  "The privacy policy has changed. Reload the page to read it.":
+    "La política de privacidad ha cambiado. Recarga la página para leerla.",
+  "This account is deleted.": "Esta cuenta está eliminada.",
+  "Nobody can log in now. Please try again later.": "Nadie puede iniciar sesión ahora. Inténtalo más tarde.",
+  "The login with {name} did not succeed. Try again, or ask the people who run this chat.":
+    "No se pudo iniciar sesión con {name}. Inténtalo de nuevo o pregunta a quienes gestionan este chat.",
+  "Only people who are invited": "Solo personas invitadas",
+  "People whom an admin lets in": "Personas admitidas por un administrador",
+  "Everybody who knows its address": "Cualquiera que conozca su dirección",
+  "All earlier messages too": "También todos los mensajes anteriores",
+  "Only messages after they join": "Solo los mensajes desde que se unen",
+  "Who may join": "Quién puede unirse",
+  "What new members read": "Qué leen los nuevos miembros",
+  "Nobody is waiting.": "Nadie está esperando.",
+  Notices: "Avisos",
+  "Removed. The group has too many bans to keep this person out.":
+    "Se ha quitado. El grupo tiene demasiados bloqueos para impedir que vuelva.",
+  "Nobody was found. People with whom you share no conversation may be found only by their complete user id.":
+    "No se encontró a nadie. Si no compartís ninguna conversación, puede que necesites su identificador de usuario completo.",
   "The user or the password is wrong.": "El usuario o la contraseña son incorrectos.",
   "This password is too short, or too easy to guess. Take at least 8 characters, best several words.":
     "La contraseña es demasiado corta o fácil de adivinar. Usa al menos 8 caracteres, mejor varias palabras.",
@@ -555,8 +581,6 @@ export default {
     "Tu cuenta está bloqueada por un tiempo porque otra persona pudo usarla. Consulta a los responsables.",
   "Your password is no longer valid, because somebody else may know it. Ask whoever runs this service for a new one.":
     "Tu contraseña ya no es válida porque otra persona podría conocerla. Pide una nueva a los responsables.",
-  "Nobody can log in now, because of a security incident. Please try again later.":
-    "Ahora no se puede iniciar sesión por un incidente de seguridad. Inténtalo más tarde.",
   "You were logged out here. Please log in again.": "Se cerró tu sesión aquí. Vuelve a iniciarla.",
   "This version of the app is not let in any more, because it is not safe. Please install the newest one.":
     "Esta versión de la aplicación ya no se admite porque no es segura. Instala la más reciente.",

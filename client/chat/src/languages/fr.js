@@ -25,7 +25,6 @@ export default {
   "Log in with {name}": "Se connecter avec {name}",
   "or with a password": "ou avec un mot de passe",
   "{name} cannot be reached. Try again in a moment.": "{name} est injoignable. Réessayez dans un instant.",
-  "The login with {name} did not succeed: {reason}": "La connexion avec {name} a échoué : {reason}",
   "You are logged out here. {name} cannot be reached, so you may still be logged in there.":
     "Votre session est fermée ici. {name} est injoignable : elle y est peut-être encore ouverte.",
   "This login is not set up. Ask the people who run this chat.":
@@ -285,7 +284,6 @@ export default {
   "Log out": "Se déconnecter",
   "Name or mail address": "Nom ou adresse e-mail",
   People: "Personnes",
-  "No user has this name.": "Personne ne porte ce nom.",
   "1 person": "1 personne",
   "{count} people": "{count} personnes",
   Search: "Rechercher",
@@ -526,6 +524,35 @@ export default {
   "The file is larger than the service allows.": "Le fichier dépasse la taille autorisée.",
   "The file cannot be read any more. Choose it again.": "Le fichier n’est plus lisible. Choisissez-le à nouveau.",
   "There is no room for more files.": "Il n’y a plus de place pour d’autres fichiers.",
+  "User or mail address": "Identifiant ou adresse e-mail",
+  "This cannot be used. Check what you entered.": "Cette saisie est inutilisable. Vérifiez-la.",
+  "This invitation is no longer valid.": "Cette invitation n’est plus valable.",
+  "This is not switched on here. Ask the people who run this chat.":
+    "Cette fonction n’est pas activée ici. Adressez-vous aux responsables de ce chat.",
+  "The message before this one was not sent.": "Le message précédent n’a pas été envoyé.",
+  "This text is not allowed here.": "Ce texte n’est pas autorisé ici.",
+  "The service has no room for anything new now. Try again later.":
+    "Le service n’a plus de place pour le moment. Réessayez plus tard.",
+  "The privacy policy has changed. Reload the page to read it.":
+    "La politique de confidentialité a changé. Rechargez la page pour la lire.",
+  "This account is deleted.": "Ce compte est supprimé.",
+  "Nobody can log in now. Please try again later.":
+    "Personne ne peut se connecter pour le moment. Réessayez plus tard.",
+  "The login with {name} did not succeed. Try again, or ask the people who run this chat.":
+    "La connexion avec {name} a échoué. Réessayez ou adressez-vous aux responsables de ce chat.",
+  "Only people who are invited": "Seulement les personnes invitées",
+  "People whom an admin lets in": "Les personnes admises par un admin",
+  "Everybody who knows its address": "Toute personne qui connaît son adresse",
+  "All earlier messages too": "Aussi tous les messages précédents",
+  "Only messages after they join": "Seulement les messages après leur arrivée",
+  "Who may join": "Qui peut rejoindre le groupe",
+  "What new members read": "Ce que lisent les nouveaux membres",
+  "Nobody is waiting.": "Personne n’attend.",
+  Notices: "Avis",
+  "Removed. The group has too many bans to keep this person out.":
+    "Personne retirée. Le groupe compte trop d’exclusions pour l’empêcher de revenir.",
+  "Nobody was found. People with whom you share no conversation may be found only by their complete user id.":
+    "Personne n’a été trouvé. Sans conversation en commun, il faut peut-être saisir l’identifiant complet.",
   "The user or the password is wrong.": "L’identifiant ou le mot de passe est incorrect.",
   "This password is too short, or too easy to guess. Take at least 8 characters, best several words.":
     "Ce mot de passe est trop court ou trop facile à deviner. Prenez au moins 8 caractères, de préférence plusieurs mots.",
@@ -559,8 +586,6 @@ export default {
     "Votre compte est verrouillé pour un temps, car un tiers l’a peut-être utilisé. Adressez-vous aux responsables.",
   "Your password is no longer valid, because somebody else may know it. Ask whoever runs this service for a new one.":
     "Votre mot de passe n’est plus valable, car un tiers pourrait le connaître. Demandez-en un nouveau aux responsables.",
-  "Nobody can log in now, because of a security incident. Please try again later.":
-    "Aucune connexion n’est possible en raison d’un incident de sécurité. Réessayez plus tard.",
   "You were logged out here. Please log in again.": "Votre session a été fermée ici. Veuillez vous reconnecter.",
   "This version of the app is not let in any more, because it is not safe. Please install the newest one.":
     "Cette version de l’application n’est plus admise, car elle n’est pas sûre. Installez la plus récente.",

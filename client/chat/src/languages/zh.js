@@ -25,7 +25,6 @@ export default {
   "Log in with {name}": "通过 {name} 登录",
   "or with a password": "或使用密码",
   "{name} cannot be reached. Try again in a moment.": "无法连接 {name}，请稍后重试。",
-  "The login with {name} did not succeed: {reason}": "通过 {name} 登录失败：{reason}",
   "You are logged out here. {name} cannot be reached, so you may still be logged in there.":
     "您已在此登出。由于无法连接 {name}，您在那里可能仍处于登录状态。",
   "This login is not set up. Ask the people who run this chat.": "此登录方式尚未设置，请联系本聊天的管理人员。",
@@ -271,7 +270,6 @@ export default {
   "Log out": "登出",
   "Name or mail address": "姓名或邮箱地址",
   People: "联系人",
-  "No user has this name.": "这里没有叫这个名字的人。",
   "1 person": "1 人",
   "{count} people": "{count} 人",
   Search: "搜索",
@@ -499,6 +497,30 @@ export default {
   "The file is larger than the service allows.": "文件超过服务允许的大小。",
   "The file cannot be read any more. Choose it again.": "无法读取文件，请重新选择。",
   "There is no room for more files.": "没有空间存放更多文件。",
+  "User or mail address": "用户名或邮箱地址",
+  "This cannot be used. Check what you entered.": "无法使用此内容，请检查输入。",
+  "This invitation is no longer valid.": "此邀请已失效。",
+  "This is not switched on here. Ask the people who run this chat.": "此功能尚未开启，请联系聊天管理员。",
+  "The message before this one was not sent.": "上一条消息未发送。",
+  "This text is not allowed here.": "此处不允许发送该内容。",
+  "The service has no room for anything new now. Try again later.": "服务暂时没有存储空间，请稍后再试。",
+  "The privacy policy has changed. Reload the page to read it.": "隐私政策已更新，请刷新页面后阅读。",
+  "This account is deleted.": "此账号已删除。",
+  "Nobody can log in now. Please try again later.": "目前无法登录，请稍后再试。",
+  "The login with {name} did not succeed. Try again, or ask the people who run this chat.":
+    "通过 {name} 登录失败。请重试，或联系聊天管理员。",
+  "Only people who are invited": "仅受邀者",
+  "People whom an admin lets in": "经管理员批准的人",
+  "Everybody who knows its address": "任何知道群地址的人",
+  "All earlier messages too": "包括所有历史消息",
+  "Only messages after they join": "仅加入后的消息",
+  "Who may join": "谁可以加入",
+  "What new members read": "新成员可见内容",
+  "Nobody is waiting.": "没有待处理的申请。",
+  Notices: "通知",
+  "Removed. The group has too many bans to keep this person out.": "已移除。群的封禁名单已满，无法阻止此人再次加入。",
+  "Nobody was found. People with whom you share no conversation may be found only by their complete user id.":
+    "没有找到。与你没有共同会话的人，可能只能通过完整的用户 ID 找到。",
   "The user or the password is wrong.": "用户名或密码错误。",
   "This password is too short, or too easy to guess. Take at least 8 characters, best several words.":
     "密码太短或太容易猜到。请至少使用 8 个字符，最好由几个词组成。",
@@ -529,8 +551,6 @@ export default {
     "您的账号可能被他人使用，已暂时锁定。请联系管理员。",
   "Your password is no longer valid, because somebody else may know it. Ask whoever runs this service for a new one.":
     "您的密码可能已被他人知晓，已失效。请联系管理员重新设置。",
-  "Nobody can log in now, because of a security incident. Please try again later.":
-    "由于安全事件，目前无法登录。请稍后再试。",
   "You were logged out here. Please log in again.": "您已在此登出，请重新登录。",
   "This version of the app is not let in any more, because it is not safe. Please install the newest one.":
     "此版本的应用不安全，已不允许登录。请安装最新版本。",

@@ -15,13 +15,22 @@ import { refusal } from "../words.js";
 const tab = memory("/provider");
 
 /** These mean the same after any login. */
-const PLAIN_REFUSALS = ["account_erasing", "client_not_registered", "overloaded", "rate_limited", "user_deactivated"];
+const PLAIN_REFUSALS = [
+  "account_erasing",
+  "app_frozen",
+  "client_not_registered",
+  "overloaded",
+  "rate_limited",
+  "user_deactivated",
+];
 
 /** @param {any} error @param {Provider} provider */
 function providerRefusal(error, { name }) {
   if (PLAIN_REFUSALS.includes(error.name)) return refusal(error);
   if (error.name === "unavailable") return t("{name} cannot be reached. Try again in a moment.", { name });
-  return t("The login with {name} did not succeed: {reason}", { name, reason: error.message || error.name });
+  // The reason is about the provider's settings, so it is for whoever is asked for help.
+  console.warn("Campanile:", error.message || error.name);
+  return t("The login with {name} did not succeed. Try again, or ask the people who run this chat.", { name });
 }
 
 /** Throws the sentence that says why the tab stays here. @param {AppAddress} address @param {Provider} provider @param {Wishes} wishes */

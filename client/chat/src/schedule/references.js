@@ -3,7 +3,7 @@
 
 import { make } from "../dom.js";
 import { t } from "../language.js";
-import { isolated } from "../people.js";
+import { isolated, SYSTEM } from "../people.js";
 import { whereIs } from "../place.js";
 import { titleOf } from "../titles.js";
 import { failureOf, namesIn, noteOf, quoteOf } from "./quotes.js";
@@ -11,6 +11,9 @@ import { failureOf, namesIn, noteOf, quoteOf } from "./quotes.js";
 /** @import { ChatClient, Message } from "@campanile/client" */
 /** @import { Kept } from "./quotes.js" */
 /** @import { Schedule } from "./schedule.js" */
+
+/** @param {Schedule["later"]} later @param {Pick<Message, "id">} notice */
+export const itemOfNotice = (later, { id }) => later.get().items.find((item) => id === `${SYSTEM}/${item.id}`);
 
 /** @param {ChatClient} client @param {Schedule} schedule @param {() => void} changed */
 export function makeReferences(client, schedule, changed) {
@@ -21,7 +24,7 @@ export function makeReferences(client, schedule, changed) {
 
   /** @param {Message} message @returns {Kept | undefined} */
   function itemOf({ id, conversation, seq = 0, from, forwardedFrom, text }) {
-    if (from === "system") return later.get().items.find((item) => id === `system/${item.id}`);
+    if (from === SYSTEM) return itemOfNotice(later, { id });
     const isNote = forwardedFrom === client.user && conversation === client.conversationId({ user: client.user });
     if (!isNote || !text.startsWith("🔖") || !later.get().available) return undefined;
     schedule.watchSaved();

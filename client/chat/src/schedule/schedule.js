@@ -4,10 +4,11 @@
 import { createLater, createSaved } from "@campanile/client";
 import { iconButton, make, set, tell } from "../dom.js";
 import { number, t } from "../language.js";
+import { inShort } from "../message.js";
 import { addStyles } from "../styles.js";
 import { needsUser, showOverview } from "./overview.js";
 import { quoteOf } from "./quotes.js";
-import { makeReferences } from "./references.js";
+import { itemOfNotice, makeReferences } from "./references.js";
 import css from "./schedule.css";
 import { makeSendLater } from "./send-later.js";
 import { dueText } from "./times.js";
@@ -66,6 +67,12 @@ export function makeSchedule(client, { at, only, open, signal }) {
     makeSendLater: (field) => makeSendLater(client, schedule, field),
     /** @param {() => void} drawSoon */
     makeReferences: (drawSoon) => makeReferences(client, schedule, drawSoon),
+    /** For a notification. @param {Message} message */
+    reminderIn(message) {
+      const item = itemOfNotice(later, message);
+      if (item?.kind !== "reminder") return undefined;
+      return [item.note, item.message && inShort(client, item.message)].filter(Boolean).join("\n");
+    },
     /** For a message's menu. A chat without a list has no place where a reminder could arrive. @param {Message} message */
     actions: (message) => (only || !later.get().available ? [] : actionsOf(client, schedule, message)),
   };

@@ -257,7 +257,8 @@ export class List {
     if (last && last.seq === target) conversation.last = changed(last, event, user);
     // It may have been unread, or the last one.
     if (/^(recalled|expired)$/.test(event.event)) isKnown &&= target <= view.read && target !== last?.seq;
-    if (!isKnown) this.look();
+    // A ban does not say whether the user was a member.
+    if (!isKnown || event.event === "banned") this.look();
     if (isAside) return this.update(conversation, { head: seq });
     const changes = event.event === "message" ? this.#message(conversation, event) : this.#member(view, event);
     // Imported messages, and the other events of an import, may be older than those before them.

@@ -37,6 +37,7 @@ export class People {
     const before = this.profiles.get(user);
     this.profiles.delete(user);
     if (profile) this.profiles.set(user, stable(before, profile));
+    if (this.profiles.get(user) !== before) this.#store.version += 1;
     if (this.profiles.size > PROFILES_MOST) this.profiles.delete(this.profiles.keys().next().value ?? "");
     const conversation = this.#store.conversation(conversationId(this.#store.user, { user }));
     this.#store.list.update(conversation, { title: profile?.name || user, avatar: profile?.avatar || undefined });

@@ -131,6 +131,7 @@ export class Store {
     if (list.order.length > items || (conversations.length && !items)) return list.load(list.order.length);
     list.loading = false;
     list.hasMore = items < conversations.length;
+    list.changed();
     list.total();
   }
 

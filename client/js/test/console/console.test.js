@@ -177,7 +177,7 @@ task("who logged in is found, and a correction is answered", async (desk) => {
   const person = await browser.newPage({ ignoreHTTPSErrors: true, locale: "en" });
   person.setDefaultTimeout(PATIENCE_MS);
   const enter = async () => {
-    await person.getByLabel("User", { exact: true }).fill("carol");
+    await person.getByLabel("User or mail address").fill("carol");
     await person.getByLabel("Password").fill(PASSWORD);
     await person.getByRole("button", { name: "Show my data" }).click();
   };

@@ -26,6 +26,13 @@ test("the list has names, what was said last, and what is unread", () => {
   assert.equal(talk.store.getConversation(TEAM).title, "Team");
 });
 
+test("a user without conversations stops waiting for the list", () => {
+  const talk = new Talk();
+  assert.ok(talk.store.getConversations().loading);
+  talk.up([]);
+  assert.deepEqual(talk.store.getConversations(), { items: [], hasMore: false, loading: false });
+});
+
 test("what is read is told at most once a second, and holds on all devices", () => {
   const talk = new Talk();
   talk.up([line(BOB, 0)]);

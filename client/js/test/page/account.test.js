@@ -68,7 +68,7 @@ test("people are found by name, and nobody is offered who does not exist", { ski
   await page.getByRole("button", { name: "New conversation", exact: true }).first().click();
   const field = page.getByLabel("With whom?");
   await field.fill("Nobody");
-  await page.getByText("No user has this name.").waitFor();
+  await page.getByText("only by their complete user id.").waitFor();
   await page.keyboard.press("Enter");
   // Two of one name: the id says which one.
   await field.fill("jurgen");

@@ -36,7 +36,7 @@ async function fill(she, selector, text) {
 /** Its buttons move until all of it is loaded. */
 async function openDetails(she) {
   await she.press("#details");
-  await she.see("dialog:has(.members li) .findable");
+  await she.see("dialog:has(.members li) .access");
 }
 
 async function asks(she, support, id) {
@@ -115,6 +115,6 @@ async function findsAGroup(she, { backend, support, user }) {
   await support.request({ type: "set_role", group, user, role: "owner" });
   await she.see(".note", "the owner");
   await openDetails(she);
-  await she.see(".findable input:checked", "", (box) => box.click());
+  await she.see(".access input:checked", "", (box) => box.click());
   await she.see(".note", "You removed the group from the search");
 }

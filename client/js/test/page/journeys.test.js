@@ -384,7 +384,7 @@ test("two people chat, send files, and run a group", { skip }, async (t) => {
   const button = (name) => page.getByRole("button", { name, exact: true });
   await page.locator("#new").click();
   await page.getByLabel("With whom?").fill("nobody");
-  await page.getByText("No user has this name.").waitFor();
+  await page.getByText("only by their complete user id.").waitFor();
   await page.getByLabel("As a group").check();
   await page.getByLabel("With whom?").fill("okafor");
   await page.keyboard.press("Enter");

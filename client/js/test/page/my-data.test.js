@@ -98,6 +98,36 @@ test("a forgotten password, a lost phone, a copy, a new name, and the end", { sk
   assert.deepEqual(problems, []);
 });
 
+test("a mail address logs in, and whatever else is typed gets one plain sentence", { skip }, async () => {
+  const headers = { authorization: `Bearer ${dev.api_key}`, "content-type": "application/json" };
+  const password = "bells ring at noon";
+  const users = [{ user: "u-7", name: "Jürgen Müller", mail_address: "j.mueller@example.org", password }];
+  const added = await fetch(`${dev.api}/users/import`, { method: "POST", headers, body: JSON.stringify({ users }) });
+  assert.equal(added.status, 200);
+  for (const [path, inside] of [
+    ["/", "#me"],
+    ["/my-data", "#all"],
+  ]) {
+    const page = await newPage(browser, { locale: "en" });
+    const enter = async (/** @type {string} */ user) => {
+      await page.goto(new URL(path, dev.page).href);
+      await page.getByLabel("User or mail address").fill(user);
+      await page.getByLabel("Password", { exact: true }).fill(password);
+      await page.keyboard.press("Enter");
+    };
+    for (const typed of ["Jürgen Müller", "nobody@example.org"]) {
+      await enter(typed);
+      await page.getByText("The user or the password is wrong.", { exact: true }).waitFor();
+      assert.equal(await page.getByText("Connecting…").count(), 0);
+    }
+    await enter("J.Mueller@example.org");
+    await page.locator(inside).waitFor();
+    if (path !== "/") continue;
+    await page.reload();
+    await page.locator("#me", { hasText: "Jürgen Müller" }).waitFor();
+  }
+});
+
 test("only pages that an app names may frame it", { skip }, async () => {
   const policy = async (/** @type {string} */ from) =>
     (await fetch(new URL(`/my-data?from=${from}`, dev.page))).headers.get("content-security-policy");

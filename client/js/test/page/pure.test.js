@@ -109,8 +109,9 @@ test("refusals and changes are sentences", () => {
   assert.equal(refusal({ name: "user_not_found" }), "There is no such user. Check the name.");
   assert.equal(
     refusal({ name: "from_the_future", message: "the bell is cracked", code: 9 }),
-    "the bell is cracked (9)",
+    "Something went wrong. Try again. (9)",
   );
+  assert.equal(refusal({ name: "message_refused", message: "No prices here." }), "No prices here.");
   const added = changeParts({ event: "joined", by: "alice", users: ["bob", "carol"] });
   const said = added.map((/** @type {any} */ part) => part.user ?? part).join("");
   assert.equal(said, "alice added bob and carol");

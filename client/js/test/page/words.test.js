@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import { readdir, readFile } from "node:fs/promises";
 import { test } from "node:test";
 import { bestLanguage, counted, setLanguage } from "../../../chat/src/language.js";
+import { refusal } from "../../../chat/src/words.js";
 
 const chat = new URL("../../../chat/", import.meta.url);
 const rust = new URL("../../../../node/server/src/", import.meta.url);
@@ -57,15 +58,9 @@ async function saidIn(folder) {
   return said.filter((text) => text === ", " || (/[a-z]{2}/i.test(text) && text !== "Campanile"));
 }
 
-// What the service says itself to those who are held back: a text goes on behind a backslash at the end of its line.
-const held = await readFile(new URL("people/containment/words.rs", rust), "utf8");
-const heldBack = strings(held.slice(0, held.indexOf("#[cfg(test)]")).replace(/\\\n\s*/g, "")).filter((text) =>
-  text.includes(" "),
-);
 const sentences = new Set([
   ...FROM_SERVICE,
   ", ",
-  ...heldBack,
   ...(await saidIn(new URL("src/", chat))),
   ...(await saidIn(new URL("page/", chat))),
 ]);
@@ -90,6 +85,26 @@ test("each language has every sentence, with the same values", async () => {
     assertSame(sentences, words, file);
     for (const [key, forms] of Object.entries(words))
       assert.deepEqual(values(forms.other ?? forms), values(key), `${file}: ${key}`);
+  }
+});
+
+/** Only a faulty program causes them, or they go to backends and staff. */
+const NOT_FOR_USERS = `account_exists app_exists app_not_found bad_api_key factor_setup_required group_exists id_conflict internal
+  malformed_frame missing_scope no_such_resource out_of_order request_not_found seq_beyond_head token_not_yet_valid unsupported_frame`;
+
+test("each error of the catalogue is a sentence in the reader's language, and never the text for programmers", async () => {
+  const catalogue = await readFile(new URL("../../chat/protocol/src/errors.rs", new URL("../", rust)), "utf8");
+  const errors = [...catalogue.matchAll(/^ +\w+ = (\d+), "(\w+)"/gm)].map(([, code, name]) => ({ code: +code, name }));
+  assert.ok(errors.length > 70);
+  const message = "the app has a field `auth` that is not valid";
+  for (const language of ["ar", "de", "es", "fr", "zh", "en"]) {
+    await setLanguage(language);
+    const translated = Object.values((await import(new URL(`src/languages/${language}.js`, chat).href)).default);
+    const unexplained = errors.filter((error) => !translated.includes(refusal({ ...error, message })));
+    assert.deepEqual(unexplained.map(({ name }) => name).sort(), NOT_FOR_USERS.split(/\s+/), language);
+    for (const error of unexplained) assert.equal(refusal({ ...error, message }), `${refusal()} (${error.code})`);
+    for (const error of [new TypeError(message), { name: "constructor", message }])
+      assert.equal(refusal(error), refusal());
   }
 });
 

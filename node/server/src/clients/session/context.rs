@@ -208,10 +208,10 @@ impl SessionContext {
         }
     }
 
-    fn log_error(&self, SentError { code, message, trace_id, is_about_login }: &SentError) {
+    fn log_error(&self, SentError { code, message, trace_id, is_reported }: &SentError) {
         log_code(*code, trace_id);
         // A challenge is no refusal: the client solves it.
-        if !is_about_login && *code != ErrorCode::ChallengeRequired && refusal_log::is_enabled() {
+        if *is_reported && *code != ErrorCode::ChallengeRequired && refusal_log::is_enabled() {
             let user = self.user.borrow();
             let user = user.as_ref().map(|user| user.identity.user.as_str());
             refusal_log::request(user, *code, message);

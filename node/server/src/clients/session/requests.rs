@@ -132,6 +132,17 @@ pub(crate) enum PageRequest {
     },
 }
 
+impl PageRequest {
+    pub(super) fn is_private_chat_of(&self, user: &UserId) -> bool {
+        match self {
+            Self::History { conversation, .. }
+            | Self::Pins { conversation, .. }
+            | Self::Threads(ThreadRead::Main { conversation, .. }) => conversation.peer_of(user).is_some(),
+            _ => false,
+        }
+    }
+}
+
 /// A request, by the part of the server that handles it.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Route {

@@ -1,5 +1,5 @@
-import "./page/kit-K6E7QLMC.js";
-import "./page/chunk-HFT6ELF3.js";
-import "./page/chunk-TUUZPY4V.js";
-import "./page/chunk-4SCEH22X.js";
-import "./page/chunk-24TPKR6P.js";
+import "./page/kit-USHDAGZV.js";
+import "./page/chunk-BM32MR5A.js";
+import "./page/chunk-QVNRG5AG.js";
+import "./page/chunk-TZABJJC4.js";
+import "./page/chunk-2R5WTLV4.js";

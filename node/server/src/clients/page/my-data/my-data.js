@@ -8,7 +8,7 @@ import { frameRefusal, isFramed } from "#chat/framing.js";
 import { bestLanguage, setLanguage, t, translate } from "#chat/language.js";
 import { backFromProvider, offerProviders, providersOf } from "#chat/login/providers.js";
 import { socketAddress } from "#chat/service.js";
-import { directoryOutage, refusal } from "#chat/words.js";
+import { directoryOutage, loginRefusal, refusal } from "#chat/words.js";
 import { copies } from "./copies.js";
 import { deletion, leaving } from "./deletion.js";
 import { devices } from "./devices.js";
@@ -86,13 +86,13 @@ async function admit(client, login, app = login.app) {
 }
 
 /** @param {Login} login @param {any} connection */
-function ended(login, { reason, error }) {
+function ended(login, { error }) {
   const { name, user: owner } = error ?? {};
   at("enter").elements.user.value = login.provider ? "" : login.user;
   // The page closed it itself.
   if (!error || name === "closed") return;
   if (error.factor) return openWithFactor(login, error.factor);
-  // A name in a directory may differ from the id altogether.
+  // A mail address or a name in a directory differs from the id altogether.
   if (name === "wrong_user" && owner && (login.password || owner.toLowerCase() === login.user.toLowerCase()))
     return open({ ...login, user: owner, secret: error.secret });
   if (name === "account_erasing") return leaving(login, open);
@@ -106,7 +106,7 @@ function ended(login, { reason, error }) {
     setStaying(login, false);
     return askForLogin(t("Please log in again."));
   }
-  askForLogin(refusal(error) || reason);
+  askForLogin(login.password ? loginRefusal(error) : refusal(error));
 }
 
 /** @param {Login} login @param {import("@campanile/client").FactorOffer} offer */

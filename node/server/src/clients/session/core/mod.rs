@@ -226,6 +226,8 @@ pub(super) struct SessionCore {
     read_in_flight: bool,
     /// The read that is in flight is for a page that the client requested.
     page_in_flight: bool,
+    /// That page is of one of the user's own private chats, which does not exist before its first message.
+    page_may_be_missing: bool,
     counters: Counters,
     usage: SessionUsage,
     /// Errors sent since the last step. Drained for the log.
@@ -264,6 +266,7 @@ impl SessionCore {
             pending_pages: VecDeque::new(),
             read_in_flight: false,
             page_in_flight: false,
+            page_may_be_missing: false,
             counters: Counters::default(),
             usage: SessionUsage::default(),
             sent_errors: Vec::new(),
@@ -416,6 +419,9 @@ impl SessionCore {
             Ok(frames) => frames.into_iter().for_each(|frame| self.write_encoded(frame)),
             Err(code) => {
                 self.send_error(Some(re), code, "the page cannot be read", None);
+                if code == ErrorCode::NotAMember && self.page_may_be_missing {
+                    self.leave_unreported();
+                }
             }
         }
     }
@@ -491,6 +497,7 @@ impl SessionCore {
         if let Some((re, page)) = self.pending_pages.pop_front() {
             self.read_in_flight = true;
             self.page_in_flight = true;
+            self.page_may_be_missing = self.user.as_ref().is_some_and(|user| page.is_private_chat_of(user));
             self.effects.push(SessionEffect::ReadPage { re, page });
         } else if let Some((conversation, after)) = self.cursors.next_to_read() {
             self.read_in_flight = true;

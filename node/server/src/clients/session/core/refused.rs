@@ -26,8 +26,8 @@ pub(in crate::clients::session) struct SentError {
     pub(in crate::clients::session) code: ErrorCode,
     pub(in crate::clients::session) message: String,
     pub(in crate::clients::session) trace_id: String,
-    /// The check of the credentials has logged the refusal.
-    pub(in crate::clients::session) is_about_login: bool,
+    /// False if the check of the credentials has logged the refusal, or if the client did nothing wrong.
+    pub(in crate::clients::session) is_reported: bool,
 }
 
 impl SessionCore {
@@ -116,8 +116,13 @@ impl SessionCore {
     /// Rejects credentials.
     pub(super) fn refuse_login(&mut self, re: u64, code: ErrorCode, message: &str, retry_after_ms: Option<u64>) {
         self.send_error(Some(re), code, message, retry_after_ms);
+        self.leave_unreported();
+    }
+
+    /// Keeps the error that was sent last out of the log of refusals.
+    pub(super) fn leave_unreported(&mut self) {
         if let Some(sent) = self.sent_errors.last_mut() {
-            sent.is_about_login = true;
+            sent.is_reported = false;
         }
     }
 
@@ -144,7 +149,7 @@ impl SessionCore {
             code,
             message: message.to_owned(),
             trace_id: trace_id.clone(),
-            is_about_login: false,
+            is_reported: true,
         });
         let mut error = WireError::new(code, message, trace_id);
         extend(&mut error);

@@ -441,6 +441,18 @@ fn pages_are_read_one_at_a_time() {
 }
 
 #[test]
+fn opening_a_new_private_chat_is_not_reported_as_a_refusal() {
+    for (conversation, is_reported) in [("p:alice:bob", false), ("p:bob:carol", true)] {
+        let mut core = ready();
+        core.on_text(0, &format!(r#"{{"id":4,"type":"history","conversation":"{conversation}"}}"#));
+        take_effects(&mut core);
+        core.page_read(4, Err(ErrorCode::NotAMember));
+        assert_eq!(take_effects(&mut core).0, ["error:not_a_member"]);
+        assert_eq!(core.take_errors().pop().unwrap().is_reported, is_reported, "{conversation}");
+    }
+}
+
+#[test]
 fn a_silent_connection_is_pinged_and_then_dead_and_a_stuck_one_is_cut() {
     let mut core = live(0);
     core.tick(limits::HEARTBEAT_MS, 0, 0);

@@ -1,0 +1,275 @@
+// What a new user meets first, on real nodes: an empty account, a first group, a second tab, and the death of a node.
+
+import assert from "node:assert/strict";
+import { readdirSync, readFileSync } from "node:fs";
+import { join } from "node:path";
+import { after, before, test } from "node:test";
+import { WebSocket } from "ws";
+import { NODE_PAGE } from "../../../chat/scripts/bundle.js";
+import { Server, signToken } from "../../../node/src/index.js";
+import { blockWith, codeBlocks } from "../../../react/test/guide/page.js";
+import { createClient, createLater } from "../../src/index.js";
+import { launch, noBrowser } from "../chromium.js";
+import { startCluster } from "../console/cluster.js";
+import { noNode, startNode, until } from "../node.js";
+import { enter, inspect, newPage, PATIENCE_MS, row } from "./browser.js";
+import { photograph } from "./photograph.js";
+import { serveFiles } from "./server.js";
+
+const skip = noNode || noBrowser;
+let dev;
+let backend;
+/** @type {import("playwright-core").Browser} */
+let browser;
+
+before(async () => {
+  if (skip) return;
+  [dev, browser] = await Promise.all([startNode(), launch()]);
+  backend = new Server({ url: new URL(dev.api).origin, apiKey: dev.api_key });
+});
+after(async () => {
+  await browser?.close();
+  await dev?.stop();
+});
+
+/** A new account, with a client of its own beside any page. */
+async function newUser(t, user) {
+  await backend.importUsers([{ user }]);
+  const token = signToken({ key: readFileSync(dev.token_key_file, "utf8"), app: "main", user });
+  const client = createClient({ url: dev.client, user, getToken: () => token, WebSocket });
+  client.connect();
+  t.after(() => client.close());
+  return { user, token, client };
+}
+
+async function pageOf(t, options) {
+  const { page } = await enter(browser, { url: dev.page, ...options });
+  t.after(() => page.context().close());
+  return page;
+}
+
+const button = (page, name) => page.getByRole("button", { name, exact: true }).first();
+const see = (page, text) => page.getByText(text).first().waitFor();
+
+async function write(page, text) {
+  await page.getByRole("textbox", { name: "Message" }).first().fill(text);
+  await page.keyboard.press("Enter");
+}
+
+async function sendPhoto(page) {
+  const buffer = await photograph(page, 640, 480);
+  await page.locator("input[type=file]").setInputFiles({ name: "tower.jpg", mimeType: "image/jpeg", buffer });
+  await write(page, "The tower");
+}
+
+test("each view of the kit is right when it is empty, has one item, and has lost it", { skip }, async (t) => {
+  const { user, token, client } = await newUser(t, "nina");
+  const manual = codeBlocks(new URL("../../../../docs/build/kit.md", import.meta.url));
+  const lines = blockWith(manual, "html", "kit.js").replace("https://chat.example.org/", dev.page);
+  const files = new Map([
+    ["index.html", `<!doctype html><html lang="en">${lines.replace("carol", user)}`],
+    ["chat-token", token],
+  ]);
+  const site = await serveFiles(files, () => "default-src * data: blob:");
+  const page = await newPage(browser);
+  t.after(() => page.context().close().then(site.close));
+  await page.goto(site.url);
+
+  const inDialog = (text) => see(page.locator("#dialog"), text);
+  async function allViewsShow({ list, threads, scheduled, reminders, saved }) {
+    await see(page.locator("nav"), list);
+    await page.locator("#threads").click();
+    await inDialog(threads);
+    await page.keyboard.press("Escape");
+    await page.locator("#later").click();
+    for (const [tab, text] of Object.entries({ Scheduled: scheduled, Reminders: reminders, Saved: saved })) {
+      await page.locator(".kinds button", { hasText: tab }).click();
+      await inDialog(text);
+    }
+    await page.keyboard.press("Escape");
+  }
+  async function allViewsAreEmpty() {
+    await see(page, "No conversations yet?");
+    await allViewsShow({
+      list: "Your conversations will stand here.",
+      threads: "Threads that you answer in",
+      scheduled: "To send a message later",
+      reminders: "To be reminded",
+      saved: "To save a message",
+    });
+    await page.locator("#search").fill("rope");
+    await see(page, "Nothing found.");
+    await page.locator("#search").fill("");
+  }
+  await allViewsAreEmpty();
+
+  const group = crypto.randomUUID();
+  await backend.createGroup({ group, name: "Tower", owner: "bob", members: [user] });
+  const first = await backend.send({ group }, "Who has the rope?", { from: "bob" });
+  await backend.send({ group }, "You do", { from: "bob", thread: first.seq, mentions: { users: [user] } });
+  const later = createLater(client);
+  const tomorrow = Date.now() + 86_400_000;
+  const putOff = [
+    await later.schedule(first.conversation, "Good morning", tomorrow),
+    await later.remind(first, tomorrow, "Fetch it"),
+  ];
+  await allViewsShow({
+    list: "Tower",
+    threads: "Who has the rope?",
+    scheduled: "Good morning",
+    reminders: "Fetch it",
+    saved: "To save a message",
+  });
+  await page.locator("#search").fill("rope");
+  await see(page.locator("nav"), "Who has the rope?");
+  await page.locator("#search").fill("");
+
+  for (const item of putOff) await later.withdraw(item);
+  await client.leave(group);
+  await allViewsAreEmpty();
+});
+
+test("a group is for those who are invited, until its owner opens it, and never for the removed", {
+  skip,
+}, async (t) => {
+  const [olga, mia, sam] = await Promise.all(["olga", "mia", "sam"].map((user) => newUser(t, user)));
+  const page = await pageOf(t, olga);
+  await page.locator("#new").click();
+  await page.getByLabel("As a group").check();
+  await page.getByLabel("With whom?").fill("mia");
+  await page.keyboard.press("Enter");
+  await button(page, "Leave out mia").waitFor();
+  await page.getByLabel("Name of the group").fill("Salaries");
+  await page.keyboard.press("Enter");
+  await see(page, "You created the group");
+  await write(page, "Only for us");
+  const [, group] = /chat=g:([\w-]+)/.exec(page.url());
+  const join = ({ client }) => client.request({ type: "join", group });
+  await assert.rejects(join(sam), { name: "not_a_member" });
+
+  const hers = await pageOf(t, mia);
+  await row(hers, "Salaries").click();
+  await button(hers, "Details of the conversation").click();
+  await see(hers, "Only people who are invited");
+  await see(hers, "All earlier messages too");
+  assert.equal(await hers.locator(".access select").count(), 0);
+
+  await button(page, "Details of the conversation").click();
+  await button(page, "Manage mia").click();
+  await button(page, "Remove").click();
+  await button(page, "Remove from the group?").click();
+  await see(hers, "No conversations yet?");
+  await page.locator("#state", { hasText: "1 member" }).waitFor();
+
+  await page.getByLabel("What new members read").selectOption("Only messages after they join");
+  await page.getByLabel("Who may join").selectOption("Everybody who knows its address");
+  await see(page, "All users can then join it.");
+  await assert.rejects(join(mia), { name: "banned" });
+  await join(sam);
+  const { events } = await sam.client.request({ type: "history", conversation: `g:${group}` });
+  assert.deepEqual(
+    events.map(({ event }) => event),
+    ["joined"],
+  );
+
+  await page.getByLabel("Add a member").fill("mia");
+  await page.keyboard.press("Enter");
+  await row(hers, "Salaries").waitFor();
+  await inspect(page, "who may join");
+});
+
+test("notifications stay on in a new tab, and a reminder says what it is about", { skip }, async (t) => {
+  const { user, token, client } = await newUser(t, "rita");
+  const first = await newPage(browser);
+  const context = first.context();
+  t.after(() => context.close());
+  // A browser without a window shows none, and its pages always have the focus.
+  await context.addInitScript(() => {
+    document.hasFocus = () => false;
+    window.Notification = class {
+      static permission = "granted";
+      static requestPermission = async () => "granted";
+      constructor(title, { body }) {
+        window.notified = { title, body };
+      }
+    };
+  });
+  const openSettings = async (page) => {
+    await page.goto(`${dev.page}#${new URLSearchParams({ user, token })}`);
+    await page.locator("#me").click();
+  };
+  await openSettings(first);
+  await first.getByLabel("Show notifications").check();
+  await first.getByLabel("Play a sound").uncheck();
+  await first.close();
+
+  const message = await backend.send({ user }, "The invoice is due.", { from: "bob" });
+  const later = createLater(client);
+  const reminder = await later.remind(message, Date.now() + 86_400_000, "Pay it");
+  const page = await context.newPage();
+  await openSettings(page);
+  assert.ok(await page.getByLabel("Show notifications").isChecked());
+  assert.ok(!(await page.getByLabel("Play a sound").isChecked()));
+  await page.keyboard.press("Escape");
+  await page.locator("#later").click();
+  await see(page, "Pay it");
+  await page.keyboard.press("Escape");
+
+  await later.change(reminder, { when: Date.now() });
+  const notified = await until(() => page.evaluate(() => window.notified), "a notification");
+  assert.deepEqual(notified, { title: "Reminder", body: "Pay it\nThe invoice is due." });
+  await row(page, "Notices").click();
+  await page.locator("#title", { hasText: "Notices" }).waitFor();
+  assert.doesNotMatch(await page.locator("#chat").innerText(), /system|offline/);
+});
+
+test("when the node that served a page dies, pictures and emoji go on at another one", { skip }, async (t) => {
+  const cluster = await startCluster(process.env.CAMPANILE_BIN, 3);
+  t.after(() => cluster.stop());
+  const password = "bells ring at noon";
+  for (const user of ["ann", "ben"]) cluster.run(["user", "add", user, "--password-file", "-"], password);
+  const url = cluster.clients.replace("wss:", "https:").replace("/v1/connect", "/");
+  const visit = (user) => pageOf(t, { url, user, password, context: { ignoreHTTPSErrors: true } });
+  const [ann, ben] = await Promise.all([visit("ann"), visit("ben")]);
+
+  // All that a page may ever load, so that a new part cannot be forgotten.
+  const needed = readdirSync(join(NODE_PAGE, "built/page")).filter(
+    (name) => name.endsWith(".js") && !/^(ar|de|es|fr|zh|my-data|chinese|push)-/.test(name),
+  );
+  for (const page of [ann, ben]) {
+    const loaded = () =>
+      page.evaluate(() =>
+        performance
+          .getEntriesByType("resource")
+          .map(({ name }) => name)
+          .join(),
+      );
+    const missing = () => loaded().then((all) => needed.filter((name) => !all.includes(name)));
+    await until(async () => !(await missing()).length, "all code", PATIENCE_MS).catch(() => {});
+    assert.deepEqual(await missing(), []);
+  }
+  cluster.nodes[0].kill("SIGKILL");
+
+  await ann.locator("#new").click();
+  await ann.getByLabel("With whom?").fill("ben");
+  await ann.keyboard.press("Enter");
+  await sendPhoto(ann);
+  await row(ben, "ann").click();
+  await ben.locator(".picture .loaded").waitFor();
+  await button(ben, "Emoji").click();
+  await ben.getByRole("dialog", { name: "Emoji" }).getByTitle(":smile:").click();
+  await ben.keyboard.press("Enter");
+  await ann.locator(".message", { hasText: "😄" }).waitFor();
+
+  // The browser's way back closes the viewer, then the conversation. Closing it otherwise leaves no step behind.
+  for (const close of [() => ben.goBack(), () => ben.keyboard.press("Escape")]) {
+    await button(ben, "Open the photo").click();
+    await ben.getByRole("dialog").getByRole("img", { name: "The tower" }).waitFor();
+    await close();
+    await ben.locator("#viewer").waitFor({ state: "hidden" });
+    await until(() => ben.evaluate(() => !history.state.viewer), "the viewer's step is gone");
+    assert.ok(await ben.locator("#title").isVisible());
+  }
+  await ben.goBack();
+  await see(ben, "Choose a conversation");
+});
