@@ -80,7 +80,9 @@ async fn an_office_imports_its_staff_and_next_month_the_new_colleagues() -> Resu
     ensure!(look.err.contains("row 6: \"eve.example.de\" is not a mail address"), "{look:?}");
     let shown: Value = serde_json::from_str(&done(&["app", "show", "--config", &config, "main", "--json"]).await?)?;
     assert_eq!(shown["users"], 0);
-    refused(&with_passwords, 1, "row 6: \"eve.example.de\" is not a mail address").await?;
+    let imported = campanile(&with_passwords).await?;
+    ensure!(imported.code == Some(1) && imported.err.contains("row 6: \"eve.example.de\""), "{imported:?}");
+    ensure!(imported.out.contains("main --directory on"), "it says how colleagues find each other: {imported:?}");
 
     let first = passwords(&handed_out)?;
     assert_eq!(first.keys().collect::<Vec<_>>(), ["anna.schmidt", "joerg.mueller"]);

@@ -1,7 +1,7 @@
 // What a new user meets first, on real nodes: an empty account, a first group, a second tab, and the death of a node.
 
 import assert from "node:assert/strict";
-import { readdirSync, readFileSync } from "node:fs";
+import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { WebSocket } from "ws";
@@ -227,7 +227,9 @@ test("when the node that served a page dies, pictures and emoji go on at another
   const cluster = await startCluster(process.env.CAMPANILE_BIN, 3);
   t.after(() => cluster.stop());
   const password = "bells ring at noon";
-  for (const user of ["ann", "ben"]) cluster.run(["user", "add", user, "--password-file", "-"], password);
+  const file = join(cluster.dir, "password");
+  writeFileSync(file, password, { mode: 0o600 });
+  for (const user of ["ann", "ben"]) cluster.run(["user", "add", user, "--password-file", file]);
   const url = cluster.clients.replace("wss:", "https:").replace("/v1/connect", "/");
   const visit = (user) => pageOf(t, { url, user, password, context: { ignoreHTTPSErrors: true } });
   const [ann, ben] = await Promise.all([visit("ann"), visit("ben")]);
@@ -253,6 +255,7 @@ test("when the node that served a page dies, pictures and emoji go on at another
   await ann.locator("#new").click();
   await ann.getByLabel("With whom?").fill("ben");
   await ann.keyboard.press("Enter");
+  await ann.locator("#title", { hasText: "ben" }).waitFor();
   await sendPhoto(ann);
   await row(ben, "ann").click();
   await ben.locator(".picture .loaded").waitFor();
