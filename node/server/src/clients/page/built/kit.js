@@ -1,5 +1,5 @@
-import "./page/kit-USHDAGZV.js";
-import "./page/chunk-BM32MR5A.js";
-import "./page/chunk-QVNRG5AG.js";
-import "./page/chunk-TZABJJC4.js";
-import "./page/chunk-2R5WTLV4.js";
+import "./page/kit-U4GOP5WY.js";
+import "./page/chunk-V46J6W2S.js";
+import "./page/chunk-UBAQSACV.js";
+import "./page/chunk-DT4DYV2N.js";
+import "./page/chunk-MDA4OQ6R.js";
