@@ -124,9 +124,11 @@ function prepareForm(begin, account, isBack) {
   form.querySelector("button.main").disabled = false;
   form.onsubmit = (event) => {
     event.preventDefault();
+    user.value = user.value.trim();
+    if (!user.reportValidity()) return;
     say(form, "");
     form.querySelector("button.main").disabled = true;
-    begin({ user: user.value.trim(), app: app.value.trim(), password: password.value, stay: stay.checked });
+    begin({ user: user.value, app: app.value.trim(), password: password.value, stay: stay.checked });
     password.value = "";
   };
 }

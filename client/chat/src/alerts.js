@@ -6,6 +6,8 @@ import { inShort } from "./message.js";
 import { nameOf } from "./people.js";
 import { whereIs } from "./place.js";
 
+const RING_LOCK_MS = 5_000;
+
 /** `reminderIn(message)` is what a notice reminds of, if it is one. */
 export function makeAlerts(client, { said, isOpen, open, reminderIn, signal }) {
   const memory = deviceMemory("alerts");
@@ -33,6 +35,19 @@ export function makeAlerts(client, { said, isOpen, open, reminderIn, signal }) {
     }
   }
 
+  /** Each tab gets the message. The first one to take its lock rings, and keeps the lock until the others have asked. */
+  function ringOnce(message) {
+    if (!navigator.locks) return ring();
+    const hold = () => new Promise((resolve) => setTimeout(resolve, RING_LOCK_MS));
+    navigator.locks
+      .request(`campanile-ring ${client.user} ${message}`, { ifAvailable: true }, (lock) => {
+        if (!lock) return;
+        ring();
+        return hold();
+      })
+      .catch(() => {});
+  }
+
   function notify(id, title, body) {
     try {
       const note = new Notification(title, { body, tag: id });
@@ -57,7 +72,7 @@ export function makeAlerts(client, { said, isOpen, open, reminderIn, signal }) {
     const named = message.mentions?.all || message.mentions?.users.includes(client.user);
     if (mutedUntil > Date.now() && !named) return;
     const { sound, notifications } = settings();
-    if (sound && navigator.userActivation?.hasBeenActive !== false) ring();
+    if (sound && navigator.userActivation?.hasBeenActive !== false) ringOnce(`${id} ${message.seq}`);
     if (looking || !notifications || Notification.permission !== "granted") return;
     const reminder = reminderIn(message);
     if (reminder) return notify(id, t("Reminder"), reminder);

@@ -6,6 +6,7 @@ import { makeConversation } from "./conversation.js";
 import { onceAFrame, set, tell, tellIn } from "./dom.js";
 import { makeIntake } from "./files/intake.js";
 import { makeHead } from "./head.js";
+import { joinOffer } from "./joining.js";
 import { t } from "./language.js";
 import { later } from "./later.js";
 import { makeList } from "./list.js";
@@ -35,6 +36,8 @@ export function startChat(client, { views, account, stored, only, emit, again, s
   let memberCount;
   /** The open conversation was in the list. */
   let wasHere = false;
+  /** In place of the message field, for somebody who is no member of the open group. */
+  let offer;
   let unread;
   let status;
 
@@ -134,6 +137,8 @@ export function startChat(client, { views, account, stored, only, emit, again, s
     members = [];
     memberCount = undefined;
     wasHere = false;
+    offer?.remove();
+    offer = undefined;
     for (const dialog of at("chat").querySelectorAll("dialog[open]")) dialog.close();
     closeConversation = next ? client.open(next, { at: seq ?? "unread" }) : () => {};
     const peer = next && client.getConversation(next).peer;
@@ -152,8 +157,10 @@ export function startChat(client, { views, account, stored, only, emit, again, s
       .catch((error) => ({ error }));
     if (group !== id || signal.aborted) return;
     if (answer.error?.name === "not_a_member") {
-      tell(refusal(answer.error));
-      open(undefined);
+      offer?.remove();
+      offer = joinOffer(client, group);
+      parts.composer.before(offer);
+      parts.composer.hidden = true;
     }
     if (answer.error) return;
     members = answer.members.map((member) => member.user);
@@ -176,6 +183,8 @@ export function startChat(client, { views, account, stored, only, emit, again, s
       tell(t("You are no longer in “{title}”.", { title }));
       return open(undefined);
     }
+    // The user has joined: the conversation is opened anew, now with its messages.
+    if (offer && isHere) return turnTo(id);
     wasHere = isHere;
     if (kind === "group" && count !== memberCount) learnMembers(id, count);
     drawHead(id);
@@ -196,7 +205,7 @@ export function startChat(client, { views, account, stored, only, emit, again, s
           ? "Loading…"
           : isSearch
             ? "Nothing found."
-            : "Your conversations will stand here.",
+            : "Your conversations will appear here.",
       ),
     );
     const [head, text] = at("begin").querySelectorAll("h2, p");

@@ -29,8 +29,9 @@ export const SYSTEM = "system";
 /** How a user is called: by the profile, else by the id. */
 export const nameOf = (client, user) => client.getProfile(user)?.name || (user === SYSTEM ? t("Notices") : user);
 
-/** How a conversation is called. @param {{ peer?: string, title: string }} conversation */
-export const titleIn = ({ peer, title }) => (peer === SYSTEM && title === SYSTEM ? t("Notices") : title);
+/** How a conversation is called. Only members learn a group's name. @param {{ id?: string, peer?: string, title: string }} conversation */
+export const titleIn = ({ id, peer, title }) =>
+  peer === SYSTEM && title === SYSTEM ? t("Notices") : !peer && title === id ? t("Group") : title;
 
 /** Whom a message mentions, with their names. */
 export function mentioned(client, { mentions }) {
@@ -53,10 +54,9 @@ export const isolated = (name) => make("bdi", {}, name);
 export function sentenceNodes(client, parts) {
   // In the other languages "you" would need another form of the verb than a name does.
   const isYou = (user) => user === client.user && ["en", "zh"].includes(language);
-  return parts.filter(Boolean).map((part) => {
+  return parts.filter(Boolean).map((part, index) => {
     if (typeof part === "string") return part;
-    return isolated(
-      part.user === undefined ? `“${part.name}”` : isYou(part.user) ? t("You") : nameOf(client, part.user),
-    );
+    const you = index && language === "en" ? "you" : t("You");
+    return isolated(part.user === undefined ? `“${part.name}”` : isYou(part.user) ? you : nameOf(client, part.user));
   });
 }

@@ -159,6 +159,8 @@ export function changeParts(event) {
         ? parts("{user} is now called {name}", { user, name })
         : parts("{user} has no other name any more", { user });
     case "group_changed":
+      if (event.change?.join) return parts("{by} changed who may join", { by });
+      if (event.change?.history) return parts("{by} changed what new members read", { by });
       return event.change?.name
         ? parts("{by} named the group {name}", { by, name })
         : parts("{by} changed the group's settings", { by });

@@ -3,6 +3,7 @@
 
 import { make, tell } from "../dom.js";
 import { choice } from "../forms.js";
+import { joinRefusal } from "../joining.js";
 import { counted, t } from "../language.js";
 import { face, isolated, nameOf } from "../people.js";
 import { refusal } from "../words.js";
@@ -58,7 +59,7 @@ function groupRow(client, { group, name, members, join, avatar, member, asked },
       tell(t("“{name}” appears in your list once an admin lets you in.", { name }));
     } catch (error) {
       if (/** @type {Error} */ (error).name === "already_member") open(id);
-      else tell(refusal(error));
+      else tell(joinRefusal(error));
     }
   };
   const size = make("small", {}, counted(members, "1 member", "{count} members"));

@@ -99,7 +99,7 @@ export default {
   Threads: "سلاسل الردود",
   "Threads: 1 unread": "سلاسل الردود، واحدة غير مقروءة",
   "Threads: {count} unread": "سلاسل الردود، غير المقروءة: {count}",
-  "Threads that you answer in, are mentioned in or follow will stand here.":
+  "Threads that you answer in, are mentioned in or follow will appear here.":
     "ستظهر هنا السلاسل التي ترد فيها أو تُذكر فيها أو تتابعها.",
   "Answer in a thread": "الرد في سلسلة",
   "Answer in the thread": "الرد في السلسلة",
@@ -133,7 +133,7 @@ export default {
   "{name} in {title}": "{name} في {title}",
   "You are no longer in “{title}”.": "لم تعد في «{title}».",
   "Loading…": "جارٍ التحميل…",
-  "Your conversations will stand here.": "ستظهر محادثاتك هنا.",
+  "Your conversations will appear here.": "ستظهر محادثاتك هنا.",
   "No conversations yet?": "لا محادثات بعد؟",
   "Choose a conversation": "اختر محادثة",
   "Begin a conversation with a person who has an account here.": "ابدأ محادثة مع شخص لديه حساب هنا.",
@@ -540,6 +540,11 @@ export default {
     "تمت الإزالة. في المجموعة حالات حظر كثيرة، فلا يمكن منع هذا الشخص من العودة.",
   "Nobody was found. People with whom you share no conversation may be found only by their complete user id.":
     "لم يُعثر على أحد. من لا تجمعك به محادثة قد لا يظهر إلا بمعرّف المستخدم الكامل.",
+  "You were removed from this group. An admin can add you again.":
+    "تمت إزالتك من هذه المجموعة. يمكن لمشرف إضافتك مجددًا.",
+  "Ask a member to invite you.": "اطلب من أحد الأعضاء دعوتك.",
+  "{by} changed who may join": "غيّر {by} من يمكنه الانضمام",
+  "{by} changed what new members read": "غيّر {by} ما يقرؤه الأعضاء الجدد",
   "The user or the password is wrong.": "اسم المستخدم أو كلمة المرور غير صحيحة.",
   "This password is too short, or too easy to guess. Take at least 8 characters, best several words.":
     "كلمة المرور قصيرة أو سهلة التخمين. استخدم 8 أحرف على الأقل، والأفضل عدة كلمات.",

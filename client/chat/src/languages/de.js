@@ -102,7 +102,7 @@ export default {
   Threads: "Threads",
   "Threads: 1 unread": "Threads, 1 ungelesen",
   "Threads: {count} unread": "Threads, {count} ungelesen",
-  "Threads that you answer in, are mentioned in or follow will stand here.":
+  "Threads that you answer in, are mentioned in or follow will appear here.":
     "Hier erscheinen Threads mit eigenen Antworten oder Erwähnungen und abonnierte Threads.",
   "Answer in a thread": "In einem Thread antworten",
   "Answer in the thread": "Im Thread antworten",
@@ -137,7 +137,7 @@ export default {
   "{name} in {title}": "{name} in {title}",
   "You are no longer in “{title}”.": "Sie sind nicht mehr in „{title}“.",
   "Loading…": "Wird geladen…",
-  "Your conversations will stand here.": "Hier erscheinen Ihre Chats.",
+  "Your conversations will appear here.": "Hier erscheinen Ihre Chats.",
   "No conversations yet?": "Noch keine Chats?",
   "Choose a conversation": "Wählen Sie einen Chat",
   "Begin a conversation with a person who has an account here.":
@@ -551,6 +551,11 @@ export default {
     "Entfernt. Die Gruppe hat zu viele Sperren, um diese Person fernzuhalten.",
   "Nobody was found. People with whom you share no conversation may be found only by their complete user id.":
     "Niemand gefunden. Wer in keiner Ihrer Unterhaltungen ist, lässt sich vielleicht nur mit dem vollständigen Benutzernamen finden.",
+  "You were removed from this group. An admin can add you again.":
+    "Sie wurden aus dieser Gruppe entfernt. Ein Admin kann Sie wieder hinzufügen.",
+  "Ask a member to invite you.": "Bitten Sie ein Mitglied, Sie einzuladen.",
+  "{by} changed who may join": "{by} hat geändert, wer beitreten darf",
+  "{by} changed what new members read": "{by} hat geändert, was neue Mitglieder lesen",
   "The user or the password is wrong.": "Benutzername oder Passwort ist falsch.",
   "This password is too short, or too easy to guess. Take at least 8 characters, best several words.":
     "Dieses Passwort ist zu kurz oder zu leicht zu erraten. Nehmen Sie mindestens 8 Zeichen, am besten mehrere Wörter.",

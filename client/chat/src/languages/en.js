@@ -101,8 +101,8 @@ export default {
   Threads: "Threads",
   "Threads: 1 unread": "Threads: 1 unread",
   "Threads: {count} unread": "Threads: {count} unread",
-  "Threads that you answer in, are mentioned in or follow will stand here.":
-    "Threads that you answer in, are mentioned in or follow will stand here.",
+  "Threads that you answer in, are mentioned in or follow will appear here.":
+    "Threads that you answer in, are mentioned in or follow will appear here.",
   "Answer in a thread": "Answer in a thread",
   "Answer in the thread": "Answer in the thread",
   "Open the thread": "Open the thread",
@@ -136,7 +136,7 @@ export default {
   "{name} in {title}": "{name} in {title}",
   "You are no longer in “{title}”.": "You are no longer in “{title}”.",
   "Loading…": "Loading…",
-  "Your conversations will stand here.": "Your conversations will stand here.",
+  "Your conversations will appear here.": "Your conversations will appear here.",
   "No conversations yet?": "No conversations yet?",
   "Choose a conversation": "Choose a conversation",
   "Begin a conversation with a person who has an account here.":
@@ -542,6 +542,11 @@ export default {
     "Removed. The group has too many bans to keep this person out.",
   "Nobody was found. People with whom you share no conversation may be found only by their complete user id.":
     "Nobody was found. People with whom you share no conversation may be found only by their complete user id.",
+  "You were removed from this group. An admin can add you again.":
+    "You were removed from this group. An admin can add you again.",
+  "Ask a member to invite you.": "Ask a member to invite you.",
+  "{by} changed who may join": "{by} changed who may join",
+  "{by} changed what new members read": "{by} changed what new members read",
   "The user or the password is wrong.": "The user or the password is wrong.",
   "This password is too short, or too easy to guess. Take at least 8 characters, best several words.":
     "This password is too short, or too easy to guess. Take at least 8 characters, best several words.",

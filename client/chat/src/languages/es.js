@@ -104,7 +104,7 @@ export default {
   Threads: "Hilos",
   "Threads: 1 unread": "Hilos, 1 sin leer",
   "Threads: {count} unread": "Hilos, {count} sin leer",
-  "Threads that you answer in, are mentioned in or follow will stand here.":
+  "Threads that you answer in, are mentioned in or follow will appear here.":
     "Aquí aparecerán los hilos que sigas, en los que respondas o en los que te mencionen.",
   "Answer in a thread": "Responder en un hilo",
   "Answer in the thread": "Responder en el hilo",
@@ -139,7 +139,7 @@ export default {
   "{name} in {title}": "{name} en {title}",
   "You are no longer in “{title}”.": "Ya no estás en «{title}».",
   "Loading…": "Cargando…",
-  "Your conversations will stand here.": "Tus conversaciones aparecerán aquí.",
+  "Your conversations will appear here.": "Tus conversaciones aparecerán aquí.",
   "No conversations yet?": "¿Aún no hay conversaciones?",
   "Choose a conversation": "Elige una conversación",
   "Begin a conversation with a person who has an account here.":
@@ -548,6 +548,11 @@ export default {
     "Se ha quitado. El grupo tiene demasiados bloqueos para impedir que vuelva.",
   "Nobody was found. People with whom you share no conversation may be found only by their complete user id.":
     "No se encontró a nadie. Si no compartís ninguna conversación, puede que necesites su identificador de usuario completo.",
+  "You were removed from this group. An admin can add you again.":
+    "Te han quitado de este grupo. Un administrador puede volver a añadirte.",
+  "Ask a member to invite you.": "Pide a un miembro que te invite.",
+  "{by} changed who may join": "{by} cambió quién puede unirse",
+  "{by} changed what new members read": "{by} cambió qué leen los nuevos miembros",
   "The user or the password is wrong.": "El usuario o la contraseña son incorrectos.",
   "This password is too short, or too easy to guess. Take at least 8 characters, best several words.":
     "La contraseña es demasiado corta o fácil de adivinar. Usa al menos 8 caracteres, mejor varias palabras.",

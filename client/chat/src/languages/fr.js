@@ -102,7 +102,7 @@ export default {
   Threads: "Fils",
   "Threads: 1 unread": "Fils, 1 non lu",
   "Threads: {count} unread": "Fils, {count} non lus",
-  "Threads that you answer in, are mentioned in or follow will stand here.":
+  "Threads that you answer in, are mentioned in or follow will appear here.":
     "Les fils que vous suivez, où vous répondez ou où l’on vous mentionne apparaîtront ici.",
   "Answer in a thread": "Répondre dans un fil",
   "Answer in the thread": "Répondre dans le fil",
@@ -137,7 +137,7 @@ export default {
   "{name} in {title}": "{name} dans {title}",
   "You are no longer in “{title}”.": "Vous ne faites plus partie de « {title} ».",
   "Loading…": "Chargement…",
-  "Your conversations will stand here.": "Vos conversations apparaîtront ici.",
+  "Your conversations will appear here.": "Vos conversations apparaîtront ici.",
   "No conversations yet?": "Pas encore de conversation ?",
   "Choose a conversation": "Choisissez une conversation",
   "Begin a conversation with a person who has an account here.":
@@ -553,6 +553,11 @@ export default {
     "Personne retirée. Le groupe compte trop d’exclusions pour l’empêcher de revenir.",
   "Nobody was found. People with whom you share no conversation may be found only by their complete user id.":
     "Personne n’a été trouvé. Sans conversation en commun, il faut peut-être saisir l’identifiant complet.",
+  "You were removed from this group. An admin can add you again.":
+    "Vous avez été retiré de ce groupe. Un admin peut vous y ajouter de nouveau.",
+  "Ask a member to invite you.": "Demandez à un membre de vous inviter.",
+  "{by} changed who may join": "{by} a changé qui peut rejoindre le groupe",
+  "{by} changed what new members read": "{by} a changé ce que lisent les nouveaux membres",
   "The user or the password is wrong.": "L’identifiant ou le mot de passe est incorrect.",
   "This password is too short, or too easy to guess. Take at least 8 characters, best several words.":
     "Ce mot de passe est trop court ou trop facile à deviner. Prenez au moins 8 caractères, de préférence plusieurs mots.",

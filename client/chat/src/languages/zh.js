@@ -97,7 +97,7 @@ export default {
   Threads: "话题",
   "Threads: 1 unread": "话题，1 个未读",
   "Threads: {count} unread": "话题，{count} 个未读",
-  "Threads that you answer in, are mentioned in or follow will stand here.":
+  "Threads that you answer in, are mentioned in or follow will appear here.":
     "你回复过、被提及或关注的话题会显示在这里。",
   "Answer in a thread": "在话题中回复",
   "Answer in the thread": "回复此话题",
@@ -130,7 +130,7 @@ export default {
   "{name} in {title}": "{name}（{title}）",
   "You are no longer in “{title}”.": "您已不在“{title}”中。",
   "Loading…": "加载中…",
-  "Your conversations will stand here.": "您的会话会显示在这里。",
+  "Your conversations will appear here.": "您的会话会显示在这里。",
   "No conversations yet?": "还没有聊天对象？",
   "Choose a conversation": "选择一个会话",
   "Begin a conversation with a person who has an account here.": "与这里的其他用户开始聊天。",
@@ -521,6 +521,10 @@ export default {
   "Removed. The group has too many bans to keep this person out.": "已移除。群的封禁名单已满，无法阻止此人再次加入。",
   "Nobody was found. People with whom you share no conversation may be found only by their complete user id.":
     "没有找到。与你没有共同会话的人，可能只能通过完整的用户 ID 找到。",
+  "You were removed from this group. An admin can add you again.": "你已被移出此群。管理员可以重新添加你。",
+  "Ask a member to invite you.": "请让群成员邀请你。",
+  "{by} changed who may join": "{by}更改了谁可以加入",
+  "{by} changed what new members read": "{by}更改了新成员可见内容",
   "The user or the password is wrong.": "用户名或密码错误。",
   "This password is too short, or too easy to guess. Take at least 8 characters, best several words.":
     "密码太短或太容易猜到。请至少使用 8 个字符，最好由几个词组成。",

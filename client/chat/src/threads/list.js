@@ -43,7 +43,9 @@ export function makeThreadList(client, { beside, dialog, open }) {
     set(count, "textContent", unread > 99 ? `${number(99)}+` : number(unread));
     set(button, "ariaLabel", unread ? counted(unread, "Threads: 1 unread", "Threads: {count} unread") : t("Threads"));
     if (!dialog.open || !list.isConnected) return;
-    const hint = loading ? t("Loading…") : t("Threads that you answer in, are mentioned in or follow will stand here.");
+    const hint = loading
+      ? t("Loading…")
+      : t("Threads that you answer in, are mentioned in or follow will appear here.");
     set(none, "textContent", items.length ? "" : hint);
     set(list, "hidden", !items.length);
     set(more, "hidden", !hasMore);

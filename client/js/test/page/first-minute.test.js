@@ -91,7 +91,7 @@ test("each view of the kit is right when it is empty, has one item, and has lost
   async function allViewsAreEmpty() {
     await see(page, "No conversations yet?");
     await allViewsShow({
-      list: "Your conversations will stand here.",
+      list: "Your conversations will appear here.",
       threads: "Threads that you answer in",
       scheduled: "To send a message later",
       reminders: "To be reminded",
@@ -144,8 +144,13 @@ test("a group is for those who are invited, until its owner opens it, and never 
   await see(page, "You created the group");
   await write(page, "Only for us");
   const [, group] = /chat=g:([\w-]+)/.exec(page.url());
-  const join = ({ client }) => client.request({ type: "join", group });
-  await assert.rejects(join(sam), { name: "not_a_member" });
+  const his = await pageOf(t, sam);
+  await his.goto(page.url());
+  await button(his, "Join").click();
+  await see(his, "Ask a member to invite you.");
+  assert.equal(await his.locator("#title").textContent(), "Group");
+  assert.equal(await his.getByRole("textbox", { name: "Message" }).count(), 0);
+  await inspect(his, "no member");
 
   const hers = await pageOf(t, mia);
   await row(hers, "Salaries").click();
@@ -164,8 +169,12 @@ test("a group is for those who are invited, until its owner opens it, and never 
   await page.getByLabel("What new members read").selectOption("Only messages after they join");
   await page.getByLabel("Who may join").selectOption("Everybody who knows its address");
   await see(page, "All users can then join it.");
-  await assert.rejects(join(mia), { name: "banned" });
-  await join(sam);
+  await hers.goto(page.url());
+  await button(hers, "Join").click();
+  await see(hers, "You were removed from this group.");
+  await button(his, "Join").click();
+  await see(his, "You joined");
+  await his.getByRole("textbox", { name: "Message" }).waitFor();
   const { events } = await sam.client.request({ type: "history", conversation: `g:${group}` });
   assert.deepEqual(
     events.map(({ event }) => event),
@@ -175,6 +184,8 @@ test("a group is for those who are invited, until its owner opens it, and never 
   await page.getByLabel("Add a member").fill("mia");
   await page.keyboard.press("Enter");
   await row(hers, "Salaries").waitFor();
+  await see(hers, "olga added you");
+  await see(page, "You changed who may join");
   await inspect(page, "who may join");
 });
 

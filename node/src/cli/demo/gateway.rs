@@ -52,6 +52,8 @@ struct Gateway {
 enum Route {
     ForeignHost,
     LogIn(UserId),
+    /// It has the form of a link, but another secret.
+    OldLink,
     NodeList,
     /// The head of the request, as the node gets it.
     Node(Vec<u8>),
@@ -125,6 +127,10 @@ impl Gateway {
                 response("403 Forbidden", "content-type: text/plain", "Open this page at 127.0.0.1.\n")
             }
             Route::LogIn(user) => response("303 See Other", &format!("location: {}", self.page_of(&user)?), ""),
+            Route::OldLink => {
+                let text = "This link is from another run of the demo. Use one that the terminal shows now.\n";
+                response("404 Not Found", "content-type: text/plain", text)
+            }
             // The nodes' own addresses have certificates that the browser does not trust.
             Route::NodeList => response("200 OK", "content-type: application/json", r#"{"nodes":[]}"#),
             Route::Node(head) => {
@@ -177,10 +183,13 @@ fn route(received: &[u8], secret: &str) -> Result<Option<(Route, usize)>, httpar
     let host = header("host").and_then(|host| str::from_utf8(host.value).ok()).unwrap_or_default();
     let path = request.path.unwrap_or_default();
     let linked_user = || path.strip_prefix(&format!("/{secret}/"))?.parse().ok();
+    let is_like_secret = |part: &str| part.len() == secret.len() && part.bytes().all(|byte| byte.is_ascii_hexdigit());
     let route = if !matches!(host.split(':').next(), Some("127.0.0.1" | "localhost")) {
         Route::ForeignHost
     } else if let Some(user) = linked_user() {
         Route::LogIn(user)
+    } else if path.split('/').nth(1).is_some_and(is_like_secret) {
+        Route::OldLink
     } else if path == "/v1/nodes" {
         Route::NodeList
     } else if header("upgrade").is_some() {
@@ -222,7 +231,10 @@ mod tests {
         let alice = Route::LogIn(UserId::new("alice").unwrap());
         assert_eq!(routed("/5ec2e7/alice", "Host: 127.0.0.1:7414"), alice);
         assert_eq!(routed("/5ec2e7/alice", "host: localhost:8080"), alice);
-        for path in ["/alice", "//alice", "/5ec2e8/alice", "/5ec2e7/"] {
+        for path in ["/5ec2e8/alice", "/5ec2e7/"] {
+            assert_eq!(routed(path, "Host: localhost"), Route::OldLink, "{path}");
+        }
+        for path in ["/alice", "//alice"] {
             assert!(matches!(routed(path, "Host: localhost"), Route::Node(_)), "{path}");
         }
         for host in ["Host: chat.example:7414", "Host: 127.0.0.1.example", "Accept: */*"] {

@@ -1,5 +1,5 @@
-import "./page/kit-U4GOP5WY.js";
-import "./page/chunk-V46J6W2S.js";
-import "./page/chunk-UBAQSACV.js";
-import "./page/chunk-DT4DYV2N.js";
-import "./page/chunk-MDA4OQ6R.js";
+import "./page/kit-GAXLHOAT.js";
+import "./page/chunk-PUQWWXWU.js";
+import "./page/chunk-OJTCX6K3.js";
+import "./page/chunk-Y6NNU3ON.js";
+import "./page/chunk-6WMYDW4J.js";

@@ -11,7 +11,10 @@ import { t } from "../words.js";
 export async function apps() {
   const own = who().account?.app;
   if (own) return [own];
-  return (await get("/apps")).map((/** @type {{ app: string }} */ one) => one.app);
+  /** @type {string[]} */
+  const all = (await get("/apps")).map((/** @type {{ app: string }} */ one) => one.app);
+  // Pages choose the first one at first.
+  return all.sort((one, other) => Number(other === "main") - Number(one === "main"));
 }
 
 /** Where there is one app, there is nothing to choose. @param {string[]} all @param {string} [value] */

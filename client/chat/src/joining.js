@@ -1,0 +1,29 @@
+// @ts-check
+// What somebody sees who has opened the address of a group and is no member. Nobody joins by following a link alone.
+
+import { make } from "./dom.js";
+import { t } from "./language.js";
+import { refusal } from "./words.js";
+
+/** The refusal of the user's own wish to join. @param {any} error */
+export const joinRefusal = (error) =>
+  error?.name === "banned"
+    ? t("You were removed from this group. An admin can add you again.")
+    : ["forbidden", "not_a_member"].includes(error?.name)
+      ? t("Ask a member to invite you.")
+      : refusal(error);
+
+/** It stands in place of the message field. @param {import("@campanile/client").ChatClient} client @param {string} id */
+export function joinOffer(client, id) {
+  const text = make("p", { role: "status" }, refusal({ name: "not_a_member" }));
+  async function onclick() {
+    try {
+      /** @type {any} */
+      const { seq } = await client.request({ type: "join", group: id.slice(2) });
+      if (!seq) text.textContent = t("Request sent");
+    } catch (error) {
+      text.textContent = joinRefusal(error);
+    }
+  }
+  return make("div", { className: "buttons join-offer" }, text, make("button", { type: "button", onclick }, t("Join")));
+}
