@@ -36,7 +36,7 @@ export function startChat(client, { views, account, stored, only, emit, again, s
   let memberCount;
   /** The open conversation was in the list. */
   let wasHere = false;
-  /** In place of the message field, for somebody who is no member of the open group. */
+  /** Replaces the message field if the user is not a member of the open group. */
   let offer;
   let unread;
   let status;

@@ -1,5 +1,5 @@
 // @ts-check
-// What somebody sees who has opened the address of a group and is no member. Nobody joins by following a link alone.
+// The offer to join a group, for a user who opened its address and is not a member. Following a link never joins a group.
 
 import { make } from "./dom.js";
 import { t } from "./language.js";
