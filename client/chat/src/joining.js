@@ -6,12 +6,11 @@ import { t } from "./language.js";
 import { refusal } from "./words.js";
 
 /** The refusal of the user's own wish to join. @param {any} error */
-export const joinRefusal = (error) =>
-  error?.name === "banned"
-    ? t("You were removed from this group. An admin can add you again.")
-    : ["forbidden", "not_a_member"].includes(error?.name)
-      ? t("Ask a member to invite you.")
-      : refusal(error);
+export function joinRefusal(error) {
+  if (error?.name === "banned") return t("You were removed from this group. An admin can add you again.");
+  if (["forbidden", "not_a_member"].includes(error?.name)) return t("Ask a member to invite you.");
+  return refusal(error);
+}
 
 /** It stands in place of the message field. @param {import("@campanile/client").ChatClient} client @param {string} id */
 export function joinOffer(client, id) {

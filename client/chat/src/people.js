@@ -30,8 +30,10 @@ export const SYSTEM = "system";
 export const nameOf = (client, user) => client.getProfile(user)?.name || (user === SYSTEM ? t("Notices") : user);
 
 /** How a conversation is called. Only members learn a group's name. @param {{ id?: string, peer?: string, title: string }} conversation */
-export const titleIn = ({ id, peer, title }) =>
-  peer === SYSTEM && title === SYSTEM ? t("Notices") : !peer && title === id ? t("Group") : title;
+export function titleIn({ id, peer, title }) {
+  if (peer === SYSTEM && title === SYSTEM) return t("Notices");
+  return !peer && title === id ? t("Group") : title;
+}
 
 /** Whom a message mentions, with their names. */
 export function mentioned(client, { mentions }) {

@@ -144,6 +144,8 @@ test("a group is for those who are invited, until its owner opens it, and never 
   await see(page, "You created the group");
   await write(page, "Only for us");
   const [, group] = /chat=g:([\w-]+)/.exec(page.url());
+  const join = ({ client }) => client.request({ type: "join", group });
+  await assert.rejects(join(sam), { name: "not_a_member" });
   const his = await pageOf(t, sam);
   await his.goto(page.url());
   await button(his, "Join").click();
@@ -169,6 +171,7 @@ test("a group is for those who are invited, until its owner opens it, and never 
   await page.getByLabel("What new members read").selectOption("Only messages after they join");
   await page.getByLabel("Who may join").selectOption("Everybody who knows its address");
   await see(page, "All users can then join it.");
+  await assert.rejects(join(mia), { name: "banned" });
   await hers.goto(page.url());
   await button(hers, "Join").click();
   await see(hers, "You were removed from this group.");

@@ -1,5 +1,5 @@
-import "./page/kit-GAXLHOAT.js";
-import "./page/chunk-PUQWWXWU.js";
-import "./page/chunk-OJTCX6K3.js";
-import "./page/chunk-Y6NNU3ON.js";
-import "./page/chunk-6WMYDW4J.js";
+import "./page/kit-QKJIOAO3.js";
+import "./page/chunk-LGKEUBVT.js";
+import "./page/chunk-YVWJ74EV.js";
+import "./page/chunk-CNUFO2KJ.js";
+import "./page/chunk-NHAFBFPC.js";
