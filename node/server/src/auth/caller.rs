@@ -48,11 +48,6 @@ impl Caller {
         Self(identity)
     }
 
-    #[cfg(test)]
-    pub(crate) fn of(identity: Identity) -> Self {
-        Self(identity)
-    }
-
     /// The owner of a scheduled message, whose credentials were verified when it was stored.
     pub(crate) fn of_scheduled(owner: Identity) -> Self {
         Self(owner)

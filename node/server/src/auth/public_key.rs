@@ -6,10 +6,9 @@ use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use chat::limits;
 use jsonwebtoken::errors::ErrorKind;
 use jsonwebtoken::{Algorithm, DecodingKey, Header, Validation};
+use security::identity::TokenFault;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
-
-use super::TokenFault;
 
 /// 2,048 bits.
 const RSA_BYTES_MIN: usize = 256;

@@ -100,6 +100,9 @@ mod tests {
         ann.values.push(("objectGUID".into(), vec![0, b'*', b'A', 0xff]));
         let person = LdapPerson::of(&ann, &settings.attributes, NOW_MS).unwrap();
         assert_eq!((person.login.as_str(), person.name.as_deref()), ("Ann", Some("Ann Lee")));
-        assert_eq!(settings.people_filter(None, [person.subject.as_str()]), r"(&(a=b)(|(objectGUID=\00\2aA\ff)))");
+        assert_eq!(
+            crate::ldap::settings::people_filter(&settings, None, [person.subject.as_str()]),
+            r"(&(a=b)(|(objectGUID=\00\2aA\ff)))"
+        );
     }
 }

@@ -6,7 +6,7 @@ use chat::errors::ErrorCode;
 use chat::limits;
 
 use super::person::{self, COMMON_NAME, LdapPerson, STATUS_ATTRIBUTES};
-use super::settings::{LdapAttributes, LdapSettings};
+use super::settings::{LdapAttributes, LdapSettings, groups_filter, people_filter, uses_tls};
 use super::wire::{LdapAddress, LdapConnection, LdapEntry, LdapResult, LdapSearch, WireFault, codes};
 use crate::clock::unix_ms;
 use crate::net::outbound::Outbound;
@@ -50,7 +50,7 @@ impl<'a> LdapReader<'a> {
     ) -> Result<Self, LdapFailure> {
         let address = LdapAddress::parse(url).ok_or_else(|| LdapFailure(format!("{url}: not an address")))?;
         let opened =
-            LdapConnection::open(outbound, &address, settings.uses_tls(&address), &settings.authorities()).await;
+            LdapConnection::open(outbound, &address, uses_tls(settings, &address), &settings.authorities()).await;
         let connection = opened.map_err(|fault| {
             let is_untrusted = matches!(&fault, WireFault::Tls(failure) if failure.reason.contains("UnknownIssuer"));
             let advice = if is_untrusted { ": name the authority of its certificate with --ldap-ca" } else { "" };
@@ -133,11 +133,11 @@ impl<'a> LdapReader<'a> {
 
     /// The person with this login name. Fails if there are several.
     pub(super) async fn person_of_name(&mut self, name: &str) -> Result<Option<LdapPerson>, LdapFailure> {
-        self.one_person(&self.settings.people_filter(Some(name), [])).await
+        self.one_person(&people_filter(self.settings, Some(name), [])).await
     }
 
     pub(super) async fn person_of_subject(&mut self, subject: &str) -> Result<Option<LdapPerson>, LdapFailure> {
-        self.one_person(&self.settings.people_filter(None, [subject])).await
+        self.one_person(&people_filter(self.settings, None, [subject])).await
     }
 
     async fn one_person(&mut self, filter: &str) -> Result<Option<LdapPerson>, LdapFailure> {
@@ -158,7 +158,7 @@ impl<'a> LdapReader<'a> {
         attributes.extend(STATUS_ATTRIBUTES);
         let mut found = HashMap::new();
         for part in subjects.chunks(limits::LDAP_PEOPLE_PER_SEARCH as usize) {
-            let filter = self.settings.people_filter(None, part.iter().copied());
+            let filter = people_filter(self.settings, None, part.iter().copied());
             // Reaching the limit must mean that entries are left out.
             let max_entries = limits::LDAP_PEOPLE_PER_SEARCH + 1;
             let search = LdapSearch { base, filter: &filter, attributes: &attributes, max_entries };
@@ -179,7 +179,7 @@ impl<'a> LdapReader<'a> {
         if base.is_empty() {
             return Ok(None);
         }
-        let filter = self.settings.groups_filter(&person.dn, &person.login);
+        let filter = groups_filter(self.settings, &person.dn, &person.login);
         let search = LdapSearch { base, filter: &filter, attributes: &[COMMON_NAME], max_entries: limits::LDAP_GROUPS };
         let (entries, _) = self.search(&search).await?;
         if entries.is_empty() {

@@ -15,7 +15,7 @@ use zeroize::Zeroizing;
 
 use super::person::LdapPerson;
 use super::reader::{LdapFailure, LdapReader};
-use super::settings::LdapSettings;
+use super::settings::{self, LdapSettings};
 use super::{LdapService, OpenedLdap, SEALED_FOR, staff};
 use crate::auth::registration::other_spelling;
 use crate::fresh_read::read_fresh;
@@ -80,7 +80,7 @@ impl LdapService {
     ) -> Result<LdapStatus, OperatorRefusal> {
         let cluster = &self.parts.cluster;
         let settings = settings.with_defaults();
-        settings.check(&owner).map_err(OperatorRefusal::invalid)?;
+        settings::check(&settings, &owner).map_err(OperatorRefusal::invalid)?;
         let meta = metadata::read(cluster).await?;
         for app in owner.app().into_iter().chain(settings.roles.iter().filter_map(|rule| rule.app.as_ref())) {
             metadata::require_app(&meta, app)?;

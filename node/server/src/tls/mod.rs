@@ -288,13 +288,26 @@ pub fn server_config(certificate: Arc<LiveCertificate>) -> ServerConfig {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::run::init::{InitOptions, create};
+    use crate::operators::certificates::{CertificateAuthority, PemPair};
+
+    /// Writes `ca.pem`, and `node.pem` and `node.key` in a directory for each of two nodes.
+    fn two_nodes(dir: &Path) {
+        let authority = CertificateAuthority::new("c").unwrap();
+        std::fs::write(dir.join("ca.pem"), &authority.pem).unwrap();
+        for node in [1, 2] {
+            let PemPair { certificate, private_key } = authority.node("c", node, [127, 0, 0, 1].into()).unwrap();
+            let dir = dir.join(node.to_string());
+            std::fs::create_dir(&dir).unwrap();
+            std::fs::write(dir.join("node.pem"), certificate).unwrap();
+            std::fs::write(dir.join("node.key"), private_key).unwrap();
+        }
+    }
 
     #[test]
     fn another_certificate_takes_the_place_of_the_first_and_what_does_not_fit_does_not() {
         let dir = tempfile::tempdir().unwrap();
-        let layout = create(&InitOptions::local(dir.path().join("cluster"), 2, 1, 7400)).unwrap().layout;
-        let file = |node, name: &str| layout.node_dir(node).join(name);
+        two_nodes(dir.path());
+        let file = |node: u64, name: &str| dir.path().join(node.to_string()).join(name);
         let mut files = CertificateFiles::open(&file(1, "node.pem"), &file(1, "node.key")).unwrap();
         assert!(!files.reload().unwrap());
         std::fs::copy(file(2, "node.pem"), file(1, "node.pem")).unwrap();
@@ -308,9 +321,9 @@ mod tests {
     #[test]
     fn a_chain_is_whole_whatever_put_it_together() {
         let dir = tempfile::tempdir().unwrap();
-        let layout = create(&InitOptions::local(dir.path().join("cluster"), 1, 1, 7400)).unwrap().layout;
-        let file = |name: &str| layout.node_dir(1).join(name);
-        let (leaf, above) = ["node.pem", "ca.pem"].map(|name| std::fs::read_to_string(file(name)).unwrap()).into();
+        two_nodes(dir.path());
+        let file = |name: &str| dir.path().join("1").join(name);
+        let (leaf, above) = ["node.pem", "../ca.pem"].map(|name| std::fs::read_to_string(file(name)).unwrap()).into();
         let chain = format!("\u{feff}{}{}", leaf.trim_end(), above.replace('\n', "\r\n"));
         std::fs::write(file("node.pem"), chain).unwrap();
         assert_eq!(read(&file("node.pem"), &file("node.key")).unwrap().chain.len(), 2);

@@ -139,7 +139,6 @@ mod tests {
 
     use super::*;
     use crate::config::NodeConfig;
-    use crate::run::init::private_file;
 
     fn proxy(section: &OutboundSection, environment: &[(&str, &str)]) -> OutboundProxy {
         let variable = |name: &str| Some(environment.iter().find(|(known, _)| *known == name)?.1.to_owned());
@@ -170,7 +169,8 @@ mod tests {
     fn the_proxy_gets_user_and_password_as_they_were_written() {
         let dir = tempfile::tempdir().unwrap();
         let file = dir.path().join("proxy.secret");
-        private_file(&file, "a%41:@/ 100%").unwrap();
+        std::fs::write(&file, "a%41:@/ 100%").unwrap();
+        std::fs::set_permissions(&file, std::os::unix::fs::PermissionsExt::from_mode(0o600)).unwrap();
         let section = OutboundSection {
             proxy: Some("http://proxy:3128".to_owned()),
             user: "ann%42".to_owned(),

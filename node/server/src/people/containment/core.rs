@@ -316,7 +316,7 @@ mod tests {
     fn login(name: &str, issued_ms: Option<u64>) -> Login {
         let key = KeyId::new("k1").unwrap();
         let token = issued_ms.map(|issued_ms| SignedToken { key, issued_ms, expires_ms: 100, id: None });
-        Login { token, ..Login::of(Caller::of(identity(name))) }
+        Login { token, ..Login::of(Caller::of_scheduled(identity(name))) }
     }
 
     fn net(text: &str) -> Contained {

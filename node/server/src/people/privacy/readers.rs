@@ -97,27 +97,6 @@ pub struct DataRead {
 }
 
 impl DataRead {
-    fn parse(found: &FoundRecord) -> Option<Self> {
-        let record: Value = serde_json::from_str(&found.line).ok()?;
-        let act = record["event"].get("administration")?;
-        let text = |name: &str| act[name].as_str().unwrap_or_default();
-        if act["result"] != "done" {
-            return None;
-        }
-        // The reason comes last. It is free text, and may look like a field.
-        let (fields, reason) = text("subject").split_once("reason=").unwrap_or((text("subject"), ""));
-        let value = |name: &str| fields.split(' ').find_map(|part| part.strip_prefix(name)?.strip_prefix('='));
-        Some(Self {
-            time_ms: found.time_ms,
-            node: record["node"].as_u64()?,
-            by: text("by").to_owned(),
-            verb: text("verb").to_owned(),
-            reason: reason.to_owned(),
-            people: value("people").and_then(|number| number.parse().ok()),
-            for_authority: value("for") == Some("authority"),
-        })
-    }
-
     /// Returns what the user may know. Laws often forbid to tell users that an authority has asked for their data: the
     /// ledger of disclosures has these copies, for the staff that decides about it. Staff writes reasons for its own
     /// use, and they may name other users or a court.
@@ -125,6 +104,27 @@ impl DataRead {
         let is_told = !self.for_authority && self.verb != "disclosure.read";
         is_told.then(|| Self { reason: String::new(), ..self })
     }
+}
+
+fn parse_read(found: &FoundRecord) -> Option<DataRead> {
+    let record: Value = serde_json::from_str(&found.line).ok()?;
+    let act = record["event"].get("administration")?;
+    let text = |name: &str| act[name].as_str().unwrap_or_default();
+    if act["result"] != "done" {
+        return None;
+    }
+    // The reason comes last. It is free text, and may look like a field.
+    let (fields, reason) = text("subject").split_once("reason=").unwrap_or((text("subject"), ""));
+    let value = |name: &str| fields.split(' ').find_map(|part| part.strip_prefix(name)?.strip_prefix('='));
+    Some(DataRead {
+        time_ms: found.time_ms,
+        node: record["node"].as_u64()?,
+        by: text("by").to_owned(),
+        verb: text("verb").to_owned(),
+        reason: reason.to_owned(),
+        people: value("people").and_then(|number| number.parse().ok()),
+        for_authority: value("for") == Some("authority"),
+    })
 }
 
 /// Returns the reader's action, as a phrase.
@@ -175,7 +175,7 @@ impl RecordsService {
         };
         let (mut found, missing) = self.find(&query).await?;
         let more_until_ms = next_page(&mut found, RECORDS_FOUND);
-        Ok(DataReads { reads: found.iter().filter_map(DataRead::parse).collect(), missing, more_until_ms })
+        Ok(DataReads { reads: found.iter().filter_map(parse_read).collect(), missing, more_until_ms })
     }
 }
 
@@ -205,14 +205,14 @@ mod tests {
 
     #[test]
     fn a_look_says_who_and_why() {
-        let read = DataRead::parse(&record(7, "records=9 people=3 of=main/bob reason=ticket 77", "done")).unwrap();
+        let read = parse_read(&record(7, "records=9 people=3 of=main/bob reason=ticket 77", "done")).unwrap();
         assert_eq!((&*read.by, &*read.reason, read.people, read.node), ("staff ann", "ticket 77", Some(3), 2));
-        assert_eq!(DataRead::parse(&record(7, "", "asked")), None, "nothing was read yet");
+        assert_eq!(parse_read(&record(7, "", "asked")), None, "nothing was read yet");
     }
 
     #[test]
     fn the_user_learns_who_looked_and_not_what_staff_wrote_about_it() {
-        let read = |subject: &str| DataRead::parse(&record(7, subject, "done")).unwrap();
+        let read = |subject: &str| parse_read(&record(7, subject, "done")).unwrap();
         let told = read("records=9 people=3 of=main/bob reason=Complaint by Bob for=authority").for_the_user().unwrap();
         let expected = json!({ "time_ms": 7, "node": 2, "by": "staff ann", "verb": "log.read", "people": 3 });
         assert_eq!(json!(told), expected);

@@ -277,7 +277,7 @@ async fn write_archive(
     let CopyOrder { identity, id, parts, .. } = order;
     let mut summary = ArchiveSummary::default();
     for part in parts {
-        part.write(archives, order, &mut archive, &mut summary).await?;
+        parts::write_part(*part, archives, order, &mut archive, &mut summary).await?;
     }
     let ArchiveSummary { mut missing, chapters, tables, profile } = summary;
     missing.sort_unstable();

@@ -73,40 +73,6 @@ impl ArchivePart {
         Self::Readers,
     ];
 
-    pub(super) async fn write(
-        self,
-        archives: &Arc<Archives>,
-        order: &CopyOrder,
-        archive: &mut ArchiveWriter,
-        summary: &mut ArchiveSummary,
-    ) -> Result<(), ArchiveAborted> {
-        let read = match self {
-            Self::Messages => {
-                summary.chapters = messages(archives, order, archive, &mut summary.tables).await?;
-                return add_votes(archives, order, archive, summary).await;
-            }
-            Self::Records => return records(archives, order, archive, summary).await,
-            Self::Readers => return readers(archives, order, archive, summary).await,
-            Self::Profile => profile,
-            Self::Contacts => contacts,
-            Self::Groups => groups,
-            Self::Devices => devices,
-            Self::Consents => consents,
-            Self::Requests => requests,
-        };
-        let lines = blocking(archives, &order.identity, read).await?;
-        let path = archive.data_path(&format!("{}.ndjson", self.name()));
-        archive.add_file(&path, to_json_lines(&lines)).await?;
-        if self == Self::Profile {
-            summary.profile = lines.iter().map(|line| record_facts(line, order.language)).collect();
-            return Ok(());
-        }
-        let mut pages = TablePages::new(self.name(), self.title(), order.language);
-        pages.add(archive, &lines).await?;
-        summary.tables.push(pages.finish(archive).await?);
-        Ok(())
-    }
-
     /// Returns what people read of it, a phrase of `Language::text`.
     pub(super) fn title(self) -> &'static str {
         match self {
@@ -135,6 +101,40 @@ impl ArchivePart {
             Self::Readers => "readers",
         }
     }
+}
+
+pub(super) async fn write_part(
+    part: ArchivePart,
+    archives: &Arc<Archives>,
+    order: &CopyOrder,
+    archive: &mut ArchiveWriter,
+    summary: &mut ArchiveSummary,
+) -> Result<(), ArchiveAborted> {
+    let read = match part {
+        ArchivePart::Messages => {
+            summary.chapters = messages(archives, order, archive, &mut summary.tables).await?;
+            return add_votes(archives, order, archive, summary).await;
+        }
+        ArchivePart::Records => return records(archives, order, archive, summary).await,
+        ArchivePart::Readers => return readers(archives, order, archive, summary).await,
+        ArchivePart::Profile => profile,
+        ArchivePart::Contacts => contacts,
+        ArchivePart::Groups => groups,
+        ArchivePart::Devices => devices,
+        ArchivePart::Consents => consents,
+        ArchivePart::Requests => requests,
+    };
+    let lines = blocking(archives, &order.identity, read).await?;
+    let path = archive.data_path(&format!("{}.ndjson", part.name()));
+    archive.add_file(&path, to_json_lines(&lines)).await?;
+    if part == ArchivePart::Profile {
+        summary.profile = lines.iter().map(|line| record_facts(line, order.language)).collect();
+        return Ok(());
+    }
+    let mut pages = TablePages::new(part.name(), part.title(), order.language);
+    pages.add(archive, &lines).await?;
+    summary.tables.push(pages.finish(archive).await?);
+    Ok(())
 }
 
 /// Most users have no votes, and then no such files.

@@ -156,16 +156,16 @@ impl DisclosureRequest {
             (None, false) => "staff",
         }
     }
+}
 
-    fn order(self, number: u64, language: Language) -> CopyOrder {
-        let Self { app, user, parts, case, authority, for_person, .. } = self;
-        let recipient = match (authority, for_person) {
-            (Some(OutsideAuthority { name, law }), _) => Recipient::Authority { name, law, case },
-            (None, true) => Recipient::Person { case },
-            (None, false) => Recipient::Staff { case },
-        };
-        CopyOrder { identity: Identity { app, user }, id: Uuid::from_u128(number.into()), parts, recipient, language }
-    }
+fn copy_order(request: DisclosureRequest, number: u64, language: Language) -> CopyOrder {
+    let DisclosureRequest { app, user, parts, case, authority, for_person, .. } = request;
+    let recipient = match (authority, for_person) {
+        (Some(OutsideAuthority { name, law }), _) => Recipient::Authority { name, law, case },
+        (None, true) => Recipient::Person { case },
+        (None, false) => Recipient::Staff { case },
+    };
+    CopyOrder { identity: Identity { app, user }, id: Uuid::from_u128(number.into()), parts, recipient, language }
 }
 
 impl DisclosureService {
@@ -314,7 +314,7 @@ impl DisclosureService {
             recorded.map(drop).map_err(|refused| refused.message)
         };
         let archives = self.archives.clone();
-        let order = request.order(number, language);
+        let order = copy_order(request, number, language);
         let write = async move |to| archive::write_copy(&archives, &order, format, to).await;
         Ok(copy::stream_copy(number, write, readers, permit, record_copy))
     }
