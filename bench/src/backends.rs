@@ -4,7 +4,8 @@ use anyhow::{Context, Result, ensure};
 use chat::app::Scope;
 use chat::ids::UserId;
 use futures_util::{StreamExt, TryStreamExt, stream};
-use node::admin::{AddApiKey, AdminClient};
+use node_control::apps::AddApiKey;
+use node_control::client::AdminClient;
 use serde_json::{Value, json};
 
 use crate::spawn::Spawned;

@@ -9,7 +9,7 @@ use std::time::Instant;
 
 use anyhow::{Context, Result};
 use chat::ids::GroupId;
-use node::admin::AdminClient;
+use node_control::client::AdminClient;
 use uuid::Uuid;
 
 use crate::backends::{backends, import, names};

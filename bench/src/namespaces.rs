@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use chat::ids::NodeId;
-use node::local::find_binary;
+use node_control::local::find_binary;
 
 /// The bridge is in a namespace of its own, which this process can reach too.
 pub struct NodeNetworks {

@@ -13,9 +13,9 @@ use campanile_client::{Client, ClientEvent, ClientOptions, Events, Tls};
 use chat::ids::{AppId, DeviceId, GroupId, UserId};
 use chat::wire::Target;
 use futures_util::{StreamExt, stream};
-use node::admin::{IdWindowChange, RetentionChange, RetentionLimits, RetentionStatus, RetentionTarget};
-use node::auth::signer::TokenSigner;
-use node::local::LocalCluster;
+use node_auth::signer::TokenSigner;
+use node_control::local::LocalCluster;
+use node_control::retention::{IdWindowChange, RetentionChange, RetentionLimits, RetentionStatus, RetentionTarget};
 use serde::Serialize;
 use uuid::Uuid;
 
@@ -118,7 +118,7 @@ fn short_intervals() -> &'static str {
 }
 
 async fn load(cluster: &LocalCluster, options: &SoakOptions, progress: Progress) -> Result<Vec<SoakSample>> {
-    let app = AppId::new(node::init::MAIN_APP)?;
+    let app = AppId::new(node_control::init::MAIN_APP)?;
     let admin = cluster.admin(1)?;
     let policy = Some(RetentionLimits { max_age_ms: None, max_count: Some(options.keep) });
     admin.call(&RetentionChange { app: app.clone(), conversation: None, policy }).await?;
@@ -227,7 +227,8 @@ async fn listen(client: Client, mut events: Events) -> Result<()> {
 async fn kept(cluster: &LocalCluster, groups: &[GroupId]) -> Result<u64> {
     let mut kept = 0;
     for group in groups {
-        let of = RetentionTarget { app: AppId::new(node::init::MAIN_APP)?, conversation: Some((*group).into()) };
+        let of =
+            RetentionTarget { app: AppId::new(node_control::init::MAIN_APP)?, conversation: Some((*group).into()) };
         let status = retention_status(cluster, &of).await?;
         kept += (status.head.unwrap_or(0) + 1).saturating_sub(status.oldest_seq.unwrap_or(1));
     }

@@ -7,9 +7,9 @@ use std::time::{Duration, Instant};
 
 use chat::ids::{AppId, NodeId};
 use chat::level;
-use node::admin::AdminClient;
-use node::init::InitOptions;
-use node::local::{LocalCluster, LocalError, find_binary};
+use node_control::client::AdminClient;
+use node_control::init::InitOptions;
+use node_control::local::{LocalCluster, LocalError, find_binary};
 use tempfile::TempDir;
 
 use crate::namespaces::NodeNetworks;
@@ -98,7 +98,7 @@ impl Spawned {
             urls: self.cluster.client_urls(),
             ca_pem: self.cluster.ca_pem().to_vec(),
             app_key_pem: self.cluster.app_key_pem().to_owned(),
-            app: AppId::new(node::init::MAIN_APP)?,
+            app: AppId::new(node_control::init::MAIN_APP)?,
             admins,
         })
     }

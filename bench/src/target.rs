@@ -5,8 +5,8 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use campanile_client::chat::ids::{AppId, DeviceId, IdError, UserId};
 use campanile_client::chat::wire::Credentials;
 use campanile_client::{ClientOptions, Tls, TlsError};
-use node::admin::AdminClient;
-use node::auth::signer::{SignError, TokenSigner};
+use node_auth::signer::{SignError, TokenSigner};
+use node_control::client::AdminClient;
 
 /// Lifetime of users' tokens: a replay in real time takes hours.
 const TOKEN_LIFETIME: Duration = Duration::from_secs(20 * 3_600);

@@ -1,19 +1,8 @@
 //! `campanile`: see `campanile --help`.
 
-mod backup;
-mod cli;
-#[cfg(test)]
-#[path = "../server/src/golden.rs"]
-mod golden;
-#[cfg(test)]
-#[path = "../../chat/protocol/src/growth.rs"]
-mod growth;
-#[cfg(test)]
-#[allow(dead_code, reason = "lists of users are bytes, not text")]
-#[path = "../../chat/src/mangled.rs"]
-mod mangled;
-
 use std::process::ExitCode;
+
+use campanile_cli::Server;
 
 /// Messages are many small allocations that one thread makes and another frees.
 #[global_allocator]
@@ -24,5 +13,7 @@ fn main() -> ExitCode {
     if rustls::crypto::aws_lc_rs::default_provider().install_default().is_err() {
         return ExitCode::FAILURE;
     }
-    cli::run(std::env::args_os())
+    let server =
+        Server { run: node::start::run, try_settings: |config| Box::pin(node::outbound::try_settings(config)) };
+    campanile_cli::run(std::env::args_os(), server)
 }

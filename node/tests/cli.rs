@@ -43,7 +43,7 @@ fn help_names_commands_exit_codes_and_examples() {
 #[test]
 fn the_default_configuration_is_the_golden_file() {
     let default = campanile(&["config", "default"]);
-    let golden = Path::new(env!("CARGO_MANIFEST_DIR")).join("server/golden/default.toml");
+    let golden = Path::new(env!("CARGO_MANIFEST_DIR")).join("base/golden/default.toml");
     assert_eq!(out(&default), std::fs::read_to_string(golden).unwrap());
     assert_eq!(default.status.code(), Some(0));
 }

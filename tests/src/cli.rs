@@ -4,7 +4,7 @@ use std::process::{Command, Output, Stdio};
 
 use anyhow::{Context, Result, ensure};
 use chat::ids::NodeId;
-use node::local::find_binary;
+use node_control::local::find_binary;
 use serde_json::Value;
 
 use crate::TestStage;

@@ -32,9 +32,9 @@ use anyhow::{Context, Result, bail, ensure};
 use campanile_client::{Client, ClientEvent, ClientOptions, Events, Tls};
 use chat::ids::{AppId, DeviceId, NodeId, UserId};
 use chat::wire::Credentials;
-use node::admin::IncidentInfo;
-use node::auth::signer::TokenSigner;
-use node::local::{LocalCluster, PollPauses};
+use node_auth::signer::TokenSigner;
+use node_control::incidents::IncidentInfo;
+use node_control::local::{LocalCluster, PollPauses};
 use tempfile::TempDir;
 
 use crate::raw::Raw;

@@ -7,8 +7,8 @@ use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use campanile_client::Client;
 use chat::ids::{AppId, DeviceId, NodeId};
 use chat::wire::Credentials;
-use node::auth::signer::TokenSigner;
-use node::local::LocalCluster;
+use node_auth::signer::TokenSigner;
+use node_control::local::LocalCluster;
 use serde_json::{Value, json};
 
 use crate::cli::done;

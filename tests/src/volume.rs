@@ -44,7 +44,7 @@ impl Volume {
     }
 
     pub fn free_bytes(&self) -> Result<u64> {
-        Ok(node::disk_space::free_bytes(&self.at)?)
+        Ok(node_control::volume::free_bytes(&self.at)?)
     }
 
     /// Another program's file takes all but `leave` bytes, if there are more.

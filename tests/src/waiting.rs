@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use node::init::ClusterLayout;
+use node_control::init::ClusterLayout;
 
 /// What the node calls it.
 const EVENT: &str = "waits_for_node";

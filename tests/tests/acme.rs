@@ -8,9 +8,9 @@ use std::process::{Child, Command, Stdio};
 
 use anyhow::{Context, Result, ensure};
 use chat::ids::NodeId;
-use node::acme::AcmeFiles;
-use node::config::NodeConfig;
-use node::local::LocalCluster;
+use node_base::config::NodeConfig;
+use node_control::acme_files::AcmeFiles;
+use node_control::local::LocalCluster;
 use serde_json::json;
 use tests::cli::campanile;
 use tests::machine::output;

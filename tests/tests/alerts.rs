@@ -10,7 +10,7 @@ use anyhow::{Context, Result, ensure};
 use campanile_client::Client;
 use chat::ids::NodeId;
 use chat::wire::Target;
-use node::local::{LocalCluster, find_binary};
+use node_control::local::{LocalCluster, find_binary};
 use serde_json::Value;
 use tempfile::TempDir;
 use tests::cli::done;

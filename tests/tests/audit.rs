@@ -2,8 +2,10 @@
 
 use anyhow::{Context, Result, ensure};
 use chat::ids::ShardId;
-use node::admin::{AdminClient, DrainRequest, RetentionChange, RetentionLimits, RetentionTarget};
-use node::nodes::api::{NewJoinToken, RaiseLevel, Rebalance, ShardPlacement};
+use node_control::client::AdminClient;
+use node_control::nodes::{NewJoinToken, RaiseLevel, Rebalance, ShardPlacement};
+use node_control::retention::{RetentionChange, RetentionLimits, RetentionTarget};
+use node_control::status::DrainRequest;
 use serde_json::Value;
 use tests::cli::done;
 use tests::{DEADLINE, TestStage, app, until};

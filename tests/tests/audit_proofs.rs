@@ -12,7 +12,7 @@ use bench::spawn::{SpawnOptions, Spawned};
 use campanile_client::{Client, Range};
 use chat::ids::{ConversationId, DeviceId, GroupId};
 use chat::wire::{Credentials, Target};
-use node::admin::AdminClient;
+use node_control::client::AdminClient;
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use serde_json::Value;

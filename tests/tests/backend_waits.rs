@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 use anyhow::{Result, ensure};
 use chat::ids::KeyId;
 use futures_util::{StreamExt, TryStreamExt, stream};
-use node::webhooks::service::AddWebhook;
+use node_control::webhooks::AddWebhook;
 use serde_json::{Value, json};
 use tests::figures::figure;
 use tests::http::HttpBackend;

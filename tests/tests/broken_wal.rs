@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, Result, bail, ensure};
 use campanile_client::Range;
 use chat::wire::Target;
-use node::local::LocalError;
+use node_control::local::LocalError;
 use tests::{DEADLINE, TestStage, user};
 
 /// `[magic 4][crc 4][epoch 8][oldest 8][seq 8][len 4]`, as storage/src/wal/frame.rs says.

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use anyhow::{Result, ensure};
-use node::admin::NewUser;
+use node_control::status::NewUser;
 use serde_json::{Value, json};
 use tests::attachments::{brought, client, send as send_file};
 use tests::raw::Raw;

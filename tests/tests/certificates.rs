@@ -6,7 +6,7 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use anyhow::{Result, ensure};
 use chat::ids::{NodeId, peer_name};
 use chat::wire::Target;
-use node::tls::CertificateFiles;
+use node_base::tls::CertificateFiles;
 use rcgen::{CertificateParams, DnType, Issuer, KeyPair};
 use rustls::pki_types::CertificateDer;
 use rustls::pki_types::pem::PemObject;

@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 
 use anyhow::{Context, Result, ensure};
-use node::privacy::claims::shipped;
+use node_control::claims::shipped;
 use serde_json::Value;
 use tests::cli::{campanile, done, refused};
 use tests::{TestStage, until};

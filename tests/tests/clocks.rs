@@ -10,8 +10,8 @@ use anyhow::{Context, Result, ensure};
 use campanile_client::Range;
 use chat::ids::ConversationId;
 use chat::wire::Target;
-use node::admin::{RetentionChange, RetentionLimits, RetentionTarget};
-use node::local::find_binary;
+use node_control::local::find_binary;
+use node_control::retention::{RetentionChange, RetentionLimits, RetentionTarget};
 use tests::cli::done;
 use tests::{DEADLINE, TestStage, app, until, user};
 

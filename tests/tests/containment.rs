@@ -9,7 +9,7 @@ use chat::containment::Contained;
 use chat::errors::{CloseCode, ErrorCode};
 use chat::ids::{GroupId, NodeId};
 use chat::wire::Target;
-use node::admin::{NewContainment, Release};
+use node_control::containments::{NewContainment, Release};
 use serde_json::Value;
 use tests::cli::{done, refused};
 use tests::{DEADLINE, TestStage, app, closed, until, user};

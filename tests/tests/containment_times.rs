@@ -8,7 +8,7 @@ use chat::containment::{Contained, LoginScope};
 use chat::errors::CloseCode;
 use chat::wire::Target;
 use futures_util::future::try_join_all;
-use node::admin::NewContainment;
+use node_control::containments::NewContainment;
 use serde_json::json;
 use tests::raw::{Raw, RawHeard};
 use tests::{TestStage, app, sized, until, user};

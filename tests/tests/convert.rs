@@ -170,7 +170,8 @@ async fn a_million_slack_messages_convert_in_little_memory() -> Result<()> {
     let dir = tempfile::tempdir()?;
     let slack =
         SlackWorkspace::generate(dir.path(), SlackPlan { seed: 1, days: 1_000, messages_per_day: 1_000 }).await?;
-    let mut command = tokio::process::Command::new(node::local::find_binary().context("cargo build -p campanile")?);
+    let mut command =
+        tokio::process::Command::new(node_control::local::find_binary().context("cargo build -p campanile")?);
     command.args(["import", "convert", "slack"]).arg(&slack.zip).arg("--to").arg(dir.path().join("history"));
     command.arg("--token-file").arg(&slack.token_file).args(["--file-host", &slack.file_host]).kill_on_drop(true);
     let begun = std::time::Instant::now();

@@ -11,8 +11,8 @@ use std::sync::Arc;
 
 use anyhow::{Context, Result, ensure};
 use futures_util::{StreamExt, TryStreamExt, stream};
-use node::init::InitOptions;
-use node::local::LocalCluster;
+use node_control::init::InitOptions;
+use node_control::local::LocalCluster;
 use serde_json::{Value, json};
 use tests::cutting::{Direction, FrameCut, FramePart, Proxy};
 use tests::{TestStage, sample, until};

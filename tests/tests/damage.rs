@@ -11,7 +11,7 @@ use anyhow::{Context, Result, anyhow, ensure};
 use campanile_client::{Client, Range};
 use chat::ids::{ClientMsgId, ConversationId, NodeId, ShardId};
 use chat::wire::{Body, EventContent, Target};
-use node::admin::NodeStatus;
+use node_control::status::NodeStatus;
 use serde_json::Value;
 use storage::Engine;
 use storage::damage::{Database, StoredRecord};

@@ -7,7 +7,7 @@ use std::process::{Child, ChildStdout, Command, ExitStatus, Stdio};
 use anyhow::{Context, Result, ensure};
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
-use node::local::find_binary;
+use node_control::local::find_binary;
 use serde_json::{Value, json};
 use tempfile::NamedTempFile;
 use tests::cli::{campanile, done, refused};

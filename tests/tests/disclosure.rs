@@ -6,7 +6,7 @@ use anyhow::{Context, Result, ensure};
 use chat::ids::KeyId;
 use chat::staff::StaffRole;
 use chat::wire::Target;
-use node::admin::AddStaff;
+use node_control::staff::AddStaff;
 use serde_json::Value;
 use sha2::{Digest, Sha256};
 use tests::cli::{done, refused};
@@ -17,7 +17,7 @@ async fn hire(stage: &TestStage, name: &str) -> Result<String> {
     let roles = [StaffRole::Privacy].into();
     let lifetime_ms = 3_600_000;
     let wanted = AddStaff { name: KeyId::new(name)?, roles, of_app: None, lifetime_ms };
-    let made: node::admin::CreatedStaff = stage.cluster.admin(1)?.post("/v1/staff", &wanted).await?;
+    let made: node_control::staff::CreatedStaff = stage.cluster.admin(1)?.post("/v1/staff", &wanted).await?;
     let path = stage.cluster.dir().join(format!("{name}.token"));
     secret(&path, &made.token)?;
     Ok(path.to_str().context("a path")?.to_owned())

@@ -5,7 +5,7 @@ use std::process::{Child, Command, Stdio};
 
 use anyhow::{Context, Result, bail};
 use chat::ids::NodeId;
-use node::local::LocalError;
+use node_control::local::LocalError;
 use tests::written::Writers;
 use tests::{DEADLINE, TestStage};
 

@@ -9,8 +9,8 @@ use std::time::Instant;
 
 use anyhow::{Result, bail, ensure};
 use chat::wire::Target;
-use node::disk_space::DiskSpace;
-use node::local::{LocalCluster, LocalError};
+use node_control::local::{LocalCluster, LocalError};
+use node_control::status::DiskSpace;
 use tests::volume::Volume;
 use tests::written::Writers;
 use tests::{DEADLINE, TestStage, until, user};

@@ -9,7 +9,7 @@ use campanile_client::{Client, ConnectError};
 use chat::incident::{Category, Level};
 use chat::wire::Credentials;
 use flate2::{Compression, GzBuilder};
-use node::admin::NewIncident;
+use node_control::incidents::NewIncident;
 use tests::cli::{done, refused};
 use tests::{TestStage, sample, until};
 use uuid::Uuid;

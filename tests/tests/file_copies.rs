@@ -8,10 +8,10 @@ use anyhow::{Context, Result, ensure};
 use chat::filter::FilterAction;
 use chat::ids::{KeyId, NodeId};
 use chat::push::PushCarrier;
-use node::filters::service::{FilterConfig, FilterInfo};
-use node::local::LocalCluster;
-use node::push::credentials::PushCredentials;
-use node::webhooks::signing::make_secret;
+use node_base::net::outbound::signing::make_secret;
+use node_control::filters::{FilterConfig, FilterInfo};
+use node_control::local::LocalCluster;
+use node_control::push_credentials::PushCredentials;
 use serde_json::{Value, json};
 use storage::files::FileStore;
 use tests::attachments::{

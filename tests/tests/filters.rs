@@ -6,8 +6,8 @@ use chat::app::AppChange;
 use chat::filter::FilterAction;
 use chat::ids::KeyId;
 use chat::staff::StaffRole;
-use node::admin::{AddStaff, CreatedStaff};
-use node::filters::service::{FilterConfig, FilterTest, FilterTested};
+use node_control::filters::{FilterConfig, FilterTest, FilterTested};
+use node_control::staff::{AddStaff, CreatedStaff};
 use serde_json::{Value, json};
 use standardwebhooks::Webhook;
 use tests::cli::{campanile, done};
@@ -118,7 +118,7 @@ async fn the_apps_backend_has_its_say_before_a_message() -> Result<()> {
     let hook = FilterConfig::Hook { url: url.clone(), timeout_ms: 2_000, action: FilterAction::Refuse };
     let made = admin.set_filter(&app(), &id("hook"), &hook).await?;
     ensure!(admin.set_filter(&app(), &id("hook"), &hook).await?.secret.is_none(), "it keeps its secret");
-    admin.call(&node::admin::NewUser { app: app(), user: user("bob"), password: None }).await?;
+    admin.call(&node_control::status::NewUser { app: app(), user: user("bob"), password: None }).await?;
     let mut alice = stage.logged_in("alice", "phone", 1).await?;
 
     let refused = say(&mut alice, Uuid::now_v7(), "my price is 5").await?;
@@ -289,7 +289,11 @@ async fn messages_wait_while_the_backend_that_judges_them_is_away() -> Result<()
     };
     let tested = async || campanile(&["filter", "test", "--config", &config, "main", "are you there?"]).await;
     judged("refuse").await?;
-    stage.cluster.admin(1)?.call(&node::admin::NewUser { app: app(), user: user("bob"), password: None }).await?;
+    stage
+        .cluster
+        .admin(1)?
+        .call(&node_control::status::NewUser { app: app(), user: user("bob"), password: None })
+        .await?;
     let mut alice = stage.logged_in("alice", "phone", 1).await?;
     let first = say(&mut alice, Uuid::now_v7(), "fine").await?;
 

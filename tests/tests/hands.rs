@@ -15,8 +15,9 @@ use chat::ids::NodeId;
 use chat::incident::StepStatus;
 use chat::wire::Credentials;
 use futures_util::future::join_all;
-use node::admin::{ActiveContainment, IncidentView};
-use node::local::LocalCluster;
+use node_control::containments::ActiveContainment;
+use node_control::incidents::IncidentView;
+use node_control::local::LocalCluster;
 use security::playbook::sign::signing_input;
 use tests::{TestStage, app, closed, until, user};
 

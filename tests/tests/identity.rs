@@ -4,7 +4,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use anyhow::Result;
-use node::local::{LocalCluster, LocalError};
+use node_control::local::{LocalCluster, LocalError};
 use tempfile::TempDir;
 
 struct Made {

@@ -6,11 +6,11 @@ use std::path::Path;
 use anyhow::{Context, Result, ensure};
 use chat::ids::{NodeId, ShardId};
 use chat::wire::Target;
-use node::admin::AdminClient;
-use node::init::join::{JoinOptions, JoinedNode, NodeJoinError, join};
-use node::local::{LocalCluster, LocalError};
-use node::nodes::NodeJoinToken;
-use node::nodes::api::{NewJoinToken, ShardPlacement};
+use node_control::client::AdminClient;
+use node_control::init::join::{JoinOptions, JoinedNode, NodeJoinError, join};
+use node_control::join_token::NodeJoinToken;
+use node_control::local::{LocalCluster, LocalError};
+use node_control::nodes::{NewJoinToken, ShardPlacement};
 use tests::cli::done;
 use tests::{DEADLINE, TestStage, until, user};
 

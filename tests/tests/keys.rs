@@ -9,8 +9,8 @@ use campanile_client::{Client, Range, SendError};
 use chat::errors::ErrorCode;
 use chat::ids::{AppId, ConversationId, NodeId};
 use chat::wire::{Body, EventContent, Target};
-use node::local::LocalCluster;
-use node::vault::api::{Destroy, Destruction, KeysStatus, Renewal};
+use node_control::keys::{Destroy, Destruction, KeysStatus, Renewal};
+use node_control::local::LocalCluster;
 use tests::cli::{done, refused as says_no};
 use tests::{TestStage, app, until, user};
 

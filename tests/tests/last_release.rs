@@ -8,7 +8,7 @@ use anyhow::{Context, Result, ensure};
 use campanile_client::Range;
 use chat::ids::{ConversationId, NodeId};
 use chat::wire::Target;
-use node::local::{LocalCluster, find_binary};
+use node_control::local::{LocalCluster, find_binary};
 use serde_json::json;
 use tests::attachments::{address, brought, client, content, fetched, file_of, send};
 use tests::cli::done;

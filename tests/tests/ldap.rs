@@ -7,9 +7,9 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, ensure};
 use chat::errors::CloseCode;
-use node::auth::factor::CodeSecret;
-use node::clock::unix_ms;
-use node::local::find_binary;
+use node_auth::factor::CodeSecret;
+use node_base::clock::unix_ms;
+use node_control::local::find_binary;
 use serde_json::{Value, json};
 use tests::cli::{done, refused};
 use tests::developer::code_blocks;
@@ -145,7 +145,7 @@ async fn an_office_logs_in_with_its_directory() -> Result<()> {
     let shown = done(&office.ldap(&["show", "--json"])).await?;
     let records = done(&["audit", "search", "--config", &office.config, "--log", "admin"]).await?;
     ensure!(records.contains("ldap.set") && records.contains("user.deactivate"), "{records}");
-    let log = std::fs::read_to_string(node::init::ClusterLayout::new(office.stage.cluster.dir()).log(1))?;
+    let log = std::fs::read_to_string(node_control::init::ClusterLayout::new(office.stage.cluster.dir()).log(1))?;
     for text in [shown, records, log] {
         ensure!(!text.contains(BIND_PASSWORD) && !text.contains(PASSWORD), "a password is shown: {text}");
     }

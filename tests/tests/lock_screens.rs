@@ -17,7 +17,7 @@ use chat::app::AppChange;
 use chat::event::{Life, Relations};
 use chat::ids::{AppId, ClientMsgId, ConversationId};
 use chat::wire::{Body, Target};
-use node::push::credentials::PushCredentials;
+use node_control::push_credentials::PushCredentials;
 use serde_json::{Value, json};
 use tests::cli::done;
 use tests::outside::{HookCall, HookReceiver};

@@ -4,7 +4,7 @@
 use anyhow::{Context, Result, ensure};
 use chat::errors::CloseCode;
 use chat::ids::KeyId;
-use node::webhooks::service::AddWebhook;
+use node_control::webhooks::AddWebhook;
 use serde_json::{Value, json};
 use tests::cli::done;
 use tests::http::HttpBackend;

@@ -8,7 +8,7 @@ use std::process::{Command, Stdio};
 
 use anyhow::{Context, Result, ensure};
 use chat::level::LEVELS;
-use node::local::{LocalCluster, find_binary};
+use node_control::local::{LocalCluster, find_binary};
 use tests::outside::HookReceiver;
 use tests::scale;
 

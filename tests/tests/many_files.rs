@@ -9,7 +9,7 @@ use std::time::{Duration, SystemTime};
 use anyhow::{Result, ensure};
 use chat::files::{FileFacts, NamedBy};
 use chat::ids::{ClientMsgId, ConversationId};
-use node::local::LocalCluster;
+use node_control::local::LocalCluster;
 use serde_json::{Value, json};
 use storage::files::{FileSealer, FileStore, WholeFile};
 use tests::figures::{Meter, figure};

@@ -2,7 +2,7 @@
 
 use anyhow::{Context, Result, ensure};
 use chat::wire::{Body, Target};
-use node::admin::{AdminClient, AdminError};
+use node_control::client::{AdminClient, AdminError};
 use tests::cli::done;
 use tests::{TestStage, until, user};
 

@@ -5,7 +5,7 @@ use anyhow::{Context, Result, ensure};
 use campanile_client::chat::user::Profile;
 use chat::ids::{AppId, ShardId};
 use chat::sealed::SealedText;
-use node::vault::api::KeysStatus;
+use node_control::keys::KeysStatus;
 use serde_json::json;
 use storage::{Engine, TextKind, Texts};
 use tests::person::namesake;

@@ -9,7 +9,7 @@ use anyhow::{Context, Result, ensure};
 use campanile_client::Range;
 use chat::ids::{ConversationId, NodeId};
 use chat::wire::{Body, EventContent, Target};
-use node::local::{LocalCluster, find_binary};
+use node_control::local::{LocalCluster, find_binary};
 use serde_json::json;
 use sha2::{Digest, Sha256};
 use tempfile::TempDir;

@@ -4,7 +4,7 @@
 use anyhow::{Context, Result, ensure};
 use chat::ids::KeyId;
 use chat::staff::StaffRole;
-use node::admin::{AddStaff, CreatedStaff};
+use node_control::staff::{AddStaff, CreatedStaff};
 use serde_json::{Value, json};
 use tests::cli::{campanile, done};
 use tests::http::HttpBackend;

@@ -5,7 +5,7 @@ use anyhow::{Context, Result, ensure};
 use campanile_client::{ClientEvent, Events};
 use chat::privacy::Right;
 use chat::wire::{Body, EventContent};
-use node::admin::OpenRequest;
+use node_control::privacy::OpenRequest;
 use tests::cli::{Operator, campanile, done, refused};
 use tests::{DEADLINE, TestStage, until};
 use tokio::time::timeout;

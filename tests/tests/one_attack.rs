@@ -7,7 +7,7 @@ use std::net::{Ipv4Addr, SocketAddr};
 use anyhow::{Context, Result, ensure};
 use chat::errors::CloseCode;
 use futures_util::future::try_join_all;
-use node::local::LocalCluster;
+use node_control::local::LocalCluster;
 use serde_json::{Value, json};
 use tests::cli::Operator;
 use tests::developer::repository;

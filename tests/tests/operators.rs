@@ -3,9 +3,12 @@
 use anyhow::{Result, ensure};
 use chat::errors::ErrorCode;
 use chat::ids::ConversationId;
-use node::admin::{AdminClient, AdminError, DrainRequest, Me, NewUser, RetentionChange, RetentionTarget};
-use node::local::LocalCluster;
-use node::privacy::ErasureInfo;
+use node_control::client::{AdminClient, AdminError};
+use node_control::local::LocalCluster;
+use node_control::privacy::ErasureInfo;
+use node_control::retention::{RetentionChange, RetentionTarget};
+use node_control::staff::Me;
+use node_control::status::{DrainRequest, NewUser};
 use serde_json::Value;
 use tests::http::HttpBackend;
 use tests::{TestStage, app, user};

@@ -8,7 +8,7 @@ use std::time::Instant;
 use anyhow::{Context, Result, ensure};
 use campanile_client::{Client, Events};
 use chat::wire::Target;
-use node::local::LocalCluster;
+use node_control::local::LocalCluster;
 use serde_json::{Value, json};
 use tests::cli::done;
 use tests::developer::{Backend, Project, Service, api_key, repository};

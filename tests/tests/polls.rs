@@ -12,7 +12,7 @@ use chat::poll::Poll;
 use chat::privacy::Right;
 use chat::wire::{Body, EventContent, ShownPoll, Target};
 use futures_util::future::try_join_all;
-use node::filters::service::FilterConfig;
+use node_control::filters::FilterConfig;
 use serde_json::{Value, json};
 use tests::attachments::ask;
 use tests::cli::done;

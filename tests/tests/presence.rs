@@ -9,7 +9,7 @@ use chat::errors::ErrorCode;
 use chat::ids::{ConversationId, GroupId, NodeId, ShardId, UserId};
 use chat::limits;
 use chat::wire::{Appearance, Audience, EventContent, PresenceState, SignalBody, Target, UserPresence};
-use node::admin::AdminClient;
+use node_control::client::AdminClient;
 use tests::{DEADLINE, TestStage, app, until, user};
 use tokio::time::timeout;
 use uuid::Uuid;

@@ -8,7 +8,7 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use campanile_client::Client;
 use chat::wire::{Body, Target};
-use node::push::credentials::PushCredentials;
+use node_control::push_credentials::PushCredentials;
 use serde_json::{Value, json};
 use standardwebhooks::Webhook;
 use tests::cli::done;

@@ -8,7 +8,7 @@ use std::path::Path;
 
 use anyhow::{Context, Error, Result, ensure};
 use flate2::read::GzDecoder;
-use node::local::LocalCluster;
+use node_control::local::LocalCluster;
 use serde_json::{Value, json};
 use sha2::{Digest, Sha256};
 use storage::damage::Database;

@@ -7,7 +7,7 @@ use anyhow::{Context, Result, ensure};
 use chat::ids::NodeId;
 use chat::wire::Target;
 use futures_util::future::try_join_all;
-use node::admin::NewUser;
+use node_control::status::NewUser;
 use serde_json::{Value, json};
 use tests::{TestStage, app, until, user};
 

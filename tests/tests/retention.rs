@@ -11,7 +11,8 @@ use campanile_client::{Client, ClientEvent, Events, Range};
 use chat::ids::{ConversationId, NodeId};
 use chat::wire::{EventContent, Position, ResyncReason, Target};
 use futures_util::future::try_join_all;
-use node::admin::{AdminClient, RetentionChange, RetentionLimits, RetentionStatus, RetentionTarget};
+use node_control::client::AdminClient;
+use node_control::retention::{RetentionChange, RetentionLimits, RetentionStatus, RetentionTarget};
 use tests::{TestStage, app, sized, until, user};
 
 /// What takes minutes otherwise.

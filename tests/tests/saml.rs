@@ -5,7 +5,7 @@ use std::path::Path;
 use std::process::Stdio;
 
 use anyhow::{Context, Result, ensure};
-use node::auth::ticket::{digest_of, new_verifier};
+use node_auth::ticket::{digest_of, new_verifier};
 use rcgen::{BasicConstraints, CertificateParams, DnType, IsCa, Issuer, KeyPair};
 use serde_json::json;
 use tests::developer::{code_blocks, python_with, repository};

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
 use anyhow::{Context, Result, ensure};
-use node::local::find_binary;
+use node_control::local::find_binary;
 use serde_json::Value;
 use tests::developer::python_with;
 

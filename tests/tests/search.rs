@@ -10,7 +10,7 @@ use campanile_client::{Client, Range, RequestError};
 use chat::app::{AppChange, Scope};
 use chat::ids::{ClientMsgId, ConversationId, GroupId, NodeId};
 use chat::wire::{Body, MessageQuery, Relations, Target};
-use node::admin::AddApiKey;
+use node_control::apps::AddApiKey;
 use serde_json::{Value, json};
 use storage::thief::Thief;
 use tests::cli::done;

@@ -9,7 +9,7 @@ use chat::ids::{AppId, DeviceId, KeyId};
 use chat::limits;
 use chat::wire::{Body, Credentials, EventContent};
 use futures_util::future::{select_all, try_join_all};
-use node::admin::{AddApiKey, NewApp};
+use node_control::apps::{AddApiKey, NewApp};
 use serde_json::{Value, json};
 use tests::http::HttpBackend;
 use tests::{DEADLINE, TestStage, app, sized, until, user};

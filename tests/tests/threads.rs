@@ -15,7 +15,7 @@ use chat::limits;
 use chat::privacy::Right;
 use chat::wire::{Body, EventContent, Target, WireEvent};
 use futures_util::{StreamExt, TryStreamExt, stream};
-use node::push::credentials::PushCredentials;
+use node_control::push_credentials::PushCredentials;
 use serde_json::{Value, json};
 use tests::attachments::{ask, ask_all};
 use tests::cli::done;

@@ -10,7 +10,7 @@ use chat::ids::{GroupId, NodeId, ShardId};
 use chat::limits;
 use chat::wire::Target;
 use futures_util::{StreamExt, TryStreamExt, stream};
-use node::admin::AddApiKey;
+use node_control::apps::AddApiKey;
 use serde_json::{Value, json};
 use tests::figures::figure;
 use tests::http::HttpBackend;

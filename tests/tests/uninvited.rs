@@ -15,7 +15,7 @@ use campanile_client::Client;
 use chat::app::Scope;
 use chat::ids::AppId;
 use chat::wire::Target;
-use node::admin::AddApiKey;
+use node_control::apps::AddApiKey;
 use serde_json::{Value, json};
 use tests::http::HttpBackend;
 use tests::raw::Raw;

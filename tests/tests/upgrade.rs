@@ -3,9 +3,9 @@
 use anyhow::{Context, Result, ensure};
 use chat::level;
 use chat::wire::Target;
-use node::init::InitOptions;
-use node::local::LocalCluster;
-use node::nodes::api::NewJoinToken;
+use node_control::init::InitOptions;
+use node_control::local::LocalCluster;
+use node_control::nodes::NewJoinToken;
 use serde_json::Value;
 use tests::cli::{done, refused};
 use tests::{DEADLINE, TestStage, until, user};
@@ -105,8 +105,8 @@ async fn a_new_cluster_begins_at_the_newest_level_and_a_joiner_of_an_earlier_rel
 
     // A request as the first release makes it: it says nothing of levels.
     let token = admin.call(&NewJoinToken { uses: 1, lifetime_ms: 600_000 }).await?.token;
-    let secret = node::nodes::NodeJoinToken::decode(&token)?.secret;
-    let join = node::nodes::api::NodeJoin {
+    let secret = node_control::join_token::NodeJoinToken::decode(&token)?.secret;
+    let join = node_control::nodes::NodeJoin {
         secret,
         request: String::new(),
         facts: chat::command::NodeFacts { peer: "127.0.0.1:1".to_owned(), ..Default::default() },

@@ -62,7 +62,7 @@ async fn installed_apps_with_an_origin_are_not_taken_for_web_pages() -> Result<(
 
     // This client has never resumed, and reads nothing more. A drained node drops it all the same.
     let admin = stage.cluster.admin(1)?;
-    admin.call(&node::admin::DrainRequest { spread_ms: 0 }).await?;
+    admin.call(&node_control::status::DrainRequest { spread_ms: 0 }).await?;
     until("no client is left", async || Ok(admin.status().await?.sessions == 0)).await?;
     assert_eq!(bob.closed().await?, chat::errors::CloseCode::GoingAway as u16);
     Ok(())

@@ -176,7 +176,7 @@ fn closing() -> Vec<Case> {
 fn what_rfc_6455_allows_is_answered_and_what_it_does_not_closes_the_connection() -> Result<()> {
     let listener = TcpListener::bind("127.0.0.1:0")?;
     let address = listener.local_addr()?;
-    std::thread::spawn(move || node::connection::echo::serve(listener));
+    std::thread::spawn(move || node_base::net::connection::echo::serve(listener));
     for case in [lengths(), pings(), reserved(), fragments(), utf8(), closing()].into_iter().flatten() {
         // At once, and in pieces that end anywhere.
         for piece in [usize::MAX, 997] {

@@ -14,7 +14,7 @@ use std::thread;
 use std::time::Instant;
 
 use anyhow::{Context, Result, ensure};
-use node::local::find_binary;
+use node_control::local::find_binary;
 use serde_json::Value;
 use tests::developer::repository;
 use tests::figures::figure;

@@ -22,7 +22,7 @@ const OTHER: &str = "scheduling, other";
 
 /// In the order of a message's way.
 pub(super) const STEPS: &[BudgetStep] = &[
-    step(CLIENTS, "each", &["node::net::connection", "actix_web_actors::"]),
+    step(CLIENTS, "each", &["node_base::net::connection", "actix_web_actors::"]),
     step("parse", "sender's", &["protocol::parse"]),
     step("session", "sender's", &["node::clients::session", "node::messaging::rates"]),
     step("route", "sender's, leader", &["node::messaging::router", "node::messaging::directory", "node::peers"]),
@@ -185,12 +185,13 @@ pub(super) fn owner_of(sample: &StackSample<'_>) -> Owner {
 
 fn owner_of_function(symbol: &str) -> Option<Owner> {
     // These functions are at the bottom of the stack of every task, so they say nothing about its package.
-    if symbol.starts_with("actix_rt::") || symbol.starts_with("campanile::") || symbol == "node::run::start::run" {
+    if symbol.starts_with("actix_rt::") || symbol.starts_with("campanile") || symbol == "node::run::start::run" {
         return None;
     }
     let (package, _) = symbol.trim_start_matches('<').split_once("::")?;
     match package {
         "protocol" | "chat" | "storage" | "cluster" | "security" | "node" => Some(Owner::Campanile),
+        _ if package.starts_with("node_") => Some(Owner::Campanile),
         "sled" => Some(Owner::Sled),
         "chacha20poly1305" | "chacha20" | "poly1305" => Some(Owner::Cipher),
         "rustls" | "tokio_rustls" => Some(Owner::Rustls),

@@ -8,7 +8,7 @@ use bench::target::TargetOptions;
 use bench::usage::WatchedProcess;
 use chat::ids::AppId;
 use clap::Args;
-use node::admin::AdminClient;
+use node_control::client::AdminClient;
 
 use super::args;
 

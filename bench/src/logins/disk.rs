@@ -6,8 +6,8 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, anyhow};
 use chat::ids::{NodeId, UserId};
-use node::config::NodeConfig;
-use node::init::MAIN_APP;
+use node_base::config::NodeConfig;
+use node_control::init::MAIN_APP;
 use security::audit::verify::{AuditTrust, verify};
 use security::audit::{BlindIndex, LogArchive, LogCheckpoint, LogDirectory, LogName, RecordEntry, Segment, segments};
 use security::envelope::{Indexed, RecordSkeleton, RecordedEvent};

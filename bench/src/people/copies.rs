@@ -10,7 +10,7 @@ use chat::ids::UserId;
 use chat::privacy::Right;
 use chat::wire::Target as To;
 use futures_util::{StreamExt, TryStreamExt, stream};
-use node::admin::AdminClient;
+use node_control::client::AdminClient;
 use serde::Serialize;
 use uuid::Uuid;
 

@@ -9,9 +9,9 @@ use campanile_client::{Client, ClientEvent, ConnectError};
 use chat::app::AppChange;
 use chat::ids::UserId;
 use chat::wire::Target as To;
-use node::admin::AdminClient;
-use node::privacy::erasure::certificate::verify;
-use node::privacy::{ErasureInfo, ErasureStage};
+use node_control::client::AdminClient;
+use node_control::erasure_certificate::verify;
+use node_control::privacy::{ErasureInfo, ErasureStage};
 use serde::Serialize;
 use serde_json::Value;
 

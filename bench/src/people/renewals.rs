@@ -4,7 +4,7 @@ use std::fmt::{Display, Formatter};
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, ensure};
-use node::vault::api::{KeysStatus, Renewal};
+use node_control::keys::{KeysStatus, Renewal};
 use serde::Serialize;
 
 use super::sizes::{POLL_INTERVAL, PeopleSizes};

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::Ordering;
 
 use chat::ids::{NodeId, ShardId};
-use node::admin::NodeStatus;
+use node_control::status::NodeStatus;
 
 use super::options::{ReplayError, ReplayOptions};
 use super::report::KillReport;

@@ -9,8 +9,8 @@ use chat::ids::{ConversationId, ShardId, UserId};
 use chat::limits;
 use chat::wire::Credentials;
 use futures_util::{StreamExt, TryStreamExt};
-use node::admin::NewUser;
-use node::auth::signer::TokenSigner;
+use node_auth::signer::TokenSigner;
+use node_control::status::NewUser;
 
 use super::watch::Conductor;
 use super::{MeasuredLoad, RunError, RunPlan, RunStage, verify};

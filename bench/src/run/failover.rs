@@ -10,7 +10,8 @@ use super::watch::{Conductor, ConductorContext, TimeFromWindow};
 use super::{MeasuredLoad, RunPlan};
 use crate::spawn::{SpawnError, Spawned};
 use crate::summary::MarkKind;
-use node::admin::{AdminClient, NodeStatus};
+use node_control::client::AdminClient;
+use node_control::status::NodeStatus;
 use tokio::runtime::Handle;
 
 /// The load that all nodes have after the last failure, in seconds, if it ends then.

@@ -1,6 +1,6 @@
 // Before the page is drawn: who stays logged in on this device sees no form that they do not need. This is no module, because those run later.
 
-import "../../../node/server/src/net/http/loading.js";
+import "../../../node/server/src/assets/loading.js";
 
 try {
   const hasStaying = localStorage.getItem("campanile/staying")?.startsWith("[{");

@@ -6,6 +6,14 @@ use std::path::Path;
 
 use actix_web::http::header::{FORWARDED, HeaderMap, HeaderValue, RANGE, X_FORWARDED_FOR};
 use chat::wire::Credentials;
+use node_auth::{Authenticator, foreign};
+use node_base::apps::secret::ApiSecret;
+use node_base::certificates;
+use node_base::config::{DEFAULT, NodeConfig, host_in_url};
+use node_base::names::{NamedBy, display_name};
+use node_base::net::http::{RequestedRange, client_address, escape_dot_names, requested_range};
+use node_control::erasure_certificate::parse_commitment;
+use node_control::join_token::NodeJoinToken;
 use security::addresses::Proxies;
 use security::agent;
 use security::evidence::age::{AgeIdentity, AgeOpener, AgeSealer};
@@ -13,14 +21,6 @@ use security::evidence::verify::{InvalidPackage, PackageTrust, verify};
 use security::evidence::{append, gzip};
 use storage::ClusterKey;
 
-use crate::apps::secret::ApiSecret;
-use crate::auth::{Authenticator, foreign};
-use crate::config::{DEFAULT, NodeConfig, host_in_url};
-use crate::names::{NamedBy, display_name};
-use crate::net::http::{RequestedRange, client_address, escape_dot_names, requested_range};
-use crate::operators::certificates;
-use crate::operators::nodes::NodeJoinToken;
-use crate::people::privacy::erasure::certificate::parse_commitment;
 use crate::{growth, mangled};
 
 #[test]

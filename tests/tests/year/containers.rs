@@ -2,7 +2,7 @@
 //! under `just journeys`.
 
 use anyhow::{Context, Result, ensure};
-use node::local::find_binary;
+use node_control::local::find_binary;
 use serde_json::Value;
 use tests::developer::repository;
 use tests::machine::{ImageStorage, Machine, Network, manual_block, missing, output};

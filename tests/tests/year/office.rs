@@ -1,7 +1,7 @@
 //! Twenty people in one group, and their app's backend. They use `campanile send` and `curl`, and remember what was acknowledged.
 
 use anyhow::{Context, Result, ensure};
-use node::exit::Exit;
+use node_control::exit::Exit;
 use serde_json::{Value, json};
 use tests::machine::Machine;
 use uuid::Uuid;

@@ -5,8 +5,12 @@ use std::fs;
 use std::path::Path;
 
 /// The crates, with the prefix that their files have in the tables.
-const CRATES: [(&str, &str); 4] = [
+const CRATES: [(&str, &str); 8] = [
     ("src", ""),
+    ("../base/src", ""),
+    ("../auth/src", "auth/"),
+    ("../interchange/src", "interchange/"),
+    ("../control/src", "control/"),
     ("../security/src", "security/"),
     ("../../cluster/src", "cluster/"),
     ("../../storage/src", "storage/"),

@@ -13,16 +13,16 @@ use chat::limits;
 use chat::proof::Challenge;
 use chat::state::query;
 use chat::wire::{Credentials, FactorProof};
-use security::{LoginOutcome, Method, NotRecorded, Visitor};
-
-use crate::auth::factor::{FactorAttempt, FactorOwner, FactorRefusal};
-use crate::auth::{
+use node_auth::factor::{FactorAttempt, FactorOwner, FactorRefusal};
+use node_auth::{
     AuthError, Authenticator, Identity, Login, LoginExplanation, LoginPurpose, Refusal, TokenFault, explain,
 };
+use node_base::clock::unix_ms;
+use node_base::refusal_log;
+use security::{LoginOutcome, Method, NotRecorded, Visitor};
+
 use crate::clients::services::Services;
-use crate::clock::unix_ms;
 use crate::people::containment::words::held_back;
-use crate::refusal_log;
 
 /// The error that the client receives.
 pub(crate) type LoginRefusal = (ErrorCode, &'static str);

@@ -6,8 +6,8 @@ use std::net::IpAddr;
 use chat::errors::ErrorCode;
 use chat::ids::{DeviceId, ShardId};
 use chat::state::query;
+use node_auth::{AccountStatus, Identity, account_status};
 
-use crate::auth::{AccountStatus, Identity, account_status};
 use crate::clients::services::Services;
 use crate::messaging::files::{AddressHolder, Grant, HolderToken, OpenedAddress};
 

@@ -26,6 +26,10 @@ use anyhow::Context;
 use chat::errors::ErrorCode;
 use chat::limits;
 use chat::wire::{PATH, WireError};
+use node_base::config::NodeConfig;
+use node_base::net::connection::{AcceptedStream, tls_acceptor};
+use node_base::net::http::{AddressLimits, limit_requests, read_dot_names};
+use node_base::refusal_log;
 use rustls::ServerConfig;
 use security::record::Tls;
 use tokio::net::TcpStream;
@@ -37,11 +41,7 @@ use crate::clients::server_api::{self, Api};
 use crate::clients::services::Services;
 use crate::clients::session::WorkerContext;
 use crate::clients::transfers;
-use crate::config::NodeConfig;
 use crate::messaging::rates::RateLimits;
-use crate::net::connection::{AcceptedStream, tls_acceptor};
-use crate::net::http::{AddressLimits, limit_requests, read_dot_names};
-use crate::refusal_log;
 use cors::Origins;
 
 /// Time limits for a request, and for closing the connection.

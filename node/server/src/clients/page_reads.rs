@@ -6,9 +6,8 @@ use std::sync::Arc;
 use chat::errors::ErrorCode;
 use chat::ids::AppId;
 use chat::limits::{PAGES_AT_ONCE, PAGES_AT_ONCE_PRESSED, PAGES_WAITING};
+use node_base::fair_limit::{FairLimit, FairSlot};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
-
-use crate::fair_limit::{FairLimit, FairSlot};
 
 /// Clones share the limit.
 #[derive(Clone)]

@@ -3,13 +3,13 @@
 use std::sync::Arc;
 
 use cluster::Cluster;
+use node_auth::Authenticator;
+use node_auth::factor::Factors;
+use node_base::apps::clients::AllClients;
 use security::SecurityLog;
 use security::watch::Detector;
 use storage::Texts;
 
-use crate::apps::clients::AllClients;
-use crate::auth::Authenticator;
-use crate::auth::factor::Factors;
 use crate::backends::app_events::EventNotifier;
 use crate::backends::broadcasts::Broadcasts;
 use crate::backends::consumers::PollingBackends;

@@ -7,10 +7,9 @@ use chat::ids::ConversationId;
 use chat::limits;
 use chat::state::query;
 use cluster::Cluster;
+use node_auth::Identity;
+use node_base::clock::unix_ms;
 use tokio::time::timeout;
-
-use crate::auth::Identity;
-use crate::clock::unix_ms;
 
 /// Returns true if a refusal for this reason may end by itself.
 pub(crate) fn is_temporary(code: ErrorCode) -> bool {

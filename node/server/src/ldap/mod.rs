@@ -25,22 +25,20 @@ use chat::limits;
 use chat::provider::{LdapDirectory, ProviderOwner};
 use chat::state::ldap;
 use cluster::Cluster;
+use node_auth::directory::Directory;
+use node_base::fair_limit::FairLimit;
+use node_base::net::outbound::Outbound;
+use node_base::operator_error::OperatorRefusal;
+use node_control::ldap::LdapSettings;
 use security::SecurityLog;
 use security::record::{Administration, AdministrationResult};
 use storage::{Texts, WordSealer};
 use uuid::Uuid;
 use zeroize::Zeroizing;
 
-use crate::auth::directory::Directory;
-use crate::fair_limit::FairLimit;
 use crate::messaging::rates::RateLimits;
-use crate::net::outbound::Outbound;
-use crate::operator_error::OperatorRefusal;
 use crate::people::containment::Containments;
 use reader::{LdapFailure, LdapReader};
-pub use settings::{LdapAttributes, LdapSettings};
-pub use setup::{LdapServerCheck, LdapStatus, LdapTrial, LdapTrialResult};
-pub use sync::{LdapSync, LdapSyncResult};
 
 /// The purpose for which settings are sealed.
 const SEALED_FOR: &str = "ldap settings";

@@ -1,6 +1,7 @@
 //! What an entry of the directory says about a person.
 
-use super::settings::LdapAttributes;
+use node_control::ldap::LdapAttributes;
+
 use super::wire::{LdapEntry, filter};
 
 /// Active Directory: flags of the account, and its end in tenths of microseconds since 1601.

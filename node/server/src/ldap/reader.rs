@@ -4,13 +4,14 @@ use std::collections::HashMap;
 
 use chat::errors::ErrorCode;
 use chat::limits;
+use node_base::clock::unix_ms;
+use node_base::net::outbound::Outbound;
+use node_base::operator_error::OperatorRefusal;
+use node_control::ldap::{LdapAttributes, LdapSettings};
 
 use super::person::{self, COMMON_NAME, LdapPerson, STATUS_ATTRIBUTES};
-use super::settings::{LdapAttributes, LdapSettings, groups_filter, people_filter, uses_tls};
+use super::settings::{groups_filter, people_filter, uses_tls};
 use super::wire::{LdapAddress, LdapConnection, LdapEntry, LdapResult, LdapSearch, WireFault, codes};
-use crate::clock::unix_ms;
-use crate::net::outbound::Outbound;
-use crate::operator_error::OperatorRefusal;
 
 /// The directory gives no usable answer. The text is for operators, and names the server.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]

@@ -1,101 +1,16 @@
 //! The settings of a directory. The cluster stores them as sealed JSON.
 
-use chat::ids::KeyId;
 use chat::limits;
 use chat::provider::{ProviderOwner, RoleRule};
 use chat::staff::StaffRole;
-use rustls_pki_types::CertificateDer;
+use node_control::ldap::{LdapAttributes, LdapSettings};
 use rustls_pki_types::pem::PemObject;
-use serde::{Deserialize, Serialize};
-use zeroize::Zeroizing;
 
 use super::wire::{LdapAddress, filter};
 
 /// The placeholders of a filter for groups: the person's entry, and the person's login name.
 const DN: &str = "{dn}";
 const USER: &str = "{user}";
-
-/// `PUT /v1/apps/APP/ldap` and `PUT /v1/staff-ldap`. An empty text stands for the default.
-#[derive(Clone, Serialize, Deserialize)]
-pub struct LdapSettings {
-    pub id: KeyId,
-    /// Servers with the same content. The first one that answers is used.
-    pub urls: Vec<String>,
-    /// Passwords travel in plain text.
-    #[serde(default)]
-    pub no_tls: bool,
-    /// The authorities of the servers' certificates, as PEM.
-    #[serde(default)]
-    pub ca: String,
-    /// The account that searches. Without it, searches are anonymous.
-    #[serde(default)]
-    pub bind_dn: String,
-    /// Responses leave it out.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub bind_password: Option<Zeroizing<String>>,
-    /// Chooses the defaults.
-    #[serde(default)]
-    pub active_directory: bool,
-    pub base: String,
-    /// Matches the people who may log in.
-    #[serde(default)]
-    pub filter: String,
-    #[serde(default)]
-    pub attributes: LdapAttributes,
-    /// Without it, groups are not read.
-    #[serde(default)]
-    pub group_base: String,
-    /// Matches the groups of one person.
-    #[serde(default)]
-    pub group_filter: String,
-    /// Only for the staff.
-    #[serde(default)]
-    pub roles: Vec<RoleRule>,
-    /// A local account with a person's login name becomes this person's.
-    #[serde(default)]
-    pub takes_over: bool,
-}
-
-/// The attribute for each fact about a person.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(default)]
-pub struct LdapAttributes {
-    /// The login name.
-    pub user: String,
-    /// Never changes, and is never given to another person.
-    pub id: String,
-    pub name: String,
-    pub mail: String,
-}
-
-impl std::fmt::Debug for LdapSettings {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        write!(f, "LdapSettings({})", self.id)
-    }
-}
-
-impl LdapSettings {
-    pub(super) fn with_defaults(mut self) -> Self {
-        let is_active_directory = self.active_directory;
-        let fill = |setting: &mut String, open_ldap: &str, active_directory: &str| {
-            if setting.is_empty() {
-                setting.push_str(if is_active_directory { active_directory } else { open_ldap });
-            }
-        };
-        fill(&mut self.filter, "(objectClass=person)", "(&(objectCategory=person)(objectClass=user))");
-        let any_member = "(|(member={dn})(uniqueMember={dn})(memberUid={user}))";
-        fill(&mut self.group_filter, any_member, "(&(objectCategory=group)(member={dn}))");
-        fill(&mut self.attributes.user, "uid", "sAMAccountName");
-        fill(&mut self.attributes.id, "entryUUID", "objectGUID");
-        fill(&mut self.attributes.name, "displayName", "displayName");
-        fill(&mut self.attributes.mail, "mail", "mail");
-        self
-    }
-
-    pub(super) fn authorities(&self) -> Vec<CertificateDer<'static>> {
-        CertificateDer::pem_slice_iter(self.ca.as_bytes()).filter_map(Result::ok).collect()
-    }
-}
 
 /// Checks what can be checked without the server. The error says what to change.
 pub(super) fn check(settings: &LdapSettings, owner: &ProviderOwner) -> Result<(), String> {

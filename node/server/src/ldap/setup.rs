@@ -6,69 +6,21 @@ use chat::errors::ErrorCode;
 use chat::ids::{AppId, KeyId, ShardId, UserId};
 use chat::limits;
 use chat::provider::{LdapDirectory, ProviderCommand, ProviderOwner};
-use chat::staff::StaffRole;
 use chat::state::{ldap, query};
 use cluster::ShardView;
 use futures_util::future::join_all;
-use serde::{Deserialize, Serialize};
+use node_auth::registration::other_spelling;
+use node_base::fresh_read::read_fresh;
+use node_base::metadata;
+use node_base::operator_error::OperatorRefusal;
+use node_control::ldap::{LdapServerCheck, LdapSettings, LdapStatus, LdapTrial, LdapTrialResult};
 use zeroize::Zeroizing;
 
 use super::person::LdapPerson;
 use super::reader::{LdapFailure, LdapReader};
-use super::settings::{self, LdapSettings};
+use super::settings;
 use super::{LdapService, OpenedLdap, SEALED_FOR, staff};
-use crate::auth::registration::other_spelling;
-use crate::fresh_read::read_fresh;
-use crate::metadata;
-use crate::operator_error::OperatorRefusal;
 use crate::providers::roles_of;
-
-/// A directory, and what its servers answer now.
-#[derive(Debug, Clone, Serialize, Deserialize)]
-pub struct LdapStatus {
-    /// Without the password.
-    pub settings: LdapSettings,
-    pub servers: Vec<LdapServerCheck>,
-}
-
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct LdapServerCheck {
-    pub url: String,
-    /// `None` if the server works.
-    pub problem: Option<String>,
-}
-
-/// `POST …/ldap/try`.
-#[derive(Clone, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct LdapTrial {
-    pub user: String,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub password: Option<Zeroizing<String>>,
-}
-
-/// What a login of this person would find.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct LdapTrialResult {
-    pub dn: String,
-    pub name: Option<String>,
-    pub mail_address: Option<String>,
-    pub groups: Vec<String>,
-    /// Only for the staff.
-    pub roles: Vec<StaffRole>,
-    /// The user id, after the first login.
-    pub account: Option<UserId>,
-    /// Why the person cannot log in.
-    pub problem: Option<String>,
-}
-
-impl LdapStatus {
-    /// Fails with the problems of all servers that have one.
-    pub fn check(&self) -> Result<(), String> {
-        let problems: Vec<&str> = self.servers.iter().filter_map(|server| server.problem.as_deref()).collect();
-        if problems.is_empty() { Ok(()) } else { Err(problems.join("; ")) }
-    }
-}
 
 impl LdapService {
     /// Stores the settings if all their servers work. They replace all earlier ones, so that a stored password never

@@ -12,16 +12,17 @@ use chat::provider::{ProvidedLogin, ProviderCommand, ProviderOwner};
 use chat::staff::{StaffCommand, StaffRole};
 use chat::state::record::ProvidedStaff;
 use chat::state::{provider, staff};
+use node_auth::{AuthError, Refusal};
+use node_base::clock::unix_ms;
+use node_base::metadata;
+use node_base::operator_error::OperatorRefusal;
+use node_control::ldap::{LdapSync, LdapSyncResult};
 use security::{LoginOutcome, Method, Visitor};
 
 use super::person::LdapPerson;
 use super::reader::{LdapFailure, LdapReader};
-use super::sync::{AccountStep, CheckedAccount, LdapSync, LdapSyncResult, read_steps};
+use super::sync::{AccountStep, CheckedAccount, read_steps};
 use super::{LdapService, OpenedLdap, ask_in_time};
-use crate::auth::{AuthError, Refusal};
-use crate::clock::unix_ms;
-use crate::metadata;
-use crate::operator_error::OperatorRefusal;
 use crate::people::containment::words::held_back;
 use crate::providers::{roles_of, staff_name_in};
 

@@ -5,13 +5,13 @@ use chat::errors::ErrorCode;
 use chat::ids::{AppId, KeyId, UserId};
 use chat::provider::ProviderOwner;
 use futures_util::future::BoxFuture;
+use node_auth::directory::{AdmissionRules, AdmittedPerson, Directory, DirectoryError, OutsideIdentity};
+use node_auth::directory_password::{DirectoryAttempt, DirectoryPasswords};
+use node_auth::{AuthError, Identity, Refusal, registration};
 
 use super::person::LdapPerson;
 use super::reader::LdapFailure;
 use super::{LdapService, OpenedLdap, ask_in_time};
-use crate::auth::directory::{AdmissionRules, AdmittedPerson, Directory, DirectoryError, OutsideIdentity};
-use crate::auth::directory_password::{DirectoryAttempt, DirectoryPasswords};
-use crate::auth::{AuthError, Identity, Refusal, registration};
 
 /// What the directory says about a name and a password.
 enum PasswordAnswer {

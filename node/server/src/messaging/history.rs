@@ -15,9 +15,8 @@ use chat::sealed::SealedText;
 use chat::state::query::{self, Located};
 use chat::wire::{Body, EventContent, ServerFrame, WireEvent};
 use cluster::{Cluster, ReplicaReadError, ShardView};
+use node_base::net::frames::{encode, encode_text};
 use storage::{BodyContext, BodySealer, SealError, StorageError, TextKind, Texts};
-
-use crate::net::frames::{encode, encode_text};
 
 mod imported;
 mod kept;

@@ -18,10 +18,10 @@ use chat::ids::{AppId, ConversationId, UserId};
 use chat::limits;
 use governor::clock::{Clock, DefaultClock};
 use governor::{DefaultDirectRateLimiter, DefaultKeyedRateLimiter, Quota, RateLimiter};
+use node_base::config::RatesSection;
 use parking_lot::RwLock;
 use security::addresses::{Proxies, subscriber_prefix};
 
-use crate::config::RatesSection;
 use slow::Throttles;
 
 /// Interval at which full buckets are removed.

@@ -16,12 +16,12 @@ use chat::errors::ErrorCode;
 use chat::ids::{AppId, ConversationId, NodeId, UserId};
 use chat::{level, limits};
 use cluster::{CallError, Cluster};
+use node_auth::{Caller, Identity};
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use tokio::sync::oneshot;
 use tokio::time::{Instant, sleep, timeout_at};
 
-use crate::auth::{Caller, Identity};
 use crate::messaging::conversation::{
     ActionAnswer, ActionFailure, ActorRequest, AnswerSender, ConversationKey, RequestOrder, limit_viewers_here,
 };

@@ -8,15 +8,16 @@ use bytes::Bytes;
 use chat::errors::ErrorCode;
 use chat::ids::ShardId;
 use chat::limits::{BACKUP_STALL_MS, BACKUPS};
+use node_base::clock::unix_ms;
+use node_base::operator_error::OperatorRefusal;
+use node_control::backups::BackupDone;
 use storage::backup::{StreamFrame, StreamSealer};
 use storage::{ClusterKey, Engine, StorageError};
 use tokio::runtime::Handle;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc};
 use uuid::Uuid;
 
-use crate::clock::unix_ms;
-use crate::operator_error::OperatorRefusal;
-use crate::operators::backup_times::{BackupDone, BackupTimes, LastCopies};
+use crate::operators::backup_times::{BackupTimes, LastCopies};
 
 /// Limit of sealed frames that wait for the socket.
 const FRAME_QUEUE: usize = 8;

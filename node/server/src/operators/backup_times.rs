@@ -7,48 +7,11 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use chat::ids::ShardId;
+use node_control::backups::BackupPart;
 use parking_lot::Mutex;
-use serde::{Deserialize, Serialize};
 
 /// The file in the node's data directory. Each line has a shard's number or a part's name, and Unix milliseconds.
 const FILE: &str = "backups";
-
-/// What a restore needs.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-#[serde(rename_all = "lowercase")]
-pub enum BackupPart {
-    Messages,
-    /// The files of messages.
-    Files,
-    /// The user keys.
-    Keys,
-    Settings,
-}
-
-impl BackupPart {
-    const ALL: [Self; 4] = [Self::Messages, Self::Files, Self::Keys, Self::Settings];
-
-    /// As in requests and metrics.
-    pub fn name(self) -> &'static str {
-        match self {
-            Self::Messages => "messages",
-            Self::Files => "files",
-            Self::Keys => "keys",
-            Self::Settings => "settings",
-        }
-    }
-
-    fn named(name: &str) -> Option<Self> {
-        Self::ALL.into_iter().find(|part| part.name() == name)
-    }
-}
-
-/// Tells a node that these parts were backed up completely.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct BackupDone {
-    pub parts: BTreeSet<BackupPart>,
-}
 
 /// Unix milliseconds of each copy.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]

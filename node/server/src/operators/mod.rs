@@ -11,11 +11,9 @@
 pub mod admin;
 pub(crate) mod backup_source;
 pub(crate) mod backup_times;
-pub(crate) mod certificates;
 pub mod compaction;
 pub mod disk_space;
 pub mod importing;
 pub(crate) mod node_reports;
 pub mod nodes;
 pub mod outbound;
-pub(crate) mod renewal;

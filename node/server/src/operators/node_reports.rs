@@ -7,10 +7,10 @@ use chat::ids::NodeId;
 use chat::limits;
 use cluster::pending_calls::Questions;
 use futures_util::future::BoxFuture;
+use node_base::started_cluster::StartedCluster;
 use serde::{Deserialize, Serialize};
 
 use crate::peers::Topic;
-use crate::started_cluster::StartedCluster;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) enum ReportKind {

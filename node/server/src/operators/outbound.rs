@@ -6,37 +6,23 @@ use std::time::Duration;
 
 use chat::push::PushCarrier;
 use futures_util::future::{BoxFuture, join_all};
+use node_base::config::{NodeConfig, host_in_url};
+use node_base::net::outbound::{CallPurpose, Outbound};
+use node_control::status::TriedService;
 use security::network::Networks;
-use serde::{Deserialize, Serialize};
 use tokio::time::timeout;
 use uuid::Uuid;
 
 use crate::backends::push::PushNotifier;
 use crate::backends::webhooks::WebhookService;
-use crate::config::{NodeConfig, host_in_url};
 use crate::ldap::LdapService;
 use crate::messaging::files::Bucket;
 use crate::messaging::filters::MessageFilters;
-use crate::net::outbound::{CallPurpose, Outbound};
 use crate::people::notify;
 use crate::providers::{LoginServer, ProviderService};
 
 /// The time for one service. Mail servers take the longest.
 const TIMEOUT: Duration = Duration::from_secs(70);
-
-/// A service, and what came of the attempt to reach it.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct TriedService {
-    /// What the node needs it for: `mail`, `webhook orders of main`.
-    pub purpose: String,
-    /// The host, or the file.
-    pub service: String,
-    pub works: bool,
-    /// What it answers, or why it does not.
-    pub answer: String,
-    /// The place of the settings: a section of the configuration, or a command.
-    pub settings: String,
-}
 
 /// An attempt that has not been made yet.
 struct Attempt<'a> {

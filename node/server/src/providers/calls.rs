@@ -11,6 +11,11 @@ use chat::ids::AppId;
 use chat::limits;
 use chat::provider::ProviderOwner;
 use futures_util::future::BoxFuture;
+use node_auth::{KeySets, TokenFault};
+use node_base::app_key::NO_USABLE_KEY;
+use node_base::config::host_in_url;
+use node_base::net::outbound::{CallResponse, Outbound};
+use node_base::public_key::{VerifyingKey, needs_other_key, read_header, verify_signature};
 use parking_lot::Mutex;
 use reqwest::Method;
 use reqwest::header::{ACCEPT, AUTHORIZATION, CONTENT_TYPE, HeaderMap, HeaderValue, USER_AGENT};
@@ -19,11 +24,6 @@ use tokio::time::timeout;
 
 use super::core::Discovery;
 use super::fetched::{DocumentAge, FetchResult, FetchedDocument};
-use crate::auth::app_key::NO_USABLE_KEY;
-use crate::auth::public_key::{VerifyingKey, needs_other_key, read_header, verify_signature};
-use crate::auth::{KeySets, TokenFault};
-use crate::config::host_in_url;
-use crate::net::outbound::{CallResponse, Outbound};
 
 const DEADLINE: Duration = Duration::from_millis(limits::PROVIDER_DEADLINE_MS);
 /// More documents than can be in use at once. The others are of providers and keys that were removed.

@@ -6,13 +6,12 @@ use chat::ids::{AppId, KeyId};
 use chat::limits;
 use chat::provider::{ClaimNames, RoleRule};
 use chat::staff::{ROOT_NAME, StaffRole};
+use node_auth::TokenFault;
+use node_auth::directory::OutsideIdentity;
+use node_base::config::host_in_url;
+use node_base::net::outbound;
 use serde::Deserialize;
 use serde_json::Value;
-
-use crate::auth::TokenFault;
-use crate::auth::directory::OutsideIdentity;
-use crate::config::host_in_url;
-use crate::net::outbound;
 
 const DISCOVERY_PATH: &str = "/.well-known/openid-configuration";
 const LOGOUT_EVENT: &str = "http://schemas.openid.net/event/backchannel-logout";

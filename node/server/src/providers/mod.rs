@@ -1,7 +1,7 @@
 //! Logins at OpenID Connect providers, for the users of an app and for staff. ADR 119.
 //!
 //! A client begins with a challenge, and sends the browser to the provider. The browser comes back to any node, which
-//! asks the provider who the person is, and gives the client a ticket ([`crate::auth::ticket`]). Nodes keep nothing
+//! asks the provider who the person is, and gives the client a ticket ([`node_auth::ticket`]). Nodes keep nothing
 //! between the steps: the browser carries it, sealed.
 //!
 //! - `settings`: adds and shows providers. `visit`: the way to the provider and back. `people`: tickets for users and
@@ -20,20 +20,20 @@ use chat::ids::{KeyId, ShardId};
 use chat::provider::{ProviderOwner, ProviderSettings};
 use chat::state::provider;
 use cluster::{Cluster, ShardView};
+use node_auth::ticket::TicketSealer;
+use node_base::config::host_in_url;
+use node_base::net::outbound::Outbound;
+use node_base::operator_error::OperatorRefusal;
+use node_control::providers::{ProviderButton, ProviderButtons};
 use security::SecurityLog;
 use security::watch::Detector;
-use serde::{Deserialize, Serialize};
 use storage::{Texts, WordSealer};
 
-pub(crate) use self::core::roles_of;
-use crate::auth::ticket::TicketSealer;
-use crate::config::host_in_url;
-use crate::net::outbound::Outbound;
-use crate::operator_error::OperatorRefusal;
 use calls::ProviderCalls;
+
+pub(crate) use self::core::roles_of;
 pub(crate) use people::staff_name_in;
 pub(crate) use settings::LoginServer;
-pub use settings::{NewProvider, ProviderInfo};
 pub(crate) use visit::{BrowserReturn, LoginWish, ProviderAnswer, visitor_of};
 
 /// The paths of the client listener begin with this.
@@ -62,25 +62,6 @@ pub(crate) struct ProviderParts {
     pub(crate) detector: Detector,
     pub(crate) outbound: Outbound,
     pub(crate) sealer: WordSealer,
-}
-
-/// What a login page shows of a provider.
-#[derive(Debug, Clone, Serialize, Deserialize)]
-pub struct ProviderButton {
-    pub id: KeyId,
-    pub name: String,
-}
-
-/// `GET /v1/providers`, and `GET /v1/login/providers` for staff.
-#[derive(Debug, Clone, Serialize, Deserialize)]
-pub struct ProviderButtons {
-    pub providers: Vec<ProviderButton>,
-}
-
-/// The page of a provider to which the browser has to go. `None` if there is none for a logout.
-#[derive(Debug, Clone, Serialize, Deserialize)]
-pub struct ProviderPage {
-    pub url: Option<String>,
 }
 
 /// A provider of an app or of the staff.

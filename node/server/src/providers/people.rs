@@ -14,6 +14,12 @@ use chat::staff::StaffRole;
 use chat::state::{provider, staff};
 use cluster::ShardView;
 use cluster::outcome::propose_for;
+use node_auth::Identity;
+use node_auth::directory::{AdmissionRules, Directory, DirectoryError, OutsideIdentity, link_staff_login};
+use node_auth::ticket::{UserTicket, digest_of};
+use node_base::clock::unix_ms;
+use node_base::metadata;
+use node_base::operator_error::OperatorRefusal;
 use security::detect::Kind;
 use security::watch::signals;
 use serde::{Deserialize, Serialize};
@@ -21,12 +27,6 @@ use serde::{Deserialize, Serialize};
 use super::core::{self, ExpectedClaims};
 use super::fetched::DocumentAge;
 use super::{IdentityProvider, LoginWish, ProviderService};
-use crate::auth::Identity;
-use crate::auth::directory::{AdmissionRules, Directory, DirectoryError, OutsideIdentity, link_staff_login};
-use crate::auth::ticket::{UserTicket, digest_of};
-use crate::clock::unix_ms;
-use crate::metadata;
-use crate::operator_error::OperatorRefusal;
 
 /// A person who has logged in at a provider.
 pub(super) struct VouchedPerson {

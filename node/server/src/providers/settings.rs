@@ -4,71 +4,24 @@ use chat::command::{ClusterCommand, Command};
 use chat::errors::ErrorCode;
 use chat::ids::{AppId, KeyId};
 use chat::limits;
-use chat::provider::{ClaimNames, ProviderCommand, ProviderOwner, ProviderSettings, RoleRule};
+use chat::provider::{ProviderCommand, ProviderOwner, ProviderSettings, RoleRule};
 use chat::staff::StaffRole;
 use chat::state::{provider, query};
 use cluster::ShardView;
-use serde::{Deserialize, Serialize};
+use node_auth::ticket::digest_of;
+use node_base::app_key::StoredKey;
+use node_base::metadata;
+use node_base::names::{NamedBy, display_name};
+use node_base::net::outbound;
+use node_base::operator_error::OperatorRefusal;
+use node_control::providers::{NewProvider, ProviderInfo};
 use zeroize::Zeroizing;
 
 use super::core::Discovery;
 use super::fetched::DocumentAge;
 use super::{IdentityProvider, ProviderService};
-use crate::auth::app_key::StoredKey;
-use crate::auth::ticket::digest_of;
-use crate::metadata;
-use crate::names::{NamedBy, display_name};
-use crate::net::outbound;
-use crate::operator_error::OperatorRefusal;
 
 const SECRET_PURPOSE: &str = "provider secret";
-
-/// `PUT /v1/apps/APP/providers/ID`, and `PUT /v1/staff-providers/ID`.
-#[derive(Clone, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct NewProvider {
-    /// The issuer, or the address of its discovery document.
-    pub issuer: String,
-    pub client_id: String,
-    /// Without one, a provider that is replaced keeps its secret, if issuer and client stay the same.
-    pub client_secret: Option<Zeroizing<String>>,
-    /// The id by default.
-    pub name: Option<String>,
-    /// The public address of the client listener. That of this node by default.
-    pub address: Option<String>,
-    #[serde(default)]
-    pub scopes: Vec<String>,
-    #[serde(default)]
-    pub claims: ClaimNames,
-    #[serde(default)]
-    pub roles: Vec<RoleRule>,
-    #[serde(default)]
-    pub take_over: bool,
-    /// A provider with this id may exist.
-    #[serde(default)]
-    pub replace: bool,
-}
-
-/// A provider without its secret.
-#[derive(Debug, Clone, Serialize, Deserialize)]
-pub struct ProviderInfo {
-    pub id: KeyId,
-    /// `None` for a provider of the staff.
-    pub app: Option<AppId>,
-    pub name: String,
-    pub issuer: String,
-    pub client_id: String,
-    pub has_secret: bool,
-    pub scopes: Vec<String>,
-    pub claims: ClaimNames,
-    pub roles: Vec<RoleRule>,
-    pub take_over: bool,
-    /// The addresses to register at the provider, for logins and logouts.
-    pub redirect_urls: Vec<String>,
-    pub backchannel_url: String,
-    /// The result of a check just now. Lists have none.
-    pub problem: Option<String>,
-}
 
 /// A provider or a key set that logins depend on.
 pub(crate) struct LoginServer {

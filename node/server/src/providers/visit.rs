@@ -9,6 +9,11 @@ use chat::errors::ErrorCode;
 use chat::ids::KeyId;
 use chat::limits;
 use chat::provider::ProviderOwner;
+use node_auth::ticket::{digest_of, new_verifier};
+use node_base::clock::unix_ms;
+use node_base::operator_error::OperatorRefusal;
+use node_base::refusal_log;
+use node_control::providers::ProviderPage;
 use reqwest::Url;
 use security::record::bounded;
 use security::{LoginOutcome, Method, Visitor};
@@ -18,12 +23,8 @@ use serde_json::Value;
 use super::core::{self, ExpectedClaims};
 use super::fetched::DocumentAge;
 use super::people::VouchedPerson;
-use super::{IdentityProvider, ProviderPage, ProviderService};
-use crate::auth::ticket::{digest_of, new_verifier};
-use crate::clock::unix_ms;
-use crate::net::http::assets::secure_response;
-use crate::operator_error::OperatorRefusal;
-use crate::refusal_log;
+use super::{IdentityProvider, ProviderService};
+use crate::assets::secure_response;
 
 /// SHA-256 in base64url.
 const CHALLENGE_BYTES: usize = 43;

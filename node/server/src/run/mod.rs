@@ -9,7 +9,4 @@
 //! and demos.
 
 pub mod acme;
-pub mod exit;
-pub mod init;
-pub mod local;
 pub mod start;

@@ -5,10 +5,10 @@ use chat::feed::{AccountEvent, FeedItem, account_feed_key};
 use chat::ids::{AppId, ConversationId, DeviceId, UserId};
 use chat::state::query;
 use chat::state::record::StoredAccountEvent;
+use node_base::clock::rfc3339;
 use serde::Serialize;
 
 use super::{AppEvent, AppEvents, EventData, ItemEvents, event_id, kind, next_to_read};
-use crate::clock::rfc3339;
 use crate::messaging::history::HistoryError;
 
 /// The account that an event is about.

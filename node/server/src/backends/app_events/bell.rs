@@ -6,11 +6,11 @@ use std::sync::Arc;
 
 use chat::event::{Committed, SequencedEvent};
 use chat::ids::{AppId, ShardId};
+use node_base::started_cluster::StartedCluster;
 use parking_lot::{Mutex, RwLock};
 use tokio::sync::Notify;
 
 use super::reports::FeedReports;
-use crate::started_cluster::StartedCluster;
 
 /// Clones share their state.
 #[derive(Clone)]

@@ -21,16 +21,15 @@ use chat::limits;
 use chat::state::query;
 use chat::wire::{EventContent, WireEvent};
 use cluster::{Cluster, ShardView};
+use node_base::clock::{rfc3339, unix_ms};
 use serde::Serialize;
 use utoipa::ToSchema;
 
+use crate::messaging::history::{HistoryError, HistoryReader, Viewer};
 use accounts::AccountData;
 pub(crate) use bell::EventNotifier;
 pub(crate) use cursor::EventCursor;
 pub(crate) use pages::page_limit;
-
-use crate::clock::{rfc3339, unix_ms};
-use crate::messaging::history::{HistoryError, HistoryReader, Viewer};
 
 /// An event as an app's backend gets it, in the form of Standard Webhooks.
 #[derive(Debug, Clone, PartialEq, Serialize, ToSchema)]

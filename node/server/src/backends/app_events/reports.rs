@@ -11,6 +11,7 @@ use std::time::Duration;
 use chat::ids::{AppId, NodeId, ShardId};
 use chat::state::query;
 use cluster::{CallError, Cluster, PROTOCOL_5};
+use node_base::started_cluster::StartedCluster;
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use tokio::sync::Notify;
@@ -19,7 +20,6 @@ use tokio::time::{Instant, sleep, sleep_until, timeout_at};
 use super::bell::{EventListener, EventNotifier};
 use super::cursor::EventCursor;
 use crate::peers::Topic;
-use crate::started_cluster::StartedCluster;
 
 /// Interval at which full reports are requested.
 const REQUEST_EVERY: Duration = Duration::from_secs(3);

@@ -21,18 +21,19 @@ use chat::wire::{Attachment, Body};
 use chat::{level, limits};
 use cluster::Cluster;
 use cluster::outcome::propose;
+use node_auth::Caller;
+use node_base::apps::quota;
+use node_base::fresh_read::{read_failure, read_fresh};
 use serde::{Deserialize, Serialize};
 use storage::{BodyContext, BodySealer, TextKind};
 use uuid::Uuid;
 
-pub(crate) use self::core::BroadcastFilter;
-use crate::apps::quota;
-use crate::auth::Caller;
-use crate::fresh_read::{read_failure, read_fresh};
 use crate::messaging::conversation::{ConversationKey, FileResolver};
 use crate::messaging::files::FileService;
 use crate::messaging::history::HistoryReader;
 use crate::people::containment::Containments;
+
+pub(crate) use self::core::BroadcastFilter;
 
 /// What a broadcast sends, and to whom. It is stored as sealed JSON: new fields must be optional.
 #[derive(Debug, Clone, Serialize, Deserialize)]

@@ -10,12 +10,12 @@ use chat::state::record::Account;
 use chat::state::{apps, query};
 use chat::user::{ItemKey, ItemValue};
 use cluster::{Cluster, ShardView};
+use node_auth::{AccountStatus, account_status};
+use node_base::fresh_read::{await_commits, read_failure};
 use storage::{StorageError, TextKind, Texts};
 
 use super::core::{ACCOUNTS_MAX, BroadcastFilter, RecipientFacts};
-use crate::auth::{AccountStatus, account_status};
 use crate::backends::app_events::read_each;
-use crate::fresh_read::{await_commits, read_failure};
 
 /// The accounts of one home shard that follow a position.
 #[derive(Debug, PartialEq, Eq)]

@@ -18,6 +18,9 @@ use chat::state::{apps, query};
 use cluster::Cluster;
 use cluster::outcome::code_of;
 use futures_util::future::{join_all, try_join_all};
+use node_auth::Caller;
+use node_base::clock::unix_ms;
+use node_base::fresh_read::{await_commits, read_failure, read_fresh};
 use storage::files::NamedBy;
 use storage::{BodyContext, Owner, StorageError, TextKind};
 use tokio::time::{Instant, sleep, sleep_until};
@@ -25,10 +28,7 @@ use tokio::time::{Instant, sleep, sleep_until};
 use super::core::{ACCOUNTS_MAX, BroadcastPace, time_for};
 use super::recipients::{RecipientReader, view};
 use super::{BroadcastMessage, Broadcasts};
-use crate::auth::Caller;
 use crate::backends::app_events::read_each;
-use crate::clock::unix_ms;
-use crate::fresh_read::{await_commits, read_failure, read_fresh};
 
 /// Interval of the search for broadcasts, and the pause of one after a failure.
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);

@@ -12,12 +12,12 @@ use cluster::{Cluster, ShardView};
 use futures_util::StreamExt;
 use futures_util::future::{BoxFuture, join_all};
 use futures_util::stream::FuturesUnordered;
+use node_base::clock::unix_ms;
 use tokio::time::{MissedTickBehavior, interval, sleep};
 
 use super::follow;
 use super::plan::{Job, JobFailure, JobResult, Plan};
 use crate::backends::app_events::EventNotifier;
-use crate::clock::unix_ms;
 
 /// Interval at which the shards' leaders are checked and positions are stored.
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);

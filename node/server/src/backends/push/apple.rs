@@ -5,13 +5,13 @@ use std::collections::HashMap;
 use std::sync::{Arc, Weak};
 
 use jsonwebtoken::{Algorithm, Header};
+use node_base::clock::unix_ms;
+use node_base::net::outbound::Outbound;
+use node_control::push_credentials::PushCredentials;
 use parking_lot::Mutex;
 use serde_json::json;
 
 use super::carriers::{PushOutcome, TOKEN_S, sign_token};
-use super::credentials::PushCredentials;
-use crate::clock::unix_ms;
-use crate::net::outbound::Outbound;
 
 /// The open connections, by server, team and key. Clones share their state.
 #[derive(Clone, Default)]

@@ -11,10 +11,10 @@ use chat::state::{apps, query};
 use chat::user::{ItemKey, ItemValue};
 use chat::wire::{Body, EventContent, PushTarget};
 use cluster::{Cluster, ShardView};
+use node_base::clock::unix_ms;
 use storage::{StorageError, TextKind, Texts};
 
 use crate::backends::app_events::{AppEvent, read_each};
-use crate::clock::unix_ms;
 
 /// Maximum length of the names of unread conversations in a notification.
 const UNREAD_BYTES: usize = 1_000;

@@ -13,13 +13,13 @@ use chat::state::{apps, query};
 use chat::user::{ItemKey, ItemValue};
 use cluster::ShardView;
 use futures_util::{StreamExt, stream};
+use node_base::clock::{sure_ms, unix_ms};
 use storage::StorageError;
 use tokio::time::sleep;
 
 use super::audience::next_unread;
 use super::{CHECK_INTERVAL, PushNotifier};
 use crate::backends::app_events::{AppEvents, read_each};
-use crate::clock::{sure_ms, unix_ms};
 use crate::messaging::history::HistoryError;
 use crate::people::notify::{AwayMailer, MissedMessages};
 

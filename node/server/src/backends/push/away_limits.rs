@@ -6,10 +6,9 @@ use std::time::Duration;
 use chat::app_client::AppClient;
 use chat::ids::{AppId, ShardId};
 use chat::push::AwayMail;
+use node_base::config::NodeConfig;
 use parking_lot::Mutex;
 use reqwest::Url;
-
-use crate::config::NodeConfig;
 
 const DAY_MS: u64 = 24 * 3_600 * 1_000;
 

@@ -9,6 +9,11 @@ use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use bytes::Bytes;
 use chat::wire::{PushCarrier, PushTarget};
 use jsonwebtoken::{Algorithm, Header};
+use node_base::clock::{rfc3339, unix_ms};
+use node_base::config::host_in_url;
+use node_base::net::outbound::signing::{SigningKey, signed_headers};
+use node_base::net::outbound::{CallPurpose, CallResponse, Outbound};
+use node_control::push_credentials::PushCredentials;
 use parking_lot::Mutex;
 use reqwest::StatusCode;
 use reqwest::header::{AUTHORIZATION, CONTENT_ENCODING, CONTENT_TYPE, HeaderMap, HeaderName, HeaderValue};
@@ -17,14 +22,9 @@ use serde_json::{Value, json};
 use uuid::Uuid;
 
 use super::apple::AppleConnection;
-use super::credentials::PushCredentials;
 use super::encryption::encrypt;
 use super::notification::{Notification, NotificationKind, aps, fcm_message, urgency};
 use super::retries::{APPLE_ERROR_PAUSE, BUSY_PAUSE};
-use crate::clock::{rfc3339, unix_ms};
-use crate::config::host_in_url;
-use crate::net::outbound::signing::{SigningKey, signed_headers};
-use crate::net::outbound::{CallPurpose, CallResponse, Outbound};
 
 /// Time for which a carrier keeps a notification for a device that is offline, in seconds.
 pub(super) const TTL_S: u64 = 24 * 3_600;

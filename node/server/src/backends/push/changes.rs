@@ -9,6 +9,8 @@ use chat::feed::FeedItem;
 use chat::ids::{ConversationId, UserId};
 use chat::wire::EventContent;
 use futures_util::future::join_all;
+use node_base::apps;
+use node_base::clock::unix_ms;
 use serde_json::json;
 use tokio::time::timeout;
 
@@ -17,9 +19,7 @@ use super::carriers::TTL_S;
 use super::notification::{Notification, NotificationKind};
 use super::sink::{MAX_BADGE_RECIPIENTS, PushSink, START_TIMEOUT};
 use super::topic;
-use crate::apps;
 use crate::backends::app_events::AppEvent;
-use crate::clock::unix_ms;
 
 /// Number of events in which an unread message is searched.
 const EVENTS_BACK: u64 = 32;

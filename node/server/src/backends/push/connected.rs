@@ -7,11 +7,11 @@ use std::time::Duration;
 use chat::ids::{AppId, DeviceId, NodeId, UserId};
 use cluster::pending_calls::Questions;
 use futures_util::future::join_all;
+use node_base::started_cluster::StartedCluster;
 use serde::{Deserialize, Serialize};
 
 use crate::messaging::directory::SessionRegistry;
 use crate::peers::Topic;
-use crate::started_cluster::StartedCluster;
 
 /// Slower nodes are skipped: an unnecessary notification is better than a late one.
 const ANSWER_TIMEOUT: Duration = Duration::from_millis(300);

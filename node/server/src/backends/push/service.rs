@@ -1,74 +1,20 @@
 //! Administration of push notifications, for operators and the staff of an app.
 
 use chat::app::AppCommand;
-use chat::ids::{AppId, DeviceId, UserId};
+use chat::ids::{AppId, UserId};
 use chat::incident::Sealed;
 use chat::push::{AppPush, AwayMail, PushCarrier, PushCommand};
 use chat::state::{apps, query};
-use serde::{Deserialize, Serialize};
+use node_base::metadata;
+use node_base::operator_error::OperatorRefusal;
+use node_control::push::{PushInfo, PushTested, SwitchedOffPush};
+use node_control::push_credentials::{PushCredentials, switched_on};
 use serde_json::json;
 
 use super::carriers::PushOutcome;
-use super::credentials::{PushCredentials, switched_on};
 use super::notification::{Notification, NotificationKind};
 use super::{PushNotifier, push_consumer, topic};
 use crate::backends::consumers::{follow, unfollow};
-use crate::metadata;
-use crate::operator_error::OperatorRefusal;
-
-/// `GET /v1/apps/APP/push`.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct PushInfo {
-    pub carriers: Vec<PushCarrier>,
-    /// The app's public key for browsers.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub web_key: Option<String>,
-    /// Notifications contain message texts, encrypted for the device.
-    pub texts: bool,
-    /// Mail to users who were away for a while and missed messages.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub mail: Option<AwayMail>,
-    #[serde(default, skip_serializing_if = "SwitchedOffPush::is_empty")]
-    pub off: SwitchedOffPush,
-}
-
-/// Settings that are disabled since the cluster was restored from a backup: the original cluster may be notifying the
-/// same users.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct SwitchedOffPush {
-    pub carriers: Vec<PushCarrier>,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub mail: Option<AwayMail>,
-}
-
-impl SwitchedOffPush {
-    pub fn is_empty(&self) -> bool {
-        self.carriers.is_empty() && self.mail.is_none()
-    }
-}
-
-/// `POST /v1/apps/APP/push/mail`.
-#[derive(Debug, Clone, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct PushMail {
-    pub mail: Option<AwayMail>,
-}
-
-/// `POST /v1/apps/APP/push/texts`.
-#[derive(Debug, Clone, Copy, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct PushTexts {
-    pub on: bool,
-}
-
-/// The result of a test on one device.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct PushTested {
-    pub device: DeviceId,
-    pub carrier: PushCarrier,
-    pub taken: bool,
-    pub answer: String,
-}
 
 impl PushNotifier {
     async fn read_settings(&self, app: &AppId) -> Result<AppPush, OperatorRefusal> {

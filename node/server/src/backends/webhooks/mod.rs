@@ -21,6 +21,9 @@ use chat::state::query;
 use chat::state::record::{FeedPage, Webhook};
 use chat::webhook::{WebhookCommand, WebhookOff, WebhookOptions};
 use cluster::{Cluster, ShardView};
+use node_base::clock::sure_ms;
+use node_base::config::host_in_url;
+use node_base::net::outbound::Outbound;
 use security::SecurityLog;
 use storage::{StorageError, WordSealer};
 use tokio::task::JoinHandle;
@@ -28,12 +31,8 @@ use tokio::time::{MissedTickBehavior, interval};
 
 use crate::backends::app_events::{AppEvent, AppEvents, EventNotifier};
 use crate::backends::consumers::{Consumer, FollowEnd, backend_consumer};
-use crate::clock::sure_ms;
-use crate::config::host_in_url;
 use crate::messaging::filters::waiting::ReviewSweep;
 use crate::messaging::sent_texts::SentTexts;
-use crate::net::outbound::Outbound;
-pub use crate::net::outbound::signing;
 use crate::people::notify::Notifier;
 use receiver::WebhookReceiver;
 

@@ -4,15 +4,15 @@ use bytes::Bytes;
 use chat::feed::FeedItem;
 use chat::ids::{AppId, KeyId};
 use chat::state::record::Webhook;
+use node_base::clock::unix_ms;
+use node_base::config::host_in_url;
+use node_base::net::outbound::signing::{SigningKey, signed_headers};
 use reqwest::StatusCode;
 
 use super::selection::EventSelection;
 use super::{WebhookService, secrets};
 use crate::backends::app_events::{AppEvent, ItemEvents};
 use crate::backends::consumers::{EventSink, JobFailure, JobResult};
-use crate::clock::unix_ms;
-use crate::config::host_in_url;
-use crate::net::outbound::signing::{SigningKey, signed_headers};
 
 /// Events in one read, and before it is another conversation's turn.
 const EVENTS_PER_READ: usize = 16;

@@ -2,10 +2,9 @@
 
 use chat::incident::Sealed;
 use chat::state::record::{Webhook, WebhookSecret};
+use node_base::net::outbound::signing::SigningKey;
 use storage::WordSealer;
 use zeroize::Zeroizing;
-
-use crate::net::outbound::signing::SigningKey;
 
 const PURPOSE: &str = "webhook secret";
 

@@ -5,15 +5,23 @@ use chat::app::AppCommand;
 use chat::command::Command;
 use chat::errors::ErrorCode;
 use chat::feed::{FeedCommand, FeedItem, FeedPosition};
-use chat::ids::{AppId, ConversationId, KeyId, ShardId, UserId};
+use chat::ids::{AppId, KeyId, ShardId};
 use chat::level;
 use chat::state::query;
 use chat::state::record::{FeedHead, Webhook};
-pub use chat::webhook::WebhookOff;
 use chat::webhook::{NewWebhook, WebhookCommand, WebhookOptions};
 use cluster::ShardView;
 use futures_util::future::try_join_all;
-use serde::{Deserialize, Serialize};
+use node_base::clock::{rfc3339, unix_ms};
+use node_base::config::host_in_url;
+use node_base::metadata;
+use node_base::net::outbound::signing::{SigningKey, make_secret, signed_headers};
+use node_base::net::outbound::{CallFailure, parse};
+use node_base::operator_error::OperatorRefusal;
+use node_control::webhooks::{
+    AddWebhook, CallResult, CreatedWebhook, Delivery, EventOutcome, OffInfo, Replay, WebhookInfo,
+};
+use serde::Serialize;
 use serde_json::json;
 use storage::StorageError;
 use uuid::Uuid;
@@ -25,123 +33,13 @@ use crate::backends::app_events::kind::KindFilter;
 use crate::backends::app_events::{AppEvent, AppEvents, read_each};
 use crate::backends::consumers::{backend_consumer, follow, unfollow};
 use crate::backends::push::push_consumer;
-use crate::clock::{rfc3339, unix_ms};
-use crate::config::host_in_url;
 use crate::messaging::history::HistoryError;
-use crate::metadata;
-use crate::net::outbound::signing::{SigningKey, make_secret, signed_headers};
-use crate::net::outbound::{CallFailure, parse};
-use crate::operator_error::OperatorRefusal;
+pub use chat::webhook::WebhookOff;
 
 /// Time for which the old secret stays valid after a rotation.
 const OLD_SECRET_VALID_MS: u64 = 24 * 3_600 * 1_000;
 /// Maximum number of deliveries in a list.
 const MAX_DELIVERIES: usize = 50;
-
-/// `POST /v1/apps/APP/webhooks`.
-#[derive(Debug, Clone, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct AddWebhook {
-    pub id: KeyId,
-    pub url: String,
-    /// Event types, or patterns such as `message.*`. An empty list means all types.
-    #[serde(default)]
-    pub events: Vec<String>,
-    /// Sends message texts, too.
-    #[serde(default)]
-    pub texts: bool,
-    /// Sends the messages of the app's own backend, too.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub own_messages: bool,
-}
-
-/// Contains the secret that signs the calls, which is shown only once. `Debug` hides it.
-#[derive(Clone, Serialize, Deserialize)]
-pub struct CreatedWebhook {
-    pub id: KeyId,
-    pub secret: Zeroizing<String>,
-    /// The webhook gets the messages of the app's own backend. Before feature level 6 every webhook does.
-    #[serde(default = "every_message")]
-    pub own_messages: bool,
-}
-
-/// Nodes of earlier releases do not say it.
-fn every_message() -> bool {
-    WebhookOptions::default().own_messages
-}
-
-impl std::fmt::Debug for CreatedWebhook {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        write!(f, "CreatedWebhook({})", self.id)
-    }
-}
-
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct WebhookInfo {
-    pub id: KeyId,
-    pub url: String,
-    pub events: Vec<String>,
-    pub texts: bool,
-    /// The webhook gets the messages of the app's own backend.
-    #[serde(default = "every_message")]
-    pub own_messages: bool,
-    pub created_ms: u64,
-    /// Present if the webhook is disabled.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub off: Option<OffInfo>,
-    /// Conversations with events that are still to be delivered.
-    pub waiting: u64,
-    /// The time since which an event has failed.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub failing_since_ms: Option<u64>,
-}
-
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub struct OffInfo {
-    pub since_ms: u64,
-    pub why: WebhookOff,
-}
-
-/// The delivery state of an event.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub enum EventOutcome {
-    Taken,
-    Waiting,
-    /// Delivery has failed and will be retried.
-    Failing,
-}
-
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Delivery {
-    /// The header `webhook-id`.
-    pub id: String,
-    #[serde(rename = "type")]
-    pub kind: String,
-    pub time_ms: u64,
-    /// Events of accounts have a place of the same form.
-    pub conversation: ConversationId,
-    pub seq: u64,
-    /// The user whose account the event is about.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub user: Option<UserId>,
-    pub state: EventOutcome,
-}
-
-/// Selects the events to send again: everything since a time, or one event.
-#[derive(Debug, Clone, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case", deny_unknown_fields)]
-pub enum Replay {
-    SinceMs(u64),
-    Event { conversation: ConversationId, seq: u64 },
-}
-
-/// The result of one call.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct CallResult {
-    pub taken: bool,
-    pub answer: String,
-}
 
 impl WebhookService {
     async fn require_webhook(&self, app: &AppId, id: &KeyId) -> Result<Webhook, OperatorRefusal> {

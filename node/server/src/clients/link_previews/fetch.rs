@@ -7,12 +7,12 @@ use chat::limits;
 use chat::wire::LinkPreview;
 use hyper::header::{ACCEPT, ACCEPT_ENCODING, CONTENT_TYPE, HeaderMap, HeaderValue, LOCATION, USER_AGENT};
 use hyper::{Method, Response, StatusCode};
+use node_base::config::NamedServer;
+use node_base::net::outbound::{self, CallPurpose, Outbound};
 use reqwest::Url;
 use tokio::time::{Instant, timeout_at};
 
 use super::{html, image};
-use crate::config::NamedServer;
-use crate::net::outbound::{self, CallPurpose, Outbound};
 
 const AGENT: &str = "Mozilla/5.0 (compatible; Campanile link preview bot)";
 const PAGE_TYPES: &str = "text/html,application/xhtml+xml";

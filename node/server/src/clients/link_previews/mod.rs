@@ -20,13 +20,13 @@ use chat::limits;
 use chat::wire::LinkPreview;
 use futures_util::FutureExt;
 use futures_util::future::{BoxFuture, Shared};
+use node_auth::Identity;
+use node_base::clock::now_ms;
+use node_base::fair_limit::FairLimit;
+use node_base::net::outbound::Outbound;
 use parking_lot::Mutex;
 
-use crate::auth::Identity;
-use crate::clock::now_ms;
-use crate::fair_limit::FairLimit;
 use crate::messaging::rates::{RateExceeded, RateLimits};
-use crate::net::outbound::Outbound;
 use cache::{PreviewCache, PreviewKey};
 use fetch::PreviewFetcher;
 

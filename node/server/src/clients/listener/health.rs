@@ -4,10 +4,10 @@ use std::sync::Arc;
 
 use actix_web::http::header::CACHE_CONTROL;
 use actix_web::{HttpResponse, web};
+use node_base::net::http::get_or_head;
 use serde::Serialize;
 
 use crate::clients::services::Services;
-use crate::net::http::get_or_head;
 
 /// Strangers learn nothing else.
 #[derive(Serialize)]

@@ -8,11 +8,11 @@ use chat::app_client::AppClient;
 use chat::ids::{AppId, ShardId};
 use chat::state::query;
 use cluster::ShardView;
+use node_base::net::http::get_or_head;
 use serde::{Deserialize, Serialize};
 use storage::StorageError;
 
 use super::cors::Origins;
-use crate::net::http::get_or_head;
 
 #[derive(Deserialize)]
 struct Framed {

@@ -9,6 +9,9 @@ use chat::ids::{AppId, KeyId};
 use chat::limits;
 use chat::provider::ProviderOwner;
 use chat::wire::WireError;
+use node_base::metadata;
+use node_base::operator_error::OperatorRefusal;
+use node_control::providers::ProviderPage;
 use reqwest::Url;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
@@ -16,11 +19,7 @@ use serde_json::json;
 use super::cors::Origins;
 use crate::clients::server_api::status_of;
 use crate::clients::services::Services;
-use crate::metadata;
-use crate::operator_error::OperatorRefusal;
-use crate::providers::{
-    BrowserReturn, IdentityProvider, LoginWish, PROVIDERS_PATH, ProviderAnswer, ProviderPage, visitor_of,
-};
+use crate::providers::{BrowserReturn, IdentityProvider, LoginWish, PROVIDERS_PATH, ProviderAnswer, visitor_of};
 
 #[derive(Deserialize)]
 struct ProvidersQuery {

@@ -18,16 +18,16 @@ use bytes::BytesMut;
 use chat::errors::{CloseCode, ErrorCode};
 use chat::wire::{ServerFrame, WireError};
 use futures_util::SinkExt;
+use node_base::net::connection::packed;
+use node_base::net::connection::pump::MessageFormat;
+use node_base::net::http::bearer;
+use node_base::refusal_log;
 use parking_lot::Mutex;
 use serde::Deserialize;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::time::timeout;
 
 use crate::clients::server_api;
-use crate::net::connection::packed;
-use crate::net::connection::pump::MessageFormat;
-use crate::net::http::bearer;
-use crate::refusal_log;
 
 /// Interval of the log line for each reason.
 const WARN_INTERVAL: Duration = Duration::from_secs(60);
@@ -115,7 +115,7 @@ where
     framed.send((handshake, BodySize::None).into()).await?;
     let code = refused.close_code();
     let reason = refused.error.name.clone();
-    let frame = crate::net::frames::encode(&ServerFrame::Error { re: None, error: refused.error });
+    let frame = node_base::net::frames::encode(&ServerFrame::Error { re: None, error: refused.error });
     let message = match (format == MessageFormat::MessagePack).then(|| packed::pack(&frame)).flatten() {
         Some(packed) => ws::Message::Binary(packed),
         None => ws::Message::Text(frame),

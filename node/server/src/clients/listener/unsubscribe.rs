@@ -6,10 +6,10 @@ use std::sync::Arc;
 use actix_web::http::header::{CACHE_CONTROL, ContentType, HeaderName};
 use actix_web::http::{StatusCode, header};
 use actix_web::{HttpRequest, HttpResponse, web};
+use node_base::net::http::get_or_head;
 use serde::Deserialize;
 
 use crate::clients::services::Services;
-use crate::net::http::get_or_head;
 use crate::people::notify::{UNSUBSCRIBE_PATH, UnsubscribeError};
 
 /// Nothing in the page runs or loads.

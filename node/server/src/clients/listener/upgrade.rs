@@ -15,6 +15,10 @@ use chat::errors::ErrorCode;
 use chat::limits;
 use chat::wire::{PATH, SUBPROTOCOL, SUBPROTOCOL_PACKED};
 use futures_util::SinkExt;
+use node_base::clock::now_ms;
+use node_base::net::connection::pump::MessageFormat;
+use node_base::net::connection::{ClientConnection, OutgoingQueue, RemoteClient, serve_websocket};
+use node_base::net::http::{self, AddressSlot, ConflictingHeaders};
 use security::addresses::Proxies;
 use security::detect::Kind;
 use security::record::Tls;
@@ -25,11 +29,7 @@ use crate::clients::page::ChatPage;
 use crate::clients::server_api::Api;
 use crate::clients::services::Services;
 use crate::clients::session::{SessionActor, WorkerContext};
-use crate::clock::now_ms;
 use crate::messaging::directory::ConnectionSlot;
-use crate::net::connection::pump::MessageFormat;
-use crate::net::connection::{ClientConnection, OutgoingQueue, RemoteClient, serve_websocket};
-use crate::net::http::{self, AddressSlot, ConflictingHeaders};
 
 type Served = Pin<Box<dyn Future<Output = Result<(), Infallible>>>>;
 
@@ -243,7 +243,7 @@ mod tests {
     use actix_http::header::HeaderValue;
 
     use super::*;
-    use crate::config::NodeConfig;
+    use node_base::config::NodeConfig;
 
     fn headers(pairs: &[(HeaderName, &str)]) -> HeaderMap {
         let mut headers = HeaderMap::new();

@@ -13,7 +13,7 @@ use flate2::Compression;
 use flate2::write::GzEncoder;
 
 use super::built::FILES;
-use crate::net::http::assets::version;
+use crate::assets::version;
 
 /// For a name with a hash of the contents.
 pub(super) const FOREVER: &str = "public, max-age=31536000, immutable";

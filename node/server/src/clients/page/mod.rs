@@ -13,11 +13,11 @@ use std::net::IpAddr;
 use actix_web::http::header::ACCESS_CONTROL_ALLOW_ORIGIN;
 use actix_web::{HttpRequest, HttpResponse, HttpResponseBuilder, web};
 use chat::ids::NodeId;
+use node_base::config::NodeConfig;
+use node_base::net::http::get_or_head;
 use serde::Serialize;
 
-use crate::config::NodeConfig;
-use crate::net::http::assets::{content_type, secure_response};
-use crate::net::http::get_or_head;
+use crate::assets::{content_type, secure_response};
 
 /// Browsers show the chat page without asking, which on a slow network takes seconds. The page then asks by itself
 /// whether there is a newer one.
@@ -185,7 +185,7 @@ mod tests {
     use actix_web::{App, test};
 
     use super::*;
-    use crate::config::MemberSection;
+    use node_base::config::MemberSection;
 
     fn three_nodes() -> ChatPage {
         let mut config = NodeConfig::default();

@@ -9,16 +9,16 @@ use actix_web::{HttpRequest, HttpResponse, web};
 use chat::errors::ErrorCode;
 use chat::ids::DeviceId;
 use chat::wire::{Credentials, Device, FactorProof, WireError};
+use node_auth::LoginPurpose;
+use node_control::erasure_certificate::parse_commitment;
 use security::{LoginOutcome, Visitor};
 use serde::Deserialize;
 use serde_json::json;
 use uuid::Uuid;
 
-use crate::auth::LoginPurpose;
 use crate::clients::credentials::{self, AttemptRefusal, LoginRefusal, StatelessChallenge};
 use crate::clients::server_api::Api;
 use crate::clients::services::Services;
-use crate::people::privacy::erasure::certificate::parse_commitment;
 
 /// Path of the request that cancels an erasure.
 pub(crate) const KEEP: &str = "/v1/account/keep";

@@ -25,6 +25,11 @@ use cluster::{Cluster, Proposed, ShardView};
 use futures_util::future::try_join_all;
 use governor::clock::{Clock, DefaultClock};
 use governor::{DefaultKeyedRateLimiter, Quota, RateLimiter};
+use node_auth::{AccountStatus, Tenant, UnknownKeys, account_status};
+use node_base::apps::secret::ApiSecret;
+use node_base::clock::unix_ms;
+use node_base::fair_limit::{FairLimit, FairSlot};
+use node_base::net::http::{bearer, replayed, user_in_path};
 use parking_lot::Mutex;
 use security::detect::{Kind, Signal, SignalFacts};
 use security::record::{Administration, AdministrationResult, bounded};
@@ -40,15 +45,10 @@ use super::problem::ApiProblem;
 use super::users::missing_user;
 use super::uses::{self, KeyUsages};
 use super::wrong_keys::WrongKeys;
-use crate::apps::secret::ApiSecret;
-use crate::auth::{AccountStatus, Tenant, UnknownKeys, account_status};
 use crate::clients::services::Services;
 use crate::clients::waits;
-use crate::clock::unix_ms;
-use crate::fair_limit::{FairLimit, FairSlot};
 use crate::messaging::conversation::{ActionDone, ActionFailure, RequestOrder, new_backend_session};
 use crate::messaging::router::ConversationRequest;
-use crate::net::http::{bearer, replayed, user_in_path};
 use crate::people::privacy::readers::PeopleRead;
 
 /// Number of sessions in the [`RequestOrder`]s of a node's backends. A conversation actor remembers a limited number of

@@ -7,6 +7,7 @@ use chat::command::{Revoked, UserCommand};
 use chat::ids::{DeviceId, UserId};
 use chat::login::LoginCommand;
 use chat::wire::DeviceItem;
+use node_auth::devices::read_devices;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -16,7 +17,6 @@ use super::forms::UserName;
 use super::input::JsonBody;
 use super::problem::{ApiProblem, Refusals};
 use super::users::existing_user;
-use crate::auth::devices::read_devices;
 
 /// The sessions to end: all, or those of one device.
 #[derive(Deserialize, ToSchema)]

@@ -3,6 +3,7 @@
 use actix_web::{delete, get, web};
 use chat::ids::UserId;
 use chat::wire::{FactorList, PasskeyItem};
+use node_auth::factor::FactorOwner;
 use serde::Serialize;
 use utoipa::ToSchema;
 
@@ -11,7 +12,6 @@ use super::call::ApiCall;
 use super::forms::UserName;
 use super::problem::{ApiProblem, Refusals};
 use super::users::existing_user;
-use crate::auth::factor::FactorOwner;
 
 #[derive(Serialize, ToSchema)]
 pub(crate) struct UserFactors {

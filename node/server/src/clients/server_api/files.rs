@@ -8,6 +8,8 @@ use chat::app::Scope;
 use chat::errors::ErrorCode;
 use chat::ids::DeviceId;
 use chat::wire::{Credentials, WireError};
+use node_auth::{Identity, LoginPurpose};
+use node_base::net::http::bearer;
 use security::{LoginOutcome, Visitor};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
@@ -18,11 +20,9 @@ use super::forms::ConversationName;
 use super::input::{ConversationParameter, JsonBody};
 use super::problem::{ApiProblem, Refusals, status_of};
 use super::system;
-use crate::auth::{Identity, LoginPurpose};
 use crate::clients::credentials::{self, AttemptRefusal, LoginRefusal};
 use crate::clients::file_holders;
 use crate::messaging::files::{AddressHolder, FileAddress, HolderToken};
-use crate::net::http::bearer;
 
 #[derive(Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use actix_web::{delete, get, patch, post, put, web};
+use chat::command::ConversationAction;
 use chat::errors::ErrorCode;
 use chat::event::Role;
 use chat::group::{GroupChange, GroupKind, JoinMode, Rights, Visibility};
@@ -12,6 +13,9 @@ use chat::permission::PermissionSet;
 use chat::state::{apps, query};
 use chat::wire::group::GroupInfo;
 use cluster::{Cluster, ShardView};
+use node_base::apps::group_info::group_info;
+use node_base::clock::unix_ms;
+use node_base::names::{NamedBy, display_name};
 use serde::{Deserialize, Serialize};
 use storage::StorageError;
 use utoipa::{IntoParams, ToSchema};
@@ -23,11 +27,7 @@ use super::input::{JsonBody, Parameters, null_as_default};
 use super::problem::{ApiProblem, Refusals};
 use super::users::existing_accounts;
 use super::{Done, system};
-use crate::apps::group_info::group_info;
-use crate::clock::unix_ms;
 use crate::messaging::history::nickname;
-use crate::names::{NamedBy, display_name};
-use chat::command::ConversationAction;
 
 /// Number of groups that a search reads at once.
 const GROUPS_READ: usize = 500;

@@ -3,12 +3,14 @@
 use actix_web::{get, post, web};
 use chat::app::{SYSTEM, is_system};
 use chat::body::{check_body, tidy_body};
+use chat::command::ConversationAction;
 use chat::errors::ErrorCode;
 use chat::event::{InThread, Mentions, Relations};
 use chat::ids::{ClientMsgId, ConversationId, UserId};
 use chat::state::query;
 use chat::wire::{Body, EventContent, Target, WireEvent};
 use chat::{level, limits};
+use node_base::clock::unix_ms;
 use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
 
@@ -17,10 +19,8 @@ use super::call::{ApiCall, blocking, storage_problem};
 use super::forms::{Content, ConversationName, Mentioned, To, UserName};
 use super::input::{ConversationParameter, JsonBody, Parameters, null_as_default};
 use super::problem::{ApiProblem, Refusals};
-use crate::clock::unix_ms;
 use crate::messaging::files::Grant;
 use crate::messaging::history::{EventSpan, HistoryError, PageBounds, ShownEvent, Viewer};
-use chat::command::ConversationAction;
 
 #[derive(Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]

@@ -55,19 +55,18 @@ use serde::Serialize;
 use utoipa::openapi::security::{HttpAuthScheme, HttpBuilder, SecurityScheme};
 use utoipa::{Modify, OpenApi, ToSchema};
 
+use crate::messaging::conversation::ActionDone;
+use crate::people::privacy::{archive, erasure};
+use problem::ApiProblem;
+
 pub(crate) use call::{Api, app_of};
 pub(crate) use endpoint::Endpoints;
 pub(crate) use files::authenticate_upload;
 pub(crate) use for_staff::StaffApi;
 pub(crate) use for_staff::{STAFF_RESOURCES, StaffName, serve_staff};
-use problem::ApiProblem;
 pub(crate) use problem::status_of;
-pub use user_lists::{ListedAccount, ListedUser};
 pub(crate) use uses::record_key_usage;
 pub(crate) use wrong_keys::WrongKeys;
-
-use crate::messaging::conversation::ActionDone;
-use crate::people::privacy::{archive, erasure};
 
 /// Path prefix on the client listener.
 const ROOT: &str = "/v1";
@@ -273,14 +272,14 @@ pub(crate) fn routes(api: Arc<Api>) -> impl FnOnce(&mut web::ServiceConfig) {
             .app_data(web::Data::from(api))
             .app_data(json(limits::LOGIN_BODY_BYTES))
             .app_data(web::PayloadConfig::new(limits::LOGIN_BODY_BYTES))
-            .route(&format!("{}{{link}}", archive::PATH), crate::net::http::get_or_head().to(get_archive))
+            .route(&format!("{}{{link}}", archive::PATH), node_base::net::http::get_or_head().to(get_archive))
             .route(account::KEEP, web::post().to(account::keep))
             .route(
                 &format!("{}{{commitment}}", erasure::service::PATH),
-                crate::net::http::get_or_head().to(account::certificate),
+                node_base::net::http::get_or_head().to(account::certificate),
             )
-            .route("/v1/privacy/key", crate::net::http::get_or_head().to(receipt_key))
-            .route("/v1/openapi.json", crate::net::http::get_or_head().to(get_document))
+            .route("/v1/privacy/key", node_base::net::http::get_or_head().to(receipt_key))
+            .route("/v1/openapi.json", node_base::net::http::get_or_head().to(get_document))
             .configure(scim::routes)
             .service(serve(scope).default_service(web::to(not_found)).wrap(middleware::from_fn(call::admit)))
             .default_service(web::to(not_found));

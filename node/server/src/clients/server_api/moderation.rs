@@ -6,6 +6,7 @@ use chat::errors::ErrorCode;
 use chat::ids::{ConversationId, GroupId, UserId};
 use chat::limits;
 use chat::state::query;
+use node_base::clock::unix_ms;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -15,7 +16,6 @@ use super::forms::UserName;
 use super::groups::{MemberWindow, run_as_app};
 use super::input::{JsonBody, Parameters};
 use super::problem::{ApiProblem, Refusals};
-use crate::clock::unix_ms;
 
 #[derive(Serialize, ToSchema)]
 pub(crate) struct Bans {

@@ -6,6 +6,9 @@ use chat::ids::UserId;
 use chat::limits;
 use chat::sealed::SealedText;
 use chat::state::query;
+use node_auth::new_password::{self, NewPasswordError};
+use node_auth::{PasswordError, generate_password};
+use node_base::clock::unix_ms;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -15,9 +18,6 @@ use super::forms::UserName;
 use super::input::JsonBody;
 use super::problem::{ApiProblem, Refusals};
 use super::users::{check_not_erased, existing_user};
-use crate::auth::new_password::{self, NewPasswordError};
-use crate::auth::{PasswordError, generate_password};
-use crate::clock::unix_ms;
 
 #[derive(Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]

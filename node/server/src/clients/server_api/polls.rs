@@ -8,6 +8,7 @@ use chat::limits;
 use chat::poll::PollCommand;
 use chat::state::query;
 use chat::wire::{PollVote, ShownPoll};
+use node_base::clock::unix_ms;
 use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
 
@@ -17,7 +18,6 @@ use super::input::{ConversationParameter, JsonBody, Parameters};
 use super::messages::history_problem;
 use super::problem::{ApiProblem, Refusals};
 use super::{Done, system};
-use crate::clock::unix_ms;
 use crate::messaging::history::{PollPage, PollQuery, Viewer};
 
 /// A poll with its counts.

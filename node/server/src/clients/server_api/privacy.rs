@@ -9,6 +9,7 @@ use chat::ids::{AppId, ShardId, UserId};
 use chat::privacy::{FieldGroup, PolicyDocument, RequestState, Right, is_language};
 use chat::wire::privacy::{ConsentState, Policy, RightItem, parse_hash};
 use cluster::outcome::propose;
+use node_control::privacy::ErasureInfo;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 use uuid::Uuid;
@@ -18,8 +19,8 @@ use super::call::ApiCall;
 use super::forms::{Asks, Consents, Groups, PolicyForm, RequestForm, Standing, UserName};
 use super::input::{JsonBody, null_as_default};
 use super::problem::{ApiProblem, Refusals};
+use crate::people::privacy::archive;
 use crate::people::privacy::service::{ConsentInput, FiledRequest};
-use crate::people::privacy::{ErasureInfo, archive};
 
 #[derive(Serialize, ToSchema)]
 pub(crate) struct Policies {

@@ -12,14 +12,14 @@ use chat::limits;
 use chat::wire::WireError;
 use cluster::ProposeError;
 use cluster::outcome::code_of;
+use node_auth::directory::MANAGED_MESSAGE;
+use node_base::net::http::CHALLENGE;
 use serde::Serialize;
 use utoipa::openapi::{RefOr, Response, ResponseBuilder};
 use utoipa::{IntoResponses, ToResponse, ToSchema};
 use uuid::Uuid;
 
-use crate::auth::directory::MANAGED_MESSAGE;
 use crate::messaging::conversation::ActionFailure;
-use crate::net::http::CHALLENGE;
 
 /// A failed request, or one with an unknown outcome.
 #[derive(Debug, Clone)]

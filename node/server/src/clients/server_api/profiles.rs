@@ -10,6 +10,8 @@ use chat::sealed::SealedText;
 use chat::state::query;
 use chat::user::{AccountKind, ItemKey, ItemValue, Profile, check_profile};
 use cluster::ShardView;
+use node_auth::directory::check_profile_change;
+use node_base::names::{NamedBy, profile_name};
 use serde::{Deserialize, Serialize};
 use storage::TextKind;
 use utoipa::ToSchema;
@@ -19,8 +21,6 @@ use super::call::ApiCall;
 use super::forms::UserName;
 use super::input::{JsonBody, null_as_default};
 use super::problem::{ApiProblem, Refusals};
-use crate::auth::directory::check_profile_change;
-use crate::names::{NamedBy, profile_name};
 use crate::people::notify::address;
 
 pub(super) fn seal_profile(call: &ApiCall, user: &UserId, profile: Profile) -> Result<Profile<SealedText>, ApiProblem> {

@@ -12,6 +12,7 @@ use chat::state::record::HeldMessage;
 use chat::wire::{Body, EventContent};
 use cluster::{Cluster, Proposed, ShardView};
 use futures_util::future::try_join_all;
+use node_base::clock::unix_ms;
 use serde::{Deserialize, Serialize};
 use storage::StorageError;
 use utoipa::{IntoParams, ToSchema};
@@ -22,7 +23,6 @@ use super::forms::{Content, ConversationName, UserName};
 use super::input::Parameters;
 use super::messages::{Sent, history_problem};
 use super::problem::{ApiProblem, Refusals};
-use crate::clock::unix_ms;
 use crate::messaging::history::{HistoryReader, Viewer};
 
 /// Identifies a review. Encoded, this is the review's id.

@@ -3,12 +3,12 @@
 use actix_web::{get, web};
 use chat::app::{AppSettings, LoginPolicy, Registration, Scope};
 use chat::ids::AppId;
+use node_base::apps::quota;
 use serde::Serialize;
 use utoipa::ToSchema;
 
 use super::call::{ApiCall, storage_problem};
 use super::problem::{ApiProblem, Refusals};
-use crate::apps::quota;
 
 #[derive(Serialize, ToSchema)]
 pub(crate) struct Settings {

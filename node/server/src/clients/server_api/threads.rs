@@ -6,6 +6,7 @@ use chat::errors::ErrorCode;
 use chat::ids::{AppId, ConversationId, UserId};
 use chat::state::query::{self, Page};
 use chat::wire::{EventContent, WireEvent};
+use node_base::clock::unix_ms;
 use serde::Serialize;
 use utoipa::ToSchema;
 
@@ -15,7 +16,6 @@ use super::forms::{ConversationName, UserName};
 use super::input::{ConversationParameter, Parameters};
 use super::messages::{History, HistoryRange, author_of, history_problem};
 use super::problem::{ApiProblem, Refusals};
-use crate::clock::unix_ms;
 use crate::messaging::history::{AnswerPage, HistoryError, HistoryReader, Viewer};
 
 /// A conversation as its app's backend reads it.

@@ -11,7 +11,8 @@ use chat::state::query;
 use chat::user::{ItemKey, ItemValue};
 use cluster::Cluster;
 use futures_util::future::join_all;
-use serde::{Deserialize, Serialize};
+use node_auth::registration::ignores_capitals;
+use node_control::users::{ListedAccount, ListedUser};
 use storage::{StorageError, TextKind};
 
 use super::call::{ApiCall, storage_problem};
@@ -19,46 +20,6 @@ use super::for_staff::{StaffApi, StaffName};
 use super::passwords::seal_password;
 use super::problem::ApiProblem;
 use super::users::{self, Imported, ImportedUser};
-use crate::auth::registration::ignores_capitals;
-
-/// A user of a list. `Debug` shows no password.
-#[derive(Clone, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct ListedUser {
-    pub user: UserId,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub name: Option<String>,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub mail_address: Option<String>,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub password: Option<String>,
-}
-
-impl std::fmt::Debug for ListedUser {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        write!(f, "ListedUser({})", self.user)
-    }
-}
-
-/// The account of a listed user.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub enum ListedAccount {
-    /// There is none.
-    None,
-    /// The person has an account whose id differs in capitals alone.
-    OtherSpelling(UserId),
-    /// The user was erased, and the id cannot be used again.
-    Erased,
-    Exists {
-        has_password: bool,
-        /// The account has a name and a mail address, as far as the list has them.
-        is_complete: bool,
-        /// The mail addresses of the account and the list differ. If the list has none, the same for the names. `false`
-        /// if there is nothing to compare.
-        differs: bool,
-    },
-}
 
 impl StaffApi {
     /// The account of each listed user, in the order of the list.

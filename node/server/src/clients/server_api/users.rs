@@ -12,6 +12,9 @@ use chat::state::{apps, query};
 use chat::user::{AccountKind, ItemKey, Profile};
 use cluster::{Cluster, ShardView};
 use futures_util::future::join_all;
+use node_auth::registration::{self, RegistrationError};
+use node_auth::{AccountStatus, account_status, foreign};
+use node_base::apps::quota;
 use serde::{Deserialize, Serialize};
 use storage::{StorageError, TextKind, Texts};
 use utoipa::{IntoParams, ToSchema};
@@ -23,9 +26,6 @@ use super::input::{JsonBody, Parameters};
 use super::passwords::seal_password;
 use super::problem::{ApiProblem, ProblemBody, Refusals};
 use super::profiles::{seal_address, seal_profile};
-use crate::apps::quota;
-use crate::auth::registration::{self, RegistrationError};
-use crate::auth::{AccountStatus, account_status, foreign};
 use crate::people::search::{FoundUser, FoundUsers, Match, SearchQuery, SearchScope};
 
 /// Users to create. Some may exist already.

@@ -6,14 +6,14 @@ use chat::errors::ErrorCode;
 use chat::ids::ShardId;
 use chat::state::{apps, query};
 use chat::wire::{OwnedPart, ServerFrame};
+use node_auth::Identity;
+use node_auth::directory::describe_link;
+use node_base::fresh_read::read_fresh;
+use node_base::net::frames::encode;
 use storage::TextKind;
 
 use super::login::submit_command;
 use super::reads::{SessionReader, await_barriers, internal};
-use crate::auth::Identity;
-use crate::auth::directory::describe_link;
-use crate::fresh_read::read_fresh;
-use crate::net::frames::encode;
 use crate::people::notify::address;
 
 impl SessionReader {

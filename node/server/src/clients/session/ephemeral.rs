@@ -13,18 +13,18 @@ use chat::user::Profile;
 use chat::wire::{ReadAudience, ReadMode, ServerFrame};
 use chat::{level, limits};
 use cluster::ShardView;
+use node_auth::Identity;
+use node_auth::directory::check_profile_change;
+use node_base::clock::unix_ms;
+use node_base::names::{NamedBy, profile_name};
+use node_base::net::frames::encode;
 use tokio::time::sleep;
 
 use super::core::ephemeral::{EphemeralDone, EphemeralRequest, StreamLink, StreamedText};
 use super::keep::UserDataUpdate;
 use super::login;
 use super::reads::{SessionReader, await_barriers, internal};
-use crate::auth::Identity;
-use crate::auth::directory::check_profile_change;
-use crate::clock::unix_ms;
 use crate::messaging::filters::AppFilters;
-use crate::names::{NamedBy, profile_name};
-use crate::net::frames::encode;
 
 /// Time limit until a new conversation is in its members' lists. Normally it takes moments.
 const LIST_TIMEOUT: Duration = Duration::from_secs(2);

@@ -4,15 +4,15 @@ use chat::errors::ErrorCode;
 use chat::factor::StoredFactors;
 use chat::state::query;
 use chat::wire::{Credentials, FactorChange, FactorKind, FactorList, FactorProof, Password, ServerFrame};
+use node_auth::factor::{FactorAttempt, FactorOwner, FactorRefusal, FactorsChanged};
+use node_auth::{Identity, LoginPurpose};
+use node_base::apps;
+use node_base::net::frames::encode;
 use security::Visitor;
 
 use super::core::ephemeral::EphemeralDone;
 use super::privacy::confirm_identity;
 use super::reads::SessionReader;
-use crate::apps;
-use crate::auth::factor::{FactorAttempt, FactorOwner, FactorRefusal, FactorsChanged};
-use crate::auth::{Identity, LoginPurpose};
-use crate::net::frames::encode;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) enum FactorRequest {

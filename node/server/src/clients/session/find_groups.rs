@@ -8,11 +8,11 @@ use chat::level;
 use chat::state::query;
 use chat::wire::ServerFrame;
 use chat::wire::group::FoundGroup;
+use node_auth::Identity;
+use node_base::net::frames::encode;
 
 use super::reads::{SessionReader, await_barriers, internal, read_all};
 use super::recent::AVATAR;
-use crate::auth::Identity;
-use crate::net::frames::encode;
 
 impl SessionReader {
     pub(super) async fn find_groups(self, re: u64, text: String, limit: usize) -> Result<ByteString, ErrorCode> {

@@ -9,14 +9,13 @@ use chat::state::query;
 use chat::wire::ServerFrame;
 use chat::wire::group::{Ban, GroupInfo, JoinRequest};
 use cluster::ShardView;
-
+use node_auth::Identity;
+use node_base::apps::group_info::group_info;
+use node_base::clock::unix_ms;
+use node_base::net::frames::encode;
 use storage::TextKind;
 
 use super::reads::{SessionReader, internal};
-use crate::apps::group_info::group_info;
-use crate::auth::Identity;
-use crate::clock::unix_ms;
-use crate::net::frames::encode;
 
 impl SessionReader {
     pub(super) fn group(&self, re: u64, group: GroupId) -> Result<ByteString, ErrorCode> {

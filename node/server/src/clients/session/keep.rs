@@ -5,10 +5,9 @@ use chat::command::{MarksChange, UserCommand};
 use chat::ids::{ConversationId, DeviceId, UserId};
 use chat::user::{Profile, UserSettings};
 use chat::wire::PushTarget;
+use node_auth::Identity;
 use storage::vault::Destroyed;
 use storage::{TextKind, Texts};
-
-use crate::auth::Identity;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum UserDataUpdate {

@@ -7,10 +7,10 @@ use chat::ids::{ClientMsgId, ConversationId};
 use chat::limits;
 use chat::state::query::Page;
 use chat::wire::{EventContent, LaterItem, ReadMode, SavedMessage, ServerFrame, WireEvent};
+use node_base::net::frames::encode;
 use serde::Serialize;
 
 use super::reads::{SessionReader, internal, read_all};
-use crate::net::frames::encode;
 use crate::people::later::{LaterDraft, LaterTask};
 
 /// A change of the user's items.

@@ -14,25 +14,24 @@ use chat::wire::{Credentials, Device, FactorProof, Limits, Token};
 use chat::{level, limits};
 use cluster::outcome::{code_of, propose_for};
 use cluster::{ProposeError, Proposed, ShardView};
+use node_auth::factor::FactorRefusal;
+use node_auth::{
+    AccountStatus, AuthError, Caller, Identity, Login, LoginAccount, LoginPurpose, SignedToken, account_in, kept,
+    registration,
+};
+use node_base::apps::{self, clients};
+use node_base::refusal_log;
 use security::detect::{Kind, Signal, SignalFacts};
 use security::watch::signals;
 use security::{LoginOutcome, Visitor};
 use storage::TextKind;
-
 use uuid::Uuid;
 
 use super::passwords;
 use super::reads::SessionReader;
-use crate::apps::{self, clients};
-use crate::auth::factor::FactorRefusal;
-use crate::auth::{
-    AccountStatus, AuthError, Caller, Identity, Login, LoginAccount, LoginPurpose, SignedToken, account_in, kept,
-    registration,
-};
 use crate::clients::credentials::{self, LoginRefusal, is_new_device, refusal_message};
 use crate::clients::services::Services;
 use crate::messaging::directory::{SessionInfo, UserSlot};
-use crate::refusal_log;
 
 /// `stays`: the device gets a secret for later logins.
 pub(super) async fn login(

@@ -8,12 +8,12 @@ use chat::ids::DeviceId;
 use chat::state::query;
 use chat::state::record::AskedLogin;
 use chat::wire::{DeviceItem, LoginQuestion, ServerFrame};
+use node_auth::Identity;
+use node_auth::devices::read_devices;
+use node_base::net::frames::encode;
 use storage::TextKind;
 
 use super::reads::{SessionReader, await_barriers, internal};
-use crate::auth::Identity;
-use crate::auth::devices::read_devices;
-use crate::net::frames::encode;
 
 impl SessionReader {
     pub(super) async fn devices(self, re: u64) -> Result<ByteString, ErrorCode> {

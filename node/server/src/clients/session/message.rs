@@ -1,4 +1,4 @@
-//! Messages to a session actor, besides those of its connection ([`crate::net::connection::Inbound`]).
+//! Messages to a session actor, besides those of its connection ([`node_base::net::connection::Inbound`]).
 
 use actix::{Message, MessageResponse};
 use serde::Serialize;

@@ -48,12 +48,12 @@ use std::sync::Arc;
 
 use actix::{Actor, ActorContext, AsyncContext, Context, Handler};
 use chat::limits;
+use node_base::net::connection::{ClientConnection, Inbound};
 
 use crate::clients::services::Services;
 use crate::messaging::delivery::{DeliveryHandle, LocalDelivery};
 use crate::messaging::directory::ConnectionSlot;
 use crate::messaging::history::HistoryReader;
-use crate::net::connection::{ClientConnection, Inbound};
 use answers::Answers;
 use context::SessionContext;
 use message::{ObserveSession, SessionState};

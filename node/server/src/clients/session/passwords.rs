@@ -3,12 +3,12 @@
 use chat::errors::ErrorCode;
 use chat::ids::DeviceId;
 use chat::wire::Credentials;
+use node_auth::new_password::{self, NewPasswordError};
+use node_auth::{Identity, Login, LoginPurpose, PasswordError, password};
 use security::Visitor;
 
 use super::privacy::confirm_identity;
 use super::reads::SessionReader;
-use crate::auth::new_password::{self, NewPasswordError};
-use crate::auth::{Identity, Login, LoginPurpose, PasswordError, password};
 use crate::clients::credentials::LoginRefusal;
 use crate::clients::services::Services;
 

@@ -9,10 +9,10 @@ use chat::limits;
 use chat::state::{apps, query};
 use chat::user::{Contact, ContactState, Item, ItemKey, ItemValue};
 use chat::wire::{Person, ServerFrame};
+use node_auth::{AccountStatus, Identity, account_status};
+use node_base::net::frames::encode;
 
 use super::reads::{SessionReader, internal, read_all};
-use crate::auth::{AccountStatus, Identity, account_status};
-use crate::net::frames::encode;
 use crate::people::search::{SearchQuery, SearchScope};
 
 impl SessionReader {

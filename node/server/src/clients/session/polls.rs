@@ -3,10 +3,10 @@
 use bytestring::ByteString;
 use chat::errors::ErrorCode;
 use chat::wire::{ReadMode, ServerFrame};
+use node_base::net::frames::encode;
 
 use super::reads::{SessionReader, internal};
 use crate::messaging::history::{PollPage, PollQuery};
-use crate::net::frames::encode;
 
 impl SessionReader {
     pub(super) async fn poll(self, re: u64, query: PollQuery) -> Result<ByteString, ErrorCode> {

@@ -4,6 +4,8 @@ use chat::errors::ErrorCode;
 use chat::privacy::{FieldGroups, RequestState, Right};
 use chat::wire::privacy::ConsentState;
 use chat::wire::{Credentials, Password, ServerFrame};
+use node_auth::{Identity, LoginPurpose};
+use node_base::net::frames::encode;
 use security::Visitor;
 use uuid::Uuid;
 
@@ -11,9 +13,7 @@ use super::core::ephemeral::EphemeralDone;
 use super::factors::{self, FactorRequest};
 use super::passwords;
 use super::reads::SessionReader;
-use crate::auth::{Identity, LoginPurpose};
 use crate::clients::credentials;
-use crate::net::frames::encode;
 use crate::people::privacy::service::{ConsentInput, FiledRequest};
 
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -13,19 +13,19 @@ use chat::wire::{ConversationItem, Member, ReadMode, ResyncReason, ServerFrame};
 use chat::{level, limits};
 use cluster::{Cluster, ProposeError, ShardView};
 use futures_util::future::try_join_all;
+use node_auth::{Caller, Identity};
+use node_base::clock::unix_ms;
+use node_base::net::frames::encode;
 use security::detect::{Flag, Flags, Kind, Signal, SignalFacts};
 use security::watch::signals;
 use storage::StorageError;
 
 use super::requests::PageRequest;
-use crate::auth::{Caller, Identity};
 use crate::clients::file_holders;
 use crate::clients::services::Services;
-use crate::clock::unix_ms;
 use crate::messaging::delivery::live::LiveEvent;
 use crate::messaging::files::{FileAddress, HolderToken};
 use crate::messaging::history::{EventSpan, HistoryError, HistoryReader, ShownEvent, Viewer, nickname};
-use crate::net::frames::encode;
 
 /// Pause before data that is being repaired is read again.
 const REPAIR_PAUSE: Duration = Duration::from_millis(200);

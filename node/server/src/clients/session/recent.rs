@@ -8,14 +8,14 @@ use chat::state::query;
 use chat::user::{ItemKey, ItemValue};
 use chat::wire::{ReadMode, RecentConversation, ServerFrame};
 use cluster::Cluster;
+use node_auth::Identity;
+use node_base::net::frames::encode;
 use storage::TextKind;
 
 use super::reads::{SessionReader, internal, read_all};
 use super::shelves::ListFilter;
-use crate::auth::Identity;
 use crate::messaging::history::{HistoryError, ShownEvent};
 use crate::messaging::lists::{ListPosition, newest, read_listed, read_listed_without_threads};
-use crate::net::frames::encode;
 
 /// An attribute of a group that clients show as its picture.
 pub(super) const AVATAR: &str = "avatar";

@@ -12,6 +12,7 @@ use chat::poll::PollCommand;
 use chat::state::record::Privacy;
 use chat::wire::privacy::parse_hash;
 use chat::wire::{DueTime, ReadMode, Reminder, Request, SavedMessage, Token};
+use node_base::names::{NamedBy, profile_name};
 use uuid::Uuid;
 
 use super::core::ephemeral::{EphemeralRequest, StreamedText};
@@ -26,7 +27,6 @@ use crate::messaging::conversation::ActionFailure;
 use crate::messaging::history::{PageBounds, PollQuery};
 use crate::messaging::lists::ListPosition;
 use crate::messaging::search::WantedHits;
-use crate::names::{NamedBy, profile_name};
 use crate::people::later::{LaterDraft, LaterTask, resolve_time};
 use crate::people::privacy::service::ConsentInput;
 
@@ -518,7 +518,7 @@ fn rejection_message(code: ErrorCode) -> &'static str {
         ErrorCode::FileNotFound => "file not found, incomplete or expired: upload it again",
         ErrorCode::TooLate => "the message is too old for that",
         ErrorCode::MessageRecalled => "the message was recalled",
-        ErrorCode::ManagedByDirectory => crate::auth::directory::MANAGED_MESSAGE,
+        ErrorCode::ManagedByDirectory => node_auth::directory::MANAGED_MESSAGE,
         ErrorCode::PollClosed => "the poll has ended",
         ErrorCode::AlreadyVoted => "you have voted, and this poll allows no change",
         ErrorCode::NotSwitchedOn => "the service does not use this feature yet: its operator must finish an upgrade",

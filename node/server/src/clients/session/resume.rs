@@ -8,11 +8,11 @@ use chat::ids::ConversationId;
 use chat::limits;
 use chat::state::query;
 use chat::wire::ReadMode;
+use node_auth::Identity;
+use node_base::clock::unix_ms;
 
 use super::core::ConversationStatus;
 use super::reads::{SessionReader, internal, read_all};
-use crate::auth::Identity;
-use crate::clock::unix_ms;
 use crate::messaging::delivery::LocalDelivery;
 use crate::messaging::delivery::message::SessionNumber;
 

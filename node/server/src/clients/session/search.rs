@@ -3,10 +3,10 @@
 use bytestring::ByteString;
 use chat::errors::ErrorCode;
 use chat::wire::ServerFrame;
+use node_base::net::frames::encode;
 
 use super::reads::SessionReader;
 use crate::messaging::search::{FoundMessages, MessageSearcher, WantedHits};
-use crate::net::frames::encode;
 
 impl SessionReader {
     pub(super) async fn search(&self, re: u64, wanted: WantedHits) -> Result<ByteString, ErrorCode> {

@@ -5,10 +5,10 @@ use chat::errors::ErrorCode;
 use chat::ids::ConversationId;
 use chat::state::query;
 use chat::user::ItemKey;
+use node_auth::Identity;
 use uuid::Uuid;
 
 use super::reads::{SessionReader, internal, read_all};
-use crate::auth::Identity;
 use crate::messaging::history::ShownEvent;
 
 /// The part of the list that a client wants. The default is all of it.

@@ -10,11 +10,11 @@ use chat::limits;
 use chat::state::query::{self, SeqWindow};
 use chat::state::record::{FollowedThread, ThreadHead};
 use chat::wire::{EventContent, ReadMode, ServerFrame, ThreadItem, WireEvent};
+use node_auth::Identity;
+use node_base::net::frames::encode;
 
 use super::reads::{SessionReader, internal, read_all};
-use crate::auth::Identity;
 use crate::messaging::history::{AnswerPage, PageBounds};
-use crate::net::frames::encode;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum ThreadRead {

@@ -10,14 +10,13 @@ use chat::limits;
 use chat::state::{apps, query};
 use chat::user::{Contact, ContactState, ItemKey, ItemValue};
 use chat::wire::{ReadMode, Reader as Receipts, ServerFrame, UserProfile};
+use node_auth::Identity;
+use node_base::net::frames::encode;
 use security::detect::{Kind, Signal, SignalFacts};
-
 use storage::TextKind;
 
 use super::reads::{SessionReader, await_barriers, internal, read_all};
 use super::strangers::strangers;
-use crate::auth::Identity;
-use crate::net::frames::encode;
 
 /// Members that are read at once.
 const MEMBERS_PAGE: usize = 500;

@@ -10,14 +10,14 @@ use actix_web::http::header::{
 };
 use actix_web::{HttpRequest, HttpResponse};
 use chat::errors::ErrorCode;
+use node_auth::Identity;
+use node_base::clock::unix_ms;
+use node_base::net::connection::WriteDeadline;
+use node_base::net::http::{RequestedRange, requested_range};
 
 use super::{error_message, error_response, types};
-use crate::auth::Identity;
 use crate::clients::services::Services;
-use crate::clock::unix_ms;
 use crate::messaging::files::{DownloadGrant, MessageFile, file_for};
-use crate::net::connection::WriteDeadline;
-use crate::net::http::{RequestedRange, requested_range};
 
 /// Browsers run nothing in the file. They play a film that is opened by its address in a page of their own, which has
 /// this policy, too.

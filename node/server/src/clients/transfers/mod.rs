@@ -20,6 +20,7 @@ use chat::errors::ErrorCode;
 use chat::limits::FILE_STALL_MS;
 use chat::wire::{FILES_PATH, WireError};
 use futures_util::StreamExt;
+use node_base::net::connection::{OnDemandConnection, ReadAhead};
 use time::OffsetDateTime;
 use time::format_description::well_known::Rfc2822;
 use tokio::sync::oneshot;
@@ -28,7 +29,6 @@ use tokio::time::{Instant, sleep, timeout_at};
 use crate::clients::file_holders;
 use crate::clients::server_api::{Api, authenticate_upload, status_of};
 use crate::messaging::files::{BufferPermit, FileAddress, FileFailure, FileService, Grant, Upload, UploadGrant};
-use crate::net::connection::{OnDemandConnection, ReadAhead};
 
 const VERSION: &str = "1.0.0";
 const EXTENSIONS: &str = "creation,creation-with-upload,checksum,expiration,termination";

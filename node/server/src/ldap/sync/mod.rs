@@ -10,57 +10,19 @@ use std::time::Duration;
 use chat::ids::{AppId, ShardId};
 use chat::limits;
 use chat::provider::ProviderOwner;
-use serde::{Deserialize, Serialize};
+use node_auth::directory::{AdmissionRules, Directory, DirectoryError, ListedPerson};
+use node_base::operator_error::OperatorRefusal;
+use node_control::ldap::{LdapSync, LdapSyncResult};
 use tokio::task::JoinHandle;
 use tokio::time::{Instant, MissedTickBehavior, interval};
 
-pub(super) use self::core::{AccountStep, CheckedAccount};
 use super::reader::LdapReader;
 use super::users::outside_identity;
 use super::{LdapService, OpenedLdap};
-use crate::auth::directory::{AdmissionRules, Directory, DirectoryError, ListedPerson};
-use crate::operator_error::OperatorRefusal;
+
+pub(super) use self::core::{AccountStep, CheckedAccount};
 
 const INTERVAL: Duration = Duration::from_millis(limits::LDAP_SYNC_MS);
-
-/// `POST …/ldap/sync`.
-#[derive(Debug, Clone, Copy, Default, Serialize, Deserialize)]
-#[serde(default, deny_unknown_fields)]
-pub struct LdapSync {
-    /// Disables missing people even if they are most of all.
-    pub accept_missing: bool,
-}
-
-/// The numbers of people in a round.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct LdapSyncResult {
-    pub checked: usize,
-    pub disabled: usize,
-    pub enabled: usize,
-    /// Missing in the directory, but not disabled.
-    pub held: usize,
-    /// The first reason why an account was not updated.
-    pub problem: Option<String>,
-}
-
-impl LdapSyncResult {
-    /// One person's failure does not stop the round.
-    pub(super) fn note(&mut self, problem: impl ToString) {
-        self.problem.get_or_insert_with(|| problem.to_string());
-    }
-
-    pub(super) fn count_disabled(&mut self, done: Result<(), OperatorRefusal>) {
-        match done {
-            Ok(()) => self.disabled += 1,
-            Err(problem) => self.note(problem),
-        }
-    }
-
-    fn warning(self) -> Option<String> {
-        let held = || format!("{} people are missing and stay enabled: see campanile ldap sync", self.held);
-        (self.held > 0).then(held).or(self.problem)
-    }
-}
 
 impl LdapService {
     /// Runs as long as the node does. A slow directory delays no other.

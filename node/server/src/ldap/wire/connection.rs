@@ -5,6 +5,7 @@ use std::net::IpAddr;
 use std::time::Duration;
 
 use chat::limits;
+use node_base::net::outbound::{CallFailure, Outbound, Stream};
 use reqwest::Url;
 use rustls_pki_types::CertificateDer;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
@@ -12,7 +13,6 @@ use tokio::time::timeout;
 
 use super::ber;
 use super::messages::{self, LdapEntry, LdapResponse, LdapResult, LdapSearch, codes};
-use crate::net::outbound::{CallFailure, Outbound, Stream};
 
 const ANSWER_TIMEOUT: Duration = Duration::from_millis(limits::LDAP_ANSWER_MS);
 

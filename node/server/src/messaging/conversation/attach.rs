@@ -8,12 +8,12 @@ use chat::errors::ErrorCode;
 use chat::ids::{ClientMsgId, UserId};
 use chat::limits::MESSAGE_FILES;
 use chat::wire::{Attachment, Body};
+use node_auth::Identity;
+use node_base::clock::unix_ms;
 use storage::files::NamedBy;
 use uuid::Uuid;
 
 use super::{ActionFailure, ConversationKey};
-use crate::auth::Identity;
-use crate::clock::unix_ms;
 use crate::messaging::files::{AddressHolder, FileService, Grant, OpenedAddress, file_for, may_use};
 use crate::messaging::history::HistoryReader;
 

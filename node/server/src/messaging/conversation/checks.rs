@@ -12,14 +12,14 @@ use chat::user::{ItemKey, ItemValue, Strangers};
 use chat::{level, limits};
 use cluster::{Cluster, ProposeError, ShardView};
 use futures_util::future::try_join_all;
+use node_base::apps;
+use node_base::clock::unix_ms;
+use node_base::names::{NamedBy, display_name};
 use storage::StorageError;
 
 use super::ConversationKey;
 use super::message::ActionFailure;
-use crate::apps;
-use crate::clock::unix_ms;
 use crate::messaging::history::HistoryReader;
-use crate::names::{NamedBy, display_name};
 
 /// Waits until this node shows everything committed in the shard before now.
 pub(super) async fn barrier(cluster: &Cluster, shard: ShardId) -> Result<(), ActionFailure> {

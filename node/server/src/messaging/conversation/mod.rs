@@ -28,14 +28,14 @@ use chat::ids::{AppId, ClientMsgId, ConversationId, ShardId, UserId};
 use chat::sealed::SealedText;
 use chat::{level, limits};
 use cluster::{Cluster, Fence, ProposeError};
+use node_base::apps;
+use node_base::clock::now_ms;
 use storage::vault::Destroyed;
 use storage::{BodyContext, BodySealer, Owner, TextKind};
 
 use self::core::{
     BodyDigest, CommandProposal, ConversationCore, ConversationEffect, LocalView, RequestInput, RequestTicket,
 };
-use crate::apps;
-use crate::clock::now_ms;
 use crate::messaging::files::FileService;
 use crate::messaging::filters::MessageFilters;
 use crate::messaging::history::{EventEncoder, HistoryReader};

@@ -5,11 +5,11 @@ use chat::errors::ErrorCode;
 use chat::ids::{AppId, ConversationId};
 use chat::state::query;
 use cluster::{Cluster, ShardView};
+use node_base::apps;
+use node_base::apps::quota::{QuotaExceeded, counts};
 use storage::StorageError;
 
 use super::{ActionFailure, ConversationKey};
-use crate::apps;
-use crate::apps::quota::{QuotaExceeded, counts};
 
 /// Checks that the app allows a new group, or more members of an existing one.
 pub(crate) fn check_group_quota(

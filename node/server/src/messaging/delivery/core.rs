@@ -9,6 +9,7 @@ use chat::event::{Committed, Receipt};
 use chat::ids::{AppId, ConversationId, ShardId, UserId};
 use chat::wire::ServerFrame;
 use cluster::{Cluster, Listening};
+use node_base::net::frames::encode;
 
 use super::batch::{Encode, EventBatch};
 use super::gap::{ConversationProgress, MissedConversation, MissedEvents};
@@ -16,7 +17,6 @@ use super::interest::{Interest, WorkerMask};
 use super::message::SessionNumber;
 use super::overflow::OverflowedEvents;
 use crate::messaging::delivery::live::LiveDelivery;
-use crate::net::frames::encode;
 
 /// A session as delivery sees it. It must not call delivery back.
 pub(crate) trait Listener {

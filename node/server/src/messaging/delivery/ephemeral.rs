@@ -7,11 +7,11 @@ use std::sync::Arc;
 use actix::{Handler, Message};
 use bytestring::ByteString;
 use chat::ids::{AppId, ConversationId, UserId};
+use node_base::clock::now_ms;
 
 use super::core::DeliveryCore;
 use super::message::SessionNumber;
 use super::{DeliveryActor, DeliveryHandle};
-use crate::clock::now_ms;
 use crate::messaging::delivery::live::LiveDelivery;
 
 #[derive(Debug)]

@@ -15,12 +15,12 @@ use chat::event::Receipt;
 use chat::ids::{AppId, ConversationId, ShardId, UserId};
 use chat::state::query;
 use cluster::Cluster;
+use node_base::clock::now_ms;
 use storage::StorageError;
 use tokio::time::sleep;
 
 use super::core::DeliveryCore;
 use super::message::SessionNumber;
-use crate::clock::now_ms;
 
 /// Clients of one worker that reconnect at the same time, and the pause before the next ones.
 const RECONNECTS: usize = 50;

@@ -6,8 +6,7 @@ use bytestring::ByteString;
 use chat::event::{Event, Receipt, SequencedEvent};
 use chat::ids::{ClientMsgId, ConversationId, UserId};
 use chat::wire::ServerFrame;
-
-use crate::net::frames::{encode, hidden_event};
+use node_base::net::frames::{encode, hidden_event};
 
 /// An event as every session of its conversation writes it: encoded once, shared.
 #[derive(Debug, Clone, PartialEq, Eq)]

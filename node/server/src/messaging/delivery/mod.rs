@@ -36,20 +36,19 @@ use chat::user::Item;
 use chat::wire::UserItem;
 use cluster::Cluster;
 use futures_util::future::join_all;
+use node_base::clock::now_ms;
 use parking_lot::RwLock;
 
 use self::batch::Encode;
 use self::core::DeliveryCore;
 pub(crate) use self::core::Listener;
 pub(crate) use self::ephemeral::{Ephemeral, PresenceUpdate};
+use crate::messaging::history::{EventEncoder, HistoryReader};
 use interest::{Interest, WorkerMask};
 pub use message::DeliveryState;
 use message::{AppliedBatch, CheckOverflow, ObserveDelivery, ReconnectPart, SessionNumber};
 use overflow::{Overflow, OverflowedEvents};
 use recalls::RecallChains;
-
-use crate::clock::now_ms;
-use crate::messaging::history::{EventEncoder, HistoryReader};
 
 /// Number of parts in which a node asks its clients to reconnect.
 const RECONNECT_PARTS: u64 = 20;

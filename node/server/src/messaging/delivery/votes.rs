@@ -3,10 +3,10 @@
 use bytestring::ByteString;
 use chat::poll::{CountedVote, PollTally};
 use chat::wire::ServerFrame;
+use node_base::net::frames::encode;
 
 use super::core::DeliveryCore;
 use crate::messaging::delivery::live::LiveDelivery;
-use crate::net::frames::encode;
 
 impl DeliveryCore {
     /// Only the voter's own devices learn the choices. Others do not even learn who has voted.

@@ -10,6 +10,7 @@ use actix::{Addr, ArbiterHandle, Context};
 use chat::ids::ShardId;
 use chat::limits;
 use cluster::Cluster;
+use node_base::started_cluster::StartedCluster;
 use parking_lot::Mutex;
 use serde::Serialize;
 use storage::BodySealer;
@@ -21,7 +22,6 @@ use crate::messaging::conversation::{
 use crate::messaging::files::FileService;
 use crate::messaging::filters::MessageFilters;
 use crate::messaging::rates::RateLimits;
-use crate::started_cluster::StartedCluster;
 
 struct RegisteredActor {
     /// Shared, not cloned: actix gives every clone of an address a slot beyond the mailbox's limit.

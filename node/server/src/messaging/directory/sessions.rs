@@ -14,13 +14,12 @@ use chat::errors::CloseCode;
 use chat::ids::{AppId, DeviceId, UserId};
 use cluster::Listening;
 use ipnet::IpNet;
+use node_auth::{Identity, SignedToken};
+use node_base::apps::clients::is_denied;
+use node_base::net::http::AddressSlot;
 use parking_lot::Mutex;
 use security::addresses::Proxies;
 use uuid::Uuid;
-
-use crate::apps::clients::is_denied;
-use crate::auth::{Identity, SignedToken};
-use crate::net::http::AddressSlot;
 
 #[derive(Default)]
 struct ConnectionCounts {

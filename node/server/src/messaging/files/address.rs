@@ -9,12 +9,12 @@ use chat::codec::{self, Kind};
 use chat::ids::{AppId, ConversationId, DeviceId, KeyId, UserId};
 use chat::wire::{Attachment, Body, FILES_PATH};
 use chat::{level, limits};
+use node_auth::{Identity, SignedToken};
+use node_base::clock::unix_ms;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use super::{FileAddress, FileService};
-use crate::auth::{Identity, SignedToken};
-use crate::clock::unix_ms;
 
 const PURPOSE: &str = "file address v1";
 

@@ -8,6 +8,8 @@ use std::time::Duration;
 use actix_web::http::Uri;
 use anyhow::{Context, ensure};
 use bytes::Bytes;
+use node_base::config::{BucketSection, read_secret_text};
+use node_base::net::outbound::{OutboundProxy, read_ca};
 use object_store::aws::{AmazonS3, AmazonS3Builder};
 use object_store::path::Path;
 use object_store::{
@@ -17,9 +19,6 @@ use object_store::{
 use tokio::fs::File;
 use tokio::io::{self, AsyncReadExt};
 use uuid::Uuid;
-
-use crate::config::{BucketSection, read_secret_text};
-use crate::net::outbound::{OutboundProxy, read_ca};
 
 const MIB: u64 = 1024 * 1024;
 /// The size of a part, which is also the memory that an upload needs. The smallest one that S3 accepts.

@@ -3,12 +3,12 @@
 use std::io::{BufRead, BufReader, Write};
 use std::process::{Child, Command, Stdio};
 
+use node_base::config::NodeConfig;
+use node_control::init::private_file;
+use node_control::local::LocalCluster;
 use tempfile::TempDir;
 
 use super::*;
-use crate::config::NodeConfig;
-use crate::run::init::private_file;
-use crate::run::local::LocalCluster;
 
 fn section(endpoint: &str) -> BucketSection {
     BucketSection {

@@ -6,7 +6,7 @@ use bytes::Bytes;
 use chat::ids::NodeId;
 use chat::limits::FILE_PART_BYTES;
 use chat::stored::Record;
-use serde::{Deserialize, Serialize};
+use node_control::files::FileList;
 use storage::BACKUP_FRAME_BYTES;
 use storage::files::{FileFacts, NamedBy};
 use tokio::sync::mpsc;
@@ -17,18 +17,6 @@ use super::{FileFailure, FileService};
 
 /// Number of pieces that wait for the socket.
 const PIECES: usize = 4;
-
-/// The response to `GET /v1/files/BATCH` of the admin listener: files whose ids have the same last byte.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct FileList {
-    pub files: Vec<Uuid>,
-    /// True if every node has responded. Then all other files are deleted.
-    pub complete: bool,
-    /// For each file, a digest of the messages that refer to it, as [`storage::files::FileStore::digest`] in
-    /// hexadecimal digits. Empty while nodes have different ones. Earlier releases do not send this.
-    #[serde(default)]
-    pub names: Vec<String>,
-}
 
 /// The parts of a file that are copied.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -1,14 +1,13 @@
 //! Statistics of the cluster's files, from the latest comparison of each directory: files with too few copies, files
 //! that a leaving node still has, and files that only one node has.
 
-use crate::peers::Topic;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use chat::ids::NodeId;
 use chat::level;
+use node_control::files::{ClusterFiles, FileCounts, LeavingFiles};
 use parking_lot::Mutex;
-use serde::{Deserialize, Serialize};
 use storage::files::batch_of;
 use uuid::Uuid;
 
@@ -17,45 +16,7 @@ use super::comparing::{ComparedFiles, PlannedFile};
 use super::members::FileMembers;
 use super::peers::{FileRequest, FilesMessage};
 use super::schedule::Outcome;
-
-/// Files of a node.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct FileCounts {
-    pub files: u64,
-    pub bytes: u64,
-    /// Files with too few copies. Each is counted by one node only.
-    pub lacking: u64,
-    /// `lacking` is current: this node has compared all files since members or connections last changed.
-    #[serde(default)]
-    pub known: bool,
-}
-
-/// Files of all nodes that respond, each counted once.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct ClusterFiles {
-    pub files: u64,
-    /// Files with too few copies.
-    pub lacking: u64,
-    /// True if all files were compared since members or connections last changed. Otherwise the numbers are old or
-    /// incomplete.
-    pub known: bool,
-    /// Members that did not respond.
-    pub silent: Vec<NodeId>,
-}
-
-/// Files of a node that leaves the cluster.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct LeavingFiles {
-    /// Number of files at the first count.
-    pub total: u64,
-    /// Files that are still to be copied to other nodes.
-    pub left: u64,
-    /// `left` is current.
-    pub known: bool,
-    pub reached: bool,
-    /// Files that no other node has. They are lost if the node does not come back. `None` if this is unknown.
-    pub only_there: Option<u64>,
-}
+use crate::peers::Topic;
 
 /// Results of one comparison of a directory.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]

@@ -6,10 +6,10 @@ use chat::errors::ErrorCode;
 use chat::ids::{AppId, ShardId, UserId};
 use chat::limits::{FILE_BYTES_MAX, FILE_PART_BYTES};
 use chat::state::apps;
+use node_auth::Identity;
 
 use super::address::{Grant, UploadGrant};
 use super::{FileService, RESPONSE_TIMEOUT};
-use crate::auth::Identity;
 
 impl FileService {
     /// Creates the upload of an imported file, and returns its address. The source has accepted the file, so the app's

@@ -11,6 +11,7 @@ use chat::limits::{FILE_NAMES_INLINE, FILE_UNNAMED_MS};
 use chat::state::query;
 use cluster::Cluster;
 use futures_util::future::join_all;
+use node_base::clock::sure_ms;
 use storage::files::{FileFacts, NamedBy};
 use uuid::Uuid;
 
@@ -21,7 +22,6 @@ use super::peers::{FileRequest, FileResponse};
 use super::plan::FileCopy;
 use super::sweeping::blocking;
 use super::{FileFailure, FileService};
-use crate::clock::sure_ms;
 use crate::messaging::history::HistoryReader;
 
 #[derive(Clone)]

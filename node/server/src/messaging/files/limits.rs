@@ -8,14 +8,14 @@ use chat::ids::ShardId;
 use chat::level;
 use chat::limits::{FILE_COPIES, FILE_UNNAMED_MS, USER_UNNAMED_FILES};
 use chat::state::apps;
+use node_auth::Identity;
+use node_base::clock::unix_ms;
 use storage::files::{FileFacts, FileSealer, UsedSpace, counted_bytes};
 use uuid::Uuid;
 
 use super::address::{AddressHolder, Grant, UploadGrant};
 use super::peers::{FileRequest, FileResponse};
 use super::{FileAddress, FileFailure, FileService, RESPONSE_TIMEOUT};
-use crate::auth::Identity;
-use crate::clock::unix_ms;
 
 impl FileService {
     /// Creates an upload for a file of `size` bytes, and returns its address.

@@ -11,10 +11,10 @@ use chat::ids::ShardId;
 use chat::limits;
 use cluster::Cluster;
 use futures_util::future::try_join_all;
+use node_base::shared_barrier::SharedBarrier;
 use parking_lot::Mutex;
 
 use super::{DownloadGrant, FileService};
-use crate::shared_barrier::SharedBarrier;
 
 const MAX_AGE: Duration = Duration::from_millis(limits::FILE_RIGHTS_AGE_MS);
 

@@ -6,12 +6,12 @@ use chat::ids::{ConversationId, KeyId, ShardId, UserId};
 use chat::limits::FILE_ADDRESS_MS;
 use chat::state::{apps, query};
 use chat::wire::{Attachment, EventContent};
+use node_auth::{AccountStatus, Identity, account_status};
+use node_base::clock::unix_ms;
 use uuid::Uuid;
 
 use super::address::{AddressHolder, DownloadGrant, Grant};
 use super::{FileAddress, FileService};
-use crate::auth::{AccountStatus, Identity, account_status};
-use crate::clock::unix_ms;
 use crate::messaging::history::{HistoryReader, Viewer};
 
 /// A file, with its description in the message.

@@ -6,6 +6,10 @@ use chat::body::{check_body, tidy_body};
 use chat::ids::{KeyId, UserId};
 use chat::limits;
 use chat::wire::Body;
+use node_base::clock::{rfc3339, unix_ms};
+use node_base::fair_limit::FairLimit;
+use node_base::net::outbound::signing::{SigningKey, signed_headers};
+use node_base::net::outbound::{CallResponse, Outbound};
 use parking_lot::Mutex;
 use serde::Deserialize;
 use serde_json::json;
@@ -14,11 +18,7 @@ use tokio::time::timeout;
 
 use super::MessageDraft;
 use super::undecided::UndecidedMessages;
-use crate::clock::{rfc3339, unix_ms};
-use crate::fair_limit::FairLimit;
 use crate::messaging::sent_texts::SentTexts;
-use crate::net::outbound::signing::{SigningKey, signed_headers};
-use crate::net::outbound::{CallResponse, Outbound};
 
 /// What all hooks of a node use for their calls.
 pub(super) struct HookCalls {
@@ -156,7 +156,7 @@ mod tests {
     use uuid::Uuid;
 
     use super::*;
-    use crate::config::NodeConfig;
+    use node_base::config::NodeConfig;
 
     fn calls() -> HookCalls {
         HookCalls { outbound: Outbound::new(&NodeConfig::default()).unwrap(), sent_texts: SentTexts::new("filter") }

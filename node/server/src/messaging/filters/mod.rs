@@ -31,16 +31,16 @@ use chat::limits;
 use chat::state::query;
 use chat::state::record::AppFilter;
 use chat::wire::Body;
+use node_base::net::outbound::Outbound;
+use node_base::net::outbound::signing::SigningKey;
+use node_base::started_cluster::StartedCluster;
+use node_control::filters::SilentHook;
 use parking_lot::RwLock;
 use security::SecurityLog;
-use serde::{Deserialize, Serialize};
 use storage::{StorageError, WordSealer};
 use tokio::time::{MissedTickBehavior, interval};
 
 use crate::messaging::sent_texts::SentTexts;
-use crate::net::outbound::Outbound;
-use crate::net::outbound::signing::SigningKey;
-use crate::started_cluster::StartedCluster;
 use hook::{HookCalls, HookFailure, HookVerdict, MessageHook};
 use links::AllowedHosts;
 use texts::{MASK, TextUse, mask};
@@ -73,14 +73,6 @@ pub(crate) struct MessageDraft {
 pub(crate) struct FilterResult {
     pub(crate) verdict: FilterVerdict,
     pub(crate) silent: Vec<SilentHook>,
-}
-
-/// A hook that did not decide about a message. Its own action applied instead.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct SilentHook {
-    pub filter: KeyId,
-    pub reason: String,
-    pub action: FilterAction,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -412,7 +404,7 @@ mod tests {
     use uuid::Uuid;
 
     use super::*;
-    use crate::config::NodeConfig;
+    use node_base::config::NodeConfig;
 
     /// The secrets of these filters cannot be opened.
     fn filters(rule: FilterRule, action: FilterAction) -> AppFilters {

@@ -9,70 +9,14 @@ use chat::state::query;
 use chat::state::record::AppFilter;
 use chat::wire::Body;
 use cluster::Cluster;
-use serde::{Deserialize, Serialize};
+use node_base::metadata;
+use node_base::net::outbound::parse;
+use node_base::net::outbound::signing::make_secret;
+use node_base::operator_error::OperatorRefusal;
+use node_control::filters::{CreatedFilter, FilterConfig, FilterInfo, FilterTest, FilterTested};
 use uuid::Uuid;
-use zeroize::Zeroizing;
 
-use super::{FilterResult, FilterVerdict, MessageDraft, MessageFilters, PURPOSE, SilentHook};
-use crate::metadata;
-use crate::net::outbound::parse;
-use crate::net::outbound::signing::make_secret;
-use crate::operator_error::OperatorRefusal;
-
-/// The body of `PUT /v1/apps/APP/filters/ID`, and the description of a filter.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(tag = "kind", rename_all = "snake_case", deny_unknown_fields)]
-pub enum FilterConfig {
-    Words {
-        words: Vec<String>,
-        action: FilterAction,
-    },
-    /// Matches links to other hosts than these.
-    Links {
-        allowed: Vec<String>,
-        action: FilterAction,
-    },
-    /// `action` applies if the backend does not answer in time.
-    Hook {
-        url: String,
-        timeout_ms: u64,
-        action: FilterAction,
-    },
-}
-
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct FilterInfo {
-    pub id: KeyId,
-    #[serde(flatten)]
-    pub filter: FilterConfig,
-    /// The hook is disabled since the cluster was restored from a backup: `action` applies to every message.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub off: bool,
-}
-
-/// The secret that signs a new hook's calls. It is shown only once.
-#[derive(Debug, Clone, Default, Serialize, Deserialize)]
-pub struct CreatedFilter {
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub secret: Option<Zeroizing<String>>,
-}
-
-/// `POST /v1/apps/APP/filters`: tests the filters with a text.
-#[derive(Debug, Clone, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct FilterTest {
-    pub text: String,
-}
-
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct FilterTested {
-    pub action: FilterAction,
-    /// The text as others would see it, or the reason for its refusal.
-    pub text: String,
-    /// Hooks that did not decide. If one of them refuses, messages wait until it decides.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub silent: Vec<SilentHook>,
-}
+use super::{FilterResult, FilterVerdict, MessageDraft, MessageFilters, PURPOSE};
 
 impl MessageFilters {
     fn cluster(&self) -> Result<&Cluster, OperatorRefusal> {

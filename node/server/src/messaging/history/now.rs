@@ -9,9 +9,8 @@ use chat::state::query;
 use chat::state::record::{Annotation, Deleted, Edit};
 use chat::wire::{EventContent, Recalled, WireEvent};
 use cluster::ShardView;
+use node_base::net::frames::hidden_event;
 use storage::BodyContext;
-
-use crate::net::frames::hidden_event;
 
 use super::polls::{PollState, add_polls};
 use super::{EventEncoder, HistoryError, HistoryReader, deleted_user_id, json_bound, without_body};

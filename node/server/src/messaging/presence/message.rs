@@ -19,19 +19,6 @@ use crate::messaging::delivery::message::SessionNumber;
 #[rtype(result = "()")]
 pub(super) struct CheckInbox;
 
-/// The state of presence on one node.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct PresenceInfo {
-    /// Sessions on this node, and users to whom some of them have subscribed.
-    pub sessions: usize,
-    pub watched: usize,
-    /// Shards whose presence this node keeps, and how many of them have the data of all nodes.
-    pub homes: usize,
-    pub complete: usize,
-    /// Users of those shards with any data.
-    pub users: usize,
-}
-
 #[derive(Debug)]
 pub(crate) enum PresenceInput {
     LoggedIn {

@@ -18,16 +18,15 @@ use chat::limits;
 use chat::state::query;
 use chat::wire::ServerFrame;
 use cluster::Cluster;
+use node_base::clock::{now_ms, unix_ms};
+use node_base::net::frames::encode;
+use node_control::status::PresenceInfo;
 use parking_lot::Mutex;
 use uuid::Uuid;
 
 use self::core::{ClusterView, PresenceCore, PresenceEffect, PresenceTime};
 use self::message::{CheckInbox, PresenceFacts, PresenceInput, PresenceMessage, UserKey};
-pub use message::PresenceInfo;
-
-use crate::clock::{now_ms, unix_ms};
 use crate::messaging::delivery::{DeliveryHandle, Ephemeral, PresenceUpdate};
-use crate::net::frames::encode;
 use crate::peers::Topic;
 
 /// Interval of the checks of the cluster and of timeouts.

@@ -34,6 +34,10 @@ use cluster::Cluster;
 use cluster::outcome::code_of;
 use cluster::pending_calls::Questions;
 use futures_util::future::try_join_all;
+use node_auth::{Caller, Tenant};
+use node_base::clock::unix_ms;
+use node_base::fair_limit::{FairLimit, FairSlot};
+use node_base::started_cluster::StartedCluster;
 use serde::{Deserialize, Serialize};
 use storage::BodySealer;
 use storage::vault::Vault;
@@ -44,12 +48,8 @@ use self::core::{MessageScan, ScanRequest};
 use self::page::{HitPosition, ScannedPage};
 use self::replica::ReplicaSource;
 use self::signature::SignatureKey;
-use crate::auth::{Caller, Tenant};
-use crate::clock::unix_ms;
-use crate::fair_limit::{FairLimit, FairSlot};
 use crate::messaging::history::{EventEncoder, HistoryError, HistoryReader};
 use crate::peers::Topic;
-use crate::started_cluster::StartedCluster;
 
 /// The other node may have to wait for its turn.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(8);

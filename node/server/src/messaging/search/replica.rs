@@ -11,11 +11,11 @@ use chat::state::query;
 use chat::state::record::Deleted;
 use chat::wire::WireEvent;
 use cluster::Cluster;
+use node_base::clock::unix_ms;
 use storage::vault::Vault;
 
 use super::cache::SignatureCache;
 use super::core::{MessageSource, ReadableRange, ScanRequest};
-use crate::clock::unix_ms;
 use crate::messaging::history::{HistoryError, HistoryReader, Viewer};
 
 /// The conversations that a user is or was a member of, and true if there are more. Those with recent activity are never

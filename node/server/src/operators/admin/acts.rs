@@ -14,6 +14,9 @@ use chat::errors::ErrorCode;
 use chat::ids::{AppId, UserId};
 use chat::limits;
 use chat::wire::FactorChange;
+use node_base::net::http::{replayed, user_in_path};
+use node_base::net::outbound;
+use node_base::operator_error::OperatorRefusal;
 use security::record::{Administration, AdministrationResult, bounded};
 use security::{NotRecorded, fingerprint};
 use serde::Deserialize;
@@ -24,9 +27,6 @@ use super::imports;
 use super::server::{AdminShared, refusal_response};
 use super::staff::AdminCaller;
 use super::staff::routes::ReadBody;
-use crate::net::http::{replayed, user_in_path};
-use crate::net::outbound;
-use crate::operator_error::OperatorRefusal;
 use crate::people::privacy::readers::{PeopleRead, by_record, describe_people};
 
 /// The error code of a refusal, attached to the response.

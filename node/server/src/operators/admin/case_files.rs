@@ -7,27 +7,17 @@ use chat::errors::ErrorCode;
 use chat::limits;
 use chat::staff::StaffRole;
 use futures_util::stream;
+use node_base::operator_error::OperatorRefusal;
+use node_control::audit::HASH_HEADER;
+use node_control::notices::{DraftEdit, ManualStep, ManualStepResult};
 use security::evidence::age::AgeRecipient;
 use security::evidence::{PackageContent, PackedEvidence};
 use security::response::ActionError;
-use serde::{Deserialize, Serialize};
 
 use super::node_parts::NodeParts;
 use super::server::{refusal_response, respond};
 use super::staff::AdminCaller;
 use super::staff::routes::Routes;
-use crate::operator_error::OperatorRefusal;
-use crate::people::notify::drafts::DraftEdit;
-use crate::people::notify::service::ManualStep;
-
-/// The header with the package's hash, SHA-256 in hexadecimal.
-pub(crate) const HASH_HEADER: &str = "x-evidence-sha256";
-
-/// The result of a step that an operator requested.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct ManualStepResult {
-    pub note: String,
-}
 
 pub(super) fn routes(routes: &mut Routes<'_>) {
     use StaffRole::{Auditor, Privacy, Security};

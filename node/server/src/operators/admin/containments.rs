@@ -2,59 +2,28 @@
 
 use actix_web::{HttpResponse, web};
 use chat::command::Command;
-use chat::containment::{Contained, Containment, SecurityCommand};
+use chat::containment::{Contained, SecurityCommand};
 use chat::errors::ErrorCode;
 use chat::ids::ShardId;
 use chat::limits;
 use chat::staff::StaffRole;
 use chat::state::{containment, query};
 use cluster::{Cluster, ShardView};
-use serde::{Deserialize, Serialize};
+use node_base::clock::unix_ms;
+use node_base::metadata;
+use node_base::operator_error::OperatorRefusal;
+use node_control::containments::{ActiveContainment, ContainmentChanged, NewContainment, Release};
 
 use super::names::{Named, user_name, with_names};
 use super::node_parts::NodeParts;
 use super::server::{refusal_response, respond};
 use super::staff::AdminCaller;
 use super::staff::routes::Routes;
-use crate::clock::unix_ms;
-use crate::metadata;
-use crate::operator_error::OperatorRefusal;
 use crate::people::containment::check_quorum;
 use crate::people::privacy::readers::PeopleRead;
 
 /// Number of measures whose users and groups are named in the list.
 const NAMED: usize = 500;
-
-/// `POST /v1/containments`: starts a measure for a limited time.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct NewContainment {
-    pub what: Contained,
-    pub for_ms: u64,
-    /// The reason, for operators.
-    pub reason: String,
-}
-
-/// `POST /v1/containments/release`.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct Release {
-    pub what: Contained,
-}
-
-/// A measure that is in force.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct ActiveContainment {
-    pub what: Contained,
-    #[serde(flatten)]
-    pub containment: Containment,
-}
-
-/// The result of a change. `changed` is false if the state was the same before.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub struct ContainmentChanged {
-    pub changed: bool,
-}
 
 pub(super) fn routes(routes: &mut Routes<'_>) {
     use StaffRole::{Auditor, Security};

@@ -4,51 +4,25 @@ use actix_web::{HttpResponse, web};
 use chat::app::NewApiKey;
 use chat::directory::DirectoryCommand;
 use chat::errors::ErrorCode;
-use chat::ids::{AppId, KeyId, UserId};
+use chat::ids::{AppId, KeyId};
 use chat::limits;
 use chat::staff::StaffRole;
 use chat::state::query;
 use cluster::{Cluster, ShardView};
-use serde::{Deserialize, Serialize};
+use node_auth::directory::directory_command;
+use node_base::apps::secret::ApiSecret;
+use node_base::clock::unix_ms;
+use node_base::fresh_read::read_fresh;
+use node_base::metadata;
+use node_base::operator_error::OperatorRefusal;
+use node_control::apps::{AddScimKey, CreatedApiKey};
+use node_control::containments::ContainmentChanged;
+use node_control::staff::StaffPerson;
 
-use super::apps::CreatedApiKey;
-use super::containments::ContainmentChanged;
 use super::node_parts::NodeParts;
 use super::server::respond;
 use super::staff::AdminCaller;
 use super::staff::routes::{ROOT, Routes};
-use crate::apps::secret::ApiSecret;
-use crate::auth::directory::directory_command;
-use crate::clock::unix_ms;
-use crate::fresh_read::read_fresh;
-use crate::metadata;
-use crate::operator_error::OperatorRefusal;
-
-/// `POST /v1/apps/APP/scim-keys`.
-#[derive(Debug, Clone, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct AddScimKey {
-    pub name: String,
-    pub directory: KeyId,
-    /// A local account with the id of a new person becomes that person's.
-    #[serde(default)]
-    pub take_over: bool,
-    /// Staff who log in by a provider with the directory's name are linked to its people.
-    #[serde(default)]
-    pub staff: bool,
-    /// `None` if the key never expires.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub lifetime_ms: Option<u64>,
-}
-
-/// `PUT /v1/staff/NAME/person`.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct StaffPerson {
-    /// It is not called `app`, since that field names the app that a request is about.
-    pub of_app: AppId,
-    pub user: UserId,
-}
 
 pub(super) fn routes(routes: &mut Routes<'_>) {
     routes.post("/apps/{app}/scim-keys", &[StaffRole::AppAdmin], make_key).put("/staff/{name}/person", ROOT, link);

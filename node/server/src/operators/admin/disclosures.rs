@@ -5,6 +5,8 @@ use actix_web::{HttpRequest, HttpResponse, web};
 use chat::disclosure::DisclosureCommand;
 use chat::errors::ErrorCode;
 use chat::staff::StaffRole;
+use node_base::operator_error::OperatorRefusal;
+use node_control::disclosures::{DisclosureInfo, DisclosureRequest, NewDisclosure};
 
 use super::acts::record_data_read;
 use super::names::{user_name, with_names};
@@ -12,10 +14,9 @@ use super::node_parts::NodeParts;
 use super::server::{AdminShared, refusal_response, respond};
 use super::staff::AdminCaller;
 use super::staff::routes::Routes;
-use crate::operator_error::OperatorRefusal;
 use crate::people::privacy::DisclosureService;
 use crate::people::privacy::archive::{Language, requested_format};
-use crate::people::privacy::disclosure::{DisclosureInfo, DisclosureKind, DisclosureRequest, NewDisclosure};
+use crate::people::privacy::disclosure::DisclosureKind;
 use crate::people::privacy::readers::PeopleRead;
 
 type DisclosuresData = web::Data<DisclosureService>;

@@ -8,6 +8,12 @@ use chat::errors::ErrorCode;
 use chat::ids::NodeId;
 use chat::limits;
 use chat::staff::StaffRole;
+use node_base::clock::{display_utc, unix_ms};
+use node_base::operator_error::OperatorRefusal;
+use node_control::audit::MISSING_HEADER;
+use node_control::claims::ClaimVerdict;
+use node_control::incidents::IncidentInfo;
+use node_control::register;
 use security::evidence::{PackageError, PackedEvidence, Period, PeriodRequest};
 use serde::Serialize;
 use serde_json::{Value, json};
@@ -15,18 +21,15 @@ use storage::audit::LogName;
 
 use super::apps;
 use super::case_files::{package_response, recipients};
-use super::incidents::{IncidentInfo, IncidentService};
+use super::incidents::IncidentService;
 use super::node_parts::NodeParts;
 use super::server::refusal_response;
 use super::staff::routes::{Roles, Routes};
 use super::staff::{AdminCaller, StaffService};
-use crate::clock::{display_utc, unix_ms};
-use crate::operator_error::OperatorRefusal;
 use crate::operators::node_reports::{NodeReports, ReportKind};
 use crate::people::html::{escaped, head};
 use crate::people::privacy::PrivacyService;
-use crate::people::privacy::claims::ClaimVerdict;
-use crate::people::privacy::controls::{EvidencePack, register, shipped};
+use crate::people::privacy::controls::{EvidencePack, shipped};
 use crate::people::privacy::readers::next_page;
 use crate::people::privacy::record_search::RecordsQuery;
 use crate::people::privacy::records::RECORDS_FOUND;
@@ -34,9 +37,6 @@ use crate::people::vault::KeySync;
 
 /// Number of searches in the admin logs of all nodes. Older actions are only in the signed logs of the package.
 const PAGES: usize = 20;
-
-/// The header that names what the package lacks.
-pub(super) const MISSING_HEADER: &str = "x-evidence-missing";
 
 const EVERYBODY: Roles = &[StaffRole::Operator, StaffRole::Security, StaffRole::Privacy, StaffRole::Auditor];
 /// Who may read the accounts of staff, and the logs.

@@ -2,6 +2,7 @@
 
 use actix_web::{HttpRequest, HttpResponse, web};
 use chat::staff::StaffRole;
+use node_control::disclosures::{ErasedQuery, NewExport};
 
 use super::acts::record_data_read;
 use super::disclosures::person_name;
@@ -9,7 +10,7 @@ use super::server::{AdminShared, refusal_response, respond};
 use super::staff::AdminCaller;
 use super::staff::routes::Routes;
 use crate::people::privacy::DisclosureService;
-use crate::people::privacy::disclosure::{DisclosureKind, ErasedQuery, NewExport};
+use crate::people::privacy::disclosure::DisclosureKind;
 
 pub(super) fn routes(routes: &mut Routes<'_>) {
     use StaffRole::{Privacy, Security};

@@ -3,12 +3,12 @@
 use actix_web::{HttpResponse, web};
 use chat::ids::{AppId, KeyId};
 use chat::staff::StaffRole;
+use node_control::filters::{FilterConfig, FilterTest};
 
 use super::server::{refusal_response, respond};
 use super::staff::routes::Routes;
 use super::staff::{AdminCaller, require_app_admin};
 use crate::messaging::filters::MessageFilters;
-use crate::messaging::filters::service::{FilterConfig, FilterTest};
 
 type FiltersData = web::Data<MessageFilters>;
 type FilterPath = web::Path<(AppId, KeyId)>;

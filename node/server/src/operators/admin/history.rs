@@ -5,11 +5,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use actix_web::web;
+use node_base::clock::unix_ms;
 use parking_lot::Mutex;
 use serde::Serialize;
 
 use super::node_parts::NodeParts;
-use crate::clock::unix_ms;
 
 const INTERVAL: Duration = Duration::from_secs(60);
 /// Six hours.

@@ -6,6 +6,7 @@ use chat::errors::ErrorCode;
 use chat::ids::{AppId, ConversationId};
 use chat::limits;
 use chat::staff::StaffRole;
+use node_base::operator_error::OperatorRefusal;
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 
@@ -13,7 +14,6 @@ use super::node_parts::NodeParts;
 use super::server::respond;
 use super::staff::routes::Routes;
 use crate::messaging::conversation::ConversationKey;
-use crate::operator_error::OperatorRefusal;
 
 /// An import writes in the names of users, as the app's backend can. So it needs the role that makes API keys.
 pub(super) fn routes(routes: &mut Routes<'_>) {

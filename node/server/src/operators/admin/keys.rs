@@ -2,11 +2,11 @@
 
 use actix_web::{HttpResponse, web};
 use chat::staff::StaffRole;
+use node_control::keys::Destroy;
 
 use super::server::respond;
 use super::staff::routes::{ROOT, Routes};
 use crate::people::vault::KeySync;
-use crate::people::vault::api::Destroy;
 
 type KeysData = web::Data<KeySync>;
 

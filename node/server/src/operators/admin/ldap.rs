@@ -4,12 +4,13 @@ use actix_web::{HttpResponse, web};
 use chat::ids::AppId;
 use chat::provider::ProviderOwner;
 use chat::staff::StaffRole;
+use node_control::containments::ContainmentChanged;
+use node_control::ldap::{LdapSettings, LdapSync, LdapTrial};
 use serde::Deserialize;
 
-use super::containments::ContainmentChanged;
 use super::server::respond;
 use super::staff::routes::{ROOT, Routes};
-use crate::ldap::{LdapService, LdapSettings, LdapSync, LdapTrial};
+use crate::ldap::LdapService;
 
 type LdapData = web::Data<LdapService>;
 

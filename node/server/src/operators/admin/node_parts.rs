@@ -9,31 +9,31 @@ use chat::app::{is_forbidden_for_new, is_reserved};
 use chat::errors::ErrorCode;
 use chat::ids::{NodeId, ShardId};
 use cluster::{Cluster, ClusterStatus, Comparison, LiveAuthorities, LiveCertificate, ShardDigest};
+use node_auth::registration::{self, RegistrationError};
+use node_auth::{PasswordError, Passwords};
+use node_base::apps::quota::{self, QuotaExceeded};
+use node_base::operator_error::OperatorRefusal;
+use node_base::tls::PublicCertificate;
+use node_control::status::{NewUser, NodeStatus, Readiness, StorageStatus};
 use security::SecurityLog;
 use security::addresses::Proxies;
 use storage::{Engine, TextKind, Texts};
 use tokio::sync::mpsc;
 use uuid::Uuid;
 
-use super::api::{NewUser, NodeStatus, Readiness, StorageStatus};
 use super::apps;
 use super::metrics::{self, MetricsFormat, NodeReadings, ProcessUse};
-use crate::apps::quota::{self, QuotaExceeded};
-use crate::auth::registration::{self, RegistrationError};
-use crate::auth::{PasswordError, Passwords};
 use crate::clients::client_metrics::ClientMetrics;
 use crate::messaging::drain::DrainControl;
 use crate::messaging::files::FileService;
 use crate::messaging::presence::PresenceHandle;
 use crate::messaging::search::MessageSearch;
-use crate::operator_error::OperatorRefusal;
 use crate::operators::backup_source::BackupService;
 use crate::operators::compaction::CompactionWatch;
 use crate::operators::disk_space::DiskSpaceWatch;
 use crate::operators::importing::ImportService;
 use crate::people::notify::Notifier;
 use crate::people::privacy::ClaimsService;
-use crate::tls::PublicCertificate;
 
 /// Handlers call the parts directly, or the methods here, which need several parts.
 pub struct NodeParts {

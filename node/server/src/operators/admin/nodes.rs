@@ -7,6 +7,9 @@ use actix_web::{Error, HttpResponse, middleware, web};
 use chat::errors::ErrorCode;
 use chat::ids::NodeId;
 use chat::staff::StaffRole;
+use node_base::net::http::replayed;
+use node_base::operator_error::OperatorRefusal;
+use node_control::nodes::{LeavingNode, NewJoinToken, NodeJoin, NodeRemoval, RaiseLevel, Rebalance, ShardPlacement};
 use serde::Deserialize;
 use serde_json::json;
 use zeroize::Zeroizing;
@@ -15,12 +18,7 @@ use super::acts::record_requests;
 use super::node_parts::NodeParts;
 use super::server::respond;
 use super::staff::routes::{ROOT, Routes};
-use crate::net::http::replayed;
-use crate::operator_error::OperatorRefusal;
 use crate::operators::nodes::NodesService;
-use crate::operators::nodes::api::{
-    LeavingNode, NewJoinToken, NodeJoin, NodeRemoval, RaiseLevel, Rebalance, ShardPlacement,
-};
 
 type NodesData = web::Data<NodesService>;
 

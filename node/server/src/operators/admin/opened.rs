@@ -6,15 +6,16 @@ use std::time::{Duration, Instant};
 
 use actix_web::{HttpRequest, HttpResponse, web};
 use chat::errors::ErrorCode;
-use chat::ids::{AppId, KeyId, UserId};
+use chat::ids::{AppId, UserId};
+use node_base::operator_error::OperatorRefusal;
+use node_control::audit::{Agree, PersonSearch};
 use parking_lot::Mutex;
 use security::record::{Administration, AdministrationResult};
-use serde::{Deserialize, Serialize};
+use serde::Deserialize;
 
 use super::acts::record_data_read;
 use super::server::{AdminShared, respond};
 use super::staff::{AdminCaller, require_person};
-use crate::operator_error::OperatorRefusal;
 use crate::people::privacy::readers::describe_people;
 use crate::people::privacy::record_search::{person, redact};
 
@@ -158,14 +159,6 @@ fn too_many(reader: &str, all: usize) -> OperatorRefusal {
     OperatorRefusal::new(ErrorCode::Forbidden, message)
 }
 
-/// `POST /v1/security/log/agree`: allows another person to read records of more users on this node for an hour.
-#[derive(Debug, Clone, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct Agree {
-    pub reader: KeyId,
-    pub reason: String,
-}
-
 pub(super) async fn agree(
     shared: web::Data<AdminShared>,
     caller: web::ReqData<AdminCaller>,
@@ -182,15 +175,6 @@ pub(super) async fn agree(
         Ok(serde_json::json!({ "reader": agree.reader, "for_ms": HOUR.as_millis() as u64 }))
     });
     respond(agreed)
-}
-
-/// `POST /v1/security/searches`: records that an operator searches for a user in this node's files, where the user finds
-/// it. It has no other effect.
-#[derive(Debug, Clone, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct PersonSearch {
-    pub what: String,
-    pub reason: String,
 }
 
 pub(super) async fn search(

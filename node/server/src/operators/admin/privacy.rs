@@ -8,15 +8,16 @@ use chat::ids::{AppId, UserId};
 use chat::privacy::PolicyDocument;
 use chat::staff::StaffRole;
 use chat::wire::privacy::{Policy, parse_hash};
+use node_auth::Identity;
+use node_base::operator_error::OperatorRefusal;
+use node_control::privacy::ErasureInfo;
 use serde::Deserialize;
 
 use super::apps;
 use super::node_parts::NodeParts;
 use super::server::respond;
 use super::staff::routes::Routes;
-use crate::auth::Identity;
-use crate::operator_error::OperatorRefusal;
-use crate::people::privacy::{ErasureInfo, ErasureService, PrivacyService};
+use crate::people::privacy::{ErasureService, PrivacyService};
 
 pub(super) fn routes(routes: &mut Routes<'_>) {
     use StaffRole::{AppAdmin, Auditor, Operator, Privacy, Security};

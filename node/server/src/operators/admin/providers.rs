@@ -5,12 +5,13 @@ use actix_web::{HttpRequest, HttpResponse, web};
 use chat::ids::{AppId, KeyId};
 use chat::provider::{ProviderCommand, ProviderOwner};
 use chat::staff::StaffRole;
+use node_control::containments::ContainmentChanged;
+use node_control::providers::NewProvider;
 use serde::Deserialize;
 
-use super::containments::ContainmentChanged;
 use super::server::respond;
 use super::staff::routes::{ROOT, Routes};
-use crate::providers::{NewProvider, ProviderService};
+use crate::providers::ProviderService;
 
 /// Without an app, the path is about the staff.
 #[derive(Deserialize)]

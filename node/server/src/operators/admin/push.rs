@@ -4,13 +4,13 @@ use actix_web::{HttpResponse, web};
 use chat::ids::{AppId, UserId};
 use chat::push::PushCarrier;
 use chat::staff::StaffRole;
+use node_control::push::{PushMail, PushTexts};
+use node_control::push_credentials::PushCredentials;
 
 use super::server::{refusal_response, respond};
 use super::staff::routes::Routes;
 use super::staff::{AdminCaller, require_app_admin};
 use crate::backends::push::PushNotifier;
-use crate::backends::push::credentials::PushCredentials;
-use crate::backends::push::service::{PushMail, PushTexts};
 
 type PushData = web::Data<PushNotifier>;
 

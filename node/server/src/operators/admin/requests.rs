@@ -3,40 +3,20 @@
 use actix_web::{HttpResponse, web};
 use chat::errors::ErrorCode;
 use chat::ids::{AppId, UserId};
-use chat::privacy::RequestState;
 use chat::staff::StaffRole;
-use chat::wire::privacy::RightItem;
-use serde::{Deserialize, Serialize};
+use node_auth::Identity;
+use node_base::operator_error::OperatorRefusal;
+use node_control::privacy::{Correction, OpenRequest, RequestUpdate};
+use serde::Deserialize;
 use uuid::Uuid;
 
 use super::names::{user_name, with_names};
 use super::node_parts::NodeParts;
 use super::server::respond;
 use super::staff::routes::Routes;
-use crate::auth::Identity;
-use crate::operator_error::OperatorRefusal;
 use crate::people::privacy::PrivacyService;
-use crate::people::privacy::correction::{Correction, CorrectionError};
+use crate::people::privacy::correction::CorrectionError;
 use crate::people::privacy::readers::PeopleRead;
-
-/// A request that needs a response.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct OpenRequest {
-    pub app: AppId,
-    pub user: UserId,
-    #[serde(flatten)]
-    pub item: RightItem,
-}
-
-/// `PUT /v1/privacy/requests/APP/USER/ID`: changes the state of a request.
-#[derive(Debug, Clone, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct RequestUpdate {
-    pub state: RequestState,
-    /// The reason, for the user. Required for a refusal.
-    #[serde(default)]
-    pub reason: String,
-}
 
 type RequestsData = web::Data<PrivacyService>;
 

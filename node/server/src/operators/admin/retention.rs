@@ -3,94 +3,17 @@
 use actix_web::{HttpResponse, web};
 use chat::command::{Command, Outcome, RetentionCommand};
 use chat::errors::ErrorCode;
-use chat::ids::{AppId, ConversationId, ShardId};
+use chat::ids::{ConversationId, ShardId};
 use chat::limits;
 use chat::retention::Retention;
 use chat::state::query;
 use cluster::Cluster;
-use serde::{Deserialize, Serialize};
+use node_base::metadata;
+use node_base::operator_error::OperatorRefusal;
+use node_control::retention::{IdWindowChange, RetentionChange, RetentionLimits, RetentionStatus, RetentionTarget};
 
 use super::node_parts::NodeParts;
 use super::server::respond;
-use crate::metadata;
-use crate::operator_error::OperatorRefusal;
-
-/// `GET /v1/retention?app=…&conversation=…`: an app, or one of its conversations.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct RetentionTarget {
-    pub app: AppId,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub conversation: Option<ConversationId>,
-}
-
-/// `PUT /v1/retention`. Without a `policy`, a conversation uses the app's policy again.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct RetentionChange {
-    pub app: AppId,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub conversation: Option<ConversationId>,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub policy: Option<RetentionLimits>,
-}
-
-/// `PUT /v1/retention/ids`: how long the ids of the app's messages are remembered after the messages were deleted.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct IdWindowChange {
-    pub app: AppId,
-    pub window_ms: u64,
-}
-
-/// Without limits, messages are kept forever.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct RetentionLimits {
-    #[serde(default)]
-    pub max_age_ms: Option<u64>,
-    #[serde(default)]
-    pub max_count: Option<u64>,
-}
-
-impl From<Retention> for RetentionLimits {
-    fn from(Retention { max_age_ms, max_count }: Retention) -> Self {
-        Self { max_age_ms, max_count }
-    }
-}
-
-impl From<RetentionLimits> for Retention {
-    fn from(RetentionLimits { max_age_ms, max_count }: RetentionLimits) -> Self {
-        Self { max_age_ms, max_count }
-    }
-}
-
-/// The current policies, read linearizably.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct RetentionStatus {
-    #[serde(flatten)]
-    pub of: RetentionTarget,
-    /// The app's policy.
-    pub app_policy: RetentionLimits,
-    /// The time for which message ids are remembered after the messages were deleted.
-    #[serde(default)]
-    pub id_window_ms: u64,
-    /// The conversation's own policy, if it has one. It replaces the app's.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub own_policy: Option<RetentionLimits>,
-    /// The oldest event of the conversation that is kept.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub oldest_seq: Option<u64>,
-    /// The conversation's last event.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub head: Option<u64>,
-}
-
-impl RetentionStatus {
-    /// The policy that applies to the conversation or the app.
-    pub fn effective_policy(&self) -> RetentionLimits {
-        self.own_policy.unwrap_or(self.app_policy)
-    }
-}
 
 pub(super) async fn get(node: web::Data<NodeParts>, of: web::Query<RetentionTarget>) -> HttpResponse {
     respond(show(&node.cluster, of.into_inner()).await)

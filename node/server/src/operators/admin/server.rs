@@ -17,6 +17,12 @@ use chat::errors::ErrorCode;
 use chat::ids::ShardId;
 use chat::limits;
 use chat::staff::StaffRole;
+use node_base::config::ProxyProtocol;
+use node_base::net::connection::{AcceptedStream, tls_acceptor};
+use node_base::net::http::{AddressLimits, CHALLENGE, get_or_head, limit_requests, read_dot_names};
+use node_base::operator_error::OperatorRefusal;
+use node_control::backups::BackupDone;
+use node_control::status::{AdminProblem, ConfirmedTime, DrainRequest, NewUser, SPREAD_MS_MAX, metrics_token};
 use rustls::ServerConfig;
 use security::addresses::Proxies;
 use security::{SecurityLog, fingerprint};
@@ -24,31 +30,13 @@ use tokio::net::TcpStream;
 use tokio::sync::mpsc;
 use uuid::Uuid;
 
-use crate::backends::push::PushNotifier;
-use crate::backends::webhooks::WebhookService;
-use crate::clients::server_api::{self, StaffApi, WrongKeys};
-use crate::config::ProxyProtocol;
-use crate::ldap::LdapService;
-use crate::messaging::files::{CopiedParts, FileFailure};
-use crate::messaging::filters::MessageFilters;
-use crate::net::connection::{AcceptedStream, tls_acceptor};
-use crate::net::http::{AddressLimits, CHALLENGE, get_or_head, limit_requests, read_dot_names};
-use crate::operators::backup_times::BackupDone;
-use crate::operators::node_reports::NodeReports;
-use crate::operators::nodes::NodesService;
-use crate::operators::outbound;
-use crate::people::privacy::{DisclosureService, ErasureService, PrivacyService};
-use crate::people::vault::KeySync;
-use crate::providers::ProviderService;
-
 use super::acts::{RefusalCode, record_requests};
-use super::api::{AdminProblem, ConfirmedTime, DrainRequest, NewUser, SPREAD_MS_MAX};
 use super::apps;
 use super::console::ConsoleSessions;
 use super::containments;
 use super::history::FigureHistory;
 use super::incidents::{self, IncidentService};
-use super::metrics::{MetricsFormat, metrics_token};
+use super::metrics::MetricsFormat;
 use super::node_parts::NodeParts;
 use super::opened::{self, OpenedRecords};
 use super::retention;
@@ -58,7 +46,18 @@ use super::{
     app_people, case_files, console, disclosures, evidence, filters, imports, keys, node_queries, nodes, privacy, push,
     requests, rules, user_lists, webhooks,
 };
-use crate::operator_error::OperatorRefusal;
+use crate::backends::push::PushNotifier;
+use crate::backends::webhooks::WebhookService;
+use crate::clients::server_api::{self, StaffApi, WrongKeys};
+use crate::ldap::LdapService;
+use crate::messaging::files::{CopiedParts, FileFailure};
+use crate::messaging::filters::MessageFilters;
+use crate::operators::node_reports::NodeReports;
+use crate::operators::nodes::NodesService;
+use crate::operators::outbound;
+use crate::people::privacy::{DisclosureService, ErasureService, PrivacyService};
+use crate::people::vault::KeySync;
+use crate::providers::ProviderService;
 
 /// The path of the metrics, below `/v1`.
 pub(super) const METRICS: &str = "/metrics";
@@ -290,7 +289,7 @@ fn add_routes(routes: &mut Routes<'_>) {
 
 /// All resources that need a token, with the roles that may use them.
 #[cfg(test)]
-pub(crate) fn all_routes() -> Vec<super::staff::routes::RouteInfo> {
+pub(crate) fn all_routes() -> Vec<node_control::staff::RouteInfo> {
     let mut all = Vec::new();
     // This only collects the routes, and serves nothing.
     let _ = App::new().configure(|config| {

@@ -9,6 +9,7 @@ use actix_web::dev::{Service, ServiceResponse};
 use actix_web::http::header::AUTHORIZATION;
 use actix_web::test::{TestRequest, call_service, init_service, read_body_json};
 use chat::ids::{AppId, UserId};
+use node_auth::Identity;
 use security::record::{AdministrationResult, SecurityEvent};
 use security::{Administration, LoginOutcome, Method, RecordRetention, SecurityOptions, Visitor};
 use serde_json::{Value, json};
@@ -16,7 +17,6 @@ use storage::vault::{SealedFiles, Vault, VaultContents};
 use storage::{ClusterKey, NodeKey};
 
 use super::*;
-use crate::auth::Identity;
 
 const TOKEN: &str = "the-right-token";
 

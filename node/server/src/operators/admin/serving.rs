@@ -8,8 +8,8 @@ use std::sync::atomic::Ordering;
 
 use chat::ids::ShardId;
 use cluster::{ClockState, ClusterStatus, ShardStatus};
+use node_control::status::CAUGHT_UP_ENTRIES;
 
-use super::api::CAUGHT_UP_ENTRIES;
 use super::node_parts::NodeParts;
 
 impl NodeParts {

@@ -3,39 +3,11 @@
 use actix_web::{HttpRequest, HttpResponse, ResponseError, web};
 use chat::ids::AppId;
 use chat::staff::StaffRole;
-use serde::{Deserialize, Serialize};
+use node_control::users::UserList;
 
 use super::staff::AdminCaller;
 use super::staff::routes::Routes;
-use crate::clients::server_api::{ListedUser, StaffApi};
-
-/// Users to import, or to compare with the accounts that exist.
-#[derive(Debug, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct UserList {
-    pub users: Vec<ListedUser>,
-}
-
-/// The response to an import, in the order of the list.
-#[derive(Debug, Deserialize)]
-pub struct ListedUserResults {
-    pub results: Vec<ListedUserResult>,
-}
-
-#[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
-pub struct ListedUserResult {
-    pub created: bool,
-    /// `account_exists` if the user has an account with a password.
-    #[serde(default)]
-    pub problem: Option<ListedUserProblem>,
-}
-
-#[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
-pub struct ListedUserProblem {
-    pub name: String,
-    pub message: String,
-    pub retryable: bool,
-}
+use crate::clients::server_api::StaffApi;
 
 /// Operators may add one user, but no list: an import gives passwords and mail addresses to accounts that exist.
 pub(super) fn routes(routes: &mut Routes<'_>) {

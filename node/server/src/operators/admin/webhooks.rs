@@ -3,11 +3,11 @@
 use actix_web::{HttpResponse, web};
 use chat::ids::{AppId, KeyId};
 use chat::staff::StaffRole;
+use node_control::webhooks::{AddWebhook, Replay};
 
 use super::server::respond;
 use super::staff::routes::Routes;
 use crate::backends::webhooks::WebhookService;
-use crate::backends::webhooks::service::{AddWebhook, Replay};
 
 type WebhooksData = web::Data<WebhookService>;
 type WebhookPath = web::Path<(AppId, KeyId)>;

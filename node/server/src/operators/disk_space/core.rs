@@ -1,8 +1,7 @@
 //! Classifies the free space, so that a node at a threshold does not switch back and forth.
 
 use cluster::DiskSpace;
-
-use super::volume::{FILES_NEEDED, FreeSpace};
+use node_control::volume::{FILES_NEEDED, FreeSpace};
 
 /// The state improves only if the free space exceeds the threshold by one part in this many.
 const RECOVERY_MARGIN: u64 = 4;

@@ -2,22 +2,21 @@
 //! them back once there is space again. `core` decides. [`cluster::DiskSpace`] explains the states.
 
 mod core;
-mod volume;
 
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
-pub use cluster::DiskSpace;
+use node_control::volume::{FILES_NEEDED, FreeSpace, fullest_volume};
 use parking_lot::Mutex;
 use tokio::time::{MissedTickBehavior, interval};
 
 use self::core::SpaceCore;
-pub use self::core::SpaceThresholds;
-use self::volume::FILES_NEEDED;
-pub use self::volume::{FreeSpace, fullest_volume, read_only_volume};
 use crate::messaging::drain::DrainControl;
+
+pub use self::core::SpaceThresholds;
+pub use cluster::DiskSpace;
 
 /// Interval of the check.
 const CHECK_INTERVAL: Duration = Duration::from_millis(500);
@@ -39,11 +38,6 @@ pub struct DiskSpaceWatch {
     dir: PathBuf,
     thresholds: SpaceThresholds,
     last_reading: Arc<Mutex<SpaceReading>>,
-}
-
-/// Bytes that this process could still write below `dir`.
-pub fn free_bytes(dir: &Path) -> io::Result<u64> {
-    Ok(fullest_volume(dir)?.bytes)
 }
 
 impl DiskSpaceWatch {

@@ -12,14 +12,14 @@ use chat::ids::{ClientMsgId, UserId};
 use chat::import::{ImportContent, ImportItem};
 use chat::wire::{Attachment, Body};
 use chat::{limits, text};
+use node_base::clock::unix_ms;
+use node_control::imports::{HistoryPart, ImportCounts, PartLine};
+use node_interchange::{CheckedGroup, CheckedMembership, CheckedMessage};
 use storage::vault::Destroyed;
 use storage::{BodyContext, BodySealer, Owner, TextKind};
 use uuid::Uuid;
 
-use super::api::{HistoryPart, ImportCounts, PartLine};
 use super::selection::{LineChoice, MessageParts, Selection, ids};
-use crate::clock::unix_ms;
-use crate::interchange::{CheckedGroup, CheckedMembership, CheckedMessage};
 use crate::messaging::conversation::ConversationKey;
 use crate::messaging::files::FileService;
 

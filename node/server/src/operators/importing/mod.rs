@@ -4,7 +4,6 @@
 //! - [`api`]: requests and responses. `people`: creates accounts.
 //! - `selection`: finds what is new in a part of a conversation, and may come. `items`: seals it for the log.
 
-pub mod api;
 mod items;
 mod people;
 mod selection;
@@ -21,19 +20,19 @@ use chat::import::{ImportCommand, ImportItem, ImportTally};
 use chat::{level, limits};
 use cluster::{Cluster, ProposeError};
 use futures_util::future::{join_all, try_join_all};
+use node_base::apps::quota;
+use node_base::operator_error::OperatorRefusal;
+use node_control::imports::{FileArrival, HistoryPart, ImportCounts, WantedFiles};
 use storage::BodySealer;
 use storage::vault::Vault;
 use tokio::sync::Semaphore;
 use tokio::time::{Instant, sleep};
 
-use self::api::{FileArrival, HistoryPart, ImportCounts, WantedFiles};
 use self::items::{ItemSealer, PartItems};
 use self::selection::{PartReader, Selection};
-use crate::apps::quota;
 use crate::messaging::conversation::{ConversationKey, message_owner};
 use crate::messaging::files::FileService;
 use crate::messaging::history::{EventEncoder, HistoryError, HistoryReader};
-use crate::operator_error::OperatorRefusal;
 
 /// While users' messages are refused for overload, an import looks this often whether that is over, and at most this
 /// long.
@@ -78,7 +77,7 @@ impl ImportService {
 
     /// Refuses an unknown app, and a cluster that cannot import yet.
     fn require_ready(&self, app: &AppId) -> Result<AppSettings, OperatorRefusal> {
-        let Some(record) = crate::apps::record(&self.cluster, app).map_err(unreadable)? else {
+        let Some(record) = node_base::apps::record(&self.cluster, app).map_err(unreadable)? else {
             return Err(OperatorRefusal::new(ErrorCode::NoSuchResource, format!("there is no app {app}")));
         };
         if self.cluster.level() < level::IMPORTS {

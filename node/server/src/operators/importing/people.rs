@@ -14,16 +14,16 @@ use chat::state::record::ImportedPerson;
 use chat::user::{Profile, check_profile};
 use cluster::ShardView;
 use futures_util::{StreamExt, TryStreamExt, stream};
+use node_auth::registration::{self, RegistrationError};
+use node_base::apps::quota;
+use node_base::names::{NamedBy, profile_name};
+use node_base::operator_error::OperatorRefusal;
+use node_control::imports::{ImportPeople, PersonFate};
+use node_interchange::CheckedUser;
 use storage::{StorageError, TextKind, Texts};
 use uuid::Uuid;
 
-use super::api::{ImportPeople, PersonFate};
 use super::{ImportService, stopping, unreadable};
-use crate::apps::quota;
-use crate::auth::registration::{self, RegistrationError};
-use crate::interchange::CheckedUser;
-use crate::names::{NamedBy, profile_name};
-use crate::operator_error::OperatorRefusal;
 use crate::people::notify::address;
 
 const PURPOSE: &str = "imported person v1";

@@ -10,11 +10,11 @@ use chat::state::query;
 use chat::state::record::{ImportedHistory, ImportedId};
 use chat::wire::Body;
 use cluster::ShardView;
+use node_base::clock::unix_ms;
+use node_control::imports::{HistoryPart, PartLine};
+use node_interchange::{CheckedMessage, CheckedReaction};
 use storage::vault::Vault;
 
-use super::api::{HistoryPart, PartLine};
-use crate::clock::unix_ms;
-use crate::interchange::{CheckedMessage, CheckedReaction};
 use crate::messaging::conversation::ConversationKey;
 use crate::messaging::history::{HistoryError, HistoryReader};
 

@@ -8,10 +8,10 @@ use chat::ids::{NodeId, ShardId};
 use chat::level;
 use chat::state::query;
 use cluster::{Cluster, ClusterStatus, ProposeError, Proposed};
+use node_base::operator_error::OperatorRefusal;
+use node_control::nodes::{NodeJoin, RaiseLevel};
 
 use super::NodesService;
-use super::api::{NodeJoin, RaiseLevel};
-use crate::operator_error::OperatorRefusal;
 
 /// The version of this build, as it is reported to the cluster.
 const VERSION: &str = env!("CARGO_PKG_VERSION");

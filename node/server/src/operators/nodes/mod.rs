@@ -1,10 +1,8 @@
 //! Nodes that join and leave: the requests of operators on the admin listener. The metadata shard decides them. This
 //! module holds the secrets that a new node needs.
 
-pub mod api;
 mod level;
 mod loss;
-mod token;
 
 use std::net::SocketAddr;
 use std::path::PathBuf;
@@ -18,22 +16,22 @@ use chat::limits::{self, APPS};
 use chat::state::checkpoint::{self, Checkpoint};
 use chat::state::query;
 use cluster::{Cluster, LiveCertificate, ProposeError, Proposed, ShardView};
+use node_base::certificates::{self, CertificateAuthority};
+use node_base::clock::unix_ms;
+use node_base::config::NodeConfig;
+use node_base::metadata;
+use node_base::operator_error::OperatorRefusal;
+use node_control::join_token::NodeJoinToken;
+use node_control::nodes::{
+    CreatedJoinToken, Joined, JoinedApp, JoinedMember, NewJoinToken, NodeJoin, PlacementPlan, Rebalance, ShardPlacement,
+};
 use storage::vault::Vault;
 use storage::{ClusterKey, NodeKey};
 use zeroize::Zeroizing;
 
-use crate::clock::unix_ms;
-use crate::config::NodeConfig;
-use crate::metadata;
-use crate::operator_error::OperatorRefusal;
-use crate::operators::certificates::{self, CertificateAuthority};
-use api::{
-    CreatedJoinToken, Joined, JoinedApp, JoinedMember, NewJoinToken, NodeJoin, PlacementPlan, Rebalance, ShardPlacement,
-};
+use loss::AcceptedLosses;
 
 pub(crate) use level::publish_build;
-use loss::AcceptedLosses;
-pub use token::{NodeJoinToken, TokenError};
 
 const UNKNOWN_TOKEN: &str = "the join token is unknown, or was used too often";
 
@@ -71,7 +69,7 @@ impl NodesService {
     pub(crate) fn new(
         cluster: Cluster,
         config: &NodeConfig,
-        keys: crate::config::NodeKeys,
+        keys: node_base::config::NodeKeys,
         vault: Vault,
         admin_token: &str,
     ) -> Self {

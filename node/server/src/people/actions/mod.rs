@@ -22,18 +22,19 @@ use chat::ids::{AppId, KeyId, NodeId, ShardId};
 use chat::limits;
 use cluster::Cluster;
 use futures_util::future::BoxFuture;
+use node_base::apps;
 use security::playbook::{Context, PlaybookEffect};
 use security::response::{ActionError, Actions, StepResult};
 use tokio::time::{Instant, sleep};
 
-pub use self::core::unsupported_reason;
 use self::core::{ActionWork, Check, StepPlan};
-pub(crate) use self::reach::StepReach;
-use crate::apps;
 use crate::people::actions::rehearsal::Rehearsal;
-pub use crate::people::actions::remote::RemoteActions;
 use crate::people::actions::remote::{RemoteRequest, RemoteResponse};
 use crate::people::containment::check_quorum;
+
+pub use self::core::unsupported_reason;
+pub(crate) use self::reach::StepReach;
+pub use crate::people::actions::remote::RemoteActions;
 
 /// Limit for the nodes to apply an entry. Steps have longer deadlines of their own.
 const APPLY_TIMEOUT: Duration = Duration::from_millis(limits::PEER_TIMEOUT_MS);

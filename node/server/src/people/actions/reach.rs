@@ -10,11 +10,11 @@ use chat::limits;
 use chat::state::record::App;
 use chat::state::{apps, query};
 use cluster::{Cluster, ShardView};
+use node_base::apps::{clients, quota};
 use security::playbook::{Context, PlaybookEffect, Verb};
 use storage::StorageError;
 
 use super::core::{self, ActionWork};
-use crate::apps::{clients, quota};
 use crate::people::actions::remote::{RemoteActions, RemoteRequest, RemoteResponse};
 
 /// Limit for nodes to count their users. The person who approves the step is waiting.

@@ -2,13 +2,13 @@
 
 use chat::command::{ClusterCommand, Command, EntryBatch, Outcome};
 use chat::state::memory::MemoryState;
+use node_base::clock::unix_ms;
 use parking_lot::Mutex;
 use security::playbook::{Context, PlaybookEffect};
 use security::response::{ActionError, StepResult};
 
 use super::containment_command;
 use super::core::{self, ActionWork, StepPlan};
-use crate::clock::unix_ms;
 
 #[derive(Default)]
 pub(super) struct Rehearsal(Mutex<DrillCluster>);

@@ -10,13 +10,13 @@ use chat::limits;
 use cluster::Cluster;
 use cluster::pending_calls::Questions;
 use futures_util::future::join_all;
+use node_base::started_cluster::StartedCluster;
 use parking_lot::Mutex;
 use security::response::ActionError;
 use serde::{Deserialize, Serialize};
 
 use crate::peers::Topic;
 use crate::people::containment::Containments;
-use crate::started_cluster::StartedCluster;
 
 /// Limit for another node to sign a certificate.
 const SIGN_TIMEOUT: Duration = Duration::from_millis(limits::PEER_TIMEOUT_MS);

@@ -9,10 +9,10 @@ use chat::containment::{Contained, LogPart, LoginScope};
 use chat::errors::ErrorCode;
 use chat::ids::{AppId, ConversationId, DeviceId, KeyId, UserId};
 use chat::wire::Device;
+use node_auth::{Identity, Login, SignedToken};
 
 use super::links::BlockedHosts;
 use super::restraint::Restraint;
-use crate::auth::{Identity, Login, SignedToken};
 use crate::messaging::rates::nets::Nets;
 
 /// Groups of one app that may not change, and until when, in Unix milliseconds.
@@ -289,8 +289,8 @@ mod tests {
     use uuid::Uuid;
 
     use super::*;
-    use crate::auth::Caller;
     use chat::command::{ConversationAction, PlainBody};
+    use node_auth::Caller;
 
     fn app() -> AppId {
         AppId::new("main").unwrap()

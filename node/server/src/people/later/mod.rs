@@ -19,18 +19,19 @@ use chat::wire::{DueTime, LaterItem, Reminder, ScheduledMessage};
 use chat::{level, limits};
 use cluster::outcome::propose_for;
 use cluster::{Cluster, ShardView};
+use node_auth::Identity;
+use node_base::clock::unix_ms;
+use node_base::fresh_read::read_fresh;
 use serde::{Deserialize, Serialize};
 use storage::{StorageError, TextKind, Texts};
 
-pub(crate) use self::time::resolve as resolve_time;
-use crate::auth::Identity;
-use crate::clock::unix_ms;
-use crate::fresh_read::read_fresh;
 use crate::messaging::conversation::{ConversationKey, FileResolver, first_unknown_user};
 use crate::messaging::files::FileService;
 use crate::messaging::history::HistoryReader;
 use crate::messaging::router::Router;
 use crate::people::containment::Containments;
+
+pub(crate) use self::time::resolve as resolve_time;
 
 /// What happens when an item is due.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

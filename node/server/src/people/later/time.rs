@@ -30,7 +30,7 @@ fn instant_ms(local: &str, zone: &str) -> Result<u64, &'static str> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::clock::display_utc;
+    use node_base::clock::display_utc;
 
     fn in_utc(local: &str, zone: &str) -> String {
         display_utc(resolve(DueTime::local(local, zone)).unwrap().at_ms.unwrap())

@@ -7,13 +7,6 @@ use lettre::Address;
 use storage::vault::Destroyed;
 use storage::{TextKind, Texts};
 
-pub(crate) use crate::mail_address::read;
-
-/// Checks whether a text is a mail address that a user can have.
-pub fn is_valid(text: &str) -> bool {
-    read(text).is_ok()
-}
-
 pub(crate) fn seal(texts: &Texts, app: &AppId, user: &UserId, address: &Address) -> Result<SealedText, Destroyed> {
     texts.seal(app, user, TextKind::MailAddress, address.as_ref())
 }
@@ -26,6 +19,7 @@ pub(super) fn open(texts: &Texts, app: &AppId, user: &UserId, sealed: &SealedTex
 #[cfg(test)]
 mod tests {
     use super::*;
+    use node_base::mail_address::read;
 
     #[test]
     fn an_address_is_one_and_plainly_written() {

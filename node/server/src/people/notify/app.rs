@@ -10,12 +10,12 @@ use chat::errors::ErrorCode;
 use chat::ids::{AppId, ClientMsgId, ConversationId, UserId};
 use chat::limits;
 use chat::wire::Body;
+use node_auth::Caller;
 use security::incident::{Draft, NoticeText};
 use tokio::time::Instant;
 use uuid::Uuid;
 
 use super::{SendError, SendOutcome};
-use crate::auth::Caller;
 use crate::messaging::conversation::{ActionFailure, RequestOrder};
 use crate::messaging::router::{ConversationRequest, Router};
 

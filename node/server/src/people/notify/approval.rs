@@ -8,45 +8,17 @@ use aws_lc_rs::digest::{SHA256, digest};
 use chat::command::ClusterCommand;
 use chat::errors::ErrorCode;
 use chat::incident::{IncidentCommand, Initiator, RunCommand, Sealed};
+use node_base::clock::unix_ms;
+use node_base::operator_error::OperatorRefusal;
+use node_control::notices::{StepNotice, TextToApprove};
 use security::incident::facts::TextPurpose;
 use security::incident::notice::{ApprovedNotice, NoticeQuestion, TextApproval, choose};
 use security::playbook::{Context, EffectKey, PlaybookEffect, Verb};
 use security::response::ActionError;
 use security::response::words::IncidentText;
-use serde::{Deserialize, Serialize};
 
 use super::content::{NamedCandidate, check};
 use super::{Notifier, NotifierInner};
-use crate::clock::unix_ms;
-use crate::operator_error::OperatorRefusal;
-
-/// The notice of a step that waits for approval.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct StepNotice {
-    /// The hash of all texts and recipients, hexadecimal. The approval names it.
-    pub sha256: String,
-    /// The whole texts, as they will be sent: one for each language.
-    pub texts: Vec<TextToApprove>,
-    /// Drafts of other languages. They are sent once a person has written them.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub others: Vec<String>,
-    /// The people who have approved exactly these texts.
-    pub approved: Vec<String>,
-}
-
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct TextToApprove {
-    /// The draft to edit: `PUT /v1/incidents/ID/drafts/NAME`.
-    pub draft: String,
-    pub language: String,
-    pub subject: String,
-    pub body: String,
-    /// The last editor.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub edited_by: Option<String>,
-    /// The lines where words are missing. Such a text cannot be sent.
-    pub gaps: Vec<String>,
-}
 
 /// One person's approval of a notice.
 pub(crate) struct NoticeApproval {

@@ -3,9 +3,8 @@
 
 use chat::ids::{AppId, UserId};
 use lettre::Address;
+use node_base::config::{NotifySection, Recipients};
 use security::playbook::{Context, PlaybookEffect, Verb};
-
-use crate::config::{NotifySection, Recipients};
 
 /// The recipients of a step's notices.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -111,7 +110,7 @@ mod tests {
     use std::collections::BTreeMap;
 
     use super::*;
-    use crate::config::{AppRecipients, NodeConfig};
+    use node_base::config::{AppRecipients, NodeConfig};
     use security::playbook::{Action, EffectKey};
 
     fn config() -> NotifySection {

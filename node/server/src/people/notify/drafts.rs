@@ -8,17 +8,17 @@ use chat::ids::ShardId;
 use chat::incident::{Duty, IncidentCommand};
 use chat::limits;
 use chat::notice::NoticeCommand;
+use node_base::clock::unix_ms;
+use node_control::notices::DraftEdit;
 use security::data::Millis;
 use security::incident::drafts::{DraftText, Drafts, PURPOSE};
 use security::incident::facts::TextPurpose;
 use security::incident::notice::gaps;
 use security::playbook::{Context, PlaybookEffect};
 use security::response::{ActionError, StepResult};
-use serde::{Deserialize, Serialize};
 
 use super::NotifierInner;
 use super::facts::IncidentState;
-use crate::clock::unix_ms;
 
 /// All forms for recipients outside of the service, first reports first.
 pub const FORMS: [&str; 8] =
@@ -29,14 +29,6 @@ pub(super) const LANGUAGES: [&str; 2] = ["en", "zh"];
 pub(super) const BY_HAND: &str = "by hand";
 /// The time for a task whose playbook names none.
 const TASK_MS: u64 = 7 * 24 * 3_600 * 1_000;
-
-/// `PUT /v1/incidents/ID/drafts/NAME`: an edited text of a notice or report.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct DraftEdit {
-    pub subject: String,
-    pub body: String,
-}
 
 /// Chooses between a stored draft and a new one. What a person has written stays, and what has fewer gaps. Otherwise the
 /// new one knows more.

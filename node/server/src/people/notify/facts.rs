@@ -6,6 +6,7 @@ use chat::ids::ShardId;
 use chat::incident::{Initiator, StepStatus};
 use chat::state::record::{Incident, IncidentLine, Run, Step};
 use chat::state::{incident, query};
+use node_base::clock::display_utc;
 use security::incident::case::is_run_of;
 use security::incident::facts::{IncidentFacts, ServiceFacts, StrangerLogin, TextPurpose};
 use security::incident::template::Variable;
@@ -15,7 +16,6 @@ use security::response::{ActionError, MANUAL_RULE};
 
 use super::NotifierInner;
 use super::gather::{STRANGER_LOGINS, parse_login};
-use crate::clock::display_utc;
 
 /// An incident in the cluster's state.
 pub(super) struct IncidentState {

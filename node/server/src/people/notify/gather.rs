@@ -8,6 +8,7 @@ use chat::ids::{AppId, DeviceId, NodeId, UserId};
 use chat::incident::{IncidentCommand, Initiator};
 use chat::limits;
 use ipnet::IpNet;
+use node_base::clock::unix_ms;
 use security::data::Millis;
 use security::envelope::{Index, Personal, RecordSkeleton, RecordedEvent};
 use security::evidence::age::AgeRecipient;
@@ -22,7 +23,6 @@ use tokio::time::sleep;
 use uuid::Uuid;
 
 use super::NotifierInner;
-use crate::clock::unix_ms;
 
 /// The period in which other activity of an attacker is searched.
 const SEARCH_BACK_MS: u64 = 7 * 24 * 3_600 * 1_000;

@@ -13,14 +13,14 @@ use lettre::transport::smtp::client::{AsyncSmtpConnection, Certificate, Certific
 use lettre::transport::smtp::commands::{Data, Mail, Rcpt, Rset};
 use lettre::transport::smtp::extension::{ClientId, Extension, MailParameter};
 use lettre::{Address, transport::smtp};
+use node_base::config::{self, MailEncryption, MailSection, NotifySection};
+use node_base::net::outbound::read_ca;
 use security::incident::Draft;
 use tokio::time::timeout;
 use zeroize::Zeroizing;
 
 use super::once::{NoticeLedger, NoticeMark, NoticeTurn};
 use super::{NotifyError, SendError, SendOutcome};
-use crate::config::{self, MailEncryption, MailSection, NotifySection};
-use crate::net::outbound::read_ca;
 
 /// The time for a connection, until the server greets. Servers that wait for TLS never do.
 const GREETING_TIMEOUT: Duration = Duration::from_secs(20);

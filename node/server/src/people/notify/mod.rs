@@ -36,6 +36,8 @@ use std::sync::Arc;
 use chat::limits;
 use cluster::Cluster;
 use futures_util::future::BoxFuture;
+use node_base::config::{NodeConfig, NodeKeys, NotifySection, SecretError};
+use node_base::net::outbound::{CaUnreadable, CallFailure, CallPurpose, Outbound};
 use parking_lot::Mutex;
 use security::SecurityLog;
 use security::evidence::age::AgeIdentity;
@@ -50,9 +52,7 @@ use storage::audit::BlindIndex;
 use storage::vault::Vault;
 use tokio::sync::Semaphore;
 
-use crate::config::{NodeConfig, NodeKeys, NotifySection, SecretError};
 use crate::messaging::router::Router;
-use crate::net::outbound::{CaUnreadable, CallFailure, CallPurpose, Outbound};
 use app::AppNotices;
 pub(crate) use away::{AwayMailer, MissedMessages};
 use mail::Mailer;

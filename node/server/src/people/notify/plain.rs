@@ -11,6 +11,8 @@ use chat::state::query;
 use chat::wire::{LoginQuestion, LoginQuestionKind};
 use futures_util::future::BoxFuture;
 use lettre::Address;
+use node_base::clock::display_utc;
+use node_base::config::Recipients;
 use security::incident::template::Variable;
 use security::incident::{Draft, NoticeText, NoticeTexts};
 use serde_json::json;
@@ -24,8 +26,6 @@ use super::mail::OutgoingMail;
 use super::once::NoticeMark;
 use super::tell::Reader;
 use super::{Notifier, NotifierInner, SendError, SendOutcome};
-use crate::clock::display_utc;
-use crate::config::Recipients;
 
 /// The time for which a caller waits for a mail server.
 const MAIL_PATIENCE: Duration = Duration::from_secs(20);

@@ -8,13 +8,13 @@ use chat::errors::ErrorCode;
 use chat::ids::{AppId, ShardId};
 use chat::wire::privacy::RightItem;
 use cluster::Cluster;
+use node_base::clock::{display_utc, unix_ms};
 use security::incident::Draft;
 use security::incident::template::Variable;
 use serde_json::json;
 use uuid::Uuid;
 
 use super::{Notifier, SendError, SendOutcome};
-use crate::clock::{display_utc, unix_ms};
 use crate::people::privacy::PrivacyService;
 
 const CHECK_INTERVAL: Duration = Duration::from_secs(60);

@@ -1,42 +1,20 @@
 //! Requests of operators about an incident: drafts, notices, the evidence package.
 
-use std::collections::BTreeMap;
-
 use chat::command::ClusterCommand;
 use chat::incident::{IncidentCommand, Initiator};
+use node_control::notices::{DraftEdit, ManualStep};
 use security::evidence::age::AgeRecipient;
 use security::evidence::{PackedEvidence, Packer};
-use security::incident::NoticeTexts;
 use security::incident::drafts::{DraftInfo, DraftText};
 use security::playbook::{Action, Context, EffectKey, PlaybookEffect, Verb};
 use security::response::words::IncidentText;
 use security::response::{ActionError, StepResult};
-use serde::{Deserialize, Serialize};
-use uuid::Uuid;
 
 use super::Notifier;
-use super::drafts::{BY_HAND, DraftEdit, fuller};
+use super::drafts::{BY_HAND, fuller};
 
 /// The period of evidence before an incident.
 const EVIDENCE_BACK_MS: u64 = 24 * 3_600 * 1_000;
-
-/// A step of the kind that playbooks have, requested by an operator. Only steps that need no approval are possible.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct ManualStep {
-    /// A repeated request with the same id has one effect.
-    pub id: Uuid,
-    pub action: Verb,
-    #[serde(default)]
-    pub app: Option<String>,
-    #[serde(default)]
-    pub targets: Vec<String>,
-    #[serde(default)]
-    pub args: BTreeMap<String, Vec<String>>,
-    /// The text of a notice, as it is sent: one for each language. Without any, the drafts are sent.
-    #[serde(default, skip_serializing_if = "NoticeTexts::is_empty")]
-    pub texts: NoticeTexts,
-}
 
 impl Notifier {
     /// Makes evidence packages, one at a time.

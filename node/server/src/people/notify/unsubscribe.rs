@@ -5,10 +5,10 @@ use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use chat::command::{Command, UserCommand};
 use chat::ids::{AppId, UserId};
+use node_base::clock::unix_ms;
 use serde::{Deserialize, Serialize};
 
 use super::{Notifier, NotifierInner};
-use crate::clock::unix_ms;
 
 /// The address of the page, below that of the service.
 pub(crate) const UNSUBSCRIBE_PATH: &str = "/mail";

@@ -4,14 +4,14 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use chat::limits;
+use node_base::clock::unix_ms;
+use node_base::config::{self, NotifySection, host_in_url};
+use node_base::net::outbound::signing::{BadSecret, SigningKey, signed_headers};
+use node_base::net::outbound::{CallFailure, Outbound};
 use reqwest::StatusCode;
 
 use super::once::{NoticeLedger, NoticeMark, NoticeTurn};
 use super::{NotifyError, SendError, SendOutcome};
-use crate::clock::unix_ms;
-use crate::config::{self, NotifySection, host_in_url};
-use crate::net::outbound::signing::{BadSecret, SigningKey, signed_headers};
-use crate::net::outbound::{CallFailure, Outbound};
 
 const DEADLINE: Duration = Duration::from_millis(limits::WEBHOOK_DEADLINE_MS);
 

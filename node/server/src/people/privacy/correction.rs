@@ -7,15 +7,16 @@ use chat::limits;
 use chat::privacy::{RequestState, Right};
 use chat::state::query;
 use chat::user::{ItemKey, ItemValue, Profile, check_profile};
+use node_auth::Identity;
+use node_auth::directory::{MANAGED_MESSAGE, check_profile_change};
+use node_base::names::{NamedBy, profile_name};
+use node_control::privacy::Correction;
 use serde::{Deserialize, Serialize};
 use storage::TextKind;
 use uuid::Uuid;
 
 use super::archive::Language;
 use super::service::{FiledRequest, PrivacyService};
-use crate::auth::Identity;
-use crate::auth::directory::{MANAGED_MESSAGE, check_profile_change};
-use crate::names::{NamedBy, profile_name};
 use crate::people::notify::address;
 
 /// What staff can correct.
@@ -27,20 +28,6 @@ pub struct CorrectableData {
     /// Empty if there is none.
     #[serde(default)]
     pub mail_address: String,
-}
-
-/// The corrected data. What is missing stays as it is.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct Correction {
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub name: Option<String>,
-    /// Empty to have none.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub mail_address: Option<String>,
-    /// A note for the user.
-    #[serde(default, skip_serializing_if = "String::is_empty")]
-    pub reason: String,
 }
 
 /// The reason why nothing was corrected.

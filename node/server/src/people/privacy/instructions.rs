@@ -2,16 +2,14 @@
 //! These logs are signed, so each instruction can be proved.
 
 use std::collections::VecDeque;
-use std::net::IpAddr;
 use std::path::Path;
 
 use chat::ids::{AppId, NodeId};
-use serde::{Deserialize, Serialize};
-use storage::audit::{self, ArchiveError, LogDirectory, LogName, Segment};
-use storage::vault::Vault;
-
+use node_control::privacy::Instruction;
 use security::journal;
 use security::record::{Administration, AdministrationResult, SecurityEvent};
+use storage::audit::{self, ArchiveError, LogDirectory, LogName, Segment};
+use storage::vault::Vault;
 
 /// Maximum number of instructions of a node. The newest ones are returned.
 const MAX_INSTRUCTIONS: usize = 500;
@@ -36,26 +34,6 @@ const BY_STAFF: [&str; 14] = [
 
 /// Operations of the app's own backend.
 const BY_BACKEND: [&str; 1] = ["api.policy.publish"];
-
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Instruction {
-    pub time_ms: u64,
-    /// The node and the position of the record in its admin log.
-    pub node: NodeId,
-    pub sequence: u64,
-    pub by: String,
-    pub ip: IpAddr,
-    pub verb: String,
-    pub subject: String,
-}
-
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Instructions {
-    /// The newest first.
-    pub instructions: Vec<Instruction>,
-    /// Nodes that did not respond: their instructions are missing.
-    pub missing: Vec<NodeId>,
-}
 
 /// True if the operation was carried out for this app. The operations of a backend are only recorded once, beforehand.
 fn is_instruction(app: &AppId, act: &Administration) -> bool {

@@ -16,18 +16,15 @@ pub mod disclosure;
 pub mod erasure;
 pub mod instructions;
 pub mod readers;
-pub mod receipt;
-pub mod recipients;
 pub(crate) mod record_search;
 pub(crate) mod records;
 pub(crate) mod service;
 
-pub use archive::{ArchiveCopies, ArchivePart, Archives};
+pub use archive::{ArchiveCopies, Archives};
+
 pub use claims::ClaimsService;
 pub use disclosure::DisclosureService;
 pub use erasure::Eraser;
-pub use erasure::service::{ErasureInfo, ErasureService, ErasureStage};
-pub use instructions::{Instruction, Instructions};
-pub use receipt::Receipts;
+pub use erasure::service::ErasureService;
 pub use records::RecordsService;
 pub use service::PrivacyService;

@@ -5,15 +5,15 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use chat::errors::ErrorCode;
-use chat::ids::{AppId, NodeId, UserId};
+use chat::ids::{AppId, UserId};
+use node_auth::Identity;
+use node_control::privacy::{DataRead, DataReads};
 use parking_lot::Mutex;
-use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use storage::audit::LogName;
 
 use super::record_search::{FoundRecord, RecordsQuery};
 use super::records::{RECORDS_FOUND, RecordsService};
-use crate::auth::Identity;
 
 /// Maximum number of users that one record names.
 const PEOPLE: usize = 512;
@@ -75,37 +75,6 @@ pub(crate) fn describe_people(people: &[(AppId, UserId)]) -> String {
     format!("people={} of={names}", people.len())
 }
 
-/// A read of a user's data.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct DataRead {
-    pub time_ms: u64,
-    /// The node that has the record.
-    pub node: NodeId,
-    /// The account of staff, or the API key.
-    pub by: String,
-    /// A stable name, such as `user.read`.
-    pub verb: String,
-    /// The reason that was given. Not every read needs one.
-    #[serde(default, skip_serializing_if = "String::is_empty")]
-    pub reason: String,
-    /// Number of users whose data was read together with this user's, if it is known.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub people: Option<u64>,
-    /// The copy was for an authority.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub for_authority: bool,
-}
-
-impl DataRead {
-    /// Returns what the user may know. Laws often forbid to tell users that an authority has asked for their data: the
-    /// ledger of disclosures has these copies, for the staff that decides about it. Staff writes reasons for its own
-    /// use, and they may name other users or a court.
-    pub(super) fn for_the_user(self) -> Option<Self> {
-        let is_told = !self.for_authority && self.verb != "disclosure.read";
-        is_told.then(|| Self { reason: String::new(), ..self })
-    }
-}
-
 fn parse_read(found: &FoundRecord) -> Option<DataRead> {
     let record: Value = serde_json::from_str(&found.line).ok()?;
     let act = record["event"].get("administration")?;
@@ -125,34 +94,6 @@ fn parse_read(found: &FoundRecord) -> Option<DataRead> {
         people: value("people").and_then(|number| number.parse().ok()),
         for_authority: value("for") == Some("authority"),
     })
-}
-
-/// Returns the reader's action, as a phrase.
-pub fn read_phrase(verb: &str) -> &str {
-    match verb {
-        "user.read" => "the account was opened",
-        "user.list" => "the account was in a list",
-        "log.read" => "records of logins and use were read",
-        "log.search" => "the data was searched",
-        "request.read" => "requests about the data were read",
-        "incident.list" | "incident.read" | "incident.export" | "evidence.export" => "an incident was read",
-        "group.list" | "group.read" | "review.read" => "members of a group were read",
-        "disclosure.copy" | "export.copy" => "a copy was made",
-        "security.read_blocks" => "restrictions were read",
-        "api.use" => "a backend read the account",
-        other => other,
-    }
-}
-
-/// Who looked at a user's data, the newest first.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct DataReads {
-    pub reads: Vec<DataRead>,
-    /// Nodes that did not respond.
-    pub missing: Vec<NodeId>,
-    /// There is more up to this time.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub more_until_ms: Option<u64>,
 }
 
 impl RecordsService {

@@ -12,6 +12,9 @@ use chat::privacy::FieldGroup;
 use cluster::Cluster;
 use cluster::pending_calls::Questions;
 use futures_util::future::join_all;
+use node_auth::Identity;
+use node_base::started_cluster::StartedCluster;
+use node_control::privacy::{Instruction, Instructions};
 use security::consented::{Consented, load_consent};
 use security::envelope::{Index, Indexed, RecordSkeleton};
 use security::features::group_of;
@@ -25,11 +28,9 @@ use storage::vault::Vault;
 use tokio::sync::Semaphore;
 use tokio::task::JoinError;
 
+use super::instructions;
 use super::record_search::{FoundRecord, NodeLogSearch, RecordsQuery};
-use super::{Instruction, Instructions, instructions};
-use crate::auth::Identity;
 use crate::peers::Topic;
-use crate::started_cluster::StartedCluster;
 
 /// Logs with the actions of users. Findings of rules are only for the security staff.
 const LOGS: [LogName; 2] = [LogName::Login, LogName::Usage];

@@ -18,15 +18,16 @@ use chat::{level, limits};
 use cluster::outcome::{code_of, propose_for};
 use cluster::{Cluster, ShardView};
 use futures_util::future::join_all;
+use node_auth::Identity;
+use node_base::clock::unix_ms;
+use node_control::privacy::Instructions;
+use node_control::receipts::Receipts;
 use storage::{StorageError, TextKind, Texts};
 use uuid::Uuid;
 use zeroize::Zeroizing;
 
+use super::RecordsService;
 use super::archive::{self, Language};
-use super::receipt::Receipts;
-use super::{Instructions, RecordsService};
-use crate::auth::Identity;
-use crate::clock::unix_ms;
 use crate::people::containment::Containments;
 
 /// A user's consent to a policy.

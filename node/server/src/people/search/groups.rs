@@ -7,9 +7,9 @@ use std::sync::Arc;
 use chat::ids::{AppId, GroupId, ShardId};
 use chat::limits;
 use chat::state::{View, query};
+use node_base::fold;
 use parking_lot::Mutex;
 
-use super::fold;
 use super::index::{Match, begins_word};
 
 /// The names of findable groups that this node has read.

@@ -3,9 +3,8 @@
 use std::collections::{BTreeSet, HashMap};
 
 use chat::ids::UserId;
+use node_base::fold;
 use serde::{Deserialize, Serialize};
-
-use super::fold;
 
 /// A search for users by the beginnings of words in their names, by id or by mail address. Sent between nodes: new
 /// fields need a new message.

@@ -7,12 +7,12 @@ use chat::ids::{AppId, UserId};
 use chat::limits;
 use chat::state::query;
 use cluster::ShardView;
+use node_auth::{AccountStatus, account_status};
+use node_base::apps;
+use node_base::fresh_read::read_failure;
 use storage::{StorageError, TextKind};
 
 use super::{Match, SearchQuery, SearchScope, UserSearch};
-use crate::apps;
-use crate::auth::{AccountStatus, account_status};
-use crate::fresh_read::read_failure;
 
 /// Searches for logins that run at once. They come before any check of credentials, so they get only a part of a node.
 pub(super) const LOGIN_SEARCHES: usize = 2;

@@ -9,7 +9,6 @@
 //! - `mail_address`: the account of a login by mail address.
 
 mod changes;
-pub mod fold;
 mod groups;
 mod index;
 mod mail_address;
@@ -26,16 +25,16 @@ use chat::{level, limits};
 use cluster::pending_calls::Questions;
 use cluster::{Cluster, ShardView};
 use futures_util::future::try_join_all;
+use node_auth::{AccountStatus, account_status};
+use node_base::apps::quota;
+use node_base::fresh_read::read_failure;
+use node_base::started_cluster::StartedCluster;
 use parking_lot::{Mutex, RwLock};
 use serde::{Deserialize, Serialize};
 use storage::{StorageError, TextKind, Texts};
 use tokio::sync::Semaphore;
 
-use crate::apps::quota;
-use crate::auth::{AccountStatus, account_status};
-use crate::fresh_read::read_failure;
 use crate::peers::Topic;
-use crate::started_cluster::StartedCluster;
 use changes::{Changed, Changes};
 pub(crate) use groups::GroupNames;
 pub(crate) use index::{FoundUser, Match, SearchQuery, SearchScope};

@@ -6,68 +6,16 @@ use chat::app::GroupMessages;
 use chat::command::{ClusterCommand, Command};
 use chat::erasure::{Erased, ErasedCounts};
 use chat::errors::ErrorCode;
-use chat::ids::{AppId, NodeId, ShardId, UserId};
+use chat::ids::{NodeId, ShardId, UserId};
 use chat::ledger::KeysCommand;
 use chat::state::query;
-use serde::{Deserialize, Serialize};
-use storage::vault::Assurance;
+use node_base::clock::unix_ms;
+use node_base::metadata;
+use node_base::operator_error::OperatorRefusal;
+use node_control::erasure_certificate::commitment;
+use node_control::keys::{Destroy, Destruction, KeysStatus, Renewal, VaultStatus};
 
 use super::{KeySync, keys};
-use crate::clock::unix_ms;
-use crate::metadata;
-use crate::operator_error::OperatorRefusal;
-use crate::people::privacy::erasure::certificate::commitment;
-
-/// `GET /v1/keys`.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct KeysStatus {
-    /// The generation of keys that seals. If `newest` differs, it is still being copied to all nodes.
-    pub generation: u32,
-    pub newest: u32,
-    /// Users and apps whose keys must be destroyed on every node.
-    pub destroyed: u64,
-    /// The level of assurance with which this node destroys keys.
-    pub assurance: Assurance,
-    /// Number of users' values that this node could not open since its start, although it has their keys. They were
-    /// changed or moved.
-    #[serde(default)]
-    pub unopened: u64,
-    pub nodes: Vec<VaultStatus>,
-}
-
-/// The reported state of a node's vault.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct VaultStatus {
-    pub node: NodeId,
-    /// Number of destroyed keys that this node has destroyed. `None` if it has not reported yet.
-    pub purged: Option<u64>,
-    /// The newest generation on the node.
-    pub generation: Option<u32>,
-}
-
-/// A requested generation of keys. It is active as soon as every node has it.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Renewal {
-    pub generation: u32,
-}
-
-/// `POST /v1/keys/destroy`: makes the data of a user, or of all users of an app, permanently unreadable.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct Destroy {
-    pub app: AppId,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub user: Option<UserId>,
-}
-
-/// The length of the ledger after the operation. Nodes that have purged as many entries have destroyed the keys.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Destruction {
-    pub through: u64,
-    /// Only for a whole app. The client listener has the certificate with all nodes at `GET /v1/erasures/COMMITMENT`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub commitment: Option<String>,
-}
 
 impl KeySync {
     pub(crate) fn status(&self) -> Result<KeysStatus, OperatorRefusal> {

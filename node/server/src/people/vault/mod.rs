@@ -19,11 +19,11 @@ use chat::{level, limits};
 use cluster::Cluster;
 use cluster::outcome::code_of;
 use cluster::pending_calls::Questions;
+use node_base::started_cluster::StartedCluster;
 use storage::StorageError;
 use storage::vault::Vault;
 
 use crate::messaging::search::MessageSearch;
-use crate::started_cluster::StartedCluster;
 use core::{KeyStep, LedgerView};
 use parts::VaultPart;
 

@@ -5,7 +5,6 @@
 
 mod core;
 mod order;
-mod store;
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -16,18 +15,17 @@ use chat::{level, limits};
 use cluster::LiveCertificate;
 use cluster::pending_calls::Questions;
 use futures_util::future::join_all;
+use node_base::clock::unix_ms;
+use node_base::config::{AcmeSection, NodeConfig};
+use node_base::net::outbound::{CallPurpose, Outbound};
+use node_base::started_cluster::StartedCluster;
+use node_base::tls::PublicCertificate;
+use node_control::acme_files::{AcmeFiles, parse_certificate};
 use serde::{Deserialize, Serialize};
 use zeroize::Zeroizing;
 
-use crate::clock::unix_ms;
-use crate::config::{AcmeSection, NodeConfig};
-use crate::net::outbound::{CallPurpose, Outbound};
 use crate::peers::{PeerMessages, Topic};
-use crate::started_cluster::StartedCluster;
-use crate::tls::PublicCertificate;
 use order::{ChallengeDigest, OpenOrder, challenge_certificate};
-pub use store::AcmeFiles;
-use store::parse_certificate;
 
 const PEER_TIMEOUT: Duration = Duration::from_millis(limits::PEER_TIMEOUT_MS);
 /// Interval of the checks while the certificate is valid.

@@ -11,14 +11,13 @@ use instant_acme::{
     Account, AccountCredentials, AuthorizationStatus, BodyWrapper, BytesResponse, ChallengeType, Error, HttpClient,
     Identifier, NewAccount, NewOrder, Order, OrderStatus, RetryPolicy,
 };
+use node_base::config::AcmeSection;
+use node_base::net::outbound::Outbound;
+use node_control::acme_files::AcmeFiles;
 use rcgen::{CertificateParams, CustomExtension, DistinguishedName, KeyPair};
 use rustls::sign::CertifiedKey;
 use rustls_pki_types::PrivateKeyDer;
 use zeroize::Zeroizing;
-
-use super::store::AcmeFiles;
-use crate::config::AcmeSection;
-use crate::net::outbound::Outbound;
 
 /// The authority checks the name and signs within seconds, and within minutes if it is busy.
 const POLLING: RetryPolicy = RetryPolicy::new().backoff(1.5).timeout(Duration::from_secs(300));

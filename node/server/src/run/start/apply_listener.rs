@@ -8,12 +8,12 @@ use bytestring::ByteString;
 use chat::event::{Committed, SequencedEvent};
 use chat::ids::ShardId;
 use cluster::AppliedEvents;
+use node_auth::Identity;
+use node_base::clock::unix_ms;
 
-use crate::auth::Identity;
 use crate::backends::app_events::EventNotifier;
 use crate::backends::push::NotifiedUsers;
 use crate::clients::client_metrics::ClientMetrics;
-use crate::clock::unix_ms;
 use crate::messaging::delivery::DeliveryHandle;
 use crate::messaging::directory::{ConversationRegistry, SessionRegistry};
 use crate::messaging::history::EventEncoder;

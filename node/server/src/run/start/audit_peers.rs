@@ -4,13 +4,13 @@ use chat::command::{ClusterCommand, Command};
 use chat::ids::{NodeId, ShardId};
 use chat::level;
 use chat::state::checkpoint::{self, Checkpoint};
+use node_base::started_cluster::StartedCluster;
 use security::detect;
 use security::watch::Detector;
 use security::watch::signals::of_node;
 use security::witness::{AuditMessage, Peers};
 
 use crate::peers::Topic;
-use crate::started_cluster::StartedCluster;
 
 /// Connects the checkpoints of the audit logs with the other nodes, and with this node's detection. There are no other
 /// nodes until the cluster has started.

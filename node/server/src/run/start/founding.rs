@@ -9,9 +9,8 @@ use chat::ids::ShardId;
 use chat::limits::{REPAIR_PATIENCE_MS, REPLICAS_DEFAULT};
 use chat::state::query;
 use cluster::Cluster;
+use node_base::config::NodeConfig;
 use security::text_files::read_text;
-
-use crate::config::NodeConfig;
 
 /// Delay before the next attempt: the metadata shard needs a majority of nodes.
 const RETRY_INTERVAL: Duration = Duration::from_millis(200);

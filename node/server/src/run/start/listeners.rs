@@ -6,12 +6,14 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use actix_web::dev::{Server, ServerHandle};
 use anyhow::Context;
+use node_base::apps::clients::AllClients;
+use node_base::config::{self, NodeConfig, NodeKeys};
+use node_base::tls;
 
 use super::replicas::Replicas;
 use super::services::NodeServices;
 use super::storage::Stored;
 use super::threads;
-use crate::apps::clients::AllClients;
 use crate::backends::consumers::PollingBackends;
 use crate::clients::link_previews::LinkPreviews;
 use crate::clients::listener;
@@ -19,11 +21,9 @@ use crate::clients::page_reads::PageLimiter;
 use crate::clients::server_api::StaffApi;
 use crate::clients::services::Services;
 use crate::clients::session::WorkerContext;
-use crate::config::{self, NodeConfig, NodeKeys};
 use crate::operators::admin::{self, AdminServices, NodeParts, StaffService};
 use crate::operators::importing::ImportService;
 use crate::operators::nodes::NodesService;
-use crate::tls;
 
 /// The open listeners.
 pub(super) struct NodeListeners {

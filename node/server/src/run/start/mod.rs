@@ -21,7 +21,7 @@ mod supervisor;
 mod watching;
 
 use std::num::NonZero;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::time::Duration;
 
 use ::storage::FailureHook;
@@ -29,19 +29,16 @@ use actix::Arbiter;
 use actix_web::web;
 use anyhow::Context;
 use cluster::{Cluster, StartError};
+use node_base::config::NodeConfig;
+use node_base::log_level;
+use node_control::exit::removal_mark;
 use security::response;
 
-use crate::config::NodeConfig;
-use crate::log_level;
-use crate::messaging::files;
-use crate::messaging::lists;
-use crate::messaging::shard_level;
-use crate::operators::compaction;
-use crate::operators::nodes;
+use crate::messaging::{files, lists, shard_level};
+use crate::operators::{compaction, nodes};
 use crate::peers::Topic;
 use crate::people::notify;
 use crate::people::vault::KeySync;
-pub use disk::NoDiskSpace;
 use listeners::NodeListeners;
 use replicas::Replicas;
 use services::NodeServices;
@@ -64,12 +61,6 @@ pub fn run(config: NodeConfig, disk_failed: FailureHook) -> anyhow::Result<()> {
             Err(compacted::restart_to_compact()).context("cannot restart the program to compact its database")
         }
     }
-}
-
-/// A file in the data directory of a node that was removed from its cluster. It tells service managers and scripts that the
-/// node cannot run again.
-pub fn removal_mark(data_dir: &Path) -> PathBuf {
-    data_dir.join("removed")
 }
 
 /// The way in which a node ended.

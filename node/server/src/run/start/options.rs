@@ -3,15 +3,15 @@
 use std::sync::Arc;
 
 use cluster::{Clock, ClusterOptions, Housekeeping, Peer, PeerTls, Scrubbing, Timing, Versions};
+use node_base::config::{Compact, NodeConfig, NodeKeys};
+use node_base::started_cluster::StartedCluster;
 use security::SecurityOptions;
 use security::network::Networks;
 use security::watch::Detector;
 use storage::Engine;
 use storage::vault::Vault;
 
-use crate::config::{Compact, NodeConfig, NodeKeys};
 use crate::operators::compaction::CompactionOptions;
-use crate::started_cluster::StartedCluster;
 
 pub(super) fn cluster_options(config: &NodeConfig, engine: &Engine, clock: Clock, tls: PeerTls) -> ClusterOptions {
     ClusterOptions {

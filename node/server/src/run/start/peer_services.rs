@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use node_base::started_cluster::StartedCluster;
 use security::SecurityLog;
 use security::evidence::Inquiries;
 use security::response::DetectionSender;
@@ -18,7 +19,6 @@ use crate::people::actions::RemoteActions;
 use crate::people::privacy::RecordsService;
 use crate::people::search::UserSearch;
 use crate::people::vault::KeySync;
-use crate::started_cluster::StartedCluster;
 
 pub(super) struct PeerServices {
     pub(super) presence: PresenceHandle,

@@ -7,16 +7,16 @@ use std::time::Duration;
 use anyhow::{Context, anyhow};
 use chat::ids::NodeId;
 use cluster::{LiveAuthorities, LiveCertificate};
+use node_base::certificates::{self, CertificateAuthority};
+use node_base::clock::sure_ms;
+use node_base::config::NodeConfig;
+use node_control::init::renew::{self, RenewError};
+use node_control::renewal::RenewalReason;
 use time::OffsetDateTime;
 use zeroize::Zeroizing;
 
-use crate::clock::sure_ms;
-use crate::config::NodeConfig;
-use crate::operators::certificates::{self, CertificateAuthority};
-use crate::operators::renewal::RenewalReason;
 use crate::people::actions::RemoteActions;
 use crate::people::actions::remote::{CertificateActions, CertificateRequest};
-use crate::run::init::renew::{self, RenewError};
 
 /// Interval of the checks. After a failed attempt the pause doubles.
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);

@@ -6,6 +6,11 @@ use std::sync::Arc;
 use actix::{Arbiter, ArbiterHandle};
 use anyhow::Context;
 use cluster::{Cluster, LiveAuthorities, LiveCertificate, PeerTls};
+use node_base::config::NodeConfig;
+use node_base::net::outbound::Outbound;
+use node_base::started_cluster::StartedCluster;
+use node_base::tls::{AuthorityFile, CertificateFiles};
+use node_control::status::DiskSpace;
 use parking_lot::Mutex;
 use security::SecurityLog;
 use security::addresses::Proxies;
@@ -27,7 +32,6 @@ use super::{descriptors, renewing, threads, watching};
 use crate::backends::app_events::EventNotifier;
 use crate::backends::push::{ConnectedDevices, NotifiedKey, NotifiedUsers};
 use crate::clients::client_metrics::ClientMetrics;
-use crate::config::NodeConfig;
 use crate::messaging::delivery::DeliveryHandle;
 use crate::messaging::directory::{ConversationRegistry, SessionRegistry};
 use crate::messaging::files::{Bucket, FileService};
@@ -37,8 +41,6 @@ use crate::messaging::presence::PresenceHandle;
 use crate::messaging::rates::RateLimits;
 use crate::messaging::router::RequestForwarding;
 use crate::messaging::search::MessageSearch;
-use crate::net::outbound::Outbound;
-use crate::operators::disk_space::DiskSpace;
 use crate::operators::node_reports::NodeReports;
 use crate::peers::{PeerMessages, Topic};
 use crate::people::actions::RemoteActions;
@@ -47,8 +49,6 @@ use crate::people::privacy::RecordsService;
 use crate::people::search::UserSearch;
 use crate::people::vault::KeySync;
 use crate::run::acme::AcmeService;
-use crate::started_cluster::StartedCluster;
-use crate::tls::{AuthorityFile, CertificateFiles};
 
 /// The cluster, and everything that runs with it.
 pub(super) struct Replicas {

@@ -4,6 +4,11 @@ use std::sync::Arc;
 
 use actix::Arbiter;
 use anyhow::Context;
+use node_auth::factor::Factors;
+use node_auth::{Authenticator, ClusterAccounts, Passwords};
+use node_base::apps::quota;
+use node_base::config::NodeConfig;
+use node_control::receipts::Receipts;
 use security::response::words::IncidentSealer;
 use security::response::{self, ActionDispatcher, DetectionReceiver, Mutes, ResponseParts, SecurityService};
 use storage::audit::BlindIndex;
@@ -12,14 +17,10 @@ use storage::{BodySealer, Texts, WordSealer};
 use super::options::compaction_options;
 use super::replicas::Replicas;
 use super::storage::Stored;
-use crate::apps::quota;
-use crate::auth::factor::Factors;
-use crate::auth::{Authenticator, ClusterAccounts, Passwords};
 use crate::backends::app_events::AppEvents;
 use crate::backends::broadcasts::Broadcasts;
 use crate::backends::push::{AwayLimits, PushNotifier, PushParts};
 use crate::backends::webhooks::{WebhookParts, WebhookService};
-use crate::config::NodeConfig;
 use crate::ldap::{LdapParts, LdapService};
 use crate::messaging::drain::DrainControl;
 use crate::messaging::history::{EventEncoder, HistoryReader};
@@ -34,7 +35,7 @@ use crate::people::later::LaterService;
 use crate::people::notify::{Notifier, NotifyParts};
 use crate::people::privacy::claims::ProbeParts;
 use crate::people::privacy::{
-    ArchiveCopies, Archives, ClaimsService, DisclosureService, Eraser, ErasureService, PrivacyService, Receipts,
+    ArchiveCopies, Archives, ClaimsService, DisclosureService, Eraser, ErasureService, PrivacyService,
 };
 use crate::providers::{ProviderParts, ProviderService};
 

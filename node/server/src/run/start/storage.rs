@@ -5,12 +5,12 @@ use std::time::Instant;
 use actix_web::web;
 use anyhow::Context;
 use cluster::Clock;
+use node_base::clock;
+use node_base::config::{NodeConfig, NodeKeys};
 use storage::vault::Vault;
 use storage::{Engine, EngineOptions, FailureHook};
 
 use super::{compacted, disk};
-use crate::clock;
-use crate::config::{NodeConfig, NodeKeys};
 use crate::operators::disk_space::{DiskSpaceWatch, SpaceThresholds};
 
 /// The open storage, with its keys.

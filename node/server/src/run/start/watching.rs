@@ -4,6 +4,9 @@ use std::time::Duration;
 
 use chat::ids::NodeId;
 use cluster::Cluster;
+use node_base::clock::unix_ms;
+use node_base::tls::CertificateFiles;
+use node_control::exit::Exit;
 use security::SecurityLog;
 use security::watch::Detector;
 use security::watch::gate::PeerGate;
@@ -13,9 +16,6 @@ use storage::Engine;
 use storage::vault::Vault;
 
 use super::standing::MemberStates;
-use crate::clock::unix_ms;
-use crate::run::exit::Exit;
-use crate::tls::CertificateFiles;
 
 /// Interval of the check for failed replicas.
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);

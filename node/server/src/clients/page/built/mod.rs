@@ -1,6 +1,6 @@
 //! Made of `client/chat` by `npm run build` in `client`. It is committed, so that building the program needs no Node.
 
-use crate::net::http::assets::{Assets, texts};
+use crate::assets::{Assets, texts};
 
 #[rustfmt::skip]
 pub(super) const FILES: Assets = texts![

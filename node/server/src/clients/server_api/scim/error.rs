@@ -4,12 +4,12 @@ use actix_web::http::StatusCode;
 use actix_web::http::header::RETRY_AFTER;
 use actix_web::{HttpResponse, ResponseError};
 use chat::errors::ErrorCode;
+use node_auth::directory::DirectoryError;
+use node_base::net::http::CHALLENGE;
 use serde_json::json;
 
 use super::CONTENT_TYPE;
-use crate::auth::directory::DirectoryError;
 use crate::clients::server_api::problem::ApiProblem;
-use crate::net::http::CHALLENGE;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct ScimError {

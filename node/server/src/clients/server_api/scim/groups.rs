@@ -5,13 +5,13 @@ use std::collections::BTreeSet;
 use chat::directory::DirectoryGroup;
 use chat::errors::ErrorCode;
 use chat::ids::{GroupId, UserId};
+use node_auth::directory::DirectoryError;
 use serde_json::{Value, json};
 
 use super::error::ScimError;
 use super::query::{Listing, ScimQuery};
 use super::schema::{GROUP, GROUP_SCHEMA, Resource, read_resource};
 use super::{ScimAnswer, ScimCall, ScimEdit};
-use crate::auth::directory::DirectoryError;
 
 type StoredGroup = (GroupId, DirectoryGroup);
 

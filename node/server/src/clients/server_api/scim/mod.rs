@@ -29,6 +29,7 @@ use chat::errors::ErrorCode;
 use chat::ids::{AppId, KeyId, ShardId};
 use chat::limits;
 use chat::state::query::scim_key;
+use node_auth::directory::Directory;
 use serde_json::{Value, json};
 use tokio::time::timeout;
 
@@ -37,7 +38,6 @@ use self::query::{Listing, ScimQuery};
 use self::schema::Resource;
 use super::call::{Api, ApiCall, storage_problem};
 use super::problem::ApiProblem;
-use crate::auth::directory::Directory;
 
 const ROOT: &str = "/scim/v2";
 const CONTENT_TYPE: &str = "application/scim+json";

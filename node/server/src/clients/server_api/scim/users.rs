@@ -3,13 +3,13 @@
 use chat::directory::{NameHash, PersonStatus};
 use chat::errors::ErrorCode;
 use chat::ids::UserId;
+use node_auth::directory::{ATTEMPTS, DirectoryError, KnownPerson, ProvisionedPerson};
 use serde_json::{Value, json};
 
 use super::error::ScimError;
 use super::query::Listing;
 use super::schema::{ENTERPRISE_SCHEMA, Resource, USER, USER_SCHEMA, read_resource};
 use super::{ScimAnswer, ScimCall, ScimEdit};
-use crate::auth::directory::{ATTEMPTS, DirectoryError, KnownPerson, ProvisionedPerson};
 
 /// The attributes of a person. One who has only logged in has those of the last login.
 fn attributes(person: &KnownPerson) -> Resource {

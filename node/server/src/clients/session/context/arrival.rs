@@ -8,6 +8,10 @@ use std::sync::Arc;
 use actix::WeakAddr;
 use chat::errors::ErrorCode;
 use chat::wire::{Credentials, Device, FactorProof, Limits};
+use node_auth::{Authenticator, Login};
+use node_base::apps::{self, clients};
+use node_base::clock::{now_ms, unix_ms};
+use node_base::net::connection::Inbound;
 use security::detect::{Flag, Flags, Kind, Signal, SignalFacts};
 use security::watch::signals;
 
@@ -17,14 +21,10 @@ use super::super::login::{self, CompletedLogin};
 use super::super::privacy::PrivacyRequest;
 use super::super::reads::SessionReader;
 use super::{LoggedInUser, SessionContext};
-use crate::apps::{self, clients};
-use crate::auth::{Authenticator, Login};
 use crate::clients::credentials::{self, AttemptRefusal};
-use crate::clock::{now_ms, unix_ms};
 use crate::messaging::directory::SessionInfo;
 use crate::messaging::files::HolderToken;
 use crate::messaging::presence::message::{PresenceInput, UserKey};
-use crate::net::connection::Inbound;
 use crate::poll_eagerly::poll_eagerly;
 
 impl SessionContext {

@@ -15,6 +15,7 @@ use chat::limits;
 use chat::proof::Challenge;
 use chat::state::record::Privacy;
 use chat::wire::{Appearance, ReadAudience, ServerFrame, SignalBody, WireError};
+use node_auth::factor::FactorRefusal;
 use serde_json::Value;
 
 use self::stream_links::IncomingStreams;
@@ -22,7 +23,6 @@ pub(in crate::clients::session) use self::stream_links::StreamLink;
 use self::streams::OutgoingStreams;
 pub(in crate::clients::session) use self::streams::StreamedText;
 use super::{SessionCore, SessionEffect, SessionPhase};
-use crate::auth::factor::FactorRefusal;
 use crate::clients::session::keep::UserDataUpdate;
 use crate::clients::session::later::LaterRequest;
 use crate::clients::session::privacy::PrivacyRequest;
@@ -286,7 +286,7 @@ impl SessionCore {
                     self.ephemeral_requests.typing_sent_ms.remove(conversation);
                 }
                 let message = match code {
-                    ErrorCode::ManagedByDirectory => crate::auth::directory::MANAGED_MESSAGE,
+                    ErrorCode::ManagedByDirectory => node_auth::directory::MANAGED_MESSAGE,
                     ErrorCode::NotAMember => "no such conversation, or you are not a member of it",
                     ErrorCode::LimitReached if matches!(request, EphemeralRequest::UpdateUserData(_)) => {
                         "too many stored items"

@@ -4,9 +4,9 @@ use chat::errors::{CloseCode, ErrorCode};
 use chat::limits;
 use chat::proof::Challenge;
 use chat::wire::{ServerFrame, WireError};
+use node_auth::factor::FactorRefusal;
 
 use super::{LoginInfo, SessionCore, SessionEffect, SessionPhase};
-use crate::auth::factor::FactorRefusal;
 
 impl SessionCore {
     /// Only one such request runs at a time.

@@ -23,6 +23,8 @@ use chat::render::parse_frame;
 use chat::wire::{
     ClientFrame, Credentials, Device, FactorProof, Limits, Position, RecentConversation, Request, ServerFrame, Token,
 };
+use node_base::net::connection::InputEnd;
+use node_base::net::frames::encode;
 use security::{Counters, usage::SessionUsage};
 
 use self::ephemeral::{EphemeralRequest, EphemeralRequests};
@@ -34,8 +36,6 @@ use super::cursors::Cursors;
 use super::message::SessionState;
 use super::requests::{self, PageRequest, RequestRefusal, Route};
 use crate::messaging::conversation::ActionFailure;
-use crate::net::connection::InputEnd;
-use crate::net::frames::encode;
 use crate::people::containment::Restraint;
 
 /// Time between the close frame and the abort of the connection.

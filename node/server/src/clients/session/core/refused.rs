@@ -5,9 +5,9 @@ use chat::ids::{ConversationId, UserId};
 use chat::limits;
 use chat::render::{frame_id, frame_message};
 use chat::wire::{ServerFrame, WireError};
+use node_auth::factor::FactorRefusal;
 
 use super::{SessionCore, SessionEffect, SessionPhase};
-use crate::auth::factor::FactorRefusal;
 use crate::clients::waits;
 use crate::people::containment::Restraint;
 

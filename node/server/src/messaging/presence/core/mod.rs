@@ -13,10 +13,11 @@ mod tests;
 mod user;
 
 use chat::ids::{NodeId, ShardId, UserId};
+use node_control::status::PresenceInfo;
 
 use self::home::PresenceHome;
 use self::local::LocalPresence;
-use super::message::{PresenceInfo, PresenceInput, PresenceMessage, ShownPresence, UserKey};
+use super::message::{PresenceInput, PresenceMessage, ShownPresence, UserKey};
 use crate::messaging::delivery::message::SessionNumber;
 
 /// Actions for the shell.

@@ -7,9 +7,9 @@ use std::sync::LazyLock;
 
 use actix_web::http::header::LINK;
 use actix_web::{HttpRequest, HttpResponse, web};
+use node_base::net::http::get_or_head;
 
-use crate::net::http::assets::{Assets, COMMON, content_type, secure_response, texts, unless_cached, version};
-use crate::net::http::get_or_head;
+use crate::assets::{Assets, COMMON, content_type, secure_response, texts, unless_cached, version};
 pub(super) use session::{ConsoleSessions, replace_session_token, session_token};
 
 const HTML: &str = include_str!("index.html");

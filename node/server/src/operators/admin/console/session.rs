@@ -12,12 +12,12 @@ use actix_web::{HttpMessage, HttpRequest, HttpResponse, web};
 use aws_lc_rs::rand;
 use chat::errors::ErrorCode;
 use chat::wire::FactorProof;
+use node_base::net::http::bearer;
+use node_base::operator_error::OperatorRefusal;
 use parking_lot::Mutex;
 use serde::Deserialize;
 use zeroize::Zeroizing;
 
-use crate::net::http::bearer;
-use crate::operator_error::OperatorRefusal;
 use crate::operators::admin::acts::record_read;
 use crate::operators::admin::server::{AdminShared, refusal_response};
 use crate::operators::admin::staff::{StaffService, factor_response, identify_caller, refuse_token};

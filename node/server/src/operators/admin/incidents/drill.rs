@@ -6,40 +6,16 @@ use chat::command::{ClusterCommand, Command};
 use chat::errors::ErrorCode;
 use chat::ids::ShardId;
 use chat::incident::{Alarm, Category, IncidentCommand, Level};
+use node_base::clock::unix_ms;
+use node_base::operator_error::OperatorRefusal;
+use node_control::incidents::{Drill, DrillResult};
 use security::detect::RuleScope;
 use security::detect::drill::{DrillNamespace, rule_for, signals};
 use security::playbook::Playbook;
 use security::response::words::IncidentText;
-use serde::{Deserialize, Serialize};
 
 use super::{CallerData, IncidentData};
-use crate::clock::unix_ms;
-use crate::operator_error::OperatorRefusal;
 use crate::operators::admin::server::respond;
-
-/// The drill, and this node's part of it. Each participating node gets the same request, except for `part`.
-#[derive(Debug, Clone, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct Drill {
-    /// Eight hexadecimal digits, new for each drill.
-    pub drill: String,
-    /// The playbook that should respond.
-    pub playbook: String,
-    /// This node's part, counted from 0.
-    pub part: u16,
-    pub parts: u16,
-}
-
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct DrillResult {
-    /// The rule that should find the attack.
-    pub rule: String,
-    /// Number of signals that this node received. 0 if the alert was raised directly, because no rule starts the
-    /// playbook.
-    pub told: usize,
-    /// The time of the last signal, Unix milliseconds.
-    pub at_ms: u64,
-}
 
 /// The ids of all playbooks.
 pub(super) async fn playbooks(service: IncidentData) -> HttpResponse {

@@ -1,7 +1,6 @@
 //! `/v1/incidents`: security incidents, read and changed by staff. The state machine in `chat::state::incident` decides
 //! which changes are possible.
 
-mod api;
 mod drill;
 mod service;
 mod subjects;
@@ -13,21 +12,19 @@ use chat::ids::AppId;
 use chat::incident::IncidentCommand;
 use chat::limits;
 use chat::staff::StaffRole;
+use node_base::operator_error::OperatorRefusal;
+use node_control::incidents::{
+    Classify, Free, Fulfil, GradeChange, Lower, MergeRequest, Move, NewIncident, NewIncidentNote, Reopen, StepAnswer,
+    Take, Vulnerability,
+};
 use security::watch::signals::of_advisory;
-use serde::{Deserialize, Serialize};
+use serde::Deserialize;
 
 use super::server::respond;
 use super::staff::AdminCaller;
 use super::staff::routes::Routes;
-use crate::operator_error::OperatorRefusal;
 use crate::people::privacy::readers::PeopleRead;
-use api::{Classify, Free, Take};
-pub use api::{
-    DutyInfo, Fulfil, GradeChange, IncidentDone, IncidentInfo, IncidentView, LineInfo, Lower, LoweringInfo,
-    MergeRequest, Move, NewIncident, NewIncidentNote, Reopen, RunInfo, StepAnswer, StepInfo,
-};
-pub use drill::{Drill, DrillResult};
-pub use service::{IncidentService, initiator_name, stage_name, status_text};
+pub use service::IncidentService;
 
 /// Number of incidents in a response, unless the request names another one, and the maximum.
 const LIMIT: usize = 100;
@@ -105,20 +102,6 @@ async fn show(
         Ok(view)
     };
     respond(shown.await)
-}
-
-/// `POST /v1/incidents/vulnerabilities`: reports a vulnerability in a program that runs here. It is graded like the
-/// findings of rules.
-#[derive(Debug, Clone, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct Vulnerability {
-    /// The name of the advisory: `CVE-2026-1234`.
-    pub advisory: String,
-    /// The CVSS score, 0 to 10.
-    pub score: f32,
-    /// The vulnerability is being exploited already.
-    #[serde(default)]
-    pub exploited: bool,
 }
 
 async fn vulnerability(service: IncidentData, found: web::Json<Vulnerability>) -> HttpResponse {

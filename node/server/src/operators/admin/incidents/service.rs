@@ -6,11 +6,18 @@ use std::sync::Arc;
 use chat::command::{ClusterCommand, Command, Outcome};
 use chat::errors::ErrorCode;
 use chat::ids::{AppId, ShardId};
-use chat::incident::{Alarm, IncidentCommand, Initiator, RunCommand, Sealed, Stage, StepStatus};
+use chat::incident::{Alarm, IncidentCommand, RunCommand, Sealed, Stage, StepStatus};
 use chat::limits;
 use chat::state::query;
 use chat::state::record::{Incident, Run};
 use cluster::{Cluster, ShardView};
+use node_base::clock::unix_ms;
+use node_base::metadata;
+use node_base::operator_error::OperatorRefusal;
+use node_control::incidents::{
+    DutyInfo, IncidentDone, IncidentInfo, IncidentView, LineInfo, LoweringInfo, NewIncident, RunInfo, StepAnswer,
+    StepInfo, stage_name, status_text,
+};
 use parking_lot::Mutex;
 use security::detect::alert::{AlertStanding, Severity};
 use security::detect::{Alert, Field, SignalFacts};
@@ -18,13 +25,6 @@ use security::response::words::{IncidentSealer, IncidentText};
 use security::response::{MANUAL_RULE, Mutes, SecurityService, SubjectReader, pending_effect};
 use storage::{StorageError, hex};
 
-use super::api::{
-    DutyInfo, IncidentDone, IncidentInfo, IncidentView, LineInfo, LoweringInfo, NewIncident, RunInfo, StepAnswer,
-    StepInfo,
-};
-use crate::clock::unix_ms;
-use crate::metadata;
-use crate::operator_error::OperatorRefusal;
 use crate::operators::admin::staff::{AdminCaller, require_person};
 use crate::people::actions::{RemoteActions, StepReach};
 use crate::people::notify::Notifier;
@@ -425,50 +425,4 @@ fn manual_alert(new: NewIncident) -> Alert {
 
 pub(super) fn not_found(id: u64) -> OperatorRefusal {
     OperatorRefusal::new(ErrorCode::NoSuchResource, format!("there is no incident {id}: campanile incident list --all"))
-}
-
-/// The name of a stage in JSON and on the command line.
-pub fn stage_name(stage: Stage) -> &'static str {
-    match stage {
-        Stage::Alert => "alert",
-        Stage::Triage => "triage",
-        Stage::Declared => "declared",
-        Stage::Contained => "contained",
-        Stage::Eradicated => "eradicated",
-        Stage::Recovered => "recovered",
-        Stage::Reviewed => "reviewed",
-        Stage::Closed => "closed",
-        Stage::FalsePositive => "false_positive",
-        Stage::Merged => "merged",
-        Stage::Test => "test",
-        Stage::Reopened => "reopened",
-    }
-}
-
-/// The status of a step, for people.
-pub fn status_text(status: StepStatus) -> &'static str {
-    use chat::incident::SkipReason;
-    match status {
-        StepStatus::Waiting => "pending",
-        StepStatus::Asking => "waiting for approval",
-        StepStatus::Running => "running",
-        StepStatus::Done => "done",
-        StepStatus::Failed => "failed",
-        StepStatus::Skipped(SkipReason::Condition) => "not needed",
-        StepStatus::Skipped(SkipReason::NoTargets) => "skipped: no targets",
-        StepStatus::Skipped(SkipReason::Needs) => "skipped: an earlier step failed",
-        StepStatus::Skipped(SkipReason::NotApproved) => "not approved",
-        StepStatus::Skipped(SkipReason::Forbidden) => "skipped: a majority of nodes would be lost",
-        StepStatus::Undoing => "being undone",
-        StepStatus::Undone => "undone",
-        StepStatus::UndoFailed => "NOT undone: an operator has to do it by hand",
-    }
-}
-
-/// The author of a change, for people.
-pub fn initiator_name(initiator: &Initiator) -> &str {
-    match initiator {
-        Initiator::Machine => "campanile",
-        Initiator::Person(name) => name,
-    }
 }

@@ -11,13 +11,13 @@ use chat::incident::{IncidentCommand, Stage};
 use chat::state::{containment, query};
 use cluster::outcome::propose;
 use ipnet::IpNet;
+use node_base::clock::unix_ms;
+use node_base::operator_error::OperatorRefusal;
+use node_control::incidents::{Free, Freed, IncidentDone, IncidentInfo, Move, Reopen, Take};
 use security::detect::Mute;
 use security::detect::attack::{AttackKind, AttackSubjects};
 
-use super::api::{Free, Freed, IncidentDone, IncidentInfo, Move, Reopen, Take};
 use super::service::{IncidentService, not_found};
-use crate::clock::unix_ms;
-use crate::operator_error::OperatorRefusal;
 use crate::operators::admin::staff::AdminCaller;
 use crate::people::privacy::readers::PeopleRead;
 

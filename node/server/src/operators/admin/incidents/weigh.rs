@@ -3,10 +3,10 @@
 
 use chat::incident::StepStatus;
 use cluster::ShardView;
+use node_control::incidents::{RunInfo, StepInfo};
 use security::response::pending_effect;
 use storage::StorageError;
 
-use super::api::{RunInfo, StepInfo};
 use super::service::IncidentService;
 use crate::people::actions::StepReach;
 

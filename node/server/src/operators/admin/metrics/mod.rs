@@ -12,6 +12,8 @@ use chat::incident::Level;
 use chat::limits;
 use chat::state::incident;
 use cluster::{ClockState, Cluster, DiskSpace};
+use node_control::files::{ClusterFiles, FileCounts};
+use node_control::status::NodeStatus;
 use prometheus_client::collector::Collector;
 use prometheus_client::encoding::{
     DescriptorEncoder, EncodeCounterValue, EncodeGaugeValue, NoLabelSet, prometheus_text, text,
@@ -20,13 +22,11 @@ use prometheus_client::metrics::MetricType;
 use prometheus_client::registry::{Registry, Unit};
 use security::SecurityState;
 use storage::{CLASS_ENDS_US, DurationCounts, EngineStats};
-use zeroize::Zeroizing;
+
+use crate::clients::client_metrics::ClientMetrics;
+use crate::operators::backup_times::LastCopies;
 
 pub(super) use self::process::ProcessUse;
-use super::NodeStatus;
-use crate::clients::client_metrics::ClientMetrics;
-use crate::messaging::files::{ClusterFiles, FileCounts};
-use crate::operators::backup_times::LastCopies;
 
 /// The format of the page.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -50,17 +50,6 @@ impl MetricsFormat {
             Self::Prometheus => "text/plain; version=0.0.4; charset=utf-8",
         }
     }
-}
-
-/// The context for deriving the metrics token from the root account's token.
-const TOKEN_CONTEXT: &str = "campanile 2026 metrics token v1";
-
-/// The token that is only valid for the metrics. Every node has the same one. The root account's token cannot be
-/// derived from it.
-pub fn metrics_token(admin_token: &str) -> Zeroizing<String> {
-    Zeroizing::new(
-        blake3::Hash::from_bytes(blake3::derive_key(TOKEN_CONTEXT, admin_token.as_bytes())).to_hex().to_string(),
-    )
 }
 
 /// The state of a node at one moment.

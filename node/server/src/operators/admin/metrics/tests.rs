@@ -4,10 +4,11 @@ use std::fmt::Write as _;
 use actix_web::http::header::HeaderValue;
 use chat::errors::{CloseCode, ErrorCode};
 use cluster::{ClockStatus, ClusterStatus, Integrity, PeerStatus, ScrubProgress, ShardStatus};
+use node_control::backups::BackupPart;
+use node_control::status::StorageStatus;
 
 use super::*;
 use crate::golden::is_page;
-use crate::operators::admin::{BackupPart, StorageStatus};
 
 fn readings() -> NodeReadings {
     let shard = ShardStatus {

@@ -1,84 +1,32 @@
 //! `/v1/staff`: the accounts of staff. `/v1/me`: the caller's own account.
 
-use std::collections::{BTreeSet, HashMap};
+use std::collections::HashMap;
 use std::sync::Arc;
 
 use actix_web::{HttpResponse, web};
 use chat::command::{ClusterCommand, Command};
 use chat::containment::Contained;
 use chat::errors::ErrorCode;
-use chat::ids::{AppId, KeyId, ShardId};
+use chat::ids::{KeyId, ShardId};
 use chat::limits;
 use chat::staff::{NewStaff, ROOT_NAME, StaffCommand, StaffRole};
 use chat::state::record::StaffAccount;
 use chat::state::{containment, staff};
 use cluster::{Cluster, ShardView};
+use node_auth::UnknownKeys;
+use node_auth::directory::is_staff_let_in;
+use node_auth::factor::Factors;
+use node_base::clock::unix_ms;
+use node_base::metadata;
+use node_base::operator_error::OperatorRefusal;
+use node_control::containments::ContainmentChanged;
+use node_control::staff::{AddStaff, CreatedStaff, Me, StaffInfo};
 use parking_lot::Mutex;
-use serde::{Deserialize, Serialize};
-use zeroize::Zeroizing;
 
 use super::AdminCaller;
-use super::routes::{ROOT, RouteInfo, RouteList, Routes};
+use super::routes::{ROOT, RouteList, Routes};
 use super::secret::StaffToken;
-use crate::auth::UnknownKeys;
-use crate::auth::directory::is_staff_let_in;
-use crate::auth::factor::Factors;
-use crate::clock::unix_ms;
-use crate::metadata;
-use crate::operator_error::OperatorRefusal;
-use crate::operators::admin::containments::ContainmentChanged;
 use crate::operators::admin::server::respond;
-
-/// `POST /v1/staff`.
-#[derive(Debug, Clone, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct AddStaff {
-    pub name: KeyId,
-    pub roles: BTreeSet<StaffRole>,
-    /// The app of an app admin. It is not called `app`, since that field names the app that a request is about.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub of_app: Option<AppId>,
-    pub lifetime_ms: u64,
-}
-
-/// A new account. The token is only in this response. `Debug` does not show it.
-#[derive(Clone, Serialize, Deserialize)]
-pub struct CreatedStaff {
-    pub name: KeyId,
-    pub token: Zeroizing<String>,
-    pub expires_ms: u64,
-}
-
-impl std::fmt::Debug for CreatedStaff {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        write!(f, "CreatedStaff({})", self.name)
-    }
-}
-
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct StaffInfo {
-    pub name: KeyId,
-    pub roles: BTreeSet<StaffRole>,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub app: Option<AppId>,
-    pub created_ms: u64,
-    pub expires_ms: u64,
-    /// Accurate to a few minutes. `None` if the account was never used.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub seen_ms: Option<u64>,
-    /// The account that created it.
-    pub by: String,
-}
-
-/// `GET /v1/me`.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Me {
-    pub name: String,
-    /// `None` for the root account.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub account: Option<StaffInfo>,
-    pub may: Vec<RouteInfo>,
-}
 
 /// The accounts of staff in the cluster's state.
 pub struct StaffService {

@@ -10,53 +10,20 @@ use chat::ids::KeyId;
 use chat::limits;
 use chat::staff::{StaffCommand, StaffRole};
 use chat::state::{factors, staff};
-use chat::wire::{FactorChange, FactorKind, FactorList, FactorProof, Password};
+use chat::wire::{FactorChange, FactorKind, FactorProof, Password};
+use node_auth::factor::{FactorAttempt, FactorOwner, FactorRefusal, FactorsChanged};
+use node_base::clock::unix_ms;
+use node_base::operator_error::OperatorRefusal;
+use node_control::containments::ContainmentChanged;
+use node_control::staff::{FactorPolicy, OwnFactors, StaffPass};
 use serde::{Deserialize, Serialize};
 use zeroize::Zeroizing;
 
 use super::pass::{PresentedToken, factor_response, origin_of};
 use super::routes::Routes;
 use super::{AdminCaller, StaffService};
-use crate::auth::factor::{FactorAttempt, FactorOwner, FactorRefusal, FactorsChanged};
-use crate::clock::unix_ms;
-use crate::operator_error::OperatorRefusal;
 use crate::operators::admin::console::replace_session_token;
-use crate::operators::admin::containments::ContainmentChanged;
 use crate::operators::admin::server::{AdminShared, respond};
-
-/// The caller's second factors.
-#[derive(Debug, Clone, Serialize, Deserialize)]
-pub struct OwnFactors {
-    pub factors: FactorList,
-    /// A role of the account requires a second factor.
-    pub required: bool,
-    /// New recovery codes. They are shown only once.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub recovery_codes: Vec<Password>,
-    /// After a change, which ends all passes: the caller's token with a new one. A session of the console keeps it.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub token: Option<Password>,
-}
-
-/// The response to `POST /v1/me/login`.
-#[derive(Debug, Clone, Serialize, Deserialize)]
-pub struct StaffPass {
-    /// The caller's token with a pass. A session of the console keeps it.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub token: Option<Password>,
-    pub expires_ms: u64,
-}
-
-/// `GET /v1/security/factors`.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct FactorPolicy {
-    /// The roles whose accounts must have a second factor.
-    pub roles: BTreeSet<StaffRole>,
-    /// The accounts that have one.
-    pub enrolled: Vec<KeyId>,
-    /// The accounts that can do nothing until they have one.
-    pub waiting: Vec<KeyId>,
-}
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]

@@ -2,26 +2,16 @@
 //! account for some hours, as after a login at a provider.
 
 use actix_web::{HttpRequest, HttpResponse, web};
-use chat::ids::UserId;
 use chat::provider::ProviderOwner;
-use serde::{Deserialize, Serialize};
-use zeroize::Zeroizing;
+use node_base::operator_error::OperatorRefusal;
+use node_control::staff::LdapStaffLogin;
 
 use super::StaffService;
 use super::provider_login::{respond_with_token, reveal_token};
 use super::secret::StaffToken;
 use crate::ldap::LdapService;
-use crate::operator_error::OperatorRefusal;
 use crate::operators::admin::server::AdminShared;
 use crate::providers::{STAFF_LOGIN_PATH, visitor_of};
-
-/// `POST /v1/login/ldap`.
-#[derive(Clone, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct LdapStaffLogin {
-    pub user: UserId,
-    pub password: Zeroizing<String>,
-}
 
 /// These routes come before everything else behind `/v1`.
 pub(in crate::operators::admin) fn routes(config: &mut web::ServiceConfig) {

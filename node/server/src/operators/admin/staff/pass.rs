@@ -10,14 +10,14 @@ use chat::ids::KeyId;
 use chat::limits;
 use chat::state::factors;
 use chat::wire::FactorProof;
+use node_auth::factor::{FactorAttempt, FactorOwner, FactorRefusal};
+use node_base::clock::unix_ms;
 use zeroize::Zeroizing;
 
 use super::refused::record_refusal;
 use super::secret::PREFIX;
 use super::{AdminCaller, StaffService};
-use crate::auth::factor::{FactorAttempt, FactorOwner, FactorRefusal};
 use crate::clients::server_api::status_of;
-use crate::clock::unix_ms;
 use crate::operators::admin::acts::RefusalCode;
 use crate::operators::admin::server::AdminShared;
 

@@ -7,52 +7,22 @@ use chat::errors::ErrorCode;
 use chat::ids::KeyId;
 use chat::provider::{ProviderCommand, ProviderOwner};
 use chat::state::{provider, staff};
-use serde::{Deserialize, Serialize};
+use node_base::net::http::bearer;
+use node_base::operator_error::OperatorRefusal;
+use node_control::providers::ProviderPage;
+use node_control::staff::{BeginProviderLogin, CreatedStaff, EndedProviderLogin, FinishProviderLogin, TicketReceiver};
 
 use super::pass::split_pass;
 use super::secret::StaffToken;
-use super::{AdminCaller, CreatedStaff, StaffService};
-use crate::net::http::bearer;
-use crate::operator_error::OperatorRefusal;
+use super::{AdminCaller, StaffService};
 use crate::operators::admin::acts::record_read;
 use crate::operators::admin::console::session_token;
 use crate::operators::admin::providers::console_host;
 use crate::operators::admin::server::{AdminShared, respond};
-use crate::providers::{
-    BrowserReturn, LoginWish, ProviderAnswer, ProviderPage, ProviderService, STAFF_LOGIN_PATH, visitor_of,
-};
+use crate::providers::{BrowserReturn, LoginWish, ProviderAnswer, ProviderService, STAFF_LOGIN_PATH, visitor_of};
 
 /// The console's own page, on the host at which the browser comes back.
 const CONSOLE: &str = "/";
-
-/// `POST /v1/login/begin`.
-#[derive(Debug, Clone, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct BeginProviderLogin {
-    pub provider: KeyId,
-    /// SHA-256 of the verifier, in base64url.
-    pub challenge: String,
-    pub to: TicketReceiver,
-}
-
-/// Where the browser brings the ticket.
-#[derive(Debug, Clone, Copy, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub enum TicketReceiver {
-    Console,
-    /// A program that listens on this port of the browser's machine.
-    Port(u16),
-    /// The browser shows the ticket, and the person copies it.
-    Person,
-}
-
-/// `POST /v1/login/finish`.
-#[derive(Clone, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct FinishProviderLogin {
-    pub ticket: String,
-    pub verifier: String,
-}
 
 /// These routes come before everything else behind `/v1`.
 pub(in crate::operators::admin) fn routes(config: &mut web::ServiceConfig) {
@@ -187,12 +157,4 @@ async fn end_login(
     // The login has ended here, even if the provider is down.
     let page = service.begin_logout(&provider, redirect_url, CONSOLE.to_owned()).await;
     Ok(EndedProviderLogin { ended: true, url: page.ok().and_then(|page| page.url) })
-}
-
-/// The response to `POST /v1/login/end`.
-#[derive(Debug, Clone, Serialize, Deserialize)]
-pub struct EndedProviderLogin {
-    /// False for other tokens, and for one that has ended before.
-    pub ended: bool,
-    pub url: Option<String>,
 }

@@ -9,11 +9,11 @@ use actix_web::{Error, FromRequest, Handler, HttpMessage, Responder, Route, Scop
 use chat::errors::ErrorCode;
 use chat::ids::AppId;
 use chat::staff::StaffRole;
-use serde::{Deserialize, Serialize};
+use node_base::operator_error::OperatorRefusal;
+use node_control::staff::RouteInfo;
 use serde_json::Value;
 
 use super::AdminCaller;
-use crate::operator_error::OperatorRefusal;
 use crate::operators::admin::server::refusal_response;
 
 /// The roles that may use a resource, besides the root account. `AppAdmin` may use it for its own app, which the
@@ -22,14 +22,6 @@ pub(crate) type Roles = &'static [StaffRole];
 
 /// Only the root account.
 pub(crate) const ROOT: Roles = &[];
-
-/// A resource, for staff who want to know what their role allows.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct RouteInfo {
-    pub method: String,
-    pub path: String,
-    pub roles: Vec<StaffRole>,
-}
 
 /// All resources that need a token.
 #[derive(Debug, Clone)]

@@ -1,11 +1,13 @@
 //! The first page of an archive: whose data it has, and where it is.
 
+use node_base::clock::{display_utc, unix_ms};
+use node_control::disclosures::ArchivePart;
+
 use super::reading::Chapter;
 use super::tables::{TableEntry, facts};
 use super::words::Language;
 use super::writer::ArchivedFile;
-use super::{ArchivePart, CopyOrder, Recipient};
-use crate::clock::{display_utc, unix_ms};
+use super::{CopyOrder, Recipient};
 use crate::people::html::escaped;
 
 const STYLE: &str = ":root{color-scheme:light dark}*{box-sizing:border-box}\
@@ -146,7 +148,7 @@ mod tests {
     use uuid::Uuid;
 
     use super::*;
-    use crate::auth::Identity;
+    use node_auth::Identity;
 
     fn page(parts: &[ArchivePart], recipient: Recipient, language: Language) -> String {
         let identity = Identity { app: AppId::new("main").unwrap(), user: UserId::new("alice").unwrap() };

@@ -13,6 +13,7 @@ use bytes::Bytes;
 use chat::limits;
 use chat::privacy::RequestState;
 use futures_util::stream;
+use node_base::net::http::{RequestedRange, requested_range};
 use parking_lot::Mutex;
 use storage::{Scratch, Spools, StorageError};
 use tokio::sync::mpsc;
@@ -21,7 +22,6 @@ use uuid::Uuid;
 
 use super::writer::SlowReader;
 use super::{ARCHIVE_PIECES, ArchiveFormat, Archives, response_head};
-use crate::net::http::{RequestedRange, requested_range};
 use crate::people::privacy::service::OpenedLink;
 
 const KEEP_FOR: Duration = Duration::from_millis(limits::ARCHIVE_AGAIN_MS);

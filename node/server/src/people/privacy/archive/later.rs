@@ -3,15 +3,15 @@
 use chat::limits;
 use chat::state::query;
 use chat::wire::LaterItem;
+use node_auth::Identity;
+use node_base::clock::unix_ms;
+use node_base::fresh_read::read_fresh;
 use serde_json::{Value, json};
 
 use super::names::FileNames;
 use super::tables::{TableEntry, TablePages};
 use super::writer::{ArchiveAborted, ArchiveWriter};
 use super::{Archives, CopyOrder};
-use crate::auth::Identity;
-use crate::clock::unix_ms;
-use crate::fresh_read::read_fresh;
 use crate::people::later::LaterContent;
 
 const TITLE: &str = "Scheduled messages and reminders";

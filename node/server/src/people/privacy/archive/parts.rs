@@ -15,7 +15,11 @@ use chat::user::{ItemKey, ItemValue};
 use chat::wire::{Attachment, EventContent};
 use cluster::ShardView;
 use futures_util::future::join_all;
-use serde::{Deserialize, Serialize};
+use node_auth::Identity;
+use node_base::clock::unix_ms;
+use node_control::disclosures::ArchivePart;
+use node_control::privacy::{DataRead, DataReads};
+use serde::Serialize;
 use serde_json::{Value, json};
 use storage::TextKind;
 use storage::audit::LogName;
@@ -25,29 +29,8 @@ use super::reading::{self, Chapter, PageWriter};
 use super::tables::{TableEntry, TablePages, record_facts};
 use super::writer::{ArchiveAborted, ArchiveWriter, NumberedFile};
 use super::{Archives, CopyOrder};
-use crate::auth::Identity;
-use crate::clock::unix_ms;
 use crate::messaging::history::{HistoryError, HistoryReader, ShownEvent, Viewer, nickname};
-use crate::people::privacy::readers::{DataRead, DataReads};
 use crate::people::privacy::records::RecordCursor;
-
-/// Kinds of data. Any new data about users must be added to one of these, or to a new one: docs/operate/data-map.md.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub enum ArchivePart {
-    Profile,
-    Contacts,
-    Groups,
-    Messages,
-    Devices,
-    Consents,
-    Requests,
-    /// Records from the audit logs of all nodes: logins and usage.
-    #[serde(rename = "logins")]
-    Records,
-    /// Who looked at the user's data.
-    Readers,
-}
 
 /// Data for the pages at the end of the archive.
 #[derive(Default)]
@@ -58,49 +41,6 @@ pub(super) struct ArchiveSummary {
     pub(super) tables: Vec<TableEntry>,
     /// The user's account and profile, for the first page.
     pub(super) profile: String,
-}
-
-impl ArchivePart {
-    pub const ALL: [Self; 9] = [
-        Self::Profile,
-        Self::Contacts,
-        Self::Groups,
-        Self::Messages,
-        Self::Devices,
-        Self::Consents,
-        Self::Requests,
-        Self::Records,
-        Self::Readers,
-    ];
-
-    /// Returns what people read of it, a phrase of `Language::text`.
-    pub(super) fn title(self) -> &'static str {
-        match self {
-            Self::Profile => "Account and profile",
-            Self::Contacts => "Contacts, blocks and notes",
-            Self::Groups => "Conversations",
-            Self::Messages => "messages that the user sent, with their files",
-            Self::Devices => "Devices",
-            Self::Consents => "Consents",
-            Self::Requests => "Requests about the data",
-            Self::Records => "Logins",
-            Self::Readers => "Who looked at the data",
-        }
-    }
-
-    pub fn name(self) -> &'static str {
-        match self {
-            Self::Profile => "profile",
-            Self::Contacts => "contacts",
-            Self::Groups => "groups",
-            Self::Messages => "messages",
-            Self::Devices => "devices",
-            Self::Consents => "consents",
-            Self::Requests => "requests",
-            Self::Records => "logins",
-            Self::Readers => "readers",
-        }
-    }
 }
 
 pub(super) async fn write_part(

@@ -3,13 +3,13 @@
 use std::fmt::Write;
 
 use chat::ids::ConversationId;
+use node_auth::Identity;
+use node_base::clock::display_utc;
 use serde_json::Value;
 
 use super::index::{address, begin};
 use super::words::Language;
 use super::writer::{ArchiveAborted, ArchiveWriter, NumberedFile};
-use crate::auth::Identity;
-use crate::clock::display_utc;
 use crate::people::html::escaped;
 
 /// A conversation with messages of the user, and its pages.

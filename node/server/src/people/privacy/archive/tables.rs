@@ -1,13 +1,13 @@
 //! Tables of an archive's pages, made of the records that programs get as JSON.
 
+use node_base::clock::display_utc;
+use node_control::privacy::read_phrase;
 use serde_json::{Value, json};
 
 use super::index::begin;
 use super::words::Language;
 use super::writer::{ArchiveAborted, ArchiveWriter, NumberedFile};
-use crate::clock::display_utc;
 use crate::people::html::escaped;
-use crate::people::privacy::readers::read_phrase;
 
 /// Names of fields in words, in the order in which tables have them. Other fields come last, named as in the JSON. A path
 /// comes before its last part.

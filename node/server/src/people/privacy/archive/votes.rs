@@ -1,11 +1,11 @@
 //! The user's votes in polls. Questions and options are texts of others, so the copy names them by number.
 
 use chat::state::query;
+use node_auth::Identity;
 use serde_json::{Value, json};
 
 use super::Archives;
 use super::parts::conversations;
-use crate::auth::Identity;
 use crate::messaging::history::HistoryError;
 
 /// Secret choices are left out, because staff and backends can get such copies, too. The user sees them in the poll.

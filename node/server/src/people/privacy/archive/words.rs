@@ -232,8 +232,8 @@ const CHINESE: &[(&str, &str)] = &[
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::people::privacy::archive::ArchivePart;
     use crate::people::privacy::archive::tables::LABELS;
+    use node_control::disclosures::ArchivePart;
 
     #[test]
     fn a_browser_says_which_language_the_pages_are_in() {

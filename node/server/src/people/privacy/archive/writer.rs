@@ -8,6 +8,7 @@ use bytes::Bytes;
 use chat::limits;
 use flate2::Crc;
 use futures_util::{Stream, StreamExt};
+use node_base::clock::unix_ms;
 use serde::Serialize;
 use storage::hex;
 use tar::{EntryType, Header};
@@ -16,7 +17,6 @@ use tokio::sync::mpsc;
 use tokio::time::{Instant, timeout};
 
 use super::zip::{self, DosTime, Written, ZipDirectory};
-use crate::clock::unix_ms;
 use crate::messaging::files::FileFailure;
 
 const BLOCK: usize = 512;

@@ -6,61 +6,17 @@ mod people;
 mod probe;
 mod sockets;
 
-use std::sync::{Arc, LazyLock};
+use std::sync::Arc;
 use std::time::Duration;
 
 use chat::limits;
+use node_base::clock::unix_ms;
+use node_control::claims::{ClaimVerdict, shipped};
 use parking_lot::Mutex;
-use security::data;
-use serde::{Deserialize, Serialize};
 use tokio::time::Instant;
 
-use crate::clock::unix_ms;
+use probe::Evidence;
 pub use probe::ProbeParts;
-use probe::{ClaimProbe, Evidence};
-
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-struct ClaimTable {
-    version: u32,
-    claim: Vec<Claim>,
-}
-
-/// A promise of the privacy policy.
-#[derive(Debug, Clone, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct Claim {
-    pub id: String,
-    /// The promise in the words of the policy.
-    pub promise: String,
-    /// The feature that keeps it.
-    pub feature: String,
-    /// Test functions that would fail if it were not kept.
-    pub tests: Vec<String>,
-    probe: ClaimProbe,
-}
-
-/// The result of checking a promise.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct ClaimVerdict {
-    pub claim: String,
-    pub promise: String,
-    /// `None` if there is nothing to see yet: what the promise is about has not happened.
-    pub holds: Option<bool>,
-    pub evidence: String,
-    pub at_ms: u64,
-}
-
-/// Returns all promises.
-pub fn shipped() -> &'static [Claim] {
-    static CLAIMS: LazyLock<Vec<Claim>> = LazyLock::new(|| {
-        let table: ClaimTable =
-            data::read("claims.toml", include_str!("claims.toml")).expect("the shipped claims are tested");
-        assert!(table.version > 0);
-        table.claim
-    });
-    &CLAIMS
-}
 
 /// Checks the promises on one node.
 #[derive(Clone)]

@@ -10,13 +10,13 @@ use chat::state::record::{App, Consent, Disclosure, Incident};
 use chat::state::{apps, disclosure, query};
 use chat::wire::Device;
 use cluster::ShardView;
+use node_base::apps::clients;
+use node_base::clock::unix_ms;
 use security::Visitor;
 use storage::{StorageError, TextKind};
 use uuid::Uuid;
 
 use super::probe::{Evidence, ProbeParts, evidence, nothing_yet};
-use crate::apps::clients;
-use crate::clock::unix_ms;
 
 /// Number of records of each kind that are checked.
 const SAMPLE: usize = 200;

@@ -13,9 +13,11 @@ use chat::errors::ErrorCode;
 use chat::ids::{AppId, UserId};
 use chat::limits;
 use cluster::Cluster;
+use node_auth::Identity;
+use node_base::clock::sure_ms;
+use node_control::claims::ClaimProbe;
 use parking_lot::Mutex;
 use security::{LoginOutcome, Method, RecordRetention, SecurityLog, Visitor, playbook};
-use serde::Deserialize;
 use serde_json::Value;
 use storage::audit::{self, Day, LogDirectory, LogName};
 use storage::vault::Vault;
@@ -24,47 +26,7 @@ use uuid::Uuid;
 
 use self::newest_records::NewestRecords;
 use super::sockets;
-use crate::auth::Identity;
-use crate::clock::sure_ms;
 use crate::people::privacy::records::{RecordCursor, RecordsService};
-
-/// The checks that exist.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub(super) enum ClaimProbe {
-    /// No listener off loopback answers without TLS.
-    Listeners,
-    /// A test login is recorded, with all fields that a login must have.
-    Recorded,
-    /// The newest changes by administrators have a record from before they were made.
-    Administered,
-    /// No log file contains the data of the test login in plain text.
-    Sealed,
-    /// All recorded fields of devices are in the dictionary.
-    Dictionary,
-    /// Optional fields of devices are only recorded with consent.
-    Consent,
-    /// No log is kept for longer than allowed.
-    Retention,
-    /// No request of a user about personal data is overdue.
-    Requests,
-    /// Every stored type is in the data map.
-    DataMap,
-    /// All playbooks are installed.
-    Playbooks,
-    /// Data that is sealed for one app cannot be opened for another one.
-    Isolated,
-    /// No key is left of consent that was withdrawn.
-    Withdrawal,
-    /// No erasure is late, and this node has no keys of erased users.
-    Erasure,
-    /// Apps with a list of clients reject an unknown one.
-    AuthorisedApps,
-    /// No copy of a user's data was made without a second person's approval.
-    Disclosure,
-    /// No notice to users is overdue.
-    Told,
-}
 
 /// The result of a check, with an explanation.
 pub(super) struct Evidence {

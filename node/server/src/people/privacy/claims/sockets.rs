@@ -6,13 +6,11 @@ use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::time::Duration;
 use std::{fs, io};
 
+use node_base::net::connection::HTTPS_HINT;
+use security::addresses::local_address;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio::time::timeout;
-
-use security::addresses::local_address;
-
-use crate::net::connection::HTTPS_HINT;
 
 /// Maximum time for an answer.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(2);

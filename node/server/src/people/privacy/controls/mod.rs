@@ -1,14 +1,12 @@
 //! Controls of standards, with this service's measures and the operator's duties: `campanile policy evidence`.
 
-pub mod register;
-
 use std::collections::BTreeMap;
 
+use node_control::claims::ClaimVerdict;
 use security::data;
 use serde::Deserialize;
 
 use crate::people::html::{escaped, head};
-use crate::people::privacy::claims::ClaimVerdict;
 
 /// Stands for all promises.
 const ALL: &str = "claims";

@@ -12,64 +12,22 @@ use std::sync::Arc;
 use chat::command::{ClusterCommand, Command};
 use chat::disclosure::DisclosureCommand;
 use chat::errors::ErrorCode;
-use chat::ids::{AppId, UserId};
-use chat::limits;
 use chat::state::record::Disclosure;
 use chat::state::{disclosure, query};
 use cluster::Cluster;
-use security::evidence::age::AgeRecipient;
-use serde::{Deserialize, Serialize};
+use node_auth::Identity;
+use node_base::clock::unix_ms;
+use node_base::metadata;
+use node_base::operator_error::OperatorRefusal;
+use node_control::disclosures::{
+    CopyInfo, DisclosureInfo, DisclosureRequest, DisclosureStage, NewDisclosure, OutsideAuthority,
+};
 use storage::{ClusterKey, WordSealer};
 use uuid::Uuid;
 
-pub use export::{ErasedQuery, ExportRequest, NewExport};
-
-use super::archive::{self, ArchiveFormat, ArchivePart, Archives, CopyOrder, Language, Recipient};
-use crate::auth::Identity;
-use crate::clock::unix_ms;
-use crate::metadata;
-use crate::operator_error::OperatorRefusal;
+use super::archive::{self, ArchiveFormat, Archives, CopyOrder, Language, Recipient};
 
 const PURPOSE: &str = "disclosure";
-
-/// The user, the requested data, the recipient and the reason. Sealed in the log.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct DisclosureRequest {
-    pub app: AppId,
-    pub user: UserId,
-    /// Should contain no more than necessary.
-    pub parts: Vec<ArchivePart>,
-    pub reason: String,
-    /// The number of a ticket or of a court case.
-    pub case: String,
-    /// `None` if the data is for staff, or for the user.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub authority: Option<OutsideAuthority>,
-    /// The copy is for the user, who has asked for it in another way than in the app, such as by letter.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub for_person: bool,
-    /// Keys (`age1…`) that can open the copy. Without any, the copy is not encrypted.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub readers: Vec<String>,
-}
-
-/// An authority, and the law that entitles it to the data.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct OutsideAuthority {
-    pub name: String,
-    pub law: String,
-}
-
-/// `POST /v1/disclosures`.
-#[derive(Debug, Clone, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct NewDisclosure {
-    pub wanted: DisclosureRequest,
-    /// Time for which copies can be made after the approval.
-    pub for_ms: u64,
-}
 
 /// What a disclosure opens.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -78,84 +36,12 @@ pub(crate) enum DisclosureKind {
     WholeApp,
 }
 
-/// The state of a disclosure.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub enum DisclosureStage {
-    /// Waits for the approval of a second person.
-    Waits,
-    Open,
-    Over,
-}
-
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct DisclosureInfo {
-    pub number: u64,
-    pub stage: DisclosureStage,
-    pub asked_by: String,
-    pub asked_ms: u64,
-    pub for_ms: u64,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub agreed_by: Option<String>,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub agreed_ms: Option<u64>,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub ended_by: Option<String>,
-    /// `None` for an export, or if another cluster has sealed the request.
-    pub wanted: Option<DisclosureRequest>,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub export: Option<ExportRequest>,
-    pub copies: Vec<CopyInfo>,
-}
-
-/// A copy that was made. An export whose download is not complete has no bytes.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct CopyInfo {
-    pub by: String,
-    pub at_ms: u64,
-    pub sha256: String,
-    pub bytes: u64,
-}
-
 /// Clones share their state.
 #[derive(Clone)]
 pub struct DisclosureService {
     cluster: Cluster,
     sealer: WordSealer,
     archives: Arc<Archives>,
-}
-
-fn parse_readers(readers: &[String]) -> Result<Vec<AgeRecipient>, OperatorRefusal> {
-    if readers.len() > limits::EVIDENCE_RECIPIENTS {
-        return Err(OperatorRefusal::invalid(format!("readers: at most {}", limits::EVIDENCE_RECIPIENTS)));
-    }
-    let readers: Result<Vec<AgeRecipient>, _> = readers.iter().map(|reader| reader.parse()).collect();
-    readers.map_err(|error| OperatorRefusal::invalid(format!("readers: {error}")))
-}
-
-impl DisclosureRequest {
-    fn check(&self) -> Result<Vec<AgeRecipient>, OperatorRefusal> {
-        if self.parts.is_empty() || self.reason.trim().is_empty() || self.case.trim().is_empty() {
-            return Err(OperatorRefusal::invalid("parts, reason and case are required"));
-        }
-        let readers = parse_readers(&self.readers)?;
-        if self.authority.is_some() && self.for_person {
-            return Err(OperatorRefusal::invalid("for_person: a copy is either for an authority or for the user"));
-        }
-        if self.authority.is_some() && readers.is_empty() {
-            return Err(OperatorRefusal::invalid("readers: copies for an authority need its key"));
-        }
-        Ok(readers)
-    }
-
-    /// Returns who gets the copy: `authority`, `person` or `staff`.
-    pub fn audience(&self) -> &'static str {
-        match (&self.authority, self.for_person) {
-            (Some(_), _) => "authority",
-            (None, true) => "person",
-            (None, false) => "staff",
-        }
-    }
 }
 
 fn copy_order(request: DisclosureRequest, number: u64, language: Language) -> CopyOrder {

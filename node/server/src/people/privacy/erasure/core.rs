@@ -38,13 +38,25 @@ pub(super) fn next_step(erasure: &Erasure, facts: &ErasureFacts) -> ErasureNext 
 
 #[cfg(test)]
 mod tests {
-    use chat::erasure::ErasedCounts;
+    use chat::app::GroupMessages;
+    use chat::erasure::{Erased, ErasedCounts};
+    use chat::ids::AppId;
+    use chat::ledger::Subject;
 
-    use super::super::certificate::sample;
     use super::*;
 
     fn certificate(pending: &[u64]) -> Certificate {
-        Certificate { pending: pending.to_vec(), ..sample() }
+        let erased = Erased {
+            subject: Subject { app: 1, user: Some(2) },
+            app: AppId::new("main").unwrap(),
+            asked_ms: 1,
+            begun_ms: 2,
+            gone: ErasedCounts::default(),
+            generations: vec![1],
+            copies_end_ms: 9,
+            group_messages: GroupMessages::Erased,
+        };
+        Certificate { number: 4, at_ms: 3, erased, purged: vec![(1, 5)], pending: pending.to_vec(), left: Vec::new() }
     }
 
     #[test]

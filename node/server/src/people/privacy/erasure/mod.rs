@@ -5,7 +5,6 @@
 //! - `core`: decides on the next step. [`certificate`]: the signed certificate.
 //! - [`service`]: status and cancellation, for users, backends and operators.
 
-pub mod certificate;
 mod core;
 pub(crate) mod service;
 
@@ -24,15 +23,15 @@ use chat::state::record::{Erasure, ErasureDue};
 use chat::{level, limits};
 use cluster::{Cluster, ProposeError, ShardView};
 use futures_util::{StreamExt, TryStreamExt, stream};
+use node_auth::Identity;
+use node_auth::directory::forget_erased;
+use node_auth::registration::{RegistrationError, release_spelling};
+use node_base::clock::{sure_ms, unix_ms};
 use storage::StorageError;
 use storage::vault::Vault;
 use tokio::time::{MissedTickBehavior, interval};
 
 use self::core::{ErasureFacts, ErasureNext};
-use crate::auth::Identity;
-use crate::auth::directory::forget_erased;
-use crate::auth::registration::{RegistrationError, release_spelling};
-use crate::clock::{sure_ms, unix_ms};
 
 /// Number of conversations that remove a user concurrently.
 const CONCURRENT_CONVERSATIONS: usize = 16;

@@ -11,52 +11,19 @@ use chat::privacy::{Right, RightCommand};
 use chat::state::{containment, query};
 use cluster::outcome::{code_of, propose_for};
 use cluster::{Cluster, ShardView};
-use serde::{Deserialize, Serialize};
+use node_auth::Identity;
+use node_base::clock::unix_ms;
+use node_control::erasure_certificate::{ErasureClaims, commitment};
+use node_control::privacy::{ErasureInfo, ErasureStage};
+use node_control::receipts::Receipts;
 use storage::StorageError;
 use storage::vault::Vault;
-use utoipa::ToSchema;
 use uuid::Uuid;
 
-use super::certificate::{ErasureClaims, commitment};
 use super::is_on_hold;
-use crate::auth::Identity;
-use crate::clock::unix_ms;
-use crate::people::privacy::Receipts;
 
 /// Path of certificates on the client listener. The commitment follows.
 pub(crate) const PATH: &str = "/v1/erasures/";
-
-/// The progress of a user's erasure.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[serde(rename_all = "snake_case")]
-#[schema(as = Stage)]
-pub enum ErasureStage {
-    /// No erasure is requested.
-    None,
-    /// The erasure is requested. Logins are refused, and the erasure can still be cancelled.
-    Waiting,
-    /// The waiting time is over, but the user's data is on legal hold.
-    Held,
-    /// The erasure has begun and cannot be cancelled.
-    Begun,
-    /// The user's key is destroyed on all nodes, except those that the certificate names.
-    Erased,
-}
-
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-pub struct ErasureInfo {
-    pub stage: ErasureStage,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub asked_ms: Option<u64>,
-    /// The erasure can be cancelled until this time.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub keep_until_ms: Option<u64>,
-    /// Identifies the user in the certificate.
-    pub commitment: String,
-    /// A JWT, signed by the service.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub certificate: Option<String>,
-}
 
 #[derive(Clone)]
 pub struct ErasureService {

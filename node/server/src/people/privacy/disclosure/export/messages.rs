@@ -11,11 +11,11 @@ use chat::limits;
 use chat::poll::Poll;
 use chat::state::query;
 use chat::wire::{Attachment, Body, EventContent, ShownPoll};
+use node_base::clock::unix_ms;
+use node_interchange::{CastVote, FileLine, LineTime, MentionsOfLine, MessageLine, PollOutcome, ReactionLine};
 use uuid::{Builder, Uuid};
 
 use super::walk::{AppWalk, ExportPiece, ExportStop, PAGE, repeat};
-use crate::clock::unix_ms;
-use crate::interchange::{CastVote, FileLine, LineTime, MentionsOfLine, MessageLine, PollOutcome, ReactionLine};
 use crate::messaging::history::{ShownEvent, Viewer};
 
 /// The ids in the lines of one conversation's messages.

@@ -1,4 +1,4 @@
-//! The export of a whole app, in the format of [`crate::interchange`]. It is a disclosure with stricter rules: it is
+//! The export of a whole app, in the format of [`node_interchange`]. It is a disclosure with stricter rules: it is
 //! always sealed, and its approval ends when its one download begins. ADR 124.
 //!
 //! `walk`: reads users and groups. `messages`: reads conversations.
@@ -18,17 +18,17 @@ use chat::state::query;
 use chat::state::record::Disclosure;
 use chat::{level, limits};
 use futures_util::future::try_join_all;
-use security::evidence::age::AgeRecipient;
-use serde::{Deserialize, Serialize};
+use node_auth::Identity;
+use node_base::clock::unix_ms;
+use node_base::metadata;
+use node_base::operator_error::OperatorRefusal;
+use node_control::disclosures::{DisclosureInfo, ErasedQuery, ExportRequest, NewExport};
+use node_interchange::{FORMAT_VERSION, FolderManifest, MANIFEST_FILE, OWN_SOURCE};
+use serde::Serialize;
 use tokio::sync::{OwnedSemaphorePermit, mpsc};
 use tokio::task::spawn_blocking;
 
-use super::{DisclosureInfo, DisclosureService, copy, parse_readers};
-use crate::auth::Identity;
-use crate::clock::unix_ms;
-use crate::interchange::{FORMAT_VERSION, FolderManifest, MANIFEST_FILE, OWN_SOURCE};
-use crate::metadata;
-use crate::operator_error::OperatorRefusal;
+use super::{DisclosureService, copy};
 use crate::people::privacy::archive::{ArchiveAborted, ArchiveFormat, ArchiveWriter, Archives};
 use walk::{AppReader, AppWalk, ExportPiece, ExportStop};
 
@@ -38,33 +38,6 @@ const FOLDER: &str = "export";
 /// Pieces that are read ahead of the download.
 const PIECES_AHEAD: usize = 4;
 
-/// What the second person agrees to. Sealed in the log.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct ExportRequest {
-    pub app: AppId,
-    pub reason: String,
-    /// Keys (`age1…`) that can open the export, at least one.
-    pub readers: Vec<String>,
-}
-
-/// `POST /v1/exports`.
-#[derive(Debug, Clone, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct NewExport {
-    pub wanted: ExportRequest,
-    /// Time in which the download can begin after the approval.
-    pub for_ms: u64,
-}
-
-/// `POST /v1/exports/erased`. The response lists those of the users who were erased or have asked for it.
-#[derive(Debug, Clone, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct ErasedQuery {
-    pub app: AppId,
-    pub users: Vec<UserId>,
-}
-
 /// An approved export that nothing prevents. Its approval is not used up yet.
 pub(crate) struct ReadyExport {
     number: u64,
@@ -72,15 +45,6 @@ pub(crate) struct ReadyExport {
     /// All accounts of the app.
     pub(crate) users: BTreeSet<UserId>,
     permit: OwnedSemaphorePermit,
-}
-
-impl ExportRequest {
-    fn check(&self) -> Result<Vec<AgeRecipient>, OperatorRefusal> {
-        if self.reason.trim().is_empty() || self.readers.is_empty() {
-            return Err(OperatorRefusal::invalid("an export needs a reason, and the key of a reader"));
-        }
-        parse_readers(&self.readers)
-    }
 }
 
 impl DisclosureService {

@@ -15,13 +15,13 @@ use chat::state::query::{self, Page};
 use chat::state::record::Conversation;
 use chat::user::{ItemValue, Profile};
 use cluster::ShardView;
+use node_base::clock::unix_ms;
+use node_interchange::{FormatLine, GroupLine, LineTime, MembershipLine, PermissionsOfLine, UserLine};
 use serde::Serialize;
 use storage::{StorageError, TextKind};
 use tokio::sync::mpsc;
 use uuid::Uuid;
 
-use crate::clock::unix_ms;
-use crate::interchange::{FormatLine, GroupLine, LineTime, MembershipLine, PermissionsOfLine, UserLine};
 use crate::messaging::history::{HistoryError, nickname};
 use crate::people::privacy::archive::Archives;
 

@@ -1,0 +1,112 @@
+//! Gives the groups that a disabled person owns to other members.
+
+use std::collections::BTreeSet;
+
+use chat::command::{Command, ConversationCommand};
+use chat::errors::ErrorCode;
+use chat::group::Role;
+use chat::ids::{ConversationId, GroupId, ShardId, UserId};
+use chat::limits;
+use chat::state::query;
+use chat::user::AccountKind;
+use cluster::ShardView;
+use cluster::outcome::propose;
+use node_base::fresh_read::read_fresh;
+
+use super::Directory;
+use crate::{AccountStatus, Caller, account_status};
+
+impl Directory {
+    /// The groups that the user is or was a member of, up to this moment.
+    pub(super) async fn possible_groups(&self, user: &UserId) -> Result<BTreeSet<GroupId>, ErrorCode> {
+        let mut all = Vec::new();
+        for shard in (1..=self.cluster.shards()).map(ShardId) {
+            let read = |view: &ShardView| query::joining_conversations(view, &self.app, user);
+            all.extend(read_fresh(&self.cluster, shard, read).await?);
+        }
+        // Conversations that are not joining any more have reached the home shard by now. Groups come first there.
+        let mut after: Option<ConversationId> = None;
+        loop {
+            let read = |home: &ShardView| {
+                query::joined_conversations(home, &self.app, user, after.as_ref(), limits::LIST_PAGE)
+            };
+            let page = read_fresh(&self.cluster, self.home(user), read).await?;
+            after = page.items.last().cloned().filter(|last| page.more && group_of(last).is_some());
+            all.extend(page.items);
+            if after.is_none() {
+                return Ok(all.iter().filter_map(group_of).collect());
+            }
+        }
+    }
+
+    /// The user stays a member, and so finds the groups again after a leave of absence.
+    pub(super) async fn hand_over_groups(&self, user: &UserId) -> Result<(), ErrorCode> {
+        for group in self.possible_groups(user).await? {
+            let id = ConversationId::from(group);
+            let read = |view: &ShardView| {
+                if query::role(view, &self.app, &id, user)? != Some(Role::Owner) {
+                    return Ok(None);
+                }
+                query::group_settings(view, &self.app, &id)
+            };
+            let settings = read_fresh(&self.cluster, self.group_shard(group), read).await?;
+            let Some(settings) = settings.filter(|settings| !settings.dissolved) else { continue };
+            let Some(heir) = Box::pin(self.find_heir(group, settings.admins)).await? else { continue };
+            self.set_role(group, heir, Role::Owner).await?;
+            self.set_role(group, user.clone(), Role::Member).await?;
+        }
+        Ok(())
+    }
+
+    /// The first admin by id who can log in and is no bot, or else the first such member.
+    async fn find_heir(&self, group: GroupId, admins: BTreeSet<UserId>) -> Result<Option<UserId>, ErrorCode> {
+        let id = ConversationId::from(group);
+        let mut candidates: Vec<UserId> = admins.into_iter().collect();
+        let mut after: Option<UserId> = None;
+        loop {
+            for candidate in candidates {
+                if self.can_own(&candidate).await? {
+                    return Ok(Some(candidate));
+                }
+            }
+            let read = |view: &ShardView| query::members(view, &self.app, &id, after.as_ref(), limits::LIST_PAGE);
+            let page = read_fresh(&self.cluster, self.group_shard(group), read).await?;
+            candidates = page.items.into_iter().map(|(user, _)| user).collect();
+            after = candidates.last().cloned();
+            if after.is_none() {
+                return Ok(None);
+            }
+        }
+    }
+
+    async fn can_own(&self, user: &UserId) -> Result<bool, ErrorCode> {
+        let read = |home: &ShardView| {
+            let kind = query::account_kind(home, &self.app, user);
+            Ok(account_status(home, &self.app, user)? == AccountStatus::Active && kind? != AccountKind::Bot)
+        };
+        read_fresh(&self.cluster, self.home(user), read).await
+    }
+
+    async fn set_role(&self, group: GroupId, user: UserId, role: Role) -> Result<(), ErrorCode> {
+        let actor = Caller::service(self.app.clone()).user.clone();
+        let command = ConversationCommand::SetRole { user, role };
+        let command = Command::Conversation { app: self.app.clone(), conversation: group.into(), actor, command };
+        match Box::pin(propose(&self.cluster, self.group_shard(group), command)).await {
+            // The group has as many admins as it may have, and none of them can log in. A repetition would not help.
+            Err(ErrorCode::LimitReached | ErrorCode::OwnerMustStay) => {
+                tracing::warn!(target: "node::auth::directory::hand_over", event = "group_not_handed_over", app = %self.app, "a group keeps its disabled owner");
+                Ok(())
+            }
+            // The heir has left, or the group was dissolved, a moment ago. The next attempt sees that.
+            Err(ErrorCode::UserNotFound | ErrorCode::GroupDissolved) => Err(ErrorCode::Unavailable),
+            result => result.map(drop),
+        }
+    }
+}
+
+fn group_of(conversation: &ConversationId) -> Option<GroupId> {
+    match conversation {
+        ConversationId::Group(group) => Some(*group),
+        ConversationId::Private(..) => None,
+    }
+}

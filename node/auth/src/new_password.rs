@@ -1,0 +1,126 @@
+//! New passwords: by the user, who proves the old one, and by the office, which gives a first password that the user
+//! has to replace. Every new password ends the sessions that an older one began.
+
+use chat::command::{Revoked, UserCommand};
+use chat::errors::ErrorCode;
+use chat::ids::DeviceId;
+use chat::level;
+use chat::login::LoginCommand;
+use chat::sealed::SealedText;
+use cluster::Cluster;
+use cluster::outcome::propose_for;
+use storage::{TextKind, Texts};
+use zeroize::Zeroizing;
+
+use super::{Authenticator, Identity, PasswordError};
+
+/// Lower-case letters and digits that look different from each other.
+const LETTERS: &[u8] = b"abcdefghjkmnpqrstuvwxyz23456789";
+/// Three groups of four: about 59 random bits.
+const GROUPS: usize = 3;
+const GROUP_LETTERS: usize = 4;
+
+/// Reasons why a password cannot be stored.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+pub enum NewPasswordError {
+    #[error(transparent)]
+    Password(#[from] PasswordError),
+    #[error("the user was erased")]
+    Erased,
+}
+
+/// A random password that is easy to read and to type: `kf8m-3qpz-x7ta`.
+pub fn generate_password() -> Result<Zeroizing<String>, getrandom::Error> {
+    random_groups(GROUPS)
+}
+
+/// So many random groups of four, joined by hyphens.
+pub(crate) fn random_groups(groups: usize) -> Result<Zeroizing<String>, getrandom::Error> {
+    let mut password = Zeroizing::new(String::with_capacity(groups * (GROUP_LETTERS + 1)));
+    // Larger bytes would make some letters more likely than others.
+    let fair = u8::try_from(u8::MAX as usize / LETTERS.len() * LETTERS.len()).unwrap_or(u8::MAX);
+    while password.len() < groups * (GROUP_LETTERS + 1) - 1 {
+        if password.len() % (GROUP_LETTERS + 1) == GROUP_LETTERS {
+            password.push('-');
+        }
+        let mut random = [0; 1];
+        getrandom::fill(&mut random)?;
+        if random[0] < fair {
+            password.push(char::from(LETTERS[usize::from(random[0]) % LETTERS.len()]));
+        }
+    }
+    Ok(password)
+}
+
+/// The hash of a new password, as it is stored.
+pub async fn seal_password(
+    authenticator: &Authenticator,
+    texts: &Texts,
+    Identity { app, user }: &Identity,
+    password: &str,
+) -> Result<SealedText, NewPasswordError> {
+    let hash = authenticator.hash_password(password).await?;
+    texts.seal(app, user, TextKind::Password, &hash).map_err(|_| NewPasswordError::Erased)
+}
+
+/// Sets a password, or removes it. Ends all sessions of the user, except those of `device`, on which the user changed
+/// it.
+pub async fn change_password(
+    cluster: &Cluster,
+    identity: &Identity,
+    password: Option<SealedText>,
+    device: Option<&DeviceId>,
+) -> Result<bool, ErrorCode> {
+    match password {
+        Some(password) if cluster.level() >= level::LOGINS => {
+            let command = LoginCommand::ChangePassword { password, device: device.cloned() };
+            submit(cluster, identity, UserCommand::Login { command }).await
+        }
+        password => {
+            let duplicate = submit(cluster, identity, UserCommand::SetPassword { password }).await?;
+            let which = device.cloned().map_or(Revoked::All, Revoked::Others);
+            submit(cluster, identity, UserCommand::RevokeLogins { which }).await?;
+            Ok(duplicate)
+        }
+    }
+}
+
+/// Ends the user's sessions on other devices after a new password, if the password alone may have been stored. From
+/// [`level::LOGINS`] on, both are one entry of the log.
+pub async fn end_older_sessions(cluster: &Cluster, identity: &Identity, device: &DeviceId) -> Result<(), ErrorCode> {
+    if cluster.level() >= level::LOGINS {
+        return Ok(());
+    }
+    let which = Revoked::Others(device.clone());
+    submit(cluster, identity, UserCommand::RevokeLogins { which }).await.map(drop)
+}
+
+/// Sets a password that the user has to replace before `until_ms`, and ends all sessions of the user.
+pub async fn set_first_password(
+    cluster: &Cluster,
+    identity: &Identity,
+    password: SealedText,
+    until_ms: u64,
+) -> Result<(), ErrorCode> {
+    let command = LoginCommand::SetFirstPassword { password, until_ms };
+    submit(cluster, identity, UserCommand::Login { command }).await.map(drop)
+}
+
+async fn submit(cluster: &Cluster, identity: &Identity, command: UserCommand) -> Result<bool, ErrorCode> {
+    propose_for(cluster, &identity.app, &identity.user, command).await
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::password;
+
+    #[test]
+    fn a_password_is_easy_to_type_and_a_good_one() {
+        let password = generate_password().unwrap();
+        let groups: Vec<&str> = password.split('-').collect();
+        assert!(groups.len() == GROUPS && groups.iter().all(|group| group.len() == GROUP_LETTERS), "{groups:?}");
+        assert_ne!(*password, *generate_password().unwrap());
+        assert_eq!(password::check_new(&password), Ok(()));
+    }
+}

@@ -1,0 +1,29 @@
+//! Apps, as this node knows them.
+//!
+//! - [`clients`]: clients that an app allows. [`group_info`]: descriptions of groups.
+//! - [`quota`]: limits for users and groups.
+//! - [`secret`]: API keys for an app's backend.
+
+pub mod clients;
+pub mod group_info;
+pub mod quota;
+pub mod secret;
+
+use chat::ids::{AppId, ShardId};
+use chat::state::query;
+use chat::state::record::App;
+use cluster::Cluster;
+use storage::StorageError;
+
+/// Returns the app's record, as this node has applied it.
+pub fn record(cluster: &Cluster, app: &AppId) -> Result<Option<App>, StorageError> {
+    match cluster.view(ShardId::META) {
+        Some(meta) => query::app(&meta, app),
+        None => Ok(None),
+    }
+}
+
+/// Returns the public key with which browsers subscribe to the app's notifications, if it sends any.
+pub fn push_key(cluster: &Cluster, app: &AppId) -> Option<String> {
+    chat::state::apps::push(&cluster.view(ShardId::META)?, app).ok()?.web_key
+}

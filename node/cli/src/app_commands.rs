@@ -1,0 +1,187 @@
+//! `campanile app`.
+
+use chat::app::{FileLimits, Scope};
+use serde::Serialize;
+use serde_json::json;
+
+use super::args_apps::{ApiKeyCommand, AppClientCommand, AppKeyCommand, AppSubcommand};
+use super::at::AdminTarget;
+use super::cluster_status::bytes;
+use super::output::table;
+use super::{Code, CommandFailure, Exit, read_text_file};
+use node_base::app_key::{self, StoredKey};
+use node_control::apps::{AddApiKey, AddScimKey, AppInfo, CreatedApiKey, NewApp, NewTokenKey};
+
+pub(super) async fn run(command: AppSubcommand) -> Result<(), CommandFailure> {
+    match command {
+        AppSubcommand::Create { at, app, name } => {
+            let name = name.unwrap_or_else(|| app.to_string());
+            show(&at, at.client()?.call(&NewApp { app, name }).await)
+        }
+        AppSubcommand::List { at } => {
+            let apps: Vec<AppInfo> = at.client()?.get("/v1/apps").await?;
+            at.print(&apps, || format!("{}\nnext: campanile app show --help", overview(&apps)))
+        }
+        AppSubcommand::Show { at, app } => show(&at, at.client()?.app(&app).await),
+        AppSubcommand::Set { at, app, settings } => show(&at, at.client()?.set_app(&app, settings.changes()).await),
+        AppSubcommand::Key(command) => token_key(command).await,
+        AppSubcommand::ApiKey(command) => api_key(command).await,
+        AppSubcommand::Client(AppClientCommand::Add { at, app, client }) => {
+            show(&at, at.client()?.add_client(&app, client).await)
+        }
+        AppSubcommand::Client(AppClientCommand::Remove { at, app, client }) => {
+            show(&at, at.client()?.remove_client(&app, client).await)
+        }
+        AppSubcommand::Freeze { at, app } => show(&at, at.client()?.post(&format!("/v1/apps/{app}/freeze"), &()).await),
+        AppSubcommand::Thaw { at, app } => show(&at, at.client()?.delete(&format!("/v1/apps/{app}/freeze")).await),
+    }
+}
+
+async fn token_key(command: AppKeyCommand) -> Result<(), CommandFailure> {
+    match command {
+        AppKeyCommand::Add { at, app, key, public_key, key_set } => {
+            // clap requires one of the two.
+            let key_set = key_set.unwrap_or_default();
+            let pem = match StoredKey::read(&key_set) {
+                StoredKey::Address(url) => url.to_owned(),
+                StoredKey::Pem(_) | StoredKey::Set(_) => {
+                    let file = public_key.unwrap_or_else(|| key_set.as_str().into());
+                    app_key::to_store(&read_text_file(&file)?).map_err(|why| {
+                        CommandFailure::new(Code::File, Exit::Configuration, format!("{}: {why}", file.display()))
+                    })?
+                }
+            };
+            show(&at, at.client()?.patient().post(&format!("/v1/apps/{app}/keys"), &NewTokenKey { id: key, pem }).await)
+        }
+        AppKeyCommand::Remove { at, app, key } => {
+            show(&at, at.client()?.delete(&format!("/v1/apps/{app}/keys/{key}")).await)
+        }
+    }
+}
+
+async fn api_key(command: ApiKeyCommand) -> Result<(), CommandFailure> {
+    match command {
+        ApiKeyCommand::Create { at, app, name, valid, directory: Some(directory), take_over, staff, .. } => {
+            let wanted = AddScimKey { name, directory, take_over, staff, lifetime_ms: valid };
+            let made: CreatedApiKey = at.client()?.post(&format!("/v1/apps/{app}/scim-keys"), &wanted).await?;
+            at.print(&json!({ "id": made.id, "key": *made.key, "expires_ms": made.expires_ms }), || {
+                format!(
+                    "{}\nkey {} of app {app}: it is shown only once\n\
+                     next: give it to the directory, with the address for clients and the path /scim/v2",
+                    *made.key, made.id
+                )
+            })
+        }
+        ApiKeyCommand::Create { at, app, name, scopes, all_scopes, valid, reason, .. } => {
+            let scopes = match scopes.is_empty() {
+                true if all_scopes => Scope::ALL.to_vec(),
+                true => Scope::ALL.into_iter().filter(|scope| scope.name().ends_with(":read")).collect(),
+                false => scopes,
+            };
+            let wanted = AddApiKey { name, scopes, lifetime_ms: valid, reads_all: reason };
+            let made = at.client()?.make_api_key(&app, &wanted).await?;
+            at.print(&json!({ "id": made.id, "key": *made.key, "expires_ms": made.expires_ms }), || {
+                format!(
+                    "{}\nkey {} of app {app}: it is shown only once, keep it on the app's servers\n\
+                     next: docs/build/backend-api.md",
+                    *made.key, made.id
+                )
+            })
+        }
+        ApiKeyCommand::List { at, app } => {
+            let app = at.client()?.app(&app).await?;
+            at.print(&app.api_keys, || api_keys(&app))
+        }
+        ApiKeyCommand::Revoke { at, app, key } => {
+            show(&at, at.client()?.delete(&format!("/v1/apps/{app}/api-keys/{key}")).await)
+        }
+    }
+}
+
+fn show(at: &AdminTarget, app: Result<AppInfo, node_control::client::AdminError>) -> Result<(), CommandFailure> {
+    let app = app?;
+    at.print(&app, || describe(&app))
+}
+
+fn yes_or_no(setting: bool) -> String {
+    if setting { "yes" } else { "no" }.to_owned()
+}
+
+fn describe(app: &AppInfo) -> String {
+    let settings = &app.settings;
+    let frozen = if app.frozen { ", frozen: logins are refused" } else { "" };
+    let settings = table(&[
+        vec!["users".into(), format!("{} of {}", app.users, settings.users_max)],
+        vec!["groups".into(), format!("{} of {}", app.groups, settings.groups_max)],
+        vec!["members of a group".into(), format!("{} at most", settings.group_members_max)],
+        vec!["edit window".into(), format!("{} s", settings.edit_window_ms / 1_000)],
+        vec!["recall window".into(), format!("{} s", settings.recall_window_ms / 1_000)],
+        vec!["registration".into(), word(&settings.registration)],
+        vec!["login policy".into(), word(&settings.login_policy)],
+        vec!["strangers".into(), word(&settings.strangers)],
+        vec!["names and pictures are set by".into(), word(&settings.profiles_by)],
+        vec!["users write to the app first".into(), yes_or_no(settings.inbox)],
+        vec!["users find all others by name".into(), yes_or_no(settings.directory)],
+        vec!["users see who has read".into(), yes_or_no(settings.read_receipts)],
+        vec!["users set their mail address".into(), yes_or_no(settings.own_mail_address)],
+        vec!["capitals matter in ids".into(), yes_or_no(settings.case_sensitive_ids)],
+        vec!["messages".into(), rate(settings.messages_per_second)],
+        vec!["files".into(), files(&settings.files)],
+        vec!["users erased after".into(), format!("{} s", settings.cooling_off_ms / 1_000)],
+        vec!["their messages in groups".into(), word(&settings.group_messages)],
+    ]);
+    let mut lines = vec![format!("app {} ({}){frozen}", app.app, app.name), settings];
+    lines.extend(app.clients.iter().map(|client| format!("client {client}")));
+    lines.extend(app.token_keys.iter().map(|key| match StoredKey::read(&key.pem) {
+        StoredKey::Pem(_) => format!("token key {}", key.id),
+        StoredKey::Set(_) => format!("token key {}: a key set", key.id),
+        StoredKey::Address(url) => format!("token key {}: the key set at {url}", key.id),
+    }));
+    lines.extend((!app.api_keys.is_empty()).then(|| api_keys(app)));
+    lines.join("\n")
+}
+
+fn files(limits: &FileLimits) -> String {
+    let app = match limits.app_bytes {
+        0 => String::new(),
+        most => format!(", {} in all", bytes(most)),
+    };
+    match limits.file_bytes {
+        0 => "none".into(),
+        most => format!("{} at most, {} of a user{app}", bytes(most), bytes(limits.user_bytes)),
+    }
+}
+
+fn rate(per_second: u32) -> String {
+    match per_second {
+        0 => "as many as [rates] allows every app".into(),
+        rate => format!("{rate}/s at most on each node"),
+    }
+}
+
+/// The name of a value, as JSON has it.
+pub(super) fn word(value: &impl Serialize) -> String {
+    serde_json::to_value(value).ok().and_then(|value| Some(value.as_str()?.to_owned())).unwrap_or_default()
+}
+
+fn overview(apps: &[AppInfo]) -> String {
+    let mut rows = vec![["APP", "NAME", "USERS", "GROUPS", "KEYS", "API KEYS", ""].map(str::to_owned).to_vec()];
+    rows.extend(apps.iter().map(|app| {
+        let frozen = if app.frozen { "frozen" } else { "" };
+        let numbers = [app.users, app.groups, app.token_keys.len() as u64, app.api_keys.len() as u64];
+        let first = [app.app.to_string(), app.name.clone()];
+        first.into_iter().chain(numbers.map(|number| number.to_string())).chain([frozen.to_owned()]).collect()
+    }));
+    table(&rows)
+}
+
+fn api_keys(app: &AppInfo) -> String {
+    let mut rows = vec![["API KEY", "ENDS IN", "NAME", "GOOD FOR", "COPIES ALL DATA FOR"].map(str::to_owned).to_vec()];
+    rows.extend(app.api_keys.iter().map(|key| {
+        let scopes: Vec<&str> = key.scopes.iter().map(|scope| scope.name()).collect();
+        let reason = key.reads_all.clone().unwrap_or_default();
+        let good_for = key.directory.as_ref().map_or_else(|| scopes.join(" "), |name| format!("SCIM of {name}"));
+        vec![key.id.to_string(), key.last4.clone(), key.name.clone(), good_for, reason]
+    }));
+    table(&rows)
+}

@@ -1,0 +1,278 @@
+//! Creates a backup: copies one shard after the other from running nodes. If a node cannot give a complete shard, for
+//! example because it is moving, the shard is copied from another node, or again later.
+
+use std::collections::BTreeSet;
+use std::path::Path;
+use std::time::Duration;
+
+use chat::errors::ErrorCode;
+use chat::ids::{NodeId, ShardId};
+use cluster::{ClusterStatus, PeerStatus};
+use storage::backup::{
+    About, BackupError, BackupGap, BackupKey, BackupManifest, BackupWriter, StreamFrame, StreamSealer,
+};
+use storage::{ClusterKey, ShardCut};
+use time::OffsetDateTime;
+use tokio::time::sleep;
+use uuid::Uuid;
+
+use super::Gaps;
+use node_control::client::{AdminClient, AdminError};
+use node_control::stream::FrameStream;
+
+/// Number of attempts for each shard. They go to its nodes in turn.
+const ATTEMPTS: usize = 8;
+const PAUSE: Duration = Duration::from_secs(1);
+
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum CreateError {
+    #[error(transparent)]
+    Admin(#[from] AdminError),
+    #[error(transparent)]
+    Backup(#[from] BackupError),
+    #[error("the node is of cluster {found}, the keys are of cluster {expected}")]
+    OtherCluster { found: String, expected: String },
+    #[error("node {node} cannot give shard {shard}: {reason}")]
+    Failed { node: NodeId, shard: ShardId, reason: String },
+    #[error("shard {shard} is on nodes {nodes:?}, and none of them can be reached")]
+    NoNodeReached { shard: ShardId, nodes: Vec<NodeId> },
+    #[error("node {node} closed the connection before shard {shard} was complete")]
+    CutShort { node: NodeId, shard: ShardId },
+    #[error("node {node} has shard {shard} only up to entry {found}, but the cluster has entry {expected}")]
+    Behind { node: NodeId, shard: ShardId, found: u64, expected: u64 },
+    #[error("node {node} lacks the texts of {messages} messages of shard {shard}")]
+    MissingTexts { node: NodeId, shard: ShardId, messages: usize },
+}
+
+impl CreateError {
+    /// Returns true if another node can give the shard, or the same one a little later.
+    fn is_temporary(&self) -> bool {
+        match self {
+            Self::Admin(AdminError::Refused { problem }) => {
+                ErrorCode::ALL.iter().any(|code| code.name() == problem.name && code.retryable())
+            }
+            Self::Admin(error) => {
+                !matches!(error, AdminError::Url { .. } | AdminError::Ca | AdminError::Unauthorized { .. })
+            }
+            // Content that does not fit together came from the node. All other errors are from this machine.
+            Self::Backup(error) => matches!(error, BackupError::Content { .. }),
+            Self::OtherCluster { .. } => false,
+            Self::Failed { .. }
+            | Self::NoNodeReached { .. }
+            | Self::CutShort { .. }
+            | Self::Behind { .. }
+            | Self::MissingTexts { .. } => true,
+        }
+    }
+}
+
+/// A new backup.
+#[derive(Debug)]
+pub(crate) struct CreatedBackup {
+    pub(crate) manifest: BackupManifest,
+    /// Messages whose texts no node had.
+    pub(crate) gaps: Gaps,
+    /// Number of messages with a file. Files are copied separately.
+    pub(crate) with_files: u64,
+}
+
+/// Progress of a backup.
+pub(crate) enum CreateProgress<'a> {
+    Copied { shard: ShardId, shards: u16 },
+    Retry { error: &'a CreateError },
+}
+
+/// Creates a backup in `target`, which must be absent or empty. The directory is complete on return, and absent after
+/// an error or if the future is dropped.
+pub(crate) async fn create(
+    admin: &AdminClient,
+    cluster: &str,
+    cluster_key: &ClusterKey,
+    key: &BackupKey,
+    target: &Path,
+    mut progress: impl FnMut(CreateProgress<'_>),
+) -> Result<CreatedBackup, CreateError> {
+    let status = admin.status().await?;
+    if status.cluster.cluster != cluster {
+        return Err(CreateError::OtherCluster { found: status.cluster.cluster, expected: cluster.to_owned() });
+    }
+    let node = status.cluster.node;
+    let shards = status.cluster.shards.iter().map(|shard| shard.shard.0).max().unwrap_or(0);
+    let backup = Uuid::now_v7();
+    let about = About {
+        backup,
+        cluster: cluster.to_owned(),
+        campanile: env!("CARGO_PKG_VERSION").to_owned(),
+        created: OffsetDateTime::now_utc().to_string(),
+        node,
+        shards,
+    };
+    let mut writer = BackupWriter::begin(target, key, cluster_key, about)?;
+    let source = BackupSource { admin, sealer: StreamSealer::new(cluster_key), backup };
+    let mut gaps = Gaps::new();
+    let mut with_files = 0;
+    for shard in (0..=shards).map(ShardId) {
+        let copied = source.copy(shard, &mut writer, &mut progress).await?;
+        with_files += copied.with_files;
+        if !copied.gaps.is_empty() {
+            gaps.insert(shard, copied.gaps);
+        }
+        progress(CreateProgress::Copied { shard, shards });
+    }
+    Ok(CreatedBackup { manifest: writer.finish()?, gaps, with_files })
+}
+
+/// A node that has the shard or will have it.
+#[derive(Debug, Clone, PartialEq, Eq)]
+struct ShardHolder {
+    node: NodeId,
+    /// Its admin listener. `None` for the node that the operator named.
+    address: Option<String>,
+}
+
+/// Nodes that can give the shard. The node that the operator named comes first if it has the shard.
+fn holders(status: &ClusterStatus, shard: ShardId) -> Result<Vec<ShardHolder>, CreateError> {
+    let known = status.shards.iter().find(|known| known.shard == shard);
+    let voters = known.map(|known| known.voters.clone()).unwrap_or_default();
+    let is_held = known.is_none_or(|known| known.held);
+    let named = is_held.then_some(ShardHolder { node: status.node, address: None });
+    let is_reached = |peer: &&PeerStatus| {
+        peer.node != status.node && peer.connected && voters.contains(&peer.node) && !peer.admin.is_empty()
+    };
+    let others = status.peers.iter().filter(is_reached);
+    let others = others.map(|peer| ShardHolder { node: peer.node, address: Some(peer.admin.clone()) });
+    let holders: Vec<ShardHolder> = named.into_iter().chain(others).collect();
+    if holders.is_empty() { Err(CreateError::NoNodeReached { shard, nodes: voters }) } else { Ok(holders) }
+}
+
+/// A shard that was copied into the backup.
+struct CopiedShard {
+    gaps: Vec<BackupGap>,
+    with_files: u64,
+}
+
+struct BackupSource<'a> {
+    /// Client of the node that the operator named.
+    admin: &'a AdminClient,
+    sealer: StreamSealer,
+    backup: Uuid,
+}
+
+impl BackupSource<'_> {
+    /// Copies the shard from one of its nodes.
+    async fn copy(
+        &self,
+        shard: ShardId,
+        writer: &mut BackupWriter,
+        progress: &mut impl FnMut(CreateProgress<'_>),
+    ) -> Result<CopiedShard, CreateError> {
+        let mut incomplete_nodes = BTreeSet::new();
+        let mut attempt = 0;
+        loop {
+            let error = match self.attempt(shard, attempt, &incomplete_nodes, writer).await {
+                Ok(copied) => return Ok(copied),
+                Err(error) => error,
+            };
+            attempt += 1;
+            if attempt == ATTEMPTS || !error.is_temporary() {
+                return Err(error);
+            }
+            if let CreateError::MissingTexts { node, .. } = &error {
+                incomplete_nodes.insert(*node);
+            }
+            progress(CreateProgress::Retry { error: &error });
+            sleep(PAUSE).await;
+        }
+    }
+
+    /// `incomplete_nodes` lack the texts of some messages. If all nodes do, the backup is made without those texts.
+    async fn attempt(
+        &self,
+        shard: ShardId,
+        attempt: usize,
+        incomplete_nodes: &BTreeSet<NodeId>,
+        writer: &mut BackupWriter,
+    ) -> Result<CopiedShard, CreateError> {
+        let status = self.admin.status().await?.cluster;
+        let holders = holders(&status, shard)?;
+        let ShardHolder { node, address } = &holders[attempt % holders.len()];
+        let admin = match address {
+            Some(address) => self.admin.for_node(&format!("https://{address}"))?,
+            None => self.admin.clone(),
+        };
+        let mut stream = ShardStream {
+            frames: admin.backup(self.backup, shard).await?,
+            sealer: &self.sealer,
+            backup: self.backup,
+            node: *node,
+            shard,
+            number: 0,
+        };
+        let cut = stream.cut().await?;
+        let found = cut.applied.position.map_or(0, |position| position.index);
+        let expected = status.shards.iter().find(|known| known.shard == shard).map_or(0, |known| known.applied);
+        if found < expected {
+            return Err(CreateError::Behind { node: *node, shard, found, expected });
+        }
+        let mut shard_writer = writer.shard(&cut)?;
+        while let Some(chunk) = stream.chunk().await? {
+            // Writing takes some milliseconds every few megabytes, and no other task waits for this thread.
+            shard_writer.add(&chunk)?;
+        }
+        let gaps = shard_writer.gaps()?;
+        let is_last = holders.iter().all(|holder| holder.node == *node || incomplete_nodes.contains(&holder.node));
+        if !gaps.is_empty() && !is_last && attempt + 1 < ATTEMPTS {
+            return Err(CreateError::MissingTexts { node: *node, shard, messages: gaps.len() });
+        }
+        let with_files = shard_writer.with_files();
+        shard_writer.finish()?;
+        Ok(CopiedShard { gaps, with_files })
+    }
+}
+
+/// The frames of a shard from a node.
+struct ShardStream<'a> {
+    frames: FrameStream,
+    sealer: &'a StreamSealer,
+    backup: Uuid,
+    node: NodeId,
+    shard: ShardId,
+    /// Number of the next frame.
+    number: u64,
+}
+
+impl ShardStream<'_> {
+    async fn next(&mut self) -> Result<StreamFrame, CreateError> {
+        let node = self.node;
+        let shard = self.shard;
+        let frame = self.frames.next().await?.ok_or(CreateError::CutShort { node, shard })?;
+        let opened = self.sealer.open(self.backup, shard, self.number, &frame)?;
+        self.number += 1;
+        match opened {
+            StreamFrame::Failed { reason } => Err(CreateError::Failed { node, shard, reason }),
+            opened => Ok(opened),
+        }
+    }
+
+    fn out_of_order(&self) -> CreateError {
+        BackupError::Content { shard: self.shard, what: "its frames are out of order".to_owned() }.into()
+    }
+
+    async fn cut(&mut self) -> Result<ShardCut, CreateError> {
+        match self.next().await? {
+            StreamFrame::Cut(cut) => Ok(cut),
+            _ => Err(self.out_of_order()),
+        }
+    }
+
+    /// Returns `None` at the end.
+    async fn chunk(&mut self) -> Result<Option<storage::SnapshotChunk>, CreateError> {
+        // The first frame was the cut.
+        let received = self.number - 1;
+        match self.next().await? {
+            StreamFrame::Chunk(chunk) => Ok(Some(chunk)),
+            StreamFrame::End { chunks } if chunks == received => Ok(None),
+            _ => Err(self.out_of_order()),
+        }
+    }
+}

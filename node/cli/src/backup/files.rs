@@ -1,0 +1,134 @@
+//! Keeps a copy of the files of messages up to date. A file never changes, so it is copied once. The list of messages
+//! that have the file does change, and must be current: a restored node deletes a file without messages.
+
+use std::io;
+use std::path::Path;
+
+use chat::errors::ErrorCode;
+use chat::limits::FILE_PART_BYTES;
+use storage::ClusterKey;
+use storage::files::{FileFacts, FileStore, PartFor, SealedPart};
+use uuid::Uuid;
+
+use node_control::client::{AdminClient, AdminError};
+use node_control::files::FileList;
+
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum MirrorError {
+    #[error(transparent)]
+    Admin(#[from] AdminError),
+    #[error("cannot write the copy")]
+    Disk(#[from] io::Error),
+    #[error("file {0} was not received completely")]
+    CutShort(Uuid),
+}
+
+/// Result of an update.
+#[derive(Debug, Default, PartialEq, Eq)]
+pub(crate) struct Mirrored {
+    pub(crate) files: u64,
+    pub(crate) copied: u64,
+    pub(crate) bytes: u64,
+    /// Files that no message has any more.
+    pub(crate) removed: u64,
+    /// Some nodes were not reached. Nothing was removed, and files may be missing.
+    pub(crate) incomplete: bool,
+}
+
+/// Updates the copy in `to`. Without the bucket, only the names of the files in it are copied.
+pub(crate) async fn mirror(
+    admin: &AdminClient,
+    key: &ClusterKey,
+    to: &Path,
+    with_bucket: bool,
+) -> Result<Mirrored, MirrorError> {
+    let copy = FileStore::at(to, key)?;
+    let mut done = Mirrored::default();
+    for batch in 0..=u8::MAX {
+        let FileList { files, complete, names } = admin.get(&format!("/v1/files/{batch:02x}")).await?;
+        done.incomplete |= !complete;
+        for (index, file) in files.iter().enumerate() {
+            let is_copied = copy.facts(*file)?.is_some_and(|facts| facts.is_whole && !(facts.in_bucket && with_bucket));
+            if is_copied && let Some(names) = names.get(index) {
+                done.incomplete |= !update_names(admin, &copy, *file, names).await?;
+            }
+            if is_copied || copy_file(admin, &copy, (*file, with_bucket), &mut done).await? {
+                done.files += 1;
+            }
+        }
+        for removed in copy.batch(batch)?.into_iter().filter(|file| complete && !files.contains(file)) {
+            copy.remove(removed)?;
+            done.removed += 1;
+        }
+    }
+    Ok(done)
+}
+
+/// Updates the list of messages that have a file. `names` is the digest of the current list. Returns false if
+/// the file is unavailable.
+async fn update_names(admin: &AdminClient, copy: &FileStore, file: Uuid, names: &str) -> Result<bool, MirrorError> {
+    let digest = copy.digest(&copy.all_names(file)?.unwrap_or_default());
+    if format!("{digest:032x}") == names {
+        return Ok(true);
+    }
+    match admin.file_facts(file).await {
+        Ok(Some(sealed)) => copy.begin(file, &copy.opened_facts(file, &sealed)?)?,
+        Err(error) if error.has_code(ErrorCode::Unavailable) => return Ok(false),
+        // The file was deleted meanwhile.
+        Ok(None) | Err(AdminError::Refused { .. }) => {}
+        Err(error) => return Err(error.into()),
+    }
+    Ok(true)
+}
+
+/// Copies a file. Returns false if it is not complete yet, was deleted meanwhile, or is unavailable.
+async fn copy_file(
+    admin: &AdminClient,
+    copy: &FileStore,
+    (file, with_bucket): (Uuid, bool),
+    done: &mut Mirrored,
+) -> Result<bool, MirrorError> {
+    let mut frames = match admin.copy_file(file, with_bucket).await {
+        Err(error @ AdminError::Refused { .. }) => {
+            done.incomplete |= error.has_code(ErrorCode::Unavailable);
+            return Ok(false);
+        }
+        frames => frames?,
+    };
+    let cut = || MirrorError::CutShort(file);
+    let facts = copy.opened_facts(file, &frames.next().await?.ok_or_else(cut)?)?;
+    copy.remove(file)?;
+    copy.begin(file, &FileFacts { is_whole: false, in_bucket: false, ..facts.clone() })?;
+    let mut at = 0;
+    while let Some(frame) = frames.next().await? {
+        if frame.is_empty() {
+            let whole = if facts.in_bucket { copy.offloaded(file)? } else { copy.finish(file)? };
+            whole.then_some(()).ok_or_else(cut)?;
+            done.copied += 1;
+            done.bytes += if facts.in_bucket { 0 } else { facts.size };
+            return Ok(true);
+        }
+        let part = SealedPart::of_bytes(&frame).ok_or_else(cut)?;
+        copy.put(file, at, &part, PartFor::Growth)?;
+        at += FILE_PART_BYTES as u64;
+    }
+    Err(cut())
+}
+
+/// Copies files to the directory of a node that was never started. The node passes them on to the other nodes.
+pub(crate) fn restore_files(from: &Path, data_dir: &Path) -> io::Result<u64> {
+    let mut files = 0;
+    let to = data_dir.join("files");
+    std::fs::create_dir_all(&to)?;
+    for batch in std::fs::read_dir(from)? {
+        let batch = batch?;
+        let target = to.join(batch.file_name());
+        std::fs::create_dir_all(&target)?;
+        for file in std::fs::read_dir(batch.path())? {
+            let file = file?;
+            std::fs::copy(file.path(), target.join(file.file_name()))?;
+            files += u64::from(file.path().extension().is_some_and(|end| end == "about"));
+        }
+    }
+    Ok(files)
+}

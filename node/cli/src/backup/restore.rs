@@ -1,0 +1,419 @@
+//! Creates a new cluster from a backup, with any number of nodes. Each node gets every shard as it was cut. The cluster
+//! has a new id, certificate authority, node keys and admin token, but the old cluster key and the old public keys of
+//! apps.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::{SystemTime, UNIX_EPOCH};
+
+use chat::app::AppCommand;
+use chat::command::{ClusterCommand, Command, EntryBatch, ListChange, UserCommand};
+use chat::erasure::ErasureStep;
+use chat::ids::{AppId, KeyId, NodeId, ShardId, UserId};
+use chat::limits::{APPS, RESTORED_LIST_ENTRIES};
+use chat::state::memory::MemoryState;
+use chat::state::outside::{self, OutsideKind, OutsideLink};
+use chat::state::record::ClusterSettings;
+use chat::state::{query, relist};
+use chat::webhook::WebhookCommand;
+use cluster::{RestoredShard, RestoredView};
+use storage::backup::{Backup, BackupError, BackupGap, Staging};
+use storage::vault::VaultContents;
+use storage::{Engine, OpenError, SnapshotChunk, StorageError, WordSealer, hex};
+
+use node_base::config::{ConfigError, NodeConfig, SecretError};
+use node_control::init::{self, AppOrigin, ClusterLayout, Created, InitError, InitOptions, Origin};
+use node_control::push_credentials::switched_off;
+use node_control::saved_settings::SavedSettings;
+
+use super::settings::{RestoredSettings, restore_settings};
+
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum BackupRestoreError {
+    #[error("the backup has {found} shards; a cluster made from it must have as many, not {asked}")]
+    Shards { found: u16, asked: u16 },
+    #[error(transparent)]
+    Backup(#[from] BackupError),
+    #[error(transparent)]
+    Init(#[from] InitError),
+    #[error("cannot use the new node's directory")]
+    Config(#[from] ConfigError),
+    #[error("cannot use the new node's keys")]
+    Keys(#[from] SecretError),
+    #[error("cannot open the data directory of node {node}")]
+    Open { node: NodeId, source: OpenError },
+    #[error("node {node}: shard {shard} differs from the backup: {what}")]
+    Differs { node: NodeId, shard: ShardId, what: String },
+    #[error("the backup is empty: its metadata shard has no settings")]
+    NoSettings,
+    #[error("the copy of user keys has generation {found}, but the backup needs {needed}")]
+    OldKeys { found: u32, needed: u32 },
+    #[error("cannot store a shard")]
+    Shard(#[from] cluster::ShardRestoreError),
+    #[error("cannot read a restored shard")]
+    Read(#[from] StorageError),
+    #[error("cannot write the settings")]
+    Settings(#[source] std::io::Error),
+    #[error("the system gives no random bytes")]
+    Random(#[from] getrandom::Error),
+    #[error("interrupted")]
+    Interrupted,
+}
+
+/// Number of accounts that are read at once.
+const ACCOUNTS_PER_READ: usize = 1_000;
+
+/// Options of a restore.
+#[derive(Clone)]
+pub(crate) struct RestoreOptions {
+    /// User keys, which are not in a backup.
+    pub(crate) vault: VaultContents,
+    /// Options of the new cluster. Its number of shards must be that of the backup.
+    pub(crate) init: InitOptions,
+    /// Creates new signing keys for apps, because the old ones are lost or known to others.
+    pub(crate) new_app_keys: bool,
+    /// The settings of the old nodes, if the backup has them.
+    pub(crate) settings: Option<Arc<SavedSettings>>,
+    /// The old cluster does not run any more, so the new one may reach the same people and systems.
+    pub(crate) old_is_gone: bool,
+}
+
+/// Result of a restore.
+#[derive(Debug)]
+pub(crate) struct RestoredCluster {
+    pub(crate) created: Created,
+    pub(crate) stream_epoch: u32,
+    /// Corrected entries of conversation lists. They were on their way between shards when the shards were cut.
+    pub(crate) repaired_list_entries: usize,
+    /// Messages that the backup lacks. Each is replaced by an event without a body.
+    pub(crate) missing_messages: usize,
+    /// Number of destroyed keys in the backup's ledger. They are removed even if the copy of user keys still has them.
+    pub(crate) destroyed_keys: u64,
+    /// Apps whose signing keys are not in the new cluster's directory.
+    pub(crate) apps_without_key: Vec<String>,
+    /// Disabled links to people and systems outside.
+    pub(crate) disabled_links: Vec<OutsideLink>,
+    /// `None` if the backup has no settings.
+    pub(crate) settings: Option<RestoredSettings>,
+}
+
+/// Messages that a backup lacks, by shard. [`Backup::verify`] finds them.
+pub(crate) type Gaps = BTreeMap<ShardId, Vec<BackupGap>>;
+
+/// Creates the cluster. The directory is complete on return, and absent after an error. `on_node_done` is called after
+/// each node.
+pub(crate) fn restore(
+    backup: &Backup,
+    gaps: &Gaps,
+    options: &RestoreOptions,
+    interrupted: &AtomicBool,
+    on_node_done: impl Fn(NodeId, u16),
+) -> Result<RestoredCluster, BackupRestoreError> {
+    let found = backup.manifest().shards;
+    if options.init.shards != found {
+        return Err(BackupRestoreError::Shards { found, asked: options.init.shards });
+    }
+    let meta = metadata(backup)?;
+    let settings = query::cluster_settings(&meta).unwrap_or_else(|never| match never {});
+    let settings = settings.ok_or(BackupRestoreError::NoSettings)?;
+    let (vault, destroyed_keys) = destroy_erased_keys(&meta, options.vault.clone())?;
+    let origin = Origin { cluster_key: backup.cluster_key()?, vault, apps: apps(&meta, options.new_app_keys)? };
+    let staging = Staging::begin(&options.init.dir)?;
+    let created = init::create_from(staging.dir(), &options.init, &origin)?;
+    let mut work = RestoreWork {
+        backup,
+        gaps,
+        layout: &created.layout,
+        members: (1..=NodeId::from(options.init.nodes)).collect(),
+        interrupted,
+    };
+    let words = WordSealer::new(&origin.cluster_key);
+    let links =
+        outside::switch_off(&meta, |sealed| switched_off(&words, sealed)).unwrap_or_else(|never| match never {});
+    let mut changes = replace_keys(&meta, &origin.apps);
+    let disabled_links = match options.old_is_gone {
+        true => {
+            changes.extend(links.iter().filter_map(enable_webhook));
+            Vec::new()
+        }
+        false => links,
+    };
+    for link in &disabled_links {
+        changes.extend(link.commands.iter().map(|command| app_command(&link.app, command.clone())));
+    }
+    let follow_up = work.restore_first_node(|views| {
+        let erasures = repeat_erasures(views, &meta, &origin.vault)?;
+        follow_up(views, &settings, &created, changes, erasures)
+    })?;
+    on_node_done(1, options.init.nodes);
+    for node in 2..=NodeId::from(options.init.nodes) {
+        work.restore_node(node, &follow_up.batches)?;
+        on_node_done(node, options.init.nodes);
+    }
+    let configs: Vec<_> = (1..=NodeId::from(options.init.nodes)).map(|node| created.layout.config(node)).collect();
+    let settings = options.settings.as_ref().map(|saved| restore_settings(saved, &configs, options.old_is_gone));
+    let settings = settings.transpose().map_err(BackupRestoreError::Settings)?;
+    staging.commit()?;
+    let created = Created { layout: ClusterLayout::new(&options.init.dir), ..created };
+    let apps_without_key = origin.apps.into_iter().filter(|app| app.private.is_none()).map(|app| app.app).collect();
+    let missing_messages = gaps.values().map(Vec::len).sum();
+    let FollowUp { stream_epoch, repaired_list_entries, .. } = follow_up;
+    Ok(RestoredCluster {
+        created,
+        stream_epoch,
+        repaired_list_entries,
+        missing_messages,
+        destroyed_keys,
+        apps_without_key,
+        disabled_links,
+        settings,
+    })
+}
+
+/// [`ClusterCommand::Restored`] disables all webhooks. This enables one again.
+fn enable_webhook(link: &OutsideLink) -> Option<Command> {
+    let OutsideKind::Webhook(id) = &link.kind else { return None };
+    let command = WebhookCommand::Switch { off: None };
+    Some(app_command(&link.app, AppCommand::Webhook { id: id.clone(), command }))
+}
+
+fn app_command(app: &AppId, command: AppCommand) -> Command {
+    Command::Cluster(ClusterCommand::App { app: app.clone(), command })
+}
+
+/// Reads the small state of the metadata shard, with settings and apps.
+fn metadata(backup: &Backup) -> Result<MemoryState, BackupRestoreError> {
+    let mut meta = MemoryState::default();
+    let Some(mut reader) = backup.shard(ShardId::META) else { return Ok(meta) };
+    while let Some(chunk) = reader.next_chunk()? {
+        if let SnapshotChunk::State(pairs) = chunk {
+            meta.write(pairs.into_iter().map(|(key, value)| (key, Some(value))));
+        }
+    }
+    Ok(meta)
+}
+
+/// Removes the keys that the backup's ledger lists as destroyed, and returns their number. Erased data stays unreadable
+/// with any copy of the keys.
+fn destroy_erased_keys(
+    meta: &MemoryState,
+    mut vault: VaultContents,
+) -> Result<(VaultContents, u64), BackupRestoreError> {
+    let ledger = query::ledger_head(meta).unwrap_or_else(|never| match never {});
+    let found = vault.newest();
+    let needed = ledger.generation;
+    if found < needed {
+        return Err(BackupRestoreError::OldKeys { found, needed });
+    }
+    let subjects = query::ledger(meta, 0, usize::MAX).unwrap_or_else(|never| match never {});
+    subjects.into_iter().for_each(|subject| _ = vault.destroy(subject));
+    Ok((vault, ledger.length))
+}
+
+fn apps(meta: &MemoryState, new_keys: bool) -> Result<Vec<AppOrigin>, InitError> {
+    let known = query::apps(meta, APPS).unwrap_or_else(|never| match never {});
+    let origin = |(app, known): (AppId, chat::state::record::App)| {
+        if new_keys {
+            return Some(AppOrigin::new(app.as_str()));
+        }
+        // An app without a key needs no configuration, because the metadata shard has it.
+        let public = known.token_keys.into_iter().next()?.pem;
+        Some(Ok(AppOrigin { app: app.to_string(), public, private: None }))
+    };
+    known.into_iter().filter_map(origin).collect()
+}
+
+/// If apps get new keys, the old keys of their users' tokens and of their backends are removed.
+fn replace_keys(meta: &MemoryState, apps: &[AppOrigin]) -> Vec<Command> {
+    let mut commands = Vec::new();
+    for origin in apps.iter().filter(|origin| origin.private.is_some()) {
+        let Ok(app) = AppId::new(origin.app.as_str()) else { continue };
+        let known = query::app(meta, &app).unwrap_or_else(|never| match never {});
+        let token_keys = known.into_iter().flat_map(|known| known.token_keys);
+        let api_keys = chat::state::apps::api_keys(meta, &app).unwrap_or_else(|never| match never {});
+        let removed = token_keys.map(|key| AppCommand::RemoveTokenKey { id: key.id });
+        let revoked = api_keys.into_iter().map(|(id, _)| AppCommand::RevokeApiKey { id });
+        let id = KeyId::new("config").expect("it is a valid id");
+        let added = AppCommand::AddTokenKey { id, pem: origin.public.clone() };
+        commands.extend(removed.chain(revoked).chain([added]).map(|command| app_command(&app, command)));
+    }
+    commands
+}
+
+/// Log entries that follow the cuts, equal on every node.
+struct FollowUp {
+    batches: BTreeMap<ShardId, Vec<EntryBatch>>,
+    stream_epoch: u32,
+    repaired_list_entries: usize,
+}
+
+fn follow_up(
+    views: &[RestoredView],
+    settings: &ClusterSettings,
+    created: &Created,
+    changes: Vec<Command>,
+    erasures: Vec<(ShardId, Command)>,
+) -> Result<FollowUp, BackupRestoreError> {
+    let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
+    let time_ms = u64::try_from(now.as_millis()).unwrap_or(u64::MAX).max(settings.founded_ms);
+    let batch = |command| EntryBatch { time_ms, commands: vec![command] };
+    let stream_epoch = new_epoch(settings.stream_epoch)?;
+    let nodes = (1..).zip(&created.addresses).map(|(node, at)| (node, at.peer.to_string())).collect();
+    let restored = ClusterCommand::Restored { cluster: created.cluster.clone(), stream_epoch, nodes };
+    let first: Vec<EntryBatch> = [Command::Cluster(restored)].into_iter().chain(changes).map(batch).collect();
+    let mut batches = BTreeMap::from([(ShardId::META, first)]);
+    let mut repaired_list_entries = 0;
+    let mut homes: BTreeMap<ShardId, Vec<ListChange>> = BTreeMap::new();
+    for (home, entry) in relist::find_repairs(views)? {
+        homes.entry(home).or_default().push(entry);
+        repaired_list_entries += 1;
+    }
+    for (home, entries) in homes {
+        let entries = entries.chunks(RESTORED_LIST_ENTRIES).map(<[ListChange]>::to_vec);
+        batches.insert(home, entries.map(|entries| batch(Command::ListsRestored { entries })).collect());
+    }
+    for (home, command) in erasures {
+        batches.entry(home).or_default().push(batch(command));
+    }
+    Ok(FollowUp { batches, stream_epoch, repaired_list_entries })
+}
+
+/// Users who were erased after the backup was made have an account in it, but no key. They are erased again before a
+/// login as them is possible.
+fn repeat_erasures(
+    views: &[RestoredView],
+    meta: &MemoryState,
+    vault: &VaultContents,
+) -> Result<Vec<(ShardId, Command)>, BackupRestoreError> {
+    let mut erasures = Vec::new();
+    for (app, _) in query::apps(meta, APPS).unwrap_or_else(|never| match never {}) {
+        for (home, view) in (0..).map(ShardId).zip(views) {
+            let mut after: Option<UserId> = None;
+            loop {
+                let page = chat::state::apps::accounts(view, &app, after.as_ref(), ACCOUNTS_PER_READ)?;
+                after = page.items.last().map(|(user, _)| user.clone());
+                let users = page.items.into_iter().map(|(user, _)| user);
+                let lost = users.filter(|user| !vault.has_any(&[vault.subject(app.as_str(), Some(user.as_str()))]));
+                let command = UserCommand::Erase { step: ErasureStep::Again };
+                let erase = |user| Command::User { app: app.clone(), user, command: command.clone() };
+                erasures.extend(lost.map(|user| (home, erase(user))));
+                if !page.more {
+                    break;
+                }
+            }
+        }
+    }
+    Ok(erasures)
+}
+
+/// Returns an epoch that no client has seen, not even from an earlier restore of the same backup.
+fn new_epoch(before: u32) -> Result<u32, getrandom::Error> {
+    loop {
+        let epoch = getrandom::u32()? >> 1;
+        if epoch > 1 && epoch != before {
+            return Ok(epoch);
+        }
+    }
+}
+
+struct RestoreWork<'a> {
+    backup: &'a Backup,
+    gaps: &'a Gaps,
+    layout: &'a ClusterLayout,
+    members: BTreeSet<NodeId>,
+    interrupted: &'a AtomicBool,
+}
+
+impl RestoreWork<'_> {
+    /// Fills node 1. `build` creates the entries that follow the cuts.
+    fn restore_first_node(
+        &mut self,
+        build: impl FnOnce(&[RestoredView]) -> Result<FollowUp, BackupRestoreError>,
+    ) -> Result<FollowUp, BackupRestoreError> {
+        let (engine, shards) = self.install(1)?;
+        let views = shards.iter().map(RestoredShard::view).collect::<Result<Vec<_>, _>>()?;
+        let follow_up = build(&views)?;
+        drop(views);
+        self.finish_node(1, engine, shards, &follow_up.batches)?;
+        Ok(follow_up)
+    }
+
+    fn restore_node(
+        &mut self,
+        node: NodeId,
+        batches: &BTreeMap<ShardId, Vec<EntryBatch>>,
+    ) -> Result<(), BackupRestoreError> {
+        let (engine, shards) = self.install(node)?;
+        self.finish_node(node, engine, shards, batches)
+    }
+
+    fn open(&self, node: NodeId) -> Result<Engine, BackupRestoreError> {
+        let config = NodeConfig::load(&self.layout.config(node))?;
+        let options = config.storage_options(&config.load_keys()?);
+        Engine::open(options).map_err(|source| BackupRestoreError::Open { node, source })
+    }
+
+    /// Installs every shard as it was cut.
+    fn install(&self, node: NodeId) -> Result<(Engine, Vec<RestoredShard>), BackupRestoreError> {
+        let engine = self.open(node)?;
+        let mut shards = Vec::new();
+        for shard in (0..=self.backup.manifest().shards).map(ShardId) {
+            let Some(mut reader) = self.backup.shard(shard) else { continue };
+            let position = reader.position();
+            let mut broken = None;
+            let next = || {
+                if self.interrupted.load(Ordering::Relaxed) {
+                    broken = Some(BackupRestoreError::Interrupted);
+                    return Err(StorageError::Source { reason: "interrupted".to_owned() });
+                }
+                reader.next_chunk().map_err(|error| {
+                    let reason = error.to_string();
+                    broken = Some(error.into());
+                    StorageError::Source { reason }
+                })
+            };
+            let installed = RestoredShard::install(&engine, shard, position, &self.members, next);
+            if let Some(why) = broken {
+                return Err(why);
+            }
+            let installed = installed?;
+            let digest = hex(&installed.digest()?.digest);
+            if digest != reader.manifest().digest {
+                return Err(BackupRestoreError::Differs { node, shard, what: format!("its digest is {digest}") });
+            }
+            if let Some(gaps) = self.gaps.get(&shard) {
+                installed.fill(gaps)?;
+            }
+            shards.push(installed);
+        }
+        Ok((engine, shards))
+    }
+
+    /// Appends the entries that follow the cuts, closes the data directory, and checks that they were stored.
+    fn finish_node(
+        &self,
+        node: NodeId,
+        engine: Engine,
+        shards: Vec<RestoredShard>,
+        batches: &BTreeMap<ShardId, Vec<EntryBatch>>,
+    ) -> Result<(), BackupRestoreError> {
+        for (shard, restored) in (0..).map(ShardId).zip(&shards) {
+            restored.follow(batches.get(&shard).map_or(&[], Vec::as_slice))?;
+        }
+        drop(shards);
+        engine.close();
+        let engine = self.open(node)?;
+        for (shard, cut) in (0..).map(ShardId).zip(&self.backup.manifest().cuts) {
+            let log = engine.log(shard)?;
+            let last = cut.index + batches.get(&shard).map_or(0, Vec::len) as u64;
+            let found = (log.bounds().last, log.committed()?);
+            let index = |position: Option<storage::LogPosition>| position.map_or(0, |position| position.index);
+            if index(found.0) != last || last > cut.index && index(found.1) != last {
+                return Err(BackupRestoreError::Differs { node, shard, what: format!("its log ends at {found:?}") });
+            }
+        }
+        engine.close();
+        Ok(())
+    }
+}

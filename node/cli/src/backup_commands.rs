@@ -1,0 +1,332 @@
+//! `campanile backup`.
+
+use std::path::Path;
+use std::time::Instant;
+
+use serde_json::json;
+use storage::backup::{Backup, BackupError, BackupKey, BackupManifest, FileDamage, VerifiedBackup};
+
+use super::args::NodesArgs;
+use super::backup_args::{BackupCommand, BackupVerifyArgs, CreateArgs, FilesArgs, KeyCommand};
+use super::backup_note::note_backup;
+use super::cluster_status::{admin_failure, bytes, client_from_config, targets};
+use super::output::{eprint, print, print_json, print_result, table};
+use super::{
+    Code, CommandFailure, Exit, backup_drill, backup_lacks, backup_restore, backup_run, load_config, load_keys,
+    read_secret,
+};
+use crate::backup::{self, BackupParts, CreateError, CreateProgress, CreatedBackup, MirrorError, Mirrored};
+use node_base::config::NodeConfig;
+use node_base::quoting::shell_quoted;
+use node_control::backups::BackupPart;
+use node_control::client::{AdminClient, AdminError};
+use node_control::init::ClusterLayout;
+
+pub(super) async fn run(command: BackupCommand) -> Result<(), CommandFailure> {
+    match command {
+        BackupCommand::Run(args) => backup_run::run(args).await,
+        BackupCommand::Create(args) => create(args).await,
+        BackupCommand::Files(args) => files(args).await,
+        BackupCommand::Verify(args) => run_blocking(move || verify(&args)).await,
+        BackupCommand::Restore(args) => backup_restore::run(args).await,
+        BackupCommand::Drill(args) => backup_drill::run(args).await,
+        BackupCommand::Key(KeyCommand::New { file }) => new_key(&file),
+    }
+}
+
+pub(super) async fn run_blocking<T: Send + 'static>(
+    work: impl FnOnce() -> Result<T, CommandFailure> + Send + 'static,
+) -> Result<T, CommandFailure> {
+    let join_failure =
+        |error: tokio::task::JoinError| CommandFailure::new(Code::Backup, Exit::Failed, error.to_string());
+    tokio::task::spawn_blocking(work).await.map_err(join_failure)?
+}
+
+fn new_key(file: &Path) -> Result<(), CommandFailure> {
+    BackupKey::generate().save(file).map_err(|error| CommandFailure::unwritable(file, &error))?;
+    print(format_args!(
+        "the backup key is in {}\nstore it in two places, apart from the backups: without it a backup cannot be read\n\
+         next: campanile backup run --config FILE --key {} --to DIR",
+        file.display(),
+        shell_quoted(file.display())
+    ));
+    Ok(())
+}
+
+pub(super) fn load_key(file: &Path) -> Result<BackupKey, CommandFailure> {
+    if !file.exists() {
+        return Err(CommandFailure::new(
+            Code::File,
+            Exit::Configuration,
+            format!("there is no backup key {}", file.display()),
+        )
+        .next(format!(
+            "campanile backup key new {} makes one; store it apart from the backups",
+            shell_quoted(file.display())
+        )));
+    }
+    // Fails if other users of the machine can read the file.
+    read_secret(file)?;
+    BackupKey::load(file).map_err(|error| {
+        CommandFailure::new(Code::File, Exit::Configuration, "this is not a backup key").because(&error)
+    })
+}
+
+// --- create ----------------------------------------------------------------------------------------------------------
+
+async fn create(args: CreateArgs) -> Result<(), CommandFailure> {
+    let key = load_key(&args.key)?;
+    let (config, admin) = reachable_source(&args).await?;
+    let keys = load_keys(&config)?;
+    let begun = Instant::now();
+    let quiet = args.json;
+    let progress = |progress: CreateProgress<'_>| match progress {
+        CreateProgress::Copied { shard, shards } if !quiet => eprint(format_args!("shard {shard} of {shards}")),
+        CreateProgress::Retry { error } if !quiet => eprint(format_args!("{error}; retrying")),
+        _ => {}
+    };
+    let creating = backup::create(&admin, &config.cluster.id, &keys.cluster, &key, &args.to, progress);
+    let created = tokio::select! {
+        created = creating => created,
+        _ = tokio::signal::ctrl_c() => return Err(interrupted()),
+    };
+    let CreatedBackup { manifest, gaps, with_files } = created.map_err(|error| create_failure(&error))?;
+    if gaps.is_empty() {
+        note_backup(&admin, [BackupPart::Messages]).await;
+    }
+    if args.json {
+        let mut output = summary(&manifest, &args.to);
+        output["missing"] = backup_lacks::as_json(&gaps);
+        output["messages_with_files"] = json!(with_files);
+        print_json(&output);
+    } else {
+        print(cuts(&manifest));
+        print(format_args!(
+            "\nbackup {} of cluster {} is in {}: {:.1} MiB in {:.1} s\n{}\
+             next: campanile backup verify {} --key {}, then move it off this machine; keep the key elsewhere",
+            manifest.backup,
+            manifest.cluster,
+            args.to.display(),
+            mebibytes(manifest.bytes()),
+            begun.elapsed().as_secs_f64(),
+            files_hint(&args, with_files),
+            shell_quoted(args.to.display()),
+            shell_quoted(args.key.display())
+        ));
+    }
+    backup_lacks::failure_of_new(&gaps).map_or(Ok(()), Err)
+}
+
+/// Reminds the operator to copy the files of messages, because a backup does not have them.
+fn files_hint(args: &CreateArgs, with_files: u64) -> String {
+    if with_files == 0 {
+        return String::new();
+    }
+    let config = match (&args.config, &args.dir) {
+        (None, Some(dir)) => ClusterLayout::new(dir).config(1),
+        (config, _) => config.clone().unwrap_or_default(),
+    };
+    format!(
+        "the files of {} are not in it, copy them, too: campanile backup files --config {} --to {}\n",
+        backup_lacks::message_count(with_files),
+        shell_quoted(config.display()),
+        shell_quoted(args.to.with_file_name("files").display())
+    )
+}
+
+/// Returns a node that answers, and the configuration with the keys that decrypt its data.
+async fn reachable_source(args: &CreateArgs) -> Result<(NodeConfig, AdminClient), CommandFailure> {
+    let dir = args.dir.clone();
+    let config = args.config.clone();
+    let token_file = args.token_file.clone();
+    let nodes = NodesArgs { dir, config, admin: None, ca: None, token_file };
+    let config = match (&args.config, &args.dir) {
+        (Some(config), _) => load_config(config)?,
+        (None, Some(dir)) => load_config(&ClusterLayout::new(dir).config(1))?,
+        (None, None) => return Err(CommandFailure::new(Code::Argument, Exit::Usage, "no node to ask")),
+    };
+    let mut last_error: Option<AdminError> = None;
+    for (_, admin) in targets(&nodes)? {
+        match admin.status().await {
+            Ok(_) => return Ok((config, admin)),
+            Err(error) => last_error = Some(error),
+        }
+    }
+    Err(last_error
+        .map_or_else(|| CommandFailure::new(Code::Argument, Exit::Usage, "no node to ask"), CommandFailure::from))
+}
+
+/// Updates a copy of the files of messages.
+async fn files(args: FilesArgs) -> Result<(), CommandFailure> {
+    let config = load_config(&args.config)?;
+    let keys = load_keys(&config)?;
+    let (_, admin) = client_from_config(&args.config, args.token_file.as_deref())?;
+    let done =
+        backup::mirror(&admin, &keys.cluster, &args.to, !args.without_bucket).await.map_err(|error| match error {
+            MirrorError::Admin(error) => admin_failure(&error),
+            error => CommandFailure::new(Code::Backup, Exit::Failed, error.to_string())
+                .because(&error)
+                .next("run the same command again: it continues where this one stopped"),
+        })?;
+    let Mirrored { files, copied, bytes: size, removed, incomplete } = done;
+    if !incomplete {
+        note_backup(&admin, [BackupPart::Files]).await;
+    }
+    let result =
+        json!({ "files": files, "copied": copied, "bytes": size, "removed": removed, "complete": !incomplete });
+    print_result(args.json, &result, || {
+        let next = match incomplete {
+            true => "not all nodes were reached, so files may be missing: run it again when all are running",
+            false => "next: campanile backup create --help",
+        };
+        let to = args.to.display();
+        format!("{to} has {files} files: {copied} new ones ({}), {removed} removed\n{next}", bytes(size))
+    })
+}
+
+pub(super) fn create_failure(error: &CreateError) -> CommandFailure {
+    match error {
+        CreateError::Admin(error) => admin_failure(error),
+        CreateError::Backup(error) => backup_failure(error),
+        CreateError::OtherCluster { .. } => CommandFailure::new(Code::Argument, Exit::Configuration, error.to_string()),
+        CreateError::Failed { .. }
+        | CreateError::CutShort { .. }
+        | CreateError::NoNodeReached { .. }
+        | CreateError::Behind { .. }
+        | CreateError::MissingTexts { .. } => CommandFailure::new(Code::Backup, Exit::Failed, error.to_string())
+            .detail("nothing is left behind")
+            .next("check that node's log, then try again, or name another node with --config"),
+    }
+}
+
+pub(super) fn summary(manifest: &BackupManifest, dir: &Path) -> serde_json::Value {
+    let cuts = manifest.cuts.iter().map(|cut| {
+        json!({
+            "shard": cut.shard, "index": cut.index, "term": cut.term, "digest": cut.digest, "records": cut.records,
+            "log_records": cut.log_records, "bytes": cut.bytes,
+        })
+    });
+    let cuts = cuts.collect::<Vec<_>>();
+    json!({
+        "backup": manifest.backup, "cluster": manifest.cluster, "created": manifest.created, "dir": dir,
+        "bytes": manifest.bytes(), "shards": cuts,
+    })
+}
+
+pub(super) fn cuts(manifest: &BackupManifest) -> String {
+    let mut rows =
+        vec![["shard", "index", "term", "records", "log records", "MiB", "digest"].map(str::to_owned).to_vec()];
+    for cut in &manifest.cuts {
+        rows.push(vec![
+            chat::ids::ShardId(cut.shard).to_string(),
+            cut.index.to_string(),
+            cut.term.to_string(),
+            cut.records.to_string(),
+            cut.log_records.to_string(),
+            format!("{:.1}", mebibytes(cut.bytes)),
+            cut.digest.get(..16).unwrap_or(&cut.digest).to_owned(),
+        ]);
+    }
+    table(&rows)
+}
+
+pub(super) fn mebibytes(bytes: u64) -> f64 {
+    bytes as f64 / 1_048_576.0
+}
+
+// --- verify ----------------------------------------------------------------------------------------------------------
+
+fn verify(args: &BackupVerifyArgs) -> Result<(), CommandFailure> {
+    let key = args.key.as_deref().map(load_key).transpose()?;
+    let BackupParts { messages: backup, files, .. } = BackupParts::find(&args.backup).or_else(|error| match error {
+        // This says what is wrong with the directory itself.
+        BackupError::None { .. } => Ok(BackupParts::bare(&args.backup)),
+        error => Err(backup_failure(&error)),
+    })?;
+    let (manifest, verified) = examine(&backup, key.as_ref())?;
+    let VerifiedBackup { damages, gaps, messages, with_files } = &verified;
+    if args.json {
+        let damages: Vec<_> =
+            damages.iter().map(|damage| json!({ "file": damage.file, "what": damage.what })).collect();
+        let mut output = summary(&manifest, &backup);
+        output["opened"] = json!(key.is_some());
+        output["damages"] = json!(damages);
+        if key.is_some() {
+            output["messages"] = json!(messages);
+            output["messages_with_files"] = json!(with_files);
+            output["missing"] = backup_lacks::as_json(gaps);
+        }
+        print_json(&output);
+    }
+    if !damages.is_empty() {
+        return Err(damaged(damages));
+    }
+    if let Some(missing) = backup_lacks::failure(gaps) {
+        return Err(missing);
+    }
+    if !args.json {
+        print(cuts(&manifest));
+        let checked = match key {
+            Some(_) => {
+                format!("every chunk decrypts, all shards match their digests, and {messages} messages are complete")
+            }
+            None => "every file matches its checksum; --key also checks the content".to_owned(),
+        };
+        let files_note = match (&key, with_files) {
+            (Some(_), 0) => String::new(),
+            _ if files.is_some() => {
+                "\nthe files of messages are beside it: campanile backup drill tests them, too".to_owned()
+            }
+            (Some(_), count) => {
+                let messages = backup_lacks::message_count(*count);
+                format!("\nthe files of {messages} are not in a backup: campanile backup files copies them")
+            }
+            (None, _) => "\nfiles of messages are not in a backup: campanile backup files copies them".to_owned(),
+        };
+        print(format_args!("\nbackup {} of {} is complete: {checked}{files_note}", manifest.backup, manifest.created));
+    }
+    Ok(())
+}
+
+/// Reads the manifest of a backup and verifies it. Missing messages are found only with the key, and only if no file is
+/// damaged.
+pub(super) fn examine(dir: &Path, key: Option<&BackupKey>) -> Result<(BackupManifest, VerifiedBackup), CommandFailure> {
+    let failure = |error: BackupError| backup_failure(&error);
+    // A wrong key is reported before damage.
+    let opened = key.map(|key| Backup::open(dir, key)).transpose().map_err(failure)?;
+    let (manifest, damages) = Backup::check_files(dir).map_err(failure)?;
+    let verified = match opened {
+        Some(backup) if damages.is_empty() => backup.verify().map_err(failure)?,
+        _ => VerifiedBackup { damages, ..VerifiedBackup::default() },
+    };
+    Ok((manifest, verified))
+}
+
+pub(super) fn damaged(damages: &[FileDamage]) -> CommandFailure {
+    let what = format!("the backup is damaged: {} of its files were changed or are missing", damages.len());
+    damages
+        .iter()
+        .fold(CommandFailure::new(Code::BackupDamaged, Exit::Failed, what), CommandFailure::detail)
+        .next("use another copy, or another backup: a damaged one cannot be restored")
+}
+
+pub(super) fn backup_failure(error: &BackupError) -> CommandFailure {
+    let message = error.to_string();
+    match error {
+        BackupError::Exists { .. } | BackupError::Busy { .. } => {
+            CommandFailure::new(Code::DirectoryExists, Exit::Failed, message).next("name another directory")
+        }
+        BackupError::WrongKey => CommandFailure::new(Code::BackupKey, Exit::Configuration, message),
+        BackupError::None { .. } => CommandFailure::new(Code::File, Exit::Configuration, message)
+            .next("name a backup, or a directory with backups: campanile backup create makes one"),
+        BackupError::Damaged(damage) => damaged(std::slice::from_ref(damage)),
+        BackupError::Manifest { .. } | BackupError::NotABackup { .. } => {
+            CommandFailure::new(Code::BackupDamaged, Exit::Failed, message).next("use another copy, or another backup")
+        }
+        _ => CommandFailure::new(Code::Backup, Exit::Failed, message).because(error),
+    }
+}
+
+pub(super) fn interrupted() -> CommandFailure {
+    CommandFailure::new(Code::Backup, Exit::Failed, "interrupted").detail("nothing is left behind")
+}

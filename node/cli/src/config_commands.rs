@@ -1,0 +1,39 @@
+//! `campanile config check` and `default`.
+
+use std::path::Path;
+
+use serde_json::json;
+
+use super::output::{print_raw, print_result};
+use super::{Code, CommandFailure, Exit, load_config};
+use node_base::config::DEFAULT;
+use node_base::quoting::shell_quoted;
+
+pub(super) fn check(file: &Path, text_only: bool, as_json: bool) -> Result<(), CommandFailure> {
+    let config = load_config(file)?;
+    let problems = if text_only { Vec::new() } else { config.check_files() };
+    if !problems.is_empty() {
+        let message = format!("{} names {} thing(s) that cannot be used", file.display(), problems.len());
+        let failure = CommandFailure::new(Code::ConfiguredFiles, Exit::Configuration, message);
+        let failure = problems.iter().fold(failure, |failure, problem| match &problem.help {
+            Some(help) => failure.detail(format!("{}\n  {help}", problem.message)),
+            None => failure.detail(&problem.message),
+        });
+        return Err(failure.next("campanile cluster init --dir DIR --nodes 3 creates everything that a node needs"));
+    }
+    let members = config.members().len();
+    let result = json!({ "ok": true, "node": config.node.id, "cluster": config.cluster.id, "members": members });
+    print_result(as_json, &result, || {
+        format!(
+            "ok: {} configures node {} of {members}, clients on {}\nnext: campanile node start --config {}",
+            file.display(),
+            config.node.id,
+            config.client.listen,
+            shell_quoted(file.display())
+        )
+    })
+}
+
+pub(super) fn default() {
+    print_raw(DEFAULT);
+}

@@ -1,0 +1,212 @@
+//! `campanile demo`: three real node processes, sample users, and a key that kills a node and counts lost messages.
+//!
+//! - `people`, `team`: users and their conversations. `gateway`: links that open the chat at once.
+//! - `probe`, `ledger`: writers that measure pauses.
+//! - `stage`: the actions of the keys. `report`: their results as text. `keys`: the terminal.
+
+mod gateway;
+mod keys;
+mod ledger;
+mod people;
+mod probe;
+mod report;
+mod stage;
+mod team;
+
+use std::path::{Path, PathBuf};
+use std::time::{Duration, Instant};
+
+use chat::limits;
+use tempfile::TempDir;
+use tokio::signal::unix::{Signal, SignalKind, signal};
+
+use crate::output::print;
+use crate::{Code, CommandFailure, DemoArgs, Exit};
+use gateway::Gateways;
+use keys::{DemoKey, TerminalKeys};
+use node_base::quoting::shell_quoted;
+use node_control::local::{LocalCluster, LocalError};
+use people::{AnyError, DemoUser};
+use probe::ShardProbe;
+use stage::RunningDemo;
+
+const NODES: u16 = 3;
+const READY: Duration = Duration::from_secs(30);
+const STOP: Duration = Duration::from_secs(10);
+const KEYS: &str = "keys: k kills a node (kill -9) · r restarts it · q quits";
+
+pub(crate) async fn run(args: DemoArgs) -> Result<(), CommandFailure> {
+    let start = Instant::now();
+    let home = DemoHome::of(args.dir.as_deref())?;
+    let cluster = open(&home.path, args.port).map_err(|error| failure(&error))?;
+    let mut demo = prepare(cluster, &args, &home, start).await.map_err(|error| failure(error.as_ref()))?;
+    let outcome = run_keys(&mut demo, &args).await;
+    print("ending");
+    demo.cluster.stop_all(STOP).await;
+    if let Some(dir) = &args.dir {
+        print(format_args!(
+            "the data is in {}\nnext: campanile demo --dir {}",
+            home.path.display(),
+            shell_quoted(dir.display())
+        ));
+    }
+    outcome.map_err(|error| failure(error.as_ref()))
+}
+
+/// Directory of the demo's data. A temporary one is removed when this is dropped.
+struct DemoHome {
+    path: PathBuf,
+    temporary: Option<TempDir>,
+}
+
+impl DemoHome {
+    fn of(dir: Option<&Path>) -> Result<Self, CommandFailure> {
+        if let Some(dir) = dir {
+            return Ok(Self { path: dir.to_owned(), temporary: None });
+        }
+        let temporary = tempfile::Builder::new().prefix("campanile-demo-").tempdir().map_err(|error| {
+            CommandFailure::new(Code::Demo, Exit::Failed, "cannot make a temporary directory")
+                .because(&error)
+                .next("campanile demo --dir DIR")
+        })?;
+        Ok(Self { path: temporary.path().join("cluster"), temporary: Some(temporary) })
+    }
+}
+
+/// Opens the cluster in `dir`, or creates it.
+fn open(dir: &Path, port: u16) -> Result<LocalCluster, LocalError> {
+    match LocalCluster::open(dir) {
+        Err(LocalError::NotACluster { .. }) => LocalCluster::init(dir, NODES, limits::SHARDS_DEFAULT, port),
+        opened => opened,
+    }
+}
+
+/// Starts the cluster, and adds users, messages and the probe.
+async fn prepare(
+    mut cluster: LocalCluster,
+    args: &DemoArgs,
+    home: &DemoHome,
+    start: Instant,
+) -> Result<RunningDemo, AnyError> {
+    cluster.start_all()?;
+    cluster.wait_all_ready(READY).await?;
+    let shown = usize::from(args.users);
+    let samples = people::samples(shown.max(people::TEAM));
+    let is_new = people::add_samples(&cluster, &samples).await?;
+    let group = if is_new { Some(team::write_conversations(&cluster, &samples).await?) } else { None };
+    let probe = ShardProbe::start(&cluster).await?;
+    let gateways = Gateways::start(&cluster, group).await?;
+    print(introduction(&cluster, &gateways, &samples[..shown], home, start)?);
+    Ok(RunningDemo::new(cluster, probe))
+}
+
+/// Its lines fit 80 columns, and all of it 24 rows.
+fn introduction(
+    cluster: &LocalCluster,
+    gateways: &Gateways,
+    samples: &[DemoUser],
+    home: &DemoHome,
+    start: Instant,
+) -> Result<String, LocalError> {
+    let nodes = cluster.nodes();
+    let mut links = String::new();
+    let mut logins = String::new();
+    for (DemoUser { user, password, .. }, (index, node)) in samples.iter().zip(nodes.iter().enumerate().cycle()) {
+        links += &format!("  node {node}   {}\n", gateways.link(index, user));
+        logins += &format!(
+            "  https://{}/#{user}   password {password}   (node {node})\n",
+            cluster.config(*node)?.client.listen
+        );
+    }
+    let count = nodes.len();
+    let seconds = start.elapsed().as_secs_f64();
+    let console = cluster.admin_url(nodes[0])?;
+    let dir = shell_quoted(cluster.dir().display());
+    let token = cluster.dir().join("admin.token");
+    let token = token.display();
+    let kept = if home.temporary.is_some() { "removed at the end" } else { "kept" };
+    Ok(format!(
+        "{count} nodes are running, each in its own process; ready in {seconds:.1} s\n\n\
+         Open two of these links, and chat:\n{links}\n\
+         Or log in over TLS. The browser warns once for each node's certificate:\n{logins}\n\
+         console for operators: {console}/\n  its token is in {token}\n\
+         data and logs: {dir} ({kept})\n\
+         status: campanile cluster status --dir {dir}\n"
+    ))
+}
+
+/// Handles keys until a key or a signal ends the demo.
+async fn run_keys(demo: &mut RunningDemo, args: &DemoArgs) -> Result<(), AnyError> {
+    let mut interrupt = signal(SignalKind::interrupt())?;
+    let mut terminate = signal(SignalKind::terminate())?;
+    for key in args.keys.chars() {
+        let key = match key {
+            'k' => DemoKey::Kill,
+            'r' => DemoKey::Revive,
+            _ => DemoKey::Quit,
+        };
+        if !handle_key(demo, key, &mut interrupt, &mut terminate).await? {
+            return Ok(());
+        }
+    }
+    let keys = if args.no_input { None } else { TerminalKeys::open()? };
+    let Some(mut keys) = keys else {
+        if args.keys.is_empty() {
+            print("runs until SIGINT or SIGTERM");
+            wait_for_signal(&mut interrupt, &mut terminate).await;
+        }
+        return Ok(());
+    };
+    print(KEYS);
+    loop {
+        let key = tokio::select! {
+            key = keys.next() => key,
+            () = wait_for_signal(&mut interrupt, &mut terminate) => return Ok(()),
+        };
+        if !handle_key(demo, key, &mut interrupt, &mut terminate).await? {
+            return Ok(());
+        }
+    }
+}
+
+/// Handles a key, unless a signal arrives first. Returns whether the demo continues.
+async fn handle_key(
+    demo: &mut RunningDemo,
+    key: DemoKey,
+    interrupt: &mut Signal,
+    terminate: &mut Signal,
+) -> Result<bool, AnyError> {
+    let done = async {
+        match key {
+            DemoKey::Quit => Ok(None),
+            DemoKey::Other => Ok(Some(KEYS.to_owned())),
+            DemoKey::Kill => {
+                print("k: killing a node, once each node leads its share of the shards");
+                demo.kill().await.map(Some)
+            }
+            DemoKey::Revive => {
+                print("r: restarting the node");
+                demo.revive().await.map(Some)
+            }
+        }
+    };
+    let outcome = tokio::select! {
+        said = done => said?,
+        () = wait_for_signal(interrupt, terminate) => None,
+    };
+    if let Some(text) = &outcome {
+        print(text);
+    }
+    Ok(outcome.is_some())
+}
+
+async fn wait_for_signal(interrupt: &mut Signal, terminate: &mut Signal) {
+    tokio::select! {
+        _ = interrupt.recv() => {}
+        _ = terminate.recv() => {}
+    }
+}
+
+fn failure(error: &(dyn std::error::Error + 'static)) -> CommandFailure {
+    CommandFailure::new(Code::Demo, Exit::Failed, "the demo failed").because(error)
+}

@@ -1,0 +1,78 @@
+//! Checks the age of the backups, like the alerts for Prometheus.
+
+use super::finding::Finding;
+use crate::top::metrics_page::MetricsPage;
+use crate::when::span;
+
+const BACKUPS: &str = "backups";
+/// Older backups cause a warning.
+const AGE_MS_MAX: u64 = 2 * 24 * 3_600 * 1_000;
+/// What a restore cannot do without.
+const PARTS: [&str; 3] = ["messages", "files", "keys"];
+
+/// The program that makes a backup tells all nodes of it. Earlier releases did not: a node then knows only the backups for
+/// which it sent data itself.
+pub(super) fn judge(page: &MetricsPage, uptime_ms: u64, config: &str, now_ms: u64) -> Finding {
+    let age_ms = |at_s: f64| now_ms.saturating_sub((at_s * 1e3) as u64);
+    let next = format!("campanile backup run --config {config} --key backup.key --to DIR makes one with everything");
+    let shards = page.by_label("campanile_backup_timestamp_seconds").map(|(_, at_s)| age_ms(at_s)).max();
+    let known: Vec<(&str, f64)> = page.by_label("campanile_backup_part_timestamp_seconds").collect();
+    let part = |name: &str| known.iter().find(|(part, _)| *part == name).map(|(_, at_s)| age_ms(*at_s));
+    let ages = PARTS.map(|name| (name, if name == "messages" { part(name).or(shards) } else { part(name) }));
+    if ages.iter().all(|(_, age)| age.is_none()) {
+        let found = "this node knows of no backup yet";
+        return if uptime_ms < AGE_MS_MAX {
+            Finding::ok(BACKUPS, found)
+        } else {
+            Finding::warning(BACKUPS, found, next)
+        };
+    }
+    let say = |(name, age): &(&str, Option<u64>)| match age {
+        Some(age) => format!("{name} {} ago", span(*age)),
+        None => format!("{name} never"),
+    };
+    let found = format!("backed up: {}", ages.iter().map(say).collect::<Vec<_>>().join(", "));
+    if ages.iter().all(|(_, age)| age.is_some_and(|age| age < AGE_MS_MAX)) {
+        Finding::ok(BACKUPS, found)
+    } else {
+        Finding::warning(BACKUPS, found, next)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::finding::Severity;
+    use super::*;
+
+    const DAY_MS: u64 = 24 * 3_600 * 1_000;
+
+    fn judged(metrics: &[(&str, u64)], uptime_ms: u64) -> Finding {
+        let line = |(labels, day): &(&str, u64)| format!("campanile_backup_{labels} {}\n", day * DAY_MS / 1_000);
+        let page = MetricsPage::parse(&metrics.iter().map(line).collect::<String>());
+        judge(&page, uptime_ms, "c", 100 * DAY_MS)
+    }
+
+    #[test]
+    fn every_part_that_is_old_or_missing_is_a_warning() {
+        let part = |name, day| (name, day);
+        let messages = "part_timestamp_seconds{part=\"messages\"}";
+        let files = "part_timestamp_seconds{part=\"files\"}";
+        let keys = "part_timestamp_seconds{part=\"keys\"}";
+        let whole = judged(&[part(messages, 99), part(files, 99), part(keys, 99)], 0);
+        assert_eq!(
+            (whole.severity, whole.found.as_str()),
+            (Severity::Ok, "backed up: messages 1 d ago, files 1 d ago, keys 1 d ago")
+        );
+        assert_eq!(judged(&[part(messages, 99), part(files, 90), part(keys, 99)], 0).severity, Severity::Warning);
+        let texts_only =
+            judged(&[part("timestamp_seconds{shard=\"1\"}", 99), part("timestamp_seconds{shard=\"2\"}", 98)], 0);
+        assert_eq!(texts_only.severity, Severity::Warning);
+        assert!(texts_only.found.ends_with("messages 2 d ago, files never, keys never"), "{}", texts_only.found);
+    }
+
+    #[test]
+    fn a_young_node_needs_no_backup_yet() {
+        assert_eq!(judged(&[], DAY_MS).severity, Severity::Ok);
+        assert_eq!(judged(&[], 8 * DAY_MS).severity, Severity::Warning);
+    }
+}

@@ -1,0 +1,121 @@
+//! Checks that only a running node can answer: peers, replicas, backups and the feature level.
+
+use cluster::PeerStatus;
+use node_control::status::{NodeStatus, Readiness, shard_name};
+
+use super::backups;
+use super::finding::Finding;
+use crate::top::answers::NodeAnswers;
+use crate::when::span;
+
+const NODE: &str = "node";
+const PEERS: &str = "other nodes";
+const WRITES: &str = "writes";
+const DATA: &str = "stored data";
+const LEVEL: &str = "feature level";
+
+/// `config` is the configuration's path for suggested commands.
+pub(super) fn judge(answers: &NodeAnswers, config: &str, now_ms: u64) -> Vec<Finding> {
+    let status = &answers.status;
+    let mut findings = readiness(&answers.readiness, status, config);
+    findings.push(writes(status, config));
+    findings.extend(peers(status, config));
+    findings.extend(damage(status, config));
+    findings.push(backups::judge(&answers.page, status.uptime_ms, config, now_ms));
+    findings.push(level(status, config));
+    findings
+}
+
+fn readiness(readiness: &Readiness, status: &NodeStatus, config: &str) -> Vec<Finding> {
+    let next = format!("campanile cluster status --config {config}");
+    let not_ready =
+        readiness.reasons.iter().map(|why| Finding::problem(NODE, "not ready for clients", &next).about(why));
+    let mut findings: Vec<Finding> = not_ready.collect();
+    if findings.is_empty() {
+        let found = format!("ready for clients, up {}, {} connections", span(status.uptime_ms), status.sessions);
+        findings.push(Finding::ok(NODE, found));
+    }
+    findings
+}
+
+fn writes(status: &NodeStatus, config: &str) -> Finding {
+    let next = format!("start the nodes that are away; then run campanile cluster status --config {config}");
+    match status.cluster.stopped_writes() {
+        Some(why) => Finding::problem(WRITES, why, next),
+        None => Finding::ok(WRITES, format!("all {} shards take them", status.cluster.shards.len())),
+    }
+}
+
+fn peers(status: &NodeStatus, config: &str) -> Vec<Finding> {
+    let others = || status.cluster.peers.iter().filter(|peer| peer.node != status.cluster.node);
+    let away = |peer: &PeerStatus| {
+        let next =
+            format!("check whether it is running, and its log; then run campanile cluster status --config {config}");
+        let finding = Finding::problem(PEERS, format!("node {} is not reached", peer.node), next);
+        match &peer.refused {
+            Some(why) => finding.about(why),
+            None => finding,
+        }
+    };
+    let mut findings: Vec<Finding> = others().filter(|peer| !peer.connected).map(away).collect();
+    if findings.is_empty() {
+        findings.push(Finding::ok(
+            PEERS,
+            match others().count() {
+                0 => "none: a failure of this node stops the service".to_owned(),
+                count => format!("{count} of {count} are reached"),
+            },
+        ));
+    }
+    findings
+}
+
+fn damage(status: &NodeStatus, config: &str) -> Vec<Finding> {
+    let next = format!("campanile cluster scrub --config {config}");
+    let shards = status.cluster.shards.iter().filter(|shard| shard.integrity.pending > 0);
+    let damaged = shards.map(|shard| {
+        let found =
+            format!("{} damaged records of {} are not repaired", shard.integrity.pending, shard_name(shard.shard));
+        Finding::problem(DATA, found, &next)
+    });
+    let mut findings: Vec<Finding> = damaged.collect();
+    if findings.is_empty() {
+        findings.push(Finding::ok(DATA, "no damage is known"));
+    }
+    findings
+}
+
+fn level(status: &NodeStatus, config: &str) -> Finding {
+    let level = status.cluster.level;
+    let supported = status.cluster.supported;
+    let releases: Vec<&str> = status.cluster.peers.iter().filter_map(|peer| peer.release.as_deref()).collect();
+    if releases.iter().any(|release| *release != status.version) {
+        let next = "install the same release on every node, one after the other";
+        return Finding::warning(LEVEL, format!("{level}, and the nodes run different releases"), next);
+    }
+    if supported > level {
+        let next = format!("campanile cluster upgrade --config {config}");
+        return Finding::warning(LEVEL, format!("{level}, and every node supports {supported}"), next);
+    }
+    Finding::ok(LEVEL, format!("{level}, the newest that every node supports"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::finding::Severity;
+    use super::*;
+
+    #[test]
+    fn a_node_that_is_away_is_a_problem() {
+        let peer = |node, connected| PeerStatus { node, connected, ..PeerStatus::default() };
+        let status = |peers| {
+            let json = serde_json::json!({ "version": "1", "uptime_ms": 1, "sessions": 0, "storage": {
+                "commits": 0, "records": 0, "bytes_on_disk": 0, "queued": 0, "failed": null },
+                "cluster": "c", "node": 1, "peers": peers, "shards": [] });
+            serde_json::from_value::<NodeStatus>(json).unwrap()
+        };
+        let judge = |others: Vec<PeerStatus>| peers(&status(others), "c")[0].clone();
+        assert_eq!(judge(vec![peer(1, true), peer(2, true)]).found, "1 of 1 are reached");
+        assert_eq!(judge(vec![peer(1, true), peer(2, false)]).severity, Severity::Problem);
+    }
+}

@@ -1,0 +1,83 @@
+//! `campanile user erase | erased | keep`.
+
+use super::erase_args::{EraseArgs, ErasedArgs, UserTarget};
+use super::output::confirm;
+use super::{Code, CommandFailure, Exit, when};
+use node_base::quoting::shell_quoted;
+use node_control::client::url_encode;
+use node_control::privacy::{ErasureInfo, ErasureStage};
+
+pub(super) async fn erase(EraseArgs { target, yes, dry_run }: EraseArgs) -> Result<(), CommandFailure> {
+    let UserTarget { at, app, user } = &target;
+    let admin = at.client()?;
+    if dry_run {
+        return show(&target, &admin.get(&path(&target)).await?);
+    }
+    let question = format!("user {user} of app {app} will be erased; type the user's id to continue: ");
+    if !yes && !confirm(&question, user.as_str()) {
+        return Err(CommandFailure::new(Code::Argument, Exit::Usage, "nothing was changed")
+            .next("--yes confirms without a question"));
+    }
+    show(&target, &admin.post(&path(&target), &()).await?)
+}
+
+pub(super) async fn keep(target: UserTarget) -> Result<(), CommandFailure> {
+    let info = target.at.client()?.delete(&path(&target)).await?;
+    show(&target, &info)
+}
+
+pub(super) async fn erased(ErasedArgs { target, certificate }: ErasedArgs) -> Result<(), CommandFailure> {
+    let info: ErasureInfo = target.at.client()?.get(&path(&target)).await?;
+    if let Some(path) = certificate {
+        let Some(certificate) = &info.certificate else {
+            return Err(CommandFailure::new(
+                Code::Argument,
+                Exit::Unreachable,
+                format!("there is no certificate of {} yet", target.user),
+            )
+            .next(format!(
+                "campanile user erased{} {} shows the current state",
+                target.at.options(),
+                shell_quoted(&target.user)
+            )));
+        };
+        std::fs::write(&path, certificate).map_err(|error| {
+            CommandFailure::new(Code::File, Exit::Failed, format!("cannot write {}", path.display())).because(&error)
+        })?;
+    }
+    show(&target, &info)
+}
+
+fn path(UserTarget { app, user, .. }: &UserTarget) -> String {
+    format!("/v1/privacy/erasures/{app}/{}", url_encode(user.as_str()))
+}
+
+fn show(UserTarget { at, app, user }: &UserTarget, info: &ErasureInfo) -> Result<(), CommandFailure> {
+    at.print(info, || {
+        let keep_until = info.keep_until_ms.map_or_else(String::new, |ms| format!("{} UTC", when::time(ms)));
+        let options = at.options();
+        let user_argument = shell_quoted(user);
+        let (state, next) = match info.stage {
+            ErasureStage::None => (
+                "is not marked for erasure".to_owned(),
+                format!("campanile user erase{options} --app {app} {user_argument}"),
+            ),
+            ErasureStage::Waiting => (
+                format!("can no longer log in, and will be erased after {keep_until}"),
+                format!("campanile user keep{options} --app {app} {user_argument} cancels the erasure"),
+            ),
+            ErasureStage::Held => (
+                "can no longer log in; a legal hold keeps the user's data until it ends".to_owned(),
+                format!("campanile security blocks{options} lists the holds"),
+            ),
+            ErasureStage::Begun => {
+                ("is being erased".to_owned(), format!("campanile user erased{options} --app {app} {user_argument}"))
+            }
+            ErasureStage::Erased => (
+                format!("is erased: {}", info.commitment),
+                format!("campanile user erased{options} --app {app} {user_argument} --certificate FILE"),
+            ),
+        };
+        format!("user {user} of app {app} {state}\nnext: {next}")
+    })
+}

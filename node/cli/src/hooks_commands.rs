@@ -1,0 +1,188 @@
+//! `campanile hooks`.
+
+use std::time::{SystemTime, UNIX_EPOCH};
+
+use chat::webhook::WebhookOff;
+use node_control::webhooks::{AddWebhook, CallResult, CreatedWebhook, Delivery, EventOutcome, Replay, WebhookInfo};
+use serde::Serialize;
+use serde_json::json;
+
+use super::at::AdminTarget;
+use super::hooks_args::{HookTarget, HooksSubcommand};
+use super::output::{print, table};
+use super::{Code, CommandFailure, Exit, hooks_listen, when};
+
+pub(super) async fn run(command: HooksSubcommand) -> Result<(), CommandFailure> {
+    match command {
+        HooksSubcommand::Add { hook: HookTarget { at, app, id }, url, events, texts, own_messages } => {
+            let wanted = AddWebhook { id, url, events, texts, own_messages };
+            let made = at.client()?.add_webhook(&app, &wanted).await?;
+            show_secret(&at, &made)?;
+            if !at.json {
+                if made.own_messages && !own_messages {
+                    print(
+                        "it also gets the messages that the app's backend sent. To leave them out, run campanile cluster \
+                         upgrade, then remove the webhook and add it again",
+                    );
+                }
+                print(format_args!("next: campanile hooks test{} {app} {}", at.options(), made.id));
+            }
+            Ok(())
+        }
+        HooksSubcommand::List { at, app } => {
+            let all: Vec<WebhookInfo> = at.client()?.get(&format!("/v1/apps/{app}/webhooks")).await?;
+            at.print(&all, || {
+                if all.is_empty() {
+                    return format!("app {app} has no webhooks\nnext: campanile hooks add --help");
+                }
+                let is_restored =
+                    |hook: &&WebhookInfo| hook.off.as_ref().is_some_and(|off| off.why == WebhookOff::Restored);
+                let restored = all.iter().filter(is_restored);
+                let next = restored.map(|hook| format!("\nnext: campanile hooks on{} {app} {}", at.options(), hook.id));
+                list(&all) + &next.collect::<String>()
+            })
+        }
+        HooksSubcommand::Test(hook) => call(&hook, "test", &()).await,
+        HooksSubcommand::Deliveries(hook) => {
+            let all: Vec<Delivery> = hook.at.client()?.get(&path(&hook, "/deliveries")).await?;
+            hook.at.print(&all, || deliveries(&all))
+        }
+        HooksSubcommand::Replay { hook, since, conversation, seq } => {
+            let what = match (conversation, seq) {
+                (Some(conversation), Some(seq)) => Replay::Event { conversation, seq },
+                _ => Replay::SinceMs(now_ms().saturating_sub(since.unwrap_or_default())),
+            };
+            call(&hook, "replay", &what).await
+        }
+        HooksSubcommand::Rotate(hook) => {
+            let made = hook.at.client()?.post(&path(&hook, "/secret"), &()).await?;
+            show_secret(&hook.at, &made)
+        }
+        HooksSubcommand::On(hook) => switch(hook, true).await,
+        HooksSubcommand::Off(hook) => switch(hook, false).await,
+        HooksSubcommand::Remove(hook) => {
+            hook.at.client()?.delete::<()>(&path(&hook, "")).await?;
+            show_done(&hook, "is removed")
+        }
+        HooksSubcommand::Listen(args) => hooks_listen::run(args).await,
+    }
+}
+
+fn path(HookTarget { app, id, .. }: &HookTarget, what: &str) -> String {
+    format!("/v1/apps/{app}/webhooks/{id}{what}")
+}
+
+fn show_done(HookTarget { at, app, id }: &HookTarget, what: &str) -> Result<(), CommandFailure> {
+    at.print(&json!({ "done": true }), || format!("webhook {id} of app {app} {what}"))
+}
+
+fn show_secret(at: &AdminTarget, made: &CreatedWebhook) -> Result<(), CommandFailure> {
+    at.print(&json!({ "id": made.id, "secret": *made.secret, "own_messages": made.own_messages }), || {
+        format!("{}\nthis secret signs the calls of webhook {}, and is shown only once", *made.secret, made.id)
+    })
+}
+
+/// Has the node call the webhook. Fails if the receiver did not accept the call, so that scripts notice.
+async fn call(hook: &HookTarget, verb: &str, what: &impl Serialize) -> Result<(), CommandFailure> {
+    let node = hook.at.client()?.patient();
+    let CallResult { taken, answer } = node.post(&path(hook, &format!("/{verb}")), what).await?;
+    if !taken {
+        return Err(CommandFailure::new(Code::Webhook, Exit::Failed, answer));
+    }
+    hook.at.print(&json!({ "taken": taken, "answer": answer }), || format!("accepted: {answer}"))
+}
+
+async fn switch(hook: HookTarget, on: bool) -> Result<(), CommandFailure> {
+    let admin = hook.at.client()?;
+    let path = path(&hook, "/on");
+    if on {
+        admin.post::<()>(&path, &()).await?;
+        return show_done(&hook, "is enabled, and continues where it stopped");
+    }
+    admin.delete::<()>(&path).await?;
+    show_done(&hook, "is disabled; its events are kept for four days")
+}
+
+fn list(all: &[WebhookInfo]) -> String {
+    let titles = ["WEBHOOK", "EVENTS", "TEXTS", "STATE", "ADDRESS", "OWN MESSAGES"];
+    let mut rows = vec![titles.map(str::to_owned).to_vec()];
+    rows.extend(all.iter().map(|hook| {
+        let events = if hook.events.is_empty() { "all".to_owned() } else { hook.events.join(" ") };
+        let yes_or_no = |included: bool| if included { "yes" } else { "no" }.to_owned();
+        let texts = yes_or_no(hook.texts);
+        vec![hook.id.to_string(), events, texts, state(hook), hook.url.clone(), yes_or_no(hook.own_messages)]
+    }));
+    table(&rows)
+}
+
+fn state(hook: &WebhookInfo) -> String {
+    match (&hook.off, hook.failing_since_ms, hook.waiting) {
+        (Some(off), ..) => {
+            let why = match off.why {
+                WebhookOff::ByHand => "by hand",
+                WebhookOff::Failing => "it took nothing for three days",
+                WebhookOff::Gone => "it says it is gone",
+                WebhookOff::Restored => "the cluster was restored",
+            };
+            format!("off since {} {}: {why}", when::day(off.since_ms), when::clock(off.since_ms))
+        }
+        (None, Some(since_ms), waiting) => {
+            format!("failing for {}, {waiting} waiting", when::span(now_ms().saturating_sub(since_ms)))
+        }
+        (None, None, 0) => "up to date".to_owned(),
+        (None, None, waiting) => format!("{waiting} waiting"),
+    }
+}
+
+fn deliveries(all: &[Delivery]) -> String {
+    if all.is_empty() {
+        return "there are no events for this webhook yet".to_owned();
+    }
+    let mut rows =
+        vec![["UTC", "EVENT", "STATE", "CONVERSATION OR USER", "SEQ", "WEBHOOK-ID"].map(str::to_owned).to_vec()];
+    rows.extend(all.iter().map(|delivery| {
+        let state = match delivery.state {
+            EventOutcome::Taken => "taken",
+            EventOutcome::Waiting => "waiting",
+            EventOutcome::Failing => "failing",
+        };
+        let time = format!("{} {}", when::day(delivery.time_ms), when::clock(delivery.time_ms));
+        let conversation =
+            delivery.user.as_ref().map_or_else(|| delivery.conversation.to_string(), ToString::to_string);
+        vec![time, delivery.kind.clone(), state.to_owned(), conversation, delivery.seq.to_string(), delivery.id.clone()]
+    }));
+    table(&rows)
+}
+
+fn now_ms() -> u64 {
+    SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |time| time.as_millis().try_into().unwrap_or(u64::MAX))
+}
+
+#[cfg(test)]
+mod tests {
+    use chat::ids::KeyId;
+    use node_control::webhooks::OffInfo;
+
+    use super::*;
+
+    #[test]
+    fn a_list_says_how_each_webhook_does() {
+        let id = KeyId::new("orders").unwrap();
+        let hook = WebhookInfo {
+            id,
+            url: "https://a.example/x".to_owned(),
+            events: Vec::new(),
+            texts: false,
+            own_messages: false,
+            created_ms: 0,
+            off: None,
+            waiting: 0,
+            failing_since_ms: None,
+        };
+        let off = Some(OffInfo { since_ms: 1_798_761_599_000, why: WebhookOff::Gone });
+        assert_eq!(state(&hook), "up to date");
+        assert_eq!(state(&WebhookInfo { waiting: 3, ..hook.clone() }), "3 waiting");
+        assert_eq!(state(&WebhookInfo { off, ..hook.clone() }), "off since 2026-12-31 23:59:59: it says it is gone");
+        assert!(list(&[hook]).contains("orders   all     no     up to date  https://a.example/x  no"));
+    }
+}

@@ -1,0 +1,170 @@
+//! What a converter has read so far. Sources give their records in any order; the format needs users first, and the
+//! messages of a conversation by time.
+
+use std::collections::BTreeMap;
+
+use chat::group::Role;
+use node_interchange::{GroupLine, UserLine};
+use serde::{Deserialize, Serialize};
+
+use super::omissions::{Omissions, Omitted};
+use super::people::SourcePeople;
+
+#[derive(Debug, Default)]
+pub(crate) struct Draft {
+    /// The name of the source, such as `slack`.
+    pub(crate) source: &'static str,
+    pub(crate) people: SourcePeople,
+    /// By a key that the converter chooses. Entries of a chat that never gets here are dropped.
+    pub(crate) chats: BTreeMap<String, DraftChat>,
+    /// With the keys of their chats. The shell takes them away, so that they do not fill the memory.
+    pub(crate) entries: Vec<(String, DraftEntry)>,
+    pub(crate) omissions: Omissions,
+}
+
+#[derive(Debug, Clone, PartialEq)]
+pub(crate) enum DraftChat {
+    Group { line: Box<GroupLine>, members: BTreeMap<String, Role>, banned: Vec<String> },
+    Private([String; 2]),
+}
+
+#[derive(Debug, Clone, PartialEq)]
+pub(crate) enum DraftEntry {
+    Message(Box<DraftMessage>),
+    Change { message: String, time_ms: u64, change: DraftChange },
+}
+
+/// Users and messages are named by the ids of the source.
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
+pub(crate) struct DraftMessage {
+    pub(crate) id: String,
+    pub(crate) from: String,
+    pub(crate) time_ms: u64,
+    pub(crate) content: DraftContent,
+    pub(crate) files: Vec<DraftFile>,
+    pub(crate) edited_ms: Option<u64>,
+    pub(crate) thread: Option<String>,
+    pub(crate) reply_to: Option<String>,
+    pub(crate) pinned: bool,
+    pub(crate) reactions: Vec<DraftReaction>,
+}
+
+/// The part of a message that an edit replaces.
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
+pub(crate) struct DraftContent {
+    pub(crate) text: String,
+    pub(crate) mentions: Vec<String>,
+    pub(crate) mentions_all: bool,
+    /// The text is about its author, as after `/me`.
+    pub(crate) is_action: bool,
+    /// Latitude and longitude. The text is their label.
+    pub(crate) location: Option<[f64; 2]>,
+}
+
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub(crate) struct DraftReaction {
+    pub(crate) reaction: String,
+    pub(crate) user: String,
+}
+
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
+pub(crate) struct DraftFile {
+    pub(crate) id: String,
+    pub(crate) name: String,
+    pub(crate) media_type: String,
+    pub(crate) width: Option<u32>,
+    pub(crate) height: Option<u32>,
+    /// Where the export may have it.
+    pub(crate) paths: Vec<String>,
+    /// Where it can be downloaded. It may contain a token, and is never shown.
+    pub(crate) url: Option<String>,
+}
+
+/// A later event that changes a message.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub(crate) enum DraftChange {
+    /// With `by`, it counts only if that user is the author.
+    Edit {
+        by: Option<String>,
+        content: DraftContent,
+    },
+    React(DraftReaction),
+    Pin,
+    Delete,
+}
+
+impl DraftContent {
+    pub(crate) fn of(text: impl Into<String>) -> Self {
+        Self { text: text.into(), ..Self::default() }
+    }
+
+    /// Adds a line, unless it is blank.
+    pub(crate) fn add_line(&mut self, line: &str) {
+        if line.trim().is_empty() {
+            return;
+        }
+        if !self.text.is_empty() {
+            self.text.push('\n');
+        }
+        self.text.push_str(line);
+    }
+}
+
+impl Draft {
+    pub(crate) fn new(source: &'static str, people: SourcePeople) -> Self {
+        Self { source, people, ..Self::default() }
+    }
+
+    pub(crate) fn omit(&mut self, why: Omitted, name: &str) {
+        self.omissions.add(why, name, 1);
+    }
+
+    /// Gives a user whom the source does not list a deactivated account, so that their messages are kept. Its id is not
+    /// made of the name: that could be the name of another person here.
+    pub(crate) fn add_unlisted_user(&mut self, id: &str, name: &str) {
+        if self.people.user_id(id).is_none() {
+            let name = if name.is_empty() { id } else { name };
+            let line = UserLine { id: id.to_owned(), name: name.to_owned(), deactivated: true, ..UserLine::default() };
+            self.people.add(line, &format!("{}-{}", self.source, id.to_lowercase()));
+            self.omit(Omitted::UnlistedUser, name);
+        }
+    }
+
+    pub(crate) fn add_group(&mut self, key: &str, line: GroupLine, members: BTreeMap<String, Role>) {
+        members.keys().for_each(|user| self.add_unlisted_user(user, ""));
+        let created_by = line.created_by.clone().filter(|user| self.people.user_id(user).is_some());
+        let line = Box::new(GroupLine { created_by, ..line });
+        self.chats.insert(key.to_owned(), DraftChat::Group { line, members, banned: Vec::new() });
+    }
+
+    pub(crate) fn add_private_chat(&mut self, key: &str, users: [&str; 2]) {
+        let mut users = users.map(str::to_owned);
+        users.sort();
+        users.iter().for_each(|user| self.add_unlisted_user(user, ""));
+        self.chats.insert(key.to_owned(), DraftChat::Private(users));
+    }
+
+    pub(crate) fn add_message(&mut self, chat: &str, message: DraftMessage) {
+        self.add_unlisted_user(&message.from, "");
+        message.reactions.iter().for_each(|reaction| self.add_unlisted_user(&reaction.user, ""));
+        self.entries.push((chat.to_owned(), DraftEntry::Message(Box::new(message))));
+    }
+
+    pub(crate) fn add_change(&mut self, chat: &str, message: &str, time_ms: u64, change: DraftChange) {
+        if let DraftChange::React(reaction) = &change {
+            self.add_unlisted_user(&reaction.user, "");
+        }
+        self.entries.push((chat.to_owned(), DraftEntry::Change { message: message.to_owned(), time_ms, change }));
+    }
+
+    /// The name of a chat for the report.
+    pub(crate) fn chat_name(&self, key: &str) -> String {
+        match self.chats.get(key) {
+            Some(DraftChat::Group { line, .. }) => line.name.clone(),
+            Some(DraftChat::Private([one, other])) => {
+                format!("{} and {}", self.people.name(one), self.people.name(other))
+            }
+            None => key.to_owned(),
+        }
+    }
+}

@@ -1,0 +1,303 @@
+//! Users, rooms and events of Matrix, as the admin API of Synapse gives them.
+//!
+//! That API filters nothing: it also has the messages of erased users, and edits by others than the author.
+
+use std::collections::{BTreeMap, HashMap, HashSet};
+
+use chat::group::{GroupKind, JoinMode, Role, Visibility};
+use node_interchange::{GroupLine, LineTime, UserLine};
+use reqwest::Url;
+use serde_json::Value;
+
+use super::draft::{Draft, DraftChange, DraftChat, DraftContent, DraftFile, DraftMessage, DraftReaction};
+use super::json::LooseValue;
+use super::omissions::Omitted;
+
+/// The power level of moderators.
+const ADMIN_LEVEL: u64 = 50;
+const POLL: &str = "org.matrix.msc3381.poll.start";
+const POLL_TEXT: &str = "org.matrix.msc1767.text";
+
+#[derive(Debug)]
+pub(crate) struct MatrixServer {
+    /// The address below which each file has its server's name and its id.
+    media: Url,
+    erased: HashSet<String>,
+}
+
+#[derive(Debug)]
+pub(crate) struct MatrixRoom {
+    id: String,
+    name: String,
+    /// The names of its present and former members.
+    names: HashMap<String, String>,
+}
+
+/// An address of the homeserver. Each part of the path is escaped.
+pub(crate) fn address(base: &Url, parts: &[&str]) -> Url {
+    let mut url = base.clone();
+    if let Ok(mut path) = url.path_segments_mut() {
+        path.pop_if_empty().extend(parts);
+    }
+    url
+}
+
+impl MatrixServer {
+    /// `versions` is the answer of `/_matrix/client/versions`. Since version 1.11 files need the token.
+    pub(crate) fn new(homeserver: &Url, versions: &Value) -> Self {
+        let media = match versions["versions"].list().iter().any(|version| version == "v1.11") {
+            true => address(homeserver, &["_matrix", "client", "v1", "media", "download"]),
+            false => address(homeserver, &["_matrix", "media", "v3", "download"]),
+        };
+        Self { media, erased: HashSet::new() }
+    }
+
+    /// Adds an account of the homeserver.
+    pub(crate) fn add_user(&mut self, account: &Value, draft: &mut Draft) {
+        let id = account["name"].text();
+        // Older versions have 0 and 1.
+        let has = |flag: &str| account[flag].is_true() || account[flag] == 1;
+        if has("erased") {
+            self.erased.insert(id.to_owned());
+        }
+        let mail = account["threepids"].list().iter().find(|contact| contact["medium"] == "email");
+        let is_program = !account["user_type"].is_null() || !account["appservice_id"].is_null();
+        let line = UserLine {
+            id: id.to_owned(),
+            name: account["displayname"].text().to_owned(),
+            email: mail.map_or("", |mail| mail["address"].text()).to_owned(),
+            deactivated: is_program || ["deactivated", "locked", "suspended", "shadow_banned"].into_iter().any(has),
+            ..UserLine::default()
+        };
+        draft.people.add(line, id.trim_start_matches('@').split(':').next().unwrap_or_default());
+    }
+
+    /// Adds a room by its state events. Returns none for a space, which has rooms instead of messages.
+    pub(crate) fn add_room(&self, id: &str, state: &[Value], draft: &mut Draft) -> Option<MatrixRoom> {
+        let members: Vec<&Value> = state.iter().filter(|event| event["type"] == "m.room.member").collect();
+        let named =
+            |event: &&Value| (event["state_key"].text().to_owned(), event["content"]["displayname"].text().to_owned());
+        let alias = setting(state, "m.room.canonical_alias")["alias"].filled();
+        let name = setting(state, "m.room.name")["name"].filled().or(alias);
+        let mut room = MatrixRoom {
+            id: id.to_owned(),
+            name: name.unwrap_or_default().to_owned(),
+            names: members.iter().map(named).collect(),
+        };
+        if setting(state, "m.room.create")["type"] == "m.space" {
+            draft.omit(Omitted::UnsupportedChat, &format!("{} (space)", room.name));
+            return None;
+        }
+        match members[..] {
+            // The mark of a direct chat is only in the data of the accounts, and clients often lose it.
+            [one, other] if name.is_none() && !is_public(state) => {
+                let users = [one, other].map(|event| event["state_key"].text());
+                users.into_iter().for_each(|user| room.add_remote_user(user, draft));
+                draft.add_private_chat(id, users);
+            }
+            _ => add_group(&room, state, &members, draft),
+        }
+        room.name = draft.chat_name(id);
+        for pin in setting(state, "m.room.pinned_events")["pinned"].list().iter().filter_map(LooseValue::filled) {
+            draft.add_change(id, pin, 0, DraftChange::Pin);
+        }
+        Some(room)
+    }
+
+    pub(crate) fn add_event(&self, room: &MatrixRoom, event: &Value, draft: &mut Draft) {
+        let kind = event["type"].text();
+        let unsigned = &event["unsigned"];
+        let is_removed =
+            unsigned["redacted_because"].is_object() || unsigned["io.element.synapse.soft_failed"].is_true();
+        let is_written = matches!(kind, "m.room.message" | "m.sticker" | POLL);
+        match kind {
+            // The server has already removed the content of what a redaction names.
+            "m.room.redaction" => {}
+            _ if event["state_key"].is_string() => draft.omit(Omitted::SystemMessage, kind),
+            _ if is_removed && is_written => draft.omit(Omitted::DeletedMessage, &room.name),
+            _ if is_removed => {}
+            _ if self.erased.contains(event["sender"].text()) => draft.omit(Omitted::ErasedAuthor, &room.name),
+            "m.room.encrypted" => draft.omit(Omitted::EncryptedMessage, &room.name),
+            _ if is_written || kind == "m.reaction" => {
+                if self.add_written(room, event, draft).is_none() {
+                    draft.omit(Omitted::UnreadableRecord, &room.name);
+                }
+            }
+            _ => draft.omit(Omitted::UnsupportedMessage, &format!("{kind} in {}", room.name)),
+        }
+    }
+
+    fn add_written(&self, room: &MatrixRoom, event: &Value, draft: &mut Draft) -> Option<()> {
+        let from = event["sender"].filled()?.to_owned();
+        let time_ms = event["origin_server_ts"].number()?;
+        let fields = &event["content"];
+        let relation = &fields["m.relates_to"];
+        room.add_remote_user(&from, draft);
+        let change = match relation["rel_type"].text() {
+            "m.annotation" => DraftChange::React(DraftReaction { reaction: reaction(relation, draft)?, user: from }),
+            "m.replace" => {
+                let edited = fields.get("m.new_content")?;
+                DraftChange::Edit { by: Some(from), content: content(edited, draft) }
+            }
+            kind => {
+                let is_in_thread = kind == "m.thread";
+                // In a thread, this names the last message for clients without threads.
+                let is_reply = !(is_in_thread && relation["is_falling_back"].is_true());
+                if event["type"] == POLL {
+                    draft.omit(Omitted::Simplified, &format!("polls in {}", room.name));
+                }
+                let message = DraftMessage {
+                    id: event["event_id"].id()?,
+                    from,
+                    time_ms,
+                    content: content(fields, draft),
+                    files: self.file(fields).into_iter().collect(),
+                    thread: relation["event_id"].id().filter(|_| is_in_thread),
+                    reply_to: relation["m.in_reply_to"]["event_id"].id().filter(|_| is_reply),
+                    ..DraftMessage::default()
+                };
+                draft.add_message(&room.id, message);
+                return Some(());
+            }
+        };
+        draft.add_change(&room.id, relation["event_id"].filled()?, time_ms, change);
+        Some(())
+    }
+
+    /// Every file is asked of the homeserver, also one of another server.
+    fn file(&self, fields: &Value) -> Option<DraftFile> {
+        let uri = fields["url"].filled().filter(|_| has_file(fields))?;
+        let is_part = |part: &str| part.starts_with(|c: char| c.is_ascii_alphanumeric() || "[-_".contains(c));
+        let parts = uri.strip_prefix("mxc://").and_then(|rest| rest.split_once('/'));
+        let parts = parts.filter(|(server, id)| is_part(server) && is_part(id));
+        let info = &fields["info"];
+        Some(DraftFile {
+            id: uri.to_owned(),
+            name: fields["filename"].filled().or_else(|| fields["body"].filled()).unwrap_or("file").to_owned(),
+            media_type: info["mimetype"].text().to_owned(),
+            width: info["w"].pixels(),
+            height: info["h"].pixels(),
+            paths: Vec::new(),
+            url: parts.map(|(server, id)| address(&self.media, &[server, id]).to_string()),
+        })
+    }
+}
+
+impl MatrixRoom {
+    /// A user of another homeserver gets a deactivated account. No local name has the `~` of its id.
+    fn add_remote_user(&self, id: &str, draft: &mut Draft) {
+        if draft.people.get(id).is_none() {
+            let name = self.names.get(id).map(String::as_str).filter(|name| !name.is_empty()).unwrap_or(id);
+            let line = UserLine { id: id.to_owned(), name: name.to_owned(), deactivated: true, ..UserLine::default() };
+            draft.people.add(line, &id.trim_start_matches('@').replacen(':', "~", 1));
+            draft.omit(Omitted::UnlistedUser, id);
+        }
+    }
+}
+
+fn state_event<'a>(state: &'a [Value], kind: &str) -> &'a Value {
+    static ABSENT: Value = Value::Null;
+    state.iter().find(|event| event["type"] == kind && event["state_key"] == "").unwrap_or(&ABSENT)
+}
+
+fn setting<'a>(state: &'a [Value], kind: &str) -> &'a Value {
+    &state_event(state, kind)["content"]
+}
+
+fn is_public(state: &[Value]) -> bool {
+    setting(state, "m.room.join_rules")["join_rule"] == "public"
+}
+
+/// Only accounts of the homeserver become members.
+fn add_group(room: &MatrixRoom, state: &[Value], members: &[&Value], draft: &mut Draft) {
+    let create = state_event(state, "m.room.create");
+    let levels = setting(state, "m.room.power_levels");
+    let with = |membership: &str| -> Vec<String> {
+        let users = members.iter().filter(|event| event["content"]["membership"] == membership);
+        users.map(|event| event["state_key"].text().to_owned()).filter(|user| draft.people.is_active(user)).collect()
+    };
+    let role = |user: &str| match levels["users"][user].number() {
+        // Since room version 12 the creator has no level, because it is above all.
+        level if create["sender"] == user && level.is_none_or(|level| level >= ADMIN_LEVEL) => Role::Owner,
+        Some(ADMIN_LEVEL..) => Role::Admin,
+        _ => Role::Member,
+    };
+    let joined: BTreeMap<String, Role> = with("join").into_iter().map(|user| (user.clone(), role(&user))).collect();
+    let banned_users = with("ban");
+    let kind = match levels["events_default"].number() {
+        Some(ADMIN_LEVEL..) => GroupKind::Channel,
+        _ if is_public(state) => GroupKind::Public,
+        _ => GroupKind::Work,
+    };
+    let visibility = setting(state, "m.room.history_visibility")["history_visibility"].text();
+    let names = [room.name.clone(), draft.people.names(joined.keys()), room.id.clone()];
+    let line = GroupLine {
+        id: room.id.clone(),
+        name: names.into_iter().find(|name| !name.is_empty()).unwrap_or_default(),
+        kind,
+        created: create["origin_server_ts"].number().map(LineTime),
+        created_by: create["sender"].id(),
+        announcement: setting(state, "m.room.topic")["topic"].text().to_owned(),
+        findable: is_public(state),
+        // A room that was upgraded goes on as another one.
+        dissolved: setting(state, "m.room.tombstone")["replacement_room"].is_string(),
+        join: (kind == GroupKind::Channel && !is_public(state)).then_some(JoinMode::Invite),
+        history: matches!(visibility, "joined" | "invited").then_some(Visibility::SinceJoin),
+        ..GroupLine::default()
+    };
+    if line.history.is_some() {
+        draft.omit(Omitted::EarlierHistory, &line.name);
+    }
+    draft.add_group(&room.id, line, joined);
+    if let Some(DraftChat::Group { banned, .. }) = draft.chats.get_mut(&room.id) {
+        *banned = banned_users;
+    }
+}
+
+/// Some clients react with a picture, whose address is the key.
+fn reaction(relation: &Value, draft: &mut Draft) -> Option<String> {
+    let key = relation["key"].filled()?;
+    if !key.starts_with("mxc://") {
+        return Some(key.to_owned());
+    }
+    draft.omit(Omitted::CustomEmoji, key);
+    Some(":custom:".to_owned())
+}
+
+/// A sticker has no `msgtype`.
+fn has_file(fields: &Value) -> bool {
+    fields["url"].is_string() && matches!(fields["msgtype"].text(), "m.image" | "m.file" | "m.audio" | "m.video" | "")
+}
+
+/// Clients write the Markdown that the user typed into `body`, so the HTML beside it is not needed.
+fn content(fields: &Value, draft: &Draft) -> DraftContent {
+    let mut body = fields["body"].text();
+    if fields["m.relates_to"]["m.in_reply_to"].is_object() && (body.starts_with("> <") || body.starts_with("> * <")) {
+        // Older clients quote the message that is answered.
+        body = body.split_once("\n\n").map_or(body, |(_, answer)| answer);
+    }
+    // Without a name of its own, a file has its name as the body.
+    let is_file_name = has_file(fields) && fields["filename"].filled().is_none_or(|name| name == body);
+    let mentions = fields["m.mentions"]["user_ids"].list().iter().map(LooseValue::text);
+    let mut content = DraftContent {
+        text: if is_file_name { "" } else { body }.to_owned(),
+        mentions: mentions.filter(|user| draft.people.get(user).is_some()).map(str::to_owned).collect(),
+        mentions_all: fields["m.mentions"]["room"].is_true(),
+        is_action: fields["msgtype"] == "m.emote",
+        location: location(fields["geo_uri"].text()),
+    };
+    if let Some(question) = fields[POLL]["question"][POLL_TEXT].filled() {
+        question.clone_into(&mut content.text);
+        for answer in fields[POLL]["answers"].list() {
+            content.add_line(&format!("- {}", answer[POLL_TEXT].text()));
+        }
+    }
+    content
+}
+
+/// Reads `geo:52.5,13.4;u=35`.
+fn location(uri: &str) -> Option<[f64; 2]> {
+    let numbers = uri.strip_prefix("geo:")?.split([',', ';']);
+    let mut numbers = numbers.map(|number| number.parse::<f64>().ok().filter(|number| number.is_finite()));
+    Some([numbers.next()??, numbers.next()??])
+}

@@ -1,0 +1,111 @@
+//! What a conversion leaves out or changes, counted and named.
+
+use std::collections::BTreeMap;
+
+use serde::Serialize;
+
+/// Names that are kept for each reason. Further things are only counted.
+const NAMES: usize = 20_000;
+const NAME_CHARS: usize = 200;
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum Omitted {
+    DamagedFile,
+    UnreadableRecord,
+    UnlistedFolder,
+    MissingFolder,
+    UnsupportedChat,
+    EncryptedMessage,
+    ErasedAuthor,
+    UnsupportedMessage,
+    DeletedMessage,
+    SystemMessage,
+    RepeatedMessage,
+    ChangeWithoutMessage,
+    Simplified,
+    FailedDownload,
+    DownloadsOff,
+    ForeignHost,
+    MissingFile,
+    LargeFile,
+    UnlistedUser,
+    Guest,
+    EarlierHistory,
+    AnonymousReaction,
+    CustomEmoji,
+}
+
+impl Omitted {
+    pub(crate) fn description(self) -> &'static str {
+        match self {
+            Self::DamagedFile => {
+                "Files of the export that are missing, damaged or cut short. Their readable part is kept"
+            }
+            Self::UnreadableRecord => "Records that cannot be read",
+            Self::UnlistedFolder => "Files with messages of conversations that the export does not list",
+            Self::MissingFolder => "Conversations for which the export has no messages",
+            Self::UnsupportedChat => "Conversations that cannot be converted",
+            Self::EncryptedMessage => "Encrypted messages: only the devices of the members have their keys",
+            Self::ErasedAuthor => "Messages of users who were erased",
+            Self::UnsupportedMessage => "Messages of a kind that cannot be converted",
+            Self::DeletedMessage => "Messages that were deleted",
+            Self::SystemMessage => "Notices of the service, for example that a user has joined",
+            Self::RepeatedMessage => "Repetitions of a message",
+            Self::ChangeWithoutMessage => "Edits, reactions and pins of messages that are deleted or not in the export",
+            Self::Simplified => "Messages that become plain text",
+            Self::FailedDownload => "Files whose download failed. Run the command again to repeat it",
+            Self::DownloadsOff => "Files that were not downloaded because of --no-downloads",
+            Self::ForeignHost => "Files on other hosts than those of the source. --file-host allows a host",
+            Self::MissingFile => "Files that the source does not have or does not give",
+            Self::LargeFile => "Files that are larger than --max-file-mib",
+            Self::UnlistedUser => {
+                "Users that the export does not list. Their messages are kept, with deactivated accounts"
+            }
+            Self::Guest => "Guests, who become ordinary users and can join every public group",
+            Self::EarlierHistory => {
+                "Rooms whose members can read the messages from before they joined after the import"
+            }
+            Self::AnonymousReaction => "Reactions whose users the export does not name",
+            Self::CustomEmoji => "Reactions with custom emoji. They show the name of the emoji, if it has one",
+        }
+    }
+}
+
+#[derive(Debug, Default)]
+pub(crate) struct Omissions(BTreeMap<Omitted, OmissionCount>);
+
+#[derive(Debug, Default)]
+pub(crate) struct OmissionCount {
+    pub(crate) count: u64,
+    pub(crate) names: BTreeMap<String, u64>,
+}
+
+impl Omissions {
+    pub(crate) fn add(&mut self, why: Omitted, name: &str, count: u64) {
+        if count == 0 {
+            return;
+        }
+        let counted = self.0.entry(why).or_default();
+        counted.count = counted.count.saturating_add(count);
+        let name = one_line(name);
+        if counted.names.len() < NAMES || counted.names.contains_key(&name) {
+            let of_name = counted.names.entry(name).or_default();
+            *of_name = of_name.saturating_add(count);
+        }
+    }
+
+    pub(crate) fn count(&self, why: Omitted) -> u64 {
+        self.0.get(&why).map_or(0, |counted| counted.count)
+    }
+
+    pub(crate) fn iter(&self) -> impl Iterator<Item = (Omitted, &OmissionCount)> {
+        self.0.iter().map(|(why, counted)| (*why, counted))
+    }
+}
+
+/// A text of the export for a line of a file that the operator reads in a terminal.
+pub(crate) fn one_line(text: &str) -> String {
+    let shown = |c: char| if crate::output::is_terminal_control(c) { ' ' } else { c };
+    text.chars().take(NAME_CHARS).map(shown).collect()
+}

@@ -1,0 +1,323 @@
+//! Collects the lines of a folder in parts, each of one conversation and in its order. A group's members are held back
+//! until all lines are read, so that its history comes before their first message.
+
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, HashMap, VecDeque};
+use std::convert::Infallible;
+
+use chat::body::for_each_file;
+use chat::ids::{ClientMsgId, ConversationId, GroupId, UserId};
+use chat::wire::{Attachment, Body};
+use node_control::imports::PartLine;
+use node_interchange::{CheckedFile, CheckedGroup, CheckedLine, CheckedMembership, CheckedMessage, CheckedReaction};
+use uuid::Uuid;
+
+/// Estimated bytes of a part that is sent, and of all parts that wait for more lines.
+const PART_BYTES: usize = 512 * 1024;
+const WAITING_BYTES: usize = 24 * 1024 * 1024;
+/// Upper bounds of the JSON of a line without its texts, and of a user in it.
+const LINE_BYTES: usize = 512;
+const USER_BYTES: usize = 128;
+/// Users in one line of a reaction.
+const REACTION_USERS: usize = 2_000;
+
+/// Consecutive lines of one conversation.
+#[derive(Debug)]
+pub(super) struct CollectedPart {
+    pub(super) conversation: ConversationId,
+    pub(super) lines: Vec<PartLine>,
+    /// The files of its messages.
+    pub(super) files: Vec<(ClientMsgId, CheckedFile)>,
+    bytes: usize,
+}
+
+struct HeldGroup {
+    group: Box<CheckedGroup>,
+    /// A part has the line that creates it.
+    is_begun: bool,
+    memberships: Vec<CheckedMembership>,
+}
+
+pub(super) struct PartCollector {
+    /// An id that no account has.
+    no_account: UserId,
+    /// People whose account has another id than the folder says.
+    renamed: HashMap<UserId, UserId>,
+    groups: BTreeMap<GroupId, HeldGroup>,
+    files: HashMap<Uuid, CheckedFile>,
+    waiting: BTreeMap<ConversationId, CollectedPart>,
+    waiting_bytes: usize,
+    ready: VecDeque<CollectedPart>,
+}
+
+impl PartCollector {
+    pub(super) fn new(random: Uuid) -> Self {
+        Self {
+            no_account: UserId::new(random.simple().to_string()).expect("it has 32 letters and digits"),
+            renamed: HashMap::new(),
+            groups: BTreeMap::new(),
+            files: HashMap::new(),
+            waiting: BTreeMap::new(),
+            waiting_bytes: 0,
+            ready: VecDeque::new(),
+        }
+    }
+
+    /// The node leaves out the lines of a user without an account. The id in the folder may be that of another person's.
+    pub(super) fn leave_out(&mut self, in_folder: UserId) {
+        self.renamed.insert(in_folder, self.no_account.clone());
+    }
+
+    pub(super) fn rename(&mut self, in_folder: UserId, account: UserId) {
+        if in_folder != account {
+            self.renamed.insert(in_folder, account);
+        }
+    }
+
+    /// Adds a line that is not a user.
+    pub(super) fn add(&mut self, mut line: CheckedLine) {
+        if !self.renamed.is_empty() {
+            rename_users(&mut line, &self.renamed);
+        }
+        match line {
+            CheckedLine::User(_) => {}
+            CheckedLine::File(file) => drop(self.files.insert(file.id, file)),
+            CheckedLine::Group(group) => {
+                self.groups.insert(group.group, HeldGroup { group, is_begun: false, memberships: Vec::new() });
+            }
+            CheckedLine::Membership(membership) => {
+                if let Some(held) = self.groups.get_mut(&membership.group) {
+                    held.memberships.push(membership);
+                }
+            }
+            CheckedLine::Message(message) => self.add_message(message),
+            CheckedLine::Reaction(mut reaction) => {
+                for users in std::mem::take(&mut reaction.users).chunks(REACTION_USERS) {
+                    let line = PartLine::Reaction(CheckedReaction { users: users.to_vec(), ..reaction.clone() });
+                    self.push(reaction.conversation.clone(), line, users.len() * USER_BYTES, Vec::new());
+                }
+            }
+        }
+    }
+
+    fn add_message(&mut self, mut message: Box<CheckedMessage>) {
+        message.mentions.users.retain(|user| *user != self.no_account);
+        message.forwarded_from.take_if(|user| *user == self.no_account);
+        let conversation = message.conversation.clone();
+        if let ConversationId::Group(group) = conversation {
+            self.begin_group(group, Some(message.time_ms));
+        }
+        let id = message.id;
+        let mut files = Vec::new();
+        let list = &mut |attachment: &mut Attachment| {
+            let ids = [Some(&attachment.file), attachment.thumbnail.as_ref()].into_iter().flatten();
+            let known = ids.filter_map(|file| self.files.get(&file.parse::<Uuid>().ok()?));
+            files.extend(known.map(|file| (id, file.clone())));
+            Ok::<(), Infallible>(())
+        };
+        let Ok(()) = for_each_file(&mut message.body, list);
+        let body_bytes = match &message.body {
+            Body::Text { text } => 2 * text.len(),
+            other => json_len(other),
+        };
+        let votes = message.poll_result.as_ref().map_or(0, |result| result.votes.len());
+        let users = message.mentions.users.len() + message.only_to.len() + votes + files.len();
+        self.push(conversation, PartLine::Message(message), body_bytes + users * USER_BYTES, files);
+    }
+
+    /// A group without a time of its own is as old as its first message.
+    fn begin_group(&mut self, id: GroupId, first_ms: Option<u64>) {
+        let Some(held) = self.groups.get_mut(&id).filter(|held| !held.is_begun) else { return };
+        held.is_begun = true;
+        held.group.created_ms = held.group.created_ms.or(first_ms);
+        let group = held.group.clone();
+        let bytes = json_len(&group);
+        self.push(id.into(), PartLine::Group(group), bytes, Vec::new());
+    }
+
+    fn push(
+        &mut self,
+        conversation: ConversationId,
+        line: PartLine,
+        bytes: usize,
+        files: Vec<(ClientMsgId, CheckedFile)>,
+    ) {
+        let part = self.waiting.entry(conversation.clone()).or_insert_with_key(|conversation| CollectedPart {
+            conversation: conversation.clone(),
+            lines: Vec::new(),
+            files: Vec::new(),
+            bytes: 0,
+        });
+        part.lines.push(line);
+        part.files.extend(files);
+        part.bytes += LINE_BYTES + bytes;
+        self.waiting_bytes += LINE_BYTES + bytes;
+        if part.bytes >= PART_BYTES {
+            self.release(&conversation);
+        } else if self.waiting_bytes >= WAITING_BYTES {
+            self.release_from(self.waiting_bytes / self.waiting.len());
+        }
+    }
+
+    fn release(&mut self, conversation: &ConversationId) {
+        if let Some(part) = self.waiting.remove(conversation) {
+            self.waiting_bytes -= part.bytes;
+            self.ready.push_back(part);
+        }
+    }
+
+    /// Releases the parts of at least this size.
+    fn release_from(&mut self, bytes: usize) {
+        let large = self.waiting.values().filter(|part| part.bytes >= bytes);
+        let conversations: Vec<ConversationId> = large.map(|part| part.conversation.clone()).collect();
+        conversations.iter().for_each(|conversation| self.release(conversation));
+    }
+
+    /// Adds the members after the last line, and releases all parts.
+    pub(super) fn finish(&mut self) {
+        let ids: Vec<GroupId> = self.groups.keys().copied().collect();
+        for id in ids {
+            self.begin_group(id, None);
+            let Some(HeldGroup { group, mut memberships, .. }) = self.groups.remove(&id) else { continue };
+            // The number of admins is limited, and the owner must be among them.
+            memberships.sort_by_key(|membership| Reverse(membership.role));
+            for membership in memberships {
+                self.push(id.into(), PartLine::Membership(membership), USER_BYTES, Vec::new());
+            }
+            let bytes = json_len(&group);
+            self.push(id.into(), PartLine::Open(group), bytes, Vec::new());
+        }
+        self.release_from(0);
+    }
+
+    /// The next part to send. Those of one conversation come in their order.
+    pub(super) fn next_part(&mut self) -> Option<CollectedPart> {
+        self.ready.pop_front()
+    }
+}
+
+fn json_len(value: &impl serde::Serialize) -> usize {
+    serde_json::to_vec(value).map_or(0, |json| json.len())
+}
+
+fn rename_users(line: &mut CheckedLine, renamed: &HashMap<UserId, UserId>) {
+    let account = |user: &UserId| renamed.get(user).unwrap_or(user).clone();
+    let rename_parties = |conversation: &mut ConversationId| {
+        if let ConversationId::Private(one, other) = conversation {
+            *conversation = ConversationId::private(account(one), account(other));
+        }
+    };
+    let mut users: Vec<&mut UserId> = Vec::new();
+    match line {
+        CheckedLine::User(_) | CheckedLine::File(_) => {}
+        CheckedLine::Group(group) => {
+            let CheckedGroup { created_by, settings, .. } = &mut **group;
+            users.extend(created_by);
+            for set in settings.permissions.values_mut() {
+                set.users = set.users.iter().map(account).collect();
+            }
+        }
+        CheckedLine::Membership(membership) => users.push(&mut membership.user),
+        CheckedLine::Message(message) => {
+            let CheckedMessage { conversation, from, mentions, forwarded_from, only_to, poll_result, .. } =
+                &mut **message;
+            rename_parties(conversation);
+            users.push(from);
+            users.extend(mentions.users.iter_mut().chain(forwarded_from).chain(only_to));
+            users.extend(poll_result.iter_mut().flat_map(|result| &mut result.votes).map(|vote| &mut vote.user));
+        }
+        CheckedLine::Reaction(reaction) => {
+            rename_parties(&mut reaction.conversation);
+            users.extend(&mut reaction.users);
+        }
+    }
+    for user in users {
+        *user = account(user);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use chat::group::{GroupKind, GroupSettings, Role};
+    use chat::wire::Mentions;
+
+    use super::*;
+
+    fn user(name: &str) -> UserId {
+        UserId::new(name).unwrap()
+    }
+
+    fn message(conversation: &ConversationId, from: &str, number: u64) -> CheckedLine {
+        CheckedLine::Message(Box::new(CheckedMessage {
+            conversation: conversation.clone(),
+            id: ClientMsgId(Uuid::from_u128(number.into())),
+            from: user(from),
+            time_ms: 1_000 + number,
+            body: Body::Text { text: "hello".to_owned() },
+            edited_ms: None,
+            thread: None,
+            reply_to: None,
+            mentions: Mentions::default(),
+            pinned: false,
+            forwarded_from: None,
+            only_to: Vec::new(),
+            expires_ms: None,
+            poll_result: None,
+        }))
+    }
+
+    #[test]
+    fn a_group_comes_before_its_messages_and_its_members_after_them() {
+        let group = GroupId(Uuid::from_u128(1));
+        let mut collector = PartCollector::new(Uuid::nil());
+        let settings = GroupSettings::new(GroupKind::Work);
+        let name = "Team".to_owned();
+        let line = CheckedGroup { group, name, created_ms: None, created_by: None, findable: false, settings };
+        collector.add(CheckedLine::Group(Box::new(line)));
+        for (name, role) in [("bob", Role::Member), ("alice", Role::Owner)] {
+            let user = user(name);
+            let line = CheckedMembership { group, user, role, nickname: None, muted_until_ms: 0, banned_until_ms: 0 };
+            collector.add(CheckedLine::Membership(line));
+        }
+        (0..3_000).for_each(|number| collector.add(message(&group.into(), "bob", number)));
+        collector.finish();
+
+        let parts: Vec<CollectedPart> = std::iter::from_fn(|| collector.next_part()).collect();
+        assert!(parts.len() > 1 && parts.iter().all(|part| json_len(&part.lines) <= part.bytes));
+        let describe = |line: &PartLine| match line {
+            PartLine::Group(group) => format!("group {:?}", group.created_ms),
+            PartLine::Message(message) => message.time_ms.to_string(),
+            PartLine::Membership(membership) => membership.user.to_string(),
+            PartLine::Reaction(_) | PartLine::Open(_) => "open".to_owned(),
+        };
+        let lines: Vec<String> = parts.iter().flat_map(|part| &part.lines).map(describe).collect();
+        let mut expected = vec!["group Some(1000)".to_owned()];
+        expected.extend((1_000..4_000).map(|time_ms: u64| time_ms.to_string()));
+        expected.extend(["alice", "bob", "open"].map(str::to_owned));
+        assert_eq!(lines, expected);
+    }
+
+    #[test]
+    fn many_conversations_do_not_fill_the_memory() {
+        let mut collector = PartCollector::new(Uuid::nil());
+        let mut sent = 0;
+        for number in 0..60_000 {
+            let talk = ConversationId::private(user("alice"), user(&format!("u{}", number % 500)));
+            collector.add(message(&talk, "alice", number));
+            sent += std::iter::from_fn(|| collector.next_part()).map(|part| part.lines.len()).sum::<usize>();
+            assert!(collector.waiting_bytes < WAITING_BYTES);
+        }
+        assert!(sent > 0);
+    }
+
+    #[test]
+    fn a_renamed_person_keeps_the_private_conversation() {
+        let mut collector = PartCollector::new(Uuid::nil());
+        collector.rename(user("zoe"), user("ann"));
+        collector.add(message(&ConversationId::private(user("bob"), user("zoe")), "zoe", 1));
+        collector.finish();
+        let part = collector.next_part().unwrap();
+        assert_eq!(part.conversation, ConversationId::private(user("ann"), user("bob")));
+        assert!(matches!(&part.lines[..], [PartLine::Message(message)] if message.from == user("ann")));
+    }
+}

@@ -1,0 +1,80 @@
+//! Requests to the node. Each can be repeated without harm, and is, while the node or its cluster is away.
+
+use std::sync::atomic::{AtomicUsize, Ordering};
+use std::time::{Duration, Instant};
+
+use chat::ids::AppId;
+use node_control::client::{AdminClient, AdminError};
+use node_control::imports::{ImportCounts, ImportPeople, PersonFate};
+use parking_lot::Mutex;
+use serde::Serialize;
+use serde::de::DeserializeOwned;
+use tokio::time::sleep;
+
+use crate::retryable::{is_refused_for_now, is_temporary};
+use crate::{Code, CommandFailure, Exit};
+
+/// A request is given up after this time. It is enough for a node to restart.
+const PATIENCE: Duration = Duration::from_secs(180);
+const RETRY_AFTER: Duration = Duration::from_millis(250);
+
+/// The app that the import writes to, and what it has written so far.
+pub(super) struct ImportTarget {
+    admin: AdminClient,
+    app: AppId,
+    counts: Mutex<ImportCounts>,
+    /// The number of requests that are being repeated.
+    repeated: AtomicUsize,
+}
+
+impl ImportTarget {
+    /// Fails at once if the node is not there, or does not allow the import.
+    pub(super) async fn connect(admin: AdminClient, app: AppId) -> Result<Self, CommandFailure> {
+        let target = Self { admin, app, counts: Mutex::default(), repeated: AtomicUsize::new(0) };
+        let no_people = to_json(&ImportPeople { users: Vec::new(), accept_existing: false });
+        match target.post_once::<Vec<PersonFate>>("users", no_people).await {
+            Err(error) if error.is_unknown_request() => {
+                Err(CommandFailure::new(Code::Import, Exit::Refused, "the node's release cannot import")
+                    .next("upgrade all nodes, then run campanile cluster upgrade"))
+            }
+            Err(error) if !is_refused_for_now(&error) => Err(error.into()),
+            _ => Ok(target),
+        }
+    }
+
+    pub(super) fn counts(&self) -> ImportCounts {
+        *self.counts.lock()
+    }
+
+    pub(super) fn count(&self, change: impl FnOnce(&mut ImportCounts)) {
+        change(&mut self.counts.lock());
+    }
+
+    pub(super) fn is_waiting(&self) -> bool {
+        self.repeated.load(Ordering::Relaxed) > 0
+    }
+
+    /// `resource` is the path below the app's imports.
+    async fn post_once<T: DeserializeOwned>(&self, resource: &str, body: Vec<u8>) -> Result<T, AdminError> {
+        self.admin.post_bytes(&format!("/v1/apps/{}/imports/{resource}", self.app), body).await
+    }
+
+    pub(super) async fn post<T: DeserializeOwned>(&self, resource: &str, body: &[u8]) -> Result<T, AdminError> {
+        let started = Instant::now();
+        let mut result = self.post_once(resource, body.to_vec()).await;
+        if !result.as_ref().is_err_and(is_temporary) {
+            return result;
+        }
+        self.repeated.fetch_add(1, Ordering::Relaxed);
+        while result.as_ref().is_err_and(is_temporary) && started.elapsed() < PATIENCE {
+            sleep(RETRY_AFTER).await;
+            result = self.post_once(resource, body.to_vec()).await;
+        }
+        self.repeated.fetch_sub(1, Ordering::Relaxed);
+        result
+    }
+}
+
+pub(super) fn to_json(value: &impl Serialize) -> Vec<u8> {
+    serde_json::to_vec(value).expect("checked lines have only texts for keys")
+}

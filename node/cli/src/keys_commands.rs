@@ -1,0 +1,98 @@
+//! `campanile keys`.
+
+use std::path::Path;
+
+use super::at::AdminTarget;
+use super::backup_commands::load_key;
+use super::backup_note::note_backup;
+use super::cluster_status::client_from_config;
+use super::keys_args::KeysSubcommand;
+use super::output::{confirm, print, table};
+use super::{Code, CommandFailure, Exit, load_config, load_keys};
+use node_control::backups::BackupPart;
+use node_control::keys::{Destroy, KeysStatus, Renewal};
+
+pub(super) async fn run(command: KeysSubcommand) -> Result<(), CommandFailure> {
+    match command {
+        KeysSubcommand::Status { at } => {
+            let status: KeysStatus = at.client()?.get("/v1/keys").await?;
+            at.print(&status, || overview(&status, &at))
+        }
+        KeysSubcommand::Rotate { at } => {
+            let made: Renewal = at.client()?.post("/v1/keys/rotate", &()).await?;
+            at.print(&made, || {
+                let next = format!("next: campanile keys status{}", at.options());
+                format!("generation {} is used as soon as every node has it\n{next}", made.generation)
+            })
+        }
+        KeysSubcommand::Destroy { at, app, user, yes } => destroy(&at, &Destroy { app, user }, yes).await,
+        KeysSubcommand::Copy { config, key, file } => copy(&config, &key, &file).await,
+    }
+}
+
+fn overview(status: &KeysStatus, at: &AdminTarget) -> String {
+    let KeysStatus { generation, newest, destroyed, assurance, unopened, nodes } = status;
+    let mut rows = vec![vec!["node".to_owned(), "newest generation".to_owned(), "destroyed".to_owned()]];
+    for node in nodes {
+        let generation = node.generation.map_or_else(|| "-".to_owned(), |generation| generation.to_string());
+        let purged = node.purged.map_or_else(|| "-".to_owned(), |purged| format!("{purged} of {destroyed}"));
+        rows.push(vec![node.node.to_string(), generation, purged]);
+    }
+    let assurance_text = match assurance {
+        storage::vault::Assurance::Software => "files are overwritten and removed (assurance: software)",
+    };
+    let next = match newest == generation {
+        true => format!("generation {generation} is in use; campanile keys rotate{} creates a new one", at.options()),
+        false => format!("generation {generation} is in use until every node has {newest}"),
+    };
+    let damage = match unopened {
+        0 => String::new(),
+        _ => format!(
+            "\n{unopened} values could not be decrypted since this node started: see text_unreadable in its log"
+        ),
+    };
+    format!("{}\n\n{assurance_text}{damage}\n{next}", table(&rows))
+}
+
+async fn destroy(at: &AdminTarget, wanted: &Destroy, yes: bool) -> Result<(), CommandFailure> {
+    let subject = match &wanted.user {
+        Some(user) => format!("the data of user {user} of app {}", wanted.app),
+        None => format!("the data of all users of app {}", wanted.app),
+    };
+    let name = wanted.user.as_ref().map_or(wanted.app.as_str(), |user| user.as_str());
+    if !yes && !confirm(&format!("{subject} will be unreadable for good. Type {name} to continue: "), name) {
+        let why = "nothing was destroyed: it was not confirmed";
+        return Err(CommandFailure::new(Code::Argument, Exit::Usage, why).next("--yes confirms without a question"));
+    }
+    let done = at.client()?.call(wanted).await?;
+    at.print(&done, || {
+        let certificate = done.commitment.as_ref().map_or_else(String::new, |commitment| {
+            format!("the certificate, from any node's client listener: GET /v1/erasures/{commitment}\n")
+        });
+        format!(
+            "{subject} is unreadable on every node that has destroyed {}\n{certificate}\
+             next: campanile keys status{}, then campanile keys copy, and destroy older copies",
+            done.through,
+            at.options()
+        )
+    })
+}
+
+async fn copy(path: &Path, key: &Path, file: &Path) -> Result<(), CommandFailure> {
+    let config = load_config(path)?;
+    let key = load_key(key)?;
+    let keys = load_keys(&config)?;
+    let contents = config.vault_contents(&keys).map_err(|error| CommandFailure::of_file(&error))?;
+    let saved = key.save_vault(file, &config.cluster.id, &contents);
+    saved.map_err(|error| CommandFailure::unwritable(file, &error))?;
+    // The node may be stopped: its keys are copied all the same.
+    if let Ok((_, admin)) = client_from_config(path, None) {
+        note_backup(&admin, [BackupPart::Keys]).await;
+    }
+    print(format_args!(
+        "the keys of cluster {} are in {}: store the file apart from the backups, and destroy older copies",
+        config.cluster.id,
+        file.display()
+    ));
+    Ok(())
+}

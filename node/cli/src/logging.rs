@@ -1,0 +1,29 @@
+//! The node's log on standard error: as text on a terminal, otherwise as JSON.
+
+use std::io::{self, IsTerminal};
+
+use tracing_subscriber::EnvFilter;
+
+use node_base::config::{LogFormat, LogSection};
+use node_base::log_level;
+
+pub(super) fn start(config: &LogSection) {
+    // The configuration was checked, so the filter is valid.
+    let filter = EnvFilter::try_new(&config.level).unwrap_or_else(|_| EnvFilter::new("info"));
+    let json = match config.format {
+        LogFormat::Json => true,
+        LogFormat::Text => false,
+        LogFormat::Auto => !io::stderr().is_terminal(),
+    };
+    let log = tracing_subscriber::fmt().with_env_filter(filter).with_writer(io::stderr);
+    // A second start in the same process (tests) keeps the first log.
+    if json {
+        let log = log.json().with_filter_reloading();
+        log_level::init(&config.level, log.reload_handle());
+        drop(log.try_init());
+    } else {
+        let log = log.with_filter_reloading();
+        log_level::init(&config.level, log.reload_handle());
+        drop(log.try_init());
+    }
+}

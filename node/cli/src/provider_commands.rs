@@ -1,0 +1,92 @@
+//! `campanile provider`.
+
+use node_control::containments::ContainmentChanged;
+use node_control::providers::{NewProvider, ProviderInfo};
+
+use super::output::table;
+use super::provider_args::{AddProviderArgs, ProviderOwnerArgs, ProviderSubcommand};
+use super::{CommandFailure, read_secret};
+
+pub(super) async fn run(command: ProviderSubcommand) -> Result<(), CommandFailure> {
+    match command {
+        ProviderSubcommand::Add(args) => add(*args).await,
+        ProviderSubcommand::List(of) => {
+            let all: Vec<ProviderInfo> = of.at.client()?.get(&path(&of)).await?;
+            of.at.print(&all, || match all.is_empty() {
+                true => "there is no provider\nnext: campanile provider add --help".to_owned(),
+                false => overview(&all),
+            })
+        }
+        ProviderSubcommand::Show { of, id } => {
+            let provider: ProviderInfo = of.at.client()?.patient().get(&format!("{}/{id}", path(&of))).await?;
+            of.at.print(&provider, || describe(&provider))
+        }
+        ProviderSubcommand::Remove { of, id } => {
+            let done: ContainmentChanged = of.at.client()?.delete(&format!("{}/{id}", path(&of))).await?;
+            of.at.print(&done, || match (done.changed, of.staff) {
+                (false, _) => format!("there was no provider {id}"),
+                (true, true) => format!("provider {id} is removed, and its staff accounts are revoked"),
+                (true, false) => format!("provider {id} is removed; its users keep their accounts, and stay logged in"),
+            })
+        }
+    }
+}
+
+fn path(of: &ProviderOwnerArgs) -> String {
+    if of.staff { "/v1/staff-providers".to_owned() } else { format!("/v1/apps/{}/providers", of.app) }
+}
+
+async fn add(args: AddProviderArgs) -> Result<(), CommandFailure> {
+    let claims = args.claim_names();
+    let wanted = NewProvider {
+        issuer: args.issuer,
+        client_id: args.client_id,
+        client_secret: args.client_secret_file.as_deref().map(read_secret).transpose()?,
+        name: args.name,
+        address: args.address,
+        scopes: args.scopes,
+        claims,
+        roles: args.roles,
+        take_over: args.take_over,
+        replace: args.replace,
+    };
+    let path = format!("{}/{}", path(&args.of), args.id);
+    let provider: ProviderInfo = args.of.at.client()?.patient().put(&path, &wanted).await?;
+    let page = if args.of.staff { "the console" } else { "the chat page" };
+    args.of.at.print(&provider, || {
+        format!("{}\nnext: register these addresses at the provider, then log in on {page}", describe(&provider))
+    })
+}
+
+fn describe(provider: &ProviderInfo) -> String {
+    let row = |name: &str, value: String| vec![name.to_owned(), value];
+    let secret = if provider.has_secret { "with a secret" } else { "without a secret" };
+    let claims = provider.claims.all().map(|(fact, claim)| format!("{fact}={claim}"));
+    let mut rows = vec![
+        row("issuer", provider.issuer.clone()),
+        row("client", format!("{}, {secret}", provider.client_id)),
+        row("claims", claims.join(" ")),
+    ];
+    rows.extend((!provider.scopes.is_empty()).then(|| row("scopes", provider.scopes.join(" "))));
+    rows.extend(provider.take_over.then(|| row("existing accounts", "are taken over".to_owned())));
+    rows.extend(provider.roles.iter().map(|rule| {
+        let app = rule.app.as_ref().map_or_else(String::new, |app| format!(":{app}"));
+        row("role", format!("{}={}{app}", rule.group, rule.role))
+    }));
+    rows.extend(provider.redirect_urls.iter().map(|url| row("redirect, also after logout", url.clone())));
+    rows.push(row("back-channel logout", provider.backchannel_url.clone()));
+    rows.push(match &provider.problem {
+        Some(problem) => row("problem", problem.clone()),
+        None => row("check", "the provider answers, and its keys can be used".to_owned()),
+    });
+    let owner = provider.app.as_ref().map_or_else(|| "the staff".to_owned(), |app| format!("app {app}"));
+    format!("provider {} ({}) of {owner}\n{}", provider.id, provider.name, table(&rows))
+}
+
+fn overview(all: &[ProviderInfo]) -> String {
+    let mut rows = vec![["PROVIDER", "NAME", "ISSUER", "CLIENT"].map(str::to_owned).to_vec()];
+    rows.extend(
+        all.iter().map(|one| vec![one.id.to_string(), one.name.clone(), one.issuer.clone(), one.client_id.clone()]),
+    );
+    table(&rows)
+}

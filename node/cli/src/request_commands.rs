@@ -1,0 +1,149 @@
+//! `campanile privacy requests`, `answer` and `correct`: privacy requests of users. `readers`: who looked at a user's
+//! data. `instructions`: what an app's administrators did.
+
+use chat::ids::NodeId;
+use chat::privacy::Right;
+use chat::wire::privacy::RightItem;
+use storage::audit::Day;
+
+use super::output::table;
+use super::privacy_args::{AnswerArgs, CorrectArgs, InstructionsArgs, ReadersArgs, RequestsArgs};
+use super::{Code, CommandFailure, Exit, when};
+use node_base::clock::unix_ms;
+use node_base::quoting::shell_quoted;
+use node_control::client::url_encode;
+use node_control::privacy::Correction;
+use node_control::privacy::{DataRead, DataReads, read_phrase};
+use node_control::privacy::{Instruction, Instructions};
+use node_control::privacy::{OpenRequest, RequestUpdate};
+
+pub(super) async fn list(RequestsArgs { at, app }: RequestsArgs) -> Result<(), CommandFailure> {
+    let query = app.map_or_else(String::new, |app| format!("?app={app}"));
+    let open: Vec<OpenRequest> = at.client()?.get(&format!("/v1/privacy/requests{query}")).await?;
+    at.print(&open, || overview(&open, &at.options()))
+}
+
+fn overview(open: &[OpenRequest], options: &str) -> String {
+    let Some(first) = open.first() else { return "no request waits for an answer".to_owned() };
+    let now_ms = unix_ms();
+    let mut rows = vec![["APP", "USER", "WANTS", "STATE", "DUE", "REQUEST"].map(str::to_owned).to_vec()];
+    rows.extend(open.iter().map(|OpenRequest { app, user, item }| {
+        let due = match item.due_ms.checked_sub(now_ms) {
+            Some(left) => format!("in {}", when::span(left)),
+            None => format!("LATE by {}", when::span(now_ms - item.due_ms)),
+        };
+        let id = item.request.to_string();
+        vec![app.to_string(), user.to_string(), describe_right(&item.right), state(item), due, id]
+    }));
+    format!("{}\nnext: {}", table(&rows), next_command(first, options))
+}
+
+/// Returns the command that answers a request.
+fn next_command(OpenRequest { app, user, item }: &OpenRequest, options: &str) -> String {
+    let user = shell_quoted(user);
+    let id = item.request;
+    match item.right {
+        // Copies are only among these requests while an incident holds them back.
+        Right::Access => format!("campanile security unblock{options} --app {app} --user {user} --how no-copies"),
+        Right::Correction(_) => format!("campanile privacy correct{options} --app {app} {user} {id} --name 'NEW NAME'"),
+        _ => format!("campanile privacy answer{options} --app {app} {user} {id} delivered --reason 'WHAT WAS DONE'"),
+    }
+}
+
+pub(super) async fn answer(args: AnswerArgs) -> Result<(), CommandFailure> {
+    let AnswerArgs { at, app, user, request, state: new_state, reason } = args;
+    let path = format!("/v1/privacy/requests/{app}/{}/{request}", url_encode(user.as_str()));
+    let answered = RequestUpdate { state: new_state, reason };
+    let item: RightItem = at.client()?.put(&path, &answered).await?;
+    at.print(&item, || format!("the request of {user} is {}", state(&item)))
+}
+
+pub(super) async fn correct(args: CorrectArgs) -> Result<(), CommandFailure> {
+    let CorrectArgs { at, app, user, request, name, mail_address, reason } = args;
+    let path = format!("/v1/privacy/requests/{app}/{}/{request}/correct", url_encode(user.as_str()));
+    let item: RightItem = at.client()?.post(&path, &Correction { name, mail_address, reason }).await?;
+    let answer = item.steps.last().map_or("", |step| &step.reason);
+    at.print(&item, || format!("{answer}\nthe user reads this as the answer"))
+}
+
+pub(super) async fn readers(ReadersArgs { at, app, user, since }: ReadersArgs) -> Result<(), CommandFailure> {
+    let first = |text: String| match Day::named(&text) {
+        Some(day) => Ok(day.start_ms()),
+        None => {
+            let message = format!("{text:?} is not a day such as 2026-05-01");
+            Err(CommandFailure::new(Code::Argument, Exit::Usage, message))
+        }
+    };
+    let since_ms = since.map(first).transpose()?.unwrap_or(0);
+    let admin = at.client()?;
+    let mut all = DataReads { reads: Vec::new(), missing: Vec::new(), more_until_ms: Some(u64::MAX) };
+    while let Some(until_ms) = all.more_until_ms {
+        let user = url_encode(user.as_str());
+        let path = format!("/v1/privacy/readers/{app}/{user}?since_ms={since_ms}&until_ms={until_ms}");
+        let page: DataReads = admin.get(&path).await?;
+        all.reads.extend(page.reads);
+        all.missing = page.missing;
+        all.more_until_ms = page.more_until_ms;
+    }
+    at.print(&all, || {
+        let missing = match all.missing.is_empty() {
+            true => String::new(),
+            false => format!("\n\nno answer from {}", numbers(&all.missing)),
+        };
+        match all.reads.is_empty() {
+            true => format!("no staff member has looked at the data of {user}{missing}"),
+            false => read_table(&all.reads) + &missing,
+        }
+    })
+}
+
+fn read_table(reads: &[DataRead]) -> String {
+    let mut rows = vec![["TIME", "BY", "WHAT", "REASON"].map(str::to_owned).to_vec()];
+    rows.extend(reads.iter().map(|DataRead { time_ms, by, verb, reason, .. }| {
+        vec![when::time(*time_ms), by.clone(), read_phrase(verb).to_owned(), reason.clone()]
+    }));
+    table(&rows)
+}
+
+pub(super) async fn instructions(InstructionsArgs { at, app }: InstructionsArgs) -> Result<(), CommandFailure> {
+    let path = format!("/v1/privacy/instructions/{app}");
+    let response: Instructions = at.client()?.get(&path).await?;
+    at.print(&response, || {
+        let Instructions { instructions, missing } = &response;
+        let list = match instructions.is_empty() {
+            true => format!("there are no instructions for app {app}"),
+            false => instruction_table(instructions),
+        };
+        let missing =
+            if missing.is_empty() { String::new() } else { format!("\n\nno answer from {}", numbers(missing)) };
+        list + &missing
+    })
+}
+
+fn instruction_table(instructions: &[Instruction]) -> String {
+    let mut rows = vec![["TIME", "BY", "FROM", "ACT", "ABOUT", "IN THE LOG OF"].map(str::to_owned).to_vec()];
+    rows.extend(instructions.iter().map(|Instruction { time_ms, node, sequence, by, ip, verb, subject }| {
+        let record = format!("node {node}, record {sequence}");
+        vec![when::time(*time_ms), by.clone(), ip.to_string(), verb.clone(), subject.clone(), record]
+    }));
+    table(&rows)
+}
+
+fn numbers(nodes: &[NodeId]) -> String {
+    nodes.iter().map(|node| format!("node {node}")).collect::<Vec<_>>().join(", ")
+}
+
+fn state(item: &RightItem) -> String {
+    format!("{:?}", item.state).to_lowercase()
+}
+
+fn describe_right(right: &Right) -> String {
+    match right {
+        Right::Access => "a copy of all data".to_owned(),
+        Right::Correction(words) => format!("correction: {words}"),
+        Right::Scope(_) => "less collected".to_owned(),
+        Right::Restriction(_) => "nothing optional collected".to_owned(),
+        Right::Review(words) => format!("a person's look: {words}"),
+        Right::Deletion => "to be erased".to_owned(),
+    }
+}

@@ -1,0 +1,130 @@
+//! `campanile security block`, `unblock` and `blocks`.
+
+use chat::containment::{Contained, LoginScope};
+use chat::limits;
+use serde_json::json;
+
+use super::output::table;
+use super::security_args::{BlockArgs, SecuritySubcommand};
+use super::{Code, CommandFailure, Exit, rule_commands};
+use node_base::clock::unix_ms;
+use node_control::containments::{ActiveContainment, NewContainment, Release};
+
+pub(super) async fn run(command: SecuritySubcommand) -> Result<(), CommandFailure> {
+    match command {
+        SecuritySubcommand::Block(BlockArgs { at, target, time, reason }) => {
+            let admin = at.client()?;
+            let what = Contained::try_from(target)
+                .map_err(|message| CommandFailure::new(Code::Argument, Exit::Usage, message))?;
+            let for_ms = match (time, what.ends_by_itself()) {
+                (Some(for_ms), _) => for_ms,
+                // Only a person ends this block. The time is when it should be reviewed.
+                (None, false) => limits::CONTAINMENT_MS_MAX,
+                (None, true) => {
+                    return Err(CommandFailure::new(
+                        Code::Argument,
+                        Exit::Usage,
+                        "a duration is needed: --for 1h".to_owned(),
+                    ));
+                }
+            };
+            let new = NewContainment { what, for_ms, reason };
+            let done = admin.call(&new).await?;
+            at.print(&done, || {
+                let what = describe(&new.what);
+                if !done.changed {
+                    return format!("{what} already, for at least as long");
+                }
+                let end = match new.what.ends_by_itself() {
+                    true => format!(" for {} s", new.what.duration_ms(for_ms) / 1_000),
+                    false => ", until an operator ends it".to_owned(),
+                };
+                format!("{what}{end}\nnext: campanile security unblock --help")
+            })
+        }
+        SecuritySubcommand::Unblock { at, target } => {
+            let admin = at.client()?;
+            let what = Contained::try_from(target)
+                .map_err(|message| CommandFailure::new(Code::Argument, Exit::Usage, message))?;
+            let release = Release { what };
+            let done = admin.call(&release).await?;
+            let outcome = if done.changed { "ended" } else { "nothing to end" };
+            at.print(&done, || format!("{outcome}: {}", describe(&release.what)))
+        }
+        SecuritySubcommand::Blocks { at } => {
+            let admin = at.client()?;
+            let containments: Vec<ActiveContainment> = admin.get("/v1/containments").await?;
+            at.print(&containments, || match containments.is_empty() {
+                true => "nothing is held back".to_owned(),
+                false => overview(&containments),
+            })
+        }
+        SecuritySubcommand::Rules { at } => rule_commands::list(&at).await,
+        SecuritySubcommand::Mute(args) => rule_commands::mute(args).await,
+        SecuritySubcommand::Trial(args) => rule_commands::trial(args).await,
+        SecuritySubcommand::Unmute { at, rule, value } => rule_commands::unmute(&at, rule, value).await,
+    }
+}
+
+fn overview(containments: &[ActiveContainment]) -> String {
+    let now_ms = unix_ms();
+    let mut rows = vec![["WHAT", "ENDS IN", "WHY", "BY"].map(str::to_owned).to_vec()];
+    rows.extend(containments.iter().map(|ActiveContainment { what, containment }| {
+        let remaining = match what.ends_by_itself() {
+            true => format!("{} s", containment.until_ms.saturating_sub(now_ms) / 1_000),
+            false => "-".to_owned(),
+        };
+        vec![describe(what), remaining, containment.reason.clone(), containment.by.clone()]
+    }));
+    table(&rows)
+}
+
+/// Long because every kind has a text.
+fn describe(what: &Contained) -> String {
+    match what {
+        Contained::AccountLocked { app, user } => format!("user {user} of {app} is locked"),
+        Contained::AccountMuted { app, user } => format!("user {user} of {app} is muted"),
+        Contained::AccountReadOnly { app, user } => format!("user {user} of {app} changes nothing"),
+        Contained::PasswordReset { app, user } => format!("user {user} of {app} has to set its password anew"),
+        Contained::AccountChallenged { app, user } => format!("user {user} of {app} logs in with a proof of work"),
+        Contained::AccountThrottled { app, user } => format!("user {user} of {app} is slowed down"),
+        Contained::NetBlocked { net } => format!("{net} is blocked"),
+        Contained::NetChallenged { net } => format!("logins from {net} need a proof of work"),
+        Contained::NetThrottled { net } => format!("{net} is slowed down"),
+        Contained::GroupQuarantined { app, conversation } => format!("group {conversation} of {app} is quarantined"),
+        Contained::GroupSlowed { app, conversation, interval_ms } => {
+            format!("members of group {conversation} of {app} say something each {} s", interval_ms.div_ceil(1_000))
+        }
+        Contained::ClientDenied { package, signature: None } => format!("client {package} is not let in"),
+        Contained::ClientDenied { package, signature: Some(signature) } => {
+            format!("client {package} signed by {signature} is not let in")
+        }
+        Contained::ApiKeyDisabled { app, key } => format!("API key {key} of {app} is good for nothing"),
+        Contained::LoginsEnded { app, whose } => format!("{} of {app} from before are over", describe_logins(whose)),
+        Contained::AppFrozen { app } => format!("app {app} is frozen"),
+        Contained::AppReadOnly { app } => format!("no user of app {app} changes anything"),
+        Contained::AppClosed { app } => format!("app {app} lets no user in"),
+        Contained::NodeIsolated { node } => format!("node {node} leads nothing, votes nowhere, serves no client"),
+        Contained::NodeResting { node } => format!("node {node} leads nothing"),
+        Contained::LogRaised { part } => format!("nodes log more about {}", json!(part).as_str().unwrap_or_default()),
+        Contained::UserKept { app, user } => format!("what user {user} of {app} is in is kept"),
+        Contained::ConversationKept { app, conversation } => format!("conversation {conversation} of {app} is kept"),
+        Contained::LinkBlocked { app, host } => format!("no user of app {app} names {host}"),
+        Contained::ExportsPaused { app, user: None } => format!("no user of app {app} gets a copy of any data"),
+        Contained::ExportsPaused { app, user: Some(user) } => {
+            format!("no copy is made of the data of {user} of {app}")
+        }
+        Contained::StaffSuspended { name } => format!("the account {name} of staff cannot log in"),
+    }
+}
+
+fn describe_logins(whose: &LoginScope) -> String {
+    match whose {
+        LoginScope::Everybody => "all logins".to_owned(),
+        LoginScope::User(user) => format!("logins of user {user}"),
+        LoginScope::Device(user, device) => format!("logins of user {user} with device {device}"),
+        LoginScope::Session(name) => format!("session {name}"),
+        LoginScope::Tokens { key: None, .. } => "tokens".to_owned(),
+        LoginScope::Tokens { key: Some(key), .. } => format!("tokens signed with key {key}"),
+    }
+}

@@ -1,0 +1,117 @@
+//! `campanile staff`.
+
+use std::path::Path;
+
+use serde_json::json;
+
+use super::at::AdminTarget;
+use super::output::table;
+use super::staff_args::StaffSubcommand;
+use super::when::{day, span};
+use super::{Code, CommandFailure, Exit, factor_commands};
+use node_base::clock::unix_ms;
+use node_base::quoting::shell_quoted;
+use node_control::containments::ContainmentChanged;
+use node_control::init::private_file;
+use node_control::staff::{AddStaff, Me, StaffInfo};
+
+pub(super) async fn run(command: StaffSubcommand) -> Result<(), CommandFailure> {
+    match command {
+        StaffSubcommand::Add { at, name, roles, app, valid, to } => {
+            let wanted = AddStaff { name, roles: roles.into_iter().collect(), of_app: app, lifetime_ms: valid };
+            add(&at, &wanted, to.as_deref()).await
+        }
+        StaffSubcommand::List { at } => {
+            let all: Vec<StaffInfo> = at.client()?.get("/v1/staff").await?;
+            at.print(&all, || match all.is_empty() {
+                true => format!(
+                    "there is no account but the root account\nnext: campanile staff add{} NAME --role security",
+                    at.options()
+                ),
+                false => overview(&all),
+            })
+        }
+        StaffSubcommand::Link { at, name, user, app } => {
+            let person = node_control::staff::StaffPerson { of_app: app, user };
+            let done: ContainmentChanged = at.client()?.put(&format!("/v1/staff/{name}/person"), &person).await?;
+            at.print(&done, || format!("{name} is refused while {} is disabled in the directory", person.user))
+        }
+        StaffSubcommand::Revoke { at, name } => {
+            let path = format!("/v1/staff/{name}");
+            let done: ContainmentChanged = at.client()?.delete(&path).await?;
+            at.print(&done, || match done.changed {
+                true => format!("{name} can no longer log in on any node"),
+                false => format!("there was no account {name}"),
+            })
+        }
+        StaffSubcommand::Login(args) => factor_commands::log_in(&args).await,
+        StaffSubcommand::Factor(command) => Box::pin(factor_commands::run(command)).await,
+        StaffSubcommand::Whoami { at } => whoami(&at).await,
+    }
+}
+
+async fn add(at: &AdminTarget, wanted: &AddStaff, to: Option<&Path>) -> Result<(), CommandFailure> {
+    if let Some(file) = to.filter(|file| file.exists()) {
+        // Checked first, so that no account is created whose token is lost.
+        return Err(CommandFailure::new(Code::File, Exit::Configuration, format!("{} already exists", file.display())));
+    }
+    let made = at.client()?.call(wanted).await?;
+    let end = day(made.expires_ms);
+    if let Some(file) = to {
+        private_file(file, &made.token).map_err(|error| {
+            let next = format!(
+                "campanile staff revoke{} {}, and again with another file",
+                at.options(),
+                shell_quoted(&made.name)
+            );
+            CommandFailure::of_file(&error).next(next)
+        })?;
+    }
+    let name = &made.name;
+    match to {
+        Some(file) => at.print(&json!({ "name": name, "file": file, "expires_ms": made.expires_ms }), || {
+            format!(
+                "the token of {name}, valid until {end}, is in {}\n\
+                 next: give it to {name} alone, who names it with --token-file",
+                file.display()
+            )
+        }),
+        None => at.print(&json!({ "name": name, "token": *made.token, "expires_ms": made.expires_ms }), || {
+            format!(
+                "{}\nthe token of {name}, valid until {end}: it is shown only once\n\
+                 next: put it into a file that only its owner may read, and name that with --token-file",
+                *made.token
+            )
+        }),
+    }
+}
+
+async fn whoami(at: &AdminTarget) -> Result<(), CommandFailure> {
+    let me: Me = at.client()?.get("/v1/me").await?;
+    at.print(&me, || {
+        let account = me.account.as_ref().map_or_else(
+            || "root: the account of the configuration, to create other accounts and for emergencies".to_owned(),
+            |account| overview(std::slice::from_ref(account)),
+        );
+        let may: Vec<_> = me.may.iter().map(|route| vec![route.method.clone(), route.path.clone()]).collect();
+        format!("{account}\n{}", table(&may))
+    })
+}
+
+fn overview(all: &[StaffInfo]) -> String {
+    let now_ms = unix_ms();
+    let mut rows = vec![["NAME", "ROLES", "ENDS", "LAST USED", "MADE BY"].map(str::to_owned).to_vec()];
+    rows.extend(all.iter().map(|account| {
+        let mut roles = account.roles.iter().map(|role| role.name()).collect::<Vec<_>>().join(" ");
+        if let Some(app) = &account.app {
+            roles = format!("{roles} of {app}");
+        }
+        let ends = match account.expires_ms.checked_sub(now_ms) {
+            Some(left) => format!("in {}", span(left)),
+            None => "is over".to_owned(),
+        };
+        let seen = account.seen_ms.map_or("never".to_owned(), |at| format!("{} ago", span(now_ms.saturating_sub(at))));
+        vec![account.name.to_string(), roles, ends, seen, account.by.clone()]
+    }));
+    table(&rows)
+}

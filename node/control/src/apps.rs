@@ -1,0 +1,193 @@
+//! Apps and their keys, as the admin API shows and changes them.
+
+use chat::app::{AppChange, FileLimits, GroupMessages, LoginPolicy, ProfilesBy, Registration, Scope};
+use chat::app_client::AppClient;
+use chat::ids::{AppId, KeyId};
+use chat::user::Strangers;
+use serde::{Deserialize, Serialize};
+use zeroize::Zeroizing;
+
+/// `POST /v1/apps`.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct NewApp {
+    pub app: AppId,
+    pub name: String,
+}
+
+/// `PATCH /v1/apps/APP`: all changes are applied, or none.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct AppChanges {
+    pub changes: Vec<AppChange>,
+}
+
+/// `POST /v1/apps/APP/keys`: a public key in PEM, a key set in JSON, or the address of a key set.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct NewTokenKey {
+    pub id: KeyId,
+    #[serde(alias = "key_set")]
+    pub pem: String,
+}
+
+/// `POST /v1/apps/APP/clients`, and `DELETE`.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct NamedClient {
+    pub client: AppClient,
+}
+
+/// `POST /v1/apps/APP/api-keys`.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct AddApiKey {
+    pub name: String,
+    pub scopes: Vec<Scope>,
+    /// `None` if the key never expires.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub lifetime_ms: Option<u64>,
+    /// The reason why the key may copy all data of the app. Its reads are then not reported as an export.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub reads_all: Option<String>,
+}
+
+/// A new key. The secret is only in this response. `Debug` does not show it.
+#[derive(Clone, Serialize, Deserialize)]
+pub struct CreatedApiKey {
+    pub id: KeyId,
+    pub key: Zeroizing<String>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub expires_ms: Option<u64>,
+}
+
+impl std::fmt::Debug for CreatedApiKey {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(f, "CreatedApiKey({})", self.id)
+    }
+}
+
+/// `GET /v1/apps/APP`, and the response to every change of the app.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct AppInfo {
+    pub app: AppId,
+    pub name: String,
+    pub created_ms: u64,
+    pub frozen: bool,
+    pub users: u64,
+    pub groups: u64,
+    pub settings: AppSettingsInfo,
+    /// The clients that may connect. Empty if all may.
+    pub clients: Vec<AppClient>,
+    pub token_keys: Vec<TokenKeyInfo>,
+    pub api_keys: Vec<ApiKeyInfo>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct AppSettingsInfo {
+    pub recall_window_ms: u64,
+    pub edit_window_ms: u64,
+    pub registration: Registration,
+    pub login_policy: LoginPolicy,
+    pub users_max: u64,
+    pub groups_max: u64,
+    pub group_members_max: u64,
+    pub strangers: Strangers,
+    /// Limit on each node. 0 uses the limit in the node's configuration.
+    pub messages_per_second: u32,
+    pub cooling_off_ms: u64,
+    #[serde(default)]
+    pub group_messages: GroupMessages,
+    #[serde(default)]
+    pub profiles_by: ProfilesBy,
+    #[serde(default)]
+    pub files: FileLimits,
+    /// Users may write to the app itself first.
+    #[serde(default)]
+    pub inbox: bool,
+    /// Users find all others by name, not only their contacts.
+    #[serde(default)]
+    pub directory: bool,
+    /// Users see who has read their messages.
+    #[serde(default)]
+    pub read_receipts: bool,
+    /// Users set their own mail address.
+    #[serde(default)]
+    pub own_mail_address: bool,
+    /// Ids that differ in capitals alone can belong to different users.
+    #[serde(default)]
+    pub case_sensitive_ids: bool,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct TokenKeyInfo {
+    pub id: KeyId,
+    pub pem: String,
+    pub added_ms: u64,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ApiKeyInfo {
+    pub id: KeyId,
+    pub name: String,
+    pub scopes: Vec<Scope>,
+    pub created_ms: u64,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub expires_ms: Option<u64>,
+    /// The last characters of its secret.
+    pub last4: String,
+    /// The reason why the key may copy all data of the app.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub reads_all: Option<String>,
+    /// The directory of a key for SCIM.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub directory: Option<KeyId>,
+}
+
+impl From<chat::app::AppSettings> for AppSettingsInfo {
+    fn from(settings: chat::app::AppSettings) -> Self {
+        let chat::app::AppSettings { recall_window_ms, edit_window_ms, registration, login_policy, .. } = settings;
+        let users_max = settings.users_max;
+        let groups_max = settings.groups_max;
+        let group_members_max = settings.group_members_max;
+        let strangers = settings.strangers;
+        let cooling_off_ms = settings.cooling_off_ms;
+        Self {
+            recall_window_ms,
+            edit_window_ms,
+            registration,
+            login_policy,
+            users_max,
+            groups_max,
+            group_members_max,
+            strangers,
+            messages_per_second: settings.messages_per_second,
+            cooling_off_ms,
+            group_messages: settings.group_messages,
+            profiles_by: ProfilesBy::default(),
+            files: FileLimits::default(),
+            inbox: false,
+            directory: false,
+            read_receipts: false,
+            own_mail_address: false,
+            case_sensitive_ids: false,
+        }
+    }
+}
+
+/// `POST /v1/apps/APP/scim-keys`.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct AddScimKey {
+    pub name: String,
+    pub directory: KeyId,
+    /// A local account with the id of a new person becomes that person's.
+    #[serde(default)]
+    pub take_over: bool,
+    /// Staff who log in by a provider with the directory's name are linked to its people.
+    #[serde(default)]
+    pub staff: bool,
+    /// `None` if the key never expires.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub lifetime_ms: Option<u64>,
+}

@@ -1,0 +1,200 @@
+//! `campanile node join`: creates the directory of a node that joins an existing cluster. It is built beside its final
+//! path and renamed at the end. After a failure the node's key stays: with the next attempt the cluster recognises the
+//! node by it, and gives it the same id.
+
+use std::net::IpAddr;
+use std::path::{Path, PathBuf};
+
+use chat::command::NodeFacts;
+use chat::ids::NodeId;
+use node_base::certificates;
+use rustls_pki_types::DnsName;
+use storage::vault::VaultContents;
+use storage::{ClusterKey, NodeKey, place};
+use zeroize::Zeroizing;
+
+use super::elsewhere::SeparateConfig;
+use super::files::{self, private_dir, private_file, public_file};
+use super::settings::InitSettings;
+use super::{Addresses, InitError, InitWriteError, data, line, save_keys, save_vault, write_config};
+use crate::client::{AdminClient, AdminError};
+use crate::join_token::NodeJoinToken;
+use crate::nodes::{Joined, NodeJoin};
+
+pub struct JoinOptions {
+    /// The node's own directory. It is created.
+    pub dir: PathBuf,
+    /// The address at which other nodes, clients and operators reach the node.
+    pub host: IpAddr,
+    /// The address that the node's listeners bind, if it is another one, as in a container whose ports are published.
+    pub bind: Option<IpAddr>,
+    /// A host name for the other nodes, if the address may change.
+    pub name: Option<String>,
+    /// The node listens on `port + 1` (clients), `+ 2` (peers) and `+ 3` (admin).
+    pub port: u16,
+    pub zone: String,
+    pub token: NodeJoinToken,
+    /// The path of the configuration, if it is not in the directory.
+    pub config: Option<PathBuf>,
+}
+
+#[derive(Debug, thiserror::Error)]
+pub enum NodeJoinError {
+    #[error(transparent)]
+    Init(#[from] InitError),
+    #[error("no node of the cluster answers")]
+    Unreachable(#[source] AdminError),
+    #[error(transparent)]
+    Refused(AdminError),
+    #[error("cannot use the cluster's response: {0}")]
+    Answer(&'static str),
+}
+
+impl From<InitWriteError> for NodeJoinError {
+    fn from(error: InitWriteError) -> Self {
+        Self::Init(error.into())
+    }
+}
+
+/// A node that was accepted, and has not been started yet.
+#[derive(Debug, Clone)]
+pub struct JoinedNode {
+    pub node: NodeId,
+    pub cluster: String,
+    pub config: PathBuf,
+    pub addresses: Addresses,
+}
+
+/// Asks the cluster to accept this node, and creates its directory.
+pub async fn join(options: &JoinOptions) -> Result<JoinedNode, NodeJoinError> {
+    let dir =
+        std::path::absolute(&options.dir).map_err(|source| InitWriteError { path: options.dir.clone(), source })?;
+    let staging = place::building(&dir, ".joining");
+    if !place::is_free(&dir, &staging) {
+        return Err(InitError::Exists { dir }.into());
+    }
+    super::check_host(options.host)?;
+    if let Some(name) = options.name.clone().filter(|name| DnsName::try_from(name.as_str()).is_err()) {
+        return Err(InitError::Name { name }.into());
+    }
+    let addresses =
+        Addresses::from(options.host, options.port).ok_or(InitError::Port { node: 0, port: options.port })?;
+    let listeners = options.bind.and_then(|bind| Addresses::from(bind, options.port)).unwrap_or(addresses);
+    let config = options.config.as_ref().map(|file| SeparateConfig::new(&dir, file)).transpose()?;
+    let private_key = load_or_create_key(&staging)?;
+    let facts = NodeFacts {
+        peer: options
+            .name
+            .as_ref()
+            .map_or_else(|| addresses.peer.to_string(), |name| format!("{name}:{}", addresses.peer.port())),
+        client: addresses.client.to_string(),
+        admin: addresses.admin.to_string(),
+        zone: options.zone.clone(),
+    };
+    let request = certificates::request(&private_key).map_err(InitError::from)?;
+    let secret = options.token.secret.clone();
+    let level = chat::level::NEWEST;
+    let version = env!("CARGO_PKG_VERSION").to_owned();
+    let joined = request_join(&options.token, &NodeJoin { secret, request, facts, level, version }).await?;
+    let built = build(&staging, &joined, &options.token.ca_pem(), (&listeners, &options.zone), config.as_ref());
+    let built = built.and_then(|()| Ok(files::hand_over(&staging)?));
+    let settled = built.and_then(|()| Ok(place::settle(&staging, &dir).map_err(files::write_error(&dir))?));
+    if settled.is_err() {
+        config.iter().for_each(SeparateConfig::remove);
+    }
+    settled?;
+    Ok(JoinedNode { node: joined.node, cluster: joined.cluster, config: dir.join("campanile.toml"), addresses })
+}
+
+/// The key of this node's certificate. An earlier attempt may have left it.
+fn load_or_create_key(staging: &Path) -> Result<Zeroizing<String>, NodeJoinError> {
+    let path = staging.join("node.key");
+    if let Ok(known) = node_base::config::read_secret_text(&path) {
+        return Ok(known);
+    }
+    if let Some(parent) = staging.parent() {
+        std::fs::create_dir_all(parent).map_err(|source| InitWriteError { path: parent.to_owned(), source })?;
+    }
+    if !staging.is_dir() {
+        private_dir(staging)?;
+    }
+    let generated = Zeroizing::new(certificates::node_key().map_err(InitError::from)?);
+    private_file(&path, &generated)?;
+    files::sync_dir(staging)?;
+    Ok(generated)
+}
+
+/// Asks the nodes in turn, and returns the first response.
+async fn request_join(token: &NodeJoinToken, join: &NodeJoin) -> Result<Joined, NodeJoinError> {
+    let ca = token.ca_pem();
+    let mut last_error = NodeJoinError::Answer("the token names no node");
+    for admin in &token.admin {
+        let result = match AdminClient::new(&format!("https://{admin}"), ca.as_bytes(), "") {
+            Ok(client) => client.call(join).await,
+            Err(error) => Err(error),
+        };
+        match result {
+            Ok(joined) => return Ok(joined),
+            Err(error @ AdminError::Refused { .. }) => return Err(NodeJoinError::Refused(error)),
+            Err(error) => last_error = NodeJoinError::Unreachable(error),
+        }
+    }
+    Err(last_error)
+}
+
+fn build(
+    staging: &Path,
+    joined: &Joined,
+    ca_pem: &str,
+    (addresses, zone): (&Addresses, &str),
+    config: Option<&SeparateConfig>,
+) -> Result<(), NodeJoinError> {
+    // Removes what an earlier attempt left, except the key.
+    for name in ["node.pem", "ca.pem", "campanile.toml"] {
+        remove(&staging.join(name), |path| std::fs::remove_file(path))?;
+    }
+    for name in ["keys", "data"] {
+        remove(&staging.join(name), |path| std::fs::remove_dir_all(path))?;
+    }
+    let keys = staging.join("keys");
+    private_dir(&keys)?;
+    public_file(&staging.join("node.pem"), &joined.certificate)?;
+    public_file(&staging.join("ca.pem"), ca_pem)?;
+    let cluster_key = ClusterKey::revealed(&joined.cluster_key).ok_or(NodeJoinError::Answer("no cluster key"))?;
+    let node_key = NodeKey::generate();
+    save_keys(&keys, &node_key, &cluster_key, Some(&joined.ca_key))?;
+    let vault = VaultContents::revealed(&joined.vault).map_err(|_| NodeJoinError::Answer("invalid vault"))?;
+    save_vault(&keys, &node_key, &vault)?;
+    private_file(&keys.join("admin.token"), &line(&joined.admin_token))?;
+    for app in &joined.apps {
+        public_file(&keys.join(format!("app-{}.pem", app.id)), &app.token_public_key)?;
+    }
+    let members = joined.members.iter().map(|at| (at.id, at.peer.clone(), at.client.clone()));
+    let apps: Vec<String> = joined.apps.iter().map(|app| app.id.clone()).collect();
+    let settings = InitSettings {
+        cluster: &joined.cluster,
+        shards: joined.shards,
+        node: joined.node,
+        addresses,
+        members: members.collect(),
+        client_tls: joined.client_tls,
+        level: None,
+        copies: chat::limits::REPLICAS_DEFAULT,
+        zone,
+        joined: true,
+        apps: &apps,
+        node_dir: config.map(SeparateConfig::node_dir),
+    };
+    write_config(&staging.join("campanile.toml"), &settings, config)?;
+    data::create(&staging.join("data"), &node_key, &joined.cluster, joined.node, joined.level)?;
+    Ok(files::sync_dir(staging)?)
+}
+
+fn remove(path: &Path, remove_path: impl FnOnce(&Path) -> std::io::Result<()>) -> Result<(), InitWriteError> {
+    match remove_path(path) {
+        Err(source) if source.kind() != std::io::ErrorKind::NotFound => {
+            Err(InitWriteError { path: path.to_owned(), source })
+        }
+        _ => Ok(()),
+    }
+}

@@ -1,0 +1,158 @@
+//! One node process: finds the program, starts it and ends it.
+
+use std::fs::{File, OpenOptions};
+use std::io::{self, Read, Seek, SeekFrom};
+use std::path::{Path, PathBuf};
+use std::process::{Child, Command, Stdio};
+use std::time::Instant;
+
+use rustix::process::{Pid, Signal, WaitId, WaitIdOptions, kill_process, waitid};
+
+use super::pauses::PollPauses;
+
+const BINARY: &str = "campanile";
+/// Bytes of a log that are shown if a node ended early.
+const TAIL_BYTES: u64 = 2_000;
+
+/// A running node. It is killed when dropped. Since it watches the pipe on its standard input, it also stops when this
+/// process ends without dropping anything.
+pub(super) struct NodeProcess {
+    child: Child,
+}
+
+impl NodeProcess {
+    /// `settings` replace those of the configuration.
+    pub(super) fn spawn(binary: &Path, config: &Path, log: &Path, settings: Vec<(&str, String)>) -> io::Result<Self> {
+        let log = OpenOptions::new().create(true).append(true).open(log)?;
+        let child = Command::new(binary)
+            .args(["node", "start", "--exit-with-stdin", "--config"])
+            .arg(config)
+            .envs(settings)
+            .stdin(Stdio::piped())
+            .stdout(log.try_clone()?)
+            .stderr(log)
+            .spawn()?;
+        Ok(Self { child })
+    }
+
+    pub(super) fn id(&self) -> u32 {
+        self.child.id()
+    }
+
+    /// The exit status, if the process has ended.
+    pub(super) fn ended(&mut self) -> Option<String> {
+        match self.child.try_wait() {
+            Ok(None) => None,
+            Ok(Some(status)) => Some(status.to_string()),
+            Err(error) => Some(error.to_string()),
+        }
+    }
+
+    /// Sends SIGKILL. The process has ended when this returns.
+    pub(super) fn kill(self) {
+        drop(self);
+    }
+
+    /// Sends SIGTERM. A process that has ended already needs no signal.
+    pub(super) fn terminate(&self) {
+        if let Err(error) = kill_process(self.pid(), Signal::TERM) {
+            tracing::debug!(target: "node::run::local::process", %error, "cannot send SIGTERM: the node has ended already");
+        }
+    }
+
+    /// Sends SIGSTOP, and waits until all threads have stopped. One thread receives the signal and stops the others,
+    /// which go on working while that one waits for a processor.
+    pub(super) fn freeze(&self) -> io::Result<()> {
+        kill_process(self.pid(), Signal::STOP)?;
+        let options = WaitIdOptions::STOPPED | WaitIdOptions::EXITED | WaitIdOptions::NOWAIT;
+        rustix::io::retry_on_intr(|| waitid(WaitId::Pid(self.pid()), options))?;
+        Ok(())
+    }
+
+    /// Sends SIGCONT.
+    pub(super) fn resume(&self) -> io::Result<()> {
+        Ok(kill_process(self.pid(), Signal::CONT)?)
+    }
+
+    /// It cannot be reused before the process was waited for.
+    fn pid(&self) -> Pid {
+        Pid::from_child(&self.child)
+    }
+
+    /// Waits for the end, and kills the process at the deadline. Returns true if it ended by itself.
+    pub(super) async fn wait(mut self, deadline: Instant) -> bool {
+        let mut pauses = PollPauses::default();
+        while self.ended().is_none() {
+            if Instant::now() >= deadline {
+                return false;
+            }
+            pauses.pause().await;
+        }
+        true
+    }
+}
+
+impl Drop for NodeProcess {
+    fn drop(&mut self) {
+        // Both fail only if the process has ended and been waited for.
+        drop(self.child.kill());
+        drop(self.child.wait());
+    }
+}
+
+/// Finds the `campanile` program: CAMPANILE_BIN; this program, if it is the one; otherwise beside it or one directory
+/// up (tests and examples are in `deps` and `examples` below it).
+pub fn find_binary() -> Option<PathBuf> {
+    let configured = std::env::var_os("CAMPANILE_BIN").map(PathBuf::from);
+    configured.or_else(|| search(&std::env::current_exe().ok()?))
+}
+
+fn search(program: &Path) -> Option<PathBuf> {
+    if program.file_stem().is_some_and(|name| name == BINARY) {
+        return Some(program.to_owned());
+    }
+    let name = format!("{BINARY}{}", std::env::consts::EXE_SUFFIX);
+    program.ancestors().skip(1).take(2).map(|dir| dir.join(&name)).find(|path| path.is_file())
+}
+
+/// Returns the end of a log.
+pub(super) fn tail(log: &Path) -> String {
+    let read = || -> io::Result<String> {
+        let mut file = File::open(log)?;
+        let from = file.metadata()?.len().saturating_sub(TAIL_BYTES);
+        file.seek(SeekFrom::Start(from))?;
+        let mut bytes = Vec::new();
+        file.read_to_end(&mut bytes)?;
+        Ok(String::from_utf8_lossy(&bytes).into_owned())
+    };
+    read().unwrap_or_else(|error| format!("(cannot read it: {error})"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_binary_is_this_one_or_beside_it_or_above_its_directory() {
+        let temp = tempfile::tempdir().unwrap();
+        let deps = temp.path().join("deps");
+        std::fs::create_dir(&deps).unwrap();
+        let test = deps.join("bench-0123");
+        assert_eq!(search(&test), None);
+        let own = temp.path().join(BINARY);
+        std::fs::write(&own, "").unwrap();
+        assert_eq!(search(&test), Some(own.clone()));
+        assert_eq!(search(&temp.path().join("campanile-bench")), Some(own.clone()));
+        assert_eq!(search(&own), Some(own));
+    }
+
+    #[test]
+    fn the_tail_is_the_end_and_a_missing_log_says_so() {
+        let temp = tempfile::tempdir().unwrap();
+        let log = temp.path().join("node.log");
+        std::fs::write(&log, "x".repeat(3_000) + "the end").unwrap();
+        let end = tail(&log);
+        assert!(end.ends_with("the end") && end.len() == TAIL_BYTES as usize);
+        assert!(tail(&temp.path().join("none")).contains("cannot read it"));
+    }
+}

@@ -1,0 +1,517 @@
+//! The settings of a node in a backup: its configuration, with the files that it names. A restored node takes them over,
+//! except those that belong to one machine or one cluster.
+
+use std::fs;
+use std::io;
+use std::net::SocketAddr;
+use std::path::{Path, PathBuf};
+
+use ::security::text_files::read_text;
+use node_base::config::edit::ConfigText;
+use node_base::config::{ConfigError, NodeConfig};
+use serde::{Deserialize, Serialize};
+use toml::{Table, Value};
+use zeroize::Zeroizing;
+
+/// Sections and keys that a new cluster and its machines have of their own.
+const OWN: [&str; 11] = [
+    "node",
+    "cluster.id",
+    "cluster.shards",
+    "cluster.members",
+    "cluster.level",
+    "cluster.joined",
+    "client.listen",
+    "peer",
+    "admin",
+    "keys",
+    "apps",
+];
+/// Sections that reach people and systems outside the cluster.
+const OUTSIDE: [&str; 4] = ["acme", "bucket", "notify", "security.syslog"];
+/// Keys that name files, besides those in [`OWN`].
+const FILES: [&str; 17] = [
+    "client.certificate",
+    "client.private_key",
+    "bucket.access_key_file",
+    "bucket.secret_key_file",
+    "notify.webhook_key",
+    "notify.ca",
+    "notify.mail.password_file",
+    "outbound.password_file",
+    "security.geoip_city",
+    "security.geoip_asn",
+    "security.rules",
+    "security.levels",
+    "security.deadlines",
+    "security.playbooks",
+    "security.syslog.ca",
+    "security.syslog.certificate",
+    "security.syslog.private_key",
+];
+/// Keys in [`OWN`] that name files and directories.
+const OWN_FILES: [&str; 9] = [
+    "node.data_dir",
+    "peer.certificate",
+    "peer.private_key",
+    "peer.ca",
+    "admin.token_file",
+    "keys.node_key",
+    "keys.cluster_key",
+    "keys.vault",
+    "keys.ca_key",
+];
+/// Larger files are not saved: databases of addresses, which anybody can get anew.
+const FILE_BYTES_MAX: u64 = 1 << 20;
+/// Keys that name certificate authorities.
+const AUTHORITIES: [&str; 2] = ["notify.ca", "security.syslog.ca"];
+/// The places of the system's own authorities. Every machine has them, and keeps them up to date.
+const SYSTEM_BUNDLES: [&str; 5] = [
+    "/etc/ssl/certs/ca-certificates.crt",
+    "/etc/ssl/certs/ca-bundle.crt",
+    "/etc/ssl/ca-bundle.pem",
+    "/etc/ssl/cert.pem",
+    "/etc/pki/tls/certs/ca-bundle.crt",
+];
+/// A node does not start with a certificate and a key that do not belong together.
+const CLIENT_PAIR: [&str; 2] = ["client.certificate", "client.private_key"];
+/// The directory of the saved files, beside the configuration that names them.
+const DIR: &str = "settings";
+
+/// The settings of a node, with secrets.
+#[derive(Serialize, Deserialize)]
+pub struct SavedSettings {
+    /// The configuration as the operator wrote it.
+    config: String,
+    files: Vec<SavedFile>,
+    /// Keys whose files could not be saved, with the paths.
+    missing: Vec<(String, PathBuf)>,
+    /// The node needed `[keys] unlock`. That secret is in no backup.
+    #[serde(default)]
+    had_unlock: bool,
+}
+
+#[derive(Serialize, Deserialize)]
+struct SavedFile {
+    key: String,
+    /// The path below [`DIR`]. The first part is the value of the key.
+    path: PathBuf,
+    text: String,
+}
+
+/// The settings of a restored node.
+pub struct CarriedSettings {
+    /// The complete configuration.
+    pub config: String,
+    /// Sections that reach others, if they are not in `config`.
+    pub outside: Option<String>,
+    /// Files beside the configuration. Only the owner may read them.
+    pub files: Vec<(PathBuf, String)>,
+    /// Keys that are not set, because their files were not saved.
+    pub missing: Vec<(String, PathBuf)>,
+    /// Settings that the node could not use, each with the reason.
+    pub left_out: Vec<(String, String)>,
+}
+
+impl SavedSettings {
+    /// Beside the new configuration: the old one as the operator wrote it.
+    pub const OLD_CONFIG: &str = "settings/campanile.toml.old";
+
+    /// Reads a configuration and the files that it names. Values from the environment are not in it.
+    pub fn read(path: &Path) -> Result<Self, ConfigError> {
+        let unreadable = |source| ConfigError::Read { path: path.to_owned(), source };
+        let text = read_text(path).map_err(unreadable)?;
+        let base = path.parent().unwrap_or(Path::new(""));
+        let document: Table = text.parse().map_err(|error: toml::de::Error| unreadable(io::Error::other(error)))?;
+        let named = |key: &str| {
+            let path = value(&document, key).and_then(Value::as_str).filter(|path| !path.is_empty());
+            path.map(|path| base.join(path))
+        };
+        // If clients get the certificate of the cluster, the new cluster has its own one for them.
+        let is_shared = named("client.certificate") == named("peer.certificate");
+        // The environment counts here: it names the secret in containers.
+        let had_unlock = NodeConfig::read(&text, path).is_ok_and(|config| config.keys.unlock.is_some());
+        let mut saved = Self { config: text, files: Vec::new(), missing: Vec::new(), had_unlock };
+        for key in FILES {
+            let Some(file) = named(key) else { continue };
+            let is_own = CLIENT_PAIR.contains(&key) && is_shared || names_system_bundle(&document, key);
+            if !is_own && saved.add(key, &file).is_err() {
+                saved.files.retain(|saved| saved.key != key);
+                saved.missing.push((key.to_owned(), file));
+            }
+        }
+        Ok(saved)
+    }
+
+    /// Adds a file, or all files of a directory.
+    fn add(&mut self, key: &str, file: &Path) -> io::Result<()> {
+        let name = file.file_name().map(PathBuf::from).unwrap_or_default();
+        let is_taken = self.files.iter().any(|saved| saved.path.starts_with(&name));
+        let name = if is_taken { PathBuf::from(key) } else { name };
+        if !file.is_dir() {
+            self.files.push(SavedFile { key: key.to_owned(), path: name, text: small_text(file)? });
+            return Ok(());
+        }
+        for entry in fs::read_dir(file)? {
+            let entry = entry?;
+            let path = name.join(entry.file_name());
+            self.files.push(SavedFile { key: key.to_owned(), path, text: small_text(&entry.path())? });
+        }
+        Ok(())
+    }
+
+    /// The address at which the node served clients.
+    pub fn client_address(&self) -> Option<SocketAddr> {
+        let document: Table = self.config.parse().ok()?;
+        value(&document, "client.listen")?.as_str()?.parse().ok()
+    }
+
+    /// True if the node needed a secret besides its disk to read the user keys.
+    pub fn had_unlock(&self) -> bool {
+        self.had_unlock
+    }
+
+    pub fn to_bytes(&self) -> Zeroizing<Vec<u8>> {
+        Zeroizing::new(serde_json::to_vec(self).expect("settings are text"))
+    }
+
+    pub fn from_bytes(bytes: &[u8]) -> io::Result<Self> {
+        serde_json::from_slice(bytes).map_err(io::Error::other)
+    }
+
+    /// Completes `new`, the configuration of a new node at `path`. Sections that reach others only take effect with
+    /// `reaches_others`. Sections that the node could not use are left out.
+    pub fn carry_over(&self, new: &str, path: &Path, reaches_others: bool) -> Result<CarriedSettings, ConfigError> {
+        let fresh = NodeConfig::read(new, path)?;
+        let unusable =
+            |error: toml::de::Error| ConfigError::Read { path: path.to_owned(), source: io::Error::other(error) };
+        let mut old: Table = self.config.parse().map_err(unusable)?;
+        for key in OWN {
+            remove(&mut old, key);
+        }
+        if !fresh.client.listen.ip().is_loopback() {
+            remove(&mut old, "client.tls");
+            remove(&mut old, "client.local_pages");
+        }
+        let mut left_out = Vec::from_iter(self.name_saved_files(&mut old));
+        let mut taken = Table::new();
+        for (name, section) in sections(old) {
+            let mut tried = taken.clone();
+            insert(&mut tried, &name, section);
+            let (config, outside) = compose(new, tried.clone(), reaches_others).map_err(unusable)?;
+            // The operator may append the rest later.
+            match NodeConfig::read(&(config + "\n" + outside.as_deref().unwrap_or_default()), path) {
+                Ok(_) => taken = tried,
+                Err(ConfigError::Invalid { problems, .. }) => {
+                    let reasons: Vec<_> = problems.into_iter().map(|problem| problem.message).collect();
+                    left_out.push((format!("[{name}]"), reasons.join("; ")));
+                }
+                Err(error) => return Err(error),
+            }
+        }
+        let (config, outside) = compose(new, taken, reaches_others).map_err(unusable)?;
+        let files = self.files.iter().map(|file| (Path::new(DIR).join(&file.path), file.text.clone()));
+        let with_comments = (PathBuf::from(Self::OLD_CONFIG), self.config.clone());
+        Ok(CarriedSettings {
+            config,
+            outside,
+            files: files.chain([with_comments]).collect(),
+            missing: self.missing.clone(),
+            left_out,
+        })
+    }
+
+    /// Lets keys name the saved copies of their files, and removes keys without one. Returns what else it removed, and why.
+    fn name_saved_files(&self, old: &mut Table) -> Option<(String, String)> {
+        let name_of =
+            |key: &str| self.files.iter().find(|file| file.key == key).and_then(|file| file.path.iter().next());
+        for key in FILES {
+            match name_of(key) {
+                Some(name) => replace(old, key, Path::new(DIR).join(name).display().to_string()),
+                None if names_system_bundle(old, key) => {}
+                None => drop(remove(old, key)),
+            }
+        }
+        if CLIENT_PAIR.iter().filter(|key| name_of(key).is_some()).count() != 1 {
+            return None;
+        }
+        for key in CLIENT_PAIR {
+            remove(old, key);
+        }
+        let reason = "only one of the two files is in the backup, so clients get the new cluster's certificate";
+        Some((CLIENT_PAIR.join(" and "), reason.to_owned()))
+    }
+}
+
+fn names_system_bundle(document: &Table, key: &str) -> bool {
+    let path = value(document, key).and_then(Value::as_str);
+    AUTHORITIES.contains(&key) && path.is_some_and(|path| SYSTEM_BUNDLES.contains(&path))
+}
+
+/// Splits a configuration into sections with their names. One such as `[notify.mail]` is its own, after `[notify]`.
+fn sections(config: Table) -> Vec<(String, Value)> {
+    let is_section =
+        |value: &Value| value.is_table() || value.as_array().is_some_and(|list| list.iter().any(Value::is_table));
+    let mut sections = Vec::new();
+    for (name, value) in config {
+        let Value::Table(table) = value else {
+            sections.push((name, value));
+            continue;
+        };
+        let (inner, keys): (Table, Table) = table.into_iter().partition(|(_, value)| is_section(value));
+        if !keys.is_empty() {
+            sections.push((name.clone(), keys.into()));
+        }
+        sections.extend(inner.into_iter().map(|(key, section)| (format!("{name}.{key}"), section)));
+    }
+    sections
+}
+
+/// Returns the complete configuration, and the sections that reach others unless they are in it.
+fn compose(new: &str, mut old: Table, reaches_others: bool) -> Result<(String, Option<String>), toml::de::Error> {
+    let mut outside = Table::new();
+    for key in OUTSIDE.iter().filter(|_| !reaches_others) {
+        if let Some(section) = remove(&mut old, key) {
+            insert(&mut outside, key, section);
+        }
+    }
+    Ok((merge(new, old)?, (!outside.is_empty()).then(|| outside.to_string())))
+}
+
+/// Makes a configuration independent of its place. Relative paths in it start at `base`.
+pub fn with_absolute_paths(config: &str, base: &Path) -> Result<String, toml::de::Error> {
+    let document: Table = config.parse()?;
+    let apps = document.get("apps").and_then(Value::as_array).map_or(0, Vec::len);
+    let apps = (0..apps).map(|app| format!("apps.{app}.token_public_key"));
+    let mut text = ConfigText::new(config.to_owned());
+    for key in OWN_FILES.iter().chain(&FILES).map(|key| (*key).to_owned()).chain(apps) {
+        if let Some(path) = value(&document, &key).and_then(Value::as_str).filter(|path| !path.is_empty()) {
+            let parts: Vec<&str> = key.split('.').collect();
+            text.replace(&parts, base.join(path).display().to_string())?;
+        }
+    }
+    Ok(text.into_text())
+}
+
+/// Adds the old keys to the sections that the new configuration has, and the other sections at its end.
+fn merge(new: &str, old: Table) -> Result<String, toml::de::Error> {
+    let fresh: Table = new.parse()?;
+    let mut text = ConfigText::new(new.to_owned());
+    let mut rest = Table::new();
+    for (section, value) in old {
+        match value {
+            Value::Table(keys) if fresh.contains_key(&section) => {
+                for (key, value) in keys {
+                    text.set(&section, &key, value)?;
+                }
+            }
+            Value::Table(keys) if keys.is_empty() => {}
+            value => drop(rest.insert(section, value)),
+        }
+    }
+    let text = text.into_text();
+    Ok(if rest.is_empty() { text } else { format!("{text}\n# These settings are from the backup.\n{rest}") })
+}
+
+fn small_text(file: &Path) -> io::Result<String> {
+    if fs::metadata(file)?.len() > FILE_BYTES_MAX {
+        return Err(io::ErrorKind::FileTooLarge.into());
+    }
+    fs::read_to_string(file)
+}
+
+/// The value at a path such as `notify.mail.server` or `apps.0.id`.
+fn value<'t>(table: &'t Table, path: &str) -> Option<&'t Value> {
+    let (name, rest) = path.split_once('.').map_or((path, None), |(name, rest)| (name, Some(rest)));
+    let mut found = table.get(name)?;
+    let Some(mut rest) = rest else { return Some(found) };
+    if let Value::Array(list) = found {
+        let (index, key) = rest.split_once('.')?;
+        (found, rest) = (list.get(index.parse::<usize>().ok()?)?, key);
+    }
+    value(found.as_table()?, rest)
+}
+
+fn remove(table: &mut Table, path: &str) -> Option<Value> {
+    match path.split_once('.') {
+        Some((name, rest)) => remove(table.get_mut(name)?.as_table_mut()?, rest),
+        None => table.remove(path),
+    }
+}
+
+/// Changes a value that is there.
+fn replace(table: &mut Table, path: &str, text: String) {
+    if remove(table, path).is_some() {
+        insert(table, path, text.into());
+    }
+}
+
+fn insert(table: &mut Table, path: &str, value: Value) {
+    match path.split_once('.') {
+        Some((name, rest)) => {
+            let inner = table.entry(name).or_insert_with(|| Table::new().into());
+            if let Value::Table(inner) = inner {
+                insert(inner, rest, value);
+            }
+        }
+        None => drop(table.insert(path.to_owned(), value)),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeSet;
+
+    use super::*;
+    use crate::init::{ClusterLayout, InitOptions, create};
+    use node_base::config::DEFAULT;
+
+    fn cluster(dir: &Path, port: u16) -> ClusterLayout {
+        create(&InitOptions::local(dir, 1, 1, port)).unwrap().layout
+    }
+
+    #[test]
+    fn a_new_node_has_the_old_settings_and_its_own_addresses_and_keys() {
+        let dir = tempfile::tempdir().unwrap();
+        let old = cluster(&dir.path().join("old"), 7400).config(1);
+        fs::write(old.with_file_name("smtp.secret"), "one").unwrap();
+        fs::write(old.with_file_name("public.pem"), "certificate").unwrap();
+        fs::write(old.with_file_name("public.key"), "key").unwrap();
+        let more = r#"
+[rates]
+logins_per_ip = 7 # an office
+[security]
+geoip_city = "gone.mmdb"
+[notify]
+operator = "Example"
+[notify.mail]
+server = "smtp.example.org:465"
+from = "Chat <chat@example.org>"
+user = "chat"
+password_file = "smtp.secret"
+[notify.page]
+mail = ["oncall@example.org"]
+"#;
+        let mut text = ConfigText::new(fs::read_to_string(&old).unwrap() + more);
+        text.set("client", "url", "wss://chat.example.org").unwrap();
+        text.set("client", "certificate", "public.pem").unwrap();
+        text.set("client", "private_key", "public.key").unwrap();
+        text.set("cluster", "heartbeat", "150ms").unwrap();
+        fs::write(&old, text.into_text()).unwrap();
+        let saved = SavedSettings::from_bytes(&SavedSettings::read(&old).unwrap().to_bytes()).unwrap();
+
+        let path = cluster(&dir.path().join("new"), 7500).config(1);
+        let new = fs::read_to_string(&path).unwrap();
+        let mut fresh = NodeConfig::load(&path).unwrap();
+        let carried = saved.carry_over(&new, &path, false).unwrap();
+        assert_eq!(carried.missing, [("security.geoip_city".to_owned(), old.with_file_name("gone.mmdb"))]);
+        let secret = (PathBuf::from("settings/smtp.secret"), "one".to_owned());
+        assert!(carried.files.contains(&secret) && carried.files.len() == 4, "with the old text");
+        let config = NodeConfig::read(&carried.config, &path).unwrap();
+        let settings = path.with_file_name("settings");
+        fresh.rates.logins_per_ip = 7;
+        fresh.client.url = Some("wss://chat.example.org".to_owned());
+        fresh.client.certificate = settings.join("public.pem");
+        fresh.client.private_key = settings.join("public.key");
+        fresh.cluster.heartbeat = std::time::Duration::from_millis(150);
+        assert_eq!(config, fresh, "a copy sends no notices");
+
+        let appended = format!("{}\n{}", carried.config, carried.outside.unwrap());
+        let whole = saved.carry_over(&new, &path, true).unwrap();
+        assert!(whole.outside.is_none());
+        let config = NodeConfig::read(&whole.config, &path).unwrap();
+        assert_eq!(NodeConfig::read(&appended, &path).unwrap(), config);
+        assert_eq!(config.notify.page.mail, ["oncall@example.org"]);
+        assert_eq!(config.notify.mail.as_ref().unwrap().password_file, Some(settings.join("smtp.secret")));
+        let moved = with_absolute_paths(&whole.config, path.parent().unwrap()).unwrap();
+        assert_eq!(NodeConfig::read(&moved, Path::new("/etc/campanile/campanile.toml")).unwrap(), config);
+    }
+
+    /// Saves a configuration, which may name the file `there`, and carries it over to a new node.
+    fn carried_over(old: &str) -> (SavedSettings, CarriedSettings, NodeConfig) {
+        let dir = tempfile::tempdir().unwrap();
+        let old_path = dir.path().join("campanile.toml");
+        fs::write(&old_path, old).unwrap();
+        fs::write(dir.path().join("there"), "text").unwrap();
+        let saved = SavedSettings::from_bytes(&SavedSettings::read(&old_path).unwrap().to_bytes()).unwrap();
+        let path = Path::new("/new/campanile.toml");
+        let carried = saved.carry_over("[client]\ncertificate = \"new.pem\"\nprivate_key = \"new.key\"\n", path, true);
+        let carried = carried.unwrap();
+        let config = NodeConfig::read(&carried.config, path).unwrap();
+        (saved, carried, config)
+    }
+
+    #[test]
+    fn only_the_systems_authorities_are_left_to_the_new_machine() {
+        let (_, carried, config) = carried_over(
+            r#"
+[client]
+certificate = "/etc/ssl/no-such-chat.pem"
+private_key = "there"
+[notify]
+ca = "/etc/pki/tls/certs/ca-bundle.crt"
+[security.syslog]
+address = "logs.example.org:6514"
+ca = "/etc/ssl/certs/ca-certificates.crt"
+"#,
+        );
+        assert_eq!(config.notify.ca, Path::new("/etc/pki/tls/certs/ca-bundle.crt"));
+        assert_eq!(config.security.syslog.unwrap().ca, Path::new("/etc/ssl/certs/ca-certificates.crt"));
+        assert_eq!(carried.missing, [("client.certificate".to_owned(), PathBuf::from("/etc/ssl/no-such-chat.pem"))]);
+        assert_eq!(config.client.certificate, Path::new("/new/new.pem"));
+        assert_eq!(config.client.private_key, Path::new("/new/new.key"), "half of a pair is not used");
+        let left_out: Vec<_> = carried.left_out.iter().map(|(what, _)| what.as_str()).collect();
+        assert_eq!(left_out, ["client.certificate and client.private_key"]);
+    }
+
+    #[test]
+    fn a_secret_that_was_not_saved_costs_only_its_section() {
+        let (saved, carried, config) = carried_over(
+            r#"
+[rates]
+logins_per_ip = 7
+[notify]
+operator = "Example"
+webhook_key = "there"
+[notify.mail]
+server = "smtp.example.org:465"
+from = "Chat <chat@example.org>"
+user = "chat"
+password_file = "gone"
+[[notify.apps]]
+id = "main"
+webhooks = ["https://backend.example.org/campanile"]
+"#,
+        );
+        assert!(config.rates.logins_per_ip == 7 && config.notify.operator == "Example");
+        assert!(config.notify.mail.is_none() && config.notify.apps.len() == 1);
+        let reason = "notify.mail.user: `user` and `password_file` belong together";
+        assert_eq!(carried.left_out, [("[notify.mail]".to_owned(), reason.to_owned())]);
+        let files: Vec<_> = carried.files.iter().map(|(path, _)| path.to_str().unwrap()).collect();
+        assert_eq!(files, ["settings/there", SavedSettings::OLD_CONFIG]);
+        assert!(!saved.had_unlock());
+    }
+
+    #[test]
+    fn the_secret_that_unlocks_the_keys_is_remembered_but_not_saved() {
+        let (saved, carried, config) = carried_over("[keys]\nunlock = \"there\"\n");
+        assert!(saved.had_unlock() && config.keys.unlock.is_none());
+        assert_eq!(carried.files.len(), 1, "only the old text");
+    }
+
+    #[test]
+    fn every_key_that_names_a_file_is_known_here() {
+        let last = |key: &'static str| key.rsplit('.').next().unwrap();
+        let known: BTreeSet<&str> = FILES.into_iter().map(last).collect();
+        let mut section = "";
+        for line in DEFAULT.lines().map(|line| line.trim_start_matches("# ")) {
+            if let Some(name) = line.strip_prefix('[') {
+                section = name.trim_start_matches('[').split(['.', ']']).next().unwrap();
+            }
+            let Some((key, value)) = line.split_once(" = \"") else { continue };
+            let names_file =
+                [".secret\"", ".pem\"", ".mmdb\"", ".toml\"", ".crt\""].iter().any(|end| value.ends_with(end));
+            assert!(!names_file || OWN.contains(&section) || known.contains(key), "{section}.{key}");
+        }
+    }
+}

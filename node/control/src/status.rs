@@ -1,0 +1,300 @@
+//! JSON types of the admin listener.
+
+use chat::ids::{AppId, ShardId, UserId};
+pub use cluster::DiskSpace;
+use cluster::{ClockState, ClusterStatus};
+use node_auth::password::PasswordsState;
+use security::addresses::SharedAddress;
+use serde::{Deserialize, Serialize};
+use zeroize::Zeroizing;
+
+use crate::files::FileCounts;
+
+/// `GET /v1/status`: the cluster as this node sees it.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct NodeStatus {
+    pub version: String,
+    pub uptime_ms: u64,
+    /// Live client connections of this node.
+    pub sessions: u64,
+    /// The node hands over its leaderships and clients, or has done so.
+    #[serde(default)]
+    pub draining: bool,
+    pub storage: StorageStatus,
+    #[serde(default)]
+    pub presence: PresenceInfo,
+    #[serde(default)]
+    pub passwords: PasswordsState,
+    #[serde(default)]
+    pub files: FileCounts,
+    /// An address that stands for many clients, although `[client] proxies` does not name it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub shared_address: Option<SharedAddress>,
+    #[serde(flatten)]
+    pub cluster: ClusterStatus,
+}
+
+impl NodeStatus {
+    /// Number of shards that the node leads.
+    pub fn leads(&self) -> usize {
+        self.cluster.shards.iter().filter(|shard| shard.leader == Some(self.cluster.node)).count()
+    }
+}
+
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct StorageStatus {
+    /// Group commits, each one flush and one fdatasync.
+    pub commits: u64,
+    pub records: u64,
+    pub bytes_on_disk: u64,
+    /// Bytes of the database's files, bytes that are in use, and the share of the rest in percent.
+    #[serde(default)]
+    pub database_bytes: u64,
+    #[serde(default)]
+    pub live_bytes: u64,
+    #[serde(default)]
+    pub dead_percent: u8,
+    /// True if the database should be compacted, and the reason why the node waits with it.
+    #[serde(default)]
+    pub compaction_due: bool,
+    #[serde(default)]
+    pub compaction_waits: Option<String>,
+    /// Writes waiting for the storage thread.
+    pub queued: u64,
+    /// The reason why nothing can be stored any more, if there is one.
+    pub failed: Option<String>,
+    /// The state of the disk's free space, which decides what the node still accepts.
+    #[serde(default)]
+    pub room: DiskSpace,
+    #[serde(default)]
+    pub free_bytes: u64,
+}
+
+/// `GET /readyz`: 200 if the node can serve clients, otherwise 503.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Readiness {
+    pub ready: bool,
+    /// The reasons why the node is not ready.
+    pub reasons: Vec<String>,
+    /// Problems that an operator should solve although the node serves.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub warnings: Vec<String>,
+}
+
+/// A replica counts as caught up if it is at most this many entries behind its log: it applies them within moments.
+pub const CAUGHT_UP_ENTRIES: u64 = 1_000;
+
+impl Readiness {
+    /// Evaluates the state of a node.
+    pub fn of(cluster: &ClusterStatus, storage_failed: Option<&str>) -> Self {
+        let mut reasons: Vec<String> = storage_failed.map(|why| format!("storage failed: {why}")).into_iter().collect();
+        reasons.extend(cluster.isolation());
+        for shard in &cluster.shards {
+            let name = shard_name(shard.shard);
+            if let Some(why) = &shard.failed {
+                reasons.push(format!("{name} failed: {why}"));
+            } else if let Some(index) = shard.diverged {
+                reasons.push(format!("{name} differs from the other replicas since entry {index}"));
+            } else if !shard.held {
+                // Other nodes have it.
+            } else if shard.applied + CAUGHT_UP_ENTRIES < shard.last {
+                reasons.push(format!("{name} is not caught up: {} of {} entries", shard.applied, shard.last));
+            } else if shard.applied == 0 {
+                reasons.push(format!("{name} has applied nothing yet"));
+            }
+        }
+        let mut warnings = Vec::new();
+        let stopped = if cluster.is_mostly_stopped() { &mut reasons } else { &mut warnings };
+        stopped.extend(cluster.stopped_writes());
+        let clock = match cluster.clock.state {
+            // The other nodes have the right time.
+            ClockState::Off => &mut reasons,
+            ClockState::Right | ClockState::Apart | ClockState::Jumped => &mut warnings,
+        };
+        clock.extend(cluster.clock.complaint());
+        Self { ready: reasons.is_empty(), reasons, warnings }
+    }
+}
+
+/// `shard 3`, or `shard meta` for the metadata shard.
+pub fn shard_name(shard: ShardId) -> String {
+    format!("shard {shard}")
+}
+
+/// `POST /v1/clock/confirm`: the time that the node assumes.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ConfirmedTime {
+    pub unix_ms: u64,
+}
+
+/// `POST /v1/drain`. `DELETE /v1/drain` ends the drain.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct DrainRequest {
+    /// Clients are asked to leave one after the other within this time.
+    #[serde(default = "spread")]
+    pub spread_ms: u64,
+}
+
+/// An hour.
+pub const SPREAD_MS_MAX: u64 = 3_600_000;
+
+fn spread() -> u64 {
+    10_000
+}
+
+/// `POST /v1/users`. `Debug` shows no password.
+#[derive(Clone, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct NewUser {
+    pub app: AppId,
+    pub user: UserId,
+    /// `None` for users that only log in with tokens of the app.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub password: Option<String>,
+}
+
+impl std::fmt::Debug for NewUser {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(f, "NewUser({}/{})", self.app, self.user)
+    }
+}
+
+/// The body of every error response.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct AdminProblem {
+    /// The number of the error catalogue: 1309 in `C1309`.
+    pub code: u16,
+    pub name: String,
+    pub message: String,
+}
+
+/// The state of presence on one node.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct PresenceInfo {
+    /// Sessions on this node, and users to whom some of them have subscribed.
+    pub sessions: usize,
+    pub watched: usize,
+    /// Shards whose presence this node keeps, and how many of them have the data of all nodes.
+    pub homes: usize,
+    pub complete: usize,
+    /// Users of those shards with any data.
+    pub users: usize,
+}
+
+/// A service, and what came of the attempt to reach it.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct TriedService {
+    /// What the node needs it for: `mail`, `webhook orders of main`.
+    pub purpose: String,
+    /// The host, or the file.
+    pub service: String,
+    pub works: bool,
+    /// What it answers, or why it does not.
+    pub answer: String,
+    /// The place of the settings: a section of the configuration, or a command.
+    pub settings: String,
+}
+
+/// The context for deriving the metrics token from the root account's token.
+const TOKEN_CONTEXT: &str = "campanile 2026 metrics token v1";
+
+/// The token that is only valid for the metrics. Every node has the same one. The root account's token cannot be
+/// derived from it.
+pub fn metrics_token(admin_token: &str) -> Zeroizing<String> {
+    Zeroizing::new(
+        blake3::Hash::from_bytes(blake3::derive_key(TOKEN_CONTEXT, admin_token.as_bytes())).to_hex().to_string(),
+    )
+}
+
+#[cfg(test)]
+mod tests {
+    use cluster::ShardStatus;
+
+    use super::*;
+
+    fn shard(shard: u16, leader: Option<u64>, applied: u64, last: u64) -> ShardStatus {
+        ShardStatus {
+            shard: ShardId(shard),
+            takes_writes: leader.is_some(),
+            held: true,
+            leader,
+            voters: Vec::new(),
+            learners: Vec::new(),
+            preferred: None,
+            term: 1,
+            last,
+            applied,
+            failed: None,
+            diverged: None,
+            integrity: cluster::Integrity::default(),
+            purged: 0,
+            snapshots: 0,
+        }
+    }
+
+    fn cluster(shards: Vec<ShardStatus>) -> ClusterStatus {
+        ClusterStatus {
+            cluster: "c".into(),
+            node: 1,
+            level: 1,
+            supported: 1,
+            copies: 3,
+            peers: Vec::new(),
+            shards,
+            scrub: cluster::ScrubProgress::default(),
+            clock: cluster::ClockStatus::default(),
+        }
+    }
+
+    #[test]
+    fn a_node_is_ready_when_every_shard_is_led_and_applied() {
+        let good = cluster(vec![shard(0, Some(2), 5, 5), shard(1, Some(1), 7, 9)]);
+        let ready = Readiness { ready: true, reasons: Vec::new(), warnings: Vec::new() };
+        assert_eq!(Readiness::of(&good, None), ready);
+    }
+
+    #[test]
+    fn a_node_that_can_write_to_most_shards_stays_in_service_and_names_the_others() {
+        let led = |dead: &[u16]| (0..5).map(|id| shard(id, (!dead.contains(&id)).then_some(2), 5, 5)).collect();
+        let few = Readiness::of(&cluster(led(&[2, 4])), None);
+        assert!(few.ready && few.warnings[0].starts_with("2 of 5 shards take no writes (2, 4): "), "{few:?}");
+        let most = Readiness::of(&cluster(led(&[1, 2, 4])), None);
+        assert!(!most.ready && most.warnings.is_empty() && most.reasons.len() == 1, "{most:?}");
+    }
+
+    #[test]
+    fn a_clock_that_is_off_is_a_reason_and_one_that_may_be_right_a_warning() {
+        let mut status = cluster(vec![shard(0, Some(2), 5, 5)]);
+        let mut with = |state| {
+            status.clock = cluster::ClockStatus { state, ahead_ms: 400 * 86_400_000, ..Default::default() };
+            let Readiness { ready, reasons, warnings } = Readiness::of(&status, None);
+            (ready, reasons.len(), warnings.len())
+        };
+        assert_eq!(with(ClockState::Off), (false, 1, 0));
+        assert_eq!((with(ClockState::Jumped), with(ClockState::Apart)), ((true, 0, 1), (true, 0, 1)));
+    }
+
+    #[test]
+    fn everything_that_is_missing_is_named() {
+        let mut failed = shard(4, Some(1), 1, 1);
+        failed.failed = Some("disk".into());
+        let mut diverged = shard(5, Some(1), 50, 50);
+        diverged.diverged = Some(40);
+        let bad =
+            cluster(vec![shard(0, None, 5, 5), shard(1, Some(1), 7, 7_000), shard(2, Some(1), 0, 0), failed, diverged]);
+        let readiness = Readiness::of(&bad, Some("fsync"));
+        assert!(!readiness.ready);
+        assert_eq!(
+            readiness.reasons,
+            [
+                "storage failed: fsync",
+                "shard 1 is not caught up: 7 of 7000 entries",
+                "shard 2 has applied nothing yet",
+                "shard 4 failed: disk",
+                "shard 5 differs from the other replicas since entry 40",
+                "shard meta takes no writes: a leader is being elected, or too few voters answer",
+            ]
+        );
+    }
+}
