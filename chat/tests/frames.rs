@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::PathBuf;
 
-use chat::errors::{Effect, ErrorCode};
+use chat::errors::ErrorCode;
 use chat::render::parse_frame;
 use chat::wire::{ClientFrame, EventContent, Limits, Request, ServerFrame};
 use serde_json::Value;
@@ -469,27 +469,28 @@ fn every_example_in_the_manual_is_a_frame() {
 
 #[test]
 fn the_manuals_table_of_errors_is_the_catalogue() {
-    let document = reference("errors.md");
-    // Rows of close codes have no name.
-    let is_error = |line: &&str| line.starts_with("| 1") && line.get(7..).is_some_and(|name| name.starts_with("| `"));
-    let rows: Vec<&str> = document.lines().filter(is_error).collect();
-    let expected: Vec<String> = ErrorCode::ALL.iter().map(|code| error_row(*code)).collect();
-    assert_eq!(rows.len(), expected.len(), "the rows should be:\n{}", expected.join("\n"));
-    for (row, expected) in rows.iter().zip(&expected) {
-        assert!(row.starts_with(expected.as_str()), "{row}\nshould begin with\n{expected}");
+    let stored = reference("errors.md");
+    let introduction = stored.lines().take_while(|line| !line.starts_with("| 1")).map(|line| format!("{line}\n"));
+    let generated: String = introduction.chain(ErrorCode::ALL.iter().copied().map(error_row)).collect();
+    if std::env::var_os("GOLDEN").is_some_and(|value| value == "write") {
+        return fs::write(crate_dir().join("../docs/reference/errors.md"), generated).unwrap();
     }
+    let difference = generated.lines().zip(stored.lines()).find(|(made, written)| made != written);
+    assert!(generated == stored, "errors.md differs from the catalogue (GOLDEN=write updates it): {difference:?}");
 }
 
-/// The fixed part of the row. The description after it is free.
 fn error_row(code: ErrorCode) -> String {
-    let effect = match code.effect() {
-        Effect::None => "none",
-        Effect::Unknown => "unknown",
-        Effect::Applied => "applied",
-    };
+    use ErrorCode as E;
+    let effect = format!("{:?}", code.effect()).to_lowercase();
     let retryable = if code.retryable() { "yes" } else { "no" };
-    let wait = if code.usual_wait_ms().is_some() { " ✓ |" } else { "" };
-    format!("| {} | `{}` | {retryable} | {effect} |{wait}", code.number(), code.name())
+    let wait = match code {
+        _ if code.usual_wait_ms().is_some() => " ✓ ",
+        // These say when their reason ends, if that is known.
+        E::Muted | E::Banned | E::SlowMode | E::GroupQuarantined | E::AppFrozen | E::AppReadOnly => " (✓) ",
+        E::AccountLocked | E::AccountMuted | E::AccountReadOnly | E::AddressBlocked => " (✓) ",
+        _ => " ",
+    };
+    format!("| {} | `{}` | {retryable} | {effect} |{wait}| {} |\n", code.number(), code.name(), code.meaning())
 }
 
 #[test]

@@ -18,11 +18,14 @@ pub enum Effect {
 }
 
 macro_rules! catalogue {
-    ($($(#[$doc:meta])* $variant:ident = $code:literal, $name:literal, $retryable:literal, $effect:ident;)*) => {
+    ($(
+        $(#[doc = $doc:literal])+
+        $variant:ident = $code:literal, $name:literal, $retryable:literal, $effect:ident, $status:literal, $message:literal;
+    )*) => {
         /// Every error that a client can receive. Nodes send the variant's index to each other: new variants go last.
         #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
         pub enum ErrorCode {
-            $($(#[$doc])* $variant,)*
+            $($(#[doc = $doc])+ $variant,)*
         }
 
         impl ErrorCode {
@@ -47,191 +50,228 @@ macro_rules! catalogue {
             pub fn effect(self) -> Effect {
                 match self { $(Self::$variant => Effect::$effect,)* }
             }
+
+            /// The status of an HTTP response with this error.
+            pub fn http_status(self) -> u16 {
+                match self { $(Self::$variant => $status,)* }
+            }
+
+            /// The sentence for people, where the caller knows no better one.
+            pub const fn message(self) -> &'static str {
+                match self { $(Self::$variant => $message,)* }
+            }
+
+            /// The explanation in the manual, as Markdown.
+            pub fn meaning(self) -> &'static str {
+                match self { $(Self::$variant => concat!($($doc),+).trim_start(),)* }
+            }
         }
     };
 }
 
+// A row has: number, name, whether a retry can succeed, effect, HTTP status and default sentence. Its doc comment is its
+// meaning in docs/reference/errors.md. An error with several causes does not say which, so that it reveals nothing.
 catalogue! {
     // 10xx: the frame
-    /// The frame is not JSON of a known form.
-    MalformedFrame = 1001, "malformed_frame", false, None;
-    /// The frame has more bytes or fragments than allowed.
-    FrameTooLarge = 1002, "frame_too_large", false, None;
-    /// A field's value is not allowed.
-    InvalidField = 1003, "invalid_field", false, None;
-    /// The frame is not allowed at this point of the connection.
-    OutOfOrder = 1004, "out_of_order", false, None;
-    /// More requests are unanswered than allowed.
-    TooManyInFlight = 1005, "too_many_in_flight", true, None;
-    /// Binary frames are not part of this subprotocol.
-    UnsupportedFrame = 1006, "unsupported_frame", false, None;
+    /// Not a JSON object of a known `type`, a missing field, a repeated key, or more than 32 levels. Counts towards
+    /// 4500.
+    MalformedFrame = 1001, "malformed_frame", false, None, 400, "the request is not JSON of a known form";
+    /// More than `frame_bytes` bytes or 64 fragments. Closes: 4501.
+    FrameTooLarge = 1002, "frame_too_large", false, None, 413, "the request is too large";
+    /// A value is not allowed. `message` names the field.
+    InvalidField = 1003, "invalid_field", false, None, 400, "this conversation or message does not support the request";
+    /// A second `login` or `resume`, a request during the login, or `subscribe_presence` before `resume`.
+    OutOfOrder = 1004, "out_of_order", false, None, 409, "the request is not allowed at this point";
+    /// `in_flight` requests are unanswered.
+    TooManyInFlight = 1005, "too_many_in_flight", true, None, 403, "too many requests in flight: wait for answers";
+    /// Binary where text is spoken, or text where MessagePack is. Counts towards 4500.
+    UnsupportedFrame = 1006, "unsupported_frame", false, None, 403,
+        "this subprotocol supports either text or binary messages, not both";
     // 12xx: authentication
-    /// Before a login, only `login` is allowed.
-    NotLoggedIn = 1201, "not_logged_in", false, None;
-    /// The client did not log in within the time limit.
-    LoginTimeout = 1202, "login_timeout", true, None;
-    /// The user, password or token is wrong. The error does not say which.
-    BadCredentials = 1203, "bad_credentials", false, None;
-    /// The token is no longer valid.
-    TokenExpired = 1204, "token_expired", false, None;
-    /// The user has reached the limit of connections or devices.
-    TooManySessions = 1205, "too_many_sessions", false, None;
+    /// The first request must be `login`. Closes: 4503.
+    NotLoggedIn = 1201, "not_logged_in", false, None, 403, "log in first";
+    /// No login within 5 s. Closes: 4502.
+    LoginTimeout = 1202, "login_timeout", true, None, 403, "no login in time";
+    /// Wrong app, user, password or token. The node does not say which. Closes: 4503.
+    BadCredentials = 1203, "bad_credentials", false, None, 403, "user, password or token are wrong";
+    /// Get a new token. Closes: 4003.
+    TokenExpired = 1204, "token_expired", false, None, 403, "the token has expired";
+    /// The user, or the node, has too many connections. Closes: 4503.
+    TooManySessions = 1205, "too_many_sessions", false, None, 403, "too many connections";
     // 13xx: permissions and state
-    /// The conversation does not exist, or the user is not a member. The error does not say which.
-    NotAMember = 1301, "not_a_member", false, None;
-    /// The user's role does not allow it.
-    Forbidden = 1302, "forbidden", false, None;
-    /// The user does not exist.
-    UserNotFound = 1303, "user_not_found", false, None;
-    /// The same `client_msg_id` was used with other content.
-    IdConflict = 1304, "id_conflict", false, None;
-    /// The group id is taken.
-    GroupExists = 1305, "group_exists", false, None;
-    /// The user is a member already.
-    AlreadyMember = 1306, "already_member", false, Applied;
-    /// The owner cannot leave before the group has another owner.
-    OwnerMustStay = 1307, "owner_must_stay", false, None;
-    /// A limit of the service is reached; the message names it.
-    LimitReached = 1308, "limit_reached", false, None;
-    /// The account exists already.
-    AccountExists = 1309, "account_exists", false, None;
-    /// The position is beyond the conversation's last event.
-    SeqBeyondHead = 1310, "seq_beyond_head", false, None;
+    /// No such conversation, or you are not a member.
+    NotAMember = 1301, "not_a_member", false, None, 404, "no such conversation, or you are not a member of it";
+    /// Your role does not allow it.
+    Forbidden = 1302, "forbidden", false, None, 403, "your role does not allow it";
+    /// No such user. For `kick` and `set_role`: no such member.
+    UserNotFound = 1303, "user_not_found", false, None, 404, "no such user";
+    /// This `client_msg_id` was used with other content. New content needs a new id.
+    IdConflict = 1304, "id_conflict", false, None, 409, "this client_msg_id was used with other content";
+    /// The group id is taken, by another creator or with another name or kind.
+    GroupExists = 1305, "group_exists", false, None, 409, "this group id is taken";
+    /// You are, or all you named are, members already.
+    AlreadyMember = 1306, "already_member", false, Applied, 409, "already a member";
+    /// Make another member owner first, unless you are the last.
+    OwnerMustStay = 1307, "owner_must_stay", false, None, 409, "make another member the owner first";
+    /// A [limit](limits.md) is reached, such as members of a group or users named at once.
+    LimitReached = 1308, "limit_reached", false, None, 409,
+        "a limit of the group, the message or a user's conversations is reached";
+    /// The account exists (administration only).
+    AccountExists = 1309, "account_exists", false, None, 409, "the account exists already";
+    /// A read position after the last event.
+    SeqBeyondHead = 1310, "seq_beyond_head", false, None, 400, "the conversation has no such event yet";
     // 15xx: the service
-    /// A queue is full or has been long for some time. Nothing was done.
-    Overloaded = 1501, "overloaded", true, None;
-    /// There is no leader or no majority. Nothing was done.
-    Unavailable = 1502, "unavailable", true, None;
-    /// The deadline passed before the outcome was known.
-    OutcomeUnknown = 1503, "outcome_unknown", true, Unknown;
-    /// An internal error of the service.
-    Internal = 1504, "internal", true, Unknown;
+    /// Too much load.
+    Overloaded = 1501, "overloaded", true, None, 429, "too many requests at once, nothing was done";
+    /// No leader or majority now, the data is being repaired, or the backend that [checks
+    /// messages](../build/filters.md#ask-your-backend) does not answer.
+    Unavailable = 1502, "unavailable", true, None, 503, "no leader or no majority at the moment, nothing was done";
+    /// No answer in time. Repeating with the same ids is safe.
+    OutcomeUnknown = 1503, "outcome_unknown", true, Unknown, 504,
+        "timeout, the request may have been carried out: it is safe to repeat it";
+    /// An internal error. Repeating with the same ids is safe.
+    Internal = 1504, "internal", true, Unknown, 500, "internal error, the request may have been carried out";
     // 13xx, added later
-    /// The user is muted in the group.
-    Muted = 1311, "muted", false, None;
-    /// The user is banned from the group.
-    Banned = 1312, "banned", false, None;
-    /// Slow mode: too soon after the user's last message in the group.
-    SlowMode = 1313, "slow_mode", false, None;
-    /// The invite is invalid or has expired.
-    InviteInvalid = 1314, "invite_invalid", false, None;
-    /// The group is dissolved.
-    GroupDissolved = 1315, "group_dissolved", false, None;
+    /// You may not send in this group now.
+    Muted = 1311, "muted", false, None, 403, "you are muted in this group";
+    /// You or a user you named is banned from the group.
+    Banned = 1312, "banned", false, None, 403, "banned from this group";
+    /// Too soon after your last message in this group.
+    SlowMode = 1313, "slow_mode", false, None, 403, "too soon after your last message in this group";
+    /// No such invite, or it has ended.
+    InviteInvalid = 1314, "invite_invalid", false, None, 403, "the invite is invalid or has expired";
+    /// The group is dissolved. You can only leave.
+    GroupDissolved = 1315, "group_dissolved", false, None, 409, "the group is dissolved";
     // 12xx, added later
-    /// The token was issued before the user's logins were revoked.
-    LoginRevoked = 1206, "login_revoked", false, None;
-    /// The cluster's feature level does not support the request yet. An operator can raise it.
-    NotSwitchedOn = 1505, "not_switched_on", false, None;
+    /// The token is older than the end of the user's sessions. Closes: 4003.
+    LoginRevoked = 1206, "login_revoked", false, None, 403,
+        "the user's logins were revoked after the token was issued: get a new one";
+    /// The cluster's feature level is too low. Operators raise it with `campanile cluster upgrade`.
+    NotSwitchedOn = 1505, "not_switched_on", false, None, 409,
+        "the service does not use this feature yet: its operator must finish an upgrade";
     // 13xx: messages
-    /// The event does not exist, is deleted, or is not a message.
-    EventNotFound = 1321, "event_not_found", false, None;
-    /// The time limit for this change of the message has passed.
-    TooLate = 1322, "too_late", false, None;
+    /// No such event, or it is deleted or not a message.
+    EventNotFound = 1321, "event_not_found", false, None, 404, "no such message, or it is deleted";
+    /// The message is too old to be edited or recalled.
+    TooLate = 1322, "too_late", false, None, 409, "the message is too old for that";
     /// The message was recalled.
-    MessageRecalled = 1323, "message_recalled", false, None;
+    MessageRecalled = 1323, "message_recalled", false, None, 409, "the message was recalled";
     // 13xx: relations between users
-    /// The other user does not accept this from the caller: a block, or the settings for strangers. The error does not
-    /// say which.
-    NotAccepted = 1324, "not_accepted", false, None;
+    /// The other user blocked you, or accepts no strangers.
+    NotAccepted = 1324, "not_accepted", false, None, 403, "the other user does not accept this from you";
     // 151x: apps and the server API
-    /// The app does not exist.
-    AppNotFound = 1510, "app_not_found", false, None;
-    /// An app with this id exists already.
-    AppExists = 1511, "app_exists", false, None;
-    /// The app is frozen: its users cannot log in.
-    AppFrozen = 1512, "app_frozen", false, None;
-    /// The user is deactivated.
-    UserDeactivated = 1513, "user_deactivated", false, None;
-    /// The API key is missing, unknown, expired or revoked. The error does not say which.
-    BadApiKey = 1514, "bad_api_key", false, None;
-    /// The API key lacks the scope for this request.
-    MissingScope = 1515, "missing_scope", false, None;
-    /// The rate limit of the user, device, address, conversation, app or API key is exceeded. Nothing was done.
-    RateLimited = 1516, "rate_limited", true, None;
-    /// The address has no resource.
-    NoSuchResource = 1517, "no_such_resource", false, None;
-    /// The app does not accept this client.
-    ClientNotRegistered = 1518, "client_not_registered", false, None;
+    /// No such app (administration only).
+    AppNotFound = 1510, "app_not_found", false, None, 404, "no such app";
+    /// The app's id is taken (administration only).
+    AppExists = 1511, "app_exists", false, None, 403, "this app id is taken";
+    /// The app refuses all logins now. Closes: 4503.
+    AppFrozen = 1512, "app_frozen", false, None, 403, "the app is frozen: an operator can thaw it";
+    /// The app deactivated the user. Closes: 4503.
+    UserDeactivated = 1513, "user_deactivated", false, None, 403, "the user is deactivated";
+    /// The key is missing, unknown, expired or revoked (API).
+    BadApiKey = 1514, "bad_api_key", false, None, 401,
+        "send the header `Authorization: Bearer KEY` with an API key of your app";
+    /// The key lacks the scope (API).
+    MissingScope = 1515, "missing_scope", false, None, 403, "the API key lacks the scope for this request";
+    /// Limit of a user, device, address, conversation, app or API key.
+    RateLimited = 1516, "rate_limited", true, None, 429, "rate limit exceeded";
+    /// Nothing is at this address (API).
+    NoSuchResource = 1517, "no_such_resource", false, None, 404, "no such resource, or it does not support this method";
+    /// The app allows only registered clients. Send `app_package` and `app_signature` in `features`, or have the page's
+    /// origin added. Closes: 4503.
+    ClientNotRegistered = 1518, "client_not_registered", false, None, 403, "this client is not registered for the app";
     // 152x: containment during an incident
-    /// The account is temporarily locked.
-    AccountLocked = 1520, "account_locked", false, None;
-    /// The account may temporarily send no messages.
-    AccountMuted = 1521, "account_muted", false, None;
-    /// The account is temporarily read-only.
-    AccountReadOnly = 1522, "account_read_only", false, None;
-    /// The password is invalid until it is reset.
-    PasswordResetRequired = 1523, "password_reset_required", false, None;
-    /// Logins from this address are temporarily blocked.
-    AddressBlocked = 1524, "address_blocked", false, None;
-    /// The group is temporarily read-only.
-    GroupQuarantined = 1525, "group_quarantined", false, None;
-    /// The login needs a proof of work, described by `challenge`. The client retries on the same connection.
-    ChallengeRequired = 1526, "challenge_required", false, None;
-    /// The app is temporarily read-only for its users.
-    AppReadOnly = 1527, "app_read_only", false, None;
-    /// This client (package and signature) is temporarily blocked.
-    ClientDenied = 1528, "client_denied", false, None;
+    /// The account is locked for a while. Closes: 4503.
+    AccountLocked = 1520, "account_locked", false, None, 403, "the account is locked for now";
+    /// The account may not send for a while; it can read.
+    AccountMuted = 1521, "account_muted", false, None, 403, "your account is muted for now";
+    /// The account can only read for a while.
+    AccountReadOnly = 1522, "account_read_only", false, None, 403, "your account is read-only for now";
+    /// The password must be reset first. Closes: 4503.
+    PasswordResetRequired = 1523, "password_reset_required", false, None, 403,
+        "the password is no longer accepted: the app's operator can reset it";
+    /// Your address is blocked for a while. HTTP 403 instead of a WebSocket.
+    AddressBlocked = 1524, "address_blocked", false, None, 403, "this address is blocked for a while";
+    /// Nothing in the group may change for a while. Members can leave.
+    GroupQuarantined = 1525, "group_quarantined", false, None, 403, "this group is closed to changes for now";
+    /// Log in again on this connection, with the [proof of work](../build/log-in.md) in `challenge`.
+    ChallengeRequired = 1526, "challenge_required", false, None, 403,
+        "repeat the request with a proof of work: see the field challenge";
+    /// The app's users can only read for a while.
+    AppReadOnly = 1527, "app_read_only", false, None, 403, "the app is read-only for now";
+    /// This client is blocked for a while. Use another or a newer one. Closes: 4503.
+    ClientDenied = 1528, "client_denied", false, None, 403, "this client is blocked for now";
     // 153x: consent and data protection requests
-    /// The version or hash is not that of the app's current privacy policy. `get_consent` returns both.
-    PolicyOutdated = 1530, "policy_outdated", false, None;
-    /// The data protection request does not exist.
-    RequestNotFound = 1531, "request_not_found", false, None;
-    /// The account is going to be erased, as the user requested, and logins are refused. The user can cancel until the
-    /// erasure begins.
-    AccountErasing = 1532, "account_erasing", false, None;
+    /// Not the newest privacy policy, or not its hash. `get_consent` has both.
+    PolicyOutdated = 1530, "policy_outdated", false, None, 409,
+        "not the newest version of the privacy policy, or its hash differs";
+    /// No such request about personal data.
+    RequestNotFound = 1531, "request_not_found", false, None, 404, "no such request about the user's data";
+    /// The account will be erased and cannot log in. This can be cancelled for a while. Closes: 4503.
+    AccountErasing = 1532, "account_erasing", false, None, 409, "the erasure of the user is already requested";
     /// The erasure has begun and cannot be cancelled.
-    ErasureBegun = 1533, "erasure_begun", false, None;
-    /// The user was erased. The id is never assigned again.
-    UserErased = 1534, "user_erased", false, None;
+    ErasureBegun = 1533, "erasure_begun", false, None, 409, "the erasure has begun and cannot be cancelled";
+    /// The user was erased. The id stays taken. Closes: 4503.
+    UserErased = 1534, "user_erased", false, None, 409, "the user was erased: the id cannot be used again";
     // Containment during an incident, added later
-    /// The message names a host that is temporarily blocked.
-    LinkBlocked = 1529, "link_blocked", false, None;
-    /// Exports of the user's data are temporarily paused.
-    ExportsPaused = 1535, "exports_paused", false, None;
+    /// The text names a blocked host. Leave it out.
+    LinkBlocked = 1529, "link_blocked", false, None, 403, "links to this host are blocked for now";
+    /// Copies of the user's data are paused. HTTP 503 at an archive's address.
+    ExportsPaused = 1535, "exports_paused", false, None, 403, "copies of the user's data are paused for now";
     // 10xx, added later
-    /// The message that must come before this one was temporarily refused, or its outcome is unknown.
-    PredecessorMissing = 1007, "predecessor_missing", true, None;
+    /// Send the message in `after` [again](../build/send.md) first.
+    PredecessorMissing = 1007, "predecessor_missing", true, None, 403,
+        "the message that `after` names is not stored: send that one again, then this one";
     // 13xx: files
-    /// The file does not exist or is incomplete, or the user may not read it. The error does not say which.
-    FileNotFound = 1331, "file_not_found", false, None;
-    /// The file is larger than allowed.
-    FileTooLarge = 1332, "file_too_large", false, None;
-    /// The files of the user or of the app have reached their storage limit.
-    FilesFull = 1333, "files_full", false, None;
+    /// No such file, or you may not have it, or its upload is not complete or has expired. [Upload](../build/files.md)
+    /// it again.
+    FileNotFound = 1331, "file_not_found", false, None, 404, "file not found, incomplete or expired: upload it again";
+    /// The file is larger than the app allows.
+    FileTooLarge = 1332, "file_too_large", false, None, 413, "the file is larger than the app allows";
+    /// Your files, or all files of the app, take as much space as allowed, or 100 of your uploads are in no message
+    /// yet.
+    FilesFull = 1333, "files_full", false, None, 409, "the app's limit for files is reached";
     // 13xx: message filters and moderation
-    /// A filter of the app refused the message. The error's text has the reason.
-    MessageRefused = 1341, "message_refused", false, None;
-    /// The message is held until a moderator of the app has reviewed it. It is then delivered as an event, or never.
-    HeldForReview = 1342, "held_for_review", false, None;
+    /// A [filter](../build/filters.md) refused the message. `message` says why.
+    MessageRefused = 1341, "message_refused", false, None, 403, "the app refused this message";
+    /// Others see the message once a moderator has approved it.
+    HeldForReview = 1342, "held_for_review", false, None, 403, "the app reviews the message before it is delivered";
     // 12xx: authentication
-    /// The token is not valid yet, because the clock of the app's server is ahead. It will be valid later.
-    TokenNotYetValid = 1207, "token_not_yet_valid", true, None;
-    /// The password is right, but the user must replace it first, with a login that has a new one.
-    PasswordChangeRequired = 1208, "password_change_required", false, None;
-    /// The user logged this device out. Another device can allow it again.
-    DeviceLoggedOut = 1209, "device_logged_out", false, None;
-    /// The new password is too short, too long, too common, or the same as before.
-    WeakPassword = 1210, "weak_password", false, None;
+    /// The clock of your app's server is more than five minutes ahead. Connect again later, with a new token. Closes:
+    /// 4003.
+    TokenNotYetValid = 1207, "token_not_yet_valid", true, None, 503,
+        "the token is not valid yet: the clock of the app's server is ahead";
+    /// The password is right, but has to be replaced first: [log in with a new one](../build/log-in.md). Closes: 4503.
+    PasswordChangeRequired = 1208, "password_change_required", false, None, 403,
+        "replace the first password: log in with new_password";
+    /// The user logged this device out. Another device can [allow it again](../build/devices.md). Closes: 4503.
+    DeviceLoggedOut = 1209, "device_logged_out", false, None, 403, "this device was logged out";
+    /// The new password is too short, too long, too common, or the old one.
+    WeakPassword = 1210, "weak_password", false, None, 403,
+        "choose another password: 8 to 256 bytes, not a common one and not the old one";
     // 15xx: the service
-    /// The service cannot store anything now, because its disks are full. Nothing was done.
-    StorageFull = 1506, "storage_full", true, None;
+    /// The service cannot store anything now, because its disks are full. Reading works.
+    StorageFull = 1506, "storage_full", true, None, 503,
+        "the service cannot store anything now, nothing was done: try again later";
     // 13xx: polls
-    /// The poll has ended.
-    PollClosed = 1361, "poll_closed", false, None;
-    /// The user has voted, and the poll allows no change.
-    AlreadyVoted = 1362, "already_voted", false, None;
+    /// The [poll](../build/polls.md) has ended.
+    PollClosed = 1361, "poll_closed", false, None, 409, "the poll has ended";
+    /// You have voted, and the poll allows no change.
+    AlreadyVoted = 1362, "already_voted", false, None, 409, "you have voted, and this poll allows no change";
     // 13xx: directories
-    /// The organization's directory owns this part of the account or the group. It can only be changed there.
-    ManagedByDirectory = 1371, "managed_by_directory", false, None;
+    /// The organization's [directory](../operate/directory.md) owns this part of the account or the group. Change it
+    /// there.
+    ManagedByDirectory = 1371, "managed_by_directory", false, None, 403,
+        "the organization's directory manages this: change it there";
     // 122x: the second factor
-    /// The first factor is right, and the account has a second one. `factor` has the proofs that it accepts.
-    FactorRequired = 1221, "factor_required", false, None;
-    /// The code or the passkey is wrong, or the proof was used before.
-    WrongFactor = 1222, "wrong_factor", false, None;
-    /// There were too many wrong one-time codes. Recovery codes and passkeys still work.
-    FactorLocked = 1223, "factor_locked", false, None;
-    /// A role of the staff account requires a second factor, and the account has none.
-    FactorSetupRequired = 1224, "factor_setup_required", false, None;
+    /// Give the [second factor](../build/second-factor.md).
+    FactorRequired = 1221, "factor_required", false, None, 403, "the second factor is required";
+    /// Wrong, or used before.
+    WrongFactor = 1222, "wrong_factor", false, None, 403, "the second factor is wrong, or was used before";
+    /// Too many wrong codes: wait.
+    FactorLocked = 1223, "factor_locked", false, None, 403, "too many wrong codes: wait";
+    /// Staff must [add a factor](../operate/second-factor.md).
+    FactorSetupRequired = 1224, "factor_setup_required", false, None, 403, "add a second factor first";
 }
 
 impl ErrorCode {
@@ -295,6 +335,11 @@ mod tests {
         let numbers: BTreeSet<_> = ErrorCode::ALL.iter().map(|e| e.number()).collect();
         let names: BTreeSet<_> = ErrorCode::ALL.iter().map(|e| e.name()).collect();
         assert_eq!((numbers.len(), names.len()), (ErrorCode::ALL.len(), ErrorCode::ALL.len()));
+    }
+
+    #[test]
+    fn every_status_is_one_of_an_error() {
+        assert!(ErrorCode::ALL.iter().all(|error| (400..600).contains(&error.http_status())));
     }
 
     #[test]

@@ -145,89 +145,30 @@ impl ResponseError for ApiProblem {
     }
 }
 
+/// The catalogue speaks to a user. A backend acts for others, so some sentences differ.
 fn message_of(code: ErrorCode) -> &'static str {
     match code {
-        ErrorCode::BadApiKey => "send the header `Authorization: Bearer KEY` with an API key of your app",
         ErrorCode::NotAMember => "no such conversation, or the user is not a member of it",
         ErrorCode::Forbidden => "this user may not do this, or not to this member",
         ErrorCode::UserNotFound => "no such user, or no such member",
-        ErrorCode::IdConflict => "this client_msg_id was used with other content",
-        ErrorCode::GroupExists => "this group id is taken",
         ErrorCode::AlreadyMember => "all of these users are members already",
-        ErrorCode::OwnerMustStay => "make another member the owner first",
         ErrorCode::LimitReached => "a limit of the app, the group or the message is reached",
-        ErrorCode::AccountExists => "the account exists already",
         ErrorCode::EventNotFound => "no such event, or it is deleted or not a message",
-        ErrorCode::MessageRecalled => "the message was recalled",
         ErrorCode::FileNotFound => "file not found, incomplete or expired",
-        ErrorCode::FileTooLarge => "the file is larger than the app allows",
-        ErrorCode::FilesFull => "the app's limit for files is reached",
-        ErrorCode::GroupDissolved => "the group is dissolved",
-        ErrorCode::ManagedByDirectory => MANAGED_MESSAGE,
-        ErrorCode::AppFrozen => "the app is frozen: an operator can thaw it",
-        ErrorCode::UserDeactivated => "the user is deactivated",
         ErrorCode::AccountErasing => {
             "the erasure of the user is already requested: DELETE .../erasure cancels it in time"
         }
-        ErrorCode::ErasureBegun => "the erasure has begun and cannot be cancelled",
-        ErrorCode::UserErased => "the user was erased: the id cannot be used again",
-        ErrorCode::RateLimited => "rate limit exceeded",
-        ErrorCode::Overloaded => "too many requests at once, nothing was done",
         ErrorCode::StorageFull => "the service cannot store anything now because its disks are full, nothing was done",
-        ErrorCode::Unavailable => "no leader or no majority at the moment, nothing was done",
-        ErrorCode::OutcomeUnknown => "timeout, the request may have been carried out: it is safe to repeat it",
-        ErrorCode::Internal => "internal error, the request may have been carried out",
-        ErrorCode::AddressBlocked => "this address is blocked for a while",
-        ErrorCode::NoSuchResource => "no such resource, or it does not support this method",
-        ErrorCode::PolicyOutdated => "not the newest version of the privacy policy, or its hash differs",
-        ErrorCode::RequestNotFound => "no such request about the user's data",
         ErrorCode::NotSwitchedOn => {
             "the cluster does not use this feature yet: an operator runs `campanile cluster upgrade`"
         }
         ErrorCode::OutOfOrder => "the request cannot change from its current state to this one",
-        other => other.name(),
+        other => other.message(),
     }
 }
 
 pub(crate) fn status_of(code: ErrorCode) -> StatusCode {
-    match code {
-        ErrorCode::MalformedFrame | ErrorCode::InvalidField | ErrorCode::SeqBeyondHead => StatusCode::BAD_REQUEST,
-        ErrorCode::FrameTooLarge | ErrorCode::FileTooLarge => StatusCode::PAYLOAD_TOO_LARGE,
-        ErrorCode::BadApiKey => StatusCode::UNAUTHORIZED,
-        ErrorCode::NotAMember
-        | ErrorCode::UserNotFound
-        | ErrorCode::EventNotFound
-        | ErrorCode::FileNotFound
-        | ErrorCode::AppNotFound
-        | ErrorCode::RequestNotFound
-        | ErrorCode::NoSuchResource => StatusCode::NOT_FOUND,
-        ErrorCode::IdConflict
-        | ErrorCode::GroupExists
-        | ErrorCode::AlreadyMember
-        | ErrorCode::AccountExists
-        | ErrorCode::OwnerMustStay
-        | ErrorCode::GroupDissolved
-        | ErrorCode::MessageRecalled
-        | ErrorCode::PollClosed
-        | ErrorCode::AlreadyVoted
-        | ErrorCode::LimitReached
-        | ErrorCode::TooLate
-        | ErrorCode::OutOfOrder
-        | ErrorCode::PolicyOutdated
-        | ErrorCode::AccountErasing
-        | ErrorCode::ErasureBegun
-        | ErrorCode::UserErased
-        | ErrorCode::FilesFull
-        | ErrorCode::NotSwitchedOn => StatusCode::CONFLICT,
-        ErrorCode::RateLimited | ErrorCode::Overloaded => StatusCode::TOO_MANY_REQUESTS,
-        ErrorCode::Unavailable | ErrorCode::TokenNotYetValid | ErrorCode::StorageFull => {
-            StatusCode::SERVICE_UNAVAILABLE
-        }
-        ErrorCode::OutcomeUnknown => StatusCode::GATEWAY_TIMEOUT,
-        ErrorCode::Internal => StatusCode::INTERNAL_SERVER_ERROR,
-        // The remaining codes concern the rights of the caller or of a user.
-        _ => StatusCode::FORBIDDEN,
-    }
+    StatusCode::from_u16(code.http_status()).expect("a test checks the catalogue's statuses")
 }
 
 /// The body of every error response.

@@ -481,10 +481,11 @@ fn page_limit(limit: Option<usize>, max: usize) -> Result<usize, RequestRefusal>
 /// The error code, the message, and the retry time if it differs from the default of the code.
 pub(super) fn describe_failure(failure: ActionFailure) -> (ErrorCode, &'static str, Option<u64>) {
     match failure {
-        ActionFailure::Rejected(code) => {
-            let retry_after_ms = (code == ErrorCode::Unavailable).then_some(limits::CHECK_RETRY_MS);
-            (code, rejection_message(code), retry_after_ms)
+        ActionFailure::Rejected(ErrorCode::Unavailable) => {
+            let message = "the message cannot be checked now, nothing was done: send it again later";
+            (ErrorCode::Unavailable, message, Some(limits::CHECK_RETRY_MS))
         }
+        ActionFailure::Rejected(code) => (code, code.message(), None),
         ActionFailure::Overloaded { retry_after_ms } => {
             (ErrorCode::Overloaded, "overloaded: nothing was done", Some(retry_after_ms))
         }
@@ -495,48 +496,11 @@ pub(super) fn describe_failure(failure: ActionFailure) -> (ErrorCode, &'static s
             (ErrorCode::Unavailable, "the conversation's shard has no leader now, nothing was done", None)
         }
         // The caller uses the app's own text instead.
-        ActionFailure::Refused(_) => (ErrorCode::MessageRefused, rejection_message(ErrorCode::MessageRefused), None),
+        ActionFailure::Refused(_) => (ErrorCode::MessageRefused, ErrorCode::MessageRefused.message(), None),
         ActionFailure::Unknown => {
             (ErrorCode::OutcomeUnknown, "no answer in time: the request may have succeeded", None)
         }
         ActionFailure::Internal => (ErrorCode::Internal, "internal error: the request may have succeeded", None),
-    }
-}
-
-fn rejection_message(code: ErrorCode) -> &'static str {
-    match code {
-        ErrorCode::NotAMember => "no such conversation, or you are not a member of it",
-        ErrorCode::Forbidden => "your role does not allow it",
-        ErrorCode::UserNotFound => "no such user",
-        ErrorCode::IdConflict => "this client_msg_id was used with other content",
-        ErrorCode::GroupExists => "this group id is taken",
-        ErrorCode::AlreadyMember => "already a member",
-        ErrorCode::OwnerMustStay => "make another member the owner first",
-        ErrorCode::LimitReached => "a limit of the group, the message or a user's conversations is reached",
-        ErrorCode::InvalidField => "this conversation or message does not support the request",
-        ErrorCode::EventNotFound => "no such message, or it is deleted",
-        ErrorCode::FileNotFound => "file not found, incomplete or expired: upload it again",
-        ErrorCode::TooLate => "the message is too old for that",
-        ErrorCode::MessageRecalled => "the message was recalled",
-        ErrorCode::ManagedByDirectory => node_auth::directory::MANAGED_MESSAGE,
-        ErrorCode::PollClosed => "the poll has ended",
-        ErrorCode::AlreadyVoted => "you have voted, and this poll allows no change",
-        ErrorCode::NotSwitchedOn => "the service does not use this feature yet: its operator must finish an upgrade",
-        ErrorCode::NotAccepted => "the other user does not accept this from you",
-        ErrorCode::SeqBeyondHead => "the conversation has no such event yet",
-        ErrorCode::Muted => "you are muted in this group",
-        ErrorCode::Banned => "banned from this group",
-        ErrorCode::SlowMode => "too soon after your last message in this group",
-        ErrorCode::InviteInvalid => "the invite is invalid or has expired",
-        ErrorCode::GroupDissolved => "the group is dissolved",
-        ErrorCode::Unavailable => "the message cannot be checked now, nothing was done: send it again later",
-        ErrorCode::StorageFull => "the service cannot store anything now, nothing was done: try again later",
-        ErrorCode::HeldForReview => "the app reviews the message before it is delivered",
-        ErrorCode::MessageRefused => "the app refused this message",
-        ErrorCode::PredecessorMissing => {
-            "the message that `after` names is not stored: send that one again, then this one"
-        }
-        _ => "the request was rejected",
     }
 }
 

@@ -63,8 +63,7 @@ fn response(status: StatusCode) -> HttpResponseBuilder {
 /// A response with the service's own error, which says more than the status.
 fn error_response(code: ErrorCode, message: &str) -> HttpResponse {
     let status = match code {
-        ErrorCode::FileNotFound => StatusCode::NOT_FOUND,
-        ErrorCode::FileTooLarge | ErrorCode::FilesFull => StatusCode::PAYLOAD_TOO_LARGE,
+        ErrorCode::FilesFull => StatusCode::PAYLOAD_TOO_LARGE,
         code => status_of(code),
     };
     let mut response = response(status);
@@ -77,11 +76,11 @@ fn error_response(code: ErrorCode, message: &str) -> HttpResponse {
 fn error_message(code: ErrorCode) -> &'static str {
     match code {
         ErrorCode::FileNotFound => "no such file, or its address has expired",
-        ErrorCode::FileTooLarge => "the file is larger than the app allows",
         ErrorCode::FilesFull => "the files of the user or of the app have reached their limit",
         ErrorCode::AddressBlocked => "your network address is blocked",
         ErrorCode::NotSwitchedOn => "files need the command campanile cluster upgrade first",
-        _ => "too few nodes with the file, or with disk space for it, are available now",
+        ErrorCode::Unavailable => "too few nodes with the file, or with disk space for it, are available now",
+        other => other.message(),
     }
 }
 

@@ -286,8 +286,6 @@ impl SessionCore {
                     self.ephemeral_requests.typing_sent_ms.remove(conversation);
                 }
                 let message = match code {
-                    ErrorCode::ManagedByDirectory => node_auth::directory::MANAGED_MESSAGE,
-                    ErrorCode::NotAMember => "no such conversation, or you are not a member of it",
                     ErrorCode::LimitReached if matches!(request, EphemeralRequest::UpdateUserData(_)) => {
                         "too many stored items"
                     }
@@ -301,21 +299,15 @@ impl SessionCore {
                         "profile: the name has look-alike letters of another alphabet, or is reserved for the system"
                     }
                     ErrorCode::InvalidField => "this is not a valid address",
-                    ErrorCode::WeakPassword => {
-                        "choose another password: 8 to 256 bytes, not a common one and not the old one"
-                    }
-                    ErrorCode::PasswordResetRequired => {
-                        "the password is no longer accepted: the app's operator can reset it"
-                    }
                     ErrorCode::TokenExpired => "use a token that was issued in the last five minutes",
                     ErrorCode::LimitReached => "the group is too large for typing notices",
                     ErrorCode::UserNotFound => "no such contact",
-                    ErrorCode::NotAccepted => "the other user does not accept this from you",
                     ErrorCode::MessageRefused => "the app refused this text",
-                    ErrorCode::Muted => "you are muted in this group",
                     ErrorCode::SlowMode => "slow mode: wait before you send again",
                     ErrorCode::RateLimited => "too much data for so many receivers",
-                    _ => "the request failed",
+                    // A deadline that has passed is among the causes, so the sentence does not say that nothing was done.
+                    ErrorCode::Unavailable => "the request failed",
+                    other => other.message(),
                 };
                 let is_later = matches!(request, EphemeralRequest::Later(_));
                 let message = later::explain(code).filter(|_| is_later).unwrap_or(message);

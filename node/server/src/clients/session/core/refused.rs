@@ -33,8 +33,7 @@ pub(in crate::clients::session) struct SentError {
 impl SessionCore {
     pub(in crate::clients::session) fn unsupported(&mut self, now_ms: u64) {
         if !self.is_closing() {
-            let message = "this subprotocol supports either text or binary messages, not both";
-            self.bad_frame(now_ms, None, ErrorCode::UnsupportedFrame, message);
+            self.bad_frame(now_ms, None, ErrorCode::UnsupportedFrame, ErrorCode::UnsupportedFrame.message());
         }
     }
 
@@ -102,15 +101,8 @@ impl SessionCore {
         code: ErrorCode,
         conversation: Option<&ConversationId>,
     ) {
-        let message = match code {
-            ErrorCode::AccountMuted => "your account is muted for now",
-            ErrorCode::AccountReadOnly => "your account is read-only for now",
-            ErrorCode::AppReadOnly => "the app is read-only for now",
-            ErrorCode::LinkBlocked => "links to this host are blocked for now",
-            _ => "this group is closed to changes for now",
-        };
         let left_ms = self.restraint.until(code, conversation).map(|until_ms| until_ms.saturating_sub(now_ms).max(1));
-        self.send_error(Some(re), code, message, left_ms);
+        self.send_error(Some(re), code, code.message(), left_ms);
     }
 
     /// Rejects credentials.
