@@ -212,36 +212,6 @@ impl Campanile {
             }
             ServerFrame::Event { event } => self.event(&event, events),
             ServerFrame::Ack { re, seq, duplicate, .. } => ack(re, seq, duplicate, events),
-            ServerFrame::History { re, .. }
-            | ServerFrame::Conversations { re, .. }
-            | ServerFrame::Members { re, .. }
-            | ServerFrame::Group { re, .. }
-            | ServerFrame::Refreshed { re, .. }
-            | ServerFrame::Devices { re, .. }
-            | ServerFrame::Done { re }
-            | ServerFrame::JoinRequests { re, .. }
-            | ServerFrame::Bans { re, .. }
-            | ServerFrame::Pins { re, .. }
-            | ServerFrame::Thread { re, .. }
-            | ServerFrame::Threads { re, .. }
-            | ServerFrame::Synced { re, .. }
-            | ServerFrame::Profiles { re, .. }
-            | ServerFrame::Readers { re, .. }
-            | ServerFrame::Poll { re, .. }
-            | ServerFrame::Groups { re, .. }
-            | ServerFrame::RecentConversations { re, .. }
-            | ServerFrame::UnreadTotal { re, .. }
-            | ServerFrame::People { re, .. }
-            | ServerFrame::LaterItem { re, .. }
-            | ServerFrame::Later { re, .. }
-            | ServerFrame::Saved { re, .. }
-            | ServerFrame::LoginQuestions { re, .. }
-            | ServerFrame::Account { re, .. }
-            | ServerFrame::Factors { re, .. }
-            | ServerFrame::FactorSetup { re, .. }
-            | ServerFrame::LinkPreview { re, .. }
-            | ServerFrame::SearchResults { re, .. }
-            | ServerFrame::Pong { re } => events(DriverEvent::Answered { ask: re as u32 }),
             ServerFrame::Error { re, error } => refused(re, &error, events),
             ServerFrame::MustResync { conversation, .. } => {
                 events(DriverEvent::Broken(format!("{conversation} required a resync")));
@@ -249,26 +219,12 @@ impl Campanile {
             ServerFrame::ConversationRemoved { conversation } => {
                 events(DriverEvent::Broken(format!("a member of {conversation} was removed")));
             }
-            // The close that follows a goaway counts as a lost connection.
-            ServerFrame::ReadMoved { .. }
-            | ServerFrame::ThreadMoved { .. }
-            | ServerFrame::DeliveredMoved { .. }
-            | ServerFrame::ItemsChanged { .. }
-            | ServerFrame::LaterChanged
-            | ServerFrame::DeletedForMe { .. }
-            | ServerFrame::Stream { .. }
-            | ServerFrame::JoinAsked { .. }
-            | ServerFrame::PollChanged { .. }
-            | ServerFrame::Goaway { .. } => {}
-            // The run requests none of these.
-            ServerFrame::Presence { .. }
-            | ServerFrame::Privacy { .. }
-            | ServerFrame::Consent { .. }
-            | ServerFrame::Right { .. }
-            | ServerFrame::Rights { .. }
-            | ServerFrame::FileAddress { .. }
-            | ServerFrame::Typing { .. }
-            | ServerFrame::Signal { .. } => {}
+            // Other pushed frames do not matter. The close that follows a goaway counts as a lost connection.
+            other => {
+                if let Some(re) = other.re() {
+                    events(DriverEvent::Answered { ask: re as u32 });
+                }
+            }
         }
     }
 

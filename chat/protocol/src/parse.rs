@@ -9,26 +9,22 @@ use crate::group::GroupChange;
 use crate::ids::ClientMsgId;
 use crate::limits;
 use crate::text::{self, TextError};
-use crate::wire::{ClientFrame, Credentials, Request};
+use crate::wire::{ClientFrame, Credentials, FieldReader, Request};
 
 mod arrangement;
 mod checks;
 mod fields;
 mod group;
-mod later;
 mod logins;
 mod mend;
 mod plain_text;
-mod polls;
 mod privacy;
 mod problem;
-mod search;
 pub(crate) mod strict;
-mod thread;
 mod user;
 
-use checks::{check_count, check_expiry, check_message_body, check_secret, in_field};
-use fields::{Fields, without_secret};
+use checks::{check_count, check_message, check_message_body, check_secret, in_field};
+use fields::Fields;
 
 pub use mend::replace_lone_surrogates;
 pub use problem::{ParseError, Problem};
@@ -63,132 +59,16 @@ pub fn frame_message(text: &str) -> Option<ClientMsgId> {
 
 fn parse_request(fields: &mut Fields) -> Result<Request, Problem> {
     let kind: String = fields.required("type")?;
-    Ok(match kind.as_str() {
-        "login" => Request::Login {
-            auth: fields.required("auth").map_err(without_secret)?,
-            device: fields.required("device")?,
-            proof: fields.optional("proof")?,
-            stay: fields.or_default("stay")?,
-            threads: fields.or_default("threads")?,
-            factor: fields.optional("factor").map_err(logins::without_code)?,
-        },
-        "resume" => Request::Resume {
-            have: fields.or_default("have")?,
-            items: fields.or_default("items")?,
-            since_ms: fields.optional("since_ms")?,
-        },
-        "send" => Request::Send {
-            to: fields.required("to")?,
-            client_msg_id: fields.required("client_msg_id")?,
-            body: fields.required("body")?,
-            reply_to: fields.optional("reply_to")?,
-            mentions: fields.or_default("mentions")?,
-            forwarded: fields.optional("forwarded")?,
-            only_to: fields.or_default("only_to")?,
-            expires_in_ms: fields.optional("expires_in_ms")?,
-            burn: fields.or_default("burn")?,
-            after: fields.optional("after")?,
-            thread: fields.optional("thread")?,
-        },
-        "create_group" => Request::CreateGroup {
-            group: fields.required("group")?,
-            name: fields.required("name")?,
-            members: fields.or_default("members")?,
-            kind: fields.or_default("kind")?,
-        },
-        "join" => Request::Join {
-            group: fields.required("group")?,
-            invite: fields.optional("invite")?,
-            text: fields.or_default("text")?,
-        },
-        "leave" => Request::Leave { group: fields.required("group")? },
-        "invite" => Request::Invite { group: fields.required("group")?, users: fields.required("users")? },
-        "kick" => Request::Kick { group: fields.required("group")?, user: fields.required("user")? },
-        "members" => Request::Members {
-            group: fields.required("group")?,
-            after: fields.optional("after")?,
-            limit: fields.optional("limit")?,
-            read: fields.or_default("read")?,
-        },
-        "read" => Request::Read { conversation: fields.required("conversation")?, seq: fields.required("seq")? },
-        "history" => Request::History {
-            conversation: fields.required("conversation")?,
-            after: fields.or_default("after")?,
-            before: fields.optional("before")?,
-            limit: fields.optional("limit")?,
-            read: fields.or_default("read")?,
-        },
-        "conversations" => Request::Conversations {
-            after: fields.optional("after")?,
-            limit: fields.optional("limit")?,
-            read: fields.or_default("read")?,
-        },
-        "ping" => Request::Ping,
-        "logout" => Request::Logout,
-        other => {
-            if let Some(request) = later::parse_request(other, fields)? {
-                return Ok(request);
-            }
-            if let Some(request) = logins::parse_request(other, fields)? {
-                return Ok(request);
-            }
-            if let Some(request) = thread::parse_request(other, fields)? {
-                return Ok(request);
-            }
-            if let Some(request) = polls::parse_request(other, fields)? {
-                return Ok(request);
-            }
-            if let Some(request) = arrangement::parse_request(other, fields)? {
-                return Ok(request);
-            }
-            match (
-                user::parse_request(other, fields)?,
-                group::parse_request(other, fields)?,
-                privacy::parse_request(other, fields)?,
-            ) {
-                (Some(request), ..) | (None, Some(request), _) | (None, None, Some(request)) => request,
-                (None, None, None) => return parse_message_request(&kind, fields),
-            }
-        }
-    })
-}
-
-/// Parses a request about existing messages.
-fn parse_message_request(kind: &str, fields: &mut Fields) -> Result<Request, Problem> {
-    Ok(match kind {
-        "edit" => Request::Edit {
-            conversation: fields.required("conversation")?,
-            seq: fields.required("seq")?,
-            client_msg_id: fields.required("client_msg_id")?,
-            body: fields.required("body")?,
-        },
-        "recall" => Request::Recall { conversation: fields.required("conversation")?, seq: fields.required("seq")? },
-        "react" => Request::React {
-            conversation: fields.required("conversation")?,
-            seq: fields.required("seq")?,
-            reaction: fields.required("reaction")?,
-            on: fields.required("on")?,
-        },
-        "pin" => Request::Pin {
-            conversation: fields.required("conversation")?,
-            seq: fields.required("seq")?,
-            on: fields.required("on")?,
-        },
-        "delete_for_me" => Request::DeleteForMe {
-            conversation: fields.required("conversation")?,
-            first: fields.required("first")?,
-            last: fields.required("last")?,
-        },
-        "pins" => Request::Pins { conversation: fields.required("conversation")?, read: fields.or_default("read")? },
-        "search" => search::parse_request(fields)?,
-        _ => return Err(Problem::UnknownType { found: kind.chars().take(limits::ID_BYTES).collect() }),
-    })
+    Request::read(&kind, fields)?
+        .ok_or_else(|| Problem::UnknownType { found: kind.chars().take(limits::ID_BYTES).collect() })
 }
 
 /// Normalizes line ends and emoji in texts of the user.
 fn normalize(mut request: Request) -> Request {
     match &mut request {
         Request::Send { body, .. } | Request::Edit { body, .. } => tidy_body(body),
+        Request::Schedule { message, .. } => tidy_body(&mut message.body),
+        Request::Remind { note, .. } | Request::Save { note, .. } => text::tidy(note),
         Request::React { reaction, .. } => text::tidy_reaction(reaction),
         Request::Join { text, .. } | Request::Stream { text, .. } | Request::AskContact { text, .. } => {
             text::tidy(text)
@@ -211,11 +91,18 @@ fn validate(request: Request) -> Result<Request, Problem> {
         }
         Request::Refresh { token } => check_secret("token", &Credentials::Token(token.0.clone()))?,
         Request::Send { body, mentions, only_to, expires_in_ms, .. } => {
-            check_message_body(body)?;
-            check_count("only_to", only_to, limits::TARGET_USERS)?;
-            check_expiry(*expires_in_ms)?;
-            check_count("mentions", &mentions.users, limits::MENTION_USERS)?;
-            check_count("mentions", &mentions.roles, limits::MENTION_ROLES)?;
+            check_message(body, only_to, *expires_in_ms, mentions)?;
+        }
+        // The node checks times, because it has the clock and the zones.
+        Request::Schedule { message, .. } => {
+            check_message(&message.body, &message.only_to, message.expires_in_ms, &message.mentions)?;
+        }
+        Request::Remind { note, .. } | Request::Save { note, .. } if !note.is_empty() => {
+            in_field("note", text::check_long(note, limits::LATER_NOTE_BYTES))?;
+        }
+        Request::Vote { choices, .. } if choices.len() > limits::POLL_OPTIONS => {
+            let message = format!("a poll has at most {} options", limits::POLL_OPTIONS);
+            return Err(Problem::Field { field: "choices", message });
         }
         Request::Edit { body, .. } => check_message_body(body)?,
         Request::Search { query, .. } => in_field("text", query.check_text())?,
@@ -236,9 +123,10 @@ fn validate(request: Request) -> Result<Request, Problem> {
             let max = limits::SIGNAL_BYTES;
             in_field("body", if len > max { Err(TextError::TooLong { len, max }) } else { Ok(()) })?;
         }
-        other if user::check(other)? || privacy::check(other)? || logins::check(other)? => {}
-        other if arrangement::check(other)? => {}
-        other => group::check(other)?,
+        other => {
+            let topics = [user::check, privacy::check, logins::check, arrangement::check, group::check];
+            topics.iter().try_for_each(|check| check(other))?;
+        }
     }
     Ok(request)
 }

@@ -20,6 +20,7 @@ mod recent;
 mod request;
 mod search;
 mod stored_relations;
+mod tables;
 mod thread;
 mod user;
 
@@ -42,6 +43,8 @@ pub use push::{PushCarrier, PushKeys, PushTarget, QuietHours};
 pub use recent::RecentConversation;
 pub use request::{ClientFrame, Position, ReadMode, Request, Target};
 pub use search::{MessageQuery, SearchHit};
+pub(crate) use tables::FieldReader;
+pub use tables::RequestGroup;
 pub use thread::{ThreadItem, ThreadSummary};
 pub use user::{AccountDirectory, Kept, OwnedPart, Person, Reader, UserItem, UserProfile};
 

@@ -184,7 +184,7 @@ impl<T> Core<T> {
         self.last_input_ms = now_ms;
     }
 
-    /// Receives a frame from the node. Long because it has an arm for each type of frame.
+    /// Receives a frame from the node.
     pub(crate) fn on_frame(&mut self, frame: ServerFrame, now_ms: u64, random: u64) {
         match frame {
             ServerFrame::Event { event } => self.delivery.on_event(event),
@@ -241,47 +241,11 @@ impl<T> Core<T> {
             }
             ServerFrame::Error { re: Some(re), error } => self.on_error(re, error, now_ms, random),
             ServerFrame::Error { re: None, error } => self.effects.push_back(Effect::Abandon(describe(&error))),
-            ServerFrame::Ack { re, .. }
-            | ServerFrame::History { re, .. }
-            | ServerFrame::Conversations { re, .. }
-            | ServerFrame::Members { re, .. }
-            | ServerFrame::Group { re, .. }
-            | ServerFrame::Refreshed { re, .. }
-            | ServerFrame::Devices { re, .. }
-            | ServerFrame::Done { re }
-            | ServerFrame::JoinRequests { re, .. }
-            | ServerFrame::Bans { re, .. }
-            | ServerFrame::Pins { re, .. }
-            | ServerFrame::Thread { re, .. }
-            | ServerFrame::Threads { re, .. }
-            | ServerFrame::Synced { re, .. }
-            | ServerFrame::Profiles { re, .. }
-            | ServerFrame::Readers { re, .. }
-            | ServerFrame::Poll { re, .. }
-            | ServerFrame::Groups { re, .. }
-            | ServerFrame::RecentConversations { re, .. }
-            | ServerFrame::UnreadTotal { re, .. }
-            | ServerFrame::Pong { re }
-            | ServerFrame::Presence { re: Some(re), .. }
-            | ServerFrame::Privacy { re, .. }
-            | ServerFrame::Consent { re, .. }
-            | ServerFrame::Right { re, .. }
-            | ServerFrame::Rights { re, .. }
-            | ServerFrame::FileAddress { re, .. }
-            | ServerFrame::People { re, .. }
-            | ServerFrame::LaterItem { re, .. }
-            | ServerFrame::Later { re, .. }
-            | ServerFrame::Saved { re, .. }
-            | ServerFrame::LoginQuestions { re, .. }
-            | ServerFrame::Account { re, .. }
-            | ServerFrame::Factors { re, .. }
-            | ServerFrame::FactorSetup { re, .. }
-            | ServerFrame::LinkPreview { re, .. }
-            | ServerFrame::SearchResults { re, .. }
-            | ServerFrame::Hello { re, .. }
-            | ServerFrame::Resumed { re, .. } => {
-                let settled = self.requests.answered(re, frame);
-                self.settle(settled);
+            answer => {
+                if let Some(re) = answer.re() {
+                    let settled = self.requests.answered(re, answer);
+                    self.settle(settled);
+                }
             }
         }
         self.send_ready(now_ms);

@@ -4,81 +4,11 @@
 use chat::ids::{ConversationId, UserId};
 use chat::limits;
 use chat::wire::Request;
+pub use chat::wire::RequestGroup;
 use serde::{Deserialize, Serialize};
 
 use super::texts::{NotableMessage, RecentTexts};
 use crate::plain_values;
-
-/// Kinds of requests that are counted together.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub enum RequestGroup {
-    /// Sending, and changing what was sent.
-    Messages,
-    /// Reading history, lists, receipts.
-    Reads,
-    /// Joining, leaving, administering groups.
-    Groups,
-    Contacts,
-    Presence,
-    /// Profile, settings, devices.
-    Account,
-    /// Everything else, and every error.
-    Session,
-}
-
-impl RequestGroup {
-    pub const ALL: [Self; 7] =
-        [Self::Messages, Self::Reads, Self::Groups, Self::Contacts, Self::Presence, Self::Account, Self::Session];
-
-    fn of(request: &Request) -> Self {
-        use Request as R;
-        match request {
-            R::Send { .. } | R::Edit { .. } | R::Recall { .. } | R::React { .. } | R::Pin { .. } => Self::Messages,
-            R::Stream { .. } | R::DeleteForMe { .. } | R::Upload { .. } | R::Report { .. } => Self::Messages,
-            R::History { .. } | R::Conversations { .. } | R::Read { .. } | R::Readers { .. } => Self::Reads,
-            R::MainHistory { .. } | R::Thread { .. } | R::Threads { .. } => Self::Reads,
-            R::FollowThread { .. } | R::ReadThread { .. } => Self::Reads,
-            R::Pins { .. }
-            | R::Sync { .. }
-            | R::UnreadTotal
-            | R::RecentConversations { .. }
-            | R::Delivered { .. }
-            | R::Download { .. }
-            | R::LinkPreview { .. }
-            | R::Search { .. }
-            | R::Mark { .. } => Self::Reads,
-            R::CreateGroup { .. } | R::Join { .. } | R::Leave { .. } | R::Invite { .. } | R::Kick { .. } => {
-                Self::Groups
-            }
-            R::SetRole { .. } | R::Members { .. } | R::Group { .. } | R::ChangeGroup { .. } => Self::Groups,
-            R::Ban { .. } | R::Unban { .. } | R::Mute { .. } | R::Unmute { .. } | R::Bans { .. } => Self::Groups,
-            R::SetNickname { .. } | R::AnswerJoin { .. } | R::AddInvite { .. } | R::RevokeInvite { .. } => Self::Groups,
-            R::Dissolve { .. } | R::JoinRequests { .. } => Self::Groups,
-            R::AskContact { .. } | R::AnswerContact { .. } | R::RemoveContact { .. } => Self::Contacts,
-            R::DescribeContact { .. } | R::Block { .. } | R::Unblock { .. } => Self::Contacts,
-            R::SubscribePresence { .. } | R::UnsubscribePresence { .. } | R::SetPresence { .. } => Self::Presence,
-            R::Typing { .. } | R::Signal { .. } => Self::Presence,
-            R::SetProfile { .. } | R::Profiles { .. } | R::SetSettings { .. } | R::Devices => Self::Account,
-            R::SetPush { .. } => Self::Account,
-            R::RevokeLogins { .. } | R::SetPrivacy { .. } | R::GetPrivacy => Self::Account,
-            R::GetConsent | R::Consent { .. } | R::WithdrawConsent { .. } => Self::Account,
-            R::AskRight { .. } | R::Rights => Self::Account,
-            R::ChangePassword { .. } | R::AllowDevice { .. } => Self::Account,
-            R::LoginQuestions | R::AnswerLoginQuestion { .. } => Self::Account,
-            R::GetAccount | R::SetMailAddress { .. } => Self::Account,
-            R::GetFactors | R::PrepareFactor { .. } | R::ChangeFactors { .. } => Self::Account,
-            R::Schedule { .. } | R::Remind { .. } | R::WithdrawLater { .. } | R::Save { .. } => Self::Messages,
-            R::Later { .. } | R::Saved { .. } => Self::Reads,
-            R::FindPeople { .. } => Self::Contacts,
-            // A vote has no record of its own: it may be secret.
-            R::Vote { .. } | R::ClosePoll { .. } => Self::Messages,
-            R::GetPoll { .. } | R::Arrange { .. } | R::SetFolder { .. } | R::RemoveFolder { .. } => Self::Reads,
-            R::FindGroups { .. } => Self::Groups,
-            R::Login { .. } | R::Resume { .. } | R::Ping | R::Logout | R::Refresh { .. } => Self::Session,
-        }
-    }
-}
 
 /// Operations with their own records.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -159,7 +89,7 @@ fn operation_record(request: &Request) -> Option<OperationRecord> {
 
 /// The kind that a request is counted as, and the operation if it gets its own record.
 pub fn classify(request: &Request) -> (RequestGroup, Option<RecordedOperation>) {
-    (RequestGroup::of(request), operation_record(request).map(|noted| noted.operation))
+    (request.usage(), operation_record(request).map(|noted| noted.operation))
 }
 
 /// Requests of one kind in a time window.
@@ -203,7 +133,7 @@ impl SessionUsage {
             return;
         }
         self.since_ms.get_or_insert(now_ms);
-        self.requests[RequestGroup::of(request) as usize] += 1;
+        self.requests[request.usage() as usize] += 1;
         match request {
             Request::Send { to, body, mentions, .. } if self.texts.inspect(now_ms, to, body, mentions) => {}
             // Detection sees a scheduled message when it is written, because no session sends it.

@@ -2,9 +2,10 @@
 
 use super::problem::Problem;
 use crate::body::check_body;
+use crate::ids::UserId;
 use crate::limits;
 use crate::text::TextError;
-use crate::wire::{Body, Credentials};
+use crate::wire::{Body, Credentials, Mentions};
 
 /// Checks the length of a proof of work.
 pub(super) fn check_proof(proof: Option<&str>) -> Result<(), Problem> {
@@ -22,7 +23,21 @@ pub(super) fn check_message_body(body: &Body) -> Result<(), Problem> {
     check_body(body).map_err(|error| Problem::Field { field: "body", message: error.to_string() })
 }
 
-pub(super) fn check_expiry(expires_in_ms: Option<u64>) -> Result<(), Problem> {
+/// Checks a message that is sent now or later.
+pub(super) fn check_message(
+    body: &Body,
+    only_to: &[UserId],
+    expires_in_ms: Option<u64>,
+    mentions: &Mentions,
+) -> Result<(), Problem> {
+    check_message_body(body)?;
+    check_count("only_to", only_to, limits::TARGET_USERS)?;
+    check_expiry(expires_in_ms)?;
+    check_count("mentions", &mentions.users, limits::MENTION_USERS)?;
+    check_count("mentions", &mentions.roles, limits::MENTION_ROLES)
+}
+
+fn check_expiry(expires_in_ms: Option<u64>) -> Result<(), Problem> {
     let allowed = limits::EXPIRY_MS_MIN..=limits::EXPIRY_MS_MAX;
     if expires_in_ms.is_none_or(|ms| allowed.contains(&ms)) {
         return Ok(());

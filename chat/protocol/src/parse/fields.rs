@@ -1,45 +1,58 @@
 //! Removes the fields of a frame one by one, so that an error names the invalid field.
 
+use std::any::TypeId;
+
 use serde::de::DeserializeOwned;
 use serde_json::{Map, Value};
 
 use super::mend;
 use super::problem::Problem;
+use crate::wire::{Credentials, FactorChange, FactorProof, FieldReader, MessageQuery, Password, Token};
+
+const NOT_A_STRING: &str = "it must be a string";
 
 pub(super) struct Fields(pub(super) Map<String, Value>);
 
-impl Fields {
-    pub(super) fn required<T: DeserializeOwned>(&mut self, field: &'static str) -> Result<T, Problem> {
+impl FieldReader for Fields {
+    type Error = Problem;
+
+    fn required<T: DeserializeOwned + 'static>(&mut self, field: &'static str) -> Result<T, Problem> {
         self.optional(field)?.ok_or(Problem::Missing { field })
     }
 
     /// Treats `null` as a missing field.
-    pub(super) fn optional<T: DeserializeOwned>(&mut self, field: &'static str) -> Result<Option<T>, Problem> {
-        match self.0.remove(field) {
-            None | Some(Value::Null) => Ok(None),
-            Some(value) => match mend::deserialize(value) {
-                Ok(value) => Ok(Some(value)),
-                Err(error) => Err(Problem::Field { field, message: error.to_string() }),
-            },
-        }
+    fn optional<T: DeserializeOwned + 'static>(&mut self, field: &'static str) -> Result<Option<T>, Problem> {
+        let Some(value) = self.0.remove(field).filter(|value| !value.is_null()) else { return Ok(None) };
+        mend::deserialize(value).map(Some).map_err(|error| {
+            let message = form_of_secret(TypeId::of::<T>()).map_or_else(|| error.to_string(), str::to_owned);
+            Problem::Field { field, message }
+        })
     }
 
-    pub(super) fn or_default<T: DeserializeOwned + Default>(&mut self, field: &'static str) -> Result<T, Problem> {
-        Ok(self.optional(field)?.unwrap_or_default())
+    fn message_query(&mut self) -> Result<MessageQuery, Problem> {
+        // Errors are logged, and the text must not be.
+        let unquoted = |_| Problem::Field { field: "text", message: NOT_A_STRING.to_owned() };
+        Ok(MessageQuery {
+            text: self.optional("text").map_err(unquoted)?.unwrap_or_default(),
+            conversation: self.optional("conversation")?,
+            from: self.optional("from")?,
+            since_ms: self.optional("since_ms")?,
+            before_ms: self.optional("before_ms")?,
+            files: self.optional("files")?.unwrap_or_default(),
+        })
     }
 }
 
-/// Replaces serde's message, because it quotes the invalid value, which may be a password.
-pub(super) fn without_secret(problem: Problem) -> Problem {
-    match problem {
-        Problem::Field { field, .. } => {
-            let message = concat!(
-                r#"it must be {"password":{"app":…,"user":…,"password":…}}, {"token":…}, "#,
-                r#"{"new_password":{"app":…,"user":…,"password":…,"new":…}} or {"stay":{"app":…,"user":…,"secret":…}}"#,
-            );
-            let message = message.to_owned();
-            Problem::Field { field, message }
-        }
-        other => other,
+/// The message for a type that holds a secret. It replaces serde's, which quotes the invalid value.
+fn form_of_secret(field_type: TypeId) -> Option<&'static str> {
+    if field_type == TypeId::of::<Credentials>() {
+        Some(concat!(
+            r#"it must be {"password":{"app":…,"user":…,"password":…}}, {"token":…}, "#,
+            r#"{"new_password":{"app":…,"user":…,"password":…,"new":…}} or {"stay":{"app":…,"user":…,"secret":…}}"#,
+        ))
+    } else if [TypeId::of::<Box<FactorProof>>(), TypeId::of::<Box<FactorChange>>()].contains(&field_type) {
+        Some("its form is not one of docs/build/second-factor.md")
+    } else {
+        [TypeId::of::<Password>(), TypeId::of::<Token>()].contains(&field_type).then_some(NOT_A_STRING)
     }
 }

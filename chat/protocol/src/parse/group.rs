@@ -1,64 +1,11 @@
 //! Requests about groups, except those that create groups or change members.
 
 use super::checks::in_field;
-use super::fields::Fields;
 use super::problem::Problem;
 use crate::group::{ChangeError, check_code};
 use crate::limits;
 use crate::text;
 use crate::wire::Request;
-
-/// Parses a request of this type. Returns none if another module has the type.
-pub(super) fn parse_request(kind: &str, fields: &mut Fields) -> Result<Option<Request>, Problem> {
-    Ok(Some(match kind {
-        "group" => Request::Group { group: fields.required("group")?, read: fields.or_default("read")? },
-        "change_group" => Request::ChangeGroup { group: fields.required("group")?, change: fields.required("change")? },
-        "set_role" => Request::SetRole {
-            group: fields.required("group")?,
-            user: fields.required("user")?,
-            role: fields.required("role")?,
-        },
-        "ban" => Request::Ban {
-            group: fields.required("group")?,
-            user: fields.required("user")?,
-            duration_ms: fields.optional("duration_ms")?,
-        },
-        "unban" => Request::Unban { group: fields.required("group")?, user: fields.required("user")? },
-        "mute" => Request::Mute {
-            group: fields.required("group")?,
-            user: fields.required("user")?,
-            duration_ms: fields.optional("duration_ms")?,
-        },
-        "unmute" => Request::Unmute { group: fields.required("group")?, user: fields.required("user")? },
-        "set_nickname" => {
-            Request::SetNickname { group: fields.required("group")?, nickname: fields.optional("nickname")? }
-        }
-        "answer_join" => Request::AnswerJoin {
-            group: fields.required("group")?,
-            user: fields.required("user")?,
-            accept: fields.required("accept")?,
-        },
-        "add_invite" => Request::AddInvite {
-            group: fields.required("group")?,
-            code: fields.required("code")?,
-            life_ms: fields.required("life_ms")?,
-            uses: fields.required("uses")?,
-        },
-        "revoke_invite" => Request::RevokeInvite { group: fields.required("group")?, code: fields.required("code")? },
-        "dissolve" => Request::Dissolve { group: fields.required("group")? },
-        "join_requests" => Request::JoinRequests {
-            group: fields.required("group")?,
-            after: fields.optional("after")?,
-            limit: fields.optional("limit")?,
-        },
-        "bans" => Request::Bans {
-            group: fields.required("group")?,
-            after: fields.optional("after")?,
-            limit: fields.optional("limit")?,
-        },
-        _ => return Ok(None),
-    }))
-}
 
 /// Checks values beyond their types.
 pub(super) fn check(request: &Request) -> Result<(), Problem> {

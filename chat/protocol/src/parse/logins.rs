@@ -1,48 +1,13 @@
-//! Requests about passwords, devices and unusual logins, and the search for users and groups.
+//! Requests about passwords and mail addresses, and the search for users and groups.
 
 use super::checks::{check_proof, check_secret, in_field};
-use super::fields::{Fields, without_secret};
 use super::problem::Problem;
-use super::user::without_text;
 use crate::limits;
 use crate::text::{self, TextError};
 use crate::wire::{Password, Request};
 
-/// Parses a request of this type. Returns none if another module has the type.
-pub(super) fn parse_request(kind: &str, fields: &mut Fields) -> Result<Option<Request>, Problem> {
-    Ok(Some(match kind {
-        "change_password" => Request::ChangePassword {
-            password: fields.required("password").map_err(without_text)?,
-            new: fields.required("new").map_err(without_text)?,
-            proof: fields.optional("proof")?,
-        },
-        "allow_device" => Request::AllowDevice { device: fields.required("device")? },
-        "find_people" => Request::FindPeople { text: fields.required("text")?, limit: fields.optional("limit")? },
-        "find_groups" => Request::FindGroups { text: fields.required("text")?, limit: fields.optional("limit")? },
-        "login_questions" => Request::LoginQuestions,
-        "answer_login_question" => {
-            Request::AnswerLoginQuestion { question: fields.required("question")?, mine: fields.required("mine")? }
-        }
-        "get_account" => Request::GetAccount,
-        "get_factors" => Request::GetFactors,
-        "prepare_factor" => Request::PrepareFactor { kind: fields.required("kind")? },
-        "change_factors" => Request::ChangeFactors {
-            change: fields.required("change").map_err(without_code)?,
-            password: fields.required("password").map_err(without_text)?,
-            factor: fields.optional("factor").map_err(without_code)?,
-            proof: fields.optional("proof")?,
-        },
-        "set_mail_address" => Request::SetMailAddress {
-            address: fields.optional("address")?,
-            auth: fields.required("auth").map_err(without_secret)?,
-            proof: fields.optional("proof")?,
-        },
-        _ => return Ok(None),
-    }))
-}
-
-/// Checks values beyond their types. Returns false if another module has the request.
-pub(super) fn check(request: &Request) -> Result<bool, Problem> {
+/// Checks values beyond their types.
+pub(super) fn check(request: &Request) -> Result<(), Problem> {
     match request {
         Request::ChangePassword { password, new, proof } => {
             check_proof(proof.as_deref())?;
@@ -63,19 +28,9 @@ pub(super) fn check(request: &Request) -> Result<bool, Problem> {
             check_secret("auth", auth)?;
             check_proof(proof.as_deref())?;
         }
-        _ => return Ok(false),
+        _ => {}
     }
-    Ok(true)
-}
-
-/// Replaces serde's message, because it quotes the invalid value, which may be a code or a secret.
-pub(super) fn without_code(problem: Problem) -> Problem {
-    match problem {
-        Problem::Field { field, .. } => {
-            Problem::Field { field, message: "its form is not one of docs/build/second-factor.md".to_owned() }
-        }
-        other => other,
-    }
+    Ok(())
 }
 
 /// The rules for a new password are checked when it is hashed.

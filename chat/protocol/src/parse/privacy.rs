@@ -1,41 +1,17 @@
 //! Requests about consent and about the user's own data.
 
 use super::checks::{check_proof, check_secret};
-use super::fields::{Fields, without_secret};
 use super::problem::Problem;
 use crate::privacy::is_language;
 use crate::wire::Request;
 use crate::wire::privacy::parse_hash;
 
-/// Parses a request of this type. Returns none if another module has the type.
-pub(super) fn parse_request(kind: &str, fields: &mut Fields) -> Result<Option<Request>, Problem> {
-    Ok(Some(match kind {
-        "get_consent" => Request::GetConsent,
-        "consent" => Request::Consent {
-            version: fields.required("version")?,
-            sha256: fields.required("sha256")?,
-            groups: fields.or_default("groups")?,
-            language: fields.required("language")?,
-            child: fields.or_default("child")?,
-        },
-        "withdraw_consent" => Request::WithdrawConsent { groups: fields.or_default("groups")? },
-        "ask_right" => Request::AskRight {
-            request: fields.required("request")?,
-            right: fields.required("right")?,
-            auth: fields.required("auth").map_err(without_secret)?,
-            proof: fields.optional("proof")?,
-        },
-        "rights" => Request::Rights,
-        _ => return Ok(None),
-    }))
-}
-
 fn check_field(field: &'static str, is_valid: bool, message: &str) -> Result<(), Problem> {
     if is_valid { Ok(()) } else { Err(Problem::Field { field, message: message.to_owned() }) }
 }
 
-/// Checks values beyond their types. Returns false if another module has the request.
-pub(super) fn check(request: &Request) -> Result<bool, Problem> {
+/// Checks values beyond their types.
+pub(super) fn check(request: &Request) -> Result<(), Problem> {
     match request {
         Request::Consent { sha256, language, .. } => {
             check_field("sha256", parse_hash(sha256).is_some(), "it must be 64 hexadecimal digits")?;
@@ -47,7 +23,7 @@ pub(super) fn check(request: &Request) -> Result<bool, Problem> {
             check_secret("auth", auth)?;
             check_proof(work.as_deref())?;
         }
-        _ => return Ok(false),
+        _ => {}
     }
-    Ok(true)
+    Ok(())
 }

@@ -1,3 +1,5 @@
+use serde_json::{Value, json};
+
 use super::*;
 use crate::errors::ErrorCode;
 use crate::wire::Body;
@@ -137,9 +139,45 @@ fn an_error_never_repeats_a_secret() {
         format!(r#"{{"id":1,"type":"login","auth":{{"token":["{secret}"]}}}}"#),
         format!(r#"{{"id":1,"type":"login","auth":"{secret}"}}"#),
         format!(r#"{{"id":1,"type":"login","auth":{{"{secret}":1}}}}"#),
+        format!(
+            r#"{{"id":1,"type":"login","auth":{{"token":"t"}},"device":{{"id":"d","platform":"web"}},"factor":"{secret}"}}"#
+        ),
+        format!(r#"{{"id":1,"type":"change_factors","change":"{secret}"}}"#),
     ];
     for frame in frames {
         let error = parse_frame(&frame).unwrap_err();
         assert!(!format!("{error} {error:?}").contains(secret), "{error}");
+    }
+}
+
+#[test]
+fn a_scheduled_message_is_checked_like_one_that_is_sent() {
+    const ID: &str = "01936f3e-7c00-7000-8000-00000000000b";
+    let refusal = |frame: Value| parse_frame(&frame.to_string()).unwrap_err().to_string();
+    let schedule = |text: &str, expires_in_ms: u64| {
+        let body = json!({ "kind": "text", "text": text });
+        let message = json!({ "to": { "user": "bob" }, "body": body, "expires_in_ms": expires_in_ms });
+        json!({ "id": 1, "type": "schedule", "later_id": ID, "when": { "at_ms": 5 }, "message": message })
+    };
+    assert!(parse_frame(&schedule("a\r\nb", 1_000).to_string()).is_ok());
+    assert!(refusal(schedule(" ", 1_000)).contains("`body`"));
+    assert!(refusal(schedule("hi", 5)).contains("`expires_in_ms`"));
+    let note = "x".repeat(limits::LATER_NOTE_BYTES + 1);
+    let save = json!({ "id": 1, "type": "save", "client_msg_id": ID, "conversation": "p:a:b", "seq": 1, "note": note });
+    assert!(refusal(save).contains("`note`"));
+}
+
+#[test]
+fn a_search_needs_a_short_text_or_another_condition() {
+    let problem = |fields: &str| {
+        let frame = format!(r#"{{"id":1,"type":"search",{fields}}}"#);
+        parse_frame(&frame).err().map(|error| error.to_string())
+    };
+    for fields in [r#""text":"price""#, r#""files":true"#, r#""text":" ","from":"bob""#, r#""since_ms":0"#] {
+        assert_eq!(problem(fields), None, "{fields}");
+    }
+    let long = format!(r#""text":"{}""#, "4711".repeat(limits::SEARCH_TEXT_BYTES));
+    for fields in [r#""text":" ""#, r#""limit":5"#, r#""text":4711"#, long.as_str()] {
+        assert!(problem(fields).is_some_and(|problem| problem.contains("`text`") && !problem.contains("4711")));
     }
 }

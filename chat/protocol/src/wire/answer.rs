@@ -13,6 +13,7 @@ use super::presence::{Audience, ReadAudience, SignalBody, UserPresence};
 use super::recent::RecentConversation;
 use super::request::{ReadMode, is_default};
 use super::search::SearchHit;
+use super::tables::{first_field_as_re, server_frames};
 use super::thread::ThreadItem;
 use super::user::{Person, Reader, UserItem, UserProfile};
 use super::{group, privacy};
@@ -20,11 +21,8 @@ use crate::group::Role;
 use crate::ids::{AppId, ClientMsgId, ConversationId, GroupId, NodeId, UserId};
 use crate::limits;
 
-/// A frame from the node. A response repeats the id of its request as `re`.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(test, derive(schemars::JsonSchema))]
-#[serde(tag = "type", rename_all = "snake_case")]
-pub enum ServerFrame {
+// The variants of `ServerFrame`. A response has `re` as its first field.
+server_frames! {
     /// The response to `login`.
     Hello {
         re: u64,

@@ -1,4 +1,4 @@
-//! Frames that clients send. Each type of frame is a variant.
+//! Frames that clients send. Long because it is the table of all of them.
 
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
@@ -10,6 +10,7 @@ use super::login::{Credentials, Device, Password, Revoked, Token};
 use super::presence::{Appearance, Audience, ReadAudience, SignalBody};
 use super::push::PushTarget;
 use super::search::MessageQuery;
+use super::tables::{FieldReader, RequestGroup, read_field, requests};
 use crate::arrangement::Shelf;
 use crate::group::{GroupChange, GroupKind, Role};
 use crate::ids::{ClientMsgId, ConversationId, DeviceId, GroupId, UserId};
@@ -26,12 +27,11 @@ pub struct ClientFrame {
     pub request: Request,
 }
 
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(test, derive(schemars::JsonSchema))]
-#[serde(tag = "type", rename_all = "snake_case")]
-pub enum Request {
+// A row has: the variant, its `type` in frames, the `type` of its answer, its `RequestGroup`, and its fields. An `error`
+// can answer any request. A field may be missing if it is an `Option` or has `#[serde(default)]`.
+requests! {
     /// Logs the user in. It is the first frame of every connection, within [`limits::LOGIN_TIMEOUT_MS`].
-    Login {
+    Login = "login" -> "hello", Session {
         auth: Credentials,
         device: Device,
         /// The proof of work, if this connection got the error `challenge_required`.
@@ -48,7 +48,7 @@ pub enum Request {
         factor: Option<Box<FactorProof>>,
     },
     /// Starts live delivery, once per connection after the login. `have` lists the events that the client has.
-    Resume {
+    Resume = "resume" -> "resumed", Session {
         #[serde(default)]
         have: Vec<Position>,
         /// The response, and later `conversation_added` frames, include the data for a list of chats.
@@ -60,7 +60,7 @@ pub enum Request {
         since_ms: Option<u64>,
     },
     /// Sends a message.
-    Send {
+    Send = "send" -> "ack", Messages {
         to: Target,
         client_msg_id: ClientMsgId,
         body: Body,
@@ -89,7 +89,7 @@ pub enum Request {
         thread: Option<u64>,
     },
     /// Creates a group with the caller as its owner. The client chooses the id.
-    CreateGroup {
+    CreateGroup = "create_group" -> "ack", Groups {
         group: GroupId,
         name: String,
         #[serde(default)]
@@ -98,7 +98,7 @@ pub enum Request {
         kind: GroupKind,
     },
     /// Joins a group. `invite` is the code of an invite. `text` is for the admins, if they approve new members.
-    Join {
+    Join = "join" -> "ack", Groups {
         group: GroupId,
         #[serde(default, skip_serializing_if = "Option::is_none")]
         invite: Option<String>,
@@ -106,15 +106,15 @@ pub enum Request {
         text: String,
     },
     /// Leaves a group.
-    Leave { group: GroupId },
+    Leave = "leave" -> "ack", Groups { group: GroupId },
     /// Adds users to a group.
-    Invite { group: GroupId, users: Vec<UserId> },
+    Invite = "invite" -> "ack", Groups { group: GroupId, users: Vec<UserId> },
     /// Removes a member from a group.
-    Kick { group: GroupId, user: UserId },
+    Kick = "kick" -> "ack", Groups { group: GroupId, user: UserId },
     /// Changes the role of a member.
-    SetRole { group: GroupId, user: UserId, role: Role },
+    SetRole = "set_role" -> "ack", Groups { group: GroupId, user: UserId, role: Role },
     /// Lists the members of a group after the user `after`, in byte order of their ids.
-    Members {
+    Members = "members" -> "members", Groups {
         group: GroupId,
         after: Option<UserId>,
         limit: Option<usize>,
@@ -122,9 +122,9 @@ pub enum Request {
         read: ReadMode,
     },
     /// Marks everything up to `seq` as read.
-    Read { conversation: ConversationId, seq: u64 },
+    Read = "read" -> "ack", Reads { conversation: ConversationId, seq: u64 },
     /// Lists events after `after`, oldest first. With `before`, it lists the last events before that one instead.
-    History {
+    History = "history" -> "history", Reads {
         conversation: ConversationId,
         #[serde(default)]
         after: u64,
@@ -134,76 +134,80 @@ pub enum Request {
         read: ReadMode,
     },
     /// Lists the user's conversations after `after`, in the order of their ids.
-    Conversations {
+    Conversations = "conversations" -> "conversations", Reads {
         after: Option<ConversationId>,
         limit: Option<usize>,
         #[serde(default, skip_serializing_if = "ReadMode::is_linearizable")]
         read: ReadMode,
     },
     /// Requests a `pong`.
-    Ping,
+    Ping = "ping" -> "pong", Session,
     /// Ends the session. The device gets no more notifications.
-    Logout,
+    Logout = "logout", Session,
     /// Returns the name, settings and roles of a group.
-    Group {
+    Group = "group" -> "group", Groups {
         group: GroupId,
         #[serde(default, skip_serializing_if = "ReadMode::is_linearizable")]
         read: ReadMode,
     },
     /// Changes one setting of a group.
-    ChangeGroup { group: GroupId, change: GroupChange },
+    ChangeGroup = "change_group" -> "ack", Groups { group: GroupId, change: GroupChange },
     /// Removes a member and keeps the user out for `duration_ms`, or permanently without it.
-    Ban {
+    Ban = "ban" -> "ack", Groups {
         group: GroupId,
         user: UserId,
         #[serde(default, skip_serializing_if = "Option::is_none")]
         duration_ms: Option<u64>,
     },
     /// Ends a ban.
-    Unban { group: GroupId, user: UserId },
+    Unban = "unban" -> "ack", Groups { group: GroupId, user: UserId },
     /// Forbids a member to send messages for `duration_ms`, or permanently without it.
-    Mute {
+    Mute = "mute" -> "ack", Groups {
         group: GroupId,
         user: UserId,
         #[serde(default, skip_serializing_if = "Option::is_none")]
         duration_ms: Option<u64>,
     },
     /// Allows a member to send messages again.
-    Unmute { group: GroupId, user: UserId },
+    Unmute = "unmute" -> "ack", Groups { group: GroupId, user: UserId },
     /// Sets the user's own name in the group, or removes it.
-    SetNickname {
+    SetNickname = "set_nickname" -> "ack", Groups {
         group: GroupId,
         #[serde(default, skip_serializing_if = "Option::is_none")]
         nickname: Option<String>,
     },
     /// Accepts or rejects a request to join the group.
-    AnswerJoin { group: GroupId, user: UserId, accept: bool },
+    AnswerJoin = "answer_join" -> "ack", Groups { group: GroupId, user: UserId, accept: bool },
     /// Creates an invite. The client chooses the code: at least [`limits::INVITE_CODE_BYTES_MIN`] random letters,
     /// digits, `-` and `_`.
-    AddInvite { group: GroupId, code: String, life_ms: u64, uses: u32 },
+    AddInvite = "add_invite" -> "ack", Groups { group: GroupId, code: String, life_ms: u64, uses: u32 },
     /// Makes an invite invalid.
-    RevokeInvite { group: GroupId, code: String },
+    RevokeInvite = "revoke_invite" -> "ack", Groups { group: GroupId, code: String },
     /// Ends a group. Its members can still read it.
-    Dissolve { group: GroupId },
+    Dissolve = "dissolve" -> "ack", Groups { group: GroupId },
     /// Lists the requests to join a group after the user `after`, for its admins.
-    JoinRequests { group: GroupId, after: Option<UserId>, limit: Option<usize> },
+    JoinRequests = "join_requests" -> "join_requests", Groups {
+        group: GroupId,
+        after: Option<UserId>,
+        limit: Option<usize>,
+    },
     /// Replaces the session's token by a newer one of the same user. The session lasts as long as the new token.
-    Refresh { token: Token },
+    Refresh = "refresh" -> "refreshed", Session { token: Token },
     /// Lists the user's devices.
-    Devices,
+    Devices = "devices" -> "devices", Account,
     /// Ends the sessions of all devices of the user, of one (`{"device": id}`), or of all but one (`{"others": id}`). One
     /// device stays logged out until `allow_device`.
-    RevokeLogins { which: Revoked },
+    RevokeLogins = "revoke_logins" -> "done", Account { which: Revoked },
     /// Lists the banned users of a group after the user `after`, for its admins.
-    Bans { group: GroupId, after: Option<UserId>, limit: Option<usize> },
+    Bans = "bans" -> "bans", Groups { group: GroupId, after: Option<UserId>, limit: Option<usize> },
     /// Subscribes to the presence of these users.
-    SubscribePresence { users: Vec<UserId> },
+    SubscribePresence = "subscribe_presence" -> "presence", Presence { users: Vec<UserId> },
     /// Ends subscriptions to the presence of these users.
-    UnsubscribePresence { users: Vec<UserId> },
+    UnsubscribePresence = "unsubscribe_presence" -> "done", Presence { users: Vec<UserId> },
     /// Sets the presence that other users see for this session.
-    SetPresence { state: Appearance },
+    SetPresence = "set_presence" -> "done", Presence { state: Appearance },
     /// Sets who can see whether the user is online, and when the user was last online.
-    SetPrivacy {
+    SetPrivacy = "set_privacy" -> "privacy", Account {
         last_seen: Audience,
         online: Audience,
         /// Who learns that the user has read a message. It stays as it is if the field is missing.
@@ -211,27 +215,27 @@ pub enum Request {
         read: Option<ReadAudience>,
     },
     /// Returns who can see the user's presence.
-    GetPrivacy,
+    GetPrivacy = "get_privacy" -> "privacy", Account,
     /// Shows the other members that the user is typing.
-    Typing { conversation: ConversationId },
+    Typing = "typing" -> "done", Presence { conversation: ConversationId },
     /// Sends data to the members of a conversation that are online now. It is not stored.
-    Signal { to: Target, body: SignalBody },
+    Signal = "signal" -> "done", Presence { to: Target, body: SignalBody },
     /// Replaces the body of one of the user's own messages. The new body has the same kind.
-    Edit { conversation: ConversationId, seq: u64, client_msg_id: ClientMsgId, body: Body },
+    Edit = "edit" -> "ack", Messages { conversation: ConversationId, seq: u64, client_msg_id: ClientMsgId, body: Body },
     /// Removes the content of a message for all members.
-    Recall { conversation: ConversationId, seq: u64 },
+    Recall = "recall" -> "ack", Messages { conversation: ConversationId, seq: u64 },
     /// Sets or removes the user's own reaction to a message.
-    React { conversation: ConversationId, seq: u64, reaction: String, on: bool },
+    React = "react" -> "ack", Messages { conversation: ConversationId, seq: u64, reaction: String, on: bool },
     /// Pins a message in its conversation, or unpins it.
-    Pin { conversation: ConversationId, seq: u64, on: bool },
+    Pin = "pin" -> "ack", Messages { conversation: ConversationId, seq: u64, on: bool },
     /// Lists the pinned messages of a conversation.
-    Pins {
+    Pins = "pins" -> "pins", Reads {
         conversation: ConversationId,
         #[serde(default, skip_serializing_if = "ReadMode::is_linearizable")]
         read: ReadMode,
     },
     /// Like `history`, without the answers in threads and without the changes of those.
-    MainHistory {
+    MainHistory = "main_history" -> "history", Reads {
         conversation: ConversationId,
         #[serde(default)]
         after: u64,
@@ -242,7 +246,7 @@ pub enum Request {
     },
     /// Lists the answers to the message at `thread` after `after`, oldest first. With `before`, it lists the last
     /// answers before that `seq` instead.
-    Thread {
+    Thread = "thread" -> "thread", Reads {
         conversation: ConversationId,
         thread: u64,
         #[serde(default)]
@@ -254,7 +258,7 @@ pub enum Request {
     },
     /// Lists the threads that the user follows in one conversation or in all, the latest answer first. `cursor` is that
     /// of the previous page.
-    Threads {
+    Threads = "threads" -> "threads", Reads {
         #[serde(default, skip_serializing_if = "Option::is_none")]
         conversation: Option<ConversationId>,
         #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -263,18 +267,18 @@ pub enum Request {
         limit: Option<usize>,
     },
     /// Follows a thread, or leaves it.
-    FollowThread { conversation: ConversationId, thread: u64, on: bool },
+    FollowThread = "follow_thread" -> "ack", Reads { conversation: ConversationId, thread: u64, on: bool },
     /// Marks the answers of a followed thread as read, up to `seq`.
-    ReadThread { conversation: ConversationId, thread: u64, seq: u64 },
+    ReadThread = "read_thread" -> "ack", Reads { conversation: ConversationId, thread: u64, seq: u64 },
     /// Replaces the user's profile, which other users can see.
-    SetProfile { profile: Profile },
+    SetProfile = "set_profile" -> "done", Account { profile: Profile },
     /// Returns the profiles of these users. Users without a profile are missing.
-    Profiles { users: Vec<UserId> },
+    Profiles = "profiles" -> "profiles", Account { users: Vec<UserId> },
     /// Sets who can start a conversation with the user.
-    SetSettings { settings: UserSettings },
+    SetSettings = "set_settings" -> "done", Account { settings: UserSettings },
     /// Lists the user's own data that has changed since a version: profile, settings, contacts, blocked users and
     /// marks.
-    Sync {
+    Sync = "sync" -> "synced", Reads {
         #[serde(default, skip_serializing_if = "is_default")]
         after: u64,
         limit: Option<usize>,
@@ -283,17 +287,17 @@ pub enum Request {
         list: bool,
     },
     /// Asks a user to become a contact.
-    AskContact {
+    AskContact = "ask_contact" -> "ack", Contacts {
         user: UserId,
         #[serde(default, skip_serializing_if = "String::is_empty")]
         text: String,
     },
     /// Accepts or rejects a contact request.
-    AnswerContact { user: UserId, accept: bool },
+    AnswerContact = "answer_contact" -> "ack", Contacts { user: UserId, accept: bool },
     /// Removes a contact, or withdraws a contact request.
-    RemoveContact { user: UserId },
+    RemoveContact = "remove_contact" -> "ack", Contacts { user: UserId },
     /// Replaces the user's own remark and tags for a contact.
-    DescribeContact {
+    DescribeContact = "describe_contact" -> "done", Contacts {
         user: UserId,
         #[serde(default, skip_serializing_if = "String::is_empty")]
         remark: String,
@@ -301,11 +305,11 @@ pub enum Request {
         tags: Vec<String>,
     },
     /// Blocks private messages from a user.
-    Block { user: UserId },
+    Block = "block" -> "ack", Contacts { user: UserId },
     /// Accepts private messages from a user again.
-    Unblock { user: UserId },
+    Unblock = "unblock" -> "ack", Contacts { user: UserId },
     /// Changes the user's marks on a conversation. Missing fields stay as they are.
-    Mark {
+    Mark = "mark" -> "done", Reads {
         conversation: ConversationId,
         #[serde(default, skip_serializing_if = "Option::is_none")]
         pinned: Option<bool>,
@@ -319,11 +323,16 @@ pub enum Request {
         draft: Option<String>,
     },
     /// Marks everything up to `seq` as delivered to the user's devices.
-    Delivered { conversation: ConversationId, seq: u64 },
+    Delivered = "delivered" -> "ack", Reads { conversation: ConversationId, seq: u64 },
     /// Lists the members who have received or read a message, after the user `after`.
-    Readers { conversation: ConversationId, seq: u64, after: Option<UserId>, limit: Option<usize> },
+    Readers = "readers" -> "readers", Reads {
+        conversation: ConversationId,
+        seq: u64,
+        after: Option<UserId>,
+        limit: Option<usize>,
+    },
     /// Lists the user's conversations, the latest activity first. `cursor` is that of the previous page.
-    RecentConversations {
+    RecentConversations = "recent_conversations" -> "recent_conversations", Reads {
         #[serde(default, skip_serializing_if = "Option::is_none")]
         cursor: Option<String>,
         /// Only conversations on this shelf.
@@ -338,16 +347,16 @@ pub enum Request {
         read: ReadMode,
     },
     /// Returns the number of unread messages and mentions in all conversations.
-    UnreadTotal,
+    UnreadTotal = "unread_total" -> "unread_total", Reads,
     /// Sends a part of a message that is still being written. `text` begins at byte `offset`. Members that are online
     /// see it, and nothing is stored: `send` with the same id sends the complete message.
-    Stream { to: Target, client_msg_id: ClientMsgId, offset: u64, text: String },
+    Stream = "stream" -> "done", Messages { to: Target, client_msg_id: ClientMsgId, offset: u64, text: String },
     /// Hides these events on all devices of the user.
-    DeleteForMe { conversation: ConversationId, first: u64, last: u64 },
+    DeleteForMe = "delete_for_me" -> "ack", Messages { conversation: ConversationId, first: u64, last: u64 },
     /// Returns the user's consent and the app's privacy policy.
-    GetConsent,
+    GetConsent = "get_consent" -> "consent", Account,
     /// Records that the user agrees to the newest policy. Of the optional data, only these groups are collected.
-    Consent {
+    Consent = "consent" -> "consent", Account {
         version: u32,
         sha256: String,
         #[serde(default)]
@@ -360,13 +369,13 @@ pub enum Request {
     },
     /// Withdraws the consent to these groups, or to all optional data without groups. Collected data becomes
     /// unreadable, and no more is collected.
-    WithdrawConsent {
+    WithdrawConsent = "withdraw_consent" -> "consent", Account {
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
         groups: Vec<FieldGroup>,
     },
     /// Files a data protection request. `auth` confirms the user's identity again, with the password or with a token
     /// that is at most five minutes old.
-    AskRight {
+    AskRight = "ask_right" -> "right", Account {
         request: Uuid,
         right: Right,
         auth: Credentials,
@@ -375,14 +384,14 @@ pub enum Request {
         proof: Option<String>,
     },
     /// Lists the user's data protection requests.
-    Rights,
+    Rights = "rights" -> "rights", Account,
     /// Returns an address for a file of `size` bytes. The client uploads the file there over HTTP (tus 1.0), and then
     /// sends a message with it.
-    Upload { size: u64 },
+    Upload = "upload" -> "file_address", Messages { size: u64 },
     /// Registers this device for push notifications, or removes it.
-    SetPush { push: Option<PushTarget> },
+    SetPush = "set_push" -> "done", Account { push: Option<PushTarget> },
     /// Reports a message to the app's moderators. `text` is the reason.
-    Report {
+    Report = "report" -> "ack", Messages {
         conversation: ConversationId,
         seq: u64,
         #[serde(default, skip_serializing_if = "is_default")]
@@ -390,9 +399,9 @@ pub enum Request {
     },
     /// Returns an address from which a message's file can be downloaded for some minutes. `file` is its id in the
     /// message.
-    Download { conversation: ConversationId, seq: u64, file: Uuid },
+    Download = "download" -> "file_address", Reads { conversation: ConversationId, seq: u64, file: Uuid },
     /// Replaces the user's password. Sessions on other devices end.
-    ChangePassword {
+    ChangePassword = "change_password" -> "done", Account {
         password: Password,
         new: Password,
         /// The proof of work, if an earlier response to this request asked for one.
@@ -400,16 +409,16 @@ pub enum Request {
         proof: Option<String>,
     },
     /// Lets a device log in again after it was logged out.
-    AllowDevice { device: DeviceId },
+    AllowDevice = "allow_device" -> "done", Account { device: DeviceId },
     /// Finds users by the beginnings of their names, by id or by mail address. The app's settings decide who can be
     /// found.
-    FindPeople {
+    FindPeople = "find_people" -> "people", Contacts {
         text: String,
         #[serde(default, skip_serializing_if = "Option::is_none")]
         limit: Option<usize>,
     },
     /// Sends a message at a later time, with `later_id` as its `client_msg_id`. If the id is known, nothing changes.
-    Schedule {
+    Schedule = "schedule" -> "later_item", Messages {
         later_id: ClientMsgId,
         when: DueTime,
         message: Box<ScheduledMessage>,
@@ -418,7 +427,7 @@ pub enum Request {
         replace: bool,
     },
     /// Reminds the user of a message at a later time. If `later_id` is known, nothing changes.
-    Remind {
+    Remind = "remind" -> "later_item", Messages {
         later_id: ClientMsgId,
         when: DueTime,
         conversation: ConversationId,
@@ -430,11 +439,11 @@ pub enum Request {
         replace: bool,
     },
     /// Removes a scheduled message or a reminder.
-    WithdrawLater { later_id: ClientMsgId },
+    WithdrawLater = "withdraw_later" -> "done", Messages { later_id: ClientMsgId },
     /// Lists the user's scheduled messages and reminders after the id `after`, in the order of their ids.
-    Later { after: Option<ClientMsgId>, limit: Option<usize> },
+    Later = "later" -> "later", Reads { after: Option<ClientMsgId>, limit: Option<usize> },
     /// Saves a message: it sends a reference to it to the user's notes.
-    Save {
+    Save = "save" -> "ack", Messages {
         client_msg_id: ClientMsgId,
         conversation: ConversationId,
         seq: u64,
@@ -442,19 +451,19 @@ pub enum Request {
         note: String,
     },
     /// Lists the user's saved messages, the newest first. `before` is that of the previous page.
-    Saved { before: Option<u64>, limit: Option<usize> },
+    Saved = "saved" -> "saved", Reads { before: Option<u64>, limit: Option<usize> },
     /// Lists unusual acts in the user's account that the user has not confirmed yet.
-    LoginQuestions,
+    LoginQuestions = "login_questions" -> "login_questions", Account,
     /// Tells whether the user did it. If not, the service protects the account.
-    AnswerLoginQuestion { question: Uuid, mine: bool },
+    AnswerLoginQuestion = "answer_login_question" -> "done", Account { question: Uuid, mine: bool },
     /// Returns data of the user's account that no other user sees.
-    GetAccount,
+    GetAccount = "get_account" -> "account", Account,
     /// Lists the user's second factors.
-    GetFactors,
+    GetFactors = "get_factors" -> "factors", Account,
     /// Returns the data that a new second factor is made with. It stores nothing.
-    PrepareFactor { kind: FactorKind },
+    PrepareFactor = "prepare_factor" -> "factor_setup", Account { kind: FactorKind },
     /// Adds or removes a second factor. The first one ends the logins of the user's other devices.
-    ChangeFactors {
+    ChangeFactors = "change_factors" -> "factors", Account {
         change: Box<FactorChange>,
         password: Password,
         /// A present factor, unless this device has proved one in the last ten minutes.
@@ -466,7 +475,7 @@ pub enum Request {
     },
     /// Sets or removes the user's mail address, if the app allows it. `auth` confirms the user's identity again, as in
     /// `ask_right`.
-    SetMailAddress {
+    SetMailAddress = "set_mail_address" -> "done", Account {
         #[serde(default, skip_serializing_if = "Option::is_none")]
         address: Option<String>,
         auth: Credentials,
@@ -476,9 +485,9 @@ pub enum Request {
     },
     /// Returns the title, description and picture of the web page at `url`, which begins with `https://` or `http://`.
     /// The service fetches the page, if its operator has switched that on.
-    LinkPreview { url: String },
+    LinkPreview = "link_preview" -> "link_preview", Reads { url: String },
     /// Finds messages that the user can read, the newest first. `cursor` is that of the previous response.
-    Search {
+    Search = "search" -> "search_results", Reads {
         #[serde(flatten)]
         query: MessageQuery,
         #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -487,13 +496,18 @@ pub enum Request {
         limit: Option<usize>,
     },
     /// Replaces the user's vote in the poll at `seq`. `choices` are options, counted from 0. None take the vote back.
-    Vote { conversation: ConversationId, seq: u64, choices: Vec<u8> },
+    Vote = "vote" -> "ack", Messages { conversation: ConversationId, seq: u64, choices: Vec<u8> },
     /// Returns the poll at `seq` with its counts. Unless it is secret, also the votes after the user `after`.
-    GetPoll { conversation: ConversationId, seq: u64, after: Option<UserId>, limit: Option<usize> },
+    GetPoll = "get_poll" -> "poll", Reads {
+        conversation: ConversationId,
+        seq: u64,
+        after: Option<UserId>,
+        limit: Option<usize>,
+    },
     /// Ends the poll at `seq`.
-    ClosePoll { conversation: ConversationId, seq: u64 },
+    ClosePoll = "close_poll" -> "ack", Messages { conversation: ConversationId, seq: u64 },
     /// Archives or hides a conversation, brings it back, or puts it into folders. Missing fields stay as they are.
-    Arrange {
+    Arrange = "arrange" -> "done", Reads {
         conversation: ConversationId,
         #[serde(default, skip_serializing_if = "Option::is_none")]
         shelf: Option<Shelf>,
@@ -505,16 +519,16 @@ pub enum Request {
         folders: Option<Vec<Uuid>>,
     },
     /// Creates or changes a folder of the user. The client chooses the id.
-    SetFolder {
+    SetFolder = "set_folder" -> "done", Reads {
         folder: Uuid,
         name: String,
         #[serde(default)]
         order: u32,
     },
     /// Removes a folder. Its conversations stay in the list.
-    RemoveFolder { folder: Uuid },
+    RemoveFolder = "remove_folder" -> "done", Reads { folder: Uuid },
     /// Finds groups by the beginnings of words in their names, if their owners allow that.
-    FindGroups {
+    FindGroups = "find_groups" -> "groups", Groups {
         text: String,
         #[serde(default, skip_serializing_if = "Option::is_none")]
         limit: Option<usize>,
