@@ -21,9 +21,9 @@ use node_base::net::frames::encode;
 use tokio::time::sleep;
 
 use super::core::ephemeral::{EphemeralDone, EphemeralRequest, StreamLink, StreamedText};
-use super::keep::UserDataUpdate;
 use super::login;
 use super::reads::{SessionReader, await_barriers, internal};
+use super::user_data::UserDataUpdate;
 use crate::messaging::filters::AppFilters;
 
 /// Time limit until a new conversation is in its members' lists. Normally it takes moments.

@@ -19,8 +19,7 @@ mod cursors;
 mod ephemeral;
 mod factors;
 mod find_groups;
-mod group_reads;
-mod keep;
+mod groups;
 mod later;
 mod login;
 mod logins;
@@ -41,6 +40,7 @@ mod search;
 mod shelves;
 mod strangers;
 mod threads;
+mod user_data;
 mod user_reads;
 
 use std::rc::Rc;

@@ -17,12 +17,12 @@ use uuid::Uuid;
 
 use super::core::ephemeral::{EphemeralRequest, StreamedText};
 use super::factors::FactorRequest;
-use super::keep::UserDataUpdate;
 use super::later::LaterRequest;
 use super::privacy::PrivacyRequest;
 use super::recent::parse_cursor;
 use super::shelves::ListFilter;
 use super::threads::{ThreadPlace, ThreadRead};
+use super::user_data::UserDataUpdate;
 use crate::messaging::conversation::ActionFailure;
 use crate::messaging::history::{PageBounds, PollQuery};
 use crate::messaging::lists::ListPosition;

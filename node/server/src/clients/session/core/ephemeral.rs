@@ -23,9 +23,9 @@ pub(in crate::clients::session) use self::stream_links::StreamLink;
 use self::streams::OutgoingStreams;
 pub(in crate::clients::session) use self::streams::StreamedText;
 use super::{SessionCore, SessionEffect, SessionPhase};
-use crate::clients::session::keep::UserDataUpdate;
 use crate::clients::session::later::LaterRequest;
 use crate::clients::session::privacy::PrivacyRequest;
+use crate::clients::session::user_data::UserDataUpdate;
 use crate::people::containment::{BlockedHosts, Restraint};
 use crate::people::later;
 
