@@ -5,16 +5,29 @@ use chat::command::UserCommand;
 use chat::errors::ErrorCode;
 use chat::ids::ShardId;
 use chat::state::{apps, query};
-use chat::wire::{OwnedPart, ServerFrame};
-use node_auth::Identity;
+use chat::wire::{Credentials, OwnedPart, ServerFrame};
 use node_auth::directory::describe_link;
+use node_auth::{Identity, LoginPurpose};
 use node_base::fresh_read::read_fresh;
 use node_base::net::frames::encode;
 use storage::TextKind;
 
 use super::login::submit_command;
+use super::privacy::{account_task, confirm_identity};
 use super::reads::{SessionReader, await_barriers, internal};
+use super::work::{SessionTask, TaskInput};
 use crate::people::notify::address;
+
+pub(super) fn set_mail_address(address: Option<String>, auth: Credentials, proof: Option<String>) -> SessionTask {
+    account_task(async move |task| {
+        task.check_attempt(&auth, proof).await?;
+        let TaskInput { reader, visitor, .. } = task;
+        reader.check_not_owned(OwnedPart::MailAddress).await?;
+        confirm_identity(&reader, &auth, visitor, LoginPurpose::Confirm(&reader.caller)).await?;
+        reader.set_mail_address(address).await?;
+        Ok(None)
+    })
+}
 
 impl SessionReader {
     pub(super) async fn account(self, re: u64) -> Result<ByteString, ErrorCode> {
@@ -49,7 +62,7 @@ impl SessionReader {
     }
 
     /// Sets or removes the user's mail address. The user has confirmed the request.
-    pub(super) async fn set_mail_address(&self, text: Option<String>) -> Result<(), ErrorCode> {
+    async fn set_mail_address(&self, text: Option<String>) -> Result<(), ErrorCode> {
         if !self.may_change_mail_address()? {
             return Err(ErrorCode::Forbidden);
         }

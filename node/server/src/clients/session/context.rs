@@ -22,12 +22,12 @@ use security::{Counters, EndReason, Visitor};
 use uuid::Uuid;
 
 use super::answers::Answers;
-use super::core::ephemeral::{EphemeralDone, EphemeralRequest};
 use super::core::{NodeInfo, SentError, SessionCore, SessionEffect};
 use super::message::SessionState;
 use super::proofs::LoginChallenge;
 use super::reads::{SessionReader, within_deadline};
-use super::{SessionActor, WorkerContext, ephemeral, login, privacy, resume};
+use super::work::TaskInput;
+use super::{SessionActor, WorkerContext, ephemeral, login, resume};
 use crate::clients::services::Services;
 use crate::clients::waits;
 use crate::messaging::conversation::{RequestOrder, first_unknown_user};
@@ -252,6 +252,8 @@ impl SessionContext {
 
     fn run_effect(self: &Rc<Self>, effect: SessionEffect) {
         let queue = &self.connection.queue;
+        let presence = &self.services.presence;
+        let session = self.slot.number;
         match effect {
             SessionEffect::Write(frame) => queue.push(frame, now_ms()),
             SessionEffect::Ping => queue.ping(),
@@ -273,7 +275,12 @@ impl SessionContext {
                 self.login(re, auth, device, proof, stay, factor)
             }
             SessionEffect::LoggedOut => self.logged_out(),
-            SessionEffect::Unfollow(conversation) => self.delivery.unfollow(self.slot.number, &conversation),
+            SessionEffect::Unfollow(conversation) => self.delivery.unfollow(session, &conversation),
+            SessionEffect::Subscribe { re, users } => presence.send(PresenceInput::Subscribe { session, re, users }),
+            SessionEffect::Unsubscribe(users) => presence.send(PresenceInput::Unsubscribe { session, users }),
+            SessionEffect::Appear(appearance) => {
+                presence.send(PresenceInput::AppearanceChanged { session, appearance })
+            }
             effect => self.run_user_effect(effect),
         }
     }
@@ -331,15 +338,24 @@ impl SessionContext {
                 let changed = login::change_account(self.services.clone(), reader.caller, reader.device, command);
                 self.spawn_then(changed, move |core, _, done| core.account_changed(re, done));
             }
-            SessionEffect::ReadPage { re, page } => {
-                let read = within_deadline(reader.page(re, page));
+            SessionEffect::ReadPage { re, work } => {
+                let read = within_deadline(work.start((reader, re)));
                 self.spawn_then(read, move |core, _, page| core.page_read(re, page));
             }
             SessionEffect::Backfill { conversation, after } => {
                 let read = within_deadline(reader.backfill(conversation.clone(), after));
                 self.spawn_then(read, move |core, now, events| core.backfilled(now, &conversation, events));
             }
-            SessionEffect::Ephemeral(re, action) => self.ephemeral(reader, re, action),
+            SessionEffect::RunTask { re, work } => {
+                let visitor = self.visitor.borrow().clone();
+                let task = work.start(TaskInput { reader, re, visitor, session: Rc::downgrade(self) });
+                let done = within_deadline(async { Ok(task.await) });
+                self.spawn_then(done, |core, _, done| core.task_done(done.unwrap_or_else(|code| Err(code.into()))));
+            }
+            SessionEffect::SendEphemeral(message) => {
+                let sent = within_deadline(ephemeral::send(reader, message));
+                self.spawn_then(sent, |core, _, sent| core.task_done(sent.map(|()| None).map_err(Into::into)));
+            }
             SessionEffect::StreamTimer { id, after_ms } => {
                 let timer = tokio::time::sleep(Duration::from_millis(after_ms));
                 self.spawn_then(timer, move |core, now, ()| core.stream_timer_ended(now, id));
@@ -360,37 +376,6 @@ impl SessionContext {
                 self.spawn_then(remaining, move |core, _, left_ms| core.send_timed_refusal(&refused, left_ms));
             }
             _ => {}
-        }
-    }
-
-    fn ephemeral(self: &Rc<Self>, reader: SessionReader, re: u64, action: EphemeralRequest) {
-        let session = self.slot.number;
-        let presence = &self.services.presence;
-        match action {
-            EphemeralRequest::Subscribe(users) => presence.send(PresenceInput::Subscribe { session, re, users }),
-            EphemeralRequest::Unsubscribe(users) => presence.send(PresenceInput::Unsubscribe { session, users }),
-            EphemeralRequest::Appear(appearance) => {
-                presence.send(PresenceInput::AppearanceChanged { session, appearance })
-            }
-            EphemeralRequest::Later(request) => {
-                let answer = within_deadline(Box::pin(reader.change_later(re, request)));
-                self.spawn_then(answer, |core, _, answer| core.ephemeral_done(answer.map(EphemeralDone::Answer)));
-            }
-            EphemeralRequest::Privacy(action) => {
-                let context = Rc::downgrade(self);
-                let visitor = self.visitor.borrow().clone();
-                let done = within_deadline(async move {
-                    match Self::check_reauthentication(context, &reader, &action).await {
-                        Some(done) => done,
-                        None => privacy::run(reader, re, *action, visitor).await,
-                    }
-                });
-                self.spawn_then(done, |core, _, done| core.ephemeral_done(done));
-            }
-            action => {
-                let done = within_deadline(ephemeral::run(reader, action));
-                self.spawn_then(done, |core, _, done| core.ephemeral_done(done));
-            }
         }
     }
 

@@ -1,80 +1,63 @@
 //! The user's own second factors.
 
-use chat::errors::ErrorCode;
 use chat::factor::StoredFactors;
 use chat::state::query;
 use chat::wire::{Credentials, FactorChange, FactorKind, FactorList, FactorProof, Password, ServerFrame};
 use node_auth::factor::{FactorAttempt, FactorOwner, FactorRefusal, FactorsChanged};
 use node_auth::{Identity, LoginPurpose};
 use node_base::apps;
-use node_base::net::frames::encode;
-use security::Visitor;
 
-use super::core::ephemeral::EphemeralDone;
-use super::privacy::confirm_identity;
+use super::privacy::{account_task, confirm_identity};
 use super::reads::SessionReader;
+use super::work::{SessionTask, TaskFailure, TaskInput, answer};
 
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) enum FactorRequest {
-    List,
-    Prepare(FactorKind),
-    Change { change: Box<FactorChange>, password: Password, factor: Option<Box<FactorProof>>, proof: Option<String> },
-}
-
-impl FactorRequest {
-    /// The credentials with which the user `caller` confirms the request, and the proof of work.
-    pub(super) fn confirmation(&self, caller: &Identity) -> Option<(Credentials, Option<&str>)> {
-        let Self::Change { password, proof, .. } = self else { return None };
-        let Identity { app, user } = caller.clone();
-        Some((Credentials::Password { app, user, password: password.0.clone() }, proof.as_deref()))
-    }
-}
-
-/// Answers the request `re`. The password is recorded as that of a login, with `visitor` as the client.
-pub(super) async fn run(
-    reader: &SessionReader,
-    re: u64,
-    request: FactorRequest,
-    visitor: Visitor,
-) -> Result<EphemeralDone, ErrorCode> {
-    if let Some((auth, _)) = request.confirmation(&reader.caller) {
-        confirm_identity(reader, &auth, visitor.clone(), LoginPurpose::Confirm(&reader.caller)).await?;
-    }
-    Ok(match answer(reader, re, request, visitor.page.as_deref()).await {
-        Ok(frame) => EphemeralDone::Answer(encode(&frame)),
-        Err(refusal) => EphemeralDone::FactorRefused(refusal),
+pub(super) fn list() -> SessionTask {
+    account_task(async |TaskInput { reader, re, visitor, .. }| {
+        let service = &reader.services.factors;
+        let owner = FactorOwner::User(reader.caller.clone().into());
+        let stored = service.read(&owner).await.map_err(refused)?;
+        let list = service.list(&owner, &stored, visitor.page.as_deref());
+        let available = list.available && has_password(&reader).await;
+        answer(&ServerFrame::Factors { re, factors: FactorList { available, ..list }, recovery_codes: Vec::new() })
     })
 }
 
-async fn answer(
-    reader: &SessionReader,
-    re: u64,
-    request: FactorRequest,
-    origin: Option<&str>,
-) -> Result<ServerFrame, FactorRefusal> {
-    let service = &reader.services.factors;
-    let owner = FactorOwner::User(reader.caller.clone().into());
-    match request {
-        FactorRequest::List => {
-            let list = service.list(&owner, &service.read(&owner).await?, origin);
-            let available = list.available && has_password(reader).await;
-            Ok(ServerFrame::Factors { re, factors: FactorList { available, ..list }, recovery_codes: Vec::new() })
-        }
-        FactorRequest::Prepare(kind) => {
-            let app = &reader.caller.app;
-            let name = apps::record(&reader.cluster, app).ok().flatten().map(|record| record.name);
-            let name = name.filter(|name| !name.is_empty()).unwrap_or_else(|| app.to_string());
-            Ok(ServerFrame::FactorSetup { re, setup: Box::new(service.prepare(&owner, kind, &name, origin).await?) })
-        }
-        FactorRequest::Change { change, factor, .. } => {
-            let device = Some(&*reader.device);
-            let attempt = FactorAttempt { proof: factor.as_deref(), origin, device };
-            let proved_ms = |stored: &StoredFactors| (stored.proved_by.as_ref() == device).then_some(stored.proved_ms);
-            let FactorsChanged { factors, recovery_codes, .. } =
-                service.change(&owner, &change, &attempt, proved_ms).await?;
-            Ok(ServerFrame::Factors { re, factors, recovery_codes })
-        }
-    }
+pub(super) fn prepare(kind: FactorKind) -> SessionTask {
+    account_task(async move |TaskInput { reader, re, visitor, .. }| {
+        let app = &reader.caller.app;
+        let name = apps::record(&reader.cluster, app).ok().flatten().map(|record| record.name);
+        let name = name.filter(|name| !name.is_empty()).unwrap_or_else(|| app.to_string());
+        let owner = FactorOwner::User(reader.caller.clone().into());
+        let setup = reader.services.factors.prepare(&owner, kind, &name, visitor.page.as_deref()).await;
+        answer(&ServerFrame::FactorSetup { re, setup: Box::new(setup.map_err(refused)?) })
+    })
+}
+
+pub(super) fn change(
+    change: Box<FactorChange>,
+    password: Password,
+    factor: Option<Box<FactorProof>>,
+    proof: Option<String>,
+) -> SessionTask {
+    account_task(async move |task| {
+        let Identity { app, user } = task.reader.caller.clone().into();
+        let auth = Credentials::Password { app, user, password: password.0 };
+        task.check_attempt(&auth, proof).await?;
+        let TaskInput { reader, re, visitor, .. } = task;
+        confirm_identity(&reader, &auth, visitor.clone(), LoginPurpose::Confirm(&reader.caller)).await?;
+        let owner = FactorOwner::User(reader.caller.clone().into());
+        let device = Some(&*reader.device);
+        let attempt = FactorAttempt { proof: factor.as_deref(), origin: visitor.page.as_deref(), device };
+        let proved_ms = |stored: &StoredFactors| (stored.proved_by.as_ref() == device).then_some(stored.proved_ms);
+        let changed = reader.services.factors.change(&owner, &change, &attempt, proved_ms).await;
+        let FactorsChanged { factors, recovery_codes, .. } = changed.map_err(refused)?;
+        answer(&ServerFrame::Factors { re, factors, recovery_codes })
+    })
+}
+
+/// Errors about factors have sentences of their own.
+fn refused(error: impl Into<FactorRefusal>) -> TaskFailure {
+    TaskFailure::FactorRefused(error.into())
 }
 
 /// Users without a password log in with tokens, whose issuer asks for a second factor.

@@ -4,18 +4,24 @@ use bytestring::ByteString;
 use chat::errors::ErrorCode;
 use chat::group::JoinMode;
 use chat::ids::{ConversationId, GroupId, ShardId};
-use chat::level;
 use chat::state::query;
 use chat::wire::ServerFrame;
 use chat::wire::group::FoundGroup;
+use chat::{level, limits};
 use node_auth::Identity;
 use node_base::net::frames::encode;
 
 use super::reads::{SessionReader, await_barriers, internal, read_all};
 use super::recent::AVATAR;
+use super::work::{Checked, PageRead, page_limit};
+
+pub(super) fn find(text: String, limit: Option<usize>) -> Checked<PageRead> {
+    let limit = page_limit(limit, limits::FIND_GROUPS)?;
+    Ok(PageRead::new(async move |reader, re| reader.find_groups(re, text, limit).await))
+}
 
 impl SessionReader {
-    pub(super) async fn find_groups(self, re: u64, text: String, limit: usize) -> Result<ByteString, ErrorCode> {
+    async fn find_groups(self, re: u64, text: String, limit: usize) -> Result<ByteString, ErrorCode> {
         if self.cluster.level() < level::FINDABLE_GROUPS {
             return Err(ErrorCode::NotSwitchedOn);
         }

@@ -1,61 +1,106 @@
-//! Reads a group's settings, join requests and bans.
+//! Requests about a group that need more than its actor: those with a name, and reads.
 
-use bytestring::ByteString;
+use chat::command::ConversationAction;
 use chat::errors::ErrorCode;
 use chat::event::Role;
+use chat::group::{GroupChange, GroupKind};
 use chat::ids::{ConversationId, GroupId, UserId};
+use chat::limits;
 use chat::permission::Permission;
-use chat::state::query;
-use chat::wire::ServerFrame;
+use chat::state::{query, record};
 use chat::wire::group::{Ban, GroupInfo, JoinRequest};
+use chat::wire::{Member, ReadMode, ServerFrame};
 use cluster::ShardView;
 use node_auth::Identity;
 use node_base::apps::group_info::group_info;
 use node_base::clock::unix_ms;
+use node_base::names::{NamedBy, profile_name};
 use node_base::net::frames::encode;
-use storage::TextKind;
+use storage::{StorageError, TextKind};
 
 use super::reads::{SessionReader, internal};
+use super::work::{Checked, PageRead, RequestRefusal, page_limit};
+use crate::messaging::history::nickname;
 
-impl SessionReader {
-    pub(super) fn group(&self, re: u64, group: GroupId) -> Result<ByteString, ErrorCode> {
-        let conversation = ConversationId::from(group);
-        let view = self.view(self.shard(&conversation))?;
-        let Identity { app, user } = &*self.caller;
-        let member = query::member(&view, app, &conversation, user).map_err(internal)?.ok_or(ErrorCode::NotAMember)?;
+/// Applies the rule for names. `chat::parse` has refused empty ones.
+fn clean_name(field: &str, name: &str) -> Checked<String> {
+    profile_name(name, NamedBy::User).map_err(|error| RequestRefusal::invalid(format!("{field}: {error}")))
+}
+
+pub(super) fn create(name: &str, members: Vec<UserId>, kind: GroupKind) -> Checked<ConversationAction> {
+    Ok(ConversationAction::CreateGroup { name: clean_name("name", name)?, members, kind })
+}
+
+pub(super) fn change(mut change: GroupChange) -> Checked<ConversationAction> {
+    if let GroupChange::Name(name) = &mut change {
+        *name = clean_name("change", name)?;
+    }
+    Ok(ConversationAction::ChangeGroup { change })
+}
+
+pub(super) fn set_nickname(nickname: Option<String>) -> Checked<ConversationAction> {
+    Ok(ConversationAction::SetNickname { nickname: nickname.map(|name| clean_name("nickname", &name)).transpose()? })
+}
+
+pub(super) fn info(group: GroupId, read: ReadMode) -> PageRead {
+    PageRead::of_conversation(group.into(), read, move |reader, re, conversation| {
+        let view = reader.view(reader.shard(conversation))?;
+        let Identity { app, user } = &*reader.caller;
+        let member = query::member(&view, app, conversation, user).map_err(internal)?.ok_or(ErrorCode::NotAMember)?;
         let now_ms = unix_ms();
-        let stored_info = group_info(&self.cluster, &view, app, group, now_ms).map_err(internal)?;
+        let stored_info = group_info(&reader.cluster, &view, app, group, now_ms).map_err(internal)?;
         let muted_until_ms = (member.muted_until_ms > now_ms).then_some(member.muted_until_ms);
         let info = GroupInfo { muted_until_ms, ..stored_info.ok_or(ErrorCode::NotAMember)? };
         Ok(encode(&ServerFrame::Group { re, info }))
-    }
+    })
+}
 
-    pub(super) fn join_requests(
-        &self,
-        re: u64,
-        group: GroupId,
-        after: Option<&UserId>,
-        limit: usize,
-    ) -> Result<ByteString, ErrorCode> {
-        let (view, conversation) = self.moderated_group(group)?;
-        let page = query::join_requests(&view, &self.caller.app, &conversation, after, limit);
+pub(super) fn members(
+    group: GroupId,
+    after: Option<UserId>,
+    limit: Option<usize>,
+    read: ReadMode,
+) -> Checked<PageRead> {
+    let limit = page_limit(limit, limits::LIST_PAGE)?;
+    Ok(PageRead::of_conversation(group.into(), read, move |reader, re, conversation| {
+        // Read first, so that the members are at least as new as this seq.
+        let (as_of_seq, _) = reader.readable_range(conversation)?;
+        let view = reader.view(reader.shard(conversation))?;
+        let app = &reader.caller.app;
+        let page = query::members(&view, app, conversation, after.as_ref(), limit).map_err(internal)?;
+        let now_ms = unix_ms();
+        let to_member = |(user, member): (UserId, record::Member)| {
+            let nickname = nickname(&reader.services.texts, &view, (app, conversation, &user))?;
+            let muted_until_ms = (member.muted_until_ms > now_ms).then_some(member.muted_until_ms);
+            Ok(Member { user, role: member.role, joined: member.joined, nickname, muted_until_ms })
+        };
+        let members: Result<_, StorageError> = page.items.into_iter().map(to_member).collect();
+        let members = members.map_err(internal)?;
+        Ok(encode(&ServerFrame::Members { re, group, members, more: page.more, read, as_of_seq }))
+    }))
+}
+
+pub(super) fn join_requests(group: GroupId, after: Option<UserId>, limit: Option<usize>) -> Checked<PageRead> {
+    let limit = page_limit(limit, limits::LIST_PAGE)?;
+    let page = PageRead::of_conversation(group.into(), ReadMode::Linearizable, move |reader, re, conversation| {
+        let view = moderated_group(reader, conversation)?;
+        let page = query::join_requests(&view, &reader.caller.app, conversation, after.as_ref(), limit);
         let page = page.map_err(internal)?;
         let requests = page.items.into_iter().map(|(user, request)| {
-            let text = self.services.texts.open(&self.caller.app, &user, TextKind::Asked(&conversation), &request.text);
+            let text =
+                reader.services.texts.open(&reader.caller.app, &user, TextKind::Asked(conversation), &request.text);
             JoinRequest { user, time_ms: request.time_ms, text }
         });
         Ok(encode(&ServerFrame::JoinRequests { re, group, requests: requests.collect(), more: page.more }))
-    }
+    });
+    Ok(PageRead { viewed: None, ..page })
+}
 
-    pub(super) fn bans(
-        &self,
-        re: u64,
-        group: GroupId,
-        after: Option<&UserId>,
-        limit: usize,
-    ) -> Result<ByteString, ErrorCode> {
-        let (view, conversation) = self.moderated_group(group)?;
-        let page = query::bans(&view, &self.caller.app, &conversation, after, limit).map_err(internal)?;
+pub(super) fn bans(group: GroupId, after: Option<UserId>, limit: Option<usize>) -> Checked<PageRead> {
+    let limit = page_limit(limit, limits::LIST_PAGE)?;
+    let page = PageRead::of_conversation(group.into(), ReadMode::Linearizable, move |reader, re, conversation| {
+        let view = moderated_group(reader, conversation)?;
+        let page = query::bans(&view, &reader.caller.app, conversation, after.as_ref(), limit).map_err(internal)?;
         let now_ms = unix_ms();
         let active = page.items.into_iter().filter(|(_, ban)| ban.until_ms > now_ms);
         let bans = active.map(|(user, ban)| {
@@ -63,20 +108,18 @@ impl SessionReader {
             Ban { user, until_ms, by: ban.by }
         });
         Ok(encode(&ServerFrame::Bans { re, group, bans: bans.collect(), more: page.more }))
-    }
+    });
+    Ok(PageRead { viewed: None, ..page })
+}
 
-    /// The group, if the user may moderate it.
-    fn moderated_group(&self, group: GroupId) -> Result<(ShardView, ConversationId), ErrorCode> {
-        let conversation = ConversationId::from(group);
-        let view = self.view(self.shard(&conversation))?;
-        let role = query::role(&view, &self.caller.app, &conversation, &self.caller.user).map_err(internal)?;
-        match role {
-            Some(role) if role >= Role::Admin => return Ok((view, conversation)),
-            Some(_) => {}
-            None => return Err(ErrorCode::NotAMember),
-        }
-        let settings = query::group_settings(&view, &self.caller.app, &conversation).map_err(internal)?;
-        let permitted = settings.is_some_and(|settings| settings.grants(&self.caller.user, Permission::Moderate));
-        if permitted { Ok((view, conversation)) } else { Err(ErrorCode::Forbidden) }
+/// The view of the group, if the user may moderate it.
+fn moderated_group(reader: &SessionReader, group: &ConversationId) -> Result<ShardView, ErrorCode> {
+    let Identity { app, user } = &*reader.caller;
+    let view = reader.view(reader.shard(group))?;
+    if query::role(&view, app, group, user).map_err(internal)?.ok_or(ErrorCode::NotAMember)? >= Role::Admin {
+        return Ok(view);
     }
+    let settings = query::group_settings(&view, app, group).map_err(internal)?;
+    let permitted = settings.is_some_and(|settings| settings.grants(user, Permission::Moderate));
+    if permitted { Ok(view) } else { Err(ErrorCode::Forbidden) }
 }

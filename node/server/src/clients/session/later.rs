@@ -2,58 +2,93 @@
 //! are read each time, with the user's present rights.
 
 use bytestring::ByteString;
+use chat::command::ConversationAction;
 use chat::errors::ErrorCode;
-use chat::ids::{ClientMsgId, ConversationId};
+use chat::ids::{ClientMsgId, ConversationId, UserId};
 use chat::limits;
 use chat::state::query::Page;
-use chat::wire::{EventContent, LaterItem, ReadMode, SavedMessage, ServerFrame, WireEvent};
+use chat::wire::{
+    DueTime, EventContent, LaterItem, ReadMode, Reminder, SavedMessage, ScheduledMessage, ServerFrame, WireEvent,
+};
 use node_base::net::frames::encode;
 use serde::Serialize;
 
 use super::reads::{SessionReader, internal, read_all};
-use crate::people::later::{LaterDraft, LaterTask};
-
-/// A change of the user's items.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) enum LaterRequest {
-    Set(Box<LaterDraft>),
-    Withdraw(ClientMsgId),
-}
-
-impl LaterRequest {
-    pub(super) fn schedules_message(&self) -> bool {
-        matches!(self, Self::Set(draft) if matches!(draft.task, LaterTask::Message(_)))
-    }
-}
+use super::work::{Checked, PageRead, RequestRefusal, SessionTask, TaskResult, answer, page_limit};
+use crate::people::later::{LaterDraft, LaterTask, explain, resolve_time};
 
 /// A message in a conversation.
 type MessageReference = (ConversationId, u64);
 
+pub(super) fn schedule(
+    id: ClientMsgId,
+    when: DueTime,
+    message: Box<ScheduledMessage>,
+    replace: bool,
+) -> Checked<SessionTask> {
+    Ok(SessionTask { is_visible_to_others: true, ..set(id, when, LaterTask::Message(message), replace)? })
+}
+
+pub(super) fn remind(
+    id: ClientMsgId,
+    when: DueTime,
+    conversation: ConversationId,
+    seq: u64,
+    note: String,
+    replace: bool,
+) -> Checked<SessionTask> {
+    set(id, when, LaterTask::Reminder(Reminder { conversation, seq, note, event: None }), replace)
+}
+
+fn set(id: ClientMsgId, when: DueTime, task: LaterTask, replace: bool) -> Checked<SessionTask> {
+    let when = resolve_time(when).map_err(RequestRefusal::invalid)?;
+    let draft = LaterDraft { id, when, task, replace, from_backend: false };
+    let task = SessionTask::new(async move |task| Box::pin(task.reader.set_later(task.re, draft)).await);
+    Ok(SessionTask { explain, ..task })
+}
+
+pub(super) fn withdraw(id: ClientMsgId) -> SessionTask {
+    let task = SessionTask::new(async move |task| {
+        task.reader.services.later.withdraw(&task.reader.caller, id, false).await?;
+        Ok(None)
+    });
+    SessionTask { explain, ..task }
+}
+
+pub(super) fn list(after: Option<ClientMsgId>, limit: Option<usize>) -> Checked<PageRead> {
+    let limit = page_limit(limit, limits::LATER_PAGE)?;
+    Ok(PageRead::new(async move |reader, re| Box::pin(reader.later(re, after, limit)).await))
+}
+
+/// Sends a reference to the message to the user's notes.
+pub(super) fn save(
+    user: &UserId,
+    id: ClientMsgId,
+    conversation: ConversationId,
+    seq: u64,
+    note: &str,
+) -> ConversationAction {
+    let (body, relations) = SavedMessage::note(user, conversation, seq, note);
+    ConversationAction::send(id, body, Some(Box::new(relations)))
+}
+
+pub(super) fn saved(before: Option<u64>, limit: Option<usize>) -> Checked<PageRead> {
+    let limit = page_limit(limit, limits::LATER_PAGE)?;
+    Ok(PageRead::new(async move |reader, re| Box::pin(reader.saved(re, before, limit)).await))
+}
+
 impl SessionReader {
-    /// Returns the encoded answer.
-    pub(super) async fn change_later(self, re: u64, request: LaterRequest) -> Result<ByteString, ErrorCode> {
-        let draft = match request {
-            LaterRequest::Set(draft) => *draft,
-            LaterRequest::Withdraw(id) => {
-                self.services.later.withdraw(&self.caller, id, false).await?;
-                return Ok(encode(&ServerFrame::Done { re }));
-            }
-        };
+    async fn set_later(self, re: u64, draft: LaterDraft) -> TaskResult {
         if let LaterTask::Reminder(reminder) = &draft.task {
             let found = self.referenced(vec![(reminder.conversation.clone(), reminder.seq)]).await?;
             found.into_iter().flatten().next().ok_or(ErrorCode::EventNotFound)?;
         }
         let mut item = self.services.later.set(&self.caller, draft).await?;
         self.add_reminded(std::slice::from_mut(&mut item)).await?;
-        Ok(encode(&ServerFrame::LaterItem { re, item: Box::new(item) }))
+        answer(&ServerFrame::LaterItem { re, item: Box::new(item) })
     }
 
-    pub(super) async fn later(
-        self,
-        re: u64,
-        after: Option<ClientMsgId>,
-        limit: usize,
-    ) -> Result<ByteString, ErrorCode> {
+    async fn later(self, re: u64, after: Option<ClientMsgId>, limit: usize) -> Result<ByteString, ErrorCode> {
         let Page { mut items, more } = self.services.later.list(&self.caller, after, limit, false).await?;
         self.add_reminded(&mut items).await?;
         let more = cut_to_page(&mut items) || more;
@@ -68,7 +103,7 @@ impl SessionReader {
         Ok(())
     }
 
-    pub(super) async fn saved(self, re: u64, before: Option<u64>, limit: usize) -> Result<ByteString, ErrorCode> {
+    async fn saved(self, re: u64, before: Option<u64>, limit: usize) -> Result<ByteString, ErrorCode> {
         let notes = ConversationId::private(self.caller.user.clone(), self.caller.user.clone());
         self.await_shards(std::slice::from_ref(&notes), ReadMode::Linearizable).await?;
         let (mut items, earlier) = self.gather(move |reader| reader.saved_in(&notes, before)).await?;

@@ -2,14 +2,12 @@
 //! the pump stops while its client does not read.
 //!
 //! - `core`: the decisions, pure. `cursors`: the position in each conversation.
-//! - `requests`: finds the handler of a request.
+//! - `requests`: finds the handler of a request. `work`: the pages and tasks that topics make of requests.
 //! - `context`: the state that the actor, its tasks and the delivery of its thread share. `roster`: the sessions of a
 //!   thread, and their timer. `answers`: receives the answers of conversation actors.
 //! - [`message`]: messages to the actor. `ephemeral`: messages that no log stores.
-//! - `login`, `resume`, `reads`: work that takes time. `logins`: the user's devices. `account`: the user's own data.
-//!   `passwords`: changes the password. `factors`: the second factor.
-//!   `people`: finds users by name. `later`: scheduled and saved messages, and
-//!   reminders.
+//! - `login`, `resume`, `reads`: work that takes time.
+//! - Most other modules are topics, such as `groups`, `polls` and `account`. Each checks and runs its own requests.
 
 mod account;
 mod answers;
@@ -18,6 +16,7 @@ mod core;
 mod cursors;
 mod ephemeral;
 mod factors;
+mod files;
 mod find_groups;
 mod groups;
 mod later;
@@ -42,6 +41,7 @@ mod strangers;
 mod threads;
 mod user_data;
 mod user_reads;
+mod work;
 
 use std::rc::Rc;
 use std::sync::Arc;

@@ -2,13 +2,14 @@
 
 use chat::errors::ErrorCode;
 use chat::ids::DeviceId;
-use chat::wire::Credentials;
+use chat::wire::{Credentials, OwnedPart, Password};
 use node_auth::new_password::{self, NewPasswordError};
 use node_auth::{Identity, Login, LoginPurpose, PasswordError, password};
 use security::Visitor;
 
-use super::privacy::confirm_identity;
+use super::privacy::{account_task, confirm_identity};
 use super::reads::SessionReader;
+use super::work::SessionTask;
 use crate::clients::credentials::LoginRefusal;
 use crate::clients::services::Services;
 
@@ -34,9 +35,19 @@ pub(super) async fn replace(
     Ok(Login { seen_revoked_ms, ..login })
 }
 
+pub(super) fn change(old: Password, new: Password, proof: Option<String>) -> SessionTask {
+    account_task(async move |task| {
+        let Identity { app, user } = task.reader.caller.clone().into();
+        task.check_attempt(&Credentials::Password { app, user, password: old.0.clone() }, proof).await?;
+        task.reader.check_not_owned(OwnedPart::Password).await?;
+        prove_and_store(&task.reader, old.0, &new.0, task.visitor).await?;
+        Ok(None)
+    })
+}
+
 /// Changes the password of a user who proves the old one. The session goes on. The user's sessions on other devices
 /// end. A client repeats a request whose answer was lost: then the new password is already the user's.
-pub(super) async fn change(reader: &SessionReader, old: String, new: &str, visitor: Visitor) -> Result<(), ErrorCode> {
+async fn prove_and_store(reader: &SessionReader, old: String, new: &str, visitor: Visitor) -> Result<(), ErrorCode> {
     let code = |(code, _): LoginRefusal| code;
     check_new(&old, new).map_err(code)?;
     let Identity { app, user } = reader.caller.clone().into();

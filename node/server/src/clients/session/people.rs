@@ -13,10 +13,16 @@ use node_auth::{AccountStatus, Identity, account_status};
 use node_base::net::frames::encode;
 
 use super::reads::{SessionReader, internal, read_all};
+use super::work::{Checked, PageRead, page_limit};
 use crate::people::search::{SearchQuery, SearchScope};
 
+pub(super) fn find(text: String, limit: Option<usize>) -> Checked<PageRead> {
+    let limit = page_limit(limit, limits::FIND_PEOPLE)?;
+    Ok(PageRead::new(async move |reader, re| reader.find_people(re, text, limit).await))
+}
+
 impl SessionReader {
-    pub(super) async fn find_people(self, re: u64, text: String, limit: usize) -> Result<ByteString, ErrorCode> {
+    async fn find_people(self, re: u64, text: String, limit: usize) -> Result<ByteString, ErrorCode> {
         let app = self.caller.app.clone();
         let scope = match apps::has_directory(&self.view(ShardId::META)?, &app).map_err(internal)? {
             true => SearchScope::Directory,

@@ -7,9 +7,9 @@ use std::time::Duration;
 
 use bytestring::ByteString;
 use chat::errors::ErrorCode;
-use chat::ids::{ConversationId, DeviceId, GroupId, ShardId, UserId};
+use chat::ids::{ConversationId, DeviceId, ShardId};
 use chat::state::{query, record};
-use chat::wire::{ConversationItem, Member, ReadMode, ResyncReason, ServerFrame};
+use chat::wire::{ConversationItem, ReadMode, ResyncReason, ServerFrame};
 use chat::{level, limits};
 use cluster::{Cluster, ProposeError, ShardView};
 use futures_util::future::try_join_all;
@@ -18,14 +18,12 @@ use node_base::clock::unix_ms;
 use node_base::net::frames::encode;
 use security::detect::{Flag, Flags, Kind, Signal, SignalFacts};
 use security::watch::signals;
-use storage::StorageError;
 
-use super::requests::PageRequest;
-use crate::clients::file_holders;
+use super::work::{Checked, PageRead, page_limit};
 use crate::clients::services::Services;
 use crate::messaging::delivery::live::LiveEvent;
-use crate::messaging::files::{FileAddress, HolderToken};
-use crate::messaging::history::{EventSpan, HistoryError, HistoryReader, ShownEvent, Viewer, nickname};
+use crate::messaging::files::HolderToken;
+use crate::messaging::history::{EventSpan, HistoryError, HistoryReader, ShownEvent, Viewer};
 
 /// Pause before data that is being repaired is read again.
 const REPAIR_PAUSE: Duration = Duration::from_millis(200);
@@ -103,6 +101,38 @@ pub(super) fn internal(error: impl Into<HistoryError>) -> ErrorCode {
     ErrorCode::Internal
 }
 
+pub(super) fn history(
+    conversation: ConversationId,
+    after: u64,
+    before: Option<u64>,
+    limit: Option<usize>,
+    read: ReadMode,
+) -> Checked<PageRead> {
+    let limit = page_limit(limit, limits::HISTORY_PAGE)?;
+    let viewed = Some(conversation.clone());
+    let page = PageRead::of_frames(async move |reader, re| {
+        reader.await_shards(std::slice::from_ref(&conversation), read).await?;
+        reader.gather(move |reader| reader.history(re, &conversation, after, before, limit, read)).await
+    });
+    Ok(PageRead { viewed, may_be_missing: true, ..page })
+}
+
+pub(super) fn pins(conversation: ConversationId, read: ReadMode) -> PageRead {
+    let page = PageRead::of_conversation(conversation, read, move |reader, re, conversation| {
+        reader.pins(re, conversation, read)
+    });
+    PageRead { may_be_missing: true, ..page }
+}
+
+pub(super) fn conversations(after: Option<ConversationId>, limit: Option<usize>, read: ReadMode) -> Checked<PageRead> {
+    let limit = page_limit(limit, limits::LIST_PAGE)?;
+    Ok(PageRead::new(async move |reader, re| {
+        let (listed, more) = reader.list(after, limit, read).await?;
+        reader.await_shards(&listed, read).await?;
+        reader.gather(move |reader| reader.conversations(re, &listed, more, read)).await
+    }))
+}
+
 impl SessionReader {
     /// Reads shards of any node, without waiting in between: `read` is called again until no data is missing. So it
     /// must not change anything, and it continues after missing data ([`read_all`]).
@@ -171,92 +201,7 @@ impl SessionReader {
         .await
     }
 
-    /// The encoded answer to a page request. Frames that the client needs first come before it.
-    pub(super) async fn page(self, re: u64, page: PageRequest) -> Result<Vec<ByteString>, ErrorCode> {
-        let _permit = match page {
-            // Searches wait for turns of their own, and must not keep other pages waiting meanwhile.
-            PageRequest::Search(_) => None,
-            _ => Some(self.services.pages.acquire(&self.caller.app, self.cluster.is_pressed()).await?),
-        };
-        match page {
-            PageRequest::History { conversation, after, before, limit, read } => {
-                self.await_shards(std::slice::from_ref(&conversation), read).await?;
-                self.gather(move |reader| reader.history(re, &conversation, after, before, limit, read)).await
-            }
-            PageRequest::Conversations { after, limit, read } => {
-                let (listed, more) = self.list(after, limit, read).await?;
-                self.await_shards(&listed, read).await?;
-                self.gather(move |reader| reader.conversations(re, &listed, more, read)).await.map(|frame| vec![frame])
-            }
-            PageRequest::Privacy => self.privacy(re).await,
-            PageRequest::Items { after, limit, list } => {
-                self.items(re, after, limit, list).await.map(|frame| vec![frame])
-            }
-            PageRequest::Profiles { users } => self.profiles(re, users).await.map(|frame| vec![frame]),
-            PageRequest::Recent { after, limit, filter, read } => {
-                self.recent(re, after, limit, filter, read).await.map(|frame| vec![frame])
-            }
-            PageRequest::UnreadTotal => self.unread_total(re).await.map(|frame| vec![frame]),
-            PageRequest::Threads(read) => self.thread_page(re, read).await.map(|frame| vec![frame]),
-            PageRequest::Upload { size } => {
-                let holder = file_holders::of_login(&self.services, &self.caller, &self.device, self.token).await?;
-                let address = self.services.files.begin_upload(&self.caller, &holder, size).await?;
-                Ok(vec![file_address(re, address)])
-            }
-            PageRequest::Download { conversation, seq, file } => {
-                self.await_shards(std::slice::from_ref(&conversation), ReadMode::Local).await?;
-                let SessionReader { services, caller, .. } = &self;
-                let holder = file_holders::of_login(services, caller, &self.device, self.token).await?;
-                let message = (conversation, seq);
-                let address = services.files.address_of(&services.history, caller, &holder, message, file).await?;
-                self.report_reads(1);
-                Ok(vec![file_address(re, address)])
-            }
-            PageRequest::Readers { conversation, seq, after, limit } => {
-                self.await_shards(std::slice::from_ref(&conversation), ReadMode::Linearizable).await?;
-                let readers = move |reader: &Self| reader.readers(re, &conversation, seq, after.as_ref(), limit);
-                self.gather(readers).await.map(|frame| vec![frame])
-            }
-            PageRequest::Pins { conversation, read } => {
-                self.await_shards(std::slice::from_ref(&conversation), read).await?;
-                self.gather(move |reader| reader.pins(re, &conversation, read)).await.map(|frame| vec![frame])
-            }
-            PageRequest::Members { group, after, limit, read } => {
-                self.await_shards(&[group.into()], read).await?;
-                let members = move |reader: &Self| reader.members(re, group, after.as_ref(), limit, read);
-                self.gather(members).await.map(|frame| vec![frame])
-            }
-            PageRequest::Later { after, limit } => {
-                Box::pin(self.later(re, after, limit)).await.map(|frame| vec![frame])
-            }
-            PageRequest::Saved { before, limit } => {
-                Box::pin(self.saved(re, before, limit)).await.map(|frame| vec![frame])
-            }
-            PageRequest::Devices => self.devices(re).await.map(|frame| vec![frame]),
-            PageRequest::Account => self.account(re).await.map(|frame| vec![frame]),
-            PageRequest::FindPeople { text, limit } => self.find_people(re, text, limit).await.map(|frame| vec![frame]),
-            PageRequest::Search(wanted) => self.search(re, *wanted).await.map(|frame| vec![frame]),
-            PageRequest::FindGroups { text, limit } => self.find_groups(re, text, limit).await.map(|frame| vec![frame]),
-            PageRequest::Poll(query) => self.poll(re, query).await.map(|frame| vec![frame]),
-            PageRequest::LoginQuestions => self.login_questions(re).await.map(|frame| vec![frame]),
-            PageRequest::Group { group, read } => {
-                self.await_shards(&[group.into()], read).await?;
-                self.gather(move |reader| reader.group(re, group)).await.map(|frame| vec![frame])
-            }
-            PageRequest::JoinRequests { group, after, limit } => {
-                self.await_shards(&[group.into()], ReadMode::Linearizable).await?;
-                let requests = move |reader: &Self| reader.join_requests(re, group, after.as_ref(), limit);
-                self.gather(requests).await.map(|frame| vec![frame])
-            }
-            PageRequest::Bans { group, after, limit } => {
-                self.await_shards(&[group.into()], ReadMode::Linearizable).await?;
-                let bans = move |reader: &Self| reader.bans(re, group, after.as_ref(), limit);
-                self.gather(bans).await.map(|frame| vec![frame])
-            }
-        }
-    }
-
-    async fn privacy(self, re: u64) -> Result<Vec<ByteString>, ErrorCode> {
+    pub(super) async fn privacy(self, re: u64) -> Result<ByteString, ErrorCode> {
         let home = self.cluster.home_shard(&self.caller.app, &self.caller.user);
         await_barriers(&self.cluster, [home].into()).await?;
         self.gather(move |reader| {
@@ -265,7 +210,7 @@ impl SessionReader {
                 query::privacy(&reader.view(home)?, app, user).map_err(internal)?;
             let read = query::read_privacy(&reader.view(home)?, app, user).map_err(internal)?;
             let read = (reader.cluster.level() >= level::LOGINS).then_some(read);
-            Ok(vec![encode(&ServerFrame::Privacy { re, last_seen, online, read })])
+            Ok(encode(&ServerFrame::Privacy { re, last_seen, online, read }))
         })
         .await
     }
@@ -437,31 +382,6 @@ impl SessionReader {
         self.history.unread(&self.caller.app, conversation, &viewer, from).map_err(internal)
     }
 
-    fn members(
-        &self,
-        re: u64,
-        group: GroupId,
-        after: Option<&UserId>,
-        limit: usize,
-        read: ReadMode,
-    ) -> Result<ByteString, ErrorCode> {
-        let conversation = ConversationId::from(group);
-        // Read first, so that the members are at least as new as this seq.
-        let (as_of_seq, _) = self.readable_range(&conversation)?;
-        let view = self.view(self.shard(&conversation))?;
-        let app = &self.caller.app;
-        let page = query::members(&view, app, &conversation, after, limit).map_err(internal)?;
-        let now_ms = unix_ms();
-        let to_member = |(user, member): (UserId, record::Member)| {
-            let nickname = nickname(&self.services.texts, &view, (app, &conversation, &user))?;
-            let muted_until_ms = (member.muted_until_ms > now_ms).then_some(member.muted_until_ms);
-            Ok(Member { user, role: member.role, joined: member.joined, nickname, muted_until_ms })
-        };
-        let members: Result<_, StorageError> = page.items.into_iter().map(to_member).collect();
-        let members = members.map_err(internal)?;
-        Ok(encode(&ServerFrame::Members { re, group, members, more: page.more, read, as_of_seq }))
-    }
-
     /// The next events of a lagging conversation. This needs no barrier, because the replica has applied the events
     /// that the session was notified of. It needs no check of the membership either: an event that removes the user
     /// ends the conversation.
@@ -495,10 +415,6 @@ impl SessionReader {
         })
         .await
     }
-}
-
-fn file_address(re: u64, FileAddress { url, until_ms }: FileAddress) -> ByteString {
-    encode(&ServerFrame::FileAddress { re, url, until_ms })
 }
 
 /// Drops events at the front until the rest fits into `max_bytes`. At least the last one stays.

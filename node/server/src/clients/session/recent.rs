@@ -1,6 +1,6 @@
 //! The chat list: a user's conversations, the newest first, each with its last message.
 
-use bytestring::ByteString;
+use chat::arrangement::Shelf;
 use chat::errors::ErrorCode;
 use chat::ids::{AppId, ConversationId, ShardId, UserId};
 use chat::limits;
@@ -11,9 +11,11 @@ use cluster::Cluster;
 use node_auth::Identity;
 use node_base::net::frames::encode;
 use storage::TextKind;
+use uuid::Uuid;
 
 use super::reads::{SessionReader, internal, read_all};
 use super::shelves::ListFilter;
+use super::work::{Checked, PageRead, page_limit, page_start};
 use crate::messaging::history::{HistoryError, ShownEvent};
 use crate::messaging::lists::{ListPosition, newest, read_listed, read_listed_without_threads};
 
@@ -26,7 +28,7 @@ fn cursor(position: &ListPosition) -> String {
 }
 
 /// `None` if the text is not a cursor.
-pub(super) fn parse_cursor(cursor: &str) -> Option<ListPosition> {
+fn parse_cursor(cursor: &str) -> Option<ListPosition> {
     let (active_ms, conversation) = cursor.split_once('.')?;
     Some(ListPosition { active_ms: active_ms.parse().ok()?, conversation: conversation.parse().ok()? })
 }
@@ -36,25 +38,28 @@ fn time_of(cluster: &Cluster, shard: ShardId, index: u64) -> Result<u64, History
     Ok(cluster.entry(shard, index)?.map_or(0, |entry| entry.time_ms))
 }
 
-impl SessionReader {
-    pub(super) async fn recent(
-        self,
-        re: u64,
-        after: Option<ListPosition>,
-        limit: usize,
-        filter: ListFilter,
-        read: ReadMode,
-    ) -> Result<ByteString, ErrorCode> {
-        let listed = self.listed_as(read).await?;
-        self.await_shards(&listed, read).await?;
-        self.gather(move |reader| {
-            let listed = reader.filter_list(&listed, filter)?;
+pub(super) fn list(
+    cursor: Option<String>,
+    shelf: Option<Shelf>,
+    folder: Option<Uuid>,
+    limit: Option<usize>,
+    read: ReadMode,
+) -> Checked<PageRead> {
+    let after = page_start(cursor, parse_cursor)?;
+    let limit = page_limit(limit, limits::LIST_PAGE)?;
+    Ok(PageRead::new(async move |reader, re| {
+        let listed = reader.listed_as(read).await?;
+        reader.await_shards(&listed, read).await?;
+        let page = reader.gather(move |reader| {
+            let listed = reader.filter_list(&listed, ListFilter { shelf, folder })?;
             let (items, cursor) = reader.recent_items(&listed, after.as_ref(), limit)?;
             Ok(encode(&ServerFrame::RecentConversations { re, items, cursor, read }))
-        })
-        .await
-    }
+        });
+        page.await
+    }))
+}
 
+impl SessionReader {
     /// The items after a position, and the cursor of the next page if there is one.
     pub(super) fn recent_items(
         &self,

@@ -1,160 +1,37 @@
 //! Finds the part of the server that handles a request, and the error that the client gets for a failure.
 
-use chat::arrangement::{ArrangeCommand, ArrangementChange, Folder};
 use chat::command::{ConversationAction, MarksChange, ThreadChange, UserCommand};
 use chat::errors::ErrorCode;
 use chat::event::{InThread, Life, Relations};
-use chat::group::{GroupChange, code_hash};
-use chat::ids::{ClientMsgId, ConversationId, GroupId, UserId};
+use chat::group::code_hash;
+use chat::ids::{ClientMsgId, ConversationId, UserId};
 use chat::limits;
 use chat::login::LoginCommand;
 use chat::poll::PollCommand;
-use chat::state::record::Privacy;
-use chat::wire::privacy::parse_hash;
-use chat::wire::{DueTime, ReadMode, Reminder, Request, SavedMessage, Token};
-use node_base::names::{NamedBy, profile_name};
-use uuid::Uuid;
+use chat::wire::{Appearance, Request, Token};
 
-use super::core::ephemeral::{EphemeralRequest, StreamedText};
-use super::factors::FactorRequest;
-use super::later::LaterRequest;
-use super::privacy::PrivacyRequest;
-use super::recent::parse_cursor;
-use super::shelves::ListFilter;
-use super::threads::{ThreadPlace, ThreadRead};
-use super::user_data::UserDataUpdate;
+use super::core::ephemeral::{EphemeralMessage, StreamedText};
+use super::reads::SessionReader;
+use super::work::{Checked, PageRead, SessionTask};
+use super::{account, factors, files, find_groups, groups, later, passwords, people, polls, privacy, reads};
+use super::{recent, search, threads, user_data, user_reads};
 use crate::messaging::conversation::ActionFailure;
-use crate::messaging::history::{PageBounds, PollQuery};
-use crate::messaging::lists::ListPosition;
-use crate::messaging::search::WantedHits;
-use crate::people::later::{LaterDraft, LaterTask, resolve_time};
-use crate::people::privacy::service::ConsentInput;
-
-/// A page that is read on this node, after a read barrier or without one.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) enum PageRequest {
-    History {
-        conversation: ConversationId,
-        after: u64,
-        before: Option<u64>,
-        limit: usize,
-        read: ReadMode,
-    },
-    Conversations {
-        after: Option<ConversationId>,
-        limit: usize,
-        read: ReadMode,
-    },
-    Members {
-        group: GroupId,
-        after: Option<UserId>,
-        limit: usize,
-        read: ReadMode,
-    },
-    Devices,
-    /// Scheduled messages and reminders.
-    Later {
-        after: Option<ClientMsgId>,
-        limit: usize,
-    },
-    Saved {
-        before: Option<u64>,
-        limit: usize,
-    },
-    /// Questions about unusual logins.
-    LoginQuestions,
-    /// Data of the account that no other user sees.
-    Account,
-    /// Users by name.
-    FindPeople {
-        text: String,
-        limit: usize,
-    },
-    /// Messages by their words.
-    Search(Box<WantedHits>),
-    /// Groups by name.
-    FindGroups {
-        text: String,
-        limit: usize,
-    },
-    Poll(PollQuery),
-    Group {
-        group: GroupId,
-        read: ReadMode,
-    },
-    JoinRequests {
-        group: GroupId,
-        after: Option<UserId>,
-        limit: usize,
-    },
-    Bans {
-        group: GroupId,
-        after: Option<UserId>,
-        limit: usize,
-    },
-    Privacy,
-    Pins {
-        conversation: ConversationId,
-        read: ReadMode,
-    },
-    Items {
-        after: u64,
-        limit: usize,
-        /// With folders and arrangements.
-        list: bool,
-    },
-    Profiles {
-        users: Vec<UserId>,
-    },
-    Readers {
-        conversation: ConversationId,
-        seq: u64,
-        after: Option<UserId>,
-        limit: usize,
-    },
-    Recent {
-        after: Option<ListPosition>,
-        limit: usize,
-        filter: ListFilter,
-        read: ReadMode,
-    },
-    UnreadTotal,
-    Threads(ThreadRead),
-    /// An address for the upload of a file.
-    Upload {
-        size: u64,
-    },
-    /// An address for the download of a message's file.
-    Download {
-        conversation: ConversationId,
-        seq: u64,
-        file: Uuid,
-    },
-}
-
-impl PageRequest {
-    pub(super) fn is_private_chat_of(&self, user: &UserId) -> bool {
-        match self {
-            Self::History { conversation, .. }
-            | Self::Pins { conversation, .. }
-            | Self::Threads(ThreadRead::Main { conversation, .. }) => conversation.peer_of(user).is_some(),
-            _ => false,
-        }
-    }
-}
 
 /// A request, by the part of the server that handles it.
-#[derive(Debug, PartialEq, Eq)]
 pub(super) enum Route {
     /// The conversation's actor.
     Conversation(ConversationId, ConversationAction),
     /// This node's replica.
-    Page(PageRequest),
-    /// The user's own account.
+    Page(PageRead),
+    Task(SessionTask),
+    /// The members that are online.
+    Ephemeral(EphemeralMessage),
+    /// The logins of the user's own account.
     Account(UserCommand),
     Refresh(Token),
-    /// Not stored in the conversation's log.
-    Ephemeral(EphemeralRequest),
+    Subscribe(Vec<UserId>),
+    Unsubscribe(Vec<UserId>),
+    Appear(Appearance),
     /// The site at this address.
     LinkPreview(String),
     Ping,
@@ -176,56 +53,37 @@ impl Route {
     /// event itself puts the conversation into the user's list.
     pub(super) fn viewed_conversation(&self) -> Option<ConversationId> {
         match self {
-            Self::Page(
-                PageRequest::History { conversation, .. }
-                | PageRequest::Pins { conversation, .. }
-                | PageRequest::Threads(ThreadRead::Main { conversation, .. } | ThreadRead::Answers { conversation, .. })
-                | PageRequest::Poll(PollQuery { conversation, .. })
-                | PageRequest::Readers { conversation, .. },
-            )
-            | Self::Conversation(
+            Self::Page(PageRead { viewed, .. }) | Self::Task(SessionTask { viewed, .. }) => viewed.clone(),
+            Self::Conversation(
                 conversation,
                 ConversationAction::MarkRead { .. } | ConversationAction::MarkDelivered { .. },
             )
-            | Self::Ephemeral(EphemeralRequest::Typing(conversation)) => Some(conversation.clone()),
-            Self::Page(PageRequest::Group { group, .. } | PageRequest::Members { group, .. }) => Some((*group).into()),
-            Self::Ephemeral(EphemeralRequest::UpdateUserData(update)) => update.conversation().cloned(),
+            | Self::Ephemeral(EphemeralMessage::Typing(conversation)) => Some(conversation.clone()),
             _ => None,
         }
     }
 }
 
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) struct RequestRefusal(pub(super) ErrorCode, pub(super) String);
-
-/// Applies the rule for names, if the request has one. `chat::parse` has refused empty ones, except in a profile.
-fn clean_name(request: &mut Request) -> Result<(), RequestRefusal> {
-    // Clients send the old name with each change of a profile, so it is judged where the stored one can be read.
-    let by = if matches!(request, Request::SetProfile { .. }) { NamedBy::App } else { NamedBy::User };
-    let (field, name) = match request {
-        Request::SetProfile { profile } => ("profile", &mut profile.name),
-        Request::SetNickname { nickname: Some(nickname), .. } => ("nickname", nickname),
-        Request::CreateGroup { name, .. } => ("name", name),
-        Request::ChangeGroup { change: GroupChange::Name(name), .. } => ("change", name),
-        _ => return Ok(()),
-    };
-    let cleaned = profile_name(name, by);
-    *name = cleaned.map_err(|error| RequestRefusal(ErrorCode::InvalidField, format!("{field}: {error}")))?;
-    Ok(())
+fn act(conversation: impl Into<ConversationId>, action: ConversationAction) -> Route {
+    Route::Conversation(conversation.into(), action)
 }
 
 /// Routes a request of a logged-in user. `chat::parse` has checked its form. Long because it has an arm for each type
 /// of request, and nothing else.
-pub(super) fn route(user: &UserId, mut request: Request) -> Result<Route, RequestRefusal> {
-    clean_name(&mut request)?;
-    let group = |group: GroupId, action| Route::Conversation(group.into(), action);
-    let pair = |peer, action| Route::Conversation(ConversationId::private(user.clone(), peer), action);
-    let update_user_data = |update| Route::Ephemeral(EphemeralRequest::UpdateUserData(Box::new(update)));
-    let account = |command| Route::Account(UserCommand::Login { command });
-    let privacy = |privacy_request| Route::Ephemeral(EphemeralRequest::Privacy(Box::new(privacy_request)));
+pub(super) fn route(caller: &UserId, request: Request) -> Checked<Route> {
+    use Route::{Account, Ephemeral, Page, Task};
+    use {ConversationAction as A, Request as R};
+    let pair = |peer| ConversationId::private(caller.clone(), peer);
+    let login = |command| Account(UserCommand::Login { command });
+    let poll = |conversation, command| Route::Conversation(conversation, A::Poll { command });
+    let in_thread = |conversation, thread, change| Route::Conversation(conversation, A::Thread { thread, change });
     Ok(match request {
-        Request::Login { .. } | Request::Resume { .. } => Route::OutOfOrder,
-        Request::Send {
+        R::Login { .. } | R::Resume { .. } => Route::OutOfOrder,
+        R::Ping => Route::Ping,
+        R::Logout => Route::Logout,
+        R::Refresh { token } => Route::Refresh(token),
+
+        R::Send {
             to,
             client_msg_id,
             body,
@@ -242,240 +100,138 @@ pub(super) fn route(user: &UserId, mut request: Request) -> Result<Route, Reques
             let thread = thread.map(InThread::new);
             let relations = Relations { reply_to, mentions, forwarded, only_to, life, thread };
             let relations = (relations != Relations::default()).then(|| Box::new(relations));
-            Route::Conversation(to.conversation(user), ConversationAction::send(client_msg_id, body, relations))
+            act(to.conversation(caller), A::send(client_msg_id, body, relations))
         }
-        Request::Edit { conversation, seq, client_msg_id, body } => Route::Conversation(
-            conversation,
-            ConversationAction::Edit { original: seq, client_msg_id, digest: (), body: body.into() },
-        ),
-        Request::Recall { conversation, seq } => {
-            Route::Conversation(conversation, ConversationAction::Recall { original: seq })
+        R::Edit { conversation, seq, client_msg_id, body } => {
+            act(conversation, A::Edit { original: seq, client_msg_id, digest: (), body: body.into() })
         }
-        Request::React { conversation, seq, reaction, on } => {
-            Route::Conversation(conversation, ConversationAction::React { seq, reaction, on })
+        R::Recall { conversation, seq } => act(conversation, A::Recall { original: seq }),
+        R::React { conversation, seq, reaction, on } => act(conversation, A::React { seq, reaction, on }),
+        R::Pin { conversation, seq, on } => act(conversation, A::Pin { seq, on }),
+        R::DeleteForMe { conversation, first, last } => act(conversation, A::DeleteForMe { first, last }),
+        R::Report { conversation, seq, text } => act(conversation, A::Report { seq, text }),
+        R::Read { conversation, seq } => act(conversation, A::MarkRead { seq }),
+        R::Delivered { conversation, seq } => act(conversation, A::MarkDelivered { seq }),
+        R::History { conversation, after, before, limit, read } => {
+            Page(reads::history(conversation, after, before, limit, read)?)
         }
-        Request::Pin { conversation, seq, on } => {
-            Route::Conversation(conversation, ConversationAction::Pin { seq, on })
+        R::Pins { conversation, read } => Page(reads::pins(conversation, read)),
+        R::Readers { conversation, seq, after, limit } => Page(user_reads::readers(conversation, seq, after, limit)?),
+        R::Search { query, cursor, limit } => Page(search::find(query, cursor, limit)?),
+        R::Upload { size } => Page(files::upload(size)),
+        R::Download { conversation, seq, file } => Page(files::download(conversation, seq, file)),
+        R::LinkPreview { url } => Route::LinkPreview(url),
+
+        R::MainHistory { conversation, after, before, limit, read } => {
+            Page(threads::main_history(conversation, after, before, limit, read)?)
         }
-        Request::Pins { conversation, read } => Route::Page(PageRequest::Pins { conversation, read }),
-        Request::MainHistory { conversation, after, before, limit, read } => {
-            let bounds = PageBounds { after, before, limit: page_limit(limit, limits::HISTORY_PAGE)? };
-            Route::Page(PageRequest::Threads(ThreadRead::Main { conversation, bounds, read }))
+        R::Thread { conversation, thread, after, before, limit, read } => {
+            Page(threads::answers(conversation, thread, after, before, limit, read)?)
         }
-        Request::Thread { conversation, thread, after, before, limit, read } => {
-            let bounds = PageBounds { after, before, limit: page_limit(limit, limits::HISTORY_PAGE)? };
-            Route::Page(PageRequest::Threads(ThreadRead::Answers { conversation, thread, bounds, read }))
+        R::Threads { conversation, cursor, limit } => Page(threads::followed(conversation, cursor, limit)?),
+        R::FollowThread { conversation, thread, on: true } => in_thread(conversation, thread, ThreadChange::Follow),
+        R::FollowThread { conversation, thread, on: false } => in_thread(conversation, thread, ThreadChange::Leave),
+        R::ReadThread { conversation, thread, seq } => in_thread(conversation, thread, ThreadChange::Read { seq }),
+
+        R::Vote { conversation, seq, choices } => poll(conversation, PollCommand::Vote { seq, choices }),
+        R::ClosePoll { conversation, seq } => poll(conversation, PollCommand::Close { seq }),
+        R::GetPoll { conversation, seq, after, limit } => Page(polls::get(conversation, seq, after, limit)?),
+
+        R::Schedule { later_id, when, message, replace } => Task(later::schedule(later_id, when, message, replace)?),
+        R::Remind { later_id, when, conversation, seq, note, replace } => {
+            Task(later::remind(later_id, when, conversation, seq, note, replace)?)
         }
-        Request::Threads { conversation, cursor, limit } => {
-            let after = cursor.map(|cursor| ThreadPlace::parse(&cursor).ok_or_else(unknown_cursor)).transpose()?;
-            let limit = page_limit(limit, limits::THREADS_PAGE)?;
-            Route::Page(PageRequest::Threads(ThreadRead::Followed { conversation, after, limit }))
+        R::WithdrawLater { later_id } => Task(later::withdraw(later_id)),
+        R::Later { after, limit } => Page(later::list(after, limit)?),
+        R::Save { client_msg_id, conversation, seq, note } => {
+            act(pair(caller.clone()), later::save(caller, client_msg_id, conversation, seq, &note))
         }
-        Request::FollowThread { conversation, thread, on } => {
-            let change = if on { ThreadChange::Follow } else { ThreadChange::Leave };
-            Route::Conversation(conversation, ConversationAction::Thread { thread, change })
+        R::Saved { before, limit } => Page(later::saved(before, limit)?),
+
+        R::CreateGroup { group, name, members, kind } => act(group, groups::create(&name, members, kind)?),
+        R::ChangeGroup { group, change } => act(group, groups::change(change)?),
+        R::SetNickname { group, nickname } => act(group, groups::set_nickname(nickname)?),
+        R::Dissolve { group } => act(group, A::Dissolve),
+        R::Join { group, invite, text } => act(group, A::Join { invite: invite.as_deref().map(code_hash), text }),
+        R::AnswerJoin { group, user, accept } => act(group, A::AnswerJoin { user, accept }),
+        R::Leave { group } => act(group, A::Leave),
+        R::Invite { group, users } => act(group, A::Invite { users }),
+        R::AddInvite { group, code, life_ms, uses } => {
+            act(group, A::AddInvite { code: code_hash(&code), life_ms, uses })
         }
-        Request::ReadThread { conversation, thread, seq } => {
-            Route::Conversation(conversation, ConversationAction::Thread { thread, change: ThreadChange::Read { seq } })
+        R::RevokeInvite { group, code } => act(group, A::RevokeInvite { code: code_hash(&code) }),
+        R::Kick { group, user } => act(group, A::Kick { user }),
+        R::SetRole { group, user, role } => act(group, A::SetRole { user, role }),
+        R::Ban { group, user, duration_ms } => act(group, A::Ban { user, duration_ms }),
+        R::Unban { group, user } => act(group, A::Unban { user }),
+        R::Mute { group, user, duration_ms } => act(group, A::Mute { user, duration_ms }),
+        R::Unmute { group, user } => act(group, A::Unmute { user }),
+        R::Group { group, read } => Page(groups::info(group, read)),
+        R::Members { group, after, limit, read } => Page(groups::members(group, after, limit, read)?),
+        R::JoinRequests { group, after, limit } => Page(groups::join_requests(group, after, limit)?),
+        R::Bans { group, after, limit } => Page(groups::bans(group, after, limit)?),
+        R::FindGroups { text, limit } => Page(find_groups::find(text, limit)?),
+
+        R::Conversations { after, limit, read } => Page(reads::conversations(after, limit, read)?),
+        R::RecentConversations { cursor, shelf, folder, limit, read } => {
+            Page(recent::list(cursor, shelf, folder, limit, read)?)
         }
-        Request::CreateGroup { group: id, name, members, kind } => {
-            group(id, ConversationAction::CreateGroup { name, members, kind })
+        R::UnreadTotal => Page(PageRead::new(SessionReader::unread_total)),
+        R::Mark { conversation, pinned, muted_until_ms, unread, draft } => {
+            Task(user_data::mark(conversation, MarksChange { pinned, muted_until_ms, unread, draft: None }, draft))
         }
-        Request::Join { group: id, invite, text } => {
-            group(id, ConversationAction::Join { invite: invite.as_deref().map(code_hash), text })
+        R::Arrange { conversation, shelf, returns_after, folders } => {
+            Task(user_data::arrange(conversation, shelf, returns_after, folders))
         }
-        Request::Leave { group: id } => group(id, ConversationAction::Leave),
-        Request::Invite { group: id, users } => group(id, ConversationAction::Invite { users }),
-        Request::Kick { group: id, user } => group(id, ConversationAction::Kick { user }),
-        Request::SetRole { group: id, user, role } => group(id, ConversationAction::SetRole { user, role }),
-        Request::Read { conversation, seq } => Route::Conversation(conversation, ConversationAction::MarkRead { seq }),
-        Request::History { conversation, after, before, limit, read } => {
-            let limit = page_limit(limit, limits::HISTORY_PAGE)?;
-            Route::Page(PageRequest::History { conversation, after, before, limit, read })
+        R::SetFolder { folder, name, order } => Task(user_data::set_folder(folder, name, order)),
+        R::RemoveFolder { folder } => Task(user_data::remove_folder(folder)),
+
+        R::SubscribePresence { users } => Route::Subscribe(users),
+        R::UnsubscribePresence { users } => Route::Unsubscribe(users),
+        R::SetPresence { state } => Route::Appear(state),
+        R::Typing { conversation } => Ephemeral(EphemeralMessage::Typing(conversation)),
+        R::Signal { to, body } => Ephemeral(EphemeralMessage::Signal(to.conversation(caller), body)),
+        R::Stream { to, client_msg_id, offset, text } => {
+            let part = StreamedText { id: client_msg_id, offset, text, before: None };
+            Ephemeral(EphemeralMessage::Stream(to.conversation(caller), part))
         }
-        Request::Conversations { after, limit, read } => {
-            Route::Page(PageRequest::Conversations { after, limit: page_limit(limit, limits::LIST_PAGE)?, read })
+
+        R::AskContact { user, text } => act(pair(user), A::AskContact { text }),
+        R::AnswerContact { user, accept } => act(pair(user), A::AnswerContact { accept }),
+        R::RemoveContact { user } => act(pair(user), A::RemoveContact),
+        R::Block { user } => act(pair(user), A::Block { on: true }),
+        R::Unblock { user } => act(pair(user), A::Block { on: false }),
+        R::DescribeContact { user, remark, tags } => Task(user_data::describe_contact(user, remark, tags)),
+        R::FindPeople { text, limit } => Page(people::find(text, limit)?),
+        R::Profiles { users } => Page(user_reads::profiles(users)),
+
+        R::Sync { after, limit, list } => Page(user_reads::sync(after, limit, list)?),
+        R::SetProfile { profile } => Task(user_data::set_profile(profile)?),
+        R::SetSettings { settings } => Task(user_data::set_settings(settings)),
+        R::SetPush { push } => Task(user_data::set_push(push)),
+        R::SetPrivacy { last_seen, online, read } => Task(user_data::set_privacy(last_seen, online, read)),
+        R::GetPrivacy => Page(PageRead::new(SessionReader::privacy)),
+
+        R::GetAccount => Page(PageRead::new(SessionReader::account)),
+        R::SetMailAddress { address, auth, proof } => Task(account::set_mail_address(address, auth, proof)),
+        R::ChangePassword { password, new, proof } => Task(passwords::change(password, new, proof)),
+        R::GetFactors => Task(factors::list()),
+        R::PrepareFactor { kind } => Task(factors::prepare(kind)),
+        R::ChangeFactors { change, password, factor, proof } => Task(factors::change(change, password, factor, proof)),
+        R::Devices => Page(PageRead::new(SessionReader::devices)),
+        R::RevokeLogins { which } => Account(UserCommand::RevokeLogins { which }),
+        R::AllowDevice { device } => login(LoginCommand::AllowDevice { device }),
+        R::LoginQuestions => Page(PageRead::new(SessionReader::login_questions)),
+        R::AnswerLoginQuestion { question, mine } => login(LoginCommand::Answer { id: question, mine }),
+
+        R::GetConsent => Task(privacy::consent()),
+        R::Consent { version, sha256, groups, language, child } => {
+            Task(privacy::agree(version, &sha256, groups, language, child)?)
         }
-        Request::Members { group, after, limit, read } => {
-            Route::Page(PageRequest::Members { group, after, limit: page_limit(limit, limits::LIST_PAGE)?, read })
-        }
-        Request::Refresh { token } => Route::Refresh(token),
-        Request::Devices => Route::Page(PageRequest::Devices),
-        Request::RevokeLogins { which } => Route::Account(UserCommand::RevokeLogins { which }),
-        Request::Ping => Route::Ping,
-        Request::LinkPreview { url } => Route::LinkPreview(url),
-        Request::Logout => Route::Logout,
-        Request::Group { group, read } => Route::Page(PageRequest::Group { group, read }),
-        Request::ChangeGroup { group: id, change } => group(id, ConversationAction::ChangeGroup { change }),
-        Request::Ban { group: id, user, duration_ms } => group(id, ConversationAction::Ban { user, duration_ms }),
-        Request::Unban { group: id, user } => group(id, ConversationAction::Unban { user }),
-        Request::Mute { group: id, user, duration_ms } => group(id, ConversationAction::Mute { user, duration_ms }),
-        Request::Unmute { group: id, user } => group(id, ConversationAction::Unmute { user }),
-        Request::SetNickname { group: id, nickname } => group(id, ConversationAction::SetNickname { nickname }),
-        Request::AnswerJoin { group: id, user, accept } => group(id, ConversationAction::AnswerJoin { user, accept }),
-        Request::AddInvite { group: id, code, life_ms, uses } => {
-            group(id, ConversationAction::AddInvite { code: code_hash(&code), life_ms, uses })
-        }
-        Request::RevokeInvite { group: id, code } => {
-            group(id, ConversationAction::RevokeInvite { code: code_hash(&code) })
-        }
-        Request::Dissolve { group: id } => group(id, ConversationAction::Dissolve),
-        Request::JoinRequests { group, after, limit } => {
-            Route::Page(PageRequest::JoinRequests { group, after, limit: page_limit(limit, limits::LIST_PAGE)? })
-        }
-        Request::Bans { group, after, limit } => {
-            Route::Page(PageRequest::Bans { group, after, limit: page_limit(limit, limits::LIST_PAGE)? })
-        }
-        Request::SubscribePresence { users } => Route::Ephemeral(EphemeralRequest::Subscribe(users)),
-        Request::UnsubscribePresence { users } => Route::Ephemeral(EphemeralRequest::Unsubscribe(users)),
-        Request::SetPresence { state } => Route::Ephemeral(EphemeralRequest::Appear(state)),
-        Request::SetPrivacy { last_seen, online, read } => {
-            Route::Ephemeral(EphemeralRequest::SetPrivacy(Privacy { last_seen, online }, read))
-        }
-        Request::GetPrivacy => Route::Page(PageRequest::Privacy),
-        Request::SetProfile { profile } => update_user_data(UserDataUpdate::Profile(profile)),
-        Request::SetSettings { settings } => update_user_data(UserDataUpdate::Settings(settings)),
-        Request::DescribeContact { user, remark, tags } => {
-            update_user_data(UserDataUpdate::Contact { user, remark, tags })
-        }
-        Request::Mark { conversation, pinned, muted_until_ms, unread, draft } => {
-            let marks = Box::new(MarksChange { pinned, muted_until_ms, unread, draft: None });
-            update_user_data(UserDataUpdate::Mark { conversation, marks, draft })
-        }
-        Request::Profiles { users } => Route::Page(PageRequest::Profiles { users }),
-        Request::Sync { after, limit, list } => {
-            Route::Page(PageRequest::Items { after, limit: page_limit(limit, limits::ITEMS_PAGE)?, list })
-        }
-        Request::AskContact { user: peer, text } => pair(peer, ConversationAction::AskContact { text }),
-        Request::AnswerContact { user: peer, accept } => pair(peer, ConversationAction::AnswerContact { accept }),
-        Request::RemoveContact { user: peer } => pair(peer, ConversationAction::RemoveContact),
-        Request::Block { user: peer } => pair(peer, ConversationAction::Block { on: true }),
-        Request::Unblock { user: peer } => pair(peer, ConversationAction::Block { on: false }),
-        Request::Delivered { conversation, seq } => {
-            Route::Conversation(conversation, ConversationAction::MarkDelivered { seq })
-        }
-        Request::DeleteForMe { conversation, first, last } => {
-            Route::Conversation(conversation, ConversationAction::DeleteForMe { first, last })
-        }
-        Request::Readers { conversation, seq, after, limit } => {
-            let limit = page_limit(limit, limits::LIST_PAGE)?;
-            Route::Page(PageRequest::Readers { conversation, seq, after, limit })
-        }
-        Request::RecentConversations { cursor, shelf, folder, limit, read } => {
-            let after = cursor.map(|cursor| parse_cursor(&cursor).ok_or_else(unknown_cursor)).transpose()?;
-            let limit = page_limit(limit, limits::LIST_PAGE)?;
-            Route::Page(PageRequest::Recent { after, limit, filter: ListFilter { shelf, folder }, read })
-        }
-        Request::Arrange { conversation, shelf, returns_after, folders } => {
-            let change = ArrangementChange { shelf, returns_after, folders };
-            update_user_data(UserDataUpdate::Arrange(ArrangeCommand::Conversation { conversation, change }))
-        }
-        Request::SetFolder { folder: id, name, order } => {
-            update_user_data(UserDataUpdate::Arrange(ArrangeCommand::SetFolder { id, folder: Folder { name, order } }))
-        }
-        Request::RemoveFolder { folder: id } => {
-            update_user_data(UserDataUpdate::Arrange(ArrangeCommand::RemoveFolder { id }))
-        }
-        Request::FindGroups { text, limit } => {
-            Route::Page(PageRequest::FindGroups { text, limit: page_limit(limit, limits::FIND_GROUPS)? })
-        }
-        Request::Vote { conversation, seq, choices } => {
-            Route::Conversation(conversation, ConversationAction::Poll { command: PollCommand::Vote { seq, choices } })
-        }
-        Request::ClosePoll { conversation, seq } => {
-            Route::Conversation(conversation, ConversationAction::Poll { command: PollCommand::Close { seq } })
-        }
-        Request::GetPoll { conversation, seq, after, limit } => {
-            let limit = page_limit(limit, limits::LIST_PAGE)?;
-            Route::Page(PageRequest::Poll(PollQuery { conversation, seq, after, limit }))
-        }
-        Request::Schedule { later_id, when, message, replace } => {
-            set_later(later_id, when, LaterTask::Message(message), replace)?
-        }
-        Request::Remind { later_id, when, conversation, seq, note, replace } => {
-            set_later(later_id, when, LaterTask::Reminder(Reminder { conversation, seq, note, event: None }), replace)?
-        }
-        Request::WithdrawLater { later_id } => {
-            Route::Ephemeral(EphemeralRequest::Later(LaterRequest::Withdraw(later_id)))
-        }
-        Request::Later { after, limit } => {
-            Route::Page(PageRequest::Later { after, limit: page_limit(limit, limits::LATER_PAGE)? })
-        }
-        Request::Save { client_msg_id, conversation, seq, note } => {
-            let (body, relations) = SavedMessage::note(user, conversation, seq, &note);
-            pair(user.clone(), ConversationAction::send(client_msg_id, body, Some(Box::new(relations))))
-        }
-        Request::Saved { before, limit } => {
-            Route::Page(PageRequest::Saved { before, limit: page_limit(limit, limits::LATER_PAGE)? })
-        }
-        Request::UnreadTotal => Route::Page(PageRequest::UnreadTotal),
-        Request::SetPush { push } => update_user_data(UserDataUpdate::Push(push)),
-        Request::Report { conversation, seq, text } => {
-            Route::Conversation(conversation, ConversationAction::Report { seq, text })
-        }
-        Request::Upload { size } => Route::Page(PageRequest::Upload { size }),
-        Request::Download { conversation, seq, file } => Route::Page(PageRequest::Download { conversation, seq, file }),
-        Request::Typing { conversation } => Route::Ephemeral(EphemeralRequest::Typing(conversation)),
-        Request::Stream { to, client_msg_id, offset, text } => Route::Ephemeral(EphemeralRequest::Stream(
-            to.conversation(user),
-            StreamedText { id: client_msg_id, offset, text, before: None },
-        )),
-        Request::Signal { to, body } => Route::Ephemeral(EphemeralRequest::Signal(to.conversation(user), body)),
-        Request::GetConsent => privacy(PrivacyRequest::Consent),
-        Request::Consent { version, sha256, groups, language, child } => {
-            let sha256 =
-                parse_hash(&sha256).ok_or_else(|| RequestRefusal(ErrorCode::InvalidField, "sha256".to_owned()))?;
-            let groups = groups.into_iter().collect();
-            privacy(PrivacyRequest::Agree(ConsentInput { version, sha256, groups, language, child }))
-        }
-        Request::WithdrawConsent { groups } => privacy(PrivacyRequest::Withdraw(groups.into_iter().collect())),
-        Request::AskRight { request: id, right, auth, proof } => {
-            privacy(PrivacyRequest::Right { id, right, auth, proof })
-        }
-        Request::Rights => privacy(PrivacyRequest::Rights),
-        Request::ChangePassword { password, new, proof } => {
-            privacy(PrivacyRequest::ChangePassword { password, new, proof })
-        }
-        Request::AllowDevice { device } => account(LoginCommand::AllowDevice { device }),
-        Request::LoginQuestions => Route::Page(PageRequest::LoginQuestions),
-        Request::AnswerLoginQuestion { question: id, mine } => account(LoginCommand::Answer { id, mine }),
-        Request::GetAccount => Route::Page(PageRequest::Account),
-        Request::GetFactors => privacy(PrivacyRequest::Factors(FactorRequest::List)),
-        Request::PrepareFactor { kind } => privacy(PrivacyRequest::Factors(FactorRequest::Prepare(kind))),
-        Request::ChangeFactors { change, password, factor, proof } => {
-            privacy(PrivacyRequest::Factors(FactorRequest::Change { change, password, factor, proof }))
-        }
-        Request::SetMailAddress { address, auth, proof } => {
-            privacy(PrivacyRequest::SetMailAddress { address, auth, proof })
-        }
-        Request::FindPeople { text, limit } => {
-            Route::Page(PageRequest::FindPeople { text, limit: page_limit(limit, limits::FIND_PEOPLE)? })
-        }
-        Request::Search { query, cursor, limit } => {
-            let wanted = WantedHits::new(query, cursor.as_deref(), limit);
-            let wanted = wanted.map_err(|message| RequestRefusal(ErrorCode::InvalidField, message))?;
-            Route::Page(PageRequest::Search(Box::new(wanted)))
-        }
+        R::WithdrawConsent { groups } => Task(privacy::withdraw(groups)),
+        R::AskRight { request, right, auth, proof } => Task(privacy::ask_right(request, right, auth, proof)),
+        R::Rights => Task(privacy::rights()),
     })
-}
-
-fn unknown_cursor() -> RequestRefusal {
-    RequestRefusal(ErrorCode::InvalidField, "cursor: use the value of an earlier answer".to_owned())
-}
-
-fn set_later(id: ClientMsgId, when: DueTime, task: LaterTask, replace: bool) -> Result<Route, RequestRefusal> {
-    let when = resolve_time(when).map_err(|message| RequestRefusal(ErrorCode::InvalidField, message.to_owned()))?;
-    let draft = Box::new(LaterDraft { id, when, task, replace, from_backend: false });
-    Ok(Route::Ephemeral(EphemeralRequest::Later(LaterRequest::Set(draft))))
-}
-
-/// A limit above the maximum gives a full page. Zero is an error.
-fn page_limit(limit: Option<usize>, max: usize) -> Result<usize, RequestRefusal> {
-    match limit {
-        Some(0) => Err(RequestRefusal(ErrorCode::InvalidField, "limit: must be at least 1".to_owned())),
-        Some(limit) => Ok(limit.min(max)),
-        None => Ok(max),
-    }
 }
 
 /// The error code, the message, and the retry time if it differs from the default of the code.
@@ -507,8 +263,8 @@ pub(super) fn describe_failure(failure: ActionFailure) -> (ErrorCode, &'static s
 #[cfg(test)]
 mod tests {
     use chat::event::{BodyKind, Mentions};
-    use chat::ids::ClientMsgId;
-    use chat::wire::{Body, Target};
+    use chat::wire::{Body, ReadMode, Target};
+    use uuid::Uuid;
 
     use super::*;
 
@@ -540,12 +296,9 @@ mod tests {
     }
 
     #[test]
-    fn large_pages_are_cut_and_empty_ones_refused() {
+    fn an_empty_page_is_refused_before_it_waits_for_its_turn() {
         let list = |limit| route(&alice(), Request::Conversations { after: None, limit, read: ReadMode::Local });
-        let page = |limit| Ok(Route::Page(PageRequest::Conversations { after: None, limit, read: ReadMode::Local }));
-        assert_eq!(list(Some(1_000_000)), page(limits::LIST_PAGE));
-        assert_eq!(list(None), page(limits::LIST_PAGE));
-        assert_eq!(list(Some(7)), page(7));
-        assert_eq!(list(Some(0)).unwrap_err().0, ErrorCode::InvalidField);
+        assert!([Some(1_000_000), None, Some(7)].into_iter().all(|limit| matches!(list(limit), Ok(Route::Page(_)))));
+        assert!(list(Some(0)).is_err_and(|refusal| refusal.0 == ErrorCode::InvalidField));
     }
 }

@@ -14,18 +14,12 @@ use node_auth::Identity;
 use node_base::net::frames::encode;
 
 use super::reads::{SessionReader, internal, read_all};
+use super::work::{Checked, PageRead, page_limit, page_start};
 use crate::messaging::history::{AnswerPage, PageBounds};
-
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) enum ThreadRead {
-    Main { conversation: ConversationId, bounds: PageBounds, read: ReadMode },
-    Answers { conversation: ConversationId, thread: u64, bounds: PageBounds, read: ReadMode },
-    Followed { conversation: Option<ConversationId>, after: Option<ThreadPlace>, limit: usize },
-}
 
 /// The place of a thread in the list, by its last answer. The newest comes first.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct ThreadPlace {
+struct ThreadPlace {
     last_ms: Reverse<u64>,
     last_seq: Reverse<u64>,
     conversation: ConversationId,
@@ -37,7 +31,7 @@ impl ThreadPlace {
     }
 
     /// `None` if the text is not a cursor.
-    pub(super) fn parse(cursor: &str) -> Option<Self> {
+    fn parse(cursor: &str) -> Option<Self> {
         let (last_ms, rest) = cursor.split_once('.')?;
         let (last_seq, conversation) = rest.split_once('.')?;
         let last_ms = Reverse(last_ms.parse().ok()?);
@@ -55,30 +49,71 @@ struct ListedThread {
     has_unread: bool,
 }
 
-impl SessionReader {
-    pub(super) async fn thread_page(&self, re: u64, request: ThreadRead) -> Result<ByteString, ErrorCode> {
-        let (frame, events) = match request {
-            ThreadRead::Main { conversation, bounds, read } => {
-                self.await_shards(std::slice::from_ref(&conversation), read).await?;
-                self.gather(move |reader| reader.main_history(re, &conversation, bounds, read)).await?
-            }
-            ThreadRead::Answers { conversation, thread, bounds, read } => {
-                self.await_shards(std::slice::from_ref(&conversation), read).await?;
-                self.gather(move |reader| reader.answers(re, &conversation, thread, bounds)).await?
-            }
-            ThreadRead::Followed { conversation, after, limit } => {
-                let conversations = match conversation {
-                    Some(conversation) => vec![conversation],
-                    None => self.listed().await?,
-                };
-                self.await_shards(&conversations, ReadMode::Linearizable).await?;
-                self.gather(move |reader| reader.followed(re, &conversations, after.as_ref(), limit)).await?
-            }
-        };
-        self.report_reads(events);
-        Ok(frame)
-    }
+pub(super) fn main_history(
+    conversation: ConversationId,
+    after: u64,
+    before: Option<u64>,
+    limit: Option<usize>,
+    read: ReadMode,
+) -> Checked<PageRead> {
+    let bounds = PageBounds { after, before, limit: page_limit(limit, limits::HISTORY_PAGE)? };
+    let page = events_page(conversation, read, move |reader, re, conversation| {
+        reader.main_history(re, conversation, bounds, read)
+    });
+    Ok(PageRead { may_be_missing: true, ..page })
+}
 
+pub(super) fn answers(
+    conversation: ConversationId,
+    thread: u64,
+    after: u64,
+    before: Option<u64>,
+    limit: Option<usize>,
+    read: ReadMode,
+) -> Checked<PageRead> {
+    let bounds = PageBounds { after, before, limit: page_limit(limit, limits::HISTORY_PAGE)? };
+    Ok(events_page(conversation, read, move |reader, re, conversation| {
+        reader.answers(re, conversation, thread, bounds)
+    }))
+}
+
+pub(super) fn followed(
+    conversation: Option<ConversationId>,
+    cursor: Option<String>,
+    limit: Option<usize>,
+) -> Checked<PageRead> {
+    let after = page_start(cursor, ThreadPlace::parse)?;
+    let limit = page_limit(limit, limits::THREADS_PAGE)?;
+    Ok(PageRead::new(async move |reader, re| {
+        let conversations = match conversation {
+            Some(conversation) => vec![conversation],
+            None => reader.listed().await?,
+        };
+        reader.await_shards(&conversations, ReadMode::Linearizable).await?;
+        let (frame, events) =
+            reader.gather(move |reader| reader.followed(re, &conversations, after.as_ref(), limit)).await?;
+        reader.report_reads(events);
+        Ok(frame)
+    }))
+}
+
+/// Like [`PageRead::of_conversation`], and reports the number of events once, however often `read` is called.
+fn events_page(
+    conversation: ConversationId,
+    mode: ReadMode,
+    read: impl Fn(&SessionReader, u64, &ConversationId) -> Result<(ByteString, usize), ErrorCode> + Send + Sync + 'static,
+) -> PageRead {
+    let viewed = Some(conversation.clone());
+    let page = PageRead::new(async move |reader, re| {
+        reader.await_shards(std::slice::from_ref(&conversation), mode).await?;
+        let (frame, events) = reader.gather(move |reader| read(reader, re, &conversation)).await?;
+        reader.report_reads(events);
+        Ok(frame)
+    });
+    PageRead { viewed, ..page }
+}
+
+impl SessionReader {
     /// Returns the frame, and the number of events in it. So do the other two kinds of pages.
     fn main_history(
         &self,

@@ -17,12 +17,34 @@ use storage::TextKind;
 
 use super::reads::{SessionReader, await_barriers, internal, read_all};
 use super::strangers::strangers;
+use super::work::{Checked, PageRead, page_limit};
 
 /// Members that are read at once.
 const MEMBERS_PAGE: usize = 500;
 
+pub(super) fn sync(after: u64, limit: Option<usize>, list: bool) -> Checked<PageRead> {
+    let limit = page_limit(limit, limits::ITEMS_PAGE)?;
+    Ok(PageRead::new(async move |reader, re| reader.items(re, after, limit, list).await))
+}
+
+pub(super) fn profiles(users: Vec<UserId>) -> PageRead {
+    PageRead::new(async move |reader, re| reader.profiles(re, users).await)
+}
+
+pub(super) fn readers(
+    conversation: ConversationId,
+    seq: u64,
+    after: Option<UserId>,
+    limit: Option<usize>,
+) -> Checked<PageRead> {
+    let limit = page_limit(limit, limits::LIST_PAGE)?;
+    Ok(PageRead::of_conversation(conversation, ReadMode::Linearizable, move |reader, re, conversation| {
+        reader.readers(re, conversation, seq, after.as_ref(), limit)
+    }))
+}
+
 impl SessionReader {
-    pub(super) async fn items(self, re: u64, after: u64, limit: usize, list: bool) -> Result<ByteString, ErrorCode> {
+    async fn items(self, re: u64, after: u64, limit: usize, list: bool) -> Result<ByteString, ErrorCode> {
         let home = self.cluster.home_shard(&self.caller.app, &self.caller.user);
         await_barriers(&self.cluster, [home].into()).await?;
         self.gather(move |reader| {
@@ -37,7 +59,7 @@ impl SessionReader {
         .await
     }
 
-    pub(super) async fn profiles(self, re: u64, users: Vec<UserId>) -> Result<ByteString, ErrorCode> {
+    async fn profiles(self, re: u64, users: Vec<UserId>) -> Result<ByteString, ErrorCode> {
         let home = |user: &UserId| self.cluster.home_shard(&self.caller.app, user);
         let shards: BTreeSet<ShardId> = users.iter().map(home).collect();
         await_barriers(&self.cluster, shards).await?;
@@ -99,7 +121,7 @@ impl SessionReader {
     }
 
     /// Counts by reading the members, because nothing is written per message when a user reads it.
-    pub(super) fn readers(
+    fn readers(
         &self,
         re: u64,
         conversation: &ConversationId,

@@ -2,11 +2,10 @@
 
 use std::cell::Cell;
 use std::future::ready;
-use std::rc::{Rc, Weak};
+use std::rc::Rc;
 use std::sync::Arc;
 
 use actix::WeakAddr;
-use chat::errors::ErrorCode;
 use chat::wire::{Credentials, Device, FactorProof, Limits};
 use node_auth::{Authenticator, Login};
 use node_base::apps::{self, clients};
@@ -16,10 +15,9 @@ use security::detect::{Flag, Flags, Kind, Signal, SignalFacts};
 use security::watch::signals;
 
 use super::super::core::LoginInfo;
-use super::super::core::ephemeral::EphemeralDone;
 use super::super::login::{self, CompletedLogin};
-use super::super::privacy::PrivacyRequest;
 use super::super::reads::SessionReader;
+use super::super::work::{TaskFailure, TaskInput};
 use super::{LoggedInUser, SessionContext};
 use crate::clients::credentials::{self, AttemptRefusal};
 use crate::messaging::directory::SessionInfo;
@@ -117,28 +115,6 @@ impl SessionContext {
         });
     }
 
-    /// Checks the credentials of a privacy request in the same way as those of a login. `None`: the request can go on.
-    pub(super) async fn check_reauthentication(
-        context: Weak<Self>,
-        reader: &SessionReader,
-        request: &PrivacyRequest,
-    ) -> Option<Result<EphemeralDone, ErrorCode>> {
-        let SessionReader { services, caller, device, .. } = reader;
-        let (auth, proof) = request.confirmation(caller)?;
-        let auth = match credentials::find_account(services, auth).await {
-            Ok(auth) => auth,
-            Err((code, _)) => return Some(Err(code)),
-        };
-        let is_known = credentials::is_known(services, (&auth, device)).await;
-        let context = context.upgrade()?;
-        let proven = || context.login_challenge.verify(proof);
-        match credentials::check_attempt(services, context.connection.client.ip, &auth, is_known, proven) {
-            Ok(()) => None,
-            Err(AttemptRefusal::Refused((code, _), _)) => Some(Err(code)),
-            Err(AttemptRefusal::ProofRequired) => Some(Ok(EphemeralDone::Challenged(context.login_challenge.issue()))),
-        }
-    }
-
     fn logged_in(self: &Rc<Self>, re: u64, completed: CompletedLogin, device: Device) {
         let CompletedLogin { login, slot, limits, kind, is_new_device: first_sync, stay } = completed;
         let Login { identity, token, .. } = login;
@@ -166,5 +142,25 @@ impl SessionContext {
         *self.user.borrow_mut() =
             Some(LoggedInUser { identity, since_ms, device: id, is_new_device: first_sync, flags, token, slot });
         self.step(|core, now| core.logged_in(now, re, login_info, unix_ms()));
+    }
+}
+
+impl TaskInput {
+    /// Limits the attempts with credentials that confirm a request, in the same way as those of a login.
+    pub(in crate::clients::session) async fn check_attempt(
+        &self,
+        auth: &Credentials,
+        proof: Option<String>,
+    ) -> Result<(), TaskFailure> {
+        let SessionReader { services, device, .. } = &self.reader;
+        let auth = credentials::find_account(services, auth.clone()).await.map_err(|(code, _)| code)?;
+        let is_known = credentials::is_known(services, (&auth, device)).await;
+        let Some(context) = self.session.upgrade() else { return Ok(()) };
+        let proven = || context.login_challenge.verify(proof.as_deref());
+        let checked = credentials::check_attempt(services, context.connection.client.ip, &auth, is_known, proven);
+        checked.map_err(|refusal| match refusal {
+            AttemptRefusal::Refused((code, _), _) => code.into(),
+            AttemptRefusal::ProofRequired => TaskFailure::Challenged(context.login_challenge.issue()),
+        })
     }
 }

@@ -10,6 +10,7 @@ mod phase;
 mod previews;
 mod recorded;
 mod refused;
+mod tasks;
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -21,20 +22,23 @@ use chat::ids::{AppId, ClientMsgId, ConversationId, NodeId, UserId};
 use chat::limits;
 use chat::render::parse_frame;
 use chat::wire::{
-    ClientFrame, Credentials, Device, FactorProof, Limits, Position, RecentConversation, Request, ServerFrame, Token,
+    Appearance, ClientFrame, Credentials, Device, FactorProof, Limits, Position, RecentConversation, Request,
+    ServerFrame, Token,
 };
 use node_base::net::connection::InputEnd;
 use node_base::net::frames::encode;
 use security::{Counters, usage::SessionUsage};
 
-use self::ephemeral::{EphemeralRequest, EphemeralRequests};
+use self::ephemeral::{EphemeralMessage, EphemeralState};
 use self::pending::PendingRequests;
 use self::phase::SessionPhase;
 use self::previews::PreviewRequests;
 pub(super) use self::refused::{SentError, TimedRefusal};
+use self::tasks::QueuedTask;
 use super::cursors::Cursors;
 use super::message::SessionState;
-use super::requests::{self, PageRequest, RequestRefusal, Route};
+use super::requests::{self, Route};
+use super::work::{PageRead, PageWork, RequestRefusal, TaskWork};
 use crate::messaging::conversation::ActionFailure;
 use crate::people::containment::Restraint;
 
@@ -42,7 +46,7 @@ use crate::people::containment::Restraint;
 pub(super) const CLOSE_GRACE_MS: u64 = 2_000;
 
 /// Actions for the shell.
-#[derive(Debug, PartialEq, Eq)]
+#[derive(Debug, PartialEq)]
 pub(super) enum SessionEffect {
     Write(ByteString),
     /// A WebSocket ping.
@@ -91,7 +95,7 @@ pub(super) enum SessionEffect {
     /// memory.
     ReadPage {
         re: u64,
-        page: PageRequest,
+        work: PageWork,
     },
     /// The result arrives in `backfilled`.
     Backfill {
@@ -114,7 +118,20 @@ pub(super) enum SessionEffect {
         re: u64,
         command: UserCommand,
     },
-    Ephemeral(u64, EphemeralRequest),
+    /// The result arrives in `task_done`.
+    RunTask {
+        re: u64,
+        work: TaskWork,
+    },
+    /// The result arrives in `task_done`, too.
+    SendEphemeral(EphemeralMessage),
+    /// The answer is `LiveDelivery::PresenceAnswer`.
+    Subscribe {
+        re: u64,
+        users: Vec<UserId>,
+    },
+    Unsubscribe(Vec<UserId>),
+    Appear(Appearance),
     /// Call `stream_timer_ended` after this time.
     StreamTimer {
         id: ClientMsgId,
@@ -215,14 +232,16 @@ pub(super) struct SessionCore {
     has_later_changed: bool,
     /// At most [`limits::SESSION_IN_FLIGHT`], together with the pages.
     pending: PendingRequests,
-    ephemeral_requests: EphemeralRequests,
+    /// The first one is running. Text of a stream that a timer sends has no id: its requests are answered.
+    tasks: VecDeque<(Option<u64>, QueuedTask)>,
+    ephemeral: EphemeralState,
     previews: PreviewRequests,
     /// Refusals that are sent once their duration or their reason is known.
     pending_refusals: usize,
     bad_frames: u32,
     /// Size of the outgoing queue. The shell sets it before every input, and each written frame adds to it.
     queued_bytes: usize,
-    pending_pages: VecDeque<(u64, PageRequest)>,
+    pending_pages: VecDeque<(u64, PageRead)>,
     read_in_flight: bool,
     /// The read that is in flight is for a page that the client requested.
     page_in_flight: bool,
@@ -258,7 +277,8 @@ impl SessionCore {
             pending_items_version: None,
             has_later_changed: false,
             pending: PendingRequests::default(),
-            ephemeral_requests: EphemeralRequests::default(),
+            tasks: VecDeque::new(),
+            ephemeral: EphemeralState::default(),
             previews: PreviewRequests::default(),
             pending_refusals: 0,
             bad_frames: 0,
@@ -305,7 +325,7 @@ impl SessionCore {
         let has_requests = !self.pending_pages.is_empty() || self.previews.has_waiting();
         let has_pending = self.cursors.lagging() > 0 || has_requests || !self.pending_receipts.is_empty();
         let has_news = self.pending_items_version.is_some() || self.has_later_changed;
-        (has_pending || has_news || self.ephemeral_requests.has_pending_presence())
+        (has_pending || has_news || self.ephemeral.has_pending_presence())
             && !self.read_in_flight
             && !self.has_space()
             && !self.is_closing()
@@ -376,12 +396,7 @@ impl SessionCore {
             Ok(Route::LinkPreview(url)) => self.request_preview(re, url),
             Ok(route) if self.in_flight() >= limits::SESSION_IN_FLIGHT => {
                 self.pending.mark_missing(route.message());
-                self.send_error(
-                    Some(re),
-                    ErrorCode::TooManyInFlight,
-                    "too many requests in flight: wait for answers",
-                    None,
-                );
+                self.send_error(Some(re), ErrorCode::TooManyInFlight, ErrorCode::TooManyInFlight.message(), None);
             }
             Ok(Route::Conversation(conversation, action)) => {
                 if let Some(code) = self.restraint.forbids(&conversation, &action) {
@@ -392,14 +407,18 @@ impl SessionCore {
                 }
                 if let ConversationAction::Send { client_msg_id, .. } = &action {
                     self.counters.sends += 1;
-                    self.ephemeral_requests.end_stream(*client_msg_id);
+                    self.ephemeral.end_stream(*client_msg_id);
                 }
                 self.effects.extend(self.pending.add(now_ms, re, conversation, action, predecessor));
             }
-            Ok(Route::Ephemeral(action)) => match action.forbidden_by(&self.restraint) {
-                Some(code) => self.refuse_contained(now_ms, re, code, action.conversation()),
-                None => self.ephemeral(now_ms, re, action),
-            },
+            Ok(Route::Ephemeral(message)) => self.send_ephemeral(now_ms, re, message),
+            Ok(Route::Subscribe(users)) => self.subscribe(re, users),
+            Ok(Route::Unsubscribe(users)) => self.unsubscribe(re, users),
+            Ok(Route::Appear(appearance)) => {
+                self.effects.push(SessionEffect::Appear(appearance));
+                self.write(&ServerFrame::Done { re });
+            }
+            Ok(Route::Task(task)) => self.request_task(now_ms, re, task),
             Ok(Route::Page(page)) => self.pending_pages.push_back((re, page)),
         }
     }
@@ -407,7 +426,7 @@ impl SessionCore {
     /// Number of requests without an answer.
     fn in_flight(&self) -> usize {
         let pages = self.pending_pages.len() + usize::from(self.page_in_flight);
-        self.pending.len() + self.ephemeral_requests.in_flight() + self.pending_refusals + pages
+        self.pending.len() + self.tasks.len() + self.ephemeral.in_flight() + self.pending_refusals + pages
     }
 
     // --- answers to effects --------------------------------------------------------------------------------------
@@ -497,8 +516,9 @@ impl SessionCore {
         if let Some((re, page)) = self.pending_pages.pop_front() {
             self.read_in_flight = true;
             self.page_in_flight = true;
-            self.page_may_be_missing = self.user.as_ref().is_some_and(|user| page.is_private_chat_of(user));
-            self.effects.push(SessionEffect::ReadPage { re, page });
+            let peer = page.viewed.as_ref().zip(self.user.as_ref()).and_then(|(viewed, user)| viewed.peer_of(user));
+            self.page_may_be_missing = page.may_be_missing && peer.is_some();
+            self.effects.push(SessionEffect::ReadPage { re, work: page.work });
         } else if let Some((conversation, after)) = self.cursors.next_to_read() {
             self.read_in_flight = true;
             self.effects.push(SessionEffect::Backfill { conversation, after });

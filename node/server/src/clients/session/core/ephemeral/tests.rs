@@ -5,10 +5,10 @@ use super::super::tests::{group, live, ready, take_effects, user};
 use super::*;
 use crate::messaging::delivery::live::LiveDelivery;
 
-fn take_requests(core: &mut SessionCore) -> (Vec<String>, Vec<EphemeralRequest>) {
+fn take_requests(core: &mut SessionCore) -> (Vec<String>, Vec<EphemeralMessage>) {
     let (written, others) = take_effects(core);
     let asks = others.into_iter().filter_map(|effect| match effect {
-        SessionEffect::Ephemeral(_, ask) => Some(ask),
+        SessionEffect::SendEphemeral(ask) => Some(ask),
         _ => None,
     });
     (written, asks.collect())
@@ -19,12 +19,12 @@ fn typing_is_said_once_in_a_while_and_a_refusal_does_not_count() {
     let mut core = live(1);
     let frame = |id: u64| json!({"id": id, "type": "typing", "conversation": group(1)}).to_string();
     core.on_text(0, &frame(3));
-    assert_eq!(take_requests(&mut core), (vec![], vec![EphemeralRequest::Typing(group(1))]));
-    core.ephemeral_done(Err(ErrorCode::NotAMember));
+    assert_eq!(take_requests(&mut core), (vec![], vec![EphemeralMessage::Typing(group(1))]));
+    core.task_done(Err(ErrorCode::NotAMember.into()));
     assert_eq!(take_requests(&mut core).0, ["error:not_a_member"]);
     core.on_text(1, &frame(4));
     assert_eq!(take_requests(&mut core).1.len(), 1);
-    core.ephemeral_done(Ok(EphemeralDone::Sent));
+    core.task_done(Ok(None));
     core.on_text(limits::TYPING_EVERY_MS, &frame(5));
     assert_eq!(
         take_requests(&mut core),
@@ -44,10 +44,10 @@ fn the_parts_after_a_refused_one_continue_nothing() {
         let part = json!({"id": re, "type": "stream", "to": to, "client_msg_id": id, "offset": offset, "text": "ab"});
         core.on_text(re * limits::STREAM_EVERY_MS, &part.to_string());
     }
-    core.ephemeral_done(Ok(EphemeralDone::Sent));
-    core.ephemeral_done(Err(ErrorCode::MessageRefused));
-    core.ephemeral_done(Ok(EphemeralDone::Sent));
-    let is_known = |request| matches!(request, EphemeralRequest::Stream(_, StreamedText { before: Some(_), .. }));
+    core.task_done(Ok(None));
+    core.task_done(Err(ErrorCode::MessageRefused.into()));
+    core.task_done(Ok(None));
+    let is_known = |request| matches!(request, EphemeralMessage::Stream(_, StreamedText { before: Some(_), .. }));
     let known: Vec<bool> = take_requests(&mut core).1.into_iter().map(is_known).collect();
     assert_eq!(known, [true, true, false, true]);
 }
@@ -63,25 +63,25 @@ fn what_is_written_is_told_now_and_then_and_nothing_of_it_is_missing() {
     let take_sent = |core: &mut SessionCore| {
         let (written, asks) = take_requests(core);
         let text = |ask| {
-            if let EphemeralRequest::Stream(_, written) = ask { (written.offset, written.text) } else { panic!() }
+            if let EphemeralMessage::Stream(_, written) = ask { (written.offset, written.text) } else { panic!() }
         };
         (written, asks.into_iter().map(text).collect::<Vec<_>>())
     };
     core.on_text(0, &stream(3, 0, "It "));
     assert_eq!(take_sent(&mut core).1, [(0, "It ".to_owned())]);
-    core.ephemeral_done(Ok(EphemeralDone::Sent));
+    core.task_done(Ok(None));
     core.on_text(10, &stream(4, 3, "is "));
     core.on_text(20, &stream(5, 6, "no"));
     assert_eq!(take_sent(&mut core), (vec!["done".to_owned(); 3], vec![]), "accepted, and sent later");
     core.on_text(limits::STREAM_EVERY_MS, &stream(6, 8, "on"));
     assert_eq!(take_sent(&mut core).1, [(3, "is noon".to_owned())]);
-    core.ephemeral_done(Ok(EphemeralDone::Sent));
+    core.task_done(Ok(None));
     core.on_text(2 * limits::STREAM_EVERY_MS, &stream(7, 0, "Anew"));
     assert_eq!(take_sent(&mut core).1, [(0, "Anew".to_owned())]);
-    core.ephemeral_done(Ok(EphemeralDone::Sent));
+    core.task_done(Ok(None));
     for n in 1..limits::STREAMS as u64 {
         core.on_text(900, &stream(10 + n, 0, "x").replace("045", &format!("{n:03}")));
-        core.ephemeral_done(Ok(EphemeralDone::Sent));
+        core.task_done(Ok(None));
     }
     take_sent(&mut core);
     core.on_text(900, &stream(30, 0, "x").replace("045", "999"));
@@ -104,16 +104,16 @@ fn the_last_words_before_a_pause_are_sent_without_a_further_part() {
             .to_string()
     };
     core.on_text(0, &part(3, 0));
-    core.ephemeral_done(Ok(EphemeralDone::Sent));
+    core.task_done(Ok(None));
     take_effects(&mut core);
     core.on_text(10, &part(4, 2));
     core.on_text(20, &part(5, 4));
     let (_, timers) = take_effects(&mut core);
     assert!(matches!(timers[..], [SessionEffect::StreamTimer { after_ms: 90, .. }]));
     core.stream_timer_ended(limits::STREAM_EVERY_MS, id);
-    core.ephemeral_done(Ok(EphemeralDone::Sent));
+    core.task_done(Ok(None));
     let (answers, requests) = take_requests(&mut core);
-    assert!(matches!(&requests[..], [EphemeralRequest::Stream(_, part)] if part.offset == 2 && part.text == "abab"));
+    assert!(matches!(&requests[..], [EphemeralMessage::Stream(_, part)] if part.offset == 2 && part.text == "abab"));
     assert!(answers.is_empty(), "{answers:?}");
 }
 
@@ -127,10 +127,22 @@ fn signals_keep_their_order_and_are_few() {
     assert_eq!(take_requests(&mut core).1.len(), 1, "one at a time");
     core.on_text(999, &frame(99));
     assert_eq!(take_requests(&mut core).0, ["error:overloaded"]);
-    core.ephemeral_done(Ok(EphemeralDone::Sent));
+    core.task_done(Ok(None));
     let (written, next) = take_requests(&mut core);
     assert_eq!((written.len(), next.len()), (1, 1));
-    assert!(matches!(&next[0], EphemeralRequest::Signal(_, SignalBody::Object(body)) if body["n"] == 1), "{next:?}");
+    assert!(matches!(&next[0], EphemeralMessage::Signal(_, SignalBody::Object(body)) if body["n"] == 1), "{next:?}");
+}
+
+#[test]
+fn tasks_and_ephemeral_messages_share_a_queue_and_a_topic_explains_its_errors() {
+    let mut core = live(1);
+    core.on_text(0, &json!({"id": 3, "type": "mark", "conversation": group(1), "pinned": true}).to_string());
+    core.on_text(0, &json!({"id": 4, "type": "typing", "conversation": group(1)}).to_string());
+    assert!(matches!(core.effects()[..], [SessionEffect::RunTask { re: 3, .. }]));
+    core.task_done(Err(ErrorCode::LimitReached.into()));
+    let effects = core.effects();
+    let [SessionEffect::Write(error), SessionEffect::SendEphemeral(_)] = &effects[..] else { panic!("{effects:?}") };
+    assert!(error.contains("too many stored items"), "{error}");
 }
 
 #[test]
@@ -144,7 +156,7 @@ fn presence_is_subscribed_after_resume_within_its_limit_and_news_waits_for_room(
     for page in 0..limits::PRESENCE_SUBSCRIPTIONS / limits::PRESENCE_USERS {
         let named = (0..limits::PRESENCE_USERS).map(|n| format!("u{page}-{n}")).collect();
         core.on_text(0, &subscribe(named));
-        assert_eq!(take_requests(&mut core).1.len(), 1);
+        assert!(matches!(take_effects(&mut core).1[..], [SessionEffect::Subscribe { re: 3, .. }]));
         core.on_delivery(0, LiveDelivery::PresenceAnswer { re: 3, frame: &r#"{"type":"presence"}"#.into() });
         assert_eq!(take_requests(&mut core).0, ["presence"]);
     }
