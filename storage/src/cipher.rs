@@ -156,7 +156,6 @@ impl ValueSealer {
     }
 
     /// Decrypts the bytes behind a header without checking that this is the right key or that the value ends there.
-    #[cfg(feature = "damage")]
     pub(crate) fn read_unchecked(&self, behind_header: &[u8]) -> Vec<u8> {
         let Some((nonce, sealed)) = behind_header.split_first_chunk::<NONCE>() else { return Vec::new() };
         // Encrypting zeros gives the key stream.

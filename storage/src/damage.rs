@@ -1,5 +1,5 @@
-//! Damages stored records and states, and blocks the installation of copies, for tests of whole nodes. Behind the
-//! feature `damage`, which no node is built with.
+//! Damages stored records and states, and blocks the installation of copies, for tests of whole nodes. The program
+//! never calls it, so the linker leaves it out.
 
 use std::fs::File;
 use std::path::Path;

@@ -12,7 +12,7 @@
 pub mod audit;
 pub mod backup;
 mod cipher;
-#[cfg(feature = "damage")]
+#[cfg(not(feature = "simulation"))]
 pub mod damage;
 mod disk;
 mod durations;
@@ -30,7 +30,6 @@ mod seal;
 mod secret;
 mod shard;
 mod spool;
-#[cfg(feature = "damage")]
 pub mod thief;
 pub mod vault;
 mod wal;

@@ -1,6 +1,6 @@
 //! Searches files as a thief could who has them and all keys that exist now, for tests that erased data is gone. It
 //! does not use the database: it decrypts everything that looks like a sealed value, wherever it is, without checking
-//! the tag. Behind the feature `damage`, which no node is built with.
+//! the tag. The program never calls it, so the linker leaves it out.
 
 use std::collections::VecDeque;
 

@@ -1,10 +1,10 @@
 //! WebSocket as RFC 6455 has it, spoken byte by byte to the code that reads and writes clients' sockets: the cases of the Autobahn
-//! suite as a table of frames. Behind it is an echo instead of a session, which only the feature `echo` compiles.
+//! suite as a table of frames. Behind it is an echo instead of a session.
 //!
 //! To run the suite itself (<https://github.com/crossbario/autobahn-testsuite>, 0.8.2):
 //!
 //! ```text
-//! cargo run -p node --features echo --example echo -- 127.0.0.1:9001
+//! cargo run -p node --example echo -- 127.0.0.1:9001
 //! wstest -m fuzzingclient -s spec.json
 //! ```
 //!

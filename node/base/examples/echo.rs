@@ -1,5 +1,5 @@
 //! Says back what WebSocket clients say, for suites that judge servers (docs/build/connect.md):
-//! `cargo run -p node-base --features echo --example echo -- 127.0.0.1:9001`
+//! `cargo run -p node-base --example echo -- 127.0.0.1:9001`
 
 use std::net::TcpListener;
 

@@ -18,7 +18,6 @@ impl WordSealer {
         Self(ValueSealer::new(&key.derive(CONTEXT)))
     }
 
-    #[cfg(feature = "damage")]
     pub(crate) fn into_sealer(self) -> ValueSealer {
         self.0
     }

@@ -69,7 +69,6 @@ impl SubjectKeys {
     }
 
     /// Returns the sealers of all generations.
-    #[cfg(feature = "damage")]
     pub(crate) fn sealers(&self) -> impl Iterator<Item = &ValueSealer> {
         self.sealers.iter().map(|(_, sealer)| sealer)
     }

@@ -1,5 +1,5 @@
-//! An echo server on the code of client connections, for WebSocket conformance tests. It needs the feature `echo`,
-//! which no release enables.
+//! An echo server on the code of client connections, for WebSocket conformance tests. The program never calls it,
+//! so the linker leaves it out.
 
 use std::convert::Infallible;
 use std::io;

@@ -11,7 +11,6 @@
 
 mod accept;
 mod carry;
-#[cfg(feature = "echo")]
 pub mod echo;
 mod guard;
 pub mod packed;

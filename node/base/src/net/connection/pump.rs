@@ -33,7 +33,6 @@ pub enum MessageFormat {
     /// MessagePack in binary messages.
     MessagePack,
     /// Every message is echoed.
-    #[cfg(feature = "echo")]
     Echo,
 }
 
@@ -43,7 +42,6 @@ impl MessageFormat {
         match self {
             Self::Json => SUBPROTOCOL,
             Self::MessagePack => SUBPROTOCOL_PACKED,
-            #[cfg(feature = "echo")]
             Self::Echo => "",
         }
     }
@@ -84,9 +82,7 @@ impl Pump {
         match (self.format, message) {
             (MessageFormat::Json, Message::Text(text)) => self.on_text(text, ctx),
             (MessageFormat::MessagePack, Message::Binary(bytes)) => self.on_message_pack(&bytes, ctx),
-            #[cfg(feature = "echo")]
             (MessageFormat::Echo, Message::Text(text)) => self.on_text(text, ctx),
-            #[cfg(feature = "echo")]
             (MessageFormat::Echo, Message::Binary(bytes)) => ctx.binary(bytes),
             _ => self.send_to_session(Inbound::Unsupported),
         }
