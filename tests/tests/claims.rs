@@ -8,8 +8,7 @@ use node_control::claims::shipped;
 use serde_json::Value;
 use tests::cli::{campanile, done, refused};
 use tests::{TestStage, until};
-
-use crate::tidy::source::{files, read, workspace};
+use tidy::{files, read, workspace};
 
 #[test]
 fn every_promise_names_tests_that_are_there() {

@@ -14,8 +14,7 @@ use tests::figures::figure;
 use tests::slack::{SlackPlan, SlackWorkspace};
 use tests::source_server::{SourceAnswer, SourceServer};
 use tests::{scale, secret};
-
-use crate::tidy::source::read;
+use tidy::read;
 
 const SAMPLES: &str = "node/src/cli/import/convert/core/data";
 

@@ -12,9 +12,9 @@ use tests::cli::{done, refused};
 use tests::outside::free_port;
 use tests::source_server::{SourceAnswer, SourceServer};
 use tests::{scale, secret};
+use tidy::workspace;
 
 use crate::convert::{checked, left_out, lines, text};
-use crate::tidy::source::workspace;
 
 const TOKEN: &str = "syt_admin";
 

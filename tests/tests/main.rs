@@ -111,7 +111,6 @@ mod server_api;
 mod staff;
 mod staff_list;
 mod threads;
-mod tidy;
 mod to_everyone;
 mod upgrade;
 mod web_views;

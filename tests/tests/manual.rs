@@ -11,8 +11,7 @@ use chat::level::LEVELS;
 use node_control::local::{LocalCluster, find_binary};
 use tests::outside::HookReceiver;
 use tests::scale;
-
-use crate::tidy::source::{files, read, workspace};
+use tidy::{files, read, workspace};
 
 /// The order of the pages, and what a reader has besides them.
 const STORY: &str = "tests/scripts/manual.sh";

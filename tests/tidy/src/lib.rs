@@ -10,32 +10,32 @@ use std::sync::LazyLock;
 use memchr::memmem;
 
 /// One Rust file of the workspace.
-pub(crate) struct Source {
+pub struct Source {
     /// Relative to the workspace, with `/`.
-    pub(crate) path: String,
-    pub(crate) raw: Vec<String>,
+    pub path: String,
+    pub raw: Vec<String>,
     /// The same lines with comments and the content of literals blanked.
-    pub(crate) code: Vec<String>,
+    pub code: Vec<String>,
     /// All of `code` in one piece.
     whole_code: String,
     /// Whether the line is compiled for tests only.
-    pub(crate) test: Vec<bool>,
+    pub test: Vec<bool>,
 }
 
 /// A function's name, the doc comment above it, and its lines (from 0, last one included).
-pub(crate) struct Function {
-    pub(crate) name: String,
-    pub(crate) doc: String,
-    pub(crate) first: usize,
-    pub(crate) last: usize,
+pub struct Function {
+    pub name: String,
+    pub doc: String,
+    pub first: usize,
+    pub last: usize,
 }
 
-pub(crate) fn workspace() -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).parent().expect("the tests crate lies in the workspace").to_owned()
+pub fn workspace() -> PathBuf {
+    Path::new(env!("CARGO_MANIFEST_DIR")).ancestors().nth(2).expect("this package lies in the workspace").to_owned()
 }
 
 /// All files below `dir`, relative to the workspace and sorted, without build output and hidden directories.
-pub(crate) fn files(dir: &Path) -> Vec<String> {
+pub fn files(dir: &Path) -> Vec<String> {
     let mut found = Vec::new();
     let mut waiting = vec![dir.to_owned()];
     while let Some(dir) = waiting.pop() {
@@ -58,12 +58,12 @@ pub(crate) fn files(dir: &Path) -> Vec<String> {
     found
 }
 
-pub(crate) fn read(path: &str) -> String {
+pub fn read(path: &str) -> String {
     fs::read_to_string(workspace().join(path)).unwrap_or_else(|error| panic!("{path}: {error}"))
 }
 
 /// Every Rust file of the workspace, read once for all rules.
-pub(crate) fn sources() -> &'static [Source] {
+pub fn sources() -> &'static [Source] {
     static SOURCES: LazyLock<Vec<Source>> = LazyLock::new(read_sources);
     &SOURCES
 }
@@ -82,7 +82,7 @@ fn read_sources() -> Vec<Source> {
 }
 
 impl Source {
-    pub(crate) fn parse(path: &str, text: &str) -> Self {
+    pub fn parse(path: &str, text: &str) -> Self {
         let raw: Vec<String> = text.lines().map(str::to_owned).collect();
         let whole_code = blank(text);
         let code: Vec<String> = whole_code.lines().map(str::to_owned).collect();
@@ -96,7 +96,7 @@ impl Source {
     }
 
     /// Whether `text` is anywhere in the code. That is much quicker than a look at each line.
-    pub(crate) fn mentions(&self, text: &str) -> bool {
+    pub fn mentions(&self, text: &str) -> bool {
         memmem::find(self.whole_code.as_bytes(), text.as_bytes()).is_some()
     }
 
@@ -121,7 +121,7 @@ impl Source {
         found
     }
 
-    pub(crate) fn functions(&self) -> Vec<Function> {
+    pub fn functions(&self) -> Vec<Function> {
         let mut found = Vec::new();
         for (first, line) in self.code.iter().enumerate() {
             let Some(name) = function_name(line) else { continue };
@@ -138,14 +138,14 @@ impl Source {
     }
 
     /// Lines of code (from 1) for which `wanted` holds.
-    pub(crate) fn lines<'a>(&'a self, wanted: impl Fn(&str, bool) -> bool + 'a) -> impl Iterator<Item = usize> + 'a {
+    pub fn lines<'a>(&'a self, wanted: impl Fn(&str, bool) -> bool + 'a) -> impl Iterator<Item = usize> + 'a {
         let lines = self.code.iter().zip(&self.test).enumerate();
         lines.filter(move |(_, (line, test))| wanted(line, **test)).map(|(at, _)| at + 1)
     }
 }
 
 /// Whether `word` stands in `line` as a word of its own that is not a part of a longer path (`a::word`, `.word`).
-pub(crate) fn names(line: &str, word: &str) -> bool {
+pub fn names(line: &str, word: &str) -> bool {
     line.match_indices(word).any(|(at, _)| {
         let before = line[..at].chars().next_back();
         let after = line[at + word.len()..].chars().next();

@@ -2,12 +2,11 @@
 //! made and what stands for them. Every failure names file, line and the way out.
 
 mod rooms;
-pub(crate) mod source;
 
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use source::{Source, files, names, read, sources, workspace};
+use tidy::{Source, files, names, read, sources, workspace};
 
 /// Fails with all findings at once.
 fn report(rule: &str, findings: Vec<String>) {

@@ -2,8 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
+use tidy::{Source, sources};
+
 use super::report;
-use super::source::{Source, sources};
 
 /// Names that mean the same kind of thing wherever they are.
 const COMMON: &[&str] = &["Core", "Effect", "Args"];
