@@ -101,8 +101,7 @@ fn the_key_that_signs_tokens_is_one_for_other_peoples_programs() {
     let (_temp, dir) = cluster_of_one();
     let key = dir.join("apps/main.key");
     let Ok(read) = Command::new("openssl").args(["pkey", "-noout", "-in", text(&key)]).output() else {
-        println!("skipped: there is no openssl");
-        return;
+        return println!("SKIPPED (tool): openssl");
     };
     assert!(read.status.success(), "{}", err(&read));
 }

@@ -106,12 +106,14 @@ fn cuts_of_one(dir: &Path, cuts: usize, first: usize) -> Result<(), String> {
 
 #[test]
 fn no_acknowledged_record_is_lost_by_a_power_cut() {
+    if Command::new("mkfs.ext4").arg("-V").output().is_err() {
+        return println!("SKIPPED (tool): mkfs.ext4");
+    }
     let cuts = std::env::var("CAMPANILE_POWER_CUTS").map_or(sized(2, 4), |cuts| cuts.parse().unwrap());
     for first in (0..cuts).step_by(CUTS_OF_ONE) {
         let dir = tempfile::tempdir().unwrap();
         if let Err(reason) = cuts_of_one(dir.path(), CUTS_OF_ONE.min(cuts - first), first) {
-            println!("SKIPPED power_cut: {reason}");
-            return;
+            return println!("SKIPPED (machine): {reason}");
         }
     }
 }

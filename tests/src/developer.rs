@@ -10,9 +10,9 @@ use anyhow::{Context, Result, ensure};
 use serde_json::Value;
 use tempfile::TempDir;
 
-use crate::TestStage;
 use crate::cli::done;
 use crate::outside::free_port;
+use crate::{TestStage, retry};
 
 /// The directories of our packages for Node.
 const NODE_PACKAGES: [&str; 2] = ["js", "node"];
@@ -56,7 +56,7 @@ pub fn python_with<P: AsRef<OsStr>>(folder: &Path, packages: &[P]) -> Result<Opt
     let program = if is_shared { Path::new("python3") } else { &python };
     // Most of what is installed is never imported, so nothing is compiled before.
     let install = ["install", "--quiet", "--no-compile"];
-    run(Command::new(program).args(["-m", "pip", "--python"]).arg(&python).args(install).args(packages))?;
+    retry::install(Command::new(program).args(["-m", "pip", "--python"]).arg(&python).args(install).args(packages))?;
     Ok(Some(python))
 }
 
@@ -84,7 +84,7 @@ impl Project {
         let project = Self { dir, program: "node".into() };
         project.write("package.json", r#"{ "private": true, "type": "module" }"#)?;
         let quietly = ["install", "--no-audit", "--no-fund", "--loglevel", "error"];
-        run(Command::new("npm").args(quietly).args(files).args(more).current_dir(project.path()))?;
+        retry::install(Command::new("npm").args(quietly).args(files).args(more).current_dir(project.path()))?;
         Ok(Some(project))
     }
 

@@ -1,4 +1,4 @@
-//! Figures of measurements. A test prints them, and `just journeys` collects them in one table.
+//! Figures of measurements. A test prints them, and each part of `just journeys` collects them in a table.
 
 use std::fmt::Display;
 use std::fs::OpenOptions;

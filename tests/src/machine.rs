@@ -9,7 +9,7 @@ use anyhow::{Context, Result, ensure};
 use tempfile::TempDir;
 
 use crate::developer::code_blocks;
-use crate::until;
+use crate::{skip, until};
 
 /// What the machines are made with.
 const TOOLS: &[&str] = &["unshare", "nsenter", "setpriv", "ip", "systemctl"];
@@ -90,13 +90,16 @@ pub struct Machine {
     environment: Vec<String>,
 }
 
-/// The first tool or right that this machine lacks for such machines, or of `more`.
-pub fn missing(more: &[&'static str]) -> Option<&'static str> {
-    let path = std::env::var_os("PATH").unwrap_or_default();
-    let has = |tool: &&&str| std::env::split_paths(&path).any(|dir| dir.join(tool).is_file());
+/// Whether this machine has the tools and rights for such machines, and `more` programs. If not, the test is skipped.
+pub fn can_start(more: &[&str]) -> Result<bool> {
+    if skip::without(&[TOOLS, more].concat())? {
+        return Ok(false);
+    }
     let spaces = ["--mount", "--net", "--pid", "--cgroup", "--fork", "mount", "-t", "tmpfs", "none", "/mnt"];
-    let tool = TOOLS.iter().chain(more).find(|tool| !has(tool)).copied();
-    tool.or_else(|| output(Command::new("unshare").args(spaces)).is_err().then_some("right to make namespaces"))
+    match output(Command::new("unshare").args(spaces)) {
+        Ok(_) => Ok(true),
+        Err(_) => skip::machine("no right to make namespaces").map(|()| false),
+    }
 }
 
 /// Runs a command that has to succeed, and returns what it printed.

@@ -15,7 +15,7 @@ use serde_json::json;
 use tests::cli::campanile;
 use tests::machine::output;
 use tests::outside::free_port;
-use tests::{DEADLINE, TestStage, until};
+use tests::{DEADLINE, TestStage, skip, until};
 
 const NAME: &str = "chat.example.org";
 
@@ -83,8 +83,7 @@ async fn nodes_share_one_certificate_of_a_public_authority_and_say_why_they_get_
     // The name leads to the last node, and the first one orders.
     let port = cluster.config(3)?.client.listen.port();
     let Some(pebble) = Pebble::start(&home, &cluster.dir().join("node-1"), port).await? else {
-        println!("SKIPPED: there is no `pebble` here");
-        return Ok(());
+        return skip::tool("pebble");
     };
     let ca = cluster.dir().join("ca.pem");
     let mut curl = Command::new("curl");

@@ -16,7 +16,7 @@ use tempfile::TempDir;
 use tests::cli::done;
 use tests::outside::free_port;
 use tests::volume::Volume;
-use tests::{TestStage, until, user};
+use tests::{TestStage, skip, until, user};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 
@@ -89,16 +89,16 @@ fn alerts_and_dashboards_ask_for_metrics_that_exist() {
 }
 
 #[test]
-fn promtool_finds_no_fault_in_the_alerts() {
-    if Command::new("promtool").arg("--version").output().is_err() {
-        println!("SKIPPED alerts: there is no promtool here");
-        return;
+fn promtool_finds_no_fault_in_the_alerts() -> Result<()> {
+    if skip::without(&["promtool"])? {
+        return Ok(());
     }
     for arguments in [["check", "rules", "alerts.yml"], ["test", "rules", "alerts.test.yml"]] {
         let output = Command::new("promtool").args(arguments).current_dir(shipped("prometheus")).output().unwrap();
         let said = [output.stdout, output.stderr].concat();
         assert!(output.status.success(), "{}", String::from_utf8_lossy(&said));
     }
+    Ok(())
 }
 
 /// Reads the nodes of a stage each second. Ends with this.
@@ -231,8 +231,7 @@ async fn metrics_are_well_formed(stage: &TestStage) -> Result<()> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn alerts_fire_when_a_node_dies_a_disk_fills_up_and_a_clock_is_wrong() -> Result<()> {
-    if Command::new("prometheus").arg("--version").output().is_err() {
-        println!("SKIPPED alerts: there is no prometheus here");
+    if skip::without(&["prometheus", "mkfs.ext4"])? {
         return Ok(());
     }
     let (mut stage, volume) = stage().await?;
@@ -258,11 +257,10 @@ async fn alerts_fire_when_a_node_dies_a_disk_fills_up_and_a_clock_is_wrong() -> 
             volume.fill(100 * MIB)?;
             prometheus.alerts("CampanileDiskFull", &instance(&stage, 1)?).await?;
         }
-        Err(reason) => println!("SKIPPED alerts of a full disk: {reason:#}"),
+        Err(reason) => skip::machine(reason)?,
     }
     let Some(library) = library() else {
-        println!("SKIPPED alerts of a wrong clock: there is no faketime here");
-        return Ok(());
+        return skip::tool("faketime");
     };
     let binary = find_binary().context("the program is built")?;
     let ahead = ahead(stage.cluster.dir(), &library, &binary, "1h")?;

@@ -15,7 +15,7 @@ use serde_json::{Value, json};
 use tests::http::{HttpAnswer, HttpBackend};
 use tests::outside::{MailServer, free_port, only};
 use tests::person::publish;
-use tests::{DEADLINE, TestStage, until};
+use tests::{DEADLINE, TestStage, skip, until};
 use tokio::time::timeout;
 
 const INCIDENT: &str = "/v1/incidents/1";
@@ -208,8 +208,7 @@ async fn every_inbox_has_exactly_the_text_that_was_approved_in_its_language() ->
     ensure!(office.approve(1, "tell", &notice).await?.status == 200);
     assert_eq!(message(&mut inboxes[2].1).await?, in_app(corrected), "carol has no mail address");
     if office.mail.is_none() {
-        println!("SKIPPED: no mail was looked at, for this machine has no aiosmtpd");
-        return Ok(());
+        return skip::tool("aiosmtpd");
     }
     until("both mails are there", async || {
         Ok(office.mail.as_ref().map_or(Ok(0), |mail| mail.mails().map(|all| all.len()))? >= 2)

@@ -13,7 +13,7 @@ use tests::cli::done;
 use tests::files::FileClient;
 use tests::outside::free_port;
 use tests::raw::{Offered, Raw};
-use tests::{TestStage, secret, until};
+use tests::{TestStage, secret, skip, until};
 
 const SAMPLE: &str = include_str!("../../node/deploy/proxy/haproxy.cfg");
 /// People who connect one after the other. Each node would get some of them.
@@ -93,8 +93,7 @@ async fn health(stage: &TestStage, node: NodeId, method: &str) -> Result<u16> {
 async fn no_client_notices_that_a_node_is_drained_and_another_one_dies() -> Result<()> {
     let mut stage = TestStage::behind_a_proxy(3, 2).await?;
     let Some(balancer) = Balancer::start(&stage).await? else {
-        println!("SKIPPED: there is no `haproxy` here");
-        return Ok(());
+        return skip::tool("haproxy");
     };
     balancer.all_log_in(&stage).await?;
     let files = FileClient::new(&balancer.url, stage.cluster.ca_pem())?;

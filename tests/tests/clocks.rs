@@ -13,7 +13,7 @@ use chat::wire::Target;
 use node_control::local::find_binary;
 use node_control::retention::{RetentionChange, RetentionLimits, RetentionTarget};
 use tests::cli::done;
-use tests::{DEADLINE, TestStage, app, until, user};
+use tests::{DEADLINE, TestStage, app, skip, until, user};
 
 const HURRIED: &str = "\n[retention]\nsweep_every = \"300ms\"\n";
 const DAY_MS: u64 = 86_400_000;
@@ -70,8 +70,7 @@ async fn oldest(stage: &TestStage, conversation: &ConversationId) -> Result<u64>
 #[tokio::test(flavor = "multi_thread")]
 async fn a_moment_400_days_ahead_deletes_nothing_until_an_operator_confirms_the_time() -> Result<()> {
     let Some(library) = library() else {
-        println!("SKIPPED clocks: there is no faketime here");
-        return Ok(());
+        return skip::tool("faketime");
     };
     let mut stage = TestStage::configured(1, 1, HURRIED).await?;
     let binary = find_binary().context("the program is built")?;

@@ -1,5 +1,6 @@
 //! Measures over many rounds how soon a containment holds on every node, and a locked user's sessions end.
-//! docs/internals/security-figures.md has the figures.
+//! A usual run shares its machine with other tests, and only checks that nothing takes ten times its target. `just journeys security`
+//! checks the targets themselves. docs/internals/security-figures.md has the figures.
 
 use std::time::{Duration, Instant};
 
@@ -10,23 +11,26 @@ use chat::wire::Target;
 use futures_util::future::try_join_all;
 use node_control::containments::NewContainment;
 use serde_json::json;
+use tests::figures::figure;
 use tests::raw::{Raw, RawHeard};
-use tests::{TestStage, app, sized, until, user};
+use tests::{TestStage, app, scale, sized, until, user};
 use tokio::net::TcpSocket;
 use tokio::time::error::Elapsed;
 
 /// Of the longest text each: more than the buffers of a socket hold.
 const MESSAGES: usize = 400;
-/// F7: on every node, 99 of 100 times.
+/// The target for a cut on every node, 99 of 100 times.
 const HOLDS_WITHIN: Duration = Duration::from_millis(500);
-/// F8: always.
+/// The target for every cut.
 const CUT_WITHIN: Duration = Duration::from_secs(1);
 /// The same for an app with ten thousand sessions.
 const ALL_WITHIN: Duration = Duration::from_secs(5);
 /// Logins at once.
 const AT_ONCE: usize = 50;
-/// A machine that others use is slower; then the figures are only printed.
-const BUSY: u32 = 10;
+
+fn allowed(target: Duration) -> Duration {
+    if scale() == 1 { 10 * target } else { target }
+}
 
 /// When the node told the session that it is over.
 async fn cut(raw: &mut Raw) -> Result<Instant> {
@@ -39,7 +43,7 @@ async fn cut(raw: &mut Raw) -> Result<Instant> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn who_is_locked_is_cut_on_every_node_in_time() -> Result<()> {
+async fn who_is_locked_is_cut_on_every_node() -> Result<()> {
     let _alone = crate::alone().await;
     let stage = TestStage::start(3, 4).await?;
     let rounds = sized(21, 100);
@@ -59,10 +63,9 @@ async fn who_is_locked_is_cut_on_every_node_in_time() -> Result<()> {
     let median = times[rounds / 2];
     let p99 = times[rounds * 99 / 100 - 1];
     let slowest = times[rounds - 1];
-    println!(
-        "until the last of three nodes has cut its session, {rounds} rounds: median {median:?}, p99 {p99:?}, slowest {slowest:?}"
-    );
-    ensure!(p99 < BUSY * HOLDS_WITHIN && slowest < BUSY * CUT_WITHIN, "p99 {p99:?}, slowest {slowest:?}");
+    let what = format!("until the last of three nodes has cut its session, {rounds} rounds");
+    figure(what, format!("median {median:?}, p99 {p99:?}, slowest {slowest:?}"))?;
+    ensure!(p99 < allowed(HOLDS_WITHIN) && slowest < allowed(CUT_WITHIN), "p99 {p99:?}, slowest {slowest:?}");
     Ok(())
 }
 
@@ -72,7 +75,7 @@ fn many() -> usize {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn all_sessions_of_an_app_are_cut_in_time() -> Result<()> {
+async fn all_sessions_of_an_app_are_cut() -> Result<()> {
     let _alone = crate::alone().await;
     let stage = TestStage::configured(3, 4, "\n[rates]\nlogins_per_ip = 0\nconnections_per_ip = 0\n").await?;
     let numbers: Vec<usize> = (0..many()).collect();
@@ -99,8 +102,8 @@ async fn all_sessions_of_an_app_are_cut_in_time() -> Result<()> {
     ensure!(stage.cluster.admin(2)?.call(&new).await?.changed);
     let ends: Vec<Instant> = try_join_all(open).await?.into_iter().collect::<Result<_>>()?;
     let last = ends.into_iter().max().context("sessions")? - begun;
-    println!("until the last of {count} sessions of an app was cut: {last:?}");
-    ensure!(last < BUSY * ALL_WITHIN, "{last:?}");
+    figure(format!("until the last of {count} sessions of an app was cut"), format!("{last:?}"))?;
+    ensure!(last < allowed(ALL_WITHIN), "{last:?}");
     Ok(())
 }
 
@@ -126,8 +129,8 @@ async fn a_socket_whose_client_does_not_read_is_shut() -> Result<()> {
     stage.cluster.admin(1)?.call(&NewContainment { what, for_ms: 60_000, reason: "a test".to_owned() }).await?;
     until("only ann's socket is open", async || Ok(stage.cluster.admin(1)?.status().await?.sessions == 1)).await?;
     let shut = begun.elapsed();
-    println!("the socket of a client that does not read was shut within {shut:?}");
-    ensure!(shut < BUSY * CUT_WITHIN);
+    figure("until the socket of a client that does not read was shut", format!("{shut:?}"))?;
+    ensure!(shut < allowed(CUT_WITHIN));
     drop(eve);
     Ok(())
 }

@@ -13,7 +13,7 @@ use tests::cli::{campanile, done};
 use tests::figures::figure;
 use tests::slack::{SlackPlan, SlackWorkspace};
 use tests::source_server::{SourceAnswer, SourceServer};
-use tests::{scale, secret};
+use tests::{scale, secret, skip};
 use tidy::read;
 
 const SAMPLES: &str = "node/src/cli/import/convert/core/data";
@@ -160,11 +160,10 @@ async fn downloads_go_on_and_the_token_stays_with_the_source() -> Result<()> {
     Ok(())
 }
 
-/// Only with `JOURNEY_SCALE=10`.
 #[tokio::test]
 async fn a_million_slack_messages_convert_in_little_memory() -> Result<()> {
     if scale() == 1 {
-        return Ok(());
+        return skip::journey("imports");
     }
     let dir = tempfile::tempdir()?;
     let slack =

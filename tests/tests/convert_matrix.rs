@@ -2,16 +2,17 @@
 //! only with `JOURNEY_SCALE=10`: from the Python in `SYNAPSE_PYTHON`, or installed from PyPI.
 
 use std::io::{BufRead, BufReader};
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::process::{Command, Stdio};
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use anyhow::{Context, Result, ensure};
 use serde_json::{Value, json};
 use tests::cli::{done, refused};
+use tests::developer::python_with;
 use tests::outside::free_port;
 use tests::source_server::{SourceAnswer, SourceServer};
-use tests::{scale, secret};
+use tests::{scale, secret, skip};
 use tidy::workspace;
 
 use crate::convert::{checked, left_out, lines, text};
@@ -181,25 +182,17 @@ async fn matrix_is_read_in_pages_from_a_server_that_limits_requests() -> Result<
     convert_and_compare(&format!("http://{}", server.host), TOKEN, tempfile::tempdir()?.path()).await
 }
 
-/// A Python that has Synapse.
-fn synapse_python(dir: &Path) -> Option<PathBuf> {
-    if let Some(python) = std::env::var_os("SYNAPSE_PYTHON") {
-        return Some(python.into());
-    }
-    let succeeds = |command: &mut Command| command.status().is_ok_and(|status| status.success());
-    let python = dir.join("venv/bin/python");
-    let is_installed = succeeds(Command::new("python3").args(["-m", "venv"]).arg(dir.join("venv")))
-        && succeeds(Command::new(&python).args(["-m", "pip", "install", "--quiet", "matrix-synapse"]));
-    is_installed.then_some(python)
-}
-
 #[tokio::test]
 async fn matrix_is_read_from_a_real_synapse() -> Result<()> {
+    if scale() == 1 {
+        return skip::journey("imports");
+    }
     let dir = tempfile::tempdir()?;
-    let Some(python) = (scale() > 1).then(|| synapse_python(dir.path())).flatten() else {
-        println!("skipped: it needs JOURNEY_SCALE=10, and a Python that can install matrix-synapse");
-        return Ok(());
+    let python = match std::env::var_os("SYNAPSE_PYTHON") {
+        Some(python) => Some(python.into()),
+        None => python_with(&dir.path().join("venv"), &["matrix-synapse"])?,
     };
+    let Some(python) = python else { return skip::tool("python3-venv") };
     let port = free_port()?;
     let mut script = Command::new(python);
     script.arg(workspace().join("tests/scripts/synapse.py")).arg(dir.path()).arg(port.to_string());

@@ -14,7 +14,7 @@ use tests::cli::{campanile, done, refused};
 use tests::http::HttpBackend;
 use tests::outside::HookReceiver;
 use tests::raw::Raw;
-use tests::until;
+use tests::{skip, until};
 
 /// `campanile dev` with its data in a directory. Ends with this, as its standard input does.
 struct Dev {
@@ -207,14 +207,16 @@ const NETWORK: &str = "ip link set lo up && ip link add lan0 type veth peer name
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_phone_on_the_same_network_connects_to_the_address_that_is_printed() -> Result<()> {
+    if skip::without(&["unshare", "ip", "curl"])? {
+        return Ok(());
+    }
     let network = || {
         let mut command = Command::new("unshare");
         command.args(["--net", "sh", "-c", NETWORK, "sh"]);
         command
     };
     if !network().args(["curl", "--version"]).output().is_ok_and(|tried| tried.status.success()) {
-        println!("SKIPPED: no phone tried to connect, that needs root, `unshare`, `ip` and `curl`");
-        return Ok(());
+        return skip::machine("no right to make a network namespace");
     }
     let binary = find_binary().context("cargo build -p campanile")?;
     let temporary = tempfile::tempdir()?;
@@ -259,7 +261,7 @@ async fn what_is_printed_for_people_works_as_it_is() -> Result<()> {
     }
     let curl = lines.iter().find(|line| line.starts_with("curl ")).context("a line to copy")?;
     match Command::new("curl").arg("--version").output() {
-        Err(error) => println!("SKIPPED: the printed command was not tried, `curl` does not run: {error}"),
+        Err(_) => skip::tool("curl")?,
         Ok(_) => {
             for seq in 1..=2 {
                 let answer = Command::new("sh").args(["-c", curl]).output()?;
@@ -285,7 +287,7 @@ async fn a_shell_completes_commands() -> Result<()> {
     let file = dir.path().join("complete.bash");
     std::fs::write(&file, format!("{script}\n{complete}"))?;
     match Command::new("bash").arg("--norc").arg(&file).output() {
-        Err(error) if error.kind() == std::io::ErrorKind::NotFound => println!("SKIPPED: there is no `bash` here"),
+        Err(error) if error.kind() == std::io::ErrorKind::NotFound => skip::tool("bash")?,
         output => assert_eq!(String::from_utf8(output?.stdout)?.trim(), "node"),
     }
     ensure!(campanile(&["completions", "tcsh"]).await?.code == Some(2));
@@ -306,15 +308,11 @@ async fn the_manual_has_a_page_for_each_command() -> Result<()> {
 }
 
 /// The page as a terminal shows it, if there is a program for that.
-#[expect(clippy::print_stdout, reason = "who reads the test's output should know what was not done")]
 fn shown(page: &Path) -> Result<Option<String>> {
     let run =
         Command::new("man").args(["-l", "-P", "cat"]).arg(page).env("MANWIDTH", "120").env("LC_ALL", "C").output();
     match run {
         Ok(output) if output.status.success() => Ok(Some(String::from_utf8_lossy(&output.stdout).into_owned())),
-        _ => {
-            println!("SKIPPED: pages were not read, `man -l` does not run");
-            Ok(None)
-        }
+        _ => skip::tool("man").map(|()| None),
     }
 }

@@ -11,7 +11,7 @@ use tests::cli::{Operator, done};
 use tests::developer::{python_with, repository};
 use tests::http::HttpBackend;
 use tests::raw::{Raw, RawHeard};
-use tests::{DEADLINE, TestStage, scale, until};
+use tests::{DEADLINE, TestStage, scale, skip, until};
 
 use crate::passwords::{login, password};
 
@@ -174,13 +174,11 @@ async fn refuses_local_changes(alice: &mut Raw, backend: &HttpBackend, sales: &s
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn scim2_tester_finds_nothing() -> Result<()> {
     if scale() == 1 {
-        println!("SKIPPED scim2-tester: it takes half a minute of CPU time, and runs with JOURNEY_SCALE=10");
-        return Ok(());
+        return skip::journey("backends");
     }
     let dir = tempfile::tempdir()?;
     let Some(python) = python_with(&dir.path().join("python"), &["scim2-tester[httpx2]==0.6.5"])? else {
-        println!("SKIPPED scim2-tester: no environment for Python can be made here");
-        return Ok(());
+        return skip::tool("python3-venv");
     };
     let stage = TestStage::start(1, 1).await?;
     let url = stage.cluster.client_url(1)?;

@@ -7,7 +7,7 @@ use anyhow::{Context, Result, bail};
 use chat::ids::NodeId;
 use node_control::local::LocalError;
 use tests::written::Writers;
-use tests::{DEADLINE, TestStage};
+use tests::{DEADLINE, TestStage, skip};
 
 /// The call that fails, how, and what becomes of the process.
 const FAULTS: [(&str, &str, &str, &str); 3] = [
@@ -48,9 +48,11 @@ async fn ended(stage: &mut TestStage, node: NodeId) -> Result<(String, String)> 
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_node_whose_disk_fails_ends_with_the_reason_and_nothing_acked_is_lost() -> Result<()> {
-    if !can_trace() {
-        println!("SKIPPED disk_faults: strace does not run here");
+    if skip::without(&["strace"])? {
         return Ok(());
+    }
+    if !can_trace() {
+        return skip::machine("no right to trace a process");
     }
     let mut stage = TestStage::start(3, 4).await?;
     let writers = Writers::start(&stage, 6).await?;

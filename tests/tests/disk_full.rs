@@ -1,8 +1,6 @@
 //! The disk of one of three nodes fills up under load, goes read-only, and comes back: on a loop-mounted volume. Needs
 //! root and `mkfs.ext4`; without them it says that it was skipped.
 
-#![expect(clippy::print_stdout, reason = "who reads the test's output should know what was not done")]
-
 use std::fs::OpenOptions;
 use std::io::Write;
 use std::time::Instant;
@@ -13,7 +11,7 @@ use node_control::local::{LocalCluster, LocalError};
 use node_control::status::DiskSpace;
 use tests::volume::Volume;
 use tests::written::Writers;
-use tests::{DEADLINE, TestStage, until, user};
+use tests::{DEADLINE, TestStage, skip, until, user};
 
 const MIB: u64 = 1 << 20;
 const VOLUME_BYTES: u64 = 768 * MIB;
@@ -21,15 +19,15 @@ const STOP_BELOW: u64 = 128 * MIB;
 
 /// Three nodes, the first on a small disk of its own; none where a disk cannot be made.
 async fn stage() -> Result<Option<(Volume, TestStage)>> {
+    if skip::without(&["mkfs.ext4"])? {
+        return Ok(None);
+    }
     let dir = tempfile::tempdir()?;
     let cluster = LocalCluster::init(&dir.path().join("cluster"), 3, 4, 0)?;
     let data = cluster.config(1)?.node.data_dir.clone();
     let volume = match Volume::under(&data, dir.path(), VOLUME_BYTES) {
         Ok(volume) => volume,
-        Err(reason) => {
-            println!("SKIPPED disk_full: {reason:#}");
-            return Ok(None);
-        }
+        Err(reason) => return skip::machine(reason).map(|()| None),
     };
     let config = data.parent().map(|node| node.join("campanile.toml")).unwrap_or_default();
     let mut config = OpenOptions::new().append(true).open(config)?;

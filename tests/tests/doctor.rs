@@ -10,7 +10,7 @@ use chat::ids::NodeId;
 use chat::wire::{Body, Target};
 use serde_json::Value;
 use tests::cli::{campanile, done, refused};
-use tests::{TestStage, until, user};
+use tests::{TestStage, skip, until, user};
 
 /// What may be wrong with the machine that runs the tests.
 const MACHINE: [&str; 5] = ["clock", "disk speed", "disk space", "memory", "open files"];
@@ -45,7 +45,6 @@ fn short_lived(key: &str, certificate: &str) -> Result<bool> {
 }
 
 /// Does to a node's files what the doctor is to find: as which problems.
-#[expect(clippy::print_stdout, reason = "who reads the test's output should know what was not done")]
 fn neglect(stage: &TestStage, node: NodeId) -> Result<Vec<&'static str>> {
     let dir = stage.cluster.dir().join(format!("node-{node}"));
     let file = |name: &str| dir.join(name).display().to_string();
@@ -59,7 +58,7 @@ fn neglect(stage: &TestStage, node: NodeId) -> Result<Vec<&'static str>> {
         config = format!("{before}\n[client]\n{client}");
         wanted.push("certificates: ends in 2 d");
     } else {
-        println!("skipped: there is no openssl here to make a certificate that ends soon");
+        skip::tool("openssl")?;
     }
     std::fs::write(file("campanile.toml"), config)?;
     Ok(wanted)

@@ -17,7 +17,7 @@ use tempfile::TempDir;
 use tests::developer::repository;
 use tests::machine::{ImageStorage, manual_block};
 use tests::raw::Raw;
-use tests::{DEADLINE, app, sized, until, user};
+use tests::{DEADLINE, app, sized, skip, until, user};
 
 const IMAGE: &str = "localhost/campanile-test";
 /// The image's user.
@@ -85,9 +85,11 @@ fn words(config: &Value, path: &str) -> Result<Vec<String>> {
     Ok(serde_json::from_value(found.clone())?)
 }
 
-fn can_build() -> bool {
-    rustix::process::geteuid().is_root()
-        && Command::new("buildah").arg("--version").output().is_ok_and(|output| output.status.success())
+fn can_build() -> Result<bool> {
+    if !rustix::process::geteuid().is_root() {
+        return skip::machine("buildah needs root").map(|()| false);
+    }
+    Ok(!skip::without(&["buildah"])?)
 }
 
 /// A node in a container ends once its standard input does, also if the test fails.
@@ -114,8 +116,7 @@ async fn connect(containers: &Containers, port: u16, name: &str) -> Result<(Clie
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn two_people_chat_over_a_node_in_a_container() -> Result<()> {
-    if !can_build() {
-        println!("SKIPPED images: buildah does not run here, or not as root");
+    if !can_build()? {
         return Ok(());
     }
     let containers = Containers::new()?;
@@ -168,8 +169,10 @@ async fn two_people_chat_over_a_node_in_a_container() -> Result<()> {
 #[test]
 fn a_release_is_made_twice_with_the_same_bytes() -> Result<()> {
     // Compressing takes most of a minute.
-    if !can_build() || sized(0, 1) == 0 {
-        println!("SKIPPED release: it needs buildah and root, and runs under `just journeys`");
+    if sized(0, 1) == 0 {
+        return skip::journey("operations");
+    }
+    if !can_build()? {
         return Ok(());
     }
     let program = find_binary().context("cargo build -p campanile")?;

@@ -5,6 +5,7 @@ use std::path::Path;
 use std::process::Command;
 
 use anyhow::{Context, Result, ensure};
+use tests::skip;
 
 const NODES: &str = include_str!("../../node/deploy/kubernetes/campanile.yaml");
 const BACKUP: &str = include_str!("../../node/deploy/kubernetes/backup.yaml");
@@ -74,8 +75,7 @@ fn the_manifests_are_what_the_chart_makes() -> Result<()> {
     let chart = Path::new(env!("CARGO_MANIFEST_DIR")).join("../node/deploy/helm");
     let helm = Command::new("helm").args(["template", "campanile", "--set", "backup.enabled=true"]).arg(chart).output();
     let Ok(helm) = helm else {
-        println!("SKIPPED: there is no `helm` to ask");
-        return Ok(());
+        return skip::tool("helm");
     };
     let made = String::from_utf8(helm.stdout)?;
     let lines = |text: &str| -> Vec<String> {

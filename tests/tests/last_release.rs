@@ -1,5 +1,5 @@
 //! Three nodes of the last release are upgraded one by one while people chat. `CAMPANILE_RELEASED` names the directory with that
-//! release's program: `just journeys` builds it. Without it the test says that it was skipped.
+//! release's program: `just journeys upgrade` builds it.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -13,7 +13,7 @@ use serde_json::json;
 use tests::attachments::{address, brought, client, content, fetched, file_of, send};
 use tests::cli::done;
 use tests::machine::output;
-use tests::{DEADLINE, TestStage, sized, user};
+use tests::{DEADLINE, TestStage, sized, skip, user};
 
 const CONVERSATION: &str = "p:alice:bob";
 
@@ -56,8 +56,7 @@ async fn restart(stage: &mut TestStage, node: NodeId, program: &Path) -> Result<
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn nodes_of_the_last_release_are_upgraded_one_by_one_and_one_goes_back() -> Result<()> {
     let Some(released) = std::env::var_os("CAMPANILE_RELEASED").map(|dir| PathBuf::from(dir).join("campanile")) else {
-        println!("SKIPPED: CAMPANILE_RELEASED names no directory");
-        return Ok(());
+        return skip::journey("upgrade");
     };
     let current = find_binary().context("cargo build -p campanile")?;
     let dir = tempfile::tempdir()?;

@@ -17,7 +17,7 @@ use tests::attachments::{address, ask, brought, client, content, fetched, file_o
 use tests::cli::done;
 use tests::http::HttpBackend;
 use tests::raw::Raw;
-use tests::{DEADLINE, TestStage, app, until, user};
+use tests::{DEADLINE, TestStage, app, skip, until, user};
 use tokio::time::timeout;
 use uuid::Uuid;
 
@@ -317,8 +317,7 @@ impl Night {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_greeting_arrives_once_at_three_in_the_night_when_the_clocks_change() -> Result<()> {
     let Some(library) = library() else {
-        println!("SKIPPED later: there is no faketime here");
-        return Ok(());
+        return skip::tool("faketime");
     };
     let mut night = Night::before(library).await?;
     night.alice_schedules_on_two_devices().await?;

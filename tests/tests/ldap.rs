@@ -16,7 +16,7 @@ use tests::developer::code_blocks;
 use tests::http::HttpBackend;
 use tests::raw::{Raw, RawHeard};
 use tests::slapd::{BIND_DN, BIND_PASSWORD, GROUPS, PEOPLE, Slapd};
-use tests::{TestStage, secret, until};
+use tests::{TestStage, secret, skip, until};
 use tokio::process::Command;
 
 use crate::passwords::{ask, login, password, stay};
@@ -121,8 +121,7 @@ impl Office {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_office_logs_in_with_its_directory() -> Result<()> {
     let Some(directory) = Slapd::start().await? else {
-        println!("SKIPPED: there is no OpenLDAP here (slapd and ldap-utils)");
-        return Ok(());
+        return skip::tool("slapd or ldap-utils");
     };
     let alice = directory.add_person("alice", "Alice Müller", PASSWORD)?;
     let bob = directory.add_person("bob", "Bob", SHORT)?;

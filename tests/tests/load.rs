@@ -14,6 +14,7 @@ use bench::run::{RunError, RunPlan};
 use bench::spawn::SpawnOptions;
 use bench::summary::Summary;
 use bench::workload::Shape;
+use tests::skip;
 
 /// A second of load, over TLS; half way all connections are cut.
 #[test]
@@ -59,6 +60,9 @@ fn a_storm_of_logins_is_measured() -> Result<()> {
 /// `campanile-bench group --budget`. It fails if a step's functions were renamed.
 #[test]
 fn a_budget_finds_the_steps_of_a_message() -> Result<()> {
+    if skip::without(&["perf"])? {
+        return Ok(());
+    }
     let _place = crate::in_a_thread(crate::with_another());
     let subject = SystemUnderTest::spawn(SpawnOptions { nodes: 3, shards: 2, tls: false }, Progress::Silent)?;
     let second = Duration::from_secs(1);
@@ -66,10 +70,7 @@ fn a_budget_finds_the_steps_of_a_message() -> Result<()> {
     let measured = budget::measure(&subject, &RunPlan::new("group", Shape::groups(4, 2, 2), load), Progress::Silent);
     subject.stop(false, Progress::Silent);
     let (summary, budget) = match measured {
-        Err(RunError::Usage(reason)) => {
-            println!("SKIPPED the budget: {reason}");
-            return Ok(());
-        }
+        Err(RunError::Usage(reason)) => return skip::machine(reason),
         measured => measured?,
     };
     assert_eq!(summary.checks.broken(), 0, "{:?}", summary.checks);

@@ -19,7 +19,7 @@ use chat::wire::Credentials;
 use serde_json::{Value, json};
 use tests::developer::python_with;
 use tests::raw::Raw;
-use tests::{TestStage, closed, until, user};
+use tests::{TestStage, closed, retry, skip, until, user};
 
 async fn on(stage: &TestStage, device: &str, node: NodeId) -> Result<(Client, Events)> {
     let mut options = stage.options("alice", &[node])?;
@@ -132,7 +132,9 @@ const EXAMPLES: [Example; 3] = [
         file: "token.mjs",
         call: "console.log(await chatToken('carol'));",
         install: |dir| {
-            run(Command::new("npm").args(["install", "--no-audit", "--no-fund", "--prefix"]).arg(dir).arg("jose"))?;
+            retry::install(
+                Command::new("npm").args(["install", "--no-audit", "--no-fund", "--prefix"]).arg(dir).arg("jose"),
+            )?;
             Ok("node".into())
         },
     },
@@ -166,8 +168,7 @@ async fn the_service_takes_the_tokens_of_the_manuals_examples() -> Result<()> {
     let dir = tempfile::tempdir()?;
     let key = stage.cluster.dir().join("apps/main.key");
     for Example { language, needs, file, call, install } in EXAMPLES {
-        if Command::new(needs).arg("--version").output().is_err() {
-            println!("SKIPPED: the example for {language} was not tried, {needs} does not run");
+        if skip::without(&[needs])? {
             continue;
         }
         let block = page.split_once(&format!("```{language}\n")).and_then(|(_, rest)| rest.split_once("```"));

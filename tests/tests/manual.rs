@@ -10,7 +10,7 @@ use anyhow::{Context, Result, ensure};
 use chat::level::LEVELS;
 use node_control::local::{LocalCluster, find_binary};
 use tests::outside::HookReceiver;
-use tests::scale;
+use tests::{scale, skip};
 use tidy::{files, read, workspace};
 
 /// The order of the pages, and what a reader has besides them.
@@ -122,8 +122,7 @@ fn write_blocks(dir: &Path) -> Result<BTreeMap<String, String>> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_reader_follows_the_manual_with_one_node() -> Result<()> {
-    if let Some(missing) = STORY_NEEDS.iter().find(|program| Command::new(program).arg("--version").output().is_err()) {
-        println!("SKIPPED: the manual's commands were not tried, there is no {missing} here");
+    if skip::without(&STORY_NEEDS)? {
         return Ok(());
     }
     let blocks = tempfile::tempdir()?;

@@ -88,7 +88,7 @@ fn lose(files: &Path) -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn lost_copies_come_back_soon_however_many_files_there_are() -> Result<()> {
+async fn lost_copies_come_back_among_very_many_files() -> Result<()> {
     let files = sized(8, 3_907) * DIRECTORIES;
     let every = Duration::from_secs(if scale() == 1 { 1 } else { 30 });
     let dir = tempfile::tempdir()?;

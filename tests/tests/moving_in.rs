@@ -13,7 +13,7 @@ use tests::cli::{Operator, done, refused};
 use tests::figures::figure;
 use tests::raw::Raw;
 use tests::slack::{self, SlackPlan, SlackWorkspace};
-use tests::{TestStage, sample, sized};
+use tests::{TestStage, sample, sized, skip};
 use uuid::Uuid;
 
 /// A user who asks for her erasure before the export.
@@ -194,8 +194,7 @@ async fn a_team_moves_in_from_slack_and_on_to_another_cluster() -> Result<()> {
     }
     works(&stage, &team, &channel, answer).await?;
 
-    if Command::new("age").arg("--version").output().is_err() {
-        println!("SKIPPED: the export was not tried, there is no age here");
+    if skip::without(&["age"])? {
         return Ok(());
     }
     let key = dir.path().join("reader.key");

@@ -15,7 +15,7 @@ use sha2::{Digest, Sha256};
 use tempfile::TempDir;
 use tests::attachments::{address, brought, client, content, fetched, file_of, send};
 use tests::cli::done;
-use tests::{DEADLINE, TestStage, sized, until, user};
+use tests::{DEADLINE, TestStage, sized, skip, until, user};
 
 use crate::clocks::{ahead, library};
 
@@ -184,7 +184,7 @@ async fn a_chat_moves_to_new_machines_with_every_text_and_picture() -> Result<()
     copies.back_up(&stage, second, "moved").await?;
     match library() {
         Some(library) => two_days_pass(&mut stage, &library).await?,
-        None => println!("SKIPPED two days later: there is no faketime here"),
+        None => skip::tool("faketime")?,
     }
     for node in [second, third] {
         said.is_on(&stage, node).await.context("two days later")?;

@@ -25,7 +25,7 @@ use tests::cli::{campanile, done};
 use tests::http::HttpBackend;
 use tests::outside::{HookReceiver, MailServer, free_port, only, pager_in_deployment};
 use tests::slow_mail::{SLOW_RECIPIENT, SlowMailServer};
-use tests::{DEADLINE, TestStage, app, secret, until, user};
+use tests::{DEADLINE, TestStage, app, secret, skip, until, user};
 use uuid::Uuid;
 
 const KEY: &str = "a key of webhooks with more than 32 characters";
@@ -186,8 +186,7 @@ async fn people_are_told_once_by_mail_webhook_and_in_the_app_whichever_node_is_a
     town.stage.cluster.admin(1)?.notify(incident, &ask(Verb::Page, &[], &["webhook", "email"])).await?;
     assert_eq!(town.webhook.calls().len(), 2);
     if town.mail.is_none() {
-        println!("SKIPPED: no mail was looked at, for this machine has no aiosmtpd");
-        return Ok(());
+        return skip::tool("aiosmtpd");
     }
     let mail = only(&town.mails_to("alice@example.org")?)?;
     ensure!(
@@ -267,8 +266,7 @@ const MANY: usize = 40;
 async fn no_user_gets_a_mail_twice_though_the_node_that_sends_them_is_killed() -> Result<()> {
     let mut town = town(0).await?;
     if town.mail.is_none() {
-        println!("SKIPPED: this machine has no aiosmtpd");
-        return Ok(());
+        return skip::tool("aiosmtpd");
     }
     let backend = town.backend().await?;
     let names: Vec<String> = (0..MANY).map(|number| format!("user{number}")).collect();
@@ -325,7 +323,7 @@ async fn a_drill_reaches_only_those_named_for_drills() -> Result<()> {
         let drills = town.mails_to("drills@bell.example")?.len();
         ensure!(all >= 3 && all == drills, "{drills} of {all}");
     } else {
-        println!("SKIPPED: no mail was looked at, for this machine has no aiosmtpd");
+        skip::tool("aiosmtpd")?;
     }
     // What the app says to alice next is the first that she hears.
     let real = town.incident(false).await?;
@@ -360,23 +358,24 @@ async fn reports_are_drafted_in_both_languages_and_wait_in_the_cluster() -> Resu
     // The running node tries what it calls.
     let tried = done(&["doctor", "--outbound", "--config", &town.stage.config_file(2)]).await?;
     ensure!(tried.contains("incident notices: 127.0.0.1") && tried.contains("answers 200 OK"), "{tried}");
-    ensure!(town.mail.is_none() || tried.contains("answers with STARTTLS, and accepts the sender"), "{tried}");
-    if town.mail.is_some() {
-        // The first node does not run.
-        let settings = std::fs::read_to_string(town.stage.config_file(1))?;
-        let wrong = town.stage.cluster.dir().join("node-1/wrong.toml");
-        std::fs::write(&wrong, settings.replace("starttls = true", "starttls = false"))?;
-        let tried = campanile(&["doctor", "--outbound", "--config", &wrong.display().to_string()]).await?;
-        let advice = "speaks STARTTLS: set `starttls = true` in [notify.mail]";
-        ensure!(tried.code == Some(1) && tried.out.matches(advice).count() == 1, "{tried:?}");
+    if town.mail.is_none() {
+        return skip::tool("aiosmtpd");
     }
+    ensure!(tried.contains("answers with STARTTLS, and accepts the sender"), "{tried}");
+    // The first node does not run.
+    let settings = std::fs::read_to_string(town.stage.config_file(1))?;
+    let wrong = town.stage.cluster.dir().join("node-1/wrong.toml");
+    std::fs::write(&wrong, settings.replace("starttls = true", "starttls = false"))?;
+    let tried = campanile(&["doctor", "--outbound", "--config", &wrong.display().to_string()]).await?;
+    let advice = "speaks STARTTLS: set `starttls = true` in [notify.mail]";
+    ensure!(tried.code == Some(1) && tried.out.matches(advice).count() == 1, "{tried:?}");
     Ok(())
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn who_is_away_gets_one_mail_of_what_they_missed() -> Result<()> {
     let town = town(0).await?;
-    let (Some(mail), admin) = (&town.mail, town.stage.cluster.admin(1)?) else { return Ok(()) };
+    let (Some(mail), admin) = (&town.mail, town.stage.cluster.admin(1)?) else { return skip::tool("aiosmtpd") };
     let backend = HttpBackend::of(&town.stage, 1).await?;
     let (alice, _events) = town.stage.connect("alice", &[1]).await?;
     drop(town.stage.logged_in("bob", "phone", 2).await?);

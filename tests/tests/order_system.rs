@@ -13,7 +13,7 @@ use serde_json::{Value, json};
 use tests::cli::done;
 use tests::developer::{Backend, Project, Service, api_key, repository};
 use tests::figures::figure;
-use tests::{DEADLINE, TestStage, sized, until, user};
+use tests::{DEADLINE, TestStage, sized, skip, until, user};
 
 /// Customers who write to carol every day.
 const CURIOUS: usize = 5;
@@ -317,8 +317,7 @@ async fn week(shop: &mut Shop) -> Result<()> {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_shop_and_its_customers_get_through_a_week() -> Result<()> {
     let Some(project) = Project::with_node(&["express@5", "uuid"])? else {
-        println!("SKIPPED the order system: there is no npm here");
-        return Ok(());
+        return skip::tool("npm");
     };
     let mut shop = Shop::open(project).await?;
     let done = week(&mut shop).await;

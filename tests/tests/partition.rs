@@ -13,7 +13,7 @@ use node_control::init::InitOptions;
 use node_control::local::LocalCluster;
 use node_control::status::NewUser;
 use tempfile::TempDir;
-use tests::{TestStage, app, until, user};
+use tests::{TestStage, app, skip, until, user};
 use tokio::time::timeout;
 
 const NODES: u8 = 3;
@@ -47,12 +47,12 @@ async fn leaders(stage: &TestStage, asked: NodeId) -> Result<Vec<Option<NodeId>>
 
 #[tokio::test(flavor = "multi_thread")]
 async fn two_nodes_that_do_not_reach_each_other_both_serve_on() -> Result<()> {
+    if skip::without(&["ip"])? {
+        return Ok(());
+    }
     let net = match NodeNetworks::new(NODES) {
         Ok(net) => net,
-        Err(error) => {
-            println!("skipped: no network namespaces here: {error:#}");
-            return Ok(());
-        }
+        Err(error) => return skip::machine(error),
     };
     let mut stage = stage(&net).await?;
     for friend in 0..FRIENDS {

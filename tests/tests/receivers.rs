@@ -13,7 +13,7 @@ use serde_json::{Value, json};
 use tests::developer::{Backend, Project, Service, code_blocks};
 use tests::figures::figure;
 use tests::http::HttpBackend;
-use tests::{DEADLINE, TestStage, breath, until, user};
+use tests::{DEADLINE, TestStage, breath, skip, until, user};
 
 /// Receivers on this machine may be called.
 const LOOPBACK: &str = "\n[notify]\nprivate = [\"127.0.0.0/8\"]\n";
@@ -205,8 +205,7 @@ await sendInvoice({ number: 4711, customer: "customer-0" });
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn programs_of_the_manual_for_node_miss_nothing_and_repeat_nothing() -> Result<()> {
     let Some(project) = Project::with_node(&["express@5", "uuid", "@electric-sql/pglite"])? else {
-        println!("SKIPPED programs for Node: there is no npm here");
-        return Ok(());
+        return skip::tool("npm");
     };
     copy_programs(&project, "build/receivers.md", "js", &["receiver.js", "loop.js"])?;
     copy_programs(&project, "build/jobs.md", "js", &["jobs.js"])?;
@@ -253,8 +252,7 @@ urlpatterns = [path("chat-events", chat_events)]
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn programs_of_the_manual_for_python_miss_nothing_and_repeat_nothing() -> Result<()> {
     let Some(project) = Project::with_python(&["django"])? else {
-        println!("SKIPPED programs for Python: no environment can be made here");
-        return Ok(());
+        return skip::tool("python3-venv");
     };
     for command in [&["-m", "django", "startproject", "shop", "."][..], &["manage.py", "startapp", "chat"]] {
         project.done(&mut project.command(command))?;

@@ -7,28 +7,27 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, Result};
 use bench::replay::{ReplayOptions, ReplayTarget, run};
 use bench::spawn::SpawnOptions;
-use tests::sized;
+use tests::{sized, skip};
 
 /// Twice promise G11: the figure itself is measured with the harness (docs/internals/benchmarks.md), this finds a broken failover.
 const PAUSE_MS: u64 = 6_000;
 
 /// The logs beside the checkout, or the excerpt inside it.
-#[expect(clippy::print_stdout, reason = "who reads the test's output should know what was not done")]
-fn logs() -> PathBuf {
+fn logs() -> Result<PathBuf> {
     let here = Path::new(env!("CARGO_MANIFEST_DIR"));
     let beside = here.join("../../shared/data/ubuntu-irc");
     if beside.is_dir() {
-        return beside;
+        return Ok(beside);
     }
-    println!("SKIPPED the whole logs, which are not beside this checkout: an excerpt is replayed");
-    here.join("../bench/tests/data")
+    skip::machine("the whole logs are not beside this checkout, so an excerpt is replayed")?;
+    Ok(here.join("../bench/tests/data"))
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn every_member_has_every_message_once_and_in_order_though_a_leader_is_killed() -> Result<()> {
     let _place = crate::with_another().await;
     let shards = sized(4, 16) as u16;
-    let mut options = ReplayOptions::new(logs(), ReplayTarget::Spawn(SpawnOptions { nodes: 3, shards, tls: true }));
+    let mut options = ReplayOptions::new(logs()?, ReplayTarget::Spawn(SpawnOptions { nodes: 3, shards, tls: true }));
     // Logs of about a hundred people each.
     options.files = sized(1, 3);
     options.kill_leader_at = Some(50);

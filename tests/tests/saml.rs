@@ -11,7 +11,7 @@ use serde_json::json;
 use tests::developer::{code_blocks, python_with, repository};
 use tests::http::HttpBackend;
 use tests::outside::free_port;
-use tests::{TestStage, scale, until};
+use tests::{TestStage, scale, skip, until};
 use tokio::process::{Child, Command};
 
 use crate::ldap::{manual_block, printed};
@@ -62,9 +62,11 @@ async fn start_provider(dir: &Path) -> Result<Child> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_office_with_saml_logs_in_through_a_bridge() -> Result<()> {
-    if scale() == 1 || ![SIMPLE_SAML, "/usr/bin/xmlsec1"].iter().all(|path| Path::new(path).exists()) {
-        println!("SKIPPED: SAML is tried with JOURNEY_SCALE=10, and needs simplesamlphp and xmlsec1");
-        return Ok(());
+    if scale() == 1 {
+        return skip::journey("backends");
+    }
+    if ![SIMPLE_SAML, "/usr/bin/xmlsec1"].iter().all(|path| Path::new(path).exists()) {
+        return skip::tool("simplesamlphp or xmlsec1");
     }
     let folder = tempfile::tempdir()?;
     let dir = folder.path();
@@ -73,8 +75,7 @@ async fn an_office_with_saml_logs_in_through_a_bridge() -> Result<()> {
         install.lines().find_map(|line| line.split_once("pip install ")).context("the page names packages")?.1;
     let packages: Vec<&str> = packages.split(' ').collect();
     let Some(python) = python_with(&dir.join("venv"), &packages)? else {
-        println!("SKIPPED: Python cannot make an environment here");
-        return Ok(());
+        return skip::tool("python3-venv");
     };
     let ca = dir.join("ca.pem");
     let authority = write_certificate(dir)?;

@@ -9,6 +9,8 @@ use anyhow::{Context, Result, ensure};
 use node_control::local::find_binary;
 use serde_json::Value;
 use tests::developer::python_with;
+use tests::machine::output;
+use tests::{retry, skip};
 
 /// Runs its arguments where no interface comes or goes: a browser gives up what it is loading then, and other tests make networks.
 const OWN_NETWORK: &str = r#"ip link set lo up && ip link add eth0 type veth peer name eth1 && ip addr add 192.0.2.1/24 dev eth0 &&
@@ -18,29 +20,15 @@ fn client() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../client")
 }
 
-/// Whether this machine has the program.
-fn is_here(program: &str) -> bool {
-    let version = Command::new(program).arg("--version").stdout(Stdio::null()).stderr(Stdio::null()).status();
-    version.is_ok_and(|status| status.success())
-}
-
-/// Runs a line of a README; what it said of its failures is in the error, or all it said.
-fn run(folder: &Path, program: impl AsRef<Path>, arguments: &[&str]) -> Result<()> {
-    let program = program.as_ref();
+/// Runs a line of a README, and returns what it printed. What it said of its failures is in the error, or all it said.
+fn run(command: &mut Command) -> Result<String> {
     let binary = find_binary().context("cargo build -p campanile")?;
-    let output = Command::new(program)
-        .args(arguments)
-        .current_dir(folder)
-        .env("CAMPANILE_BIN", binary)
-        .stdin(Stdio::null())
-        .output()
-        .with_context(|| format!("{} does not run", program.display()))?;
-    let said = [output.stdout, output.stderr].concat();
-    let said = String::from_utf8_lossy(&said);
+    let output =
+        command.env("CAMPANILE_BIN", binary).stdin(Stdio::null()).output().with_context(|| format!("{command:?}"))?;
+    let said = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
     let failures = failures(&said);
-    let why = if failures.is_empty() { &*said } else { &failures };
-    ensure!(output.status.success(), "{} {arguments:?}:\n{why}", program.display());
-    Ok(())
+    ensure!(output.status.success(), "{command:?}:\n{}", if failures.is_empty() { &said } else { &failures });
+    Ok(said)
 }
 
 /// What a program says of its tests that fail, in the middle of much else.
@@ -51,9 +39,23 @@ fn failures(said: &str) -> String {
     failed.flat_map(block).map(|line| format!("{line}\n")).collect()
 }
 
-/// The parts of `npm test`. Each is a test of its own here, so that a failure names it and only that part is repeated.
+/// Passes on what `node --test` has skipped. A reason that does not begin with `journey: ` or `machine: ` names a missing tool.
+fn announce_skips(said: &str) -> Result<()> {
+    for (test, reason) in said.lines().filter_map(|line| line.split_once(" - ")?.1.split_once(" # SKIP ")) {
+        match reason.split_once(": ") {
+            Some(("journey", part)) => skip::journey(&format!("{part} ({test})"))?,
+            Some(("machine", reason)) => skip::machine(format!("{reason} ({test})"))?,
+            _ => skip::tool(format!("{reason} ({test})"))?,
+        }
+    }
+    Ok(())
+}
+
+/// The parts of `npm test`. Each is a test of its own here, so that a failure names it and the parts run side by side.
 #[derive(Clone, Copy, PartialEq)]
 enum JavaScriptPart {
+    /// All that writes or reads the generated types and `dist`. No other part may, and its files run one after the other.
+    Packages,
     Client,
     ChatPage,
     Console,
@@ -63,7 +65,8 @@ enum JavaScriptPart {
 
 impl JavaScriptPart {
     fn of_file(file: &str) -> Self {
-        match file.split('/').collect::<Vec<_>>()[..] {
+        match file.trim_end_matches(".test.js").split('/').collect::<Vec<_>>()[..] {
+            [.., "package" | "apps" | "commonjs" | "guide" | "unread"] => Self::Packages,
             ["js", _, "page", ..] => Self::ChatPage,
             ["js", _, "console" | "identity", ..] => Self::Console,
             ["node", ..] => Self::Backends,
@@ -83,36 +86,53 @@ fn javascript_test_files(client: &Path) -> Result<Vec<String>> {
 }
 
 fn install_javascript_packages(client: &Path) -> Result<()> {
+    // The first part installs them, and the others wait for it.
+    let lock = File::open(client.join("package.json"))?;
+    lock.lock()?;
     let changed = |file: &str| fs::metadata(client.join(file)).and_then(|file| file.modified()).ok();
     // npm writes this file at the end of an installation.
     if changed("node_modules/.package-lock.json") < changed("package-lock.json") {
-        run(client, "npm", &["ci", "--no-audit", "--no-fund"])?;
+        retry::install(Command::new("npm").args(["ci", "--no-audit", "--no-fund"]).current_dir(client))?;
     }
     Ok(())
 }
 
-#[expect(clippy::print_stdout, reason = "tests that are skipped say so")]
+/// `node`, in a network of its own if this machine allows that.
+fn node() -> Command {
+    let in_own_network = |program: &str| {
+        let mut command = Command::new("unshare");
+        command.args(["--net", "sh", "-c", OWN_NETWORK, program]);
+        command
+    };
+    if output(&mut in_own_network("true")).is_ok() { in_own_network("node") } else { Command::new("node") }
+}
+
 fn test_javascript(part: JavaScriptPart) -> Result<()> {
-    if !is_here("npm") {
-        println!("SKIPPED JavaScript packages: there is no npm here");
+    if skip::without(&["npm"])? {
         return Ok(());
     }
     let client = client();
-    // The parts share the installed packages and the generated types, so they run one after the other.
-    let lock = File::open(client.join("package.json"))?;
-    lock.lock()?;
     install_javascript_packages(&client)?;
-    run(&client, "npm", &["run", "check"])?;
     let mut files = javascript_test_files(&client)?;
     files.retain(|file| JavaScriptPart::of_file(file) == part);
     ensure!(!files.is_empty(), "this part has no test files");
-    let mut test = vec!["--test", "--test-concurrency=2"];
-    test.extend(files.iter().map(String::as_str));
-    let has_network = Command::new("unshare").args(["--net", "sh", "-c", OWN_NETWORK, "true"]).output();
-    if has_network.is_ok_and(|done| done.status.success()) {
-        return run(&client, "unshare", &[&["--net", "sh", "-c", OWN_NETWORK, "node"][..], &test].concat());
+    let mut node = node();
+    node.args(["--test", "--test-reporter=tap"]).current_dir(&client);
+    let environment = tempfile::tempdir()?;
+    if part == JavaScriptPart::Packages {
+        run(Command::new("npm").args(["run", "check"]).current_dir(&client))?;
+        // The guide has a backend in Python.
+        node.envs(python_with(environment.path(), &["cryptography", "websockets"])?.map(|python| ("PYTHON", python)));
+        node.arg("--test-concurrency=1");
+    } else {
+        node.arg("--test-concurrency=2");
     }
-    run(&client, "node", &test)
+    announce_skips(&run(node.args(files))?)
+}
+
+#[test]
+fn javascript_passes_its_lints_and_its_packages_install() -> Result<()> {
+    test_javascript(JavaScriptPart::Packages)
 }
 
 #[test]
@@ -142,20 +162,19 @@ fn javascript_package_for_react_does_what_it_promises() -> Result<()> {
 
 #[test]
 fn the_python_package_does_what_it_promises() -> Result<()> {
-    if !is_here("python3") {
-        println!("SKIPPED Python package: there is no python3 here");
-        return Ok(());
-    }
     let python = client().join("python");
     let environment = tempfile::tempdir()?;
     let package = format!("{}[check]", python.display());
     if python_with(environment.path(), &["--editable", &package])?.is_none() {
-        println!("SKIPPED Python package: no environment can be made");
-        return Ok(());
+        return skip::tool("python3-venv");
     }
-    let tool = |name: &str| environment.path().join("bin").join(name);
-    run(&python, tool("ruff"), &["check"])?;
-    run(&python, tool("ruff"), &["format", "--check"])?;
-    run(&python, tool("mypy"), &[])?;
-    run(&python, tool("python"), &["-m", "unittest", "discover", "tests"])
+    let tool = |name: &str, arguments: &[&str]| {
+        run(Command::new(environment.path().join("bin").join(name)).args(arguments).current_dir(&python))
+    };
+    tool("ruff", &["check"])?;
+    tool("ruff", &["format", "--check"])?;
+    tool("mypy", &[])?;
+    let said = tool("python", &["-m", "unittest", "discover", "tests"])?;
+    ensure!(!said.contains("(skipped="), "these tests have all that they need, and skip nothing: {said}");
+    Ok(())
 }

@@ -205,7 +205,7 @@ fn percentiles(mut times: Vec<Duration>) -> String {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn the_first_page_of_very_many_messages_comes_soon() -> Result<()> {
+async fn searches_in_very_many_messages_find_their_hits_while_others_write() -> Result<()> {
     let stage = TestStage::start(3, sized(2, 16).min(16) as u16).await?;
     let office = Office::open(&stage).await?;
     let all = sized(1_000, 1_000_000);

@@ -12,6 +12,7 @@ use bench::run::subject::SystemUnderTest;
 use bench::run::summarize::summarize;
 use bench::spawn::SpawnOptions;
 use bench::workload::Shape;
+use tests::skip;
 
 const NODES: u16 = 5;
 const EVERY: Duration = Duration::from_secs(5);
@@ -28,9 +29,11 @@ fn failures() -> Kills {
 #[test]
 fn nodes_that_listen_to_one_that_fails_miss_nothing_and_hear_nothing_twice() -> Result<()> {
     let _place = crate::in_a_thread(crate::with_another());
-    if let Err(error) = NodeNetworks::new(1) {
-        println!("skipped: no network namespaces here: {error}");
+    if skip::without(&["ip"])? {
         return Ok(());
+    }
+    if let Err(error) = NodeNetworks::new(1) {
+        return skip::machine(error);
     }
     let options = SpawnOptions { nodes: NODES, shards: 8, tls: true };
     let mut subject = SystemUnderTest::spawn_apart(options, Progress::Silent)?;

@@ -18,7 +18,7 @@ use node_control::local::find_binary;
 use serde_json::Value;
 use tests::developer::repository;
 use tests::figures::figure;
-use tests::machine::{Machine, Network, manual_block, missing, output};
+use tests::machine::{Machine, Network, can_start, manual_block, output};
 use tests::{sized, until};
 
 use office::{Door, Office, PEOPLE};
@@ -77,8 +77,7 @@ async fn machine(network: &Network, number: u8) -> Result<Machine> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn nothing_is_lost_in_an_operators_year() -> Result<()> {
-    if let Some(missing) = missing(TOOLS) {
-        println!("SKIPPED: there is no {missing} here");
+    if !can_start(TOOLS)? {
         return Ok(());
     }
     let dir = tempfile::tempdir()?;

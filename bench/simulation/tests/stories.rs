@@ -120,7 +120,7 @@ fn planted_mistakes_are_found() {
 fn planted_mistakes_with_files_are_found() {
     // Most changes of the code change the stories, and a new search takes a quarter of an hour.
     if sized(0, RARE_SEEDS) == 0 {
-        return println!("SKIPPED rare planted bugs: `just journeys` searches for them");
+        return println!("SKIPPED (journey): planted-bugs");
     }
     // Few simulations have nodes that leave at the right moment for these bugs. So each search begins at a seed that found
     // its bug. Later changes may need another seed: the next ones are tried, too.

@@ -15,7 +15,7 @@ const [, commit] = /^commit=(\w+)$/m.exec(await readFile(join(root, "tests/scrip
 const archive = spawnSync("git", ["-C", root, "archive", commit, "client/js/package.json", "client/js/src"], {
   maxBuffer: 16 << 20,
 });
-const skip = noNode || (archive.status !== 0 && `this checkout lacks the commit ${commit}`);
+const skip = noNode || (archive.status !== 0 && `machine: this checkout lacks the commit ${commit}`);
 
 test("the released client follows threads, polls and broadcasts as plain messages", { skip }, async (t) => {
   const directory = await mkdtemp(join(tmpdir(), "campanile-released-"));

@@ -114,7 +114,7 @@ async function write(page, text) {
 /** How each language runs a file that says the token of carol. */
 const LANGUAGES = {
   js: { command: process.execPath, file: "chat.mjs", say: 'console.log(chatToken("carol"));' },
-  python: { command: "python3", file: "chat.py", say: 'print(chat_token("carol"))' },
+  python: { command: process.env.PYTHON ?? "python3", file: "chat.py", say: 'print(chat_token("carol"))' },
 };
 
 test("the service takes the tokens of the guide's backends", { skip }, async (t) => {

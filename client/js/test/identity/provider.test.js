@@ -241,7 +241,7 @@ test("staff log in on the command line, with the roles of their groups", { skip 
   assert.deepEqual(await office.run("logout", ...own), { ended: true });
 });
 
-const skipConsole = skip || noBrowser || (!isFullSize && "it is left to the full journeys");
+const skipConsole = skip || noBrowser || (!isFullSize && "journey: console");
 
 test("staff sign in to the console with a button, and out at the provider", { skip: skipConsole }, async (t) => {
   const browser = await launch();

@@ -419,7 +419,7 @@ test("two people chat, send files, and run a group", { skip }, async (t) => {
   assert.deepEqual([...alice.problems, ...bob.problems], []);
 });
 
-const measured = { skip: skip || (!isFullSize && "JOURNEY_SCALE=10 measures it") };
+const measured = { skip: skip || (!isFullSize && "journey: chat-page") };
 
 test("figure: the first paint on slow 3G", measured, async (t) => {
   const page = await newPage(browser);

@@ -1,7 +1,7 @@
 // What the chat page draws, with sample data instead of a service.
 
 import assert from "node:assert/strict";
-import { statSync } from "node:fs";
+import { writeFileSync } from "node:fs";
 import { after, afterEach, before, test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { launch, noBrowser as skip } from "../chromium.js";
@@ -401,19 +401,18 @@ test("a thread beside its conversation, and in its place on a phone", { skip }, 
   looksOfThreads(browser, server.url),
 );
 
-test("the picture of the README", {
-  skip: skip || (process.env.GOLDEN !== "write" && "GOLDEN=write makes it"),
-}, async () => {
+test("the picture of the README is small (GOLDEN=write writes it anew)", { skip }, async () => {
   const { page } = await enter(browser, { url: server.url, context: { viewport: { width: 1000, height: 620 } } });
   await row(page, "Bell ringers").click();
   await row(page, "Bell ringers").locator(".badge").first().waitFor({ state: "detached" });
   await page.mouse.move(800, 545);
   const path = fileURLToPath(new URL("../../../../docs/chat.png", import.meta.url));
   const { default: sharp } = await import("sharp");
-  await sharp(await page.screenshot())
+  const picture = await sharp(await page.screenshot())
     .png({ palette: true })
-    .toFile(path);
-  assert.ok(statSync(path).size < 80_000);
+    .toBuffer();
+  assert.ok(picture.length < 80_000);
+  if (process.env.GOLDEN === "write") writeFileSync(path, picture);
 });
 
 test("everybody can use it", { skip }, async () => {

@@ -344,7 +344,7 @@ mod tests {
             Some((path, text.trim().rsplit(' ').next()?.parse::<AgeRecipient>().unwrap()))
         };
         let (Some((ann, to_ann)), Some((ben, to_ben)), Some((eve, _))) = (made("ann"), made("ben"), made("eve")) else {
-            return println!("SKIPPED: sealed files were not opened, `age` does not run");
+            return println!("SKIPPED (tool): age");
         };
         for length in [0, 1, CHUNK - 1, CHUNK, CHUNK + 1, 3 * CHUNK + 7] {
             let plain: Vec<u8> = (0..length).map(|n| (n / 251) as u8).collect();

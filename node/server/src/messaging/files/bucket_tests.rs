@@ -33,7 +33,7 @@ impl Store {
     /// Returns `None` if SeaweedFS is not installed.
     fn start() -> Option<Self> {
         if Command::new("weed").arg("version").output().is_err() {
-            println!("skipped: there is no `weed` here, a store to try buckets with (SeaweedFS, of conda-forge)");
+            println!("SKIPPED (tool): weed");
             return None;
         }
         let dir = tempfile::tempdir().unwrap();
