@@ -1,9 +1,17 @@
 # `just verify` never writes, `just fix` does. Plain cargo commands, for those without just.
 
-# Everything that CI runs, on this machine: formatting, lints, links in comments, and tests.
-verify:
+# What CI checks, on this machine and incrementally: formatting, lints, links in comments, and tests.
+verify: lint
+    tests/run --no-install
+
+# The same without the tests. It generates no code, and leaves the build of the program and the tests as it is.
+lint:
     cargo fmt --all --check
-    RUSTC_WORKSPACE_WRAPPER="$PWD/.ci/rustc" CLIPPY_ARGS=-Dwarnings cargo nextest run --workspace
+    RUSTC_WORKSPACE_WRAPPER="$PWD/.ci/rustc" cargo check --workspace --lib --bins --tests --examples
+
+# The tests of one package, and those of the source text.
+quick CRATE:
+    cargo nextest run --package {{CRATE}} --package tidy --package shared-features
 
 # Formats, and applies what clippy is sure of.
 fix:
@@ -12,24 +20,11 @@ fix:
 
 # All tests, or those whose name contains FILTER.
 test FILTER="":
-    cargo nextest run --workspace {{FILTER}}
+    tests/run --no-install {{FILTER}}
 
-# Journeys and measurements with ten times as much of everything, then a table of their figures.
-journeys:
-    #!/usr/bin/env bash
-    # They are the tests whose files ask for a scale.
-    modules=$(grep -lE '\b(scale|sized|sample)\(' tests/tests/*.rs | xargs -n 1 basename -s .rs | paste -sd '|')
-    # Upgrades begin with the real last release.
-    CAMPANILE_RELEASED=$(tests/scripts/last-release) || exit
-    export CAMPANILE_RELEASED JOURNEY_SCALE=10 JOURNEY_FIGURES="$PWD/target/figures.md"
-    mkdir -p target && printf '| figure | value |\n|---|---|\n' > "$JOURNEY_FIGURES"
-    # In other packages: flipped bits, power cuts, simulations, weeks of logins, the packages for JavaScript, and large evidence.
-    others="package(storage) | package(simulation) | package(bench) & test(/^corpus::/) | test(/^sdks::javascript/)"
-    others="$others | package(node) & test(the_cost_of_a_package)"
-    cargo nextest run --workspace --test-threads 1 -E "package(tests) & test(/(^|::)($modules)::/) | $others"
-    ended=$?
-    cat "$JOURNEY_FIGURES"
-    exit $ended
+# One part of the tests at ten times the size, with its figures. Without PART, it lists the parts.
+journeys PART="":
+    tests/journeys {{PART}}
 
 # Mangled input for all parsers, and the property tests, with new seeds, for about MINUTES. It stops at the first failure, which prints its seed.
 fuzz MINUTES="10":
@@ -38,7 +33,7 @@ fuzz MINUTES="10":
     # A filter chooses the tests: `--lib` would also compile those of the simulated crates, which cannot be built.
     tests='(kind(lib) | kind(bin)) & test(mangled) | binary(model) | package(storage) & test(/^model::/)'
     # The other property tests are among the unit tests of these packages.
-    tests="$tests | kind(lib) & (package(storage) | package(cluster) | package(security) | package(node))"
+    tests="$tests | kind(lib) & (package(storage) | package(cluster) | package(security) | package(node*))"
     cargo nextest run --workspace --no-run
     export CAMPANILE_CASES="${CAMPANILE_CASES:-200000}"
     end=$((SECONDS + 60 * {{MINUTES}}))

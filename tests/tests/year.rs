@@ -1,7 +1,8 @@
 //! An operator's year with the Debian package, on four machines, by the commands of the manual. Needs root, systemd and the programs in
 //! [`TOOLS`]; without them it says that it was skipped.
 //!
-//! The year begins with the last release if `CAMPANILE_RELEASED` names a directory with its package, as under `just journeys`.
+//! The year begins with the last release if `CAMPANILE_RELEASED` names a directory with its package, as under
+//! `just journeys operations`.
 
 mod containers;
 mod office;

@@ -251,7 +251,7 @@ fn nothing_is_left_over() {
     let places = [["/wor", "k/"], ["/ro", "ot/"], ["/ho", "me/"], ["/t", "mp/"], ["index.", "crates.io"]];
     let places = places.map(|halves| halves.concat());
     let mut findings = Vec::new();
-    let text_ends = [".rs", ".toml", ".md", ".html", ".js", ".css", ".json", "justfile", ".ci/run", ".txt"];
+    let text_ends = [".rs", ".toml", ".md", ".html", ".js", ".css", ".json", "justfile", "/run", "/journeys", ".txt"];
     for path in files(&workspace()) {
         // Chat logs and golden files are what people and programs wrote.
         if path.contains("/data/") || path.contains("/golden/") || !text_ends.iter().any(|end| path.ends_with(end)) {
