@@ -6,9 +6,8 @@ use anyhow::{Result, ensure};
 use bench::crowds;
 use bench::progress::Progress;
 use bench::spawn::{SpawnOptions, Spawned};
-use tests::retry;
+use tests::{retry, sized};
 
-const MEMBERS: [usize; 2] = [10, 2_000];
 const SENDS: u32 = 100;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -20,7 +19,7 @@ async fn what_a_send_costs_does_not_depend_on_the_members() -> Result<()> {
 /// Returns the figures if a send writes more into the large community.
 async fn measure() -> Result<Option<String>> {
     let cluster = Spawned::start(SpawnOptions { nodes: 3, shards: 4, tls: true }).await?;
-    let mut measured = crowds::run(&cluster, &MEMBERS, SENDS, Progress::Silent).await?;
+    let mut measured = crowds::run(&cluster, &[10, sized(500, 2_000)], SENDS, Progress::Silent).await?;
     // How soon pages come is for the harness to judge, on a machine that does nothing else.
     measured.iter_mut().for_each(|crowd| crowd.page_p50_ms = 0.0);
     cluster.stop(false).await;
