@@ -40,9 +40,9 @@ fn write_folder(folder: &Path, lines: impl IntoIterator<Item = Value>) -> Result
     Ok(file.flush()?)
 }
 
-fn spawn_import(stage: &TestStage, folder: &Path) -> Result<Child> {
+fn spawn_import(stage: &TestStage, folder: &Path, options: &[&str]) -> Result<Child> {
     let mut command = Command::new(find_binary().context("cargo build -p campanile")?);
-    command.args(["import", "run", "--json", "--config", &stage.config_file(1)]).arg(folder);
+    command.args(["import", "run", "--json", "--config", &stage.config_file(1)]).arg(folder).args(options);
     Ok(command.stdin(Stdio::null()).stdout(Stdio::piped()).spawn()?)
 }
 
@@ -138,11 +138,15 @@ async fn import_with_kills(stage: &mut TestStage, team: &OldTeam) -> Result<()> 
         until(&format!("the channel has {seq} events"), has_it).await
     };
     let third = team.messages / 3;
-    let mut first = spawn_import(stage, &team.folder)?;
+    let mut first = spawn_import(stage, &team.folder, &[])?;
     reaches(1 + seed % third).await?;
     first.kill()?;
     first.wait()?;
-    let second = spawn_import(stage, &team.folder)?;
+    // A command that has not reached its node yet gives up at once. It begins its list of people when it has.
+    let lists = tempfile::tempdir()?;
+    let people = lists.path().join("people.csv");
+    let second = spawn_import(stage, &team.folder, &["--people", people.to_str().context("a path")?])?;
+    until("the second command has connected", async || Ok(lists.path().read_dir()?.next().is_some())).await?;
     reaches(third + seed / 7 % third).await?;
     stage.cluster.kill(1)?;
     stage.cluster.start(1)?;
@@ -263,7 +267,7 @@ async fn history_moves_in_once_and_quietly_and_what_was_removed_stays_away() -> 
         Ok(texts(&messages(&mut bob, TALK).await?) == ["live word", "recent word"])
     })
     .await?;
-    let again = report_of(spawn_import(&stage, &team.folder)?).await?;
+    let again = report_of(spawn_import(&stage, &team.folder, &[])?).await?;
     ensure!(again["added"]["messages"] == 0, "{again}");
     Ok(())
 }
@@ -329,7 +333,7 @@ async fn a_million_messages_move_in_while_people_chat() -> Result<()> {
     let before = chat_latency(&alice, |sent| sent >= sized(5, 300)).await?;
 
     let started = Instant::now();
-    let import = spawn_import(&stage, &folder)?;
+    let import = spawn_import(&stage, &folder, &[])?;
     let node = WatchedProcess { name: "node".to_owned(), pid: stage.cluster.pid(1).context("the node runs")? };
     let command = WatchedProcess { name: "command".to_owned(), pid: import.id() };
     let took = Cell::new(None);
