@@ -185,7 +185,7 @@ fn refuse(reason: Refusal) -> LoginVerdict {
 }
 
 /// The identity that the credentials claim, for the record of a failed attempt. It proves nothing.
-pub fn claimed_identity(credentials: &Credentials) -> Option<Identity> {
+pub(crate) fn claimed_identity(credentials: &Credentials) -> Option<Identity> {
     match credentials {
         Credentials::Password { app, user, .. }
         | Credentials::Stay { app, user, .. }

@@ -28,7 +28,7 @@ pub fn new_verifier() -> Result<String, getrandom::Error> {
 
 /// Seals what browsers carry from one node to another.
 #[derive(Clone)]
-pub struct TicketSealer(pub(crate) WordSealer);
+pub struct TicketSealer(pub WordSealer);
 
 impl TicketSealer {
     pub fn seal(&self, purpose: &str, content: &impl Serialize) -> String {

@@ -19,3 +19,16 @@ pub fn read(text: &str) -> Result<Address, String> {
 pub fn is_valid(text: &str) -> bool {
     read(text).is_ok()
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_address_is_one_and_plainly_written() {
+        assert_eq!(read("alice@example.org").unwrap().to_string(), "alice@example.org");
+        for wrong in ["alice", "\"alice b\"@example.org", &format!("{}@example.org", "a".repeat(300))] {
+            assert!(read(wrong).is_err(), "{wrong}");
+        }
+    }
+}

@@ -23,7 +23,7 @@ pub struct Claim {
     pub feature: String,
     /// Test functions that would fail if it were not kept.
     pub tests: Vec<String>,
-    probe: ClaimProbe,
+    pub probe: ClaimProbe,
 }
 
 /// The result of checking a promise.

@@ -93,7 +93,7 @@ fn parse_readers(readers: &[String]) -> Result<Vec<AgeRecipient>, OperatorRefusa
 }
 
 impl DisclosureRequest {
-    fn check(&self) -> Result<Vec<AgeRecipient>, OperatorRefusal> {
+    pub fn check(&self) -> Result<Vec<AgeRecipient>, OperatorRefusal> {
         if self.parts.is_empty() || self.reason.trim().is_empty() || self.case.trim().is_empty() {
             return Err(OperatorRefusal::invalid("parts, reason and case are required"));
         }
@@ -145,7 +145,7 @@ pub struct ErasedQuery {
 }
 
 impl ExportRequest {
-    fn check(&self) -> Result<Vec<AgeRecipient>, OperatorRefusal> {
+    pub fn check(&self) -> Result<Vec<AgeRecipient>, OperatorRefusal> {
         if self.reason.trim().is_empty() || self.readers.is_empty() {
             return Err(OperatorRefusal::invalid("an export needs a reason, and the key of a reader"));
         }

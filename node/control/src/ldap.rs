@@ -5,6 +5,7 @@ use chat::provider::RoleRule;
 use chat::staff::StaffRole;
 use node_base::operator_error::OperatorRefusal;
 use rustls_pki_types::CertificateDer;
+use rustls_pki_types::pem::PemObject;
 use serde::{Deserialize, Serialize};
 use zeroize::Zeroizing;
 
@@ -170,7 +171,7 @@ impl LdapSyncResult {
         }
     }
 
-    fn warning(self) -> Option<String> {
+    pub fn warning(self) -> Option<String> {
         let held = || format!("{} people are missing and stay enabled: see campanile ldap sync", self.held);
         (self.held > 0).then(held).or(self.problem)
     }

@@ -70,8 +70,8 @@ pub fn free_bytes(dir: &Path) -> io::Result<u64> {
 #[derive(Debug, thiserror::Error)]
 #[error("{} has {} MiB free, opening it needs {}", dir.display(), free_bytes >> 20, DISK_OPEN_BYTES >> 20)]
 pub struct NoDiskSpace {
-    dir: PathBuf,
-    free_bytes: u64,
+    pub dir: PathBuf,
+    pub free_bytes: u64,
 }
 
 #[cfg(test)]

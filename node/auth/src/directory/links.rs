@@ -15,9 +15,6 @@ use storage::{StorageError, TextKind, Texts};
 use super::core::{KnownPerson, OutsideIdentity};
 use super::{Directory, DirectoryError, directory_command};
 
-/// The text of the error `managed_by_directory`.
-pub const MANAGED_MESSAGE: &str = "the organization's directory manages this: change it there";
-
 /// The link in the form that clients receive.
 pub fn describe_link(link: &LinkedAccount) -> AccountDirectory {
     let parts = [

@@ -27,9 +27,7 @@ use node_base::fresh_read::read_fresh;
 use storage::{StorageError, TextKind, Texts};
 
 pub use self::core::{KnownPerson, OutsideIdentity};
-pub use links::{
-    MANAGED_MESSAGE, check_profile_change, describe_link, forget_erased, is_staff_let_in, link_staff_login,
-};
+pub use links::{check_profile_change, describe_link, forget_erased, is_staff_let_in, link_staff_login};
 pub use provisioning::ProvisionedPerson;
 
 /// How often a change is tried while other requests change the same person or group.

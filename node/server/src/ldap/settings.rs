@@ -4,7 +4,6 @@ use chat::limits;
 use chat::provider::{ProviderOwner, RoleRule};
 use chat::staff::StaffRole;
 use node_control::ldap::{LdapAttributes, LdapSettings};
-use rustls_pki_types::pem::PemObject;
 
 use super::wire::{LdapAddress, filter};
 

@@ -86,7 +86,7 @@ impl Resolve for PublicResolver {
         Box::pin(async move {
             let addresses: Vec<SocketAddr> = tokio::net::lookup_host((name.as_str(), 0)).await?.collect();
             if must_be_public
-                && !addresses.iter().all(|address| node_base::net::outbound::guard::is_public_address(address.ip()))
+                && !addresses.iter().all(|address| node_base::net::outbound::is_public_address(address.ip()))
             {
                 return Err(format!("{name} has a private address; --file-host {name} allows it").into());
             }

@@ -1,13 +1,11 @@
 //! User ids from mail addresses and names. The same text always gives the same id, so that an import can be repeated.
 
-use super::fold;
-
 /// "Anna Schmidt" and the address "Anna.Schmidt@example.org" both become "anna.schmidt". `None` if no letter and no digit is
 /// left.
 pub(super) fn from_text(text: &str) -> Option<String> {
     let before_at = text.split_once('@').map_or(text, |(local, _)| local);
     let mut id = String::new();
-    for c in fold::ascii(before_at).chars() {
+    for c in node_base::fold::ascii(before_at).chars() {
         match c {
             'a'..='z' | '0'..='9' | '-' | '_' | '+' => id.push(c),
             // O'Brien is obrien.

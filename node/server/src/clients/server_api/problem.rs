@@ -12,7 +12,6 @@ use chat::limits;
 use chat::wire::WireError;
 use cluster::ProposeError;
 use cluster::outcome::code_of;
-use node_auth::directory::MANAGED_MESSAGE;
 use node_base::net::http::CHALLENGE;
 use serde::Serialize;
 use utoipa::openapi::{RefOr, Response, ResponseBuilder};

@@ -36,7 +36,7 @@ pub(super) fn seal_profile(call: &ApiCall, user: &UserId, profile: Profile) -> R
 /// Seals a mail address. Errors name the request's `field` with it.
 pub(super) fn seal_address(call: &ApiCall, user: &UserId, field: &str, text: &str) -> Result<SealedText, ApiProblem> {
     let invalid = |reason: String| ApiProblem::new(ErrorCode::InvalidField, reason.replacen("address", field, 1));
-    let address = address::read(text).map_err(invalid)?;
+    let address = node_base::mail_address::read(text).map_err(invalid)?;
     address::seal(&call.services().texts, &call.app, user, &address).map_err(|_| ErrorCode::UserErased.into())
 }
 

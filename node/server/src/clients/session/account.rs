@@ -67,7 +67,8 @@ impl SessionReader {
             return Err(ErrorCode::Forbidden);
         }
         let Identity { app, user } = &*self.caller;
-        let address = text.map(|text| address::read(&text)).transpose().map_err(|_| ErrorCode::InvalidField)?;
+        let address =
+            text.map(|text| node_base::mail_address::read(&text)).transpose().map_err(|_| ErrorCode::InvalidField)?;
         let seal = |address| address::seal(&self.services.texts, app, user, &address);
         let address = address.map(seal).transpose().map_err(|_| ErrorCode::UserErased)?;
         submit_command(self.services.clone(), self.caller.clone(), UserCommand::SetMailAddress { address }).await

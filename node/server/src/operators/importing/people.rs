@@ -136,7 +136,7 @@ impl ImportService {
         let name = profile_name(&person.profile.name, NamedBy::App).unwrap_or_default();
         let profile = Profile { name, ..person.profile.clone() };
         let profile = profile.try_map(|name, text| texts.seal(app, user, TextKind::Profile(name), &text));
-        let mail_address = person.email.as_deref().and_then(|text| address::read(text).ok());
+        let mail_address = person.email.as_deref().and_then(|text| node_base::mail_address::read(text).ok());
         let mail_address = mail_address.map(|valid| address::seal(&texts, app, user, &valid)).transpose();
         let (Ok(profile), Ok(mail_address)) = (profile, mail_address) else { return Ok(PersonFate::Erased) };
         match registration::claim_existing(&self.cluster, app, user).await {

@@ -15,17 +15,3 @@ pub(crate) fn seal(texts: &Texts, app: &AppId, user: &UserId, address: &Address)
 pub(super) fn open(texts: &Texts, app: &AppId, user: &UserId, sealed: &SealedText) -> Option<Address> {
     texts.open(app, user, TextKind::MailAddress, sealed).parse().ok()
 }
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use node_base::mail_address::read;
-
-    #[test]
-    fn an_address_is_one_and_plainly_written() {
-        assert_eq!(read("alice@example.org").unwrap().to_string(), "alice@example.org");
-        for wrong in ["alice", "\"alice b\"@example.org", &format!("{}@example.org", "a".repeat(300))] {
-            assert!(read(wrong).is_err(), "{wrong}");
-        }
-    }
-}

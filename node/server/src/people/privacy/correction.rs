@@ -8,7 +8,7 @@ use chat::privacy::{RequestState, Right};
 use chat::state::query;
 use chat::user::{ItemKey, ItemValue, Profile, check_profile};
 use node_auth::Identity;
-use node_auth::directory::{MANAGED_MESSAGE, check_profile_change};
+use node_auth::directory::check_profile_change;
 use node_base::names::{NamedBy, profile_name};
 use node_control::privacy::Correction;
 use serde::{Deserialize, Serialize};
@@ -42,7 +42,7 @@ pub(crate) enum CorrectionError {
 impl From<ErrorCode> for CorrectionError {
     fn from(code: ErrorCode) -> Self {
         match code {
-            ErrorCode::ManagedByDirectory => Self::Invalid(MANAGED_MESSAGE.to_owned()),
+            ErrorCode::ManagedByDirectory => Self::Invalid(ErrorCode::ManagedByDirectory.message().to_owned()),
             code => Self::Refused(code),
         }
     }
@@ -92,8 +92,9 @@ impl PrivacyService {
         }
         let Correction { name, mail_address, .. } = correction;
         // Everything is checked before anything is changed.
-        let address =
-            mail_address.as_ref().map(|text| if text.is_empty() { Ok(None) } else { address::read(text).map(Some) });
+        let address = mail_address
+            .as_ref()
+            .map(|text| if text.is_empty() { Ok(None) } else { node_base::mail_address::read(text).map(Some) });
         let address = address.transpose().map_err(CorrectionError::Invalid)?;
         let Identity { app, user } = identity;
         if let Some(name) = name.filter(|name| *name != before.name) {

@@ -5,7 +5,7 @@ use actix_web::http::header::HeaderValue;
 use chat::errors::{CloseCode, ErrorCode};
 use cluster::{ClockStatus, ClusterStatus, Integrity, PeerStatus, ScrubProgress, ShardStatus};
 use node_control::backups::BackupPart;
-use node_control::status::StorageStatus;
+use node_control::status::{StorageStatus, metrics_token};
 
 use super::*;
 use crate::golden::is_page;

@@ -93,7 +93,6 @@ mod tests {
     use std::collections::BTreeSet;
 
     use super::*;
-    use crate::people::privacy::claims;
 
     /// The names that `campanile policy evidence` uses.
     const FILES: [&str; 9] =
@@ -108,8 +107,9 @@ mod tests {
                 assert!(!about.is_empty() && !adds.is_empty(), "{file} {id}");
                 assert!(!does.is_empty() || proofs.is_empty(), "{file} {id}: a control without a measure has no proof");
                 for word in proofs.split_whitespace() {
-                    let known =
-                        word == ALL || FILES.contains(&word) || claims::shipped().iter().any(|it| it.id == word);
+                    let known = word == ALL
+                        || FILES.contains(&word)
+                        || node_control::claims::shipped().iter().any(|it| it.id == word);
                     assert!(known, "{file} {id}: {word}");
                 }
             }
