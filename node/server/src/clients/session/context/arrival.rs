@@ -155,7 +155,8 @@ impl TaskInput {
         let SessionReader { services, device, .. } = &self.reader;
         let auth = credentials::find_account(services, auth.clone()).await.map_err(|(code, _)| code)?;
         let is_known = credentials::is_known(services, (&auth, device)).await;
-        let Some(context) = self.session.upgrade() else { return Ok(()) };
+        // Or closing the connection at once would get an attempt past the limit.
+        let context = self.session.upgrade().ok_or(chat::errors::ErrorCode::NotLoggedIn)?;
         let proven = || context.login_challenge.verify(proof.as_deref());
         let checked = credentials::check_attempt(services, context.connection.client.ip, &auth, is_known, proven);
         checked.map_err(|refusal| match refusal {
