@@ -141,8 +141,10 @@ pub struct Server {
     /// Runs a node until it has to stop.
     pub run: fn(NodeConfig, FailureHook) -> anyhow::Result<()>,
     /// Tries the services that a configuration names.
-    pub try_settings: fn(&NodeConfig) -> LocalBoxFuture<'_, Result<Vec<TriedService>, String>>,
+    pub try_settings: fn(&NodeConfig) -> LocalBoxFuture<'_, TriedServices>,
 }
+
+type TriedServices = Result<Vec<TriedService>, String>;
 
 /// Runs the command in `arguments`, which begin with the program's name, and returns the exit code.
 pub fn run(arguments: impl IntoIterator<Item = OsString>, server: Server) -> ExitCode {

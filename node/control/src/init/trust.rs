@@ -52,7 +52,7 @@ impl AuthorityBundle {
         Self(self.0[..1].to_vec())
     }
 
-    pub fn len(&self) -> usize {
+    pub(crate) fn len(&self) -> usize {
         self.0.len()
     }
 
