@@ -8,7 +8,7 @@ use chat::staff::StaffRole;
 use node_base::operator_error::OperatorRefusal;
 use node_control::disclosures::{DisclosureInfo, DisclosureRequest, NewDisclosure};
 
-use super::acts::record_data_read;
+use super::audit_records::record_data_read;
 use super::names::{user_name, with_names};
 use super::node_parts::NodeParts;
 use super::server::{AdminShared, refusal_response, respond};

@@ -4,7 +4,7 @@ use actix_web::{HttpRequest, HttpResponse, web};
 use chat::staff::StaffRole;
 use node_control::disclosures::{ErasedQuery, NewExport};
 
-use super::acts::record_data_read;
+use super::audit_records::record_data_read;
 use super::disclosures::person_name;
 use super::server::{AdminShared, refusal_response, respond};
 use super::staff::AdminCaller;

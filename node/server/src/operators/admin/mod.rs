@@ -1,8 +1,8 @@
 //! The admin listener: health, status and user administration for operators, and the client for it.
 
-mod acts;
 mod app_people;
 mod apps;
+mod audit_records;
 mod case_files;
 mod console;
 mod containments;
@@ -36,7 +36,7 @@ mod webhooks;
 
 pub use crate::operators::backup_source::BackupService;
 #[cfg(test)]
-pub(crate) use acts::verb;
+pub(crate) use audit_records::verb;
 pub use incidents::IncidentService;
 pub use node_parts::NodeParts;
 #[cfg(test)]

@@ -14,7 +14,7 @@ use serde::Deserialize;
 use serde_json::json;
 use zeroize::Zeroizing;
 
-use super::acts::record_requests;
+use super::audit_records::record_requests;
 use super::node_parts::NodeParts;
 use super::server::respond;
 use super::staff::routes::{ROOT, Routes};

@@ -13,7 +13,7 @@ use parking_lot::Mutex;
 use security::record::{Administration, AdministrationResult};
 use serde::Deserialize;
 
-use super::acts::record_data_read;
+use super::audit_records::record_data_read;
 use super::server::{AdminShared, respond};
 use super::staff::{AdminCaller, require_person};
 use crate::people::privacy::readers::describe_people;

@@ -30,8 +30,8 @@ use tokio::net::TcpStream;
 use tokio::sync::mpsc;
 use uuid::Uuid;
 
-use super::acts::{RefusalCode, record_requests};
 use super::apps;
+use super::audit_records::{RefusalCode, record_requests};
 use super::console::ConsoleSessions;
 use super::containments;
 use super::history::FigureHistory;

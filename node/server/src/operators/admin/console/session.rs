@@ -18,7 +18,7 @@ use parking_lot::Mutex;
 use serde::Deserialize;
 use zeroize::Zeroizing;
 
-use crate::operators::admin::acts::record_read;
+use crate::operators::admin::audit_records::record_read;
 use crate::operators::admin::server::{AdminShared, refusal_response};
 use crate::operators::admin::staff::{StaffService, factor_response, identify_caller, refuse_token};
 

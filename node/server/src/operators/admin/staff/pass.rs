@@ -18,7 +18,7 @@ use super::refused::record_refusal;
 use super::secret::PREFIX;
 use super::{AdminCaller, StaffService};
 use crate::clients::server_api::status_of;
-use crate::operators::admin::acts::RefusalCode;
+use crate::operators::admin::audit_records::RefusalCode;
 use crate::operators::admin::server::AdminShared;
 
 const SEPARATOR: char = '~';

@@ -15,7 +15,7 @@ use node_control::staff::{BeginProviderLogin, CreatedStaff, EndedProviderLogin, 
 use super::pass::split_pass;
 use super::secret::StaffToken;
 use super::{AdminCaller, StaffService};
-use crate::operators::admin::acts::record_read;
+use crate::operators::admin::audit_records::record_read;
 use crate::operators::admin::console::session_token;
 use crate::operators::admin::providers::console_host;
 use crate::operators::admin::server::{AdminShared, respond};
