@@ -11,7 +11,7 @@ use chat::ids::UserId;
 use chat::wire::Target as To;
 use node_control::client::AdminClient;
 use node_control::erasure_certificate::verify;
-use node_control::privacy::{ErasureInfo, ErasureStage};
+use node_control::privacy::ErasureStage;
 use serde::Serialize;
 use serde_json::Value;
 
@@ -61,8 +61,7 @@ pub(super) async fn run(target: &ClusterAccess, backends: &[AdminClient], users:
         let (client, mut events) = Client::connect(options).await?;
         client.send_text(To::User(names[users].clone()), "I am off").await?;
         let begun = Instant::now();
-        let erasure = format!("/v1/privacy/erasures/{}/{name}", target.app);
-        target.admins[(number + 1) % target.admins.len()].post::<ErasureInfo>(&erasure, &()).await?;
+        target.admins[(number + 1) % target.admins.len()].erase_user(&target.app, name).await?;
         let closed = async { while !matches!(events.next().await, None | Some(ClientEvent::Closed { .. })) {} };
         tokio::time::timeout(TIMEOUT, closed).await.context("the session was not closed")?;
         for node in 0..target.urls.len() {
@@ -73,7 +72,7 @@ pub(super) async fn run(target: &ClusterAccess, backends: &[AdminClient], users:
         }
         stopped.record(begun.elapsed());
         loop {
-            let info: ErasureInfo = admin.get(&erasure).await?;
+            let info = admin.erasure(&target.app, name).await?;
             let certified = match &info.certificate {
                 Some(text) if info.stage == ErasureStage::Erased => verify(text, &service)?.pending.is_empty(),
                 _ => false,

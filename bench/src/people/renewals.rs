@@ -4,7 +4,6 @@ use std::fmt::{Display, Formatter};
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, ensure};
-use node_control::keys::{KeysStatus, Renewal};
 use serde::Serialize;
 
 use super::sizes::{POLL_INTERVAL, PeopleSizes};
@@ -46,9 +45,9 @@ pub(super) async fn run(target: &ClusterAccess, sizes: PeopleSizes) -> Result<Re
     let mut slowest = Duration::ZERO;
     for _ in 0..renewals {
         let begun = Instant::now();
-        let made: Renewal = admin.post("/v1/keys/rotate", &()).await?;
+        let made = admin.rotate_keys().await?;
         loop {
-            let status: KeysStatus = admin.get("/v1/keys").await?;
+            let status = admin.keys_status().await?;
             if status.nodes.iter().all(|node| node.generation == Some(made.generation))
                 && status.generation == made.generation
             {

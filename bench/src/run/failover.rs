@@ -143,7 +143,7 @@ impl<'a> FailoverRun<'a> {
     }
 
     /// A node's response, if it arrives soon. The load continues meanwhile and must be monitored.
-    fn within<T>(&self, answer: impl Future<Output = T>) -> Option<T> {
+    fn within<T>(&self, answer: impl IntoFuture<Output = T>) -> Option<T> {
         self.runtime.block_on(async { tokio::time::timeout(ANSWER_WITHIN, answer).await.ok() })
     }
 

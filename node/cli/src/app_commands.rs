@@ -10,7 +10,7 @@ use super::cluster_status::bytes;
 use super::output::table;
 use super::{Code, CommandFailure, Exit, read_text_file};
 use node_base::app_key::{self, StoredKey};
-use node_control::apps::{AddApiKey, AddScimKey, AppInfo, CreatedApiKey, NewApp, NewTokenKey};
+use node_control::apps::{AddApiKey, AddScimKey, AppInfo, NamedClient, NewApp, NewTokenKey};
 
 pub(super) async fn run(command: AppSubcommand) -> Result<(), CommandFailure> {
     match command {
@@ -19,7 +19,7 @@ pub(super) async fn run(command: AppSubcommand) -> Result<(), CommandFailure> {
             show(&at, at.client()?.call(&NewApp { app, name }).await)
         }
         AppSubcommand::List { at } => {
-            let apps: Vec<AppInfo> = at.client()?.get("/v1/apps").await?;
+            let apps = at.client()?.list_apps().await?;
             at.print(&apps, || format!("{}\nnext: campanile app show --help", overview(&apps)))
         }
         AppSubcommand::Show { at, app } => show(&at, at.client()?.app(&app).await),
@@ -27,13 +27,13 @@ pub(super) async fn run(command: AppSubcommand) -> Result<(), CommandFailure> {
         AppSubcommand::Key(command) => token_key(command).await,
         AppSubcommand::ApiKey(command) => api_key(command).await,
         AppSubcommand::Client(AppClientCommand::Add { at, app, client }) => {
-            show(&at, at.client()?.add_client(&app, client).await)
+            show(&at, at.client()?.add_client(&app, &NamedClient { client }).await)
         }
         AppSubcommand::Client(AppClientCommand::Remove { at, app, client }) => {
-            show(&at, at.client()?.remove_client(&app, client).await)
+            show(&at, at.client()?.remove_client(&app, &NamedClient { client }).await)
         }
-        AppSubcommand::Freeze { at, app } => show(&at, at.client()?.post(&format!("/v1/apps/{app}/freeze"), &()).await),
-        AppSubcommand::Thaw { at, app } => show(&at, at.client()?.delete(&format!("/v1/apps/{app}/freeze")).await),
+        AppSubcommand::Freeze { at, app } => show(&at, at.client()?.freeze_app(&app).await),
+        AppSubcommand::Thaw { at, app } => show(&at, at.client()?.thaw_app(&app).await),
     }
 }
 
@@ -51,11 +51,9 @@ async fn token_key(command: AppKeyCommand) -> Result<(), CommandFailure> {
                     })?
                 }
             };
-            show(&at, at.client()?.patient().post(&format!("/v1/apps/{app}/keys"), &NewTokenKey { id: key, pem }).await)
+            show(&at, at.client()?.patient().add_token_key(&app, &NewTokenKey { id: key, pem }).await)
         }
-        AppKeyCommand::Remove { at, app, key } => {
-            show(&at, at.client()?.delete(&format!("/v1/apps/{app}/keys/{key}")).await)
-        }
+        AppKeyCommand::Remove { at, app, key } => show(&at, at.client()?.remove_token_key(&app, &key).await),
     }
 }
 
@@ -63,7 +61,7 @@ async fn api_key(command: ApiKeyCommand) -> Result<(), CommandFailure> {
     match command {
         ApiKeyCommand::Create { at, app, name, valid, directory: Some(directory), take_over, staff, .. } => {
             let wanted = AddScimKey { name, directory, take_over, staff, lifetime_ms: valid };
-            let made: CreatedApiKey = at.client()?.post(&format!("/v1/apps/{app}/scim-keys"), &wanted).await?;
+            let made = at.client()?.make_scim_key(&app, &wanted).await?;
             at.print(&json!({ "id": made.id, "key": *made.key, "expires_ms": made.expires_ms }), || {
                 format!(
                     "{}\nkey {} of app {app}: it is shown only once\n\
@@ -92,9 +90,7 @@ async fn api_key(command: ApiKeyCommand) -> Result<(), CommandFailure> {
             let app = at.client()?.app(&app).await?;
             at.print(&app.api_keys, || api_keys(&app))
         }
-        ApiKeyCommand::Revoke { at, app, key } => {
-            show(&at, at.client()?.delete(&format!("/v1/apps/{app}/api-keys/{key}")).await)
-        }
+        ApiKeyCommand::Revoke { at, app, key } => show(&at, at.client()?.revoke_api_key(&app, &key).await),
     }
 }
 

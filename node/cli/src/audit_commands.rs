@@ -5,7 +5,6 @@ use std::fs;
 use std::io::{BufWriter, Write};
 use std::path::Path;
 
-use chat::state::checkpoint::Checkpoint;
 use security::envelope::{Index, Indexed, RecordSkeleton, net_of};
 use security::ocsf;
 use serde_json::json;
@@ -197,7 +196,7 @@ fn print_keys(args: &KeysArgs) -> Result<(), CommandFailure> {
 
 async fn checkpoints(node: NodesArgs, json: bool) -> Result<(), CommandFailure> {
     let (admin, _) = reachable_node(&node).await?;
-    let checkpoints: Vec<Checkpoint> = admin.get("/v1/security/checkpoints").await?;
+    let checkpoints = admin.checkpoints().await?;
     if json {
         print_json(&checkpoints);
     } else {

@@ -1,18 +1,16 @@
 //! `campanile audit read` and `agree`, and the report that a user was searched for. Each is recorded with the caller's
 //! name.
 
-use serde_json::Value;
+use serde_json::json;
 
 use super::CommandFailure;
 use super::audit_args::{AgreeArgs, ReadArgs, SearchArgs};
 use super::cluster_status::client_from_config;
 use super::output::{eprint, print_json_line};
 use node_control::audit::{Agree, PersonSearch};
-use node_control::client::url_encode;
 
 pub(super) async fn read(ReadArgs { at, reason, limit }: ReadArgs) -> Result<(), CommandFailure> {
-    let path = format!("/v1/security/log?limit={limit}&reason={}", url_encode(&reason));
-    let entries: Vec<Value> = at.client()?.get(&path).await?;
+    let entries = at.client()?.security_log(&json!({ "limit": limit, "reason": reason })).await?;
     entries.iter().for_each(print_json_line);
     Ok(())
 }

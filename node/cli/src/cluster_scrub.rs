@@ -5,7 +5,6 @@ use std::time::{Duration, Instant};
 use chat::ids::NodeId;
 use cluster::{ScrubProgress, ShardStatus};
 use serde::Serialize;
-use serde_json::Value;
 
 use super::args::ScrubArgs;
 use super::cluster_status::targets;
@@ -35,7 +34,7 @@ struct NodeScrub {
 pub(super) async fn run(args: ScrubArgs) -> Result<(), CommandFailure> {
     let targets = targets(&args.node)?;
     for (_, admin) in &targets {
-        admin.post::<Value>("/v1/scrub", &()).await?;
+        admin.scrub().await?;
     }
     let mut scrubbed = Vec::new();
     for (_, admin) in &targets {

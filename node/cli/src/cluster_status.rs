@@ -50,7 +50,7 @@ pub(super) async fn run(args: StatusArgs) -> Result<(), CommandFailure> {
         let (mut answer, error) = ask(admin, &client, args.digests).await;
         if answer.status.is_some() && answers.iter().all(|answer| answer.status.is_none()) {
             // An earlier release does not have this request.
-            answer.cluster_files = client.get("/v1/files").await.ok();
+            answer.cluster_files = client.cluster_files().await.ok();
         }
         answers.push(answer);
         last_error = error.or(last_error);

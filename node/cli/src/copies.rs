@@ -98,7 +98,7 @@ async fn missing_copies(
     progress: &mut Progress,
 ) -> Result<Option<MissingCopies>, CommandFailure> {
     let Some((admin, status)) = cluster.status_if_reached().await? else { return Ok(None) };
-    let files = admin.get("/v1/files").await;
+    let files = admin.cluster_files().await;
     if files.as_ref().is_err_and(AdminError::is_unknown_request) {
         return Err(earlier_release(status.cluster.node));
     }

@@ -15,11 +15,11 @@ use node_control::disclosures::{DisclosureInfo, DisclosureRequest, DisclosureSta
 pub(super) async fn run(command: DisclosureSubcommand) -> Result<(), CommandFailure> {
     match command {
         DisclosureSubcommand::Ask(args) => ask(*args).await,
-        DisclosureSubcommand::Agree { at, number } => decide(&at, number, "agree").await,
-        DisclosureSubcommand::End { at, number } => decide(&at, number, "end").await,
+        DisclosureSubcommand::Agree { at, number } => show(&at, &at.client()?.agree_disclosure(&number).await?),
+        DisclosureSubcommand::End { at, number } => show(&at, &at.client()?.end_disclosure(&number).await?),
         DisclosureSubcommand::Fetch { at, number, to } => fetch(&at, number, to).await,
         DisclosureSubcommand::List { at } => {
-            let all: Vec<DisclosureInfo> = at.client()?.get("/v1/disclosures").await?;
+            let all = at.client()?.list_disclosures().await?;
             at.print(&all, || ledger(&all))
         }
     }
@@ -33,12 +33,6 @@ async fn ask(args: AskArgs) -> Result<(), CommandFailure> {
     let request = NewDisclosure { wanted, for_ms };
     let info = at.client()?.call(&request).await?;
     show(&at, &info)
-}
-
-async fn decide(at: &AdminTarget, number: u64, verb: &str) -> Result<(), CommandFailure> {
-    let path = format!("/v1/disclosures/{number}/{verb}");
-    let info = at.client()?.post(&path, &()).await?;
-    show(at, &info)
 }
 
 fn show(at: &AdminTarget, info: &DisclosureInfo) -> Result<(), CommandFailure> {
@@ -57,7 +51,7 @@ fn show(at: &AdminTarget, info: &DisclosureInfo) -> Result<(), CommandFailure> {
 
 async fn fetch(at: &AdminTarget, number: u64, to: Option<PathBuf>) -> Result<(), CommandFailure> {
     let admin = at.client()?;
-    let all: Vec<DisclosureInfo> = admin.get("/v1/disclosures").await?;
+    let all = admin.list_disclosures().await?;
     let wanted = all.into_iter().find(|one| one.number == number).and_then(|one| one.wanted);
     let extension = if wanted.is_some_and(|wanted| !wanted.readers.is_empty()) { ".age" } else { "" };
     let to = to.unwrap_or_else(|| format!("disclosure-{number}.tar{extension}").into());

@@ -4,30 +4,29 @@ use super::erase_args::{EraseArgs, ErasedArgs, UserTarget};
 use super::output::confirm;
 use super::{Code, CommandFailure, Exit, when};
 use node_base::quoting::shell_quoted;
-use node_control::client::url_encode;
 use node_control::privacy::{ErasureInfo, ErasureStage};
 
 pub(super) async fn erase(EraseArgs { target, yes, dry_run }: EraseArgs) -> Result<(), CommandFailure> {
     let UserTarget { at, app, user } = &target;
     let admin = at.client()?;
     if dry_run {
-        return show(&target, &admin.get(&path(&target)).await?);
+        return show(&target, &admin.erasure(app, user).await?);
     }
     let question = format!("user {user} of app {app} will be erased; type the user's id to continue: ");
     if !yes && !confirm(&question, user.as_str()) {
         return Err(CommandFailure::new(Code::Argument, Exit::Usage, "nothing was changed")
             .next("--yes confirms without a question"));
     }
-    show(&target, &admin.post(&path(&target), &()).await?)
+    show(&target, &admin.erase_user(app, user).await?)
 }
 
 pub(super) async fn keep(target: UserTarget) -> Result<(), CommandFailure> {
-    let info = target.at.client()?.delete(&path(&target)).await?;
+    let info = target.at.client()?.keep_user(&target.app, &target.user).await?;
     show(&target, &info)
 }
 
 pub(super) async fn erased(ErasedArgs { target, certificate }: ErasedArgs) -> Result<(), CommandFailure> {
-    let info: ErasureInfo = target.at.client()?.get(&path(&target)).await?;
+    let info = target.at.client()?.erasure(&target.app, &target.user).await?;
     if let Some(path) = certificate {
         let Some(certificate) = &info.certificate else {
             return Err(CommandFailure::new(
@@ -46,10 +45,6 @@ pub(super) async fn erased(ErasedArgs { target, certificate }: ErasedArgs) -> Re
         })?;
     }
     show(&target, &info)
-}
-
-fn path(UserTarget { app, user, .. }: &UserTarget) -> String {
-    format!("/v1/privacy/erasures/{app}/{}", url_encode(user.as_str()))
 }
 
 fn show(UserTarget { at, app, user }: &UserTarget, info: &ErasureInfo) -> Result<(), CommandFailure> {

@@ -10,7 +10,7 @@ use chat::ids::{AppId, UserId};
 use chat::limits;
 use clap::{Args, Subcommand};
 use node_base::quoting::shell_quoted;
-use node_control::disclosures::{DisclosureInfo, ErasedQuery, ExportRequest, NewExport};
+use node_control::disclosures::{ErasedQuery, ExportRequest, NewExport};
 use node_interchange::{CheckedLine, ERASED_FILE};
 use serde_json::json;
 
@@ -102,7 +102,7 @@ pub(super) async fn run(command: ExportSubcommand) -> Result<(), CommandFailure>
             })
         }
         ExportSubcommand::Agree { at, number } => {
-            let info: DisclosureInfo = at.client()?.post(&format!("/v1/exports/{number}/agree"), &()).await?;
+            let info = at.client()?.agree_export(&number).await?;
             let about = info.export.as_ref().map(describe).unwrap_or_default();
             let next = format!("campanile export fetch{} {number}", at.options());
             at.print(&info, || format!("export {number} is approved: {about}\nnext: {next}"))

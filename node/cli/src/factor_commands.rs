@@ -8,8 +8,7 @@ use chat::ids::KeyId;
 use chat::wire::{FactorChange, FactorKind, FactorProof, FactorSetup, PasskeyItem, Password};
 use node_auth::factor::qr_rows;
 use node_control::client::AdminClient;
-use node_control::containments::ContainmentChanged;
-use node_control::staff::{FactorPolicy, OwnFactors, StaffPass};
+use node_control::staff::{FactorPolicy, OwnFactors};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use tempfile::NamedTempFile;
@@ -18,17 +17,13 @@ use super::at::AdminTarget;
 use super::erase_args::UserTarget;
 use super::factor_args::{FactorSubcommand, OwnFactorArgs};
 use super::output::eprint;
-use super::user_logins::path;
 use super::when::time;
 use super::{Code, CommandFailure, Exit};
-
-const OWN_FACTORS: &str = "/v1/me/factors";
-const POLICY: &str = "/v1/security/factors";
 
 pub(super) async fn run(command: FactorSubcommand) -> Result<(), CommandFailure> {
     match command {
         FactorSubcommand::Show { at } => {
-            let own: OwnFactors = at.client()?.get(OWN_FACTORS).await?;
+            let own = at.client()?.own_factors().await?;
             print_own(&at, &own)
         }
         FactorSubcommand::Add(own) => add(&own).await,
@@ -37,16 +32,16 @@ pub(super) async fn run(command: FactorSubcommand) -> Result<(), CommandFailure>
             FactorChanger::open(&own).await?.0.change(FactorChange::RenewRecoveryCodes).await
         }
         FactorSubcommand::List { at } => {
-            let policy: FactorPolicy = at.client()?.get(POLICY).await?;
+            let policy = at.client()?.factor_policy().await?;
             at.print(&policy, || describe_policy(&policy))
         }
         FactorSubcommand::Require { at, roles, none } => {
             let roles = if none { Vec::new() } else { roles };
-            let policy: FactorPolicy = at.client()?.put(POLICY, &json!({ "roles": roles })).await?;
+            let policy = at.client()?.require_factors(&json!({ "roles": roles })).await?;
             at.print(&policy, || describe_policy(&policy))
         }
         FactorSubcommand::Reset { at, name } => {
-            let done: ContainmentChanged = at.client()?.delete(&format!("/v1/staff/{name}/factors")).await?;
+            let done = at.client()?.reset_staff_factors(&name).await?;
             at.print(&done, || match done.changed {
                 true => format!("{name} has no second factor any more\nnext: {name} sets up a new one"),
                 false => format!("there is no account {name} with a second factor"),
@@ -95,7 +90,7 @@ pub(super) async fn log_in(args: &OwnFactorArgs) -> Result<(), CommandFailure> {
 
 /// Adds a pass to a new token, if its account has a second factor. Returns false if the account has to set one up.
 pub(super) async fn complete_login(args: &OwnFactorArgs) -> Result<bool, CommandFailure> {
-    match args.at.client()?.get::<Value>("/v1/me").await {
+    match args.at.client()?.me().read_as::<Value>().await {
         Err(error) if error.has_code(ErrorCode::FactorRequired) => get_pass(args).await.map(|_| true),
         Err(error) if error.has_code(ErrorCode::FactorSetupRequired) => Ok(false),
         answer => Ok(answer.map(|_| true)?),
@@ -107,7 +102,7 @@ async fn get_pass(args: &OwnFactorArgs) -> Result<u64, CommandFailure> {
     let file = TokenFile::open(&args.at)?;
     let client = args.at.client()?;
     let factor = args.code.clone().map_or_else(ask_proof, |code| Ok(FactorProof::Code(Password(code))))?;
-    let pass: StaffPass = client.post("/v1/me/login", &json!({ "factor": factor })).await?;
+    let pass = client.get_pass(&json!({ "factor": factor })).await?;
     file.store(pass.token.as_ref())?;
     Ok(pass.expires_ms)
 }
@@ -126,10 +121,10 @@ impl<'a> FactorChanger<'a> {
     async fn open(args: &'a OwnFactorArgs) -> Result<(Self, OwnFactors), CommandFailure> {
         let at = &args.at;
         let file = TokenFile::open(at)?;
-        let (own, code) = match at.client()?.get::<OwnFactors>(OWN_FACTORS).await {
+        let (own, code) = match at.client()?.own_factors().await {
             Err(error) if error.has_code(ErrorCode::FactorRequired) => {
                 get_pass(args).await?;
-                (at.client()?.get(OWN_FACTORS).await?, None)
+                (at.client()?.own_factors().await?, None)
             }
             own => (own?, args.code.clone()),
         };
@@ -138,10 +133,10 @@ impl<'a> FactorChanger<'a> {
 
     /// Proves the present factor if the last proof is not fresh.
     async fn send(&self, change: &FactorChange) -> Result<OwnFactors, CommandFailure> {
-        match self.client.post::<OwnFactors>(OWN_FACTORS, &json!({ "change": change })).await {
+        match self.client.change_factors(&json!({ "change": change })).await {
             Err(error) if error.has_code(ErrorCode::FactorRequired) => {
                 let factor = self.code.clone().map_or_else(ask_proof, |code| Ok(FactorProof::Code(Password(code))))?;
-                Ok(self.client.post(OWN_FACTORS, &json!({ "change": change, "factor": factor })).await?)
+                Ok(self.client.change_factors(&json!({ "change": change, "factor": factor })).await?)
             }
             own => Ok(own?),
         }
@@ -162,7 +157,7 @@ impl<'a> FactorChanger<'a> {
 
 async fn add(args: &OwnFactorArgs) -> Result<(), CommandFailure> {
     let (changer, _) = FactorChanger::open(args).await?;
-    let setup: FactorSetup = changer.client.post("/v1/me/factors/setup", &json!({ "kind": FactorKind::Code })).await?;
+    let setup = changer.client.prepare_factor(&json!({ "kind": FactorKind::Code })).await?;
     let FactorSetup::Code { secret, uri, .. } = setup else {
         return Err(CommandFailure::new(Code::AdminForm, Exit::Failed, "the node did not answer with a secret"));
     };
@@ -267,7 +262,7 @@ struct FactorsOfUser {
 
 pub(super) async fn of_user(target: &UserTarget) -> Result<(), CommandFailure> {
     let UserTarget { at, app, user } = target;
-    let list: FactorsOfUser = at.client()?.get(&path(target, "factors")).await?;
+    let list: FactorsOfUser = at.client()?.user_factors(app, user).read_as().await?;
     at.print(&list, || {
         let text = describe(list.code, &list.passkeys, list.recovery_codes);
         text.unwrap_or_else(|| format!("user {user} of app {app} has no second factor"))
@@ -276,7 +271,7 @@ pub(super) async fn of_user(target: &UserTarget) -> Result<(), CommandFailure> {
 
 pub(super) async fn reset_user(target: &UserTarget) -> Result<(), CommandFailure> {
     let UserTarget { at, app, user } = target;
-    let done: Value = at.client()?.delete(&path(target, "factors")).await?;
+    let done = at.client()?.reset_user_factors(app, user).await?;
     let changed = done["duplicate"] == false;
     at.print(&json!({ "app": app, "user": user, "changed": changed }), || match changed {
         true => format!(

@@ -24,7 +24,7 @@ pub(super) async fn run(command: FilterSubcommand) -> Result<(), CommandFailure>
                 .await
         }
         FilterSubcommand::List { at, app } => {
-            let all: Vec<FilterInfo> = at.client()?.get(&format!("/v1/apps/{app}/filters")).await?;
+            let all = at.client()?.list_filters(&app).await?;
             at.print(&all, || {
                 if all.is_empty() {
                     return format!("app {app} has no filters\nnext: campanile filter --help");
@@ -35,8 +35,7 @@ pub(super) async fn run(command: FilterSubcommand) -> Result<(), CommandFailure>
             })
         }
         FilterSubcommand::Test { at, app, text } => {
-            let path = format!("/v1/apps/{app}/filters");
-            let tested: FilterTested = at.client()?.patient().post(&path, &FilterTest { text }).await?;
+            let tested = at.client()?.patient().test_filters(&app, &FilterTest { text }).await?;
             at.print(&tested, || outcome(&tested))?;
             for hook in tested.silent.iter().filter(|_| !at.json) {
                 eprint(explain_silence(hook));
@@ -44,11 +43,11 @@ pub(super) async fn run(command: FilterSubcommand) -> Result<(), CommandFailure>
             Ok(())
         }
         FilterSubcommand::On(FilterTarget { at, app, id }) => {
-            at.client()?.post::<()>(&format!("/v1/apps/{app}/filters/{id}/on"), &()).await?;
+            at.client()?.enable_filter(&app, &id).await?;
             at.print(&json!({ "done": true }), || format!("filter {id} of app {app} asks the backend"))
         }
         FilterSubcommand::Remove(FilterTarget { at, app, id }) => {
-            at.client()?.delete::<()>(&format!("/v1/apps/{app}/filters/{id}")).await?;
+            at.client()?.remove_filter(&app, &id).await?;
             at.print(&json!({ "done": true }), || format!("filter {id} of app {app} is removed"))
         }
     }

@@ -4,7 +4,6 @@ use std::time::{SystemTime, UNIX_EPOCH};
 
 use chat::webhook::WebhookOff;
 use node_control::webhooks::{AddWebhook, CallResult, CreatedWebhook, Delivery, EventOutcome, Replay, WebhookInfo};
-use serde::Serialize;
 use serde_json::json;
 
 use super::at::AdminTarget;
@@ -30,7 +29,7 @@ pub(super) async fn run(command: HooksSubcommand) -> Result<(), CommandFailure> 
             Ok(())
         }
         HooksSubcommand::List { at, app } => {
-            let all: Vec<WebhookInfo> = at.client()?.get(&format!("/v1/apps/{app}/webhooks")).await?;
+            let all = at.client()?.list_webhooks(&app).await?;
             at.print(&all, || {
                 if all.is_empty() {
                     return format!("app {app} has no webhooks\nnext: campanile hooks add --help");
@@ -42,9 +41,11 @@ pub(super) async fn run(command: HooksSubcommand) -> Result<(), CommandFailure> 
                 list(&all) + &next.collect::<String>()
             })
         }
-        HooksSubcommand::Test(hook) => call(&hook, "test", &()).await,
+        HooksSubcommand::Test(hook) => {
+            show_call(&hook, hook.at.client()?.patient().test_webhook(&hook.app, &hook.id).await?)
+        }
         HooksSubcommand::Deliveries(hook) => {
-            let all: Vec<Delivery> = hook.at.client()?.get(&path(&hook, "/deliveries")).await?;
+            let all = hook.at.client()?.webhook_deliveries(&hook.app, &hook.id).await?;
             hook.at.print(&all, || deliveries(&all))
         }
         HooksSubcommand::Replay { hook, since, conversation, seq } => {
@@ -52,24 +53,26 @@ pub(super) async fn run(command: HooksSubcommand) -> Result<(), CommandFailure> 
                 (Some(conversation), Some(seq)) => Replay::Event { conversation, seq },
                 _ => Replay::SinceMs(now_ms().saturating_sub(since.unwrap_or_default())),
             };
-            call(&hook, "replay", &what).await
+            show_call(&hook, hook.at.client()?.patient().replay_webhook(&hook.app, &hook.id, &what).await?)
         }
         HooksSubcommand::Rotate(hook) => {
-            let made = hook.at.client()?.post(&path(&hook, "/secret"), &()).await?;
+            let made = hook.at.client()?.rotate_webhook(&hook.app, &hook.id).await?;
             show_secret(&hook.at, &made)
         }
-        HooksSubcommand::On(hook) => switch(hook, true).await,
-        HooksSubcommand::Off(hook) => switch(hook, false).await,
+        HooksSubcommand::On(hook) => {
+            hook.at.client()?.enable_webhook(&hook.app, &hook.id).await?;
+            show_done(&hook, "is enabled, and continues where it stopped")
+        }
+        HooksSubcommand::Off(hook) => {
+            hook.at.client()?.disable_webhook(&hook.app, &hook.id).await?;
+            show_done(&hook, "is disabled; its events are kept for four days")
+        }
         HooksSubcommand::Remove(hook) => {
-            hook.at.client()?.delete::<()>(&path(&hook, "")).await?;
+            hook.at.client()?.remove_webhook(&hook.app, &hook.id).await?;
             show_done(&hook, "is removed")
         }
         HooksSubcommand::Listen(args) => hooks_listen::run(args).await,
     }
-}
-
-fn path(HookTarget { app, id, .. }: &HookTarget, what: &str) -> String {
-    format!("/v1/apps/{app}/webhooks/{id}{what}")
 }
 
 fn show_done(HookTarget { at, app, id }: &HookTarget, what: &str) -> Result<(), CommandFailure> {
@@ -82,25 +85,12 @@ fn show_secret(at: &AdminTarget, made: &CreatedWebhook) -> Result<(), CommandFai
     })
 }
 
-/// Has the node call the webhook. Fails if the receiver did not accept the call, so that scripts notice.
-async fn call(hook: &HookTarget, verb: &str, what: &impl Serialize) -> Result<(), CommandFailure> {
-    let node = hook.at.client()?.patient();
-    let CallResult { taken, answer } = node.post(&path(hook, &format!("/{verb}")), what).await?;
+/// Fails if the receiver did not accept the call, so that scripts notice.
+fn show_call(hook: &HookTarget, CallResult { taken, answer }: CallResult) -> Result<(), CommandFailure> {
     if !taken {
         return Err(CommandFailure::new(Code::Webhook, Exit::Failed, answer));
     }
     hook.at.print(&json!({ "taken": taken, "answer": answer }), || format!("accepted: {answer}"))
-}
-
-async fn switch(hook: HookTarget, on: bool) -> Result<(), CommandFailure> {
-    let admin = hook.at.client()?;
-    let path = path(&hook, "/on");
-    if on {
-        admin.post::<()>(&path, &()).await?;
-        return show_done(&hook, "is enabled, and continues where it stopped");
-    }
-    admin.delete::<()>(&path).await?;
-    show_done(&hook, "is disabled; its events are kept for four days")
 }
 
 fn list(all: &[WebhookInfo]) -> String {

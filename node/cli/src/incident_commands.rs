@@ -6,9 +6,7 @@ use std::path::{Path, PathBuf};
 use chat::ids::AppId;
 use chat::incident::{Stage, StepStatus};
 use security::evidence::age::MAGIC;
-use security::incident::drafts::{DraftInfo, DraftText};
-use serde::Serialize;
-use serde_json::json;
+use serde_json::{Value, json};
 use uuid::Uuid;
 
 use super::at::AdminTarget;
@@ -19,8 +17,8 @@ use super::output::confirm;
 use super::{Code, CommandFailure, Exit, incident_drill, read_text_file};
 use node_base::quoting::shell_quoted;
 use node_control::incidents::{
-    Fulfil, GradeChange, IncidentDone, IncidentInfo, IncidentView, Lower, MergeRequest, Move, NewIncident,
-    NewIncidentNote, Reopen, StepAnswer, Vulnerability, stage_name,
+    Fulfil, GradeChange, IncidentDone, IncidentView, Lower, MergeRequest, Move, NewIncident, NewIncidentNote, Reopen,
+    StepAnswer, Vulnerability, stage_name,
 };
 use node_control::notices::DraftEdit;
 
@@ -33,9 +31,7 @@ pub(super) async fn run(command: IncidentSubcommand) -> Result<(), CommandFailur
             at.print(&response, || format!("next: campanile incident list{}", at.options()))
         }
         IncidentSubcommand::Show { at, incident, app } => {
-            let query = app.map_or_else(String::new, |app| format!("?app={app}"));
-            let path = format!("/v1/incidents/{incident}{query}");
-            let view: IncidentView = at.client()?.get(&path).await?;
+            let view = at.client()?.incident(&incident, &json!({ "app": app })).await?;
             at.print(&view, || show(&view, &at))
         }
         IncidentSubcommand::Declare { at, category, level, subjects, users, app, reason } => {
@@ -43,16 +39,17 @@ pub(super) async fn run(command: IncidentSubcommand) -> Result<(), CommandFailur
             let app = app.map(|app| app.to_string());
             let users = users.iter().map(ToString::to_string).collect();
             let new = NewIncident { id, category, level, reason, subjects, app, users, drill: false };
-            send_change(&at, "/v1/incidents", &new).await
+            show_change(&at, at.client()?.declare_incident(&new).await?)
         }
         IncidentSubcommand::Move { target, to, confirmation } => advance(target, to, &confirmation).await,
         IncidentSubcommand::Close { target, confirmation } => advance(target, Stage::Closed, &confirmation).await,
         IncidentSubcommand::Grade { target: IncidentTarget { at, incident, reason }, level, statutory, subjects } => {
-            change(&at, incident, "grade", &GradeChange { internal: level, statutory, subjects, reason }).await
+            let change = GradeChange { internal: level, statutory, subjects, reason };
+            show_change(&at, at.client()?.grade_incident(&incident, &change).await?)
         }
         IncidentSubcommand::Note { at, incident, text, evidence } => {
             let evidence = evidence.iter().map(|path| file_sha256(path)).collect::<Result<_, CommandFailure>>()?;
-            change(&at, incident, "note", &NewIncidentNote { text, evidence }).await
+            show_change(&at, at.client()?.add_note(&incident, &NewIncidentNote { text, evidence }).await?)
         }
         IncidentSubcommand::Merge { target: IncidentTarget { at, incident, reason }, into, confirmation } => {
             ensure_confirmed(
@@ -60,13 +57,13 @@ pub(super) async fn run(command: IncidentSubcommand) -> Result<(), CommandFailur
                 incident,
                 format_args!("incident {incident} becomes part of {into}, for good"),
             )?;
-            change(&at, incident, "merge", &MergeRequest { into, reason }).await
+            show_change(&at, at.client()?.merge_incident(&incident, &MergeRequest { into, reason }).await?)
         }
         IncidentSubcommand::Reopen { target: IncidentTarget { at, incident, reason } } => {
-            change(&at, incident, "reopen", &Reopen { reason }).await
+            show_change(&at, at.client()?.reopen_incident(&incident, &Reopen { reason }).await?)
         }
         IncidentSubcommand::Fulfil { at, incident, duty, reference } => {
-            change(&at, incident, "fulfil", &Fulfil { duty, reference }).await
+            show_change(&at, at.client()?.fulfil_duty(&incident, &Fulfil { duty, reference }).await?)
         }
         IncidentSubcommand::Approve { step } => answer_step(step, true).await,
         IncidentSubcommand::Refuse { step } => answer_step(step, false).await,
@@ -80,9 +77,7 @@ pub(super) async fn run(command: IncidentSubcommand) -> Result<(), CommandFailur
 }
 
 async fn list(at: &AdminTarget, all: bool, app: Option<AppId>) -> Result<(), CommandFailure> {
-    let query = app.map_or_else(String::new, |app| format!("&app={app}"));
-    let path = format!("/v1/incidents?all={all}{query}");
-    let found: Vec<IncidentInfo> = at.client()?.get(&path).await?;
+    let found = at.client()?.list_incidents(&json!({ "all": all, "app": app })).await?;
     at.print(&found, || match found.first() {
         Some(first) => format!("{}\nnext: campanile incident show{} {}", overview(&found), at.options(), first.id),
         None if all => "there has been no incident".to_owned(),
@@ -91,7 +86,7 @@ async fn list(at: &AdminTarget, all: bool, app: Option<AppId>) -> Result<(), Com
 }
 
 pub(super) async fn fetch(at: &AdminTarget, incident: u64) -> Result<IncidentView, CommandFailure> {
-    at.client()?.get(&format!("/v1/incidents/{incident}")).await.map_err(CommandFailure::from)
+    at.client()?.incident(&incident, &Value::Null).await.map_err(CommandFailure::from)
 }
 
 async fn advance(target: IncidentTarget, to: Stage, confirmation: &Confirmation) -> Result<(), CommandFailure> {
@@ -103,7 +98,7 @@ async fn advance(target: IncidentTarget, to: Stage, confirmation: &Confirmation)
         Stage::Closed => ensure_confirmed(confirmation, incident, "reminders about it stop")?,
         _ => {}
     }
-    change(&at, incident, "move", &Move { to, reason }).await
+    show_change(&at, at.client()?.move_incident(&incident, &Move { to, reason }).await?)
 }
 
 /// Asks for confirmation of a change that is hard to undo.
@@ -116,12 +111,7 @@ fn ensure_confirmed(confirmation: &Confirmation, incident: u64, what: impl Displ
     Err(CommandFailure::new(Code::Argument, Exit::Usage, message).next("--yes confirms"))
 }
 
-async fn change(at: &AdminTarget, incident: u64, verb: &str, what: &impl Serialize) -> Result<(), CommandFailure> {
-    send_change(at, &format!("/v1/incidents/{incident}/{verb}"), what).await
-}
-
-async fn send_change(at: &AdminTarget, path: &str, what: &impl Serialize) -> Result<(), CommandFailure> {
-    let done: IncidentDone = at.client()?.post(path, what).await?;
+fn show_change(at: &AdminTarget, done: IncidentDone) -> Result<(), CommandFailure> {
     at.print(&done, || {
         let IncidentDone { changed, incident } = &done;
         let suffix = if *changed { "" } else { ", as it was" };
@@ -155,7 +145,7 @@ async fn answer_step(args: StepArgs, approve: bool) -> Result<(), CommandFailure
     let (run, step) = match (waiting.as_slice(), &view.incident.lowering) {
         ([("", _)], Some(lowering)) => {
             let asked = lowering.asked;
-            return change(&at, incident, "lower", &Lower { asked, approve, reason }).await;
+            return show_change(&at, at.client()?.lower_incident(&incident, &Lower { asked, approve, reason }).await?);
         }
         ([(run, step)], _) => ((*run).to_owned(), (*step).to_owned()),
         // The node explains best why this fails.
@@ -169,16 +159,17 @@ async fn answer_step(args: StepArgs, approve: bool) -> Result<(), CommandFailure
             return Err(options.iter().fold(failure, CommandFailure::detail));
         }
     };
-    change(&at, incident, "answer", &StepAnswer { run, step, approve, reason, text, acts_on: None, insist }).await
+    let change = StepAnswer { run, step, approve, reason, text, acts_on: None, insist };
+    show_change(&at, at.client()?.answer_step(&incident, &change).await?)
 }
 
 async fn drafts(at: &AdminTarget, incident: u64, name: Option<String>) -> Result<(), CommandFailure> {
     let admin = at.client()?;
     if let Some(name) = name {
-        let draft: DraftText = admin.get(&format!("/v1/incidents/{incident}/drafts/{name}")).await?;
+        let draft = admin.draft(&incident, &name).await?;
         return at.print(&draft, || format!("{}\n\n{}", draft.subject, draft.body));
     }
-    let all: Vec<DraftInfo> = admin.get(&format!("/v1/incidents/{incident}/drafts")).await?;
+    let all = admin.list_drafts(&incident).await?;
     at.print(&all, || {
         let Some(first) = all.first() else { return "there are no drafts yet: playbooks write them".to_owned() };
         let names: String = all.iter().map(|draft| format!("{}\n", draft.name)).collect();
@@ -192,7 +183,7 @@ async fn edit(at: &AdminTarget, incident: u64, name: &str, file: &Path) -> Resul
     let text = read_text_file(file)?.replace("\r\n", "\n");
     let (subject, body) = text.trim_start().split_once('\n').unwrap_or((&text, ""));
     let edit = DraftEdit { subject: subject.trim().to_owned(), body: body.trim_start_matches('\n').to_owned() };
-    let edited: DraftText = at.client()?.put(&format!("/v1/incidents/{incident}/drafts/{name}"), &edit).await?;
+    let edited = at.client()?.edit_draft(&incident, &name, &edit).await?;
     at.print(&edited, || format!("the draft {name} is changed: {}", edited.subject))
 }
 

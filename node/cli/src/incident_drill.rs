@@ -17,7 +17,8 @@ use super::output::{print, print_json, table};
 use super::when::span;
 use super::{Code, CommandFailure, Exit};
 use node_control::client::AdminClient;
-use node_control::incidents::{Drill, DrillResult, IncidentDone, IncidentInfo, IncidentView, Move};
+use node_control::incidents::{Drill, DrillResult, IncidentView, Move};
+use serde_json::json;
 
 /// Interval of the progress check.
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
@@ -108,7 +109,7 @@ async fn reachable_nodes(at: &AdminTarget, admin: &AdminClient) -> Result<Vec<Ad
 }
 
 async fn all_playbooks(admin: &AdminClient) -> Result<Vec<String>, CommandFailure> {
-    admin.get("/v1/playbooks").await.map_err(CommandFailure::from)
+    admin.list_playbooks().await.map_err(CommandFailure::from)
 }
 
 async fn start_attack(nodes: &[AdminClient], playbook: String) -> Result<SimulatedAttack, CommandFailure> {
@@ -135,7 +136,7 @@ async fn update_incidents(
     admin: &AdminClient,
     attacks: &mut [SimulatedAttack],
 ) -> Result<(), CommandFailure> {
-    let incidents: Vec<IncidentInfo> = admin.get("/v1/incidents?all=true&limit=1000").await?;
+    let incidents = admin.list_incidents(&json!({ "all": true, "limit": 1000 })).await?;
     let assigned: BTreeSet<u64> =
         attacks.iter().filter_map(|attack| attack.incident.as_ref().map(|view| view.incident.id)).collect();
     let first_ms = attacks.iter().map(|attack| attack.at_ms).min().unwrap_or(0);
@@ -248,8 +249,7 @@ async fn close_incidents(admin: &AdminClient, attacks: &[SimulatedAttack]) -> Re
         attacks.iter().filter_map(|attack| attack.incident.as_ref()).filter(|view| !view.incident.stage.is_over());
     for view in open {
         let over = Move { to: Stage::Test, reason: "the drill is over".to_owned() };
-        let path = format!("/v1/incidents/{}/move", view.incident.id);
-        let _: IncidentDone = admin.post(&path, &over).await?;
+        admin.move_incident(&view.incident.id, &over).await?;
     }
     Ok(())
 }

@@ -10,16 +10,16 @@ use super::keys_args::KeysSubcommand;
 use super::output::{confirm, print, table};
 use super::{Code, CommandFailure, Exit, load_config, load_keys};
 use node_control::backups::BackupPart;
-use node_control::keys::{Destroy, KeysStatus, Renewal};
+use node_control::keys::{Destroy, KeysStatus};
 
 pub(super) async fn run(command: KeysSubcommand) -> Result<(), CommandFailure> {
     match command {
         KeysSubcommand::Status { at } => {
-            let status: KeysStatus = at.client()?.get("/v1/keys").await?;
+            let status = at.client()?.keys_status().await?;
             at.print(&status, || overview(&status, &at))
         }
         KeysSubcommand::Rotate { at } => {
-            let made: Renewal = at.client()?.post("/v1/keys/rotate", &()).await?;
+            let made = at.client()?.rotate_keys().await?;
             at.print(&made, || {
                 let next = format!("next: campanile keys status{}", at.options());
                 format!("generation {} is used as soon as every node has it\n{next}", made.generation)

@@ -1,6 +1,5 @@
 //! `campanile ldap`.
 
-use node_control::containments::ContainmentChanged;
 use node_control::ldap::{
     LdapAttributes, LdapSettings, LdapStatus, LdapSync, LdapSyncResult, LdapTrial, LdapTrialResult,
 };
@@ -13,24 +12,35 @@ pub(super) async fn run(command: LdapSubcommand) -> Result<(), CommandFailure> {
     match command {
         LdapSubcommand::Set(args) => {
             let target = &args.target;
-            let status: LdapStatus = target.at.client()?.patient().put(&target.path(), &settings(&args)?).await?;
+            let settings = settings(&args)?;
+            let admin = target.at.client()?.patient();
+            let call = target
+                .app
+                .as_ref()
+                .map_or_else(|| admin.set_staff_ldap(&settings), |app| admin.set_ldap(app, &settings));
+            let status = call.await?;
             target.at.print(&status, || format!("{}\nnext: {} NAME", describe(&status), target.command("try")))
         }
         LdapSubcommand::Show(target) => {
-            let status: LdapStatus = target.at.client()?.patient().get(&target.path()).await?;
+            let admin = target.at.client()?.patient();
+            let status = target.app.as_ref().map_or_else(|| admin.staff_ldap(), |app| admin.ldap(app)).await?;
             target.at.print(&status, || describe(&status))?;
             fail_with(status.check().err())
         }
         LdapSubcommand::Try { target, user, password_file } => {
             let trial = LdapTrial { user, password: password_file.as_deref().map(read_secret).transpose()? };
-            let path = format!("{}/try", target.path());
-            let found: LdapTrialResult = target.at.client()?.patient().post(&path, &trial).await?;
+            let admin = target.at.client()?.patient();
+            let call =
+                target.app.as_ref().map_or_else(|| admin.try_staff_ldap(&trial), |app| admin.try_ldap(app, &trial));
+            let found = call.await?;
             target.at.print(&found, || describe_person(&found, target.staff))?;
             fail_with(found.problem)
         }
         LdapSubcommand::Sync { target, accept_missing } => sync(&target, LdapSync { accept_missing }).await,
         LdapSubcommand::Remove(target) => {
-            let done: ContainmentChanged = target.at.client()?.delete(&target.path()).await?;
+            let admin = target.at.client()?;
+            let done =
+                target.app.as_ref().map_or_else(|| admin.remove_staff_ldap(), |app| admin.remove_ldap(app)).await?;
             target.at.print(&done, || match done.changed {
                 true => "the directory is disconnected: its passwords are no longer accepted",
                 false => "there was no directory",
@@ -40,10 +50,6 @@ pub(super) async fn run(command: LdapSubcommand) -> Result<(), CommandFailure> {
 }
 
 impl LdapTarget {
-    fn path(&self) -> String {
-        self.app.as_ref().map_or_else(|| "/v1/staff-ldap".to_owned(), |app| format!("/v1/apps/{app}/ldap"))
-    }
-
     /// Another command for the same directory.
     fn command(&self, verb: &str) -> String {
         let owner = self.app.as_ref().map_or_else(|| "--staff".to_owned(), |app| format!("--app {app}"));
@@ -77,8 +83,9 @@ fn settings(args: &LdapSetArgs) -> Result<LdapSettings, CommandFailure> {
 }
 
 async fn sync(target: &LdapTarget, wanted: LdapSync) -> Result<(), CommandFailure> {
-    let result: LdapSyncResult =
-        target.at.client()?.patient().post(&format!("{}/sync", target.path()), &wanted).await?;
+    let admin = target.at.client()?.patient();
+    let call = target.app.as_ref().map_or_else(|| admin.sync_staff_ldap(&wanted), |app| admin.sync_ldap(app, &wanted));
+    let result = call.await?;
     let LdapSyncResult { checked, disabled, enabled, held, .. } = result;
     target
         .at

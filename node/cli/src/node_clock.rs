@@ -7,7 +7,6 @@ use super::at::AdminTarget;
 use super::output::{confirm, print};
 use super::when::time;
 use super::{Code, CommandFailure, Exit};
-use node_control::status::ConfirmedTime;
 
 pub(super) async fn confirm_time(at: &AdminTarget, yes: bool) -> Result<(), CommandFailure> {
     let admin = at.client()?;
@@ -31,7 +30,7 @@ pub(super) async fn confirm_time(at: &AdminTarget, yes: bool) -> Result<(), Comm
         let failure = CommandFailure::new(Code::Argument, Exit::Usage, "nothing was changed");
         return Err(failure.next("--yes confirms without a question"));
     }
-    let confirmed: ConfirmedTime = admin.post("/v1/clock/confirm", &()).await?;
+    let confirmed = admin.confirm_time().await?;
     at.print(&json!({ "node": node, "unix_ms": confirmed.unix_ms }), || {
         format!("node {node} trusts its clock\nnext: campanile cluster status")
     })

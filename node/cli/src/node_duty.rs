@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use serde_json::{Value, json};
+use serde_json::json;
 
 use super::at::AdminTarget;
 use super::{Code, CommandFailure, Exit};
@@ -49,7 +49,7 @@ async fn wait_until_drained(admin: &AdminClient, timeout: Duration) -> Result<No
 
 pub(super) async fn resume(at: &AdminTarget) -> Result<(), CommandFailure> {
     let admin = at.client()?;
-    admin.delete::<Value>("/v1/drain").await?;
+    admin.resume().await?;
     at.print(
         &json!({ "draining": false }),
         || "the node serves clients again; it leads its shards again within seconds",

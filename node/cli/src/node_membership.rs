@@ -6,7 +6,7 @@ use std::path::PathBuf;
 
 use chat::errors::ErrorCode;
 use security::text_files::{decode_text, read_text};
-use serde_json::{Value, json};
+use serde_json::json;
 
 use super::args_nodes::{JoinTokenArgs, NodeJoinArgs};
 use super::cluster_nodes::ClusterNodes;
@@ -24,7 +24,7 @@ use node_control::nodes::NewJoinToken;
 pub(super) async fn join_token(args: JoinTokenArgs) -> Result<(), CommandFailure> {
     let (admin, _) = reachable_node(&args.node).await?;
     if args.withdraw {
-        admin.delete::<Value>("/v1/join-tokens").await?;
+        admin.withdraw_join_tokens().await?;
         return print_result(args.json, &json!({ "withdrawn": true }), || "all unused join tokens are invalid now");
     }
     let new_token = NewJoinToken { uses: args.uses, lifetime_ms: args.valid * 3_600_000 };

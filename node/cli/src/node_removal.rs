@@ -169,7 +169,7 @@ fn removal_command(args: &NodeRemoveArgs) -> String {
 
 /// The files that the node still has to hand over. An earlier release does not have this request.
 async fn request_leaving(admin: &AdminClient, node: NodeId) -> Result<LeavingNode, AdminError> {
-    admin.get(&format!("/v1/nodes/{node}/leaving")).await
+    admin.leaving_node(&node).await
 }
 
 /// The removal of a node.

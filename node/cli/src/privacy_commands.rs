@@ -14,7 +14,6 @@ use super::output::{print_result, table};
 use super::privacy_args::{PolicyCommand, PrivacyCommand, PublishArgs};
 use super::when::time;
 use super::{Code, CommandFailure, Exit, installed, load_config, policy_evidence, read_file, request_commands};
-use node_control::apps::AppInfo;
 use node_control::claims::ClaimVerdict;
 use node_control::erasure_certificate as certificate;
 use node_control::erasure_certificate::{ErasureClaims, InvalidCertificate, NodePurge, Removed};
@@ -145,7 +144,7 @@ pub(super) async fn policy(command: PolicyCommand) -> Result<(), CommandFailure>
         PolicyCommand::Verify { node, json } => {
             let mut answers = Vec::new();
             for (admin, client) in targets(&node)? {
-                let verdicts: Vec<ClaimVerdict> = client.get("/v1/privacy/claims").await?;
+                let verdicts = client.claims().await?;
                 answers.push((admin, verdicts));
             }
             let nodes = answers.iter().map(|(admin, claims)| json!({ "admin": admin, "claims": claims }));
@@ -184,7 +183,7 @@ async fn publish(args: PublishArgs) -> Result<(), CommandFailure> {
     let sha256 = hex(&sha256(&read_file(&text)?));
     let admin = at.client()?;
     let policy = Policy { version, sha256, url, material, children };
-    let _: AppInfo = admin.post(&format!("/v1/privacy/policies/{app}"), &policy).await?;
+    admin.publish_policy(&app, &policy).await?;
     at.print(&policy, || {
         format!("version {version} of the privacy policy of {app} is in force: SHA-256 {}", policy.sha256)
     })

@@ -1,28 +1,31 @@
 //! `campanile provider`.
 
-use node_control::containments::ContainmentChanged;
 use node_control::providers::{NewProvider, ProviderInfo};
 
 use super::output::table;
-use super::provider_args::{AddProviderArgs, ProviderOwnerArgs, ProviderSubcommand};
+use super::provider_args::{AddProviderArgs, ProviderSubcommand};
 use super::{CommandFailure, read_secret};
 
 pub(super) async fn run(command: ProviderSubcommand) -> Result<(), CommandFailure> {
     match command {
         ProviderSubcommand::Add(args) => add(*args).await,
         ProviderSubcommand::List(of) => {
-            let all: Vec<ProviderInfo> = of.at.client()?.get(&path(&of)).await?;
+            let admin = of.at.client()?;
+            let all = if of.staff { admin.list_staff_providers() } else { admin.list_providers(&of.app) }.await?;
             of.at.print(&all, || match all.is_empty() {
                 true => "there is no provider\nnext: campanile provider add --help".to_owned(),
                 false => overview(&all),
             })
         }
         ProviderSubcommand::Show { of, id } => {
-            let provider: ProviderInfo = of.at.client()?.patient().get(&format!("{}/{id}", path(&of))).await?;
+            let admin = of.at.client()?.patient();
+            let provider = if of.staff { admin.staff_provider(&id) } else { admin.provider(&of.app, &id) }.await?;
             of.at.print(&provider, || describe(&provider))
         }
         ProviderSubcommand::Remove { of, id } => {
-            let done: ContainmentChanged = of.at.client()?.delete(&format!("{}/{id}", path(&of))).await?;
+            let admin = of.at.client()?;
+            let done =
+                if of.staff { admin.remove_staff_provider(&id) } else { admin.remove_provider(&of.app, &id) }.await?;
             of.at.print(&done, || match (done.changed, of.staff) {
                 (false, _) => format!("there was no provider {id}"),
                 (true, true) => format!("provider {id} is removed, and its staff accounts are revoked"),
@@ -30,10 +33,6 @@ pub(super) async fn run(command: ProviderSubcommand) -> Result<(), CommandFailur
             })
         }
     }
-}
-
-fn path(of: &ProviderOwnerArgs) -> String {
-    if of.staff { "/v1/staff-providers".to_owned() } else { format!("/v1/apps/{}/providers", of.app) }
 }
 
 async fn add(args: AddProviderArgs) -> Result<(), CommandFailure> {
@@ -50,8 +49,11 @@ async fn add(args: AddProviderArgs) -> Result<(), CommandFailure> {
         take_over: args.take_over,
         replace: args.replace,
     };
-    let path = format!("{}/{}", path(&args.of), args.id);
-    let provider: ProviderInfo = args.of.at.client()?.patient().put(&path, &wanted).await?;
+    let admin = args.of.at.client()?.patient();
+    let provider = match args.of.staff {
+        true => admin.set_staff_provider(&args.id, &wanted).await?,
+        false => admin.set_provider(&args.of.app, &args.id, &wanted).await?,
+    };
     let page = if args.of.staff { "the console" } else { "the chat page" };
     args.of.at.print(&provider, || {
         format!("{}\nnext: register these addresses at the provider, then log in on {page}", describe(&provider))

@@ -14,7 +14,7 @@ use node_auth::ticket::{digest_of, new_verifier};
 use node_base::clock::unix_ms;
 use node_control::client::{AdminClient, AdminError};
 use node_control::init::private_file;
-use node_control::providers::{ProviderButtons, ProviderPage};
+use node_control::providers::ProviderButtons;
 use node_control::staff::{
     BeginProviderLogin, CreatedStaff, EndedProviderLogin, FinishProviderLogin, LdapStaffLogin, TicketReceiver,
 };
@@ -154,7 +154,7 @@ async fn log_in_at_provider(
     let verifier = new_verifier().map_err(|error| failed(format!("cannot get random bytes: {error}")))?;
     let browser = browser_program().filter(|_| !no_browser);
     let ticket = get_ticket(client, (provider, digest_of(&verifier)), browser).await?;
-    Ok(client.post("/v1/login/finish", &FinishProviderLogin { ticket, verifier }).await?)
+    Ok(client.finish_login(&FinishProviderLogin { ticket, verifier }).await?)
 }
 
 async fn log_in_by_ldap(
@@ -163,7 +163,7 @@ async fn log_in_by_ldap(
     password_file: Option<&Path>,
 ) -> Result<CreatedStaff, CommandFailure> {
     let login = LdapStaffLogin { user, password: read_any_password(password_file)? };
-    match client.post("/v1/login/ldap", &login).await {
+    match client.ldap_login(&login).await {
         Err(AdminError::Unauthorized { .. }) => Err(failed("the name or the password is wrong")),
         result => Ok(result?),
     }
@@ -171,7 +171,7 @@ async fn log_in_by_ldap(
 
 pub(super) async fn log_out(args: TokenFileArgs) -> Result<(), CommandFailure> {
     let file = args.file()?;
-    let done: EndedProviderLogin = args.client(&read_secret(&file)?)?.post("/v1/login/end", &()).await?;
+    let done: EndedProviderLogin = args.client(&read_secret(&file)?)?.end_login().await?;
     if done.ended {
         fs::remove_file(&file).map_err(|error| CommandFailure::unwritable(&file, &error))?;
     }
@@ -186,7 +186,7 @@ fn failed(message: impl Into<String>) -> CommandFailure {
 }
 
 async fn only_provider(client: &AdminClient) -> Result<KeyId, CommandFailure> {
-    let ProviderButtons { providers } = client.get("/v1/login/providers").await?;
+    let ProviderButtons { providers } = client.login_providers().await?;
     let usage = |message: String| CommandFailure::new(Code::Argument, Exit::Usage, message);
     match providers.as_slice() {
         [only] => Ok(only.id.clone()),
@@ -217,7 +217,7 @@ async fn get_ticket(
 ) -> Result<String, CommandFailure> {
     let begin = async |to: TicketReceiver| -> Result<String, CommandFailure> {
         let wanted = BeginProviderLogin { provider: provider.clone(), challenge: challenge.clone(), to };
-        let page: ProviderPage = client.post("/v1/login/begin", &wanted).await?;
+        let page = client.begin_login(&wanted).await?;
         Ok(page.url.unwrap_or_default())
     };
     let Some(browser) = browser else {

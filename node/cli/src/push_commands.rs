@@ -6,7 +6,6 @@ use node_base::net::outbound::signing::make_secret;
 use node_control::client::AdminError;
 use node_control::push::{PushInfo, PushMail, PushTested, PushTexts, SwitchedOffPush};
 use node_control::push_credentials::PushCredentials;
-use serde::Serialize;
 use serde_json::{Value, json};
 
 use super::at::AdminTarget;
@@ -44,17 +43,16 @@ pub(super) async fn run(command: PushSubcommand) -> Result<(), CommandFailure> {
             })
         }
         PushSubcommand::Show { at, app } => show(&at, &app, at.client()?.push(&app).await),
-        PushSubcommand::On { at, app } => change(&at, &app, "on", &()).await,
+        PushSubcommand::On { at, app } => show(&at, &app, at.client()?.enable_push(&app).await),
         PushSubcommand::Texts { at, app, texts } => {
-            change(&at, &app, "texts", &PushTexts { on: texts == OnOff::On }).await
+            show(&at, &app, at.client()?.set_push_texts(&app, &PushTexts { on: texts == OnOff::On }).await)
         }
         PushSubcommand::Mail { at, app, after, link, off: _ } => {
             let mail = after.map(|after_ms| AwayMail { after_ms, link });
-            change(&at, &app, "mail", &PushMail { mail }).await
+            show(&at, &app, at.client()?.set_push_mail(&app, &PushMail { mail }).await)
         }
         PushSubcommand::Remove { at, app, carrier } => {
-            let path = format!("/v1/apps/{app}/push/{}", name(carrier.into()));
-            show(&at, &app, at.client()?.delete(&path).await)
+            show(&at, &app, at.client()?.remove_push(&app, &name(carrier.into())).await)
         }
         PushSubcommand::Test { at, app, user } => {
             let tested = at.client()?.test_push(&app, &user).await?;
@@ -64,10 +62,6 @@ pub(super) async fn run(command: PushSubcommand) -> Result<(), CommandFailure> {
             })
         }
     }
-}
-
-async fn change(at: &AdminTarget, app: &AppId, what: &str, to: &impl Serialize) -> Result<(), CommandFailure> {
-    show(at, app, at.client()?.post(&format!("/v1/apps/{app}/push/{what}"), to).await)
 }
 
 fn fcm_credentials(text: &str) -> Option<PushCredentials> {

@@ -11,15 +11,14 @@ use super::privacy_args::{AnswerArgs, CorrectArgs, InstructionsArgs, ReadersArgs
 use super::{Code, CommandFailure, Exit, when};
 use node_base::clock::unix_ms;
 use node_base::quoting::shell_quoted;
-use node_control::client::url_encode;
 use node_control::privacy::Correction;
 use node_control::privacy::{DataRead, DataReads, read_phrase};
 use node_control::privacy::{Instruction, Instructions};
 use node_control::privacy::{OpenRequest, RequestUpdate};
+use serde_json::json;
 
 pub(super) async fn list(RequestsArgs { at, app }: RequestsArgs) -> Result<(), CommandFailure> {
-    let query = app.map_or_else(String::new, |app| format!("?app={app}"));
-    let open: Vec<OpenRequest> = at.client()?.get(&format!("/v1/privacy/requests{query}")).await?;
+    let open = at.client()?.open_requests(&json!({ "app": app })).await?;
     at.print(&open, || overview(&open, &at.options()))
 }
 
@@ -52,16 +51,14 @@ fn next_command(OpenRequest { app, user, item }: &OpenRequest, options: &str) ->
 
 pub(super) async fn answer(args: AnswerArgs) -> Result<(), CommandFailure> {
     let AnswerArgs { at, app, user, request, state: new_state, reason } = args;
-    let path = format!("/v1/privacy/requests/{app}/{}/{request}", url_encode(user.as_str()));
     let answered = RequestUpdate { state: new_state, reason };
-    let item: RightItem = at.client()?.put(&path, &answered).await?;
+    let item = at.client()?.answer_request(&app, &user, &request, &answered).await?;
     at.print(&item, || format!("the request of {user} is {}", state(&item)))
 }
 
 pub(super) async fn correct(args: CorrectArgs) -> Result<(), CommandFailure> {
     let CorrectArgs { at, app, user, request, name, mail_address, reason } = args;
-    let path = format!("/v1/privacy/requests/{app}/{}/{request}/correct", url_encode(user.as_str()));
-    let item: RightItem = at.client()?.post(&path, &Correction { name, mail_address, reason }).await?;
+    let item = at.client()?.correct_data(&app, &user, &request, &Correction { name, mail_address, reason }).await?;
     let answer = item.steps.last().map_or("", |step| &step.reason);
     at.print(&item, || format!("{answer}\nthe user reads this as the answer"))
 }
@@ -78,9 +75,7 @@ pub(super) async fn readers(ReadersArgs { at, app, user, since }: ReadersArgs) -
     let admin = at.client()?;
     let mut all = DataReads { reads: Vec::new(), missing: Vec::new(), more_until_ms: Some(u64::MAX) };
     while let Some(until_ms) = all.more_until_ms {
-        let user = url_encode(user.as_str());
-        let path = format!("/v1/privacy/readers/{app}/{user}?since_ms={since_ms}&until_ms={until_ms}");
-        let page: DataReads = admin.get(&path).await?;
+        let page = admin.readers(&app, &user, &json!({ "since_ms": since_ms, "until_ms": until_ms })).await?;
         all.reads.extend(page.reads);
         all.missing = page.missing;
         all.more_until_ms = page.more_until_ms;
@@ -106,8 +101,7 @@ fn read_table(reads: &[DataRead]) -> String {
 }
 
 pub(super) async fn instructions(InstructionsArgs { at, app }: InstructionsArgs) -> Result<(), CommandFailure> {
-    let path = format!("/v1/privacy/instructions/{app}");
-    let response: Instructions = at.client()?.get(&path).await?;
+    let response = at.client()?.instructions(&app).await?;
     at.print(&response, || {
         let Instructions { instructions, missing } = &response;
         let list = match instructions.is_empty() {

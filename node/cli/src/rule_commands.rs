@@ -10,10 +10,10 @@ use super::security_args::{MuteArgs, TrialArgs};
 use super::when::span;
 use node_base::clock::unix_ms;
 use node_base::quoting::shell_quoted;
-use node_control::rules::{EndMute, EndTrial, JudgedRule, NewMute, NewTrial, Rules};
+use node_control::rules::{EndMute, EndTrial, JudgedRule, NewMute, NewTrial};
 
 pub(super) async fn list(at: &AdminTarget) -> Result<(), CommandFailure> {
-    let all: Rules = at.client()?.get("/v1/security/rules").await?;
+    let all = at.client()?.list_rules().await?;
     at.print(&all, || {
         let mut parts = vec![rules(&all.rules)];
         parts.extend((!all.mutes.is_empty()).then(|| mutes(&all.mutes)));

@@ -53,7 +53,7 @@ pub(super) async fn run(command: SecuritySubcommand) -> Result<(), CommandFailur
         }
         SecuritySubcommand::Blocks { at } => {
             let admin = at.client()?;
-            let containments: Vec<ActiveContainment> = admin.get("/v1/containments").await?;
+            let containments = admin.list_containments().await?;
             at.print(&containments, || match containments.is_empty() {
                 true => "nothing is held back".to_owned(),
                 false => overview(&containments),

@@ -3,11 +3,11 @@
 
 use std::path::{Path, PathBuf};
 
-use node_control::apps::AppInfo;
 use node_control::client::AdminClient;
 use node_control::exit::removal_mark;
 use serde::Deserialize;
 use serde::de::IgnoredAny;
+use serde_json::json;
 
 use super::cluster_status::client_from_config;
 use super::{Code, CommandFailure, Exit, load_config};
@@ -96,9 +96,9 @@ async fn reason_to_stay(path: &Path) -> Result<Option<String>, CommandFailure> {
 }
 
 async fn has_users(admin: &AdminClient) -> Result<bool, CommandFailure> {
-    let apps: Vec<AppInfo> = admin.get("/v1/apps").await?;
+    let apps = admin.list_apps().await?;
     for app in apps {
-        let page: Users = admin.get(&format!("/v1/apps/{}/users?limit=1", app.app)).await?;
+        let page: Users = admin.list_users(&app.app, &json!({ "limit": 1 })).read_as().await?;
         if !page.users.is_empty() {
             return Ok(true);
         }

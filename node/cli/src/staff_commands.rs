@@ -11,9 +11,8 @@ use super::when::{day, span};
 use super::{Code, CommandFailure, Exit, factor_commands};
 use node_base::clock::unix_ms;
 use node_base::quoting::shell_quoted;
-use node_control::containments::ContainmentChanged;
 use node_control::init::private_file;
-use node_control::staff::{AddStaff, Me, StaffInfo};
+use node_control::staff::{AddStaff, StaffInfo};
 
 pub(super) async fn run(command: StaffSubcommand) -> Result<(), CommandFailure> {
     match command {
@@ -22,7 +21,7 @@ pub(super) async fn run(command: StaffSubcommand) -> Result<(), CommandFailure> 
             add(&at, &wanted, to.as_deref()).await
         }
         StaffSubcommand::List { at } => {
-            let all: Vec<StaffInfo> = at.client()?.get("/v1/staff").await?;
+            let all = at.client()?.list_staff().await?;
             at.print(&all, || match all.is_empty() {
                 true => format!(
                     "there is no account but the root account\nnext: campanile staff add{} NAME --role security",
@@ -33,12 +32,11 @@ pub(super) async fn run(command: StaffSubcommand) -> Result<(), CommandFailure> 
         }
         StaffSubcommand::Link { at, name, user, app } => {
             let person = node_control::staff::StaffPerson { of_app: app, user };
-            let done: ContainmentChanged = at.client()?.put(&format!("/v1/staff/{name}/person"), &person).await?;
+            let done = at.client()?.link_staff(&name, &person).await?;
             at.print(&done, || format!("{name} is refused while {} is disabled in the directory", person.user))
         }
         StaffSubcommand::Revoke { at, name } => {
-            let path = format!("/v1/staff/{name}");
-            let done: ContainmentChanged = at.client()?.delete(&path).await?;
+            let done = at.client()?.revoke_staff(&name).await?;
             at.print(&done, || match done.changed {
                 true => format!("{name} can no longer log in on any node"),
                 false => format!("there was no account {name}"),
@@ -87,7 +85,7 @@ async fn add(at: &AdminTarget, wanted: &AddStaff, to: Option<&Path>) -> Result<(
 }
 
 async fn whoami(at: &AdminTarget) -> Result<(), CommandFailure> {
-    let me: Me = at.client()?.get("/v1/me").await?;
+    let me = at.client()?.me().await?;
     at.print(&me, || {
         let account = me.account.as_ref().map_or_else(
             || "root: the account of the configuration, to create other accounts and for emergencies".to_owned(),

@@ -4,10 +4,10 @@ use chat::errors::ErrorCode;
 use chat::ids::{AppId, UserId};
 use chat::limits;
 use node_base::quoting::shell_quoted;
-use node_control::client::{AdminClient, AdminError, url_encode};
+use node_control::client::{AdminClient, AdminError};
 use node_control::status::NewUser;
 use serde::{Deserialize, Serialize};
-use serde_json::{Value, json};
+use serde_json::json;
 use zeroize::Zeroizing;
 
 use super::CommandFailure;
@@ -88,8 +88,8 @@ pub(super) async fn list(at: &AdminTarget, app: &AppId, after: Option<UserId>) -
 
 /// Finds users by name, id or mail address, the best match first.
 pub(super) async fn find(at: &AdminTarget, app: &AppId, text: &str) -> Result<(), CommandFailure> {
-    let path = format!("/v1/apps/{app}/users?limit={}&search={}", limits::API_USERS, url_encode(text));
-    let page: UserInfoPage = at.client()?.get(&path).await?;
+    let query = json!({ "limit": limits::API_USERS, "search": text });
+    let page: UserInfoPage = at.client()?.list_users(app, &query).read_as().await?;
     at.print(&json!({ "users": page.users, "more": page.more }), || match page.users.is_empty() {
         true => format!("no user of app {app} fits {text:?}"),
         false if page.more => format!("{}\nThere are more users like this: add more of the name", rows(&page.users)),
@@ -98,12 +98,11 @@ pub(super) async fn find(at: &AdminTarget, app: &AppId, text: &str) -> Result<()
 }
 
 async fn read_page(admin: &AdminClient, app: &AppId, after: Option<&UserId>) -> Result<UserInfoPage, CommandFailure> {
-    let after = after.map(|user| format!("&after={}", url_encode(user.as_str()))).unwrap_or_default();
-    Ok(admin.get(&format!("/v1/apps/{app}/users?limit={}{after}", limits::API_USERS)).await?)
+    Ok(admin.list_users(app, &json!({ "limit": limits::API_USERS, "after": after })).read_as().await?)
 }
 
 pub(super) async fn show(UserTarget { at, app, user }: &UserTarget) -> Result<(), CommandFailure> {
-    let info: UserInfo = at.client()?.get(&format!("/v1/apps/{app}/users/{}", url_encode(user.as_str()))).await?;
+    let info: UserInfo = at.client()?.user(app, user).read_as().await?;
     at.print(&info, || {
         let next = if info.active { "reset" } else { "activate" };
         let next = format!("next: campanile user {next}{} --app {app} {}", at.options(), shell_quoted(user));
@@ -130,17 +129,15 @@ fn rows(users: &[UserInfo]) -> String {
 /// Replaces a user's password, for example because the user has forgotten it.
 pub(super) async fn set_password(target: &UserTarget, password: Zeroizing<String>) -> Result<(), CommandFailure> {
     let UserTarget { at, app, user } = target;
-    let path = format!("/v1/apps/{app}/users/{}/password", url_encode(user.as_str()));
-    at.client()?.put::<Value>(&path, &json!({ "password": *password })).await?;
+    at.client()?.set_password(app, user, &json!({ "password": *password })).await?;
     done(target, "has a new password, and is logged out everywhere")
 }
 
 /// Locks a user out, or lets the user in again. All data stays.
 pub(super) async fn set_active(target: &UserTarget, active: bool) -> Result<(), CommandFailure> {
     let UserTarget { at, app, user } = target;
-    let verb = if active { "activate" } else { "deactivate" };
-    let path = format!("/v1/apps/{app}/users/{}/{verb}", url_encode(user.as_str()));
-    at.client()?.post::<Value>(&path, &()).await?;
+    let admin = at.client()?;
+    if active { admin.activate_user(app, user) } else { admin.deactivate_user(app, user) }.await?;
     done(target, if active { "can log in again" } else { "is logged out, and cannot log in" })
 }
 

@@ -2,9 +2,8 @@
 
 use chat::ids::DeviceId;
 use node_base::quoting::shell_quoted;
-use node_control::client::url_encode;
 use serde::{Deserialize, Serialize};
-use serde_json::{Value, json};
+use serde_json::json;
 
 use super::CommandFailure;
 use super::erase_args::UserTarget;
@@ -43,14 +42,10 @@ struct DeviceList {
     devices: Vec<DeviceInfo>,
 }
 
-pub(super) fn path(UserTarget { app, user, .. }: &UserTarget, action: &str) -> String {
-    format!("/v1/apps/{app}/users/{}/{action}", url_encode(user.as_str()))
-}
-
 /// Gives a user a new password, which the user has to replace at the next login.
 pub(super) async fn reset(target: &UserTarget, mail: bool) -> Result<(), CommandFailure> {
-    let UserTarget { at, user, .. } = target;
-    let first: FirstPassword = at.client()?.post(&path(target, "password/reset"), &json!({ "mail": mail })).await?;
+    let UserTarget { at, app, user } = target;
+    let first: FirstPassword = at.client()?.reset_password(app, user, &json!({ "mail": mail })).read_as().await?;
     at.print(&first, || {
         let mut lines = vec![format!("user {user} has a new password, and is logged out everywhere")];
         match &first.mail_problem {
@@ -71,7 +66,7 @@ pub(super) async fn reset(target: &UserTarget, mail: bool) -> Result<(), Command
 /// Lists a user's devices.
 pub(super) async fn devices(target: &UserTarget) -> Result<(), CommandFailure> {
     let UserTarget { at, app, user } = target;
-    let list: DeviceList = at.client()?.get(&path(target, "devices")).await?;
+    let list: DeviceList = at.client()?.user_devices(app, user).read_as().await?;
     at.print(&list, || {
         if list.devices.is_empty() {
             return format!("user {user} of app {app} has not logged in on any device");
@@ -97,7 +92,7 @@ pub(super) async fn devices(target: &UserTarget) -> Result<(), CommandFailure> {
 pub(super) async fn log_out(target: &UserTarget, device: Option<&DeviceId>) -> Result<(), CommandFailure> {
     let UserTarget { at, app, user } = target;
     let body = json!({ "device": device, "keep_out": device.is_some() });
-    at.client()?.post::<Value>(&path(target, "revoke-logins"), &body).await?;
+    at.client()?.revoke_logins(app, user, &body).await?;
     at.print(&json!({ "app": app, "user": user, "done": true }), || match device {
         Some(device) => {
             let allow = format!("campanile user allow-device{} --app {app}", at.options());
@@ -111,7 +106,7 @@ pub(super) async fn log_out(target: &UserTarget, device: Option<&DeviceId>) -> R
 /// Lets a device log in again.
 pub(super) async fn allow_device(target: &UserTarget, device: &DeviceId) -> Result<(), CommandFailure> {
     let UserTarget { at, app, user } = target;
-    at.client()?.post::<Value>(&path(target, "allow-device"), &json!({ "device": device })).await?;
+    at.client()?.allow_device(app, user, &json!({ "device": device })).await?;
     at.print(&json!({ "app": app, "user": user, "done": true }), || {
         format!("device {device} of user {user} can log in again")
     })

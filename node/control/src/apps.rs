@@ -7,7 +7,6 @@ use chat::user::Strangers;
 use serde::{Deserialize, Serialize};
 use zeroize::Zeroizing;
 
-/// `POST /v1/apps`.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct NewApp {
@@ -31,14 +30,12 @@ pub struct NewTokenKey {
     pub pem: String,
 }
 
-/// `POST /v1/apps/APP/clients`, and `DELETE`.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct NamedClient {
     pub client: AppClient,
 }
 
-/// `POST /v1/apps/APP/api-keys`.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct AddApiKey {
@@ -175,7 +172,6 @@ impl From<chat::app::AppSettings> for AppSettingsInfo {
     }
 }
 
-/// `POST /v1/apps/APP/scim-keys`.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct AddScimKey {

@@ -2,30 +2,33 @@
 //! over a new connection also shows that the node accepts connections.
 
 use std::error::Error;
+use std::marker::PhantomData;
+use std::pin::Pin;
 use std::time::Duration;
 
 use bytes::Bytes;
+use chat::app::AppChange;
 use chat::errors::ErrorCode;
-use chat::ids::{NodeId, ShardId};
-use cluster::{Comparison, ShardDigest};
+use chat::ids::{AppId, NodeId, ShardId, UserId};
+use cluster::Comparison;
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use reqwest::header::{CONTENT_TYPE, HeaderMap};
 use reqwest::redirect::Policy;
 use reqwest::tls::Version;
 use reqwest::{Certificate, Client, Method, Response, StatusCode, Url};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
+use serde_json::{Value, json};
 use tokio::io::{AsyncWrite, AsyncWriteExt};
 use tokio::time::timeout;
 use zeroize::Zeroizing;
 
-use super::endpoints::AdminRequest;
-use super::retention::{RetentionStatus, RetentionTarget};
-use crate::audit::HASH_HEADER;
-use crate::audit::MISSING_HEADER;
-use crate::nodes::{NodeRemoval, PlacementPlan};
-use crate::notices::ManualStep;
-use crate::notices::ManualStepResult;
-use crate::status::{AdminProblem, NewUser, NodeStatus, Readiness};
+use crate::apps::{AppChanges, AppInfo};
+use crate::audit::{HASH_HEADER, MISSING_HEADER};
+use crate::nodes::NodeRemoval;
+use crate::notices::{ManualStep, ManualStepResult};
+use crate::push::PushTested;
+use crate::status::{AdminProblem, Readiness};
 
 /// Limit for a request, from connecting to the last byte.
 const TIMEOUT: Duration = Duration::from_secs(10);
@@ -72,7 +75,8 @@ impl AdminError {
     }
 }
 
-/// A client of one node's admin listener. Requests have a type ([`AdminClient::call`]), or a path.
+/// A client of one node's admin listener. It has a method for each row of [`crate::endpoints`]. Those that take a path
+/// are for tests, which check the table from outside.
 #[derive(Clone)]
 pub struct AdminClient {
     http: Client,
@@ -107,44 +111,32 @@ impl AdminClient {
         self.within(self.timeout, request).await
     }
 
-    pub async fn status(&self) -> Result<NodeStatus, AdminError> {
-        self.get("/v1/status").await
-    }
-
     /// The metrics for monitoring: `campanile_...`, one value on each line.
     pub async fn metrics(&self) -> Result<String, AdminError> {
-        let request = async { self.read(self.open(Method::GET, "/v1/metrics", Vec::new()).await?).await };
+        let request = async { self.read(self.metrics_page().open().await?).await };
         let page = self.within(self.timeout, request).await?;
         String::from_utf8(page).map_err(|_| AdminError::Form { address: self.address.clone(), status: 200 })
-    }
-
-    /// The digest of every shard's replica on this node, each at its own applied index.
-    pub async fn digests(&self) -> Result<Vec<ShardDigest>, AdminError> {
-        self.get("/v1/digests").await
     }
 
     /// Compares all replicas of a shard. It takes as long as reading their states.
     pub async fn verify(&self, shard: ShardId) -> Result<Comparison, AdminError> {
         let patient = Self { timeout: VERIFY_TIMEOUT, ..self.clone() };
-        patient.post(&format!("/v1/verify/{}", shard.0), &()).await
-    }
-
-    /// Reads how long messages are kept.
-    pub async fn retention(&self, of: &RetentionTarget) -> Result<RetentionStatus, AdminError> {
-        let query = serde_urlencoded::to_string(of).expect("ids are text");
-        self.get(&format!("/v1/retention?{query}")).await
-    }
-
-    /// The changes that would balance replicas and leaders.
-    pub async fn plan(&self) -> Result<PlacementPlan, AdminError> {
-        self.get("/v1/plan").await
+        patient.verify_shard(&shard.0).await
     }
 
     /// Removes a node from the cluster permanently. The status shows the progress. With `accept_loss`, this includes
     /// files that only this node has.
     pub async fn remove_node(&self, node: NodeId, accept_loss: bool) -> Result<(), AdminError> {
-        let body = if accept_loss { json(&NodeRemoval { accept_loss }) } else { Vec::new() };
-        self.request::<serde_json::Value>(Method::DELETE, &format!("/v1/nodes/{node}"), body).await.map(drop)
+        self.start_removal(&node, &accept_loss.then_some(NodeRemoval { accept_loss })).await.map(drop)
+    }
+
+    pub async fn set_app(&self, app: &AppId, changes: Vec<AppChange>) -> Result<AppInfo, AdminError> {
+        self.change_app(app, &AppChanges { changes }).await
+    }
+
+    /// Sends a test notification to all devices of a user.
+    pub async fn test_push(&self, app: &AppId, user: &UserId) -> Result<Vec<PushTested>, AdminError> {
+        self.patient().send_test_push(app, user).await
     }
 
     /// Sends a request whose type is its endpoint.
@@ -161,11 +153,6 @@ impl AdminClient {
         self.request(Method::POST, path, json(what)).await
     }
 
-    /// Sends a large body that the node needs long for.
-    pub async fn post_bytes<T: DeserializeOwned>(&self, path: &str, body: Vec<u8>) -> Result<T, AdminError> {
-        self.patient().request(Method::POST, path, body).await
-    }
-
     /// Replaces a resource.
     pub async fn put<T: DeserializeOwned>(&self, path: &str, what: &impl Serialize) -> Result<T, AdminError> {
         self.request(Method::PUT, path, json(what)).await
@@ -176,22 +163,9 @@ impl AdminClient {
         self.request(Method::DELETE, path, Vec::new()).await
     }
 
-    pub async fn add_user(&self, user: &NewUser) -> Result<(), AdminError> {
-        self.call(user).await.map(drop)
-    }
-
-    pub(crate) async fn send_json<T: DeserializeOwned>(
-        &self,
-        method: Method,
-        path: &str,
-        what: &impl Serialize,
-    ) -> Result<T, AdminError> {
-        self.request(method, path, json(what)).await
-    }
-
     /// Sends notices about an incident, or writes drafts of reports, without a playbook.
     pub async fn notify(&self, incident: u64, step: &ManualStep) -> Result<ManualStepResult, AdminError> {
-        self.patient().post(&format!("/v1/incidents/{incident}/notices"), step).await
+        self.patient().send_notices(&incident, step).await
     }
 
     /// Requests an incident's evidence package, encrypted for the `recipients` (`age1…`), and writes it to `to` as it
@@ -202,9 +176,7 @@ impl AdminClient {
         recipients: &[String],
         to: &mut (impl AsyncWrite + Unpin),
     ) -> Result<String, AdminError> {
-        // Recipients only have letters and digits: the command line and the node check this.
-        let named: String = recipients.iter().map(|recipient| format!("for={recipient}&")).collect();
-        let headers = self.download(Method::GET, &format!("/v1/incidents/{incident}/evidence?{named}"), to).await?;
+        let headers = self.incident_evidence(&incident, &json!({ "for": recipients })).download(to).await?;
         let hash = headers.get(HASH_HEADER).and_then(|value| value.to_str().ok()).unwrap_or_default();
         Ok(hash.to_owned())
     }
@@ -217,10 +189,8 @@ impl AdminClient {
         recipients: &[String],
         to: &mut (impl AsyncWrite + Unpin),
     ) -> Result<String, AdminError> {
-        let until = until_ms.map_or_else(String::new, |until_ms| format!("&until_ms={until_ms}"));
-        let named: String = recipients.iter().map(|recipient| format!("&for={recipient}")).collect();
-        let path = format!("/v1/evidence?since_ms={since_ms}{until}{named}");
-        let headers = self.download(Method::GET, &path, to).await?;
+        let query = json!({ "since_ms": since_ms, "until_ms": until_ms, "for": recipients });
+        let headers = self.audit_evidence(&query).download(to).await?;
         let missing = headers.get(MISSING_HEADER).and_then(|value| value.to_str().ok()).unwrap_or_default();
         Ok(missing.to_owned())
     }
@@ -233,33 +203,19 @@ impl AdminClient {
         format: &str,
         to: &mut (impl AsyncWrite + Unpin),
     ) -> Result<(), AdminError> {
-        self.download(Method::POST, &format!("/v1/disclosures/{number}/copy?format={format}"), to).await.map(drop)
+        self.copy_disclosure(&number, &json!({ "format": format })).download(to).await.map(drop)
     }
 
     /// Requests an export that two people have approved, and writes it to `to` as it arrives. It waits long for each
     /// part, because giving up costs the approval.
     pub async fn exported(&self, number: u64, to: &mut (impl AsyncWrite + Unpin)) -> Result<(), AdminError> {
         let patient = Self { timeout: DOWNLOAD_TIMEOUT, ..self.clone() };
-        patient.download(Method::POST, &format!("/v1/exports/{number}/copy"), to).await.map(drop)
+        patient.copy_export(&number).download(to).await.map(drop)
     }
 
     /// Writes the content at a path to `to` as it arrives.
     pub async fn fetch(&self, path: &str, to: &mut (impl AsyncWrite + Unpin)) -> Result<(), AdminError> {
-        self.download(Method::GET, path, to).await.map(drop)
-    }
-
-    async fn download(
-        &self,
-        method: Method,
-        path: &str,
-        to: &mut (impl AsyncWrite + Unpin),
-    ) -> Result<HeaderMap, AdminError> {
-        let mut response = self.within(DOWNLOAD_TIMEOUT, self.open(method, path, Vec::new())).await?;
-        while let Some(part) = self.within(self.timeout, self.next_part(&mut response)).await? {
-            to.write_all(&part).await.map_err(AdminError::Write)?;
-        }
-        to.flush().await.map_err(AdminError::Write)?;
-        Ok(std::mem::take(response.headers_mut()))
+        AdminCall::new(self, Method::GET, path.to_owned()).download(to).await.map(drop)
     }
 
     async fn request<T: DeserializeOwned>(&self, method: Method, path: &str, body: Vec<u8>) -> Result<T, AdminError> {
@@ -333,6 +289,103 @@ impl AdminClient {
     }
 }
 
+/// A response that is not JSON.
+pub struct Stream;
+
+/// The body of a request without parameters. Its type determines the row: see [`AdminClient::call`].
+pub trait AdminRequest: Serialize {
+    type Response: DeserializeOwned;
+    const METHOD: Method;
+    const PATH: &'static str;
+}
+
+/// A request that is sent when it is awaited. `T` is its response.
+#[must_use = "a request is only sent when it is awaited"]
+pub struct AdminCall<'a, T> {
+    pub(crate) admin: &'a AdminClient,
+    method: Method,
+    pub(crate) path: String,
+    body: Vec<u8>,
+    response: PhantomData<fn() -> T>,
+}
+
+impl<'a, T> AdminCall<'a, T> {
+    pub(crate) fn new(admin: &'a AdminClient, method: Method, path: String) -> Self {
+        Self { admin, method, path, body: Vec::new(), response: PhantomData }
+    }
+
+    /// Reads the response as another type, where the row only has a `Value`.
+    pub fn read_as<U>(self) -> AdminCall<'a, U> {
+        AdminCall { admin: self.admin, method: self.method, path: self.path, body: self.body, response: PhantomData }
+    }
+
+    pub(crate) fn body(self, body: &impl Serialize) -> Self {
+        Self { body: json(body), ..self }
+    }
+
+    /// A body whose type only the server has.
+    pub(crate) fn json(self, body: &Value) -> Self {
+        self.body(body)
+    }
+
+    pub(crate) fn optional(self, body: &Option<impl Serialize>) -> Self {
+        Self { body: body.as_ref().map(json).unwrap_or_default(), ..self }
+    }
+
+    pub(crate) fn bytes(self, body: &[u8]) -> Self {
+        Self { body: body.to_vec(), ..self }
+    }
+
+    pub(crate) fn query(self, fields: &impl Serialize) -> Self {
+        Self { path: self.path + &query(&json!(fields)), ..self }
+    }
+}
+
+impl<T: DeserializeOwned> AdminCall<'_, T> {
+    /// Sends the request, and keeps it for another attempt.
+    pub async fn send(&self) -> Result<T, AdminError> {
+        self.admin.request(self.method.clone(), &self.path, self.body.clone()).await
+    }
+}
+
+impl<'a, T: DeserializeOwned + 'a> IntoFuture for AdminCall<'a, T> {
+    type Output = Result<T, AdminError>;
+    type IntoFuture = Pin<Box<dyn Future<Output = Self::Output> + Send + 'a>>;
+
+    fn into_future(self) -> Self::IntoFuture {
+        Box::pin(async move { self.admin.request(self.method, &self.path, self.body).await })
+    }
+}
+
+/// `?name=value&…` for the fields of an object. `null` is left out, and a list repeats its name.
+fn query(fields: &Value) -> String {
+    let mut query = String::new();
+    for (name, values) in fields.as_object().into_iter().flatten() {
+        let values = values.as_array().map_or(std::slice::from_ref(values), Vec::as_slice);
+        for value in values.iter().filter(|value| !value.is_null()) {
+            let value = value.as_str().map_or_else(|| value.to_string(), url_encode);
+            query += &format!("{}{name}={value}", if query.is_empty() { '?' } else { '&' });
+        }
+    }
+    query
+}
+
+impl AdminCall<'_, Stream> {
+    pub(crate) async fn open(self) -> Result<Response, AdminError> {
+        self.admin.open(self.method, &self.path, self.body).await
+    }
+
+    async fn download(self, to: &mut (impl AsyncWrite + Unpin)) -> Result<HeaderMap, AdminError> {
+        let admin = self.admin;
+        let mut response = admin.within(DOWNLOAD_TIMEOUT, self.open()).await?;
+        while let Some(part) = admin.within(admin.timeout, admin.next_part(&mut response)).await? {
+            to.write_all(&part).await.map_err(AdminError::Write)?;
+        }
+        to.flush().await.map_err(AdminError::Write)?;
+        Ok(std::mem::take(response.headers_mut()))
+    }
+}
+
 fn json(what: &impl Serialize) -> Vec<u8> {
     serde_json::to_vec(what).expect("plain fields serialize")
 }
@@ -360,8 +413,8 @@ fn keep_dot_names(path: &str) -> String {
 
 /// User ids contain characters with a special meaning in a URL (RFC 3986, 2.1).
 pub fn url_encode(text: &str) -> String {
-    let plain = |byte: &u8| byte.is_ascii_alphanumeric() || b"-_.".contains(byte);
-    text.bytes().map(|byte| if plain(&byte) { char::from(byte).to_string() } else { format!("%{byte:02X}") }).collect()
+    const SPECIAL: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'_').remove(b'.').remove(b':');
+    utf8_percent_encode(text, SPECIAL).to_string()
 }
 
 #[cfg(test)]

@@ -13,7 +13,6 @@ pub struct NewContainment {
     pub reason: String,
 }
 
-/// `POST /v1/containments/release`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Release {

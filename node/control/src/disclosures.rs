@@ -36,7 +36,6 @@ pub struct OutsideAuthority {
     pub law: String,
 }
 
-/// `POST /v1/disclosures`.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct NewDisclosure {
@@ -127,7 +126,6 @@ pub struct ExportRequest {
     pub readers: Vec<String>,
 }
 
-/// `POST /v1/exports`.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct NewExport {

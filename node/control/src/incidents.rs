@@ -198,7 +198,6 @@ pub struct IncidentDone {
     pub incident: IncidentInfo,
 }
 
-/// `POST /v1/incidents/ID/move`.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Move {
@@ -219,7 +218,6 @@ pub struct GradeChange {
     pub reason: String,
 }
 
-/// `POST /v1/incidents/ID/note`.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct NewIncidentNote {
@@ -229,7 +227,6 @@ pub struct NewIncidentNote {
     pub evidence: Vec<String>,
 }
 
-/// `POST /v1/incidents/ID/merge`.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct MergeRequest {
@@ -245,7 +242,6 @@ pub struct Take {
     pub reason: String,
 }
 
-/// `POST /v1/incidents/ID/classify`.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Classify {
@@ -273,7 +269,6 @@ pub struct Freed {
     pub believed_until_ms: Option<u64>,
 }
 
-/// `POST /v1/incidents/ID/reopen`.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Reopen {

@@ -4,7 +4,6 @@ use chat::ids::{AppId, NodeId, UserId};
 use serde::{Deserialize, Serialize};
 use storage::vault::Assurance;
 
-/// `GET /v1/keys`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct KeysStatus {
     /// The generation of keys that seals. If `newest` differs, it is still being copied to all nodes.

@@ -6,7 +6,6 @@
 
 pub mod acme_files;
 pub mod apps;
-mod apps_client;
 pub mod audit;
 pub mod backups;
 pub mod claims;

@@ -9,7 +9,6 @@ use zeroize::Zeroizing;
 
 use crate::files::LeavingFiles;
 
-/// `POST /v1/join-tokens`.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct NewJoinToken {
@@ -53,7 +52,6 @@ pub struct NodeRemoval {
     pub accept_loss: bool,
 }
 
-/// `GET /v1/nodes/{node}/leaving`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LeavingNode {
     /// The files that it still has to hand over, or would have to.
@@ -105,7 +103,6 @@ pub struct JoinedApp {
     pub token_public_key: String,
 }
 
-/// `POST /v1/rebalance`.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Rebalance {

@@ -4,7 +4,6 @@ use chat::ids::DeviceId;
 use chat::push::{AwayMail, PushCarrier};
 use serde::{Deserialize, Serialize};
 
-/// `GET /v1/apps/APP/push`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PushInfo {
     pub carriers: Vec<PushCarrier>,
@@ -35,14 +34,12 @@ impl SwitchedOffPush {
     }
 }
 
-/// `POST /v1/apps/APP/push/mail`.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct PushMail {
     pub mail: Option<AwayMail>,
 }
 
-/// `POST /v1/apps/APP/push/texts`.
 #[derive(Debug, Clone, Copy, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct PushTexts {

@@ -4,7 +4,6 @@ use security::detect::Mute;
 use security::response::{RuleView, Trial};
 use serde::{Deserialize, Serialize};
 
-/// `GET /v1/security/rules`.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct Rules {
     pub rules: Vec<JudgedRule>,
@@ -36,7 +35,6 @@ impl Verdicts {
     }
 }
 
-/// `POST /v1/security/mutes`.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct NewMute {
@@ -49,7 +47,6 @@ pub struct NewMute {
     pub reason: String,
 }
 
-/// `POST /v1/security/mutes/end`.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct EndMute {
@@ -58,7 +55,6 @@ pub struct EndMute {
     pub value: Option<String>,
 }
 
-/// `POST /v1/security/trials`.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct NewTrial {

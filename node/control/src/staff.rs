@@ -8,7 +8,6 @@ use chat::wire::{FactorList, Password};
 use serde::{Deserialize, Serialize};
 use zeroize::Zeroizing;
 
-/// `PUT /v1/staff/NAME/person`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct StaffPerson {
@@ -17,7 +16,6 @@ pub struct StaffPerson {
     pub user: UserId,
 }
 
-/// `POST /v1/staff`.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct AddStaff {
@@ -58,7 +56,6 @@ pub struct StaffInfo {
     pub by: String,
 }
 
-/// `GET /v1/me`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Me {
     pub name: String,
@@ -99,7 +96,6 @@ pub struct StaffPass {
     pub expires_ms: u64,
 }
 
-/// `GET /v1/security/factors`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct FactorPolicy {
     /// The roles whose accounts must have a second factor.
@@ -110,7 +106,6 @@ pub struct FactorPolicy {
     pub waiting: Vec<KeyId>,
 }
 
-/// `POST /v1/login/ldap`.
 #[derive(Clone, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct LdapStaffLogin {
@@ -118,7 +113,6 @@ pub struct LdapStaffLogin {
     pub password: Zeroizing<String>,
 }
 
-/// `POST /v1/login/begin`.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct BeginProviderLogin {
@@ -139,7 +133,6 @@ pub enum TicketReceiver {
     Person,
 }
 
-/// `POST /v1/login/finish`.
 #[derive(Clone, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct FinishProviderLogin {

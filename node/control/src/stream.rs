@@ -3,13 +3,11 @@
 use std::time::Duration;
 
 use bytes::{Buf, Bytes, BytesMut};
-use chat::ids::ShardId;
 use chat::limits::BACKUP_STALL_MS;
-use reqwest::{Method, Response};
+use reqwest::Response;
 use storage::BACKUP_FRAME_BYTES;
-use uuid::Uuid;
 
-use super::client::{AdminClient, AdminError};
+use super::client::{AdminCall, AdminClient, AdminError, Stream};
 
 /// The first frame arrives once the state is copied.
 const STALL_TIMEOUT: Duration = Duration::from_millis(BACKUP_STALL_MS);
@@ -21,26 +19,13 @@ pub struct FrameStream {
     buffer: BytesMut,
 }
 
-impl AdminClient {
-    /// The frames of one shard for a backup: see [`storage::backup::StreamFrame`].
-    pub async fn backup(&self, backup: Uuid, shard: ShardId) -> Result<FrameStream, AdminError> {
-        self.frames(format!("/v1/backup/{backup}/{}", shard.0)).await
-    }
-
-    /// The metadata of a message's file, then its parts, all sealed, with an empty frame at the end. Without the
-    /// bucket, files in it have no parts here.
-    pub async fn copy_file(&self, file: Uuid, with_bucket: bool) -> Result<FrameStream, AdminError> {
-        self.frames(format!("/v1/files/{file}/copy?without_bucket={}", !with_bucket)).await
-    }
-
-    /// The first frame of [`Self::copy_file`] alone.
-    pub async fn file_facts(&self, file: Uuid) -> Result<Option<Bytes>, AdminError> {
-        self.frames(format!("/v1/files/{file}/copy?without_parts=true")).await?.next().await
-    }
-
-    async fn frames(&self, path: String) -> Result<FrameStream, AdminError> {
-        let response = self.within(STALL_TIMEOUT, self.open(Method::POST, &path, Vec::new())).await?;
-        Ok(FrameStream { admin: self.clone(), response, buffer: BytesMut::new() })
+impl AdminCall<'_, Stream> {
+    /// The frames of a shard ([`storage::backup::StreamFrame`]), or those of a file: its metadata, then its parts, all
+    /// sealed, with an empty frame at the end.
+    pub async fn frames(self) -> Result<FrameStream, AdminError> {
+        let admin = self.admin.clone();
+        let response = admin.within(STALL_TIMEOUT, self.open()).await?;
+        Ok(FrameStream { admin, response, buffer: BytesMut::new() })
     }
 }
 

@@ -5,7 +5,6 @@ use chat::webhook::{WebhookOff, WebhookOptions};
 use serde::{Deserialize, Serialize};
 use zeroize::Zeroizing;
 
-/// `POST /v1/apps/APP/webhooks`.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct AddWebhook {

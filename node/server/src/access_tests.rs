@@ -12,6 +12,7 @@ use std::path::Path;
 
 use chat::limits;
 use chat::parse::parse_frame;
+use node_control::endpoints::{Access, ENDPOINTS};
 use security::usage;
 use serde::Serialize;
 use serde_json::Value;
@@ -168,7 +169,10 @@ const OPEN: &[(&str, &str, [&str; 3])] = &[
     ),
 ];
 
-/// Every file that adds handlers to a listener: the number of those in [`OPEN`], and of those behind a key or a token.
+/// This file adds the rows of [`ENDPOINTS`], which say whether they need a token.
+const ADMIN_ROUTES: &str = "operators/admin/routes.rs";
+
+/// Every other file that adds handlers to a listener: the number of those in [`OPEN`], and of those behind a key or a token.
 const HANDLERS: &[(&str, usize, usize)] = &[
     ("clients/listener.rs", 1, 0),
     ("clients/listener/health.rs", 1, 0),
@@ -179,12 +183,8 @@ const HANDLERS: &[(&str, usize, usize)] = &[
     ("clients/server_api/mod.rs", 6, 1),
     ("clients/server_api/scim/mod.rs", 0, 1),
     ("clients/transfers/mod.rs", 2, 0),
-    ("operators/admin/console/mod.rs", 4, 0),
-    ("operators/admin/nodes.rs", 1, 0),
+    ("operators/admin/console/mod.rs", 2, 0),
     ("operators/admin/server.rs", 3, 0),
-    ("operators/admin/staff/provider_login.rs", 5, 0),
-    ("operators/admin/staff/ldap_login.rs", 2, 0),
-    ("operators/admin/staff/routes.rs", 0, 6),
 ];
 
 fn named(value: impl Serialize) -> String {
@@ -287,7 +287,7 @@ fn every_route_without_a_login_has_its_row() {
     let attributes = ["#[get(", "#[post(", "#[put(", "#[patch(", "#[delete(", "#[head(", "#[route(", "#[routes]"];
     let code = sources::code();
     let mut found = BTreeMap::new();
-    for (file, code) in code.iter().filter(|(_, code)| code.contains("actix_web")) {
+    for (file, code) in code.iter().filter(|(file, code)| code.contains("actix_web") && *file != ADMIN_ROUTES) {
         // The server API has its own test: each of its endpoints has a description with a scope.
         let by_attribute = if file.starts_with("clients/server_api/") { 0 } else { sources::count(code, &attributes) };
         let handlers = by_attribute + sources::count(code, &[".to(", "web::to("]);
@@ -297,5 +297,6 @@ fn every_route_without_a_login_has_its_row() {
     }
     let listed: BTreeMap<&str, usize> = HANDLERS.iter().map(|(file, open, others)| (*file, open + others)).collect();
     assert_eq!(found, listed, "a route without a login needs a row in OPEN, and its number in HANDLERS");
-    assert_eq!(HANDLERS.iter().map(|(_, open, _)| open).sum::<usize>(), OPEN.len());
+    let open_rows = ENDPOINTS.iter().filter(|endpoint| endpoint.access == Access::Open);
+    assert_eq!(HANDLERS.iter().map(|(_, open, _)| open).sum::<usize>() + open_rows.count(), OPEN.len());
 }

@@ -38,7 +38,7 @@ test("nothing is left in English", async () => {
 test("everything that staff does has words in both languages", async () => {
   const { chinese } = await import(new URL("chinese.js", sources).href);
   const { english } = await import(new URL("english.js", sources).href);
-  const acts = await found(new URL("../audit_records.rs", sources), /(?:\(|= )"([a-z_]+\.[a-z_.]+)"[,;]/g);
+  const acts = await found(new URL("control/src/endpoints/table.rs", root), /\("([a-z_]+\.[a-z_.-]+)"/g);
   assert.ok(acts.length > 60);
   assert.deepEqual(
     acts.filter((act) => !chinese[act] || !english[act]),

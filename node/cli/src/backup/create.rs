@@ -201,7 +201,7 @@ impl BackupSource<'_> {
             None => self.admin.clone(),
         };
         let mut stream = ShardStream {
-            frames: admin.backup(self.backup, shard).await?,
+            frames: admin.copy_shard(&self.backup, &shard.0).frames().await?,
             sealer: &self.sealer,
             backup: self.backup,
             node: *node,

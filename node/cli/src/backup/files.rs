@@ -12,6 +12,7 @@ use uuid::Uuid;
 
 use node_control::client::{AdminClient, AdminError};
 use node_control::files::FileList;
+use serde_json::json;
 
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum MirrorError {
@@ -45,7 +46,7 @@ pub(crate) async fn mirror(
     let copy = FileStore::at(to, key)?;
     let mut done = Mirrored::default();
     for batch in 0..=u8::MAX {
-        let FileList { files, complete, names } = admin.get(&format!("/v1/files/{batch:02x}")).await?;
+        let FileList { files, complete, names } = admin.list_files(&format!("{batch:02x}")).await?;
         done.incomplete |= !complete;
         for (index, file) in files.iter().enumerate() {
             let is_copied = copy.facts(*file)?.is_some_and(|facts| facts.is_whole && !(facts.in_bucket && with_bucket));
@@ -71,7 +72,8 @@ async fn update_names(admin: &AdminClient, copy: &FileStore, file: Uuid, names: 
     if format!("{digest:032x}") == names {
         return Ok(true);
     }
-    match admin.file_facts(file).await {
+    let facts = async { admin.copy_file(&file, &json!({ "without_parts": true })).frames().await?.next().await };
+    match facts.await {
         Ok(Some(sealed)) => copy.begin(file, &copy.opened_facts(file, &sealed)?)?,
         Err(error) if error.has_code(ErrorCode::Unavailable) => return Ok(false),
         // The file was deleted meanwhile.
@@ -88,7 +90,7 @@ async fn copy_file(
     (file, with_bucket): (Uuid, bool),
     done: &mut Mirrored,
 ) -> Result<bool, MirrorError> {
-    let mut frames = match admin.copy_file(file, with_bucket).await {
+    let mut frames = match admin.copy_file(&file, &json!({ "without_bucket": !with_bucket })).frames().await {
         Err(error @ AdminError::Refused { .. }) => {
             done.incomplete |= error.has_code(ErrorCode::Unavailable);
             return Ok(false);

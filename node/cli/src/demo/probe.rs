@@ -11,7 +11,7 @@ use chat::errors::ErrorCode;
 use chat::ids::{AppId, ClientMsgId, ConversationId, NodeId, ShardId, UserId};
 use chat::wire::{Body, EventContent, Target, WireEvent};
 use futures_util::future::try_join_all;
-use node_control::apps::{AppInfo, NewApp, NewTokenKey};
+use node_control::apps::{NewApp, NewTokenKey};
 use node_control::client::AdminClient;
 use node_control::local::LocalCluster;
 use node_control::status::NewUser;
@@ -70,7 +70,7 @@ async fn add_app(admin: &AdminClient) -> Result<(), AnyError> {
     if app.token_keys.is_empty() {
         for key in admin.app(&main_app()).await?.token_keys {
             let key = NewTokenKey { id: key.id, pem: key.pem };
-            admin.post::<AppInfo>(&format!("/v1/apps/{}/keys", app.app), &key).await?;
+            admin.add_token_key(&app.app, &key).await?;
         }
     }
     Ok(())

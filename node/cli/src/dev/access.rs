@@ -97,7 +97,7 @@ async fn add(admin: &AdminClient, DevUser { user, password, .. }: &DevUser) -> R
     let new = NewUser { app: main_app(), user: user.clone(), password: Some((*password).to_owned()) };
     match admin.add_user(&new).await {
         Err(error) if error.has_code(ErrorCode::AccountExists) => Ok(()),
-        added => added,
+        added => added.map(drop),
     }
 }
 
@@ -111,7 +111,7 @@ async fn api_key(admin: &AdminClient, app: &AppInfo, file: &Path) -> Result<Zero
     }
     // The secrets of older keys of this command are lost.
     for old in app.api_keys.iter().filter(|known| known.name == KEY_NAME) {
-        admin.delete::<AppInfo>(&format!("/v1/apps/{}/api-keys/{}", app.app, old.id)).await?;
+        admin.revoke_api_key(&app.app, &old.id).await?;
     }
     let wanted =
         AddApiKey { name: KEY_NAME.to_owned(), scopes: Scope::ALL.to_vec(), lifetime_ms: None, reads_all: None };

@@ -180,7 +180,7 @@ async fn query_node(path: &Path, config: &NodeConfig) -> Result<(NodeAnswers, Op
         let message = "another node answers on its admin listener";
         return Err(CommandFailure::new(Code::AdminForm, Exit::Failed, message));
     }
-    Ok((answers, admin.get("/v1/files").await.ok()))
+    Ok((answers, admin.cluster_files().await.ok()))
 }
 
 /// A stopped node is a warning. A running node that does not answer is a problem.

@@ -35,7 +35,7 @@ pub(super) async fn examine(path: &Path, server: Server) -> Result<Vec<Finding>,
 
 async fn ask_node(path: &Path) -> Result<Vec<TriedService>, CommandFailure> {
     let (_, admin) = client_from_config(path, None)?;
-    Ok(admin.patient().post("/v1/outbound/test", &()).await?)
+    Ok(admin.patient().try_outbound().await?)
 }
 
 async fn try_from_here(config: &NodeConfig, server: Server) -> Result<Vec<TriedService>, CommandFailure> {

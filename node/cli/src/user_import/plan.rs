@@ -55,13 +55,11 @@ pub(super) async fn plan(
     makes_passwords: bool,
     problems: &mut Vec<RowNote>,
 ) -> Result<Vec<PlannedUser>, AdminError> {
-    let path = format!("/v1/apps/{app}/users/compare");
     let listed: Vec<ListedUser> =
         people.iter().map(|person| ListedUser { password: None, ..ListedUser::from(person) }).collect();
     let requests = batches(&listed, limits::API_USERS).map(|batch| {
         let list = UserList { users: batch.to_vec() };
-        let path = &path;
-        async move { admin.post::<Vec<ListedAccount>>(path, &list).await }
+        async move { admin.compare_users(app, &list).await }
     });
     let accounts: Vec<Vec<ListedAccount>> = stream::iter(requests).buffered(AT_ONCE).try_collect().await?;
     let mut planned = Vec::with_capacity(people.len());

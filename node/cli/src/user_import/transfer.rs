@@ -63,7 +63,6 @@ pub(super) async fn import(
     list: &[ListedUser],
     mut show: impl FnMut(usize),
 ) -> ImportEnd {
-    let path = format!("/v1/apps/{app}/users/import");
     let patient = admin.patient();
     let mut outcomes = vec![None; list.len()];
     let mut waiting: Vec<usize> = (0..list.len()).collect();
@@ -78,8 +77,7 @@ pub(super) async fn import(
             places = rest;
             let list = UserList { users: batch.to_vec() };
             let node = &patient;
-            let path = &path;
-            async move { (own, node.post::<ListedUserResults>(path, &list).await) }
+            async move { (own, node.import_users(app, &list).await) }
         });
         let requests: Vec<_> = requests.collect();
         let mut responses = stream::iter(requests).buffer_unordered(AT_ONCE);

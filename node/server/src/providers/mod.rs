@@ -39,7 +39,7 @@ pub(crate) use visit::{BrowserReturn, LoginWish, ProviderAnswer, visitor_of};
 /// The paths of the client listener begin with this.
 pub(crate) const PROVIDERS_PATH: &str = "/v1/providers";
 /// The same for the admin listener.
-pub(crate) const STAFF_LOGIN_PATH: &str = "/v1/login";
+const STAFF_LOGIN_PATH: &str = "/v1/login";
 
 /// The node's service for providers. Clones share what was fetched.
 #[derive(Clone)]

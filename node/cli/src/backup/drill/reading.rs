@@ -14,7 +14,7 @@ use tokio::time::{Instant, sleep};
 
 use super::said::{AppConversation, ConversationSample, MessageHashes, hash};
 use super::{DrillError, Proof};
-use node_control::apps::{AddApiKey, AppInfo};
+use node_control::apps::AddApiKey;
 use node_control::client::{AdminClient, AdminError, url_encode};
 use node_control::local::LocalCluster;
 
@@ -49,9 +49,9 @@ impl DrillReader {
         let admin = cluster.admin(1)?;
         let url = format!("https://{}", cluster.config(1)?.client.listen);
         let mut clients = BTreeMap::new();
-        for app in admin.get::<Vec<AppInfo>>("/v1/apps").await? {
+        for app in admin.list_apps().await? {
             if app.frozen {
-                admin.delete::<AppInfo>(&format!("/v1/apps/{}/freeze", app.app)).await?;
+                admin.thaw_app(&app.app).await?;
             }
             let scopes = vec![Scope::MessagesRead];
             let wanted = AddApiKey {

@@ -40,7 +40,8 @@ impl PeopleImport {
             return Ok(());
         }
         let request = ImportPeople { users: std::mem::take(&mut self.waiting), accept_existing: self.accept_existing };
-        let fates: Vec<PersonFate> = Box::pin(self.target.post("users", &to_json(&request))).await?;
+        let call = self.target.admin.import_people(&self.target.app, &to_json(&request));
+        let fates = Box::pin(self.target.send(call)).await?;
         let mut conflicts = Vec::new();
         for (person, fate) in request.users.into_iter().zip(fates) {
             self.target.count(|counts| match fate {

@@ -4,8 +4,8 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
 
 use chat::ids::AppId;
-use node_control::client::{AdminClient, AdminError};
-use node_control::imports::{ImportCounts, ImportPeople, PersonFate};
+use node_control::client::{AdminCall, AdminClient, AdminError};
+use node_control::imports::{ImportCounts, ImportPeople};
 use parking_lot::Mutex;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -20,8 +20,8 @@ const RETRY_AFTER: Duration = Duration::from_millis(250);
 
 /// The app that the import writes to, and what it has written so far.
 pub(super) struct ImportTarget {
-    admin: AdminClient,
-    app: AppId,
+    pub(super) admin: AdminClient,
+    pub(super) app: AppId,
     counts: Mutex<ImportCounts>,
     /// The number of requests that are being repeated.
     repeated: AtomicUsize,
@@ -30,9 +30,9 @@ pub(super) struct ImportTarget {
 impl ImportTarget {
     /// Fails at once if the node is not there, or does not allow the import.
     pub(super) async fn connect(admin: AdminClient, app: AppId) -> Result<Self, CommandFailure> {
-        let target = Self { admin, app, counts: Mutex::default(), repeated: AtomicUsize::new(0) };
+        let target = Self { admin: admin.patient(), app, counts: Mutex::default(), repeated: AtomicUsize::new(0) };
         let no_people = to_json(&ImportPeople { users: Vec::new(), accept_existing: false });
-        match target.post_once::<Vec<PersonFate>>("users", no_people).await {
+        match target.admin.import_people(&target.app, &no_people).await {
             Err(error) if error.is_unknown_request() => {
                 Err(CommandFailure::new(Code::Import, Exit::Refused, "the node's release cannot import")
                     .next("upgrade all nodes, then run campanile cluster upgrade"))
@@ -54,21 +54,16 @@ impl ImportTarget {
         self.repeated.load(Ordering::Relaxed) > 0
     }
 
-    /// `resource` is the path below the app's imports.
-    async fn post_once<T: DeserializeOwned>(&self, resource: &str, body: Vec<u8>) -> Result<T, AdminError> {
-        self.admin.post_bytes(&format!("/v1/apps/{}/imports/{resource}", self.app), body).await
-    }
-
-    pub(super) async fn post<T: DeserializeOwned>(&self, resource: &str, body: &[u8]) -> Result<T, AdminError> {
+    pub(super) async fn send<T: DeserializeOwned>(&self, call: AdminCall<'_, T>) -> Result<T, AdminError> {
         let started = Instant::now();
-        let mut result = self.post_once(resource, body.to_vec()).await;
+        let mut result = call.send().await;
         if !result.as_ref().is_err_and(is_temporary) {
             return result;
         }
         self.repeated.fetch_add(1, Ordering::Relaxed);
         while result.as_ref().is_err_and(is_temporary) && started.elapsed() < PATIENCE {
             sleep(RETRY_AFTER).await;
-            result = self.post_once(resource, body.to_vec()).await;
+            result = call.send().await;
         }
         self.repeated.fetch_sub(1, Ordering::Relaxed);
         result

@@ -7,8 +7,7 @@ use std::sync::Arc;
 
 use chat::ids::ClientMsgId;
 use futures_util::future::try_join_all;
-use node_control::client::url_encode;
-use node_control::imports::{HistoryPart, ImportCounts, PartLine, WantedFiles};
+use node_control::imports::{HistoryPart, PartLine};
 use node_interchange::CheckedFile;
 use tokio::sync::mpsc;
 use tokio::task::{JoinHandle, JoinSet};
@@ -77,7 +76,7 @@ async fn write_parts(
 ) -> Result<(), CommandFailure> {
     while let Some(prepared) = parts.recv().await {
         let (conversation, body) = prepared.await.map_err(interrupted)??;
-        let written: ImportCounts = target.post(&format!("history/{conversation}"), &body).await?;
+        let written = target.send(target.admin.import_history(&target.app, &conversation, &body)).await?;
         target.count(|counts| *counts += written);
     }
     Ok(())
@@ -86,10 +85,10 @@ async fn write_parts(
 /// Uploads the files of those messages that the cluster does not have.
 async fn prepare(target: Arc<ImportTarget>, uploader: Arc<FileUploader>, part: CollectedPart) -> PreparedPart {
     let CollectedPart { conversation, lines, mut files, .. } = part;
-    let conversation = url_encode(&conversation.to_string()).replace("%3A", ":");
+    let conversation = conversation.to_string();
     if !files.is_empty() {
         let asked = to_json(&messages_with_files(&lines, &files));
-        let wanted: WantedFiles = target.post(&format!("wanted/{conversation}"), &asked).await?;
+        let wanted = target.send(target.admin.wanted_files(&target.app, &conversation, &asked)).await?;
         files.retain(|(message, _)| wanted.messages.contains(message));
     }
     let mut uploads = Vec::new();

@@ -8,10 +8,10 @@ use std::path::Path;
 use std::sync::Arc;
 
 use chat::errors::ErrorCode;
-use node_control::client::url_encode;
 use node_control::imports::FileArrival;
 use node_interchange::CheckedFile;
 use parking_lot::Mutex;
+use serde_json::json;
 use tokio::sync::{OnceCell, Semaphore};
 use uuid::Uuid;
 
@@ -62,11 +62,9 @@ impl FileUploader {
             let path = file.path.clone();
             let read = tokio::task::spawn_blocking(move || read_part(&path, offset, length)).await;
             let bytes = read.map_err(interrupted)?.map_err(|error| CommandFailure::unreadable(&file.path, &error))?;
-            let mut resource = format!("files?size={}&offset={offset}", file.size);
-            if let Some(arrived) = &arrived {
-                resource += &format!("&address={}", url_encode(&arrived.address));
-            }
-            arrived = match self.target.post::<FileArrival>(&resource, &bytes).await {
+            let address = arrived.as_ref().map(|arrived| &arrived.address);
+            let query = json!({ "size": file.size, "offset": offset, "address": address });
+            arrived = match self.target.send(self.target.admin.import_file(&self.target.app, &query, &bytes)).await {
                 Ok(arrived) if arrived.offset == file.size => {
                     self.target.count(|counts| counts.added.files += 1);
                     return Ok(Some(arrived.address));

@@ -5,52 +5,11 @@ use std::sync::{Arc, OnceLock};
 use actix_web::{HttpMessage, HttpRequest, Scope};
 use chat::errors::ErrorCode;
 use chat::ids::AppId;
-use chat::staff::StaffRole::{self, AppAdmin, Auditor, Privacy, Security};
 
 use super::call::{Api, ApiCall};
 use super::problem::ApiProblem;
 use super::{devices, factors, groups, memberships, passwords, profiles, reviews, users};
 use crate::clients::services::Services;
-
-/// An endpoint for staff: its method, its path below an app, and the roles that may use it.
-pub(crate) type StaffResource = (&'static str, &'static str, &'static [StaffRole]);
-
-/// Finding a person or a group. A search of the audit logs needs the person's id.
-const FINDS: &[StaffRole] = &[Security, Privacy, Auditor, AppAdmin];
-/// Reading the details of a person or a group.
-const READS: &[StaffRole] = &[Security, Privacy, AppAdmin];
-/// Protecting an account or a group.
-const PROTECTS: &[StaffRole] = &[Security, AppAdmin];
-/// Correcting the data of a person, as people may ask.
-const CORRECTS: &[StaffRole] = &[Privacy, AppAdmin];
-const OF_APP: &[StaffRole] = &[AppAdmin];
-
-/// Endpoints for staff.
-pub(crate) const STAFF_RESOURCES: &[StaffResource] = &[
-    ("GET", "/users", FINDS),
-    ("GET", "/users/{user}", FINDS),
-    ("GET", "/users/{user}/profile", READS),
-    ("PUT", "/users/{user}/profile", CORRECTS),
-    ("PUT", "/users/{user}/mail-address", CORRECTS),
-    ("GET", "/users/{user}/devices", READS),
-    ("GET", "/users/{user}/groups", READS),
-    ("PUT", "/users/{user}/password", OF_APP),
-    ("POST", "/users/{user}/password/reset", PROTECTS),
-    ("POST", "/users/{user}/deactivate", PROTECTS),
-    ("POST", "/users/{user}/activate", PROTECTS),
-    ("POST", "/users/{user}/revoke-logins", PROTECTS),
-    ("POST", "/users/{user}/allow-device", PROTECTS),
-    ("GET", "/users/{user}/factors", READS),
-    ("DELETE", "/users/{user}/factors", PROTECTS),
-    ("GET", "/groups", FINDS),
-    ("GET", "/groups/{group}", READS),
-    ("DELETE", "/groups/{group}", PROTECTS),
-    ("GET", "/groups/{group}/members", READS),
-    ("PUT", "/groups/{group}/members/{user}/role", PROTECTS),
-    ("GET", "/reviews", OF_APP),
-    ("POST", "/reviews/{review}/approve", OF_APP),
-    ("DELETE", "/reviews/{review}", OF_APP),
-];
 
 /// The names of a member of staff.
 #[derive(Clone, Copy)]
@@ -91,6 +50,7 @@ impl StaffApi {
     }
 }
 
+/// Each of these needs a row in the table of admin requests, which has its roles.
 pub(crate) fn serve_staff(scope: Scope) -> Scope {
     let scope = scope.service(users::list_users).service(users::get_user);
     let scope = scope.service(passwords::set_password).service(passwords::reset_password);

@@ -8,15 +8,9 @@ use chat::ids::AppId;
 
 use super::server::unauthorized;
 use super::staff::AdminCaller;
-use super::staff::routes::Routes;
-use crate::clients::server_api::{STAFF_RESOURCES, StaffApi, serve_staff};
+use crate::clients::server_api::StaffApi;
 
-/// These routes come last below an app: they match everything that no other route matches.
-pub(super) fn routes(routes: &mut Routes<'_>) {
-    routes.serve_below_app(STAFF_RESOURCES, serve_staff, admit);
-}
-
-async fn admit(
+pub(super) async fn admit(
     mut request: ServiceRequest,
     next: Next<impl MessageBody + 'static>,
 ) -> Result<ServiceResponse<BoxBody>, Error> {

@@ -1,12 +1,12 @@
 //! `/v1/apps`: apps, their settings, and the keys of their tokens and backends.
 
-use actix_web::{HttpResponse, web};
+use actix_web::HttpResponse;
+use actix_web::web::{Data, Json, Path, ReqData};
 use chat::app::{AppChange, AppCommand, NewApiKey, Scope};
 use chat::errors::ErrorCode;
 use chat::ids::{AppId, KeyId};
 use chat::limits;
 use chat::provider::ProviderOwner;
-use chat::staff::StaffRole;
 use chat::state::record::{ApiKey, App};
 use chat::state::{apps, query};
 use chat::text;
@@ -26,7 +26,6 @@ use storage::StorageError;
 
 use super::node_parts::NodeParts;
 use super::server::{refusal_response, respond};
-use super::staff::routes::Routes;
 use super::staff::{AdminCaller, require_app_admin};
 use crate::providers::ProviderService;
 
@@ -93,31 +92,11 @@ pub(super) async fn change(cluster: &Cluster, app: AppId, command: AppCommand) -
 
 // --- HTTP resources ----------------------------------------------------------------------------------------------
 
-pub(super) fn routes(routes: &mut Routes<'_>) {
-    use StaffRole::{AppAdmin, Auditor, Operator, Privacy, Security};
-    super::directories::routes(routes);
-    routes
-        .get("/apps", &[Operator, Security, Privacy, Auditor], get_all)
-        .post("/apps", &[Operator], create)
-        .get("/apps/{app}", &[Operator, Security, Privacy, Auditor, AppAdmin], get_one)
-        .patch("/apps/{app}", &[Operator, AppAdmin], set)
-        // Keys of both kinds open the data of the app's users, which operators may not read.
-        .post("/apps/{app}/keys", &[AppAdmin], add_key)
-        .delete("/apps/{app}/keys/{key}", &[Operator, Security, AppAdmin], remove_key)
-        .post("/apps/{app}/clients", &[Operator, AppAdmin], add_client)
-        .delete("/apps/{app}/clients", &[Operator, AppAdmin], remove_client)
-        .post("/apps/{app}/api-keys", &[AppAdmin], make_api_key)
-        .delete("/apps/{app}/api-keys/{key}", &[Operator, Security, AppAdmin], revoke_api_key)
-        // App admins may not unfreeze an app that security staff has frozen.
-        .post("/apps/{app}/freeze", &[Operator, Security], freeze)
-        .delete("/apps/{app}/freeze", &[Operator, Security], thaw);
-}
-
-async fn get_all(node: web::Data<NodeParts>) -> HttpResponse {
+pub(super) async fn get_all(node: Data<NodeParts>) -> HttpResponse {
     respond(list(&node.cluster).await)
 }
 
-async fn get_one(node: web::Data<NodeParts>, app: web::Path<AppId>) -> HttpResponse {
+pub(super) async fn get_one(node: Data<NodeParts>, app: Path<AppId>) -> HttpResponse {
     respond(show(&node.cluster, app.into_inner()).await)
 }
 
@@ -127,7 +106,7 @@ fn clean_name(name: &mut String) -> Result<(), OperatorRefusal> {
     Ok(())
 }
 
-async fn create(node: web::Data<NodeParts>, new: web::Json<NewApp>) -> HttpResponse {
+pub(super) async fn create(node: Data<NodeParts>, new: Json<NewApp>) -> HttpResponse {
     let NewApp { app, mut name } = new.into_inner();
     if let Err(refusal) = clean_name(&mut name) {
         return refusal_response(&refusal);
@@ -135,11 +114,11 @@ async fn create(node: web::Data<NodeParts>, new: web::Json<NewApp>) -> HttpRespo
     respond(change(&node.cluster, app, AppCommand::Create { name }).await)
 }
 
-async fn set(
-    node: web::Data<NodeParts>,
-    caller: web::ReqData<AdminCaller>,
-    app: web::Path<AppId>,
-    wanted: web::Json<AppChanges>,
+pub(super) async fn set(
+    node: Data<NodeParts>,
+    caller: ReqData<AdminCaller>,
+    app: Path<AppId>,
+    wanted: Json<AppChanges>,
 ) -> HttpResponse {
     let AppChanges { mut changes } = wanted.into_inner();
     for change in &mut changes {
@@ -174,11 +153,11 @@ async fn set(
     respond(change(&node.cluster, app.into_inner(), AppCommand::Change { changes }).await)
 }
 
-async fn add_key(
-    node: web::Data<NodeParts>,
-    providers: web::Data<ProviderService>,
-    app: web::Path<AppId>,
-    key: web::Json<NewTokenKey>,
+pub(super) async fn add_key(
+    node: Data<NodeParts>,
+    providers: Data<ProviderService>,
+    app: Path<AppId>,
+    key: Json<NewTokenKey>,
 ) -> HttpResponse {
     let NewTokenKey { id, pem } = key.into_inner();
     match checked_key(&node.cluster, &providers, &app, &pem).await {
@@ -206,30 +185,26 @@ async fn checked_key(
     Ok(stored)
 }
 
-async fn remove_key(node: web::Data<NodeParts>, key: web::Path<(AppId, KeyId)>) -> HttpResponse {
+pub(super) async fn remove_key(node: Data<NodeParts>, key: Path<(AppId, KeyId)>) -> HttpResponse {
     let (app, id) = key.into_inner();
     respond(change(&node.cluster, app, AppCommand::RemoveTokenKey { id }).await)
 }
 
-async fn add_client(node: web::Data<NodeParts>, app: web::Path<AppId>, named: web::Json<NamedClient>) -> HttpResponse {
+pub(super) async fn add_client(node: Data<NodeParts>, app: Path<AppId>, named: Json<NamedClient>) -> HttpResponse {
     let NamedClient { client } = named.into_inner();
     respond(change(&node.cluster, app.into_inner(), AppCommand::AddClient { client }).await)
 }
 
-async fn remove_client(
-    node: web::Data<NodeParts>,
-    app: web::Path<AppId>,
-    named: web::Json<NamedClient>,
-) -> HttpResponse {
+pub(super) async fn remove_client(node: Data<NodeParts>, app: Path<AppId>, named: Json<NamedClient>) -> HttpResponse {
     let NamedClient { client } = named.into_inner();
     respond(change(&node.cluster, app.into_inner(), AppCommand::RemoveClient { client }).await)
 }
 
-async fn make_api_key(
-    node: web::Data<NodeParts>,
-    caller: web::ReqData<AdminCaller>,
-    app: web::Path<AppId>,
-    key: web::Json<AddApiKey>,
+pub(super) async fn make_api_key(
+    node: Data<NodeParts>,
+    caller: ReqData<AdminCaller>,
+    app: Path<AppId>,
+    key: Json<AddApiKey>,
 ) -> HttpResponse {
     let AddApiKey { name, mut scopes, lifetime_ms, reads_all } = key.into_inner();
     if caller.is_app_admin() && reads_all.is_some() {
@@ -263,15 +238,15 @@ async fn make_api_key(
     respond(created.map(|_| CreatedApiKey { id, key: secret.reveal(), expires_ms }))
 }
 
-async fn revoke_api_key(node: web::Data<NodeParts>, key: web::Path<(AppId, KeyId)>) -> HttpResponse {
+pub(super) async fn revoke_api_key(node: Data<NodeParts>, key: Path<(AppId, KeyId)>) -> HttpResponse {
     let (app, id) = key.into_inner();
     respond(change(&node.cluster, app, AppCommand::RevokeApiKey { id }).await)
 }
 
-async fn freeze(node: web::Data<NodeParts>, app: web::Path<AppId>) -> HttpResponse {
+pub(super) async fn freeze(node: Data<NodeParts>, app: Path<AppId>) -> HttpResponse {
     respond(change(&node.cluster, app.into_inner(), AppCommand::SetFrozen { frozen: true }).await)
 }
 
-async fn thaw(node: web::Data<NodeParts>, app: web::Path<AppId>) -> HttpResponse {
+pub(super) async fn thaw(node: Data<NodeParts>, app: Path<AppId>) -> HttpResponse {
     respond(change(&node.cluster, app.into_inner(), AppCommand::SetFrozen { frozen: false }).await)
 }

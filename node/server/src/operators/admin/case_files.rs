@@ -5,7 +5,6 @@ use actix_web::{HttpResponse, HttpResponseBuilder, web};
 use bytes::Bytes;
 use chat::errors::ErrorCode;
 use chat::limits;
-use chat::staff::StaffRole;
 use futures_util::stream;
 use node_base::operator_error::OperatorRefusal;
 use node_control::audit::HASH_HEADER;
@@ -17,27 +16,16 @@ use security::response::ActionError;
 use super::node_parts::NodeParts;
 use super::server::{refusal_response, respond};
 use super::staff::AdminCaller;
-use super::staff::routes::Routes;
-
-pub(super) fn routes(routes: &mut Routes<'_>) {
-    use StaffRole::{Auditor, Privacy, Security};
-    routes
-        .get("/incidents/{id}/drafts", &[Security, Privacy], list)
-        .get("/incidents/{id}/drafts/{name}", &[Security, Privacy], show)
-        .put("/incidents/{id}/drafts/{name}", &[Security, Privacy], edit)
-        .post("/incidents/{id}/notices", &[Security, Privacy], notify)
-        .get("/incidents/{id}/evidence", &[Security, Auditor], evidence);
-}
 
 fn not_done(error: ActionError) -> OperatorRefusal {
     OperatorRefusal::new(ErrorCode::Unavailable, error.to_string())
 }
 
-async fn list(node: web::Data<NodeParts>, incident: web::Path<u64>) -> HttpResponse {
+pub(super) async fn list(node: web::Data<NodeParts>, incident: web::Path<u64>) -> HttpResponse {
     respond(node.notifier.drafts(incident.into_inner()).await.map_err(not_done))
 }
 
-async fn show(node: web::Data<NodeParts>, of: web::Path<(u64, String)>) -> HttpResponse {
+pub(super) async fn show(node: web::Data<NodeParts>, of: web::Path<(u64, String)>) -> HttpResponse {
     let (incident, name) = of.into_inner();
     let shown = async {
         let found = node.notifier.draft_text(incident, &name).await.map_err(not_done)?;
@@ -48,7 +36,7 @@ async fn show(node: web::Data<NodeParts>, of: web::Path<(u64, String)>) -> HttpR
     respond(shown.await)
 }
 
-async fn edit(
+pub(super) async fn edit(
     node: web::Data<NodeParts>,
     caller: web::ReqData<AdminCaller>,
     of: web::Path<(u64, String)>,
@@ -58,7 +46,7 @@ async fn edit(
     respond(node.notifier.edit(incident, &name, caller.name(), edit.into_inner()).await.map_err(not_done))
 }
 
-async fn notify(
+pub(super) async fn notify(
     node: web::Data<NodeParts>,
     caller: web::ReqData<AdminCaller>,
     incident: web::Path<u64>,
@@ -81,7 +69,7 @@ pub(super) fn recipients(query: &[(String, String)]) -> Result<Vec<AgeRecipient>
 }
 
 /// Makes the package now, adds it to the incident's history, and sends it.
-async fn evidence(
+pub(super) async fn evidence(
     node: web::Data<NodeParts>,
     caller: web::ReqData<AdminCaller>,
     incident: web::Path<u64>,

@@ -6,7 +6,6 @@ use chat::containment::{Contained, SecurityCommand};
 use chat::errors::ErrorCode;
 use chat::ids::ShardId;
 use chat::limits;
-use chat::staff::StaffRole;
 use chat::state::{containment, query};
 use cluster::{Cluster, ShardView};
 use node_base::clock::unix_ms;
@@ -18,23 +17,13 @@ use super::names::{Named, user_name, with_names};
 use super::node_parts::NodeParts;
 use super::server::{refusal_response, respond};
 use super::staff::AdminCaller;
-use super::staff::routes::Routes;
 use crate::people::containment::check_quorum;
 use crate::people::privacy::readers::PeopleRead;
 
 /// Number of measures whose users and groups are named in the list.
 const NAMED: usize = 500;
 
-pub(super) fn routes(routes: &mut Routes<'_>) {
-    use StaffRole::{Auditor, Security};
-    routes.get("/containments", &[Security, Auditor], list).post("/containments", &[Security], contain).post(
-        "/containments/release",
-        &[Security],
-        release,
-    );
-}
-
-async fn list(node: web::Data<NodeParts>, people: web::ReqData<PeopleRead>) -> HttpResponse {
+pub(super) async fn list(node: web::Data<NodeParts>, people: web::ReqData<PeopleRead>) -> HttpResponse {
     let mut all = match show(&node.cluster).await {
         Ok(all) => all,
         Err(refused) => return refusal_response(&refused),
@@ -63,7 +52,7 @@ async fn name(node: &NodeParts, what: &Contained, people: &PeopleRead) -> Option
     record.ok().flatten()?.name
 }
 
-async fn contain(
+pub(super) async fn contain(
     node: web::Data<NodeParts>,
     caller: web::ReqData<AdminCaller>,
     new: web::Json<NewContainment>,
@@ -74,7 +63,7 @@ async fn contain(
     respond(change(&node.cluster, SecurityCommand::Contain { what, for_ms, reason, by }).await)
 }
 
-async fn release(
+pub(super) async fn release(
     node: web::Data<NodeParts>,
     caller: web::ReqData<AdminCaller>,
     release: web::Json<Release>,

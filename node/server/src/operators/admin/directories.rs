@@ -1,12 +1,12 @@
 //! Keys for SCIM, and the links of staff accounts to the people of a directory.
 
-use actix_web::{HttpResponse, web};
+use actix_web::HttpResponse;
+use actix_web::web::{Data, Json, Path, ReqData};
 use chat::app::NewApiKey;
 use chat::directory::DirectoryCommand;
 use chat::errors::ErrorCode;
 use chat::ids::{AppId, KeyId};
 use chat::limits;
-use chat::staff::StaffRole;
 use chat::state::query;
 use cluster::{Cluster, ShardView};
 use node_auth::directory::directory_command;
@@ -22,17 +22,12 @@ use node_control::staff::StaffPerson;
 use super::node_parts::NodeParts;
 use super::server::respond;
 use super::staff::AdminCaller;
-use super::staff::routes::{ROOT, Routes};
 
-pub(super) fn routes(routes: &mut Routes<'_>) {
-    routes.post("/apps/{app}/scim-keys", &[StaffRole::AppAdmin], make_key).put("/staff/{name}/person", ROOT, link);
-}
-
-async fn make_key(
-    node: web::Data<NodeParts>,
-    caller: web::ReqData<AdminCaller>,
-    app: web::Path<AppId>,
-    wanted: web::Json<AddScimKey>,
+pub(super) async fn make_key(
+    node: Data<NodeParts>,
+    caller: ReqData<AdminCaller>,
+    app: Path<AppId>,
+    wanted: Json<AddScimKey>,
 ) -> HttpResponse {
     respond(Box::pin(add_key(&node.cluster, &caller, &app, wanted.into_inner())).await)
 }
@@ -68,7 +63,7 @@ async fn add_key(
     Ok(CreatedApiKey { id, key: secret.reveal(), expires_ms })
 }
 
-async fn link(node: web::Data<NodeParts>, name: web::Path<KeyId>, person: web::Json<StaffPerson>) -> HttpResponse {
+pub(super) async fn link(node: Data<NodeParts>, name: Path<KeyId>, person: Json<StaffPerson>) -> HttpResponse {
     respond(Box::pin(link_staff(&node.cluster, &name, person.into_inner())).await)
 }
 

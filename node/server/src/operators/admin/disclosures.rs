@@ -1,10 +1,10 @@
 //! `/v1/disclosures`: copies of a user's data, for staff or for an authority.
 
 use actix_web::http::header::HeaderMap;
-use actix_web::{HttpRequest, HttpResponse, web};
+use actix_web::web::{Data, Json, Path, ReqData};
+use actix_web::{HttpRequest, HttpResponse};
 use chat::disclosure::DisclosureCommand;
 use chat::errors::ErrorCode;
-use chat::staff::StaffRole;
 use node_base::operator_error::OperatorRefusal;
 use node_control::disclosures::{DisclosureInfo, DisclosureRequest, NewDisclosure};
 
@@ -13,24 +13,12 @@ use super::names::{user_name, with_names};
 use super::node_parts::NodeParts;
 use super::server::{AdminShared, refusal_response, respond};
 use super::staff::AdminCaller;
-use super::staff::routes::Routes;
 use crate::people::privacy::DisclosureService;
 use crate::people::privacy::archive::{Language, requested_format};
 use crate::people::privacy::disclosure::DisclosureKind;
 use crate::people::privacy::readers::PeopleRead;
 
-type DisclosuresData = web::Data<DisclosureService>;
-
-/// These routes need a token of staff.
-pub(super) fn routes(routes: &mut Routes<'_>) {
-    use StaffRole::{Auditor, Privacy, Security};
-    routes
-        .get("/disclosures", &[Security, Privacy, Auditor], list)
-        .post("/disclosures", &[Security, Privacy], ask)
-        .post("/disclosures/{number}/agree", &[Security, Privacy], agree)
-        .post("/disclosures/{number}/end", &[Security, Privacy], end)
-        .post("/disclosures/{number}/copy", &[Security, Privacy], fetch);
-}
+type DisclosuresData = Data<DisclosureService>;
 
 /// Approval needs two people, and so two accounts: everybody with the root token could be both.
 pub(super) fn person_name(caller: &AdminCaller) -> Result<String, OperatorRefusal> {
@@ -41,7 +29,7 @@ pub(super) fn person_name(caller: &AdminCaller) -> Result<String, OperatorRefusa
     Ok(caller.name().to_owned())
 }
 
-async fn list(service: DisclosuresData, node: web::Data<NodeParts>, people: web::ReqData<PeopleRead>) -> HttpResponse {
+pub(super) async fn list(service: DisclosuresData, node: Data<NodeParts>, people: ReqData<PeopleRead>) -> HttpResponse {
     let all = match service.all().await {
         Ok(all) => all,
         Err(refused) => return refusal_response(&refused),
@@ -54,10 +42,10 @@ async fn list(service: DisclosuresData, node: web::Data<NodeParts>, people: web:
     respond(Ok(with_names(all, name).await))
 }
 
-async fn ask(
+pub(super) async fn ask(
     service: DisclosuresData,
-    caller: web::ReqData<AdminCaller>,
-    asked: web::Json<NewDisclosure>,
+    caller: ReqData<AdminCaller>,
+    asked: Json<NewDisclosure>,
 ) -> HttpResponse {
     match person_name(&caller) {
         Ok(by) => respond(service.request_copy(&by, asked.into_inner()).await),
@@ -65,7 +53,7 @@ async fn ask(
     }
 }
 
-async fn agree(service: DisclosuresData, caller: web::ReqData<AdminCaller>, number: web::Path<u64>) -> HttpResponse {
+pub(super) async fn agree(service: DisclosuresData, caller: ReqData<AdminCaller>, number: Path<u64>) -> HttpResponse {
     let number = number.into_inner();
     match person_name(&caller) {
         Ok(by) => respond(service.agree(number, by, DisclosureKind::OneUser).await),
@@ -73,7 +61,7 @@ async fn agree(service: DisclosuresData, caller: web::ReqData<AdminCaller>, numb
     }
 }
 
-async fn end(service: DisclosuresData, caller: web::ReqData<AdminCaller>, number: web::Path<u64>) -> HttpResponse {
+pub(super) async fn end(service: DisclosuresData, caller: ReqData<AdminCaller>, number: Path<u64>) -> HttpResponse {
     let number = number.into_inner();
     match person_name(&caller) {
         Ok(by) => respond(service.decide(number, DisclosureCommand::End { number, by }).await),
@@ -82,12 +70,12 @@ async fn end(service: DisclosuresData, caller: web::ReqData<AdminCaller>, number
 }
 
 /// A tar file, or a zip file with `?format=zip`.
-async fn fetch(
+pub(super) async fn fetch(
     service: DisclosuresData,
-    shared: web::Data<AdminShared>,
+    shared: Data<AdminShared>,
     request: HttpRequest,
-    caller: web::ReqData<AdminCaller>,
-    number: web::Path<u64>,
+    caller: ReqData<AdminCaller>,
+    number: Path<u64>,
 ) -> HttpResponse {
     let number = number.into_inner();
     let copied = async {

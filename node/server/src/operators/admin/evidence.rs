@@ -24,8 +24,7 @@ use super::case_files::{package_response, recipients};
 use super::incidents::IncidentService;
 use super::node_parts::NodeParts;
 use super::server::refusal_response;
-use super::staff::routes::{Roles, Routes};
-use super::staff::{AdminCaller, StaffService};
+use super::staff::{AdminCaller, Roles, StaffService};
 use crate::operators::node_reports::{NodeReports, ReportKind};
 use crate::people::html::{escaped, head};
 use crate::people::privacy::PrivacyService;
@@ -38,7 +37,6 @@ use crate::people::vault::KeySync;
 /// Number of searches in the admin logs of all nodes. Older actions are only in the signed logs of the package.
 const PAGES: usize = 20;
 
-const EVERYBODY: Roles = &[StaffRole::Operator, StaffRole::Security, StaffRole::Privacy, StaffRole::Auditor];
 /// Who may read the accounts of staff, and the logs.
 const WATCHERS: Roles = &[StaffRole::Security, StaffRole::Auditor];
 
@@ -51,11 +49,7 @@ type EvidenceServices = (
     web::Data<PrivacyService>,
 );
 
-pub(super) fn routes(routes: &mut Routes<'_>) {
-    routes.get("/evidence", EVERYBODY, evidence);
-}
-
-async fn evidence(
+pub(super) async fn evidence(
     services: EvidenceServices,
     caller: web::ReqData<AdminCaller>,
     query: web::Query<Vec<(String, String)>>,

@@ -1,27 +1,16 @@
 //! `/v1/exports`: all data of an app, for another cluster. The ledger of disclosures lists exports, and ends them.
 
 use actix_web::{HttpRequest, HttpResponse, web};
-use chat::staff::StaffRole;
 use node_control::disclosures::{ErasedQuery, NewExport};
 
 use super::audit_records::record_data_read;
 use super::disclosures::person_name;
 use super::server::{AdminShared, refusal_response, respond};
 use super::staff::AdminCaller;
-use super::staff::routes::Routes;
 use crate::people::privacy::DisclosureService;
 use crate::people::privacy::disclosure::DisclosureKind;
 
-pub(super) fn routes(routes: &mut Routes<'_>) {
-    use StaffRole::{Privacy, Security};
-    routes
-        .post("/exports", &[Security, Privacy], ask)
-        .post("/exports/erased", &[Security, Privacy], erased)
-        .post("/exports/{number}/agree", &[Security, Privacy], agree)
-        .post("/exports/{number}/copy", &[Security, Privacy], fetch);
-}
-
-async fn ask(
+pub(super) async fn ask(
     service: web::Data<DisclosureService>,
     caller: web::ReqData<AdminCaller>,
     asked: web::Json<NewExport>,
@@ -32,7 +21,7 @@ async fn ask(
     }
 }
 
-async fn agree(
+pub(super) async fn agree(
     service: web::Data<DisclosureService>,
     caller: web::ReqData<AdminCaller>,
     number: web::Path<u64>,
@@ -44,7 +33,7 @@ async fn agree(
 }
 
 /// A tar file, sealed with age.
-async fn fetch(
+pub(super) async fn fetch(
     service: web::Data<DisclosureService>,
     shared: web::Data<AdminShared>,
     request: HttpRequest,
@@ -67,6 +56,6 @@ async fn fetch(
     }
 }
 
-async fn erased(service: web::Data<DisclosureService>, query: web::Json<ErasedQuery>) -> HttpResponse {
+pub(super) async fn erased(service: web::Data<DisclosureService>, query: web::Json<ErasedQuery>) -> HttpResponse {
     respond(service.erased_among(query.into_inner()).await)
 }

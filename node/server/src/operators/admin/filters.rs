@@ -2,36 +2,24 @@
 
 use actix_web::{HttpResponse, web};
 use chat::ids::{AppId, KeyId};
-use chat::staff::StaffRole;
 use node_control::filters::{FilterConfig, FilterTest};
 
 use super::server::{refusal_response, respond};
-use super::staff::routes::Routes;
 use super::staff::{AdminCaller, require_app_admin};
 use crate::messaging::filters::MessageFilters;
 
 type FiltersData = web::Data<MessageFilters>;
 type FilterPath = web::Path<(AppId, KeyId)>;
 
-pub(super) fn routes(routes: &mut Routes<'_>) {
-    use StaffRole::{AppAdmin, Operator, Security};
-    routes
-        .get("/apps/{app}/filters", &[Operator, Security, AppAdmin], list)
-        .post("/apps/{app}/filters", &[Operator, Security, AppAdmin], test)
-        .put("/apps/{app}/filters/{id}", &[Operator, Security, AppAdmin], set)
-        .post("/apps/{app}/filters/{id}/on", &[Operator, Security, AppAdmin], switch_on)
-        .delete("/apps/{app}/filters/{id}", &[Operator, Security, AppAdmin], remove);
-}
-
-async fn list(filters: FiltersData, app: web::Path<AppId>) -> HttpResponse {
+pub(super) async fn list(filters: FiltersData, app: web::Path<AppId>) -> HttpResponse {
     respond(filters.list(&app).await)
 }
 
-async fn test(filters: FiltersData, app: web::Path<AppId>, text: web::Json<FilterTest>) -> HttpResponse {
+pub(super) async fn test(filters: FiltersData, app: web::Path<AppId>, text: web::Json<FilterTest>) -> HttpResponse {
     respond(filters.test(&app, text.into_inner()).await)
 }
 
-async fn set(
+pub(super) async fn set(
     filters: FiltersData,
     caller: web::ReqData<AdminCaller>,
     path: FilterPath,
@@ -45,10 +33,10 @@ async fn set(
     respond(filters.set(&path.0, &path.1, wanted.into_inner()).await)
 }
 
-async fn switch_on(filters: FiltersData, path: FilterPath) -> HttpResponse {
+pub(super) async fn switch_on(filters: FiltersData, path: FilterPath) -> HttpResponse {
     respond(filters.switch_on(&path.0, &path.1).await)
 }
 
-async fn remove(filters: FiltersData, path: FilterPath) -> HttpResponse {
+pub(super) async fn remove(filters: FiltersData, path: FilterPath) -> HttpResponse {
     respond(filters.remove(&path.0, &path.1).await)
 }

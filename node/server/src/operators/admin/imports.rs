@@ -5,32 +5,13 @@ use bytes::Bytes;
 use chat::errors::ErrorCode;
 use chat::ids::{AppId, ConversationId};
 use chat::limits;
-use chat::staff::StaffRole;
 use node_base::operator_error::OperatorRefusal;
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 
 use super::node_parts::NodeParts;
 use super::server::respond;
-use super::staff::routes::Routes;
 use crate::messaging::conversation::ConversationKey;
-
-/// An import writes in the names of users, as the app's backend can. So it needs the role that makes API keys.
-pub(super) fn routes(routes: &mut Routes<'_>) {
-    routes.post("/apps/{app}/imports/users", &[StaffRole::AppAdmin], users);
-    routes.post("/apps/{app}/imports/wanted/{conversation}", &[StaffRole::AppAdmin], wanted);
-    routes.post("/apps/{app}/imports/files", &[StaffRole::AppAdmin], file);
-    routes.post("/apps/{app}/imports/history/{conversation}", &[StaffRole::AppAdmin], history);
-}
-
-/// The name and the subject of such a request in the admin log. Its body is too large for the log to read.
-pub(super) fn action(path: &str) -> Option<(String, String)> {
-    match path.strip_prefix("/v1/apps/")?.split('/').collect::<Vec<_>>()[..] {
-        [app, "imports", what] => Some((format!("import.{what}"), format!("app={app}"))),
-        [app, "imports", what, of] => Some((format!("import.{what}"), format!("app={app} conversation={of}"))),
-        _ => None,
-    }
-}
 
 async fn read_bytes(body: web::Payload) -> Result<Bytes, OperatorRefusal> {
     let too_long = || OperatorRefusal::invalid(format!("a request has at most {} bytes", limits::IMPORT_REQUEST_BYTES));
@@ -50,11 +31,11 @@ fn key_of(path: web::Path<(AppId, ConversationId)>) -> ConversationKey {
     ConversationKey { app, conversation }
 }
 
-async fn users(node: web::Data<NodeParts>, app: web::Path<AppId>, body: web::Payload) -> HttpResponse {
+pub(super) async fn users(node: web::Data<NodeParts>, app: web::Path<AppId>, body: web::Payload) -> HttpResponse {
     respond(Box::pin(async { node.imports.write_people(&app, read_json(body).await?).await }).await)
 }
 
-async fn wanted(
+pub(super) async fn wanted(
     node: web::Data<NodeParts>,
     of: web::Path<(AppId, ConversationId)>,
     body: web::Payload,
@@ -62,7 +43,7 @@ async fn wanted(
     respond(Box::pin(async { node.imports.wanted_files(key_of(of), read_json(body).await?).await }).await)
 }
 
-async fn history(
+pub(super) async fn history(
     node: web::Data<NodeParts>,
     of: web::Path<(AppId, ConversationId)>,
     body: web::Payload,
@@ -71,7 +52,7 @@ async fn history(
 }
 
 #[derive(Deserialize)]
-struct FilePartQuery {
+pub(super) struct FilePartQuery {
     /// The size of the whole file.
     size: u64,
     /// The address from the response to the first part.
@@ -80,7 +61,7 @@ struct FilePartQuery {
     offset: u64,
 }
 
-async fn file(
+pub(super) async fn file(
     node: web::Data<NodeParts>,
     app: web::Path<AppId>,
     query: web::Query<FilePartQuery>,

@@ -27,6 +27,7 @@ mod providers;
 mod push;
 mod requests;
 mod retention;
+mod routes;
 mod rules;
 mod server;
 mod serving;
@@ -35,11 +36,7 @@ mod user_lists;
 mod webhooks;
 
 pub use crate::operators::backup_source::BackupService;
-#[cfg(test)]
-pub(crate) use audit_records::verb;
 pub use incidents::IncidentService;
 pub use node_parts::NodeParts;
-#[cfg(test)]
-pub(crate) use server::all_routes;
 pub use server::{AdminServices, serve};
 pub use staff::StaffService;

@@ -6,7 +6,7 @@ use std::net::IpAddr;
 use actix_web::{HttpRequest, HttpResponse, web};
 use chat::errors::ErrorCode;
 use chat::ids::{AppId, NodeId, UserId};
-use chat::staff::{ROOT_NAME, StaffRole};
+use chat::staff::ROOT_NAME;
 use node_base::operator_error::OperatorRefusal;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -18,7 +18,6 @@ use super::node_parts::NodeParts;
 use super::opened::record_opened;
 use super::server::{AdminShared, refusal_response, respond};
 use super::staff::AdminCaller;
-use super::staff::routes::Routes;
 use crate::operators::node_reports::{LocalReport, NodeReports, ReportKind};
 use crate::people::privacy::PrivacyService;
 use crate::people::privacy::record_search::RecordsQuery;
@@ -26,16 +25,6 @@ use crate::people::privacy::records::RECORDS_FOUND;
 
 /// Number of records in a response, unless the request names another one.
 const RECORDS: usize = 100;
-
-pub(super) fn routes(routes: &mut Routes<'_>) {
-    use StaffRole::{Auditor, Operator, Privacy, Security};
-    routes
-        .get("/nodes/{node}/status", &[Operator, Security, Privacy, Auditor], status)
-        .get("/nodes/{node}/metrics", &[Operator, Security, Auditor], metrics)
-        .get("/nodes/{node}/history", &[Operator, Security, Auditor], history)
-        .get("/nodes/{node}/claims", &[Operator, Security, Privacy, Auditor], claims)
-        .get("/security/records", &[Security, Auditor], records);
-}
 
 async fn respond_with(reports: &NodeReports, node: NodeId, kind: ReportKind, content_type: &str) -> HttpResponse {
     match reports.read(node, kind).await {
@@ -46,26 +35,26 @@ async fn respond_with(reports: &NodeReports, node: NodeId, kind: ReportKind, con
     }
 }
 
-async fn status(reports: web::Data<NodeReports>, node: web::Path<NodeId>) -> HttpResponse {
+pub(super) async fn status(reports: web::Data<NodeReports>, node: web::Path<NodeId>) -> HttpResponse {
     respond_with(&reports, *node, ReportKind::Status, "application/json").await
 }
 
-async fn metrics(reports: web::Data<NodeReports>, node: web::Path<NodeId>) -> HttpResponse {
+pub(super) async fn metrics(reports: web::Data<NodeReports>, node: web::Path<NodeId>) -> HttpResponse {
     respond_with(&reports, *node, ReportKind::Metrics, "text/plain; charset=utf-8").await
 }
 
-async fn history(reports: web::Data<NodeReports>, node: web::Path<NodeId>) -> HttpResponse {
+pub(super) async fn history(reports: web::Data<NodeReports>, node: web::Path<NodeId>) -> HttpResponse {
     respond_with(&reports, *node, ReportKind::History, "application/json").await
 }
 
-async fn claims(reports: web::Data<NodeReports>, node: web::Path<NodeId>) -> HttpResponse {
+pub(super) async fn claims(reports: web::Data<NodeReports>, node: web::Path<NodeId>) -> HttpResponse {
     respond_with(&reports, *node, ReportKind::Claims, "application/json").await
 }
 
 /// `GET /v1/security/records`.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
-struct RecordsFilter {
+pub(super) struct RecordsFilter {
     app: Option<AppId>,
     user: Option<UserId>,
     ip: Option<IpAddr>,
@@ -88,7 +77,7 @@ struct Records {
     missing: Vec<NodeId>,
 }
 
-async fn records(
+pub(super) async fn records(
     request: HttpRequest,
     shared: web::Data<AdminShared>,
     service: web::Data<PrivacyService>,

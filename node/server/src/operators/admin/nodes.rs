@@ -3,10 +3,9 @@
 use actix_web::body::{BoxBody, MessageBody};
 use actix_web::dev::{ServiceRequest, ServiceResponse};
 use actix_web::middleware::Next;
-use actix_web::{Error, HttpResponse, middleware, web};
+use actix_web::{Error, HttpResponse, web};
 use chat::errors::ErrorCode;
 use chat::ids::NodeId;
-use chat::staff::StaffRole;
 use node_base::net::http::replayed;
 use node_base::operator_error::OperatorRefusal;
 use node_control::nodes::{LeavingNode, NewJoinToken, NodeJoin, NodeRemoval, RaiseLevel, Rebalance, ShardPlacement};
@@ -14,40 +13,14 @@ use serde::Deserialize;
 use serde_json::json;
 use zeroize::Zeroizing;
 
-use super::audit_records::record_requests;
 use super::node_parts::NodeParts;
 use super::server::respond;
-use super::staff::routes::{ROOT, Routes};
 use crate::operators::nodes::NodesService;
 
 type NodesData = web::Data<NodesService>;
 
-/// These routes need a token of staff.
-pub(super) fn routes(routes: &mut Routes<'_>) {
-    use StaffRole::{Auditor, Operator, Privacy, Security};
-    routes
-        // A joining node gets all keys of the cluster, and the root account's token.
-        .post("/join-tokens", ROOT, join_token)
-        .delete("/join-tokens", &[Operator, Security], withdraw)
-        .put("/level", &[Operator], raise)
-        .delete("/nodes/{node}", &[Operator], remove)
-        .get("/nodes/{node}/leaving", &[Operator, Security, Privacy, Auditor], leaving)
-        .get("/security/checkpoints", &[Operator, Security, Auditor], checkpoints)
-        .get("/plan", &[Operator, Auditor], plan)
-        .post("/rebalance", &[Operator], rebalance)
-        .post("/place", &[Operator], place);
-}
-
-/// This route only needs the secret of a join token.
-pub(super) fn join_route(config: &mut web::ServiceConfig) {
-    let join = web::resource("/v1/join")
-        .wrap(middleware::from_fn(record_requests))
-        .wrap(middleware::from_fn(check_join_secret));
-    config.service(join.route(web::post().to(self::join)));
-}
-
 /// Refuses requests without a valid join token before anything is recorded.
-async fn check_join_secret(
+pub(super) async fn check_join_secret(
     mut request: ServiceRequest,
     next: Next<impl MessageBody + 'static>,
 ) -> Result<ServiceResponse<BoxBody>, Error> {
@@ -68,23 +41,23 @@ async fn check_join_secret(
     Ok(next.call(request).await?.map_into_boxed_body())
 }
 
-async fn join_token(service: NodesData, wanted: web::Json<NewJoinToken>) -> HttpResponse {
+pub(super) async fn join_token(service: NodesData, wanted: web::Json<NewJoinToken>) -> HttpResponse {
     respond(service.join_token(&wanted).await)
 }
 
-async fn join(service: NodesData, join: web::Json<NodeJoin>) -> HttpResponse {
+pub(super) async fn join(service: NodesData, join: web::Json<NodeJoin>) -> HttpResponse {
     respond(service.join(join.into_inner()).await)
 }
 
-async fn withdraw(service: NodesData) -> HttpResponse {
+pub(super) async fn withdraw(service: NodesData) -> HttpResponse {
     respond(service.withdraw_tokens().await.map(|()| json!({ "withdrawn": true })))
 }
 
-async fn raise(service: NodesData, raise: web::Json<RaiseLevel>) -> HttpResponse {
+pub(super) async fn raise(service: NodesData, raise: web::Json<RaiseLevel>) -> HttpResponse {
     respond(service.raise(&raise).await.map(|()| json!({ "level": raise.level })))
 }
 
-async fn remove(
+pub(super) async fn remove(
     service: NodesData,
     parts: web::Data<NodeParts>,
     node: web::Path<NodeId>,
@@ -104,25 +77,25 @@ async fn remove(
     respond(removed.await)
 }
 
-async fn leaving(service: NodesData, parts: web::Data<NodeParts>, node: web::Path<NodeId>) -> HttpResponse {
+pub(super) async fn leaving(service: NodesData, parts: web::Data<NodeParts>, node: web::Path<NodeId>) -> HttpResponse {
     let files = parts.files.leaving_files(*node).await;
     let loss_accepted = service.accepts_loss_of(*node);
     respond(Ok::<_, OperatorRefusal>(LeavingNode { files, loss_accepted }))
 }
 
-async fn checkpoints(service: NodesData) -> HttpResponse {
+pub(super) async fn checkpoints(service: NodesData) -> HttpResponse {
     respond(service.checkpoints().await)
 }
 
-async fn plan(service: NodesData) -> HttpResponse {
+pub(super) async fn plan(service: NodesData) -> HttpResponse {
     respond(Ok::<_, OperatorRefusal>(service.plan().await))
 }
 
-async fn rebalance(service: NodesData, wanted: web::Json<Rebalance>) -> HttpResponse {
+pub(super) async fn rebalance(service: NodesData, wanted: web::Json<Rebalance>) -> HttpResponse {
     respond(service.rebalance(&wanted).await.map(|()| json!({ "rebalancing": true })))
 }
 
-async fn place(service: NodesData, place: web::Json<ShardPlacement>) -> HttpResponse {
+pub(super) async fn place(service: NodesData, place: web::Json<ShardPlacement>) -> HttpResponse {
     if place.voters.is_empty() {
         return respond::<()>(Err(OperatorRefusal::new(ErrorCode::InvalidField, "voters: at least one")));
     }

@@ -1,12 +1,12 @@
 //! `/v1/privacy`: the check of the privacy policy's claims on this node, the policies of apps, and the erasure of
 //! users.
 
-use actix_web::{HttpResponse, web};
+use actix_web::HttpResponse;
+use actix_web::web::{Data, Json, Path, Query};
 use chat::app::AppCommand;
 use chat::errors::ErrorCode;
 use chat::ids::{AppId, UserId};
 use chat::privacy::PolicyDocument;
-use chat::staff::StaffRole;
 use chat::wire::privacy::{Policy, parse_hash};
 use node_auth::Identity;
 use node_base::operator_error::OperatorRefusal;
@@ -16,45 +16,32 @@ use serde::Deserialize;
 use super::apps;
 use super::node_parts::NodeParts;
 use super::server::respond;
-use super::staff::routes::Routes;
 use crate::people::privacy::{ErasureService, PrivacyService};
 
-pub(super) fn routes(routes: &mut Routes<'_>) {
-    use StaffRole::{AppAdmin, Auditor, Operator, Privacy, Security};
-    routes
-        .get("/privacy/claims", &[Operator, Security, Privacy, Auditor], claims)
-        .get("/privacy/instructions/{app}", &[Privacy, Auditor, AppAdmin], instructions)
-        .get("/privacy/readers/{app}/{user}", &[Security, Privacy, Auditor], readers)
-        .post("/privacy/policies/{app}", &[Privacy, AppAdmin], publish)
-        .get("/privacy/erasures/{app}/{user}", &[Privacy, Auditor, AppAdmin], erasure)
-        .post("/privacy/erasures/{app}/{user}", &[Privacy, AppAdmin], erase)
-        .delete("/privacy/erasures/{app}/{user}", &[Privacy, AppAdmin], keep);
-}
-
 /// Runs the check now.
-async fn claims(node: web::Data<NodeParts>) -> HttpResponse {
+pub(super) async fn claims(node: Data<NodeParts>) -> HttpResponse {
     respond(Ok(node.claims.verify().await))
 }
 
 /// The instructions for the app that all nodes have received.
-async fn instructions(service: web::Data<PrivacyService>, app: web::Path<AppId>) -> HttpResponse {
+pub(super) async fn instructions(service: Data<PrivacyService>, app: Path<AppId>) -> HttpResponse {
     let found = service.instructions(&app).await;
     respond(found.map_err(|code| OperatorRefusal::new(code, "cannot read the admin logs yet")))
 }
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
-struct Period {
+pub(super) struct Period {
     #[serde(default)]
     since_ms: u64,
     until_ms: Option<u64>,
 }
 
 /// Who looked at the user's data, the newest first. `more_until_ms` of the response is `until_ms` of the next page.
-async fn readers(
-    service: web::Data<PrivacyService>,
-    of: web::Path<(AppId, UserId)>,
-    period: web::Query<Period>,
+pub(super) async fn readers(
+    service: Data<PrivacyService>,
+    of: Path<(AppId, UserId)>,
+    period: Query<Period>,
 ) -> HttpResponse {
     let Period { since_ms, until_ms } = period.into_inner();
     let found = service.records().data_reads(&identity(of), since_ms, until_ms.unwrap_or(u64::MAX)).await;
@@ -75,27 +62,27 @@ fn respond_erasure(answer_of: Result<ErasureInfo, ErrorCode>, Identity { app, us
 }
 
 /// The state of the erasure, with the certificate.
-async fn erasure(service: web::Data<ErasureService>, of: web::Path<(AppId, UserId)>) -> HttpResponse {
+pub(super) async fn erasure(service: Data<ErasureService>, of: Path<(AppId, UserId)>) -> HttpResponse {
     let user = identity(of);
     respond_erasure(service.state(&user).await, &user)
 }
 
-async fn erase(service: web::Data<ErasureService>, of: web::Path<(AppId, UserId)>) -> HttpResponse {
+pub(super) async fn erase(service: Data<ErasureService>, of: Path<(AppId, UserId)>) -> HttpResponse {
     let user = identity(of);
     respond_erasure(service.request_erasure(&user).await, &user)
 }
 
-async fn keep(service: web::Data<ErasureService>, of: web::Path<(AppId, UserId)>) -> HttpResponse {
+pub(super) async fn keep(service: Data<ErasureService>, of: Path<(AppId, UserId)>) -> HttpResponse {
     let user = identity(of);
     respond_erasure(service.cancel(&user).await, &user)
 }
 
-fn identity(of: web::Path<(AppId, UserId)>) -> Identity {
+fn identity(of: Path<(AppId, UserId)>) -> Identity {
     let (app, user) = of.into_inner();
     Identity { app, user }
 }
 
-async fn publish(node: web::Data<NodeParts>, app: web::Path<AppId>, policy: web::Json<Policy>) -> HttpResponse {
+pub(super) async fn publish(node: Data<NodeParts>, app: Path<AppId>, policy: Json<Policy>) -> HttpResponse {
     let Policy { version, sha256, url, material, children } = policy.into_inner();
     let Some(sha256) = parse_hash(&sha256) else {
         return respond::<()>(Err(OperatorRefusal::new(

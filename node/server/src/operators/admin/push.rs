@@ -3,35 +3,20 @@
 use actix_web::{HttpResponse, web};
 use chat::ids::{AppId, UserId};
 use chat::push::PushCarrier;
-use chat::staff::StaffRole;
 use node_control::push::{PushMail, PushTexts};
 use node_control::push_credentials::PushCredentials;
 
 use super::server::{refusal_response, respond};
-use super::staff::routes::Routes;
 use super::staff::{AdminCaller, require_app_admin};
 use crate::backends::push::PushNotifier;
 
 type PushData = web::Data<PushNotifier>;
 
-pub(super) fn routes(routes: &mut Routes<'_>) {
-    use StaffRole::{AppAdmin, Operator, Security};
-    routes
-        .get("/apps/{app}/push", &[Operator, AppAdmin], show)
-        .put("/apps/{app}/push", &[Operator, AppAdmin], set)
-        .post("/apps/{app}/push/on", &[Operator, AppAdmin], switch_on)
-        .post("/apps/{app}/push/texts", &[Operator, AppAdmin], set_texts)
-        .post("/apps/{app}/push/mail", &[Operator, AppAdmin], set_mail)
-        // The response lists the user's devices.
-        .post("/apps/{app}/push/test/{user}", &[AppAdmin], test)
-        .delete("/apps/{app}/push/{carrier}", &[Operator, Security, AppAdmin], remove);
-}
-
-async fn show(push: PushData, app: web::Path<AppId>) -> HttpResponse {
+pub(super) async fn show(push: PushData, app: web::Path<AppId>) -> HttpResponse {
     respond(push.show(&app).await)
 }
 
-async fn set(
+pub(super) async fn set(
     push: PushData,
     caller: web::ReqData<AdminCaller>,
     app: web::Path<AppId>,
@@ -45,11 +30,11 @@ async fn set(
     respond(push.set(&app, credentials.into_inner()).await)
 }
 
-async fn switch_on(push: PushData, app: web::Path<AppId>) -> HttpResponse {
+pub(super) async fn switch_on(push: PushData, app: web::Path<AppId>) -> HttpResponse {
     respond(push.switch_on(&app).await)
 }
 
-async fn set_texts(
+pub(super) async fn set_texts(
     push: PushData,
     caller: web::ReqData<AdminCaller>,
     app: web::Path<AppId>,
@@ -63,14 +48,14 @@ async fn set_texts(
     respond(push.set_texts(&app, texts.on).await)
 }
 
-async fn set_mail(push: PushData, app: web::Path<AppId>, mail: web::Json<PushMail>) -> HttpResponse {
+pub(super) async fn set_mail(push: PushData, app: web::Path<AppId>, mail: web::Json<PushMail>) -> HttpResponse {
     respond(push.set_mail(&app, mail.into_inner().mail).await)
 }
 
-async fn test(push: PushData, path: web::Path<(AppId, UserId)>) -> HttpResponse {
+pub(super) async fn test(push: PushData, path: web::Path<(AppId, UserId)>) -> HttpResponse {
     respond(push.test(&path.0, &path.1).await)
 }
 
-async fn remove(push: PushData, path: web::Path<(AppId, PushCarrier)>) -> HttpResponse {
+pub(super) async fn remove(push: PushData, path: web::Path<(AppId, PushCarrier)>) -> HttpResponse {
     respond(push.remove(&path.0, path.1).await)
 }

@@ -3,7 +3,6 @@
 use actix_web::{HttpResponse, web};
 use chat::errors::ErrorCode;
 use chat::ids::{AppId, UserId};
-use chat::staff::StaffRole;
 use node_auth::Identity;
 use node_base::operator_error::OperatorRefusal;
 use node_control::privacy::{Correction, OpenRequest, RequestUpdate};
@@ -13,25 +12,14 @@ use uuid::Uuid;
 use super::names::{user_name, with_names};
 use super::node_parts::NodeParts;
 use super::server::respond;
-use super::staff::routes::Routes;
 use crate::people::privacy::PrivacyService;
 use crate::people::privacy::correction::CorrectionError;
 use crate::people::privacy::readers::PeopleRead;
 
 type RequestsData = web::Data<PrivacyService>;
 
-pub(super) fn routes(routes: &mut Routes<'_>) {
-    use StaffRole::{AppAdmin, Auditor, Privacy};
-    routes
-        .get("/privacy/requests", &[Privacy, Auditor, AppAdmin], open)
-        .get("/privacy/requests/{app}/{user}", &[Privacy, Auditor, AppAdmin], of_user)
-        .put("/privacy/requests/{app}/{user}/{request}", &[Privacy, AppAdmin], advance)
-        .get("/privacy/requests/{app}/{user}/{request}/person", &[Privacy, AppAdmin], person)
-        .post("/privacy/requests/{app}/{user}/{request}/correct", &[Privacy, AppAdmin], correct);
-}
-
 #[derive(Deserialize)]
-struct AppFilter {
+pub(super) struct AppFilter {
     app: Option<AppId>,
 }
 
@@ -45,7 +33,7 @@ fn request_refusal(code: ErrorCode) -> OperatorRefusal {
 }
 
 /// All open requests, the most urgent first.
-async fn open(
+pub(super) async fn open(
     service: RequestsData,
     node: web::Data<NodeParts>,
     people: web::ReqData<PeopleRead>,
@@ -68,19 +56,19 @@ async fn open(
     respond(found.await.map_err(request_refusal))
 }
 
-async fn of_user(service: RequestsData, of: web::Path<(AppId, UserId)>) -> HttpResponse {
+pub(super) async fn of_user(service: RequestsData, of: web::Path<(AppId, UserId)>) -> HttpResponse {
     let (app, user) = of.into_inner();
     respond(service.requests(&Identity { app, user }).await.map_err(request_refusal))
 }
 
 /// What staff can correct of the user who asked.
-async fn person(service: RequestsData, of: web::Path<(AppId, UserId, Uuid)>) -> HttpResponse {
+pub(super) async fn person(service: RequestsData, of: web::Path<(AppId, UserId, Uuid)>) -> HttpResponse {
     let (app, user, _) = of.into_inner();
     respond(service.correctable(&Identity { app, user }).await.map_err(request_refusal))
 }
 
 /// Corrects the user's data, and answers the request with what was changed.
-async fn correct(
+pub(super) async fn correct(
     service: RequestsData,
     of: web::Path<(AppId, UserId, Uuid)>,
     correction: web::Json<Correction>,
@@ -93,7 +81,7 @@ async fn correct(
     }))
 }
 
-async fn advance(
+pub(super) async fn advance(
     service: RequestsData,
     of: web::Path<(AppId, UserId, Uuid)>,
     answered: web::Json<RequestUpdate>,

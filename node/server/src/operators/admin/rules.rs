@@ -7,7 +7,6 @@ use actix_web::{HttpResponse, web};
 use chat::errors::ErrorCode;
 use chat::incident::Stage;
 use chat::limits;
-use chat::staff::StaffRole;
 use chat::state::query;
 use node_base::clock::unix_ms;
 use node_base::operator_error::OperatorRefusal;
@@ -19,26 +18,15 @@ use security::response::{RuleView, Trial};
 use super::incidents::IncidentService;
 use super::server::respond;
 use super::staff::AdminCaller;
-use super::staff::routes::Routes;
 
 /// Number of incidents that are read at once.
 const PAGE_SIZE: usize = 500;
 
-pub(super) fn routes(routes: &mut Routes<'_>) {
-    use StaffRole::{Auditor, Security};
-    routes
-        .get("/security/rules", &[Security, Auditor], list)
-        .post("/security/mutes", &[Security], mute)
-        .post("/security/mutes/end", &[Security], unmute)
-        .post("/security/trials", &[Security], start_trial)
-        .post("/security/trials/end", &[Security], end_trial);
-}
-
-async fn list(service: web::Data<IncidentService>) -> HttpResponse {
+pub(super) async fn list(service: web::Data<IncidentService>) -> HttpResponse {
     respond(service.rules().await)
 }
 
-async fn mute(
+pub(super) async fn mute(
     service: web::Data<IncidentService>,
     by: web::ReqData<AdminCaller>,
     new: web::Json<NewMute>,
@@ -46,12 +34,12 @@ async fn mute(
     respond(service.mute(by.name(), new.into_inner()).await)
 }
 
-async fn unmute(service: web::Data<IncidentService>, end: web::Json<EndMute>) -> HttpResponse {
+pub(super) async fn unmute(service: web::Data<IncidentService>, end: web::Json<EndMute>) -> HttpResponse {
     let ended = service.mutes.unmute(&end.rule, end.value.as_deref()).await;
     respond(ended.map(|changed| ContainmentChanged { changed }).map_err(|code| OperatorRefusal::new(code, code.name())))
 }
 
-async fn start_trial(
+pub(super) async fn start_trial(
     service: web::Data<IncidentService>,
     by: web::ReqData<AdminCaller>,
     new: web::Json<NewTrial>,
@@ -59,7 +47,7 @@ async fn start_trial(
     respond(service.start_trial(by.name(), new.into_inner()).await)
 }
 
-async fn end_trial(service: web::Data<IncidentService>, end: web::Json<EndTrial>) -> HttpResponse {
+pub(super) async fn end_trial(service: web::Data<IncidentService>, end: web::Json<EndTrial>) -> HttpResponse {
     let ended = service.mutes.end_trial(end.into_inner().rule).await;
     respond(ended.map(|changed| ContainmentChanged { changed }).map_err(|code| OperatorRefusal::new(code, code.name())))
 }

@@ -16,7 +16,6 @@ use bytes::Bytes;
 use chat::errors::ErrorCode;
 use chat::ids::ShardId;
 use chat::limits;
-use chat::staff::StaffRole;
 use node_base::config::ProxyProtocol;
 use node_base::net::connection::{AcceptedStream, tls_acceptor};
 use node_base::net::http::{AddressLimits, CHALLENGE, get_or_head, limit_requests, read_dot_names};
@@ -30,22 +29,15 @@ use tokio::net::TcpStream;
 use tokio::sync::mpsc;
 use uuid::Uuid;
 
-use super::apps;
-use super::audit_records::{RefusalCode, record_requests};
+use super::audit_records::RefusalCode;
 use super::console::ConsoleSessions;
-use super::containments;
 use super::history::FigureHistory;
-use super::incidents::{self, IncidentService};
+use super::incidents::IncidentService;
 use super::metrics::MetricsFormat;
 use super::node_parts::NodeParts;
-use super::opened::{self, OpenedRecords};
-use super::retention;
-use super::staff::routes::Routes;
-use super::staff::{StaffService, account_routes, authenticate, factor_routes};
-use super::{
-    app_people, case_files, console, disclosures, evidence, filters, imports, keys, node_queries, nodes, privacy, push,
-    requests, rules, user_lists, webhooks,
-};
+use super::opened::OpenedRecords;
+use super::staff::StaffService;
+use super::{console, node_queries};
 use crate::backends::push::PushNotifier;
 use crate::backends::webhooks::WebhookService;
 use crate::clients::server_api::{self, StaffApi, WrongKeys};
@@ -59,8 +51,6 @@ use crate::people::privacy::{DisclosureService, ErasureService, PrivacyService};
 use crate::people::vault::KeySync;
 use crate::providers::ProviderService;
 
-/// The path of the metrics, below `/v1`.
-pub(super) const METRICS: &str = "/metrics";
 /// Limit of the bytes of a request's body.
 const BODY_BYTES: usize = 16 * 1024;
 /// One worker is enough for the few operators.
@@ -158,7 +148,7 @@ pub fn serve(
     let services = services.into_app_data();
     let app = move || {
         let app = App::new().app_data(shared.clone()).wrap(middleware::from_fn(limit_requests));
-        app.configure(services.clone()).configure(nodes::join_route).configure(resources)
+        app.configure(services.clone()).configure(resources)
     };
     tls.alpn_protocols = vec![b"http/1.1".to_vec()];
     let address_limits = AddressLimits::new(limits::ADMIN_GUESTS_PER_ADDRESS);
@@ -218,86 +208,12 @@ fn resources(config: &mut web::ServiceConfig) {
         .route("/healthz", get_or_head().to(health))
         .route("/readyz", get_or_head().to(ready))
         .configure(console::routes)
-        .configure(super::staff::provider_login::routes)
-        .configure(super::staff::ldap_login::routes)
-        .service(
-            web::scope("/v1")
-                .wrap(middleware::from_fn(record_requests))
-                // The last middleware runs first.
-                .wrap(middleware::from_fn(authenticate))
-                .configure(token_routes),
-        )
-        .default_service(web::to(|| async { problem(StatusCode::NOT_FOUND, 404, "not_found", "no such resource") }));
+        .configure(super::routes::configure)
+        .default_service(web::to(|| async { not_found() }));
 }
 
-/// All resources that need a token, with the roles that may use them.
-fn token_routes(config: &mut web::ServiceConfig) {
-    let mut routes = Routes::new(config);
-    add_routes(&mut routes);
-    routes.finish();
-}
-
-fn add_routes(routes: &mut Routes<'_>) {
-    use StaffRole::{AppAdmin, Auditor, Operator, Privacy, Security};
-    routes
-        .get("/status", &[Operator, Security, Privacy, Auditor], status)
-        .get(METRICS, &[Operator, Security, Auditor], metrics)
-        .get("/digests", &[Operator, Auditor], digests)
-        .post("/verify/{shard}", &[Operator, Auditor], verify)
-        .post("/scrub", &[Operator], scrub)
-        .post("/clock/confirm", &[Operator], confirm_time)
-        .post("/outbound/test", &[Operator], try_outbound)
-        .post("/backup/{backup}/{shard}", &[Operator], backup)
-        .post("/backups", &[Operator], backup_done)
-        .get("/files", &[Operator, Security, Privacy, Auditor], cluster_files)
-        .get("/files/{batch}", &[Operator], list_files)
-        .post("/files/{file}/copy", &[Operator], copy_file)
-        .post("/drain", &[Operator], drain)
-        .delete("/drain", &[Operator], resume)
-        .post("/users", &[Operator, AppAdmin], add_user)
-        .get("/retention", &[Operator, Privacy, Auditor, AppAdmin], retention::get)
-        .put("/retention", &[Privacy, AppAdmin], retention::put)
-        .put("/retention/ids", &[Operator, AppAdmin], retention::put_ids)
-        .get("/security/log", &[Security, Auditor], opened::security_log)
-        .post("/security/log/agree", &[Security, Privacy, Auditor], opened::agree)
-        .post("/security/searches", &[Operator, Security, Privacy, Auditor], opened::search)
-        .get("/security/state", &[Operator, Security, Auditor], security_state);
-    apps::routes(routes);
-    webhooks::routes(routes);
-    push::routes(routes);
-    super::providers::routes(routes);
-    super::ldap::routes(routes);
-    filters::routes(routes);
-    containments::routes(routes);
-    node_queries::routes(routes);
-    nodes::routes(routes);
-    account_routes(routes);
-    factor_routes(routes);
-    case_files::routes(routes);
-    evidence::routes(routes);
-    incidents::routes(routes);
-    rules::routes(routes);
-    privacy::routes(routes);
-    requests::routes(routes);
-    keys::routes(routes);
-    disclosures::routes(routes);
-    super::exports::routes(routes);
-    user_lists::routes(routes);
-    imports::routes(routes);
-    app_people::routes(routes);
-}
-
-/// All resources that need a token, with the roles that may use them.
-#[cfg(test)]
-pub(crate) fn all_routes() -> Vec<node_control::staff::RouteInfo> {
-    let mut all = Vec::new();
-    // This only collects the routes, and serves nothing.
-    let _ = App::new().configure(|config| {
-        let mut routes = Routes::new(config);
-        add_routes(&mut routes);
-        all = routes.list();
-    });
-    all
+pub(super) fn not_found() -> HttpResponse {
+    problem(StatusCode::NOT_FOUND, 404, "not_found", "no such resource")
 }
 
 pub(super) fn unauthorized() -> HttpResponse {
@@ -324,11 +240,11 @@ async fn ready(node: web::Data<NodeParts>) -> HttpResponse {
     HttpResponse::build(status).json(readiness)
 }
 
-async fn status(node: web::Data<NodeParts>) -> HttpResponse {
+pub(super) async fn status(node: web::Data<NodeParts>) -> HttpResponse {
     HttpResponse::Ok().json(node.status())
 }
 
-async fn metrics(request: HttpRequest, node: web::Data<NodeParts>) -> HttpResponse {
+pub(super) async fn metrics(request: HttpRequest, node: web::Data<NodeParts>) -> HttpResponse {
     let format = MetricsFormat::from_headers(request.headers());
     match node.metrics(format).await {
         Ok(page) => HttpResponse::Ok().content_type(format.content_type()).body(page),
@@ -336,16 +252,16 @@ async fn metrics(request: HttpRequest, node: web::Data<NodeParts>) -> HttpRespon
     }
 }
 
-async fn digests(node: web::Data<NodeParts>) -> HttpResponse {
+pub(super) async fn digests(node: web::Data<NodeParts>) -> HttpResponse {
     respond(node.digests().await)
 }
 
-async fn verify(node: web::Data<NodeParts>, shard: web::Path<u16>) -> HttpResponse {
+pub(super) async fn verify(node: web::Data<NodeParts>, shard: web::Path<u16>) -> HttpResponse {
     respond(node.verify(ShardId(shard.into_inner())).await)
 }
 
 /// Tries the services that the node calls.
-async fn try_outbound(
+pub(super) async fn try_outbound(
     webhooks: web::Data<WebhookService>,
     push: web::Data<PushNotifier>,
     filters: web::Data<MessageFilters>,
@@ -356,17 +272,17 @@ async fn try_outbound(
 }
 
 /// Starts to check every stored record. The status shows the progress.
-async fn scrub(node: web::Data<NodeParts>) -> HttpResponse {
+pub(super) async fn scrub(node: web::Data<NodeParts>) -> HttpResponse {
     node.cluster.scrub();
     HttpResponse::NoContent().finish()
 }
 
 /// Confirms that the machine's clock is right.
-async fn confirm_time(node: web::Data<NodeParts>) -> HttpResponse {
+pub(super) async fn confirm_time(node: web::Data<NodeParts>) -> HttpResponse {
     HttpResponse::Ok().json(ConfirmedTime { unix_ms: node.cluster.clock().confirm() })
 }
 
-async fn backup(node: web::Data<NodeParts>, asked: web::Path<(Uuid, u16)>) -> HttpResponse {
+pub(super) async fn backup(node: web::Data<NodeParts>, asked: web::Path<(Uuid, u16)>) -> HttpResponse {
     let (backup, shard) = asked.into_inner();
     match node.backup(backup, ShardId(shard)).await {
         Ok(frames) => stream_response(frames),
@@ -375,7 +291,7 @@ async fn backup(node: web::Data<NodeParts>, asked: web::Path<(Uuid, u16)>) -> Ht
 }
 
 /// Remembers the time for monitoring.
-async fn backup_done(node: web::Data<NodeParts>, done: web::Json<BackupDone>) -> HttpResponse {
+pub(super) async fn backup_done(node: web::Data<NodeParts>, done: web::Json<BackupDone>) -> HttpResponse {
     node.backups.note(&done);
     HttpResponse::NoContent().finish()
 }
@@ -387,12 +303,12 @@ fn stream_response(frames: mpsc::Receiver<Bytes>) -> HttpResponse {
     HttpResponse::Ok().content_type("application/octet-stream").streaming(Box::pin(frames))
 }
 
-async fn cluster_files(node: web::Data<NodeParts>) -> HttpResponse {
+pub(super) async fn cluster_files(node: web::Data<NodeParts>) -> HttpResponse {
     HttpResponse::Ok().json(node.files.cluster_counts().await)
 }
 
 /// Files whose ids end with these two digits, for a backup of all files.
-async fn list_files(node: web::Data<NodeParts>, batch: web::Path<String>) -> HttpResponse {
+pub(super) async fn list_files(node: web::Data<NodeParts>, batch: web::Path<String>) -> HttpResponse {
     let Ok(batch) = u8::from_str_radix(&batch, 16) else {
         return refusal_response(&OperatorRefusal::new(ErrorCode::InvalidField, "expected two hexadecimal digits"));
     };
@@ -400,7 +316,7 @@ async fn list_files(node: web::Data<NodeParts>, batch: web::Path<String>) -> Htt
 }
 
 #[derive(serde::Deserialize)]
-struct CopyQuery {
+pub(super) struct CopyQuery {
     /// Files in the bucket are not copied.
     #[serde(default)]
     without_bucket: bool,
@@ -409,7 +325,11 @@ struct CopyQuery {
     without_parts: bool,
 }
 
-async fn copy_file(node: web::Data<NodeParts>, file: web::Path<Uuid>, query: web::Query<CopyQuery>) -> HttpResponse {
+pub(super) async fn copy_file(
+    node: web::Data<NodeParts>,
+    file: web::Path<Uuid>,
+    query: web::Query<CopyQuery>,
+) -> HttpResponse {
     let copied = match (query.without_parts, query.without_bucket) {
         (true, _) => CopiedParts::None,
         (false, true) => CopiedParts::OnNodes,
@@ -426,7 +346,7 @@ fn file_refusal(failure: FileFailure) -> OperatorRefusal {
 }
 
 /// Starts to hand over leaderships and clients. The status shows the progress.
-async fn drain(node: web::Data<NodeParts>, drain: web::Json<DrainRequest>) -> HttpResponse {
+pub(super) async fn drain(node: web::Data<NodeParts>, drain: web::Json<DrainRequest>) -> HttpResponse {
     if drain.spread_ms > SPREAD_MS_MAX {
         let message = format!("spread_ms: at most {SPREAD_MS_MAX}");
         return refusal_response(&OperatorRefusal::new(ErrorCode::InvalidField, message));
@@ -437,17 +357,17 @@ async fn drain(node: web::Data<NodeParts>, drain: web::Json<DrainRequest>) -> Ht
     HttpResponse::Accepted().json(serde_json::json!({ "draining": true }))
 }
 
-async fn resume(node: web::Data<NodeParts>) -> HttpResponse {
+pub(super) async fn resume(node: web::Data<NodeParts>) -> HttpResponse {
     node.drain_control.resume().await;
     HttpResponse::Ok().json(serde_json::json!({ "draining": false }))
 }
 
-async fn add_user(node: web::Data<NodeParts>, user: web::Json<NewUser>) -> HttpResponse {
+pub(super) async fn add_user(node: web::Data<NodeParts>, user: web::Json<NewUser>) -> HttpResponse {
     respond(node.add_user(user.into_inner()).await.map(|()| serde_json::json!({ "created": true })))
 }
 
 /// The state of this node's audit logs.
-async fn security_state(shared: web::Data<AdminShared>) -> HttpResponse {
+pub(super) async fn security_state(shared: web::Data<AdminShared>) -> HttpResponse {
     let state = shared.security.observe().await;
     respond(state.map_err(OperatorRefusal::internal))
 }

@@ -7,9 +7,10 @@ use actix_http::Request;
 use actix_web::body::BoxBody;
 use actix_web::dev::{Service, ServiceResponse};
 use actix_web::http::header::AUTHORIZATION;
-use actix_web::test::{TestRequest, call_service, init_service, read_body_json};
+use actix_web::test::{TestRequest, call_service, init_service, read_body, read_body_json};
 use chat::ids::{AppId, UserId};
 use node_auth::Identity;
+use node_control::endpoints::{ENDPOINTS, Endpoint};
 use security::record::{AdministrationResult, SecurityEvent};
 use security::{Administration, LoginOutcome, Method, RecordRetention, SecurityOptions, Visitor};
 use serde_json::{Value, json};
@@ -17,6 +18,9 @@ use storage::vault::{SealedFiles, Vault, VaultContents};
 use storage::{ClusterKey, NodeKey};
 
 use super::*;
+use crate::operators::admin::audit_records::record_requests;
+use crate::operators::admin::opened;
+use crate::operators::admin::staff::authenticate;
 
 const TOKEN: &str = "the-right-token";
 
@@ -144,6 +148,29 @@ async fn personal_records_need_a_reason_and_those_of_many_users_another_person()
     // Everybody with the root token could be both people.
     let agree = TestRequest::post().uri("/v1/security/log/agree").set_json(json!({ "reader": "root", "reason": "7" }));
     assert_eq!(call_service(&listener, request(agree, TOKEN)).await.status(), StatusCode::FORBIDDEN);
+}
+
+/// No node is behind this listener. So handlers fail, but they do not report a missing resource.
+#[actix_web::test]
+async fn every_row_is_served_and_nothing_else() {
+    let dir = tempfile::tempdir().unwrap();
+    let shared = web::Data::new(AdminShared::new(security_log(dir.path()), TOKEN));
+    let listener = init_service(App::new().app_data(shared).configure(resources)).await;
+    // Without a node, nothing passes the middleware in front of the server API.
+    let server_api = App::new().service(server_api::serve_staff(web::scope("/v1/apps/{app}")));
+    let server_api = init_service(server_api.default_service(web::to(HttpResponse::Gone))).await;
+    for Endpoint { path, .. } in ENDPOINTS {
+        let path = path.replace(['{', '}'], "");
+        for method in ["GET", "POST", "PUT", "PATCH", "DELETE"] {
+            let asked = || request(TestRequest::with_uri(&path).method(method.parse().unwrap()), TOKEN);
+            let response = call_service(&listener, asked()).await;
+            let is_stopped = path.starts_with("/v1/apps/") && response.status() == StatusCode::UNAUTHORIZED;
+            let is_served = !String::from_utf8_lossy(&read_body(response).await).contains("no such resource");
+            assert_eq!(is_served, Endpoint::find(method, &path).is_some(), "{method} {path}");
+            let in_server_api = call_service(&server_api, asked()).await.status() != StatusCode::GONE;
+            assert_eq!(in_server_api, is_stopped, "{method} {path}");
+        }
+    }
 }
 
 #[test]

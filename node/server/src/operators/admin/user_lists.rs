@@ -2,20 +2,12 @@
 
 use actix_web::{HttpRequest, HttpResponse, ResponseError, web};
 use chat::ids::AppId;
-use chat::staff::StaffRole;
 use node_control::users::UserList;
 
 use super::staff::AdminCaller;
-use super::staff::routes::Routes;
 use crate::clients::server_api::StaffApi;
 
-/// Operators may add one user, but no list: an import gives passwords and mail addresses to accounts that exist.
-pub(super) fn routes(routes: &mut Routes<'_>) {
-    routes.post("/apps/{app}/users/compare", &[StaffRole::AppAdmin], compare);
-    routes.post("/apps/{app}/users/import", &[StaffRole::AppAdmin], import);
-}
-
-async fn compare(
+pub(super) async fn compare(
     api: web::Data<StaffApi>,
     caller: web::ReqData<AdminCaller>,
     app: web::Path<AppId>,
@@ -28,7 +20,7 @@ async fn compare(
     }
 }
 
-async fn import(
+pub(super) async fn import(
     api: web::Data<StaffApi>,
     caller: web::ReqData<AdminCaller>,
     app: web::Path<AppId>,

@@ -1,7 +1,7 @@
 //! The console: pages for staff on the admin listener of every node. They use the same API as the command line, with
 //! the rights of the account that signed in. Plain modules without a build step. `app.js` is the first one.
 
-mod session;
+pub(super) mod session;
 
 use std::sync::LazyLock;
 
@@ -84,13 +84,8 @@ static PRELOAD: LazyLock<String> = LazyLock::new(|| {
     modules.map(|(name, _)| format!("</console/{name}>; rel=modulepreload")).collect::<Vec<_>>().join(", ")
 });
 
-/// These routes come before everything else behind `/v1`.
 pub(super) fn routes(config: &mut web::ServiceConfig) {
-    config
-        .route("/", get_or_head().to(html))
-        .route("/console/{file:.+}", get_or_head().to(file))
-        .route("/v1/session", web::post().to(session::begin))
-        .route("/v1/session", web::delete().to(session::end));
+    config.route("/", get_or_head().to(html)).route("/console/{file:.+}", get_or_head().to(file));
 }
 
 async fn html(request: HttpRequest) -> HttpResponse {

@@ -134,13 +134,13 @@ fn cookie(secret: &str) -> (HeaderName, String) {
 /// `POST /v1/session`.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
-pub(super) struct SignIn {
+pub(crate) struct SignIn {
     token: Zeroizing<String>,
     /// The second factor, after the error `factor_required`.
     factor: Option<FactorProof>,
 }
 
-pub(super) async fn begin(
+pub(crate) async fn begin(
     request: HttpRequest,
     shared: web::Data<AdminShared>,
     credentials: web::Json<SignIn>,
@@ -177,7 +177,7 @@ pub(super) async fn begin(
     }
 }
 
-pub(super) async fn end(request: HttpRequest, shared: web::Data<AdminShared>) -> HttpResponse {
+pub(crate) async fn end(request: HttpRequest, shared: web::Data<AdminShared>) -> HttpResponse {
     if let Some(secret) = cookie_secret(request.headers()).filter(|_| request.headers().contains_key(HEADER)) {
         shared.sessions.end(secret);
     }

@@ -18,12 +18,12 @@ use super::{CallerData, IncidentData};
 use crate::operators::admin::server::respond;
 
 /// The ids of all playbooks.
-pub(super) async fn playbooks(service: IncidentData) -> HttpResponse {
+pub(crate) async fn playbooks(service: IncidentData) -> HttpResponse {
     let all = service.security.tables().playbooks.iter().map(|playbook| playbook.id.clone());
     respond(Ok::<_, OperatorRefusal>(all.collect::<Vec<_>>()))
 }
 
-pub(super) async fn play(service: IncidentData, by: CallerData, drill: web::Json<Drill>) -> HttpResponse {
+pub(crate) async fn play(service: IncidentData, by: CallerData, drill: web::Json<Drill>) -> HttpResponse {
     tracing::info!(event = "drill", by = by.by(), playbook = drill.playbook, "drill started");
     respond(service.play(&drill).await)
 }

@@ -1,12 +1,13 @@
 //! `/v1/incidents`: security incidents, read and changed by staff. The state machine in `chat::state::incident` decides
 //! which changes are possible.
 
-mod drill;
+pub(super) mod drill;
 mod service;
 mod subjects;
 mod weigh;
 
-use actix_web::{HttpResponse, web};
+use actix_web::HttpResponse;
+use actix_web::web::{Data, Json, Path, Query, ReqData};
 use chat::errors::ErrorCode;
 use chat::ids::AppId;
 use chat::incident::IncidentCommand;
@@ -22,7 +23,6 @@ use serde::Deserialize;
 
 use super::server::respond;
 use super::staff::AdminCaller;
-use super::staff::routes::Routes;
 use crate::people::privacy::readers::PeopleRead;
 pub use service::IncidentService;
 
@@ -30,34 +30,11 @@ pub use service::IncidentService;
 const LIMIT: usize = 100;
 const LIMIT_MAX: usize = 1_000;
 
-type IncidentData = web::Data<IncidentService>;
-type CallerData = web::ReqData<AdminCaller>;
-
-pub(super) fn routes(routes: &mut Routes<'_>) {
-    use StaffRole::{AppAdmin, Auditor, Operator, Privacy, Security};
-    routes
-        // Without texts, the list has no personal data.
-        .get("/incidents", &[Operator, Security, Privacy, Auditor, AppAdmin], list)
-        .get("/incidents/{id}", &[Security, Privacy, Auditor, AppAdmin], show)
-        .post("/incidents/vulnerabilities", &[Operator, Security], vulnerability)
-        .post("/incidents", &[Operator, Security, Privacy], declare)
-        .get("/playbooks", &[Security, Auditor], drill::playbooks)
-        .post("/incidents/drill", &[Security], drill::play)
-        .post("/incidents/{id}/move", &[Security], advance)
-        .post("/incidents/{id}/grade", &[Security], grade)
-        .post("/incidents/{id}/lower", &[Security], lower)
-        .post("/incidents/{id}/note", &[Security, Privacy], note)
-        .post("/incidents/{id}/merge", &[Security], merge)
-        .post("/incidents/{id}/take", &[Security], take)
-        .post("/incidents/{id}/classify", &[Security, Privacy], classify)
-        .post("/incidents/{id}/free", &[Security], free)
-        .post("/incidents/{id}/reopen", &[Security], reopen)
-        .post("/incidents/{id}/fulfil", &[Security, Privacy], fulfil)
-        .post("/incidents/{id}/answer", &[Security, Privacy], approve);
-}
+type IncidentData = Data<IncidentService>;
+type CallerData = ReqData<AdminCaller>;
 
 #[derive(Deserialize)]
-struct IncidentFilter {
+pub(super) struct IncidentFilter {
     #[serde(default)]
     all: bool,
     limit: Option<usize>,
@@ -68,11 +45,11 @@ struct IncidentFilter {
 /// Roles that may open an incident, and so learn from the list whom it is about.
 const READERS: &[StaffRole] = &[StaffRole::Security, StaffRole::Privacy, StaffRole::Auditor, StaffRole::AppAdmin];
 
-async fn list(
+pub(super) async fn list(
     service: IncidentData,
     by: CallerData,
-    people: web::ReqData<PeopleRead>,
-    filter: web::Query<IncidentFilter>,
+    people: ReqData<PeopleRead>,
+    filter: Query<IncidentFilter>,
 ) -> HttpResponse {
     let limit = filter.limit.unwrap_or(LIMIT).min(LIMIT_MAX);
     let listed = async {
@@ -85,11 +62,11 @@ async fn list(
     respond(listed.await)
 }
 
-async fn show(
+pub(super) async fn show(
     service: IncidentData,
-    people: web::ReqData<PeopleRead>,
-    id: web::Path<u64>,
-    filter: web::Query<IncidentFilter>,
+    people: ReqData<PeopleRead>,
+    id: Path<u64>,
+    filter: Query<IncidentFilter>,
 ) -> HttpResponse {
     let id = id.into_inner();
     let shown = async {
@@ -104,7 +81,7 @@ async fn show(
     respond(shown.await)
 }
 
-async fn vulnerability(service: IncidentData, found: web::Json<Vulnerability>) -> HttpResponse {
+pub(super) async fn vulnerability(service: IncidentData, found: Json<Vulnerability>) -> HttpResponse {
     let Vulnerability { advisory, score, exploited } = found.into_inner();
     if !(0.0..=10.0).contains(&score) || advisory.trim().is_empty() || advisory.len() > limits::ID_BYTES {
         let message = "advisory: expected a name such as CVE-2026-1234; score: expected 0 to 10";
@@ -114,15 +91,15 @@ async fn vulnerability(service: IncidentData, found: web::Json<Vulnerability>) -
     HttpResponse::Accepted().json(serde_json::json!({ "told": true }))
 }
 
-async fn declare(service: IncidentData, by: CallerData, declare: web::Json<NewIncident>) -> HttpResponse {
+pub(super) async fn declare(service: IncidentData, by: CallerData, declare: Json<NewIncident>) -> HttpResponse {
     respond(service.declare(&by, declare.into_inner()).await)
 }
 
-async fn approve(
+pub(super) async fn approve(
     service: IncidentData,
     by: CallerData,
-    id: web::Path<u64>,
-    given: web::Json<StepAnswer>,
+    id: Path<u64>,
+    given: Json<StepAnswer>,
 ) -> HttpResponse {
     respond(service.answer(id.into_inner(), &by, given.into_inner()).await)
 }
@@ -135,23 +112,23 @@ async fn change(service: &IncidentService, id: u64, command: Result<IncidentComm
     }
 }
 
-async fn advance(service: IncidentData, by: CallerData, id: web::Path<u64>, wanted: web::Json<Move>) -> HttpResponse {
+pub(super) async fn advance(service: IncidentData, by: CallerData, id: Path<u64>, wanted: Json<Move>) -> HttpResponse {
     respond(service.advance(id.into_inner(), &by, wanted.into_inner()).await)
 }
 
-async fn take(service: IncidentData, by: CallerData, id: web::Path<u64>, others: web::Json<Take>) -> HttpResponse {
+pub(super) async fn take(service: IncidentData, by: CallerData, id: Path<u64>, others: Json<Take>) -> HttpResponse {
     respond(service.take(id.into_inner(), &by, others.into_inner()).await)
 }
 
-async fn free(service: IncidentData, by: CallerData, id: web::Path<u64>, whom: web::Json<Free>) -> HttpResponse {
+pub(super) async fn free(service: IncidentData, by: CallerData, id: Path<u64>, whom: Json<Free>) -> HttpResponse {
     respond(service.free(id.into_inner(), &by, whom.into_inner()).await)
 }
 
-async fn classify(
+pub(super) async fn classify(
     service: IncidentData,
     by: CallerData,
-    id: web::Path<u64>,
-    wanted: web::Json<Classify>,
+    id: Path<u64>,
+    wanted: Json<Classify>,
 ) -> HttpResponse {
     let incident = id.into_inner();
     let Classify { category, reason } = wanted.into_inner();
@@ -160,11 +137,11 @@ async fn classify(
     change(&service, incident, reason.map(|reason| IncidentCommand::Classify { incident, category, by, reason })).await
 }
 
-async fn grade(
+pub(super) async fn grade(
     service: IncidentData,
     by: CallerData,
-    id: web::Path<u64>,
-    wanted: web::Json<GradeChange>,
+    id: Path<u64>,
+    wanted: Json<GradeChange>,
 ) -> HttpResponse {
     let incident = id.into_inner();
     let wanted = wanted.into_inner();
@@ -185,7 +162,7 @@ async fn grade(
     change(&service, incident, command.await).await
 }
 
-async fn lower(service: IncidentData, by: CallerData, id: web::Path<u64>, answered: web::Json<Lower>) -> HttpResponse {
+pub(super) async fn lower(service: IncidentData, by: CallerData, id: Path<u64>, answered: Json<Lower>) -> HttpResponse {
     let incident = id.into_inner();
     let Lower { asked, approve, reason } = answered.into_inner();
     let by = by.initiator();
@@ -199,11 +176,11 @@ async fn lower(service: IncidentData, by: CallerData, id: web::Path<u64>, answer
     change(&service, incident, command).await
 }
 
-async fn note(
+pub(super) async fn note(
     service: IncidentData,
     by: CallerData,
-    id: web::Path<u64>,
-    wanted: web::Json<NewIncidentNote>,
+    id: Path<u64>,
+    wanted: Json<NewIncidentNote>,
 ) -> HttpResponse {
     let incident = id.into_inner();
     let NewIncidentNote { text, evidence } = wanted.into_inner();
@@ -218,11 +195,11 @@ async fn note(
     change(&service, incident, command).await
 }
 
-async fn merge(
+pub(super) async fn merge(
     service: IncidentData,
     by: CallerData,
-    id: web::Path<u64>,
-    wanted: web::Json<MergeRequest>,
+    id: Path<u64>,
+    wanted: Json<MergeRequest>,
 ) -> HttpResponse {
     let incident = id.into_inner();
     let MergeRequest { into, reason } = wanted.into_inner();
@@ -231,11 +208,11 @@ async fn merge(
     change(&service, incident, command).await
 }
 
-async fn reopen(service: IncidentData, by: CallerData, id: web::Path<u64>, wanted: web::Json<Reopen>) -> HttpResponse {
+pub(super) async fn reopen(service: IncidentData, by: CallerData, id: Path<u64>, wanted: Json<Reopen>) -> HttpResponse {
     respond(service.reopen(id.into_inner(), &by, wanted.into_inner()).await)
 }
 
-async fn fulfil(service: IncidentData, by: CallerData, id: web::Path<u64>, wanted: web::Json<Fulfil>) -> HttpResponse {
+pub(super) async fn fulfil(service: IncidentData, by: CallerData, id: Path<u64>, wanted: Json<Fulfil>) -> HttpResponse {
     let incident = id.into_inner();
     let Fulfil { duty, reference } = wanted.into_inner();
     let by = by.initiator();

@@ -9,7 +9,7 @@ use chat::containment::Contained;
 use chat::errors::ErrorCode;
 use chat::ids::{KeyId, ShardId};
 use chat::limits;
-use chat::staff::{NewStaff, ROOT_NAME, StaffCommand, StaffRole};
+use chat::staff::{NewStaff, ROOT_NAME, StaffCommand};
 use chat::state::record::StaffAccount;
 use chat::state::{containment, staff};
 use cluster::{Cluster, ShardView};
@@ -20,11 +20,11 @@ use node_base::clock::unix_ms;
 use node_base::metadata;
 use node_base::operator_error::OperatorRefusal;
 use node_control::containments::ContainmentChanged;
-use node_control::staff::{AddStaff, CreatedStaff, Me, StaffInfo};
+use node_control::endpoints::{ENDPOINTS, Endpoint};
+use node_control::staff::{AddStaff, CreatedStaff, Me, RouteInfo, StaffInfo};
 use parking_lot::Mutex;
 
 use super::AdminCaller;
-use super::routes::{ROOT, RouteList, Routes};
 use super::secret::StaffToken;
 use crate::operators::admin::server::respond;
 
@@ -176,34 +176,25 @@ fn info(name: KeyId, account: StaffAccount) -> StaffInfo {
     StaffInfo { name, roles, app, created_ms, expires_ms, seen_ms: Some(seen_ms).filter(|at_ms| *at_ms > 0), by }
 }
 
-pub(in crate::operators::admin) fn routes(routes: &mut Routes<'_>) {
-    use StaffRole::{Auditor, Security};
-    routes
-        .any_role("/me", me)
-        .get("/staff", &[Security, Auditor], list)
-        .post("/staff", ROOT, add)
-        // Security staff may have to do this during an incident.
-        .delete("/staff/{name}", &[Security], revoke);
-}
-
-async fn me(caller: web::ReqData<AdminCaller>, all: web::Data<RouteList>) -> HttpResponse {
+pub(crate) async fn me(caller: web::ReqData<AdminCaller>) -> HttpResponse {
     let caller = caller.into_inner();
     let account = caller.account.as_deref().cloned();
-    let may = all.0.iter().filter(|route| match &account {
-        None => true,
-        Some(account) => route.roles.iter().any(|role| account.roles.contains(role)),
+    let may = ENDPOINTS.iter().filter_map(|Endpoint { method, path, access, .. }| {
+        let roles = access.roles()?.to_vec();
+        let is_allowed = account.as_ref().is_none_or(|account| roles.iter().any(|role| account.roles.contains(role)));
+        is_allowed.then(|| RouteInfo { method: (*method).to_owned(), path: (*path).to_owned(), roles })
     });
-    let may = may.cloned().collect();
+    let may = may.collect();
     let named = KeyId::new(caller.name()).ok().zip(account);
     let me = Me { name: caller.name().to_owned(), account: named.map(|(name, account)| info(name, account)), may };
     respond(Ok::<_, OperatorRefusal>(me))
 }
 
-async fn list(service: web::Data<StaffService>) -> HttpResponse {
+pub(crate) async fn list(service: web::Data<StaffService>) -> HttpResponse {
     respond(service.all().await)
 }
 
-async fn add(
+pub(crate) async fn add(
     service: web::Data<StaffService>,
     caller: web::ReqData<AdminCaller>,
     wanted: web::Json<AddStaff>,
@@ -211,7 +202,7 @@ async fn add(
     respond(service.add(wanted.into_inner(), &caller).await)
 }
 
-async fn revoke(service: web::Data<StaffService>, name: web::Path<KeyId>) -> HttpResponse {
+pub(crate) async fn revoke(service: web::Data<StaffService>, name: web::Path<KeyId>) -> HttpResponse {
     let name = name.into_inner();
     respond(service.propose(StaffCommand::Revoke { name: name.clone() }, &name).await)
 }

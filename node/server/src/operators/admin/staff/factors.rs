@@ -2,7 +2,6 @@
 
 use std::collections::BTreeSet;
 
-use actix_web::http::Method;
 use actix_web::http::header::CACHE_CONTROL;
 use actix_web::{HttpMessage, HttpRequest, HttpResponse, web};
 use chat::errors::ErrorCode;
@@ -20,46 +19,33 @@ use serde::{Deserialize, Serialize};
 use zeroize::Zeroizing;
 
 use super::pass::{PresentedToken, factor_response, origin_of};
-use super::routes::Routes;
 use super::{AdminCaller, StaffService};
 use crate::operators::admin::console::replace_session_token;
 use crate::operators::admin::server::{AdminShared, respond};
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
-struct FactorLoginBody {
+pub(crate) struct FactorLoginBody {
     factor: FactorProof,
 }
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
-struct FactorSetupBody {
+pub(crate) struct FactorSetupBody {
     kind: FactorKind,
 }
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
-struct FactorChangeBody {
+pub(crate) struct FactorChangeBody {
     change: FactorChange,
     factor: Option<FactorProof>,
 }
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
-struct FactorRolesBody {
+pub(crate) struct FactorRolesBody {
     roles: BTreeSet<StaffRole>,
-}
-
-pub(in crate::operators::admin) fn routes(routes: &mut Routes<'_>) {
-    use StaffRole::{Auditor, Security};
-    routes
-        .any_role_with(Method::POST, "/me/login", log_in)
-        .any_role("/me/factors", list)
-        .any_role_with(Method::POST, "/me/factors", change)
-        .any_role_with(Method::POST, "/me/factors/setup", prepare)
-        .delete("/staff/{name}/factors", &[Security], reset)
-        .get("/security/factors", &[Security, Auditor], policy)
-        .put("/security/factors", &[Security], require);
 }
 
 fn presented(request: &HttpRequest) -> Result<PresentedToken, FactorRefusal> {
@@ -80,7 +66,7 @@ fn hand_over(request: &HttpRequest, shared: &AdminShared, token: &Zeroizing<Stri
     (!replace_session_token(request.headers(), shared, token)).then(|| Password(token.to_string()))
 }
 
-async fn log_in(
+pub(crate) async fn log_in(
     request: HttpRequest,
     service: web::Data<StaffService>,
     shared: web::Data<AdminShared>,
@@ -98,7 +84,7 @@ async fn log_in(
     respond_privately(work.await)
 }
 
-async fn list(request: HttpRequest, service: web::Data<StaffService>) -> HttpResponse {
+pub(crate) async fn list(request: HttpRequest, service: web::Data<StaffService>) -> HttpResponse {
     respond_privately(presented(&request).map(|presented| OwnFactors {
         factors: service.factors.list(&presented.owner(), &presented.stored, origin_of(&request).as_deref()),
         required: presented.is_required,
@@ -107,7 +93,7 @@ async fn list(request: HttpRequest, service: web::Data<StaffService>) -> HttpRes
     }))
 }
 
-async fn prepare(
+pub(crate) async fn prepare(
     request: HttpRequest,
     service: web::Data<StaffService>,
     body: web::Json<FactorSetupBody>,
@@ -119,7 +105,7 @@ async fn prepare(
     respond_privately(work.await)
 }
 
-async fn change(
+pub(crate) async fn change(
     request: HttpRequest,
     service: web::Data<StaffService>,
     shared: web::Data<AdminShared>,
@@ -140,7 +126,7 @@ async fn change(
     respond_privately(work.await)
 }
 
-async fn reset(
+pub(crate) async fn reset(
     service: web::Data<StaffService>,
     caller: web::ReqData<AdminCaller>,
     name: web::Path<KeyId>,
@@ -156,11 +142,11 @@ async fn reset(
     respond_privately(changed.map(|changed| ContainmentChanged { changed }).map_err(FactorRefusal::from))
 }
 
-async fn policy(service: web::Data<StaffService>) -> HttpResponse {
+pub(crate) async fn policy(service: web::Data<StaffService>) -> HttpResponse {
     respond(service.factor_policy().await)
 }
 
-async fn require(service: web::Data<StaffService>, body: web::Json<FactorRolesBody>) -> HttpResponse {
+pub(crate) async fn require(service: web::Data<StaffService>, body: web::Json<FactorRolesBody>) -> HttpResponse {
     let command = StaffCommand::RequireFactor { roles: body.into_inner().roles };
     let work = async {
         service.submit(command).await?;

@@ -11,20 +11,14 @@ use super::provider_login::{respond_with_token, reveal_token};
 use super::secret::StaffToken;
 use crate::ldap::LdapService;
 use crate::operators::admin::server::AdminShared;
-use crate::providers::{STAFF_LOGIN_PATH, visitor_of};
-
-/// These routes come before everything else behind `/v1`.
-pub(in crate::operators::admin) fn routes(config: &mut web::ServiceConfig) {
-    let path = format!("{STAFF_LOGIN_PATH}/ldap");
-    config.route(&path, web::get().to(directory)).route(&path, web::post().to(log_in));
-}
+use crate::providers::visitor_of;
 
 /// Tells the console whether to ask for a password.
-async fn directory(ldap: web::Data<LdapService>) -> HttpResponse {
+pub(crate) async fn directory(ldap: web::Data<LdapService>) -> HttpResponse {
     HttpResponse::Ok().json(serde_json::json!({ "directory": ldap.directory_id(&ProviderOwner::Staff) }))
 }
 
-async fn log_in(
+pub(crate) async fn log_in(
     ldap: web::Data<LdapService>,
     accounts: web::Data<StaffService>,
     shared: web::Data<AdminShared>,

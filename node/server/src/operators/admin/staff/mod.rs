@@ -1,13 +1,12 @@
 //! Staff: identifies the callers of the admin listener, and checks their rights. The token in the configuration belongs
 //! to the root account. It may do everything except approve, and creates the other accounts, one for each person.
 
-mod accounts;
-mod factors;
+pub(super) mod accounts;
+pub(super) mod factors;
 pub(super) mod ldap_login;
 mod pass;
 pub(super) mod provider_login;
 mod refused;
-pub(super) mod routes;
 mod secret;
 
 use std::sync::Arc;
@@ -24,19 +23,20 @@ use chat::state::record::StaffAccount;
 use node_base::clock::unix_ms;
 use node_base::net::http::{AddressSlot, bearer};
 use node_base::operator_error::OperatorRefusal;
+use node_control::endpoints::EndpointName;
 
 use super::console::session_token;
-use super::server::{AdminShared, METRICS, refusal_response, unauthorized};
+use super::server::{AdminShared, refusal_response, unauthorized};
 use crate::clients::server_api::StaffName;
 use accounts::StaffLookup;
 pub use accounts::StaffService;
-pub(super) use accounts::routes as account_routes;
-pub(super) use factors::routes as factor_routes;
 pub(super) use pass::factor_response;
 use pass::split_pass;
 pub(super) use refused::refuse_token;
-use routes::Roles;
 use secret::StaffToken;
+
+/// The roles that may do something, besides the root account.
+pub(crate) type Roles = &'static [StaffRole];
 
 /// The caller of a request, identified by a token.
 #[derive(Debug, Clone)]
@@ -103,7 +103,7 @@ impl AdminCaller {
         self.account.as_ref().is_none_or(|account| roles.iter().any(|role| account.roles.contains(role)))
     }
 
-    fn is_allowed(&self, roles: Roles, app: Option<&AppId>) -> bool {
+    pub(super) fn is_allowed(&self, roles: Roles, app: Option<&AppId>) -> bool {
         let Some(account) = &self.account else { return true };
         let mut held = roles.iter().filter(|role| account.roles.contains(role));
         held.any(|role| *role != StaffRole::AppAdmin || (app.is_some() && account.app.as_ref() == app))
@@ -140,7 +140,7 @@ pub(super) async fn authenticate(
     let is_monitoring = blake3::hash(token.as_bytes()) == shared.metrics_token_hash;
     let caller = match is_monitoring {
         true => {
-            let for_metrics = request.path().strip_prefix("/v1") == Some(METRICS);
+            let for_metrics = request.path() == EndpointName::metrics_page.endpoint().path;
             Ok(for_metrics.then(AdminCaller::monitoring))
         }
         false => identify_caller(&token, &shared, staff.as_deref().map(AsRef::as_ref)).await,

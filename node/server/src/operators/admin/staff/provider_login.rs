@@ -19,26 +19,16 @@ use crate::operators::admin::audit_records::record_read;
 use crate::operators::admin::console::session_token;
 use crate::operators::admin::providers::console_host;
 use crate::operators::admin::server::{AdminShared, respond};
-use crate::providers::{BrowserReturn, LoginWish, ProviderAnswer, ProviderService, STAFF_LOGIN_PATH, visitor_of};
+use crate::providers::{BrowserReturn, LoginWish, ProviderAnswer, ProviderService, visitor_of};
 
 /// The console's own page, on the host at which the browser comes back.
 const CONSOLE: &str = "/";
 
-/// These routes come before everything else behind `/v1`.
-pub(in crate::operators::admin) fn routes(config: &mut web::ServiceConfig) {
-    config
-        .route(&format!("{STAFF_LOGIN_PATH}/providers"), web::get().to(list))
-        .route(&format!("{STAFF_LOGIN_PATH}/begin"), web::post().to(begin))
-        .route(&format!("{STAFF_LOGIN_PATH}/callback/{{id}}"), web::get().to(callback))
-        .route(&format!("{STAFF_LOGIN_PATH}/finish"), web::post().to(finish))
-        .route(&format!("{STAFF_LOGIN_PATH}/end"), web::post().to(end));
-}
-
-async fn list(service: web::Data<ProviderService>) -> HttpResponse {
+pub(crate) async fn list(service: web::Data<ProviderService>) -> HttpResponse {
     respond(service.buttons(&ProviderOwner::Staff))
 }
 
-async fn begin(
+pub(crate) async fn begin(
     service: web::Data<ProviderService>,
     request: HttpRequest,
     body: web::Json<BeginProviderLogin>,
@@ -59,7 +49,7 @@ async fn begin(
     respond::<ProviderPage>(Box::pin(begun).await)
 }
 
-async fn callback(
+pub(crate) async fn callback(
     service: web::Data<ProviderService>,
     request: HttpRequest,
     id: web::Path<KeyId>,
@@ -69,7 +59,7 @@ async fn callback(
     Box::pin(service.on_return(provider, answer.into_inner(), &visitor_of(&request), Ok(()))).await
 }
 
-async fn finish(
+pub(crate) async fn finish(
     service: web::Data<ProviderService>,
     accounts: web::Data<StaffService>,
     shared: web::Data<AdminShared>,
@@ -124,7 +114,7 @@ pub(super) async fn reveal_token(
 }
 
 /// Ends the caller's token, if a provider's login has made it. The console also gets the provider's page for a logout.
-async fn end(
+pub(crate) async fn end(
     service: web::Data<ProviderService>,
     shared: web::Data<AdminShared>,
     request: HttpRequest,
