@@ -16,7 +16,7 @@ use tests::source_server::{SourceAnswer, SourceServer};
 use tests::{scale, secret, skip};
 use tidy::read;
 
-const SAMPLES: &str = "node/src/cli/import/convert/core/data";
+const SAMPLES: &str = "node/cli/src/import/convert/core/data";
 
 pub(crate) fn text(path: &Path) -> String {
     path.display().to_string()

@@ -1,5 +1,5 @@
 //! The manual's commands work as they are written. Each block of them runs here, or in another test, or says why it cannot, in a
-//! comment on the line before it. `node/src/cli/manual_tests.rs` parses the `campanile` lines of all blocks.
+//! comment on the line before it. `node/cli/src/manual_tests.rs` parses the `campanile` lines of all blocks.
 
 use std::collections::BTreeMap;
 use std::fs::{self, File};

@@ -4,7 +4,7 @@
 //! To run the suite itself (<https://github.com/crossbario/autobahn-testsuite>, 0.8.2):
 //!
 //! ```text
-//! cargo run -p node --example echo -- 127.0.0.1:9001
+//! cargo run -p node-base --example echo -- 127.0.0.1:9001
 //! wstest -m fuzzingclient -s spec.json
 //! ```
 //!

@@ -62,7 +62,7 @@ mod tests {
         );
         assert!(EnvFilter::try_new(raised).is_ok());
         // A module that was moved would never be heard of.
-        let source = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("src");
+        let source = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("../server/src");
         for target in
             filter("info", &BTreeSet::from([LogPart::Clients, LogPart::Cluster, LogPart::Security])).split(',')
         {
@@ -70,7 +70,11 @@ mod tests {
                 continue;
             };
             let path = source.join(module.replace("::", "/"));
-            assert!(path.is_dir() || path.with_extension("rs").is_file(), "{target}");
+            // The crates below the server name their targets, which the tests of the source text check.
+            assert!(
+                matches!(module, "net" | "auth") || path.is_dir() || path.with_extension("rs").is_file(),
+                "{target}"
+            );
         }
     }
 }

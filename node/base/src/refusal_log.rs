@@ -1,6 +1,6 @@
 //! The true reasons of refusals, for `campanile dev`: clients often get a neutral answer. These lines have a target of
 //! their own at the level `trace`, because their texts may repeat what a client sent. Other nodes do not write them.
-//! [`node_control::local`] reads them.
+//! `node_control::local` reads them.
 
 use chat::errors::ErrorCode;
 use tracing::{Level, trace};

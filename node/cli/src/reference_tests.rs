@@ -1,5 +1,5 @@
 //! Generates `docs/reference/commands.md` and a page for each group of commands from the command line, and
-//! `settings.md` from the configuration with all keys. `GOLDEN=write cargo test -p campanile reference` updates them.
+//! `settings.md` from the configuration with all keys. `GOLDEN=write cargo test -p campanile-cli reference` updates them.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;

@@ -1,5 +1,5 @@
 //! Generates `docs/reference/access.md` from the code: the rights for each request, its cost before authentication, and
-//! its audit records. `GOLDEN=write cargo test -p node --lib access` updates the page.
+//! its audit records. `GOLDEN=write cargo test -p node-server --lib access` updates the page.
 
 mod admin_pages;
 mod calls_and_files;

@@ -26,7 +26,7 @@ test("nothing is left in English", async () => {
   const tables = ["rules.toml", "deadlines.toml"].map((name) =>
     found(new URL(`security/src/data/${name}`, root), /^title = "(.*)"$/gm),
   );
-  const promises = found(new URL("server/src/people/privacy/claims/claims.toml", root), /^promise = "(.*)"$/gm);
+  const promises = found(new URL("control/src/claims.toml", root), /^promise = "(.*)"$/gm);
   const all = [...said, ...(await Promise.all([...tables, promises]))].flat();
   assert.ok(all.length > 400);
   assert.deepEqual(

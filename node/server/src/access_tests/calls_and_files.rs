@@ -136,7 +136,7 @@ fn outgoing_calls() -> Vec<OutgoingCall> {
             ["other nodes", "`[cluster] members`, and join tokens", &peer, "changes of the members"],
         ),
         call(
-            &[("operators/admin/client.rs", 1)],
+            &[("control/client.rs", 1)],
             ["an admin listener", "an operator, or a join token", "128 MiB of the answer", "by that listener"],
         ),
         call(
@@ -156,7 +156,7 @@ fn outgoing_calls() -> Vec<OutgoingCall> {
 /// and the records.
 const FILES: &[(&[&str], [&str; 4])] = &[
     (
-        &["config/", "security/text_files.rs", "run/init/", "run/start/founding.rs"],
+        &["config/", "security/text_files.rs", "control/init/", "control/saved_settings.rs", "run/start/founding.rs"],
         ["the configuration, and the keys that it names", "an operator", "read whole", "errors prevent the start"],
     ),
     (
@@ -164,7 +164,7 @@ const FILES: &[(&[&str], [&str; 4])] = &[
         ["secrets and certificates for outgoing calls", "an operator", "read whole", "errors in the node's log"],
     ),
     (
-        &["tls/", "run/acme/store.rs", "operators/certificates.rs"],
+        &["tls/", "control/acme_files.rs", "certificates.rs"],
         [
             "certificates of the listeners",
             "an operator, or their renewal",
@@ -219,7 +219,7 @@ const FILES: &[(&[&str], [&str; 4])] = &[
         &["interchange/reader.rs"],
         ["folders with history to import", "an operator", "line by line, only for the command line", "nothing"],
     ),
-    (&["run/local/"], ["logs and settings of local nodes", "these nodes", "only for the command line", "nothing"]),
+    (&["control/local/"], ["logs and settings of local nodes", "these nodes", "only for the command line", "nothing"]),
     (
         &["operators/admin/metrics/process.rs", "people/privacy/claims/sockets.rs", "security/addresses/gateways.rs"],
         ["`/proc` and `/sys`", "the kernel", "read whole", "nothing"],
@@ -238,13 +238,9 @@ pub(super) fn describe(text: &mut String) {
 #[test]
 fn every_outgoing_call_has_its_row() {
     let code = sources::code();
-    // In the admin listener, `post` adds a route or belongs to its one client. In the cluster it uses a peer link.
+    // In the cluster, `post` uses a peer link.
     let posts = |file: &str, code: &str| {
-        if file.starts_with("operators/admin/") || file.starts_with("cluster/") {
-            0
-        } else {
-            sources::count(code, &[".post("])
-        }
+        if file.starts_with("cluster/") { 0 } else { sources::count(code, &[".post("]) }
     };
     let found = code.iter().map(|(file, code)| (file.as_str(), sources::count(code, CALLS) + posts(file, code)));
     let found: BTreeMap<&str, usize> = found.filter(|(_, times)| *times > 0).collect();

@@ -4,7 +4,7 @@
 //! every reader. `webhooks` and `push` send from the node that leads the conversation.
 //! `broadcasts` sends one message of an app to many users.
 //!
-//! Imports: `people`, `messaging`, `net`, and the modules at the crate's root. Never `clients`, `operators` or `run`.
+//! Imports: `people`, `messaging`, and the modules at the crate's root. Never `clients`, `operators` or `run`.
 //!
 //! Start with `consumers`, which delivers the events of a feed in order, then `webhooks` or `push`.
 

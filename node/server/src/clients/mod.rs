@@ -3,7 +3,7 @@
 //! Each WebSocket connection has a `session` actor. Backends call `server_api` over HTTP on the same listener.
 //! `credentials` checks logins, `transfers` serves uploads and downloads, and `page` serves the chat page.
 //!
-//! Imports: `backends`, `people`, `messaging`, `net`, and the modules at the crate's root. Never `operators` or `run`.
+//! Imports: `backends`, `people`, `messaging`, and the modules at the crate's root. Never `operators` or `run`.
 //!
 //! Start with `listener` for the routes, then `session` for WebSocket clients or `server_api` for backends. `services`
 //! holds the parts of the node that both use.

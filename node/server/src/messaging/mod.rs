@@ -3,7 +3,7 @@
 //! Each active conversation has an actor on the node that leads its shard; `directory` finds it. `rates` limits
 //! requests, `filters` checks messages before they are stored, and `history` reads committed events.
 //!
-//! Imports: `net`, and the modules at the crate's root. No other room.
+//! Imports: the modules at the crate's root. No other room.
 //!
 //! Start with `router`, which sends a request to the conversation's actor, then `conversation`, which decides, and
 //! `delivery`, which passes committed events to sessions. `docs/internals/data-flow.md` follows one message.

@@ -1,8 +1,8 @@
 //! The listener for operators and staff, and the upkeep of a node: membership, certificates, compaction and disk space.
 //!
-//! `admin` serves requests. `compaction`, `disk_space` and `renewal` act without one: they compact the database, hand
-//! over leaderships when a disk fills up, and decide when the node renews its certificate. `backup_source` streams
-//! shards to a backup. `importing` writes history from other services.
+//! `admin` serves requests. `compaction` and `disk_space` act without one: they compact the database, and hand over
+//! leaderships when a disk fills up. `backup_source` streams shards to a backup. `importing`
+//! writes history from other services.
 //!
 //! Imports: all rooms but `run`, and the modules at the crate's root.
 //!

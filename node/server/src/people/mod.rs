@@ -3,7 +3,7 @@
 //! The `security` crate detects attacks and plans the response. Here `actions` carries out the steps of its playbooks,
 //! and `containment` enforces the restrictions on this node. `vault` keeps the users' keys in step with the cluster.
 //!
-//! Imports: `messaging`, `net`, and the modules at the crate's root. No other room.
+//! Imports: `messaging` and the modules at the crate's root. No other room.
 //!
 //! Start with `privacy` for requests about personal data, `containment` for what incident response withholds, `notify`
 //! for notices, `search` for finding users by name, `later` for scheduled messages and reminders.

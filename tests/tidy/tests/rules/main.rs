@@ -50,7 +50,10 @@ const ARROWS: &[(&str, &[&str])] = &[
     ("node/security/", &["node", "campanile_client", "bench"]),
     ("node/server/", &["campanile_client"]),
     ("node/", &["bench"]),
-    ("bench/", &["storage", "cluster"]),
+    // These compile beside the server.
+    ("node/cli/", &["node_server"]),
+    ("tests/", &["node_server"]),
+    ("bench/", &["storage", "cluster", "node_server"]),
 ];
 
 /// These are `storage` and `cluster` once more, on simulated ground: what simulates a node has to see all of it.
@@ -195,7 +198,7 @@ const EXCEPTIONS: &[(&str, &str, &str)] = &[
         "its callers wait on their own thread for a program they started, each with a deadline",
     ),
     ("node/server/src/run/start/supervisor.rs", "thread::sleep", "a thread of its own that tells systemd now and then"),
-    ("node/src/cli/node_start.rs", "thread::sleep", "a thread of its own that waits for the end of the process"),
+    ("node/cli/src/node_start.rs", "thread::sleep", "a thread of its own that waits for the end of the process"),
 ];
 
 #[test]

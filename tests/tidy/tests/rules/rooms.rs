@@ -120,7 +120,7 @@ fn modules_import_each_other_one_way() {
 /// The server's modules live in rooms. What is at the root of the crate is used by several of them.
 #[test]
 fn each_room_says_what_it_does_what_it_imports_and_where_to_begin() {
-    const ROOMS: [&str; 7] = ["backends", "clients", "messaging", "net", "operators", "people", "run"];
+    const ROOMS: [&str; 6] = ["backends", "clients", "messaging", "operators", "people", "run"];
     let head = |source: &Source| -> String {
         let lines = source.raw.iter().take_while(|line| line.starts_with("//!"));
         lines.map(|line| format!("{line}\n")).collect()
@@ -180,4 +180,20 @@ fn the_walls_are_seen() {
         .into();
     assert_eq!(circle(&modules, "b").map(|way| way.join("")), Some("bcab".to_owned()));
     assert_eq!(circle(&modules, "d"), None);
+}
+
+/// Operators filter the log by targets such as `node::auth`. By default, a line's target would begin with its crate.
+#[test]
+fn crates_beside_the_server_name_the_targets_of_their_log() {
+    const CRATES: [&str; 5] = ["node/base", "node/auth", "node/interchange", "node/control", "node/cli"];
+    let mut findings = Vec::new();
+    for source in sources().iter().filter(|source| place(source).is_some_and(|(folder, _)| CRATES.contains(&folder))) {
+        let code: String = source.code.iter().map(|line| line.trim()).collect();
+        let calls =
+            ["trace!(", "debug!(", "info!(", "warn!(", "error!("].iter().flat_map(|call| code.split(call).skip(1));
+        if calls.into_iter().any(|arguments| !arguments.starts_with("target:")) {
+            findings.push(source.path.clone());
+        }
+    }
+    report("begin each line of the log with `target: \"node::…\"`", findings);
 }
