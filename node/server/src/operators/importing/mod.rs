@@ -1,7 +1,7 @@
 //! The node's side of `campanile import run` (ADR 125). It keeps nothing between requests: the shards know what they
 //! have, and every request can be repeated.
 //!
-//! - [`api`]: requests and responses. `people`: creates accounts.
+//! - `people`: creates accounts.
 //! - `selection`: finds what is new in a part of a conversation, and may come. `items`: seals it for the log.
 
 mod items;

@@ -3,7 +3,6 @@
 //! other shards are asked.
 //!
 //! - [`index`]: the names of a shard, and the search in them. Pure.
-//! - [`fold`]: names in a form in which they are found.
 //! - `changes`: users whose names have to be read again.
 //! - `groups`: the search for groups.
 //! - `mail_address`: the account of a login by mail address.

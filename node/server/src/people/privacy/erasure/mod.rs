@@ -2,7 +2,7 @@
 //! the leader of the user's home shard ([`level::ERASURES_BY_SHARD`]). Every step can be repeated: the next leader continues
 //! from the state in the log.
 //!
-//! - `core`: decides on the next step. [`certificate`]: the signed certificate.
+//! - `core`: decides on the next step.
 //! - [`service`]: status and cancellation, for users, backends and operators.
 
 mod core;
