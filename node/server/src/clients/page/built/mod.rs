@@ -23,7 +23,7 @@ pub(super) const FILES: Assets = texts![
     "page/chunk-ZU7QCGG2.js",
     "page/de-5KQ5A6PR.js",
     "page/device-Q6X5O2GM.js",
-    "page/early-O3GLIKV5.js",
+    "page/early-JUWEFPTJ.js",
     "page/emoji-list-QYFXNOCF.js",
     "page/es-UPFETMPK.js",
     "page/extras-JVLCSFUD.js",
