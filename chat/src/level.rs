@@ -113,6 +113,9 @@ pub const LOG_PLACEHOLDERS: u16 = 6;
 /// From this level on, operators decide which identities are one person, and credentials can be replaced.
 pub const IDENTITIES: u16 = 7;
 
+/// From this level on, holds, erasures, audit logs and deferred work have the records that their promises need.
+pub const PROMISES: u16 = 7;
+
 /// A feature level.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct FeatureLevel {
