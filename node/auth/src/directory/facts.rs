@@ -66,6 +66,7 @@ impl AppAccounts<'_> {
                 created_ms: account.created_ms,
                 address: address?.map(|sealed| texts.open(app, user, TextKind::MailAddress, &sealed)),
                 is_vouched: false,
+                is_disputed: false,
                 is_active: status == AccountStatus::Active,
                 has_password: account.password.is_some(),
                 has_factor: factors?.is_set(),
@@ -75,7 +76,9 @@ impl AppAccounts<'_> {
         };
         let Some(mut facts) = read_fresh(cluster, cluster.home_shard(app, user), read).await? else { return Ok(None) };
         if let Some(address) = &facts.address {
-            facts.is_vouched = self.indexed(user).await?.address == Some(NameHash::of_address(app, address));
+            let indexed = self.indexed(user).await?.address;
+            facts.is_vouched = indexed == Some(NameHash::of_address(app, address));
+            facts.is_disputed = indexed == Some(self.disputed(address));
         }
         if let Some(name) = &facts.directory {
             let directory = self.directory(name);

@@ -227,6 +227,7 @@ impl Company {
                 *account = AccountFacts {
                     address: Some(address),
                     is_vouched: !is_guest,
+                    is_disputed: false,
                     has_password: true,
                     ..account.clone()
                 };
@@ -334,4 +335,16 @@ fn a_login_stops_if_a_leaver_or_a_person_kept_apart_has_the_address_too() {
     let user = company.accounts[at].user.clone();
     company.accounts[at] = AccountFacts { user, is_active: false, ..company.accounts[0].clone() };
     assert_eq!(company.log_in(1, "anna", 0), None);
+}
+
+#[test]
+fn no_take_over_undoes_the_decision_of_an_administrator() {
+    for is_disputed in [false, true] {
+        let mut company = Company { domains: vec!["acme.example".to_owned()], takes_over: true, ..Company::default() };
+        company.humans = vec![Human { name: "anna", ..Human::default() }];
+        let at = company.create(0, "anna");
+        company.accounts[at].address = Some(company.address(0));
+        company.accounts[at].is_disputed = is_disputed;
+        assert_eq!(company.log_in(0, "anna", 0).is_none(), is_disputed);
+    }
 }

@@ -45,6 +45,8 @@ pub struct AccountFacts {
     pub address: Option<String>,
     /// The address is from an import, a directory, the backend or staff.
     pub is_vouched: bool,
+    /// An administrator has said that an identity with this address is another person.
+    pub is_disputed: bool,
     pub is_active: bool,
     pub has_password: bool,
     pub has_factor: bool,
@@ -156,6 +158,7 @@ impl AccountFacts {
             created_ms: 0,
             address: None,
             is_vouched: false,
+            is_disputed: false,
             is_active: true,
             has_password: false,
             has_factor: false,
@@ -243,7 +246,7 @@ impl Case<'_> {
         let has_no_other =
             account.address.is_none() || self.arrival.address.is_some_and(|own| account.has_address(own));
         let has_name = account.user.as_str().eq_ignore_ascii_case(self.arrival.wanted_id());
-        self.policy.takes_over && account.directory.is_none() && has_name && has_no_other
+        self.policy.takes_over && account.directory.is_none() && has_name && has_no_other && !account.is_disputed
     }
 
     fn resembles(&self, account: &AccountFacts) -> bool {

@@ -8,7 +8,7 @@ use chat::privacy::{RequestState, Right};
 use chat::state::query;
 use chat::user::{ItemKey, ItemValue, Profile, check_profile};
 use node_auth::Identity;
-use node_auth::directory::check_profile_change;
+use node_auth::directory::{AppAccounts, check_profile_change};
 use node_base::names::{NamedBy, profile_name};
 use node_control::privacy::Correction;
 use serde::{Deserialize, Serialize};
@@ -106,9 +106,13 @@ impl PrivacyService {
             self.change(identity, UserCommand::SetProfile { profile }).await?;
         }
         if let Some(address) = address {
-            let sealed = address.map(|address| address::seal(self.texts(), app, user, &address)).transpose();
-            let address = sealed.map_err(|_| ErrorCode::UserErased)?;
-            self.change(identity, UserCommand::SetMailAddress { address }).await?;
+            let sealed = address.as_ref().map(|address| address::seal(self.texts(), app, user, address)).transpose();
+            let sealed = sealed.map_err(|_| ErrorCode::UserErased)?;
+            self.change(identity, UserCommand::SetMailAddress { address: sealed }).await?;
+            if let Some(address) = address {
+                let accounts = AppAccounts { cluster: self.cluster(), texts: self.texts(), app };
+                Box::pin(accounts.vouch_if_named(user, address.as_ref())).await?;
+            }
         }
         Ok(self.advance(identity, id, RequestState::Delivered, answer).await?)
     }
