@@ -1,6 +1,7 @@
 //! The data map: the personal data in every type of the replicated state. `campanile privacy datamap` prints the
 //! register.
 
+use crate::lifecycle::AtRestore;
 use crate::state::record;
 
 pub use crate::stored::{Grade, Impact, Mapped, StoredField, StoredType, Use, uses};
@@ -8,6 +9,24 @@ pub use crate::stored::{Grade, Impact, Mapped, StoredField, StoredType, Use, use
 /// Every type of the replicated state.
 pub fn state() -> impl Iterator<Item = &'static StoredType> {
     record::maps().into_iter().flatten()
+}
+
+/// The type of the record that has this key in the state.
+pub fn type_of(key: &[u8]) -> Option<&'static StoredType> {
+    state().find(|stored| stored.has_key(key))
+}
+
+/// The protective acts that a restore undoes, as instructions for the operator.
+pub fn to_repeat_after_restore() -> Vec<&'static str> {
+    let mut all = Vec::new();
+    for lifecycle in state().map(|stored| stored.lifecycle).chain([crate::lifecycle::kinds::MESSAGES]) {
+        if let AtRestore::Repeat(instruction) = lifecycle.restore
+            && !all.contains(&instruction)
+        {
+            all.push(instruction);
+        }
+    }
+    all
 }
 
 #[cfg(test)]
@@ -22,8 +41,8 @@ mod tests {
     fn written(text: &str) -> Vec<String> {
         let Some((_, rest)) = text.split_once("\nstored! {\n") else { return Vec::new() };
         let body = rest.split("\n}\n").next().unwrap_or_default();
-        let names = body.lines().filter(|line| line.starts_with("    ") && !line.starts_with("     "));
-        names.filter_map(|line| Some(line.trim().split_once(": ")?.0.to_owned())).collect()
+        let names = body.lines().filter(|line| line.starts_with("    ") && line[4..].starts_with(char::is_uppercase));
+        names.filter_map(|line| Some(line.trim().split_once(": ")?.0.split(' ').next()?.to_owned())).collect()
     }
 
     /// All files in a folder and its subfolders.

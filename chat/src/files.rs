@@ -43,6 +43,6 @@ impl NamedBy {
 }
 
 stored! {
-    FileFacts: FILE { app: G1, owner: G3, size: G1, made_ms: G2, is_whole: G1, in_bucket: G1, named_by: G3 }
-    NamedBy: FILE { conversation: G3, author: G3, message: G1, at_ms: G2 }
+    FileFacts: FILE { app: G1, owner: G3, size: G1, made_ms: G2, is_whole: G1, in_bucket: G1, named_by: G3 } => FILES;
+    NamedBy: FILE { conversation: G3, author: G3, message: G1, at_ms: G2 } => FILES;
 }

@@ -6,7 +6,7 @@
 //! - [`command`], [`event`]: commands in a shard's log, and the events that they cause.
 //! - [`state`]: the replicated state machine, `apply(view, entry) -> Delta`.
 //! - [`app`]: apps as tenants, with their settings and keys.
-//! - [`datamap`], `stored`: the personal data in stored types.
+//! - [`datamap`], `stored`: the personal data in stored types; [`lifecycle`]: their erasure, copy and export.
 //! - [`directory`]: accounts and groups that an organization's directory owns.
 //! - [`erasure`]: erasure of users.
 //! - [`factor`]: the second factor of users and staff.
@@ -50,6 +50,7 @@ pub mod incident;
 pub mod later;
 pub mod ledger;
 pub mod level;
+pub mod lifecycle;
 pub mod login;
 #[cfg(test)]
 #[allow(dead_code, reason = "only `protocol` parses text")]

@@ -96,6 +96,11 @@ async fn works(stage: &TestStage, team: &SlackWorkspace, channel: &str, answer: 
     let poll =
         say(&mut anna, &to, json!({ "kind": "poll", "question": "Lunch?", "options": ["soup", "salad"] })).await?;
     granted(&mut ben, json!({ "type": "vote", "conversation": channel, "seq": poll, "choices": [1] })).await?;
+    let secret = json!({ "kind": "poll", "question": "Raise?", "options": ["yes", "no"], "secret": true });
+    let secret = say(&mut anna, &to, secret).await?;
+    granted(&mut ben, json!({ "type": "vote", "conversation": channel, "seq": secret, "choices": [0] })).await?;
+    granted(&mut ben, json!({ "type": "save", "conversation": channel, "seq": poll, "client_msg_id": Uuid::now_v7() }))
+        .await?;
     say(&mut ben, &to, json!({ "kind": "location", "latitude": 52.5163, "longitude": 13.3777, "label": "Here" }))
         .await?;
     let body = json!({ "kind": "text", "text": "Wlecome" });
@@ -210,8 +215,13 @@ async fn a_team_moves_in_from_slack_and_on_to_another_cluster() -> Result<()> {
     let left_out: Value = serde_json::from_slice(&std::fs::read(first.join("left-out.json"))?)?;
     ensure!(left_out["users_being_erased"] == 1 && left_out["removed_messages"] == 2, "{left_out}");
     ensure!(left_out["second_factors"] == 0 && left_out["accounts_linked_to_directories"] == 0, "{left_out}");
+    ensure!(left_out["saved_messages"] == 1 && left_out["secret_polls_closed"] == 1, "{left_out}");
+    ensure!(
+        lines.iter().any(|line| line.contains("Raise?") && line.contains(r#""closed":true"#)),
+        "an open secret poll"
+    );
     let report = checked(&first).await?;
-    ensure!(report["findings"] == json!([]) && report["counts"]["messages"] == expected + 4, "{report}");
+    ensure!(report["findings"] == json!([]) && report["counts"]["messages"] == expected + 5, "{report}");
 
     // Back into the cluster that it came from, it adds nothing.
     let again = import(&stage, &first, "main").await?;

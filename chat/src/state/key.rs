@@ -33,7 +33,8 @@ mod staff;
 mod thread;
 mod user;
 
-use space::{Space, of_app, of_cluster};
+pub(crate) use space::{Space, in_declared_space};
+use space::{of_app, of_cluster};
 
 pub(crate) use app::{
     account_kind, accounts, api_key, api_keys, app_counts, app_files, app_inbox, deactivated, profiles, reads_all,
@@ -54,8 +55,8 @@ pub(crate) use ledger::{ledger_entries, ledger_entry, ledger_head, ledger_place,
 pub(crate) use list::{crowded_list, crowded_lists, unlisted};
 pub(crate) use login::{
     app_directory, app_ids, app_logins, app_mail_addresses, app_receipts, asked_login, asked_logins, device_place,
-    device_places, first_password, kept_login, kept_logins, logged_out_device, logged_out_devices, read_privacy,
-    reset_links, spelling,
+    first_password, kept_login, kept_logins, logged_out_device, logged_out_devices, read_privacy, reset_links,
+    spelling,
 };
 pub(crate) use notice::{draft_part, drafts, mail_address, mail_addresses, mailed, notice, notice_count, notices};
 pub(crate) use poll::{ballot, ballots, parse_poll, poll, poll_due, polls, polls_due};
@@ -78,7 +79,7 @@ pub(crate) use thread::{
 };
 pub(crate) use user::{
     all_expiring, all_mentioned, app_push, burning, deleted, expiring, hidden_read, hidden_reads, mentioned, pair,
-    parse_expiring, push, pushes, user_change, user_changes, user_item, user_items, user_items_head,
+    parse_expiring, push, pushes, user_change, user_changes, user_item, user_items_head,
 };
 pub(crate) use user::{arrangements, folders};
 

@@ -171,6 +171,7 @@ impl<'v, V: View> Overlay<'v, V> {
     }
 
     pub(crate) fn store<T: Record>(&mut self, key: impl StateKey, record: &T) {
+        debug_assert!(T::MAP.has_key(&key[..]), "{} has not declared this key space", T::MAP.name);
         match self.writes.get_mut(&key[..]) {
             Some(Some(stored)) => stored.replace(record),
             _ => drop(self.writes.insert(key.into(), Some(StoredRecord::new(record)))),

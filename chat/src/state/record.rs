@@ -16,6 +16,7 @@ use crate::ids::{ClientMsgId, ConversationId, NodeId, UserId};
 use crate::limits;
 use crate::retention::Retention;
 use crate::sealed::SealedText;
+use crate::state::key::Space;
 use crate::stored;
 use crate::stored::StoredType;
 
@@ -528,50 +529,56 @@ pub(crate) fn maps() -> [&'static [StoredType]; 25] {
 }
 
 stored! {
-    Account: ACCOUNT { created_ms: G2, password: G4, revoked_ms: G1 }
-    Device: DEVICE { platform: G2, name: G3, first_seen_ms: G2, last_login_ms: G3, revoked_ms: G1 }
-    LastSeen: PRESENCE { at_ms: G3 }
-    Privacy: PRESENCE { last_seen: G1, online: G1 }
-    ListHead: LIST { listed: G1, next_order: G1 }
-    ListEntry: LIST { conversation: G3, seq: G1, order: G1 }
-    ListOrder: LIST { conversation: G3 }
-    Conversation: CONVERSATION {
+    Account in Account: ACCOUNT { created_ms: G2, password: G4, revoked_ms: G1 } => CREDENTIALS;
+    Device in Device: DEVICE {
+        platform: G2, name: G3, first_seen_ms: G2, last_login_ms: G3, revoked_ms: G1,
+    } => DEVICES;
+    LastSeen in LastSeen: PRESENCE { at_ms: G3 } => PREFERENCES;
+    Privacy in Privacy: PRESENCE { last_seen: G1, online: G1 } => PREFERENCES;
+    ListHead in ListHead: LIST { listed: G1, next_order: G1 } => LISTS.erased(ByUserKey);
+    ListEntry in ListEntry: LIST { conversation: G3, seq: G1, order: G1 } => LISTS;
+    ListOrder in ListOrder: LIST { conversation: G3 } => LISTS;
+    Conversation in Conversation: CONVERSATION {
         name: G2, created_by: G3, created_ms: G1, head: G1, members: G1, digest: G1, guarded: G1,
-    }
-    Member: MEMBERSHIP { role: G2, joined: G2, read: G2, delivered: G2, muted_until_ms: G2, spoke_ms: G2 }
-    Nickname: MEMBERSHIP { nickname: G3 }
-    MutedLeaver: MODERATION { until_ms: G2 }
-    Ban: MODERATION { until_ms: G2, by: G3 }
-    JoinRequest: MODERATION { time_ms: G2, text: G4 }
-    Invite: MODERATION { by: G3, expires_ms: G1, uses: G1 }
-    IndexPage: OPERATION { slots: G1 }
-    InlineEvent: MESSAGE { time_ms: G2, event: G3 }
-    Annotation: MESSAGE { edits: G2, recalled: G3, reactions: G3, pinned: G1 }
-    Pins: OPERATION { seqs: G1 }
-    Dedupe: OPERATION { seq: G1, digest: G1 }
-    DedupePage: OPERATION { ids: G1 }
-    Floor: OPERATION { oldest_seq: G1, marks: G1 }
-    ClusterSettings: OPERATION { cluster: G1, shards: G1, stream_epoch: G1, nodes: G1, founded_ms: G1 }
-    Roster: OPERATION { next: G1, replicas: G1, rebalance: G1 }
-    Node: OPERATION { facts: G1, state: G1, since_ms: G1, key: G1 }
-    Placement: OPERATION { voters: G1 }
-    JoinToken: OPERATION { expires_ms: G1, uses: G1 }
-    ClusterLevel: OPERATION { level: G1, since_ms: G1 }
-    Containment: INCIDENT { since_ms: G1, until_ms: G1, reason: G3, by: G3 }
-    ContainmentCount: OPERATION { count: G1 }
-    Turn: OPERATION { node: G1, since_ms: G1, until_ms: G1 }
-    IdWindow: OPERATION { window_ms: G1 }
-    Build: OPERATION { level: G1, version: G1 }
-    NodeCertificate: OPERATION { since_s: G1 }
-    OutboxHead: OPERATION { first: G1, next: G1 }
-    Owed: DELIVERY [ List: G3, Pair: G3 ]
-    Retention: OPERATION { max_age_ms: G1, max_count: G1 }
-    GroupSettings: CONVERSATION {
+    } => GROUPS;
+    Member in Member: MEMBERSHIP {
+        role: G2, joined: G2, read: G2, delivered: G2, muted_until_ms: G2, spoke_ms: G2,
+    } => MEMBERS;
+    Nickname in Nickname: MEMBERSHIP { nickname: G3 } => MEMBERS;
+    MutedLeaver in MutedLeaver: MODERATION { until_ms: G2 } => MODERATION;
+    Ban in Ban: MODERATION { until_ms: G2, by: G3 } => BANS;
+    JoinRequest in JoinRequest: MODERATION { time_ms: G2, text: G4 } => MODERATION;
+    Invite in Invite: MODERATION { by: G3, expires_ms: G1, uses: G1 } => MODERATION.erased(Stays);
+    IndexPage in IndexPage: OPERATION { slots: G1 } => MESSAGE_INDEX;
+    InlineEvent in Inline: MESSAGE { time_ms: G2, event: G3 } => EVENTS;
+    Annotation in Annotation: MESSAGE { edits: G2, recalled: G3, reactions: G3, pinned: G1 } => ANNOTATIONS;
+    Pins in Pins: OPERATION { seqs: G1 } => MESSAGE_INDEX;
+    Dedupe in Dedupe: OPERATION { seq: G1, digest: G1 } => MESSAGE_TRACES;
+    DedupePage in DedupePage: OPERATION { ids: G1 } => MESSAGE_TRACES;
+    Floor in Floor: OPERATION { oldest_seq: G1, marks: G1 } => MESSAGE_INDEX;
+    ClusterSettings in ClusterSettings: OPERATION {
+        cluster: G1, shards: G1, stream_epoch: G1, nodes: G1, founded_ms: G1,
+    } => CLUSTER;
+    Roster in Roster: OPERATION { next: G1, replicas: G1, rebalance: G1 } => CLUSTER;
+    Node in Node: OPERATION { facts: G1, state: G1, since_ms: G1, key: G1 } => CLUSTER;
+    Placement in Placement: OPERATION { voters: G1 } => CLUSTER;
+    JoinToken in JoinToken: OPERATION { expires_ms: G1, uses: G1 } => CLUSTER;
+    ClusterLevel in Level: OPERATION { level: G1, since_ms: G1 } => BOOKKEEPING;
+    Containment in Containment: INCIDENT { since_ms: G1, until_ms: G1, reason: G3, by: G3 } => CONTAINMENTS;
+    ContainmentCount in ContainmentCount: OPERATION { count: G1 } => BOOKKEEPING;
+    Turn in Turn: OPERATION { node: G1, since_ms: G1, until_ms: G1 } => CLUSTER;
+    IdWindow in IdWindow: OPERATION { window_ms: G1 } => APP_SETTINGS;
+    Build in Build: OPERATION { level: G1, version: G1 } => CLUSTER;
+    NodeCertificate in NodeCertificate: OPERATION { since_s: G1 } => CLUSTER;
+    OutboxHead in OutboxHead: OPERATION { first: G1, next: G1 } => BOOKKEEPING;
+    Owed in OutboxItem: DELIVERY [ List: G3, Pair: G3 ] => IN_TRANSIT;
+    Retention in Retention, AppRetention: OPERATION { max_age_ms: G1, max_count: G1 } => APP_SETTINGS;
+    GroupSettings in GroupSettings: CONVERSATION {
         kind: G1, join: G1, history: G1, rights: G1, mute_all: G1, slow_mode_ms: G1, announcement: G2,
         attributes: G2, admins: G3, dissolved: G1, mute_all_until_ms: G1,
         permissions: G3,
-    }
-    Checkpoint: OPERATION { node: G1, log: G1, size: G1, note: G1 }
+    } => GROUPS;
+    Checkpoint in Checkpoint: OPERATION { node: G1, log: G1, size: G1, note: G1 } => BOOKKEEPING;
 }
 
 /// Extends the digest of a conversation by one event.

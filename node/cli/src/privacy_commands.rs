@@ -69,8 +69,12 @@ fn describe_certificate(claims: &ErasureClaims) -> String {
     if !claims.left.is_empty() {
         rows.push(["left before".to_owned(), format!("{}: destroy their directories", nodes(&claims.left).join(", "))]);
     }
-    let remains: Vec<&str> = claims.remains.iter().map(|remains| remains.description()).collect();
-    rows.push(["what remains".to_owned(), remains.join("; ")]);
+    let remains: Vec<&str> = match claims.kept.as_slice() {
+        [] => claims.remains.iter().map(|remains| remains.description()).collect(),
+        kept => kept.iter().map(|kind| kind.what.as_str()).collect(),
+    };
+    let labels = std::iter::once("what remains").chain(std::iter::repeat(""));
+    rows.extend(labels.zip(remains).map(|(label, what)| [label.to_owned(), what.to_owned()]));
     let rows: Vec<_> = rows.into_iter().map(|row| row.to_vec()).collect();
     let verdict = match claims.pending.as_slice() {
         [] => "the certificate is good, and complete".to_owned(),
@@ -99,7 +103,8 @@ fn datamap() -> String {
     }
     format!(
         "{}\n\nAssessment by purpose (PIPL, articles 55 and 56):\n\n{}\n\n\
-         next: campanile privacy datamap --json prints every field, also of data that is not personal; \
+         next: campanile privacy datamap --json prints every field, and what erasure, hold, copy, export, backup and \
+         restore do with each type; \
          campanile privacy recipients lists the recipients",
         table(&rows),
         table(&impacts())

@@ -12,6 +12,8 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use storage::vault::Assurance;
 
+use crate::register::{self, DataKind};
+
 /// The type of the certificate, which distinguishes it from all other signed data.
 const KIND: &str = "campanile.erasure.v1";
 
@@ -49,9 +51,12 @@ pub struct ErasureClaims {
     pub left: Vec<NodePurge>,
     /// Time until which older backups, and copies of keys, are destroyed, according to the configuration.
     pub copies_end_ms: u64,
-    /// Data that an erasure does not remove.
+    /// A summary of `kept`, in the words that all releases can verify.
     #[serde(default)]
     pub remains: Vec<Remains>,
+    /// Data that an erasure does not remove, from the data map. Empty in certificates of older releases.
+    #[serde(default)]
+    pub kept: Vec<DataKind>,
 }
 
 /// Data about a user that stays after an erasure.
@@ -120,6 +125,7 @@ impl ErasureClaims {
             left: at(left),
             copies_end_ms: erased.copies_end_ms,
             remains: Remains::ALL.to_vec(),
+            kept: register::kept_after_erasure(),
         }
     }
 }

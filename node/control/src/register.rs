@@ -1,8 +1,12 @@
 //! The register of all stored data, with purposes, grades and periods: `campanile privacy datamap`.
 
 use chat::datamap::{self, Grade, Impact, Use};
+use chat::lifecycle::kinds::{
+    self, Absent, BOOKKEEPING, Content, Kept, Lacks, LeftOut, Lifecycle, NotRestored, Part, Unreadable, WithAuditLogs,
+};
 use security::envelope::{Personal, RecordSkeleton};
 use security::graded::{Field, Graded};
+use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
 /// Data that is stored outside the replicated state.
@@ -11,6 +15,7 @@ pub struct StoredElsewhere {
     /// The highest grade of its fields.
     pub grade: Grade,
     pub used: Use,
+    pub lifecycle: Lifecycle,
     fields: fn() -> Value,
 }
 
@@ -19,6 +24,7 @@ pub const STORED_ELSEWHERE: [StoredElsewhere; 4] = [
         name: "Messages",
         grade: Grade::G4,
         used: datamap::uses::MESSAGE,
+        lifecycle: kinds::MESSAGES,
         fields: || json!([{ "name": "body", "grade": Grade::G4 }, { "name": "mentions", "grade": Grade::G3 }]),
     },
     StoredElsewhere {
@@ -33,7 +39,15 @@ pub const STORED_ELSEWHERE: [StoredElsewhere; 4] = [
             },
             retention: "login_days, usage_days, admin_days of [security]",
             subject: "the record's key, which is its person's",
-            copy: "logins, usage",
+            is_about_users: true,
+        },
+        lifecycle: Lifecycle {
+            erasure: Unreadable,
+            hold: Kept,
+            copy: Part("logins, usage"),
+            export: Lacks("audit logs"),
+            backup: WithAuditLogs,
+            ..BOOKKEEPING
         },
         fields: || json!([fields(RecordSkeleton::FIELDS), fields(Personal::FIELDS)].concat()),
     },
@@ -49,7 +63,13 @@ pub const STORED_ELSEWHERE: [StoredElsewhere; 4] = [
             },
             retention: "until you remove it from data/evidence",
             subject: "those whom the incident concerns",
-            copy: "",
+            is_about_users: true,
+        },
+        lifecycle: Lifecycle {
+            remains: Content("evidence packages of incidents, if there are any"),
+            backup: Absent,
+            restore: NotRestored,
+            ..kinds::CASES
         },
         fields: || json!([{ "name": "records", "grade": Grade::G3 }, { "name": "timeline", "grade": Grade::G4 }]),
     },
@@ -65,7 +85,14 @@ pub const STORED_ELSEWHERE: [StoredElsewhere; 4] = [
             },
             retention: "as long as you keep them; erased people's keys end with [retention] keep_copies",
             subject: "as what is copied",
-            copy: "",
+            is_about_users: true,
+        },
+        lifecycle: Lifecycle {
+            erasure: Unreadable,
+            copy: LeftOut("Older states of this data in backups."),
+            backup: Absent,
+            restore: NotRestored,
+            ..BOOKKEEPING
         },
         fields: || json!([{ "name": "copies of all of the above", "grade": Grade::G4 }]),
     },
@@ -84,10 +111,75 @@ fn fields(of: &[Field]) -> Vec<Value> {
 
 /// Everything that is stored, as JSON.
 pub fn register() -> Value {
-    let logs = STORED_ELSEWHERE.iter().map(|part| {
-        let mut shown = json!(part.used);
-        (shown["name"], shown["fields"]) = (part.name.into(), (part.fields)());
+    let entry = |name: &str, used: Use, fields: Value, lifecycle: Lifecycle| {
+        let mut shown = json!(used);
+        shown["name"] = name.into();
+        shown["fields"] = fields;
+        shown["copy"] = lifecycle.copy.part().unwrap_or_default().into();
+        shown["lifecycle"] = json!(lifecycle);
         shown
-    });
-    json!(datamap::state().map(|stored| json!(stored)).chain(logs).collect::<Vec<_>>())
+    };
+    let state = datamap::state().map(|stored| entry(stored.name, stored.used, json!(stored.fields), stored.lifecycle));
+    state
+        .chain(STORED_ELSEWHERE.iter().map(|part| entry(part.name, part.used, (part.fields)(), part.lifecycle)))
+        .collect()
+}
+
+/// An entry of a list that is generated from the register.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct DataKind {
+    pub what: String,
+    /// The names of its types in the register.
+    pub types: Vec<String>,
+}
+
+/// The name and the lifecycle of everything that is stored.
+pub fn lifecycles() -> impl Iterator<Item = (&'static str, Lifecycle)> {
+    let state = datamap::state().map(|stored| (stored.name, stored.lifecycle));
+    state.chain(STORED_ELSEWHERE.map(|part| (part.name, part.lifecycle)))
+}
+
+fn kinds_with(describe: fn(Lifecycle) -> Option<&'static str>) -> Vec<DataKind> {
+    let mut all: Vec<DataKind> = Vec::new();
+    for (name, lifecycle) in lifecycles() {
+        let Some(what) = describe(lifecycle) else { continue };
+        match all.iter_mut().find(|kind| kind.what == what) {
+            Some(kind) => kind.types.push(name.to_owned()),
+            None => all.push(DataKind { what: what.to_owned(), types: vec![name.to_owned()] }),
+        }
+    }
+    all
+}
+
+pub fn left_out_of_copies() -> Vec<DataKind> {
+    kinds_with(|lifecycle| lifecycle.copy.left_out())
+}
+
+pub fn left_out_of_exports() -> Vec<DataKind> {
+    kinds_with(|lifecycle| if let Lacks(what) = lifecycle.export { Some(what) } else { None })
+}
+
+pub fn kept_after_erasure() -> Vec<DataKind> {
+    let mut all = kinds_with(|lifecycle| lifecycle.remains.description());
+    // Neither is stored as data of the user.
+    let of_others = [
+        "messages and notes that others or the app wrote to or about the user",
+        "copies that were handed out, if there are any",
+    ];
+    all.extend(of_others.map(|what| DataKind { what: what.to_owned(), types: Vec::new() }));
+    all
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::disclosures::ArchivePart;
+
+    #[test]
+    fn every_declared_part_of_a_copy_exists() {
+        for stored in datamap::state() {
+            let exists = |part| ArchivePart::ALL.iter().any(|known| known.name() == part);
+            assert!(stored.lifecycle.copy.part().is_none_or(exists), "{}", stored.name);
+        }
+    }
 }

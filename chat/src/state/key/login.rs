@@ -30,10 +30,6 @@ pub(crate) fn logged_out_device(app: &AppId, user: &UserId, device: &DeviceId) -
     of_app(app, Space::LoggedOutDevice, &[user.as_str().as_bytes()], device.as_str().as_bytes())
 }
 
-pub(crate) fn device_places(app: &AppId, user: &UserId) -> Bytes {
-    of_app(app, Space::DevicePlace, &[user.as_str().as_bytes()], b"")
-}
-
 pub(crate) fn device_place(app: &AppId, user: &UserId, device: &DeviceId) -> Bytes {
     of_app(app, Space::DevicePlace, &[user.as_str().as_bytes()], device.as_str().as_bytes())
 }

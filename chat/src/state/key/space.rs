@@ -181,10 +181,10 @@ pub(crate) enum Space {
 }
 
 /// Passes the bytes of a key to `write`, in pieces. The pieces of `last` form one part.
-fn write_key(mut write: impl FnMut(&[u8]), app: &[u8], space: Space, parts: &[&[u8]], last: &[&[u8]]) {
+fn write_key(mut write: impl FnMut(&[u8]), app: &[u8], space: u8, parts: &[&[u8]], last: &[&[u8]]) {
     write(&[part_length(app)]);
     write(app);
-    write(&[space as u8]);
+    write(&[space]);
     for part in parts {
         write(&[part_length(part)]);
         write(part);
@@ -194,8 +194,12 @@ fn write_key(mut write: impl FnMut(&[u8]), app: &[u8], space: Space, parts: &[&[
     }
 }
 
-/// Allocates exactly the required bytes at once.
 pub(crate) fn key(app: &[u8], space: Space, parts: &[&[u8]], last: &[u8]) -> Bytes {
+    in_declared_space(app, space as u8, parts, last)
+}
+
+/// Takes the number of a space, as the data map has it. Allocates exactly the required bytes at once.
+pub(crate) fn in_declared_space(app: &[u8], space: u8, parts: &[&[u8]], last: &[u8]) -> Bytes {
     let length = 2 + app.len() + parts.iter().map(|part| 1 + part.len()).sum::<usize>() + last.len();
     let mut key = Vec::with_capacity(length);
     write_key(|bytes| key.extend_from_slice(bytes), app, space, parts, &[last]);
@@ -233,7 +237,7 @@ impl StackKey {
         let write = |bytes: &[u8]| {
             key.try_extend_from_slice(bytes).expect("ids are at most 64 bytes, and a key has four of them");
         };
-        write_key(write, app.as_str().as_bytes(), space, parts, last);
+        write_key(write, app.as_str().as_bytes(), space as u8, parts, last);
         Self(key)
     }
 }

@@ -4,7 +4,7 @@
 use bytes::Bytes;
 
 use super::erasing::request_erasure;
-use super::requests;
+use super::{declared, requests};
 use crate::app::SYSTEM;
 use crate::command::Outcome;
 use crate::erasure::{ErasedCounts, ErasureStep};
@@ -83,46 +83,8 @@ fn restart<V: View>(overlay: &mut Overlay<'_, V>, app: &AppId, user: &UserId) ->
 }
 
 /// Keys of single records of a user.
-fn single_keys(app: &AppId, user: &UserId) -> [Bytes; 17] {
-    [
-        key::last_seen(app, user),
-        key::privacy(app, user),
-        key::read_privacy(app, user),
-        key::first_password(app, user),
-        key::reset_links(app, user),
-        key::factors(app, user),
-        key::list_head(app, user),
-        key::crowded_list(app, user),
-        key::user_items_head(app, user),
-        key::deactivated(app, user),
-        key::directory::linked_account(app, user),
-        key::mail_address(app, user),
-        key::later::count(app, user),
-        key::mailed(app, user),
-        key::account_kind(app, user),
-        key::consent(app, user),
-        key::account(app, user),
-    ]
-}
-
-/// Prefixes of keys for which a user has many records.
-fn key_prefixes(app: &AppId, user: &UserId) -> [Bytes; 14] {
-    [
-        key::devices(app, user),
-        key::pushes(app, user),
-        key::kept_logins(app, user),
-        key::logged_out_devices(app, user),
-        key::device_places(app, user),
-        key::provider::session(app, user, ""),
-        key::asked_logins(app, user),
-        key::later::items(app, user),
-        key::list_entries(app, user),
-        key::list_orders(app, user),
-        key::user_changes(app, user),
-        key::user_items(app, user),
-        key::consent_lines(app, user),
-        key::requests(app, user),
-    ]
+fn single_keys(app: &AppId, user: &UserId) -> impl Iterator<Item = Bytes> {
+    declared::user_keys(app, user).into_iter().chain([key::crowded_list(app, user)])
 }
 
 fn has_records<V: View>(overlay: &Overlay<'_, V>, app: &AppId, user: &UserId) -> ApplyResult<bool, V> {
@@ -131,7 +93,7 @@ fn has_records<V: View>(overlay: &Overlay<'_, V>, app: &AppId, user: &UserId) ->
             return Ok(true);
         }
     }
-    for prefix in key_prefixes(app, user) {
+    for prefix in declared::user_prefixes(app, user) {
         if !overlay.scan(&prefix, 1)?.is_empty() {
             return Ok(true);
         }
@@ -144,7 +106,7 @@ fn remove<V: View>(overlay: &mut Overlay<'_, V>, app: &AppId, user: &UserId) -> 
     let mut removed = 0;
     let requests = key::requests(app, user);
     let later_items = key::later::items(app, user);
-    for prefix in key_prefixes(app, user).into_iter().chain([key::account_events(app, user)]) {
+    for prefix in declared::user_prefixes(app, user).into_iter().chain([key::account_events(app, user)]) {
         for (key, value) in overlay.scan(&prefix, limits::ERASED_AT_ONCE - removed)? {
             if prefix == requests {
                 requests::remove_due(overlay, app, &key, &prefix, &RightRequest::from_bytes(&value));
@@ -210,18 +172,10 @@ pub(crate) fn forget_member<V: View>(
 /// Removes records about the actor other than the membership. Returns true if there were any.
 fn remove_traces<V: View>(work: &mut Overlay<'_, V>, scope: &CommandScope<'_>) -> ApplyResult<bool, V> {
     let CommandScope { app, conversation, actor } = scope;
-    let keys = [
-        key::muted_leaver(app, conversation, actor),
-        key::ban(app, conversation, actor),
-        key::join_request(app, conversation, actor),
-        key::deleted(app, conversation, actor),
-        key::hidden_read(app, conversation, actor),
-        key::mentioned(app, conversation, actor),
-    ];
     let mut removed = outbox::remove_unlisted(work, scope, actor)? | review::remove_all_of(work, scope, actor)?;
     removed |= following::leave_all(work, scope, actor)?;
     removed |= poll::forget_voter(work, scope)?;
-    for key in keys {
+    for key in declared::member_keys(app, conversation, actor) {
         if View::get(work, &key).map_err(ApplyError::View)?.is_some() {
             work.remove(key);
             removed = true;

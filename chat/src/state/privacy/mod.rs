@@ -2,6 +2,7 @@
 
 pub(crate) mod certificate;
 pub(crate) mod consent;
+mod declared;
 pub mod disclosure;
 pub(crate) mod erasing;
 pub(crate) mod erasure;

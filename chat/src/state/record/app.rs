@@ -5,6 +5,7 @@ use serde::{Deserialize, Serialize};
 use crate::app::{AppSettings, FileLimits, ProfilesBy, Scope};
 use crate::app_client::AppClient;
 use crate::ids::{AppId, KeyId};
+use crate::state::key::Space;
 use crate::stored;
 use crate::user::AccountKind;
 
@@ -129,18 +130,20 @@ pub struct KindOfAccount {
 }
 
 stored! {
-    App: APP { name: G1, created_ms: G1, token_keys: G1, settings: G1, frozen: G1, clients: G1 }
-    ApiKey: APP { app: G1, name: G1, scopes: G1, hash: G1, created_ms: G1, expires_ms: G1, last4: G1 }
-    ReadsAll: APP { reason: G1 }
-    AppCounts: OPERATION { users: G1, groups: G1 }
-    Deactivated: ACCOUNT { since_ms: G2 }
-    KindOfAccount: ACCOUNT { kind: G2 }
-    Profiles: OPERATION { by: G1 }
-    AppFiles: OPERATION { limits: G1 }
-    AppInbox: OPERATION { is_open: G1 }
-    AppDirectory: OPERATION { is_open: G1 }
-    AppReceipts: OPERATION { are_shown: G1 }
-    AppMailAddresses: OPERATION { by_users: G1 }
-    AppIds: OPERATION { are_case_sensitive: G1 }
-    AppLogins: OPERATION { password_reset: G1, require_factor: G1 }
+    App in App: APP { name: G1, created_ms: G1, token_keys: G1, settings: G1, frozen: G1, clients: G1 } => APP_SETTINGS;
+    ApiKey in ApiKey: APP {
+        app: G1, name: G1, scopes: G1, hash: G1, created_ms: G1, expires_ms: G1, last4: G1,
+    } => APP_KEYS;
+    ReadsAll in ReadsAll: APP { reason: G1 } => APP_SETTINGS;
+    AppCounts in AppCounts: OPERATION { users: G1, groups: G1 } => BOOKKEEPING;
+    Deactivated in Deactivated: ACCOUNT { since_ms: G2 } => ACCOUNT;
+    KindOfAccount in AccountKind: ACCOUNT { kind: G2 } => PREFERENCES;
+    Profiles in Profiles: OPERATION { by: G1 } => APP_SETTINGS;
+    AppFiles in AppFiles: OPERATION { limits: G1 } => APP_SETTINGS;
+    AppInbox in AppInbox: OPERATION { is_open: G1 } => APP_SETTINGS;
+    AppDirectory in AppDirectory: OPERATION { is_open: G1 } => APP_SETTINGS;
+    AppReceipts in AppReceipts: OPERATION { are_shown: G1 } => APP_SETTINGS;
+    AppMailAddresses in AppMailAddresses: OPERATION { by_users: G1 } => APP_SETTINGS;
+    AppIds in AppIds: OPERATION { are_case_sensitive: G1 } => APP_SETTINGS;
+    AppLogins in AppLogins: OPERATION { password_reset: G1, require_factor: G1 } => APP_SETTINGS;
 }

@@ -5,6 +5,7 @@ use serde::{Deserialize, Serialize};
 use crate::directory::index::{DirectoryDomains, IndexedAccount};
 use crate::directory::{DirectoryGroup, DirectoryPerson};
 use crate::ids::{AppId, GroupId, KeyId, UserId};
+use crate::state::key::Space;
 use crate::stored;
 
 /// A person who has the name whose hash is in the key. Several people can have the same name.
@@ -56,19 +57,21 @@ pub struct LinkedStaff {
 }
 
 stored! {
-    DirectoryPerson: DIRECTORY {
+    DirectoryPerson in DirectoryPerson: DIRECTORY {
         version: G1, status: G2, is_provisioned: G1, subject: G3, login: G3, external_id: G3, details: G3, groups: G3,
         are_groups_changing: G1, created_ms: G2, modified_ms: G2,
-    }
-    PersonOfName: DIRECTORY { user: G3 }
-    IndexedAccount: DIRECTORY { address: G3, logins: G2, doubts: G3 }
-    DirectoryDomains: APP { domains: G1 }
-    LinkedAccount: DIRECTORY {
+    } => DIRECTORY_PEOPLE;
+    PersonOfName in PersonOfName, AccountOfName: DIRECTORY { user: G3 } => USER_INDEX.erased(ByOwnRule);
+    IndexedAccount in IndexedAccount: DIRECTORY { address: G3, logins: G2, doubts: G3 } => DIRECTORY_PEOPLE;
+    DirectoryDomains in DirectoryDomains: APP { domains: G1 } => APP_SETTINGS;
+    LinkedAccount in LinkedAccount: DIRECTORY {
         directory: G2, owns_name: G1, owns_picture: G1, owns_mail_address: G1, is_disabled: G2, is_deactivated_here: G2,
-    }
-    DirectoryGroup: APP { name: G2, name_hash: G1, external_id: G1, is_provisioned: G1, created_ms: G1, modified_ms: G1 }
-    GroupOfName: OPERATION { group: G1 }
-    LinkedGroup: OPERATION { directory: G1 }
-    ScimKey: APP { app: G1, directory: G1, takes_over: G1, covers_staff: G1 }
-    LinkedStaff: STAFF { app: G1, user: G3 }
+    } => DIRECTORY_PEOPLE.erased(ByUserKey);
+    DirectoryGroup in DirectoryGroup: APP {
+        name: G2, name_hash: G1, external_id: G1, is_provisioned: G1, created_ms: G1, modified_ms: G1,
+    } => DIRECTORY_GROUPS;
+    GroupOfName in GroupOfName: OPERATION { group: G1 } => DIRECTORY_GROUPS;
+    LinkedGroup in LinkedGroup: OPERATION { directory: G1 } => DIRECTORY_GROUPS;
+    ScimKey in ScimKey: APP { app: G1, directory: G1, takes_over: G1, covers_staff: G1 } => APP_KEYS;
+    LinkedStaff in LinkedStaff: STAFF { app: G1, user: G3 } => STAFF_LINKS;
 }

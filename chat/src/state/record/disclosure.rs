@@ -3,6 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use crate::incident::Sealed;
+use crate::state::key::Space;
 use crate::stored;
 
 /// The number of disclosures so far.
@@ -36,6 +37,8 @@ pub struct DisclosedCopy {
 }
 
 stored! {
-    DisclosureHead: OPERATION { last: G1 }
-    Disclosure: DISCLOSURE { asked_by: G2, asked_ms: G1, for_ms: G1, words: G3, agreed: G2, ended: G2, copies: G2 }
+    DisclosureHead in DisclosureHead: OPERATION { last: G1 } => BOOKKEEPING;
+    Disclosure in Disclosure: DISCLOSURE {
+        asked_by: G2, asked_ms: G1, for_ms: G1, words: G3, agreed: G2, ended: G2, copies: G2,
+    } => CASES;
 }

@@ -5,6 +5,7 @@ use serde::{Deserialize, Serialize};
 use crate::erasure::{Erased, ErasedCounts};
 use crate::ids::{AppId, NodeId, UserId};
 use crate::ledger::Subject;
+use crate::state::key::Space;
 use crate::stored;
 
 /// The erasure of a user. The user is in the key.
@@ -46,8 +47,10 @@ pub struct CertificateOpen {
 }
 
 stored! {
-    Erasure: ERASURE { asked_ms: G2, begun_ms: G2, gone: G1 }
-    ErasureDue: ERASURE { app: G1, user: G3 }
-    Certificate: LEDGER { number: G1, at_ms: G1, erased: G1, purged: G1, pending: G1, left: G1 }
-    CertificateOpen: LEDGER { subject: G1 }
+    Erasure in Erasure: ERASURE { asked_ms: G2, begun_ms: G2, gone: G1 } => USER_INDEX.erased(ByOwnRule);
+    ErasureDue in ErasureDue: ERASURE { app: G1, user: G3 } => USER_INDEX.erased(ByOwnRule);
+    Certificate in Certificate: LEDGER {
+        number: G1, at_ms: G1, erased: G1, purged: G1, pending: G1, left: G1,
+    } => LEDGER;
+    CertificateOpen in CertificateOpen: LEDGER { subject: G1 } => LEDGER;
 }

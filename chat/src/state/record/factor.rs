@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::factor::StoredFactors;
 use crate::staff::StaffRole;
+use crate::state::key::Space;
 use crate::stored;
 
 /// A type of its own, because the data map has other purposes for staff than for users.
@@ -21,10 +22,10 @@ pub struct FactorRoles {
 }
 
 stored! {
-    StoredFactors: ACCOUNT {
+    StoredFactors in Factors: ACCOUNT {
         changed_ms: G2, code: G4, last_step: G2, passkeys: G3, recovery: G1, proofs: G2, proved_by: G3, proved_ms: G3,
         failures: G2, locked_until_ms: G2, last_command: G1,
-    }
-    StaffFactors: STAFF { factors: G4 }
-    FactorRoles: OPERATION { roles: G1 }
+    } => CREDENTIALS;
+    StaffFactors in StaffFactors: STAFF { factors: G4 } => STAFF;
+    FactorRoles in FactorRoles: OPERATION { roles: G1 } => STAFF;
 }

@@ -5,6 +5,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::feed::{AccountEvent, FeedItem, FeedPosition};
 use crate::incident::Sealed;
+use crate::state::key::Space;
 use crate::state::key::{ConversationPart, conversation_of};
 use crate::stored;
 use crate::webhook::{WebhookOff, WebhookOptions};
@@ -94,10 +95,10 @@ pub struct SwitchedOff {
 }
 
 stored! {
-    FeedHead: OPERATION { oldest: G1, next: G1, since: G1, is_followed: G1 }
-    FeedPage: FEED { newest_ms: G1, places: G3 }
-    FeedPosition: FEED { next: G1, moves: G1, behind: G3 }
-    StoredAccountEvent: ACCOUNT_FEED { time_ms: G2, event: G3 }
-    Webhook: APP { url: G1, events: G1, texts: G1, secrets: G1, created_ms: G1, off: G1 }
-    WebhookOptions: APP { own_messages: G1 }
+    FeedHead in FeedHead: OPERATION { oldest: G1, next: G1, since: G1, is_followed: G1 } => BOOKKEEPING;
+    FeedPage in FeedPage: FEED { newest_ms: G1, places: G3 } => IN_TRANSIT;
+    FeedPosition in Consumer: FEED { next: G1, moves: G1, behind: G3 } => IN_TRANSIT;
+    StoredAccountEvent in AccountEvent: ACCOUNT_FEED { time_ms: G2, event: G3 } => IN_TRANSIT;
+    Webhook in Webhook: APP { url: G1, events: G1, texts: G1, secrets: G1, created_ms: G1, off: G1 } => APP_SETTINGS;
+    WebhookOptions in WebhookOptions: APP { own_messages: G1 } => APP_SETTINGS;
 }

@@ -2,6 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
+use crate::state::key::Space;
 use crate::stored;
 
 /// A group whose owner allows users to find it. It is in the key. The record repeats what a search needs, so that one
@@ -22,6 +23,6 @@ pub struct FindableHead {
 }
 
 stored! {
-    FindableGroup: GROUP_DIRECTORY { name: G2, needs_invite: G1 }
-    FindableHead: OPERATION { version: G1, groups: G1 }
+    FindableGroup in FindableGroup: GROUP_DIRECTORY { name: G2, needs_invite: G1 } => GROUPS;
+    FindableHead in FindableHead: OPERATION { version: G1, groups: G1 } => BOOKKEEPING;
 }

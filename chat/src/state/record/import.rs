@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 use crate::ids::{ClientMsgId, UserId};
 use crate::import::item_id;
 use crate::ledger::Subject;
+use crate::state::key::Space;
 use crate::{limits, stored};
 
 /// The imported events of a conversation. The conversation is in the key.
@@ -103,10 +104,10 @@ pub struct ImportedPerson {
 }
 
 stored! {
-    ImportedHistory: OPERATION {
+    ImportedHistory in ImportedHistory: OPERATION {
         runs: G1, last_seq: G1, last_ms: G1, latest_ms: G1, has_others: G1, is_created: G1, is_open: G1,
-    }
-    ImportedId: IMPORT { seq: G1, is_sent: G1, editor: G1 }
-    ImportedAuthor: MEMBERSHIP { messages: G2 }
-    ImportedPerson: IMPORT { subject: G2, user: G3 }
+    } => MESSAGE_INDEX;
+    ImportedId in ImportedId: IMPORT { seq: G1, is_sent: G1, editor: G1 } => MESSAGE_INDEX;
+    ImportedAuthor in ImportedAuthor: MEMBERSHIP { messages: G2 } => MESSAGE_TRACES;
+    ImportedPerson in ImportedPerson: IMPORT { subject: G2, user: G3 } => USER_INDEX.erased(Unreadable);
 }

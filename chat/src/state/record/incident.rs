@@ -3,6 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use crate::incident::{Category, Duty, Initiator, Level, Sealed, SkipReason, Stage, StepStatus};
+use crate::state::key::Space;
 use crate::stored;
 
 /// Counters of all incidents.
@@ -217,14 +218,14 @@ impl Step {
 }
 
 stored! {
-    IncidentHead: OPERATION { last: G1, kept: G1, open: G1 }
-    IncidentOpen: OPERATION { id: G1 }
-    Incident: INCIDENT {
+    IncidentHead in IncidentHead: OPERATION { last: G1, kept: G1, open: G1 } => BOOKKEEPING;
+    IncidentOpen in IncidentOpen: OPERATION { id: G1 } => BOOKKEEPING;
+    Incident in Incident: INCIDENT {
         correlation: G1, rule: G1, category: G1, drill: G1, stage: G1, into: G1, internal: G1, statutory: G1,
         table: G1, opened_ms: G1, known_ms: G1, declared_ms: G1, contained_ms: G1, over_ms: G1, alarms: G1,
         subjects: G1, lines: G1, duties: G1,
-    }
-    IncidentLine: INCIDENT { at_ms: G1, by: G2, line: G1, words: G3, evidence: G1 }
-    Lowering: INCIDENT { asked: G1, by: G2, from: G1, to: G1, table: G1 }
-    Run: INCIDENT { version: G1, digest: G1, by: G2, started_ms: G1, steps: G2 }
+    } => CASES;
+    IncidentLine in IncidentLine: INCIDENT { at_ms: G1, by: G2, line: G1, words: G3, evidence: G1 } => CASES;
+    Lowering in IncidentLowering: INCIDENT { asked: G1, by: G2, from: G1, to: G1, table: G1 } => CASES;
+    Run in IncidentRun: INCIDENT { version: G1, digest: G1, by: G2, started_ms: G1, steps: G2 } => CASES;
 }

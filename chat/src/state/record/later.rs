@@ -7,6 +7,7 @@ use crate::broadcast::{BroadcastCounts, BroadcastPosition, BroadcastState};
 use crate::ids::{AppId, ClientMsgId, UserId};
 use crate::later::LaterStage;
 use crate::sealed::SealedText;
+use crate::state::key::Space;
 use crate::stored;
 
 /// A scheduled message or a reminder. The owner and the id are in the key.
@@ -79,11 +80,15 @@ pub struct BroadcastQuota {
 }
 
 stored! {
-    StoredLater: LATER { version: G1, at_ms: G2, due_ms: G2, stage: G2, from_backend: G1, content: G4 }
-    LaterCount: LATER { items: G2 }
-    LaterDue: LATER { due_ms: G2, app: G1, user: G2, id: G1 }
-    Broadcast: BROADCAST { digest: G1, state: G1, started_ms: G1, ended_ms: G1, accounts: G1, counts: G1, pages: G1, position: G2 }
-    BroadcastContent: APP { content: G1, per_second: G1 }
-    OpenBroadcast: OPERATION { app: G1, id: G1 }
-    BroadcastQuota: APP { open: G1, since_ms: G1, started: G1 }
+    StoredLater in Later: LATER {
+        version: G1, at_ms: G2, due_ms: G2, stage: G2, from_backend: G1, content: G4,
+    } => LATER;
+    LaterCount in LaterCount: LATER { items: G2 } => USER_INDEX;
+    LaterDue in LaterDue: LATER { due_ms: G2, app: G1, user: G2, id: G1 } => USER_INDEX.erased(ByOwnRule);
+    Broadcast in Broadcast: BROADCAST {
+        digest: G1, state: G1, started_ms: G1, ended_ms: G1, accounts: G1, counts: G1, pages: G1, position: G2,
+    } => BROADCASTS;
+    BroadcastContent in BroadcastContent: APP { content: G1, per_second: G1 } => BROADCASTS;
+    OpenBroadcast in OpenBroadcast: OPERATION { app: G1, id: G1 } => BOOKKEEPING;
+    BroadcastQuota in BroadcastQuota: APP { open: G1, since_ms: G1, started: G1 } => BOOKKEEPING;
 }

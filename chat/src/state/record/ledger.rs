@@ -4,6 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::ids::NodeId;
 use crate::ledger::Subject;
+use crate::state::key::Space;
 use crate::stored;
 
 /// The state of the ledger.
@@ -47,8 +48,8 @@ pub struct NodeVault {
 }
 
 stored! {
-    LedgerHead: OPERATION { length: G1, generation: G1, newest: G1, maker: G1 }
-    DestroyedSubject: LEDGER { subject: G1, at_ms: G1 }
-    LedgerPlace: LEDGER { number: G1 }
-    NodeVault: OPERATION { purged: G1, generation: G1 }
+    LedgerHead in LedgerHead: OPERATION { length: G1, generation: G1, newest: G1, maker: G1 } => LEDGER;
+    DestroyedSubject in LedgerEntry: LEDGER { subject: G1, at_ms: G1 } => LEDGER;
+    LedgerPlace in LedgerPlace: LEDGER { number: G1 } => LEDGER;
+    NodeVault in NodeVault: OPERATION { purged: G1, generation: G1 } => CLUSTER;
 }

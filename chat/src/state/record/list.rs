@@ -3,6 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use crate::ids::{AppId, UserId};
+use crate::state::key::Space;
 use crate::stored;
 
 /// A user whose list has more conversations than its limit, so that some must leave it.
@@ -20,6 +21,6 @@ pub struct Unlisted {
 }
 
 stored! {
-    CrowdedList: LIST { app: G1, user: G3 }
-    Unlisted: UNLISTED { users: G3 }
+    CrowdedList in CrowdedList: LIST { app: G1, user: G3 } => LISTS.erased(ByOwnRule);
+    Unlisted in Unlisted: UNLISTED { users: G3 } => LISTS.erased(ByOwnRule);
 }

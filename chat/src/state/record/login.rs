@@ -5,6 +5,7 @@ use serde::{Deserialize, Serialize};
 use crate::ids::{DeviceId, UserId};
 use crate::login::{KeptLogin, LoginQuestionKind};
 use crate::sealed::SealedText;
+use crate::state::key::Space;
 use crate::stored;
 use crate::wire::ReadAudience;
 
@@ -66,12 +67,12 @@ pub struct ReadPrivacy {
 }
 
 stored! {
-    FirstPassword: ACCOUNT { until_ms: G2 }
-    ResetLinks: ACCOUNT { links: G2 }
-    KeptLogin: DEVICE { hash: G1, until_ms: G2 }
-    LoggedOutDevice: DEVICE { since_ms: G2 }
-    DevicePlace: DEVICE { place: G3 }
-    AskedLogin: DEVICE { kind: G2, time_ms: G2, device: G3, place: G3, mine: G2 }
-    Spelling: ACCOUNT { user: G3 }
-    ReadPrivacy: PRESENCE { read: G1 }
+    FirstPassword in FirstPassword: ACCOUNT { until_ms: G2 } => SECRETS;
+    ResetLinks in ResetLinks: ACCOUNT { links: G2 } => SECRETS;
+    KeptLogin in KeptLogin: DEVICE { hash: G1, until_ms: G2 } => SECRETS.erased(ByUserPrefix);
+    LoggedOutDevice in LoggedOutDevice: DEVICE { since_ms: G2 } => DEVICES;
+    DevicePlace in DevicePlace: DEVICE { place: G3 } => DEVICES;
+    AskedLogin in AskedLogin: DEVICE { kind: G2, time_ms: G2, device: G3, place: G3, mine: G2 } => LOGIN_QUESTIONS;
+    Spelling in Spelling: ACCOUNT { user: G3 } => USER_INDEX.erased(ByOwnRule);
+    ReadPrivacy in ReadPrivacy: PRESENCE { read: G1 } => PREFERENCES;
 }

@@ -5,6 +5,7 @@ use uuid::Uuid;
 
 use crate::incident::Sealed;
 use crate::sealed::SealedText;
+use crate::state::key::Space;
 use crate::stored;
 
 /// A notice. Its key has a hash of the recipient and the channel.
@@ -38,8 +39,8 @@ pub struct MailAddress {
 }
 
 stored! {
-    Notice: INCIDENT { by: G1, begun_ms: G1, left_ms: G1 }
-    NoticeCount: OPERATION { notices: G1, drafts: G1 }
-    DraftPart: INCIDENT { parts: G1, made_ms: G1, text: G3 }
-    MailAddress: ADDRESS { address: G3 }
+    Notice in Notice: INCIDENT { by: G1, begun_ms: G1, left_ms: G1 } => CASES;
+    NoticeCount in NoticeCount: OPERATION { notices: G1, drafts: G1 } => BOOKKEEPING;
+    DraftPart in Draft: INCIDENT { parts: G1, made_ms: G1, text: G3 } => CASES;
+    MailAddress in MailAddress: ADDRESS { address: G3 } => ACCOUNT;
 }

@@ -4,6 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::ids::{AppId, ConversationId, UserId};
 use crate::poll::{PollRules, PollTally};
+use crate::state::key::Space;
 use crate::stored;
 
 /// A poll that was not recalled. The conversation and the seq are in the key.
@@ -49,7 +50,9 @@ pub struct PollDue {
 }
 
 stored! {
-    StoredPoll: MESSAGE { author: G3, rules: G1, ends_ms: G1, expires_ms: G1, tally: G2, closed_seq: G1 }
-    Ballot: VOTE { choices: G4, time_ms: G2 }
-    PollDue: MESSAGE { at_ms: G1, app: G1, conversation: G3, seq: G1 }
+    StoredPoll in Poll: MESSAGE {
+        author: G3, rules: G1, ends_ms: G1, expires_ms: G1, tally: G2, closed_seq: G1,
+    } => ANNOTATIONS;
+    Ballot in Ballot: VOTE { choices: G4, time_ms: G2 } => VOTES;
+    PollDue in PollDue: MESSAGE { at_ms: G1, app: G1, conversation: G3, seq: G1 } => MESSAGE_TRACES;
 }

@@ -7,6 +7,7 @@ use crate::ids::UserId;
 use crate::limits;
 use crate::privacy::{FieldGroup, FieldGroups, PolicyDocument, RequestState, Right};
 use crate::sealed::{SealedText, sealed_len};
+use crate::state::key::Space;
 use crate::stored;
 
 /// The newest versions of an app's policy, oldest first. At most [`crate::limits::POLICY_DOCUMENTS`].
@@ -153,9 +154,13 @@ const _: () = {
 };
 
 stored! {
-    Policies: APP { documents: G1, material: G1 }
-    Consent: CONSENT { number: G1, agreed: G3, child: G4, restricted_ms: G2, keys: G1 }
-    ConsentLine: CONSENT { time_ms: G2, version: G1, sha256: G1, groups: G2, language: G2, child: G4 }
-    RightRequest: REQUESTS { right: G4, due_ms: G1, steps: G3, link: G1 }
-    RequestDue: REQUESTS { user: G3, id: G1 }
+    Policies in Policies: APP { documents: G1, material: G1 } => APP_SETTINGS;
+    Consent in Consent: CONSENT {
+        number: G1, agreed: G3, child: G4, restricted_ms: G2, keys: G1,
+    } => CONSENTS.erased(ByUserKey);
+    ConsentLine in ConsentLine: CONSENT {
+        time_ms: G2, version: G1, sha256: G1, groups: G2, language: G2, child: G4,
+    } => CONSENTS;
+    RightRequest in RightRequest: REQUESTS { right: G4, due_ms: G1, steps: G3, link: G1 } => REQUESTS;
+    RequestDue in RequestDue: REQUESTS { user: G3, id: G1 } => USER_INDEX.erased(ByOwnRule);
 }

@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use super::Annotation;
 use crate::ids::UserId;
+use crate::state::key::Space;
 use crate::{limits, stored};
 
 /// The numbers of further reactions to a message. Its seq is in the key.
@@ -46,6 +47,6 @@ impl FurtherReactions {
 }
 
 stored! {
-    FurtherReactions: MESSAGE { counts: G2 }
-    ReactorPage: MESSAGE { users: G3 }
+    FurtherReactions in FurtherReactions: MESSAGE { counts: G2 } => ANNOTATIONS;
+    ReactorPage in ReactorPage: MESSAGE { users: G3 } => ANNOTATIONS;
 }

@@ -3,6 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use crate::ids::UserId;
+use crate::state::key::Space;
 use crate::stored;
 
 /// The read position of a member who hides it. The conversation and the member are in the key. Members who show what
@@ -23,5 +24,5 @@ impl HiddenRead {
 }
 
 stored! {
-    HiddenRead: MEMBERSHIP { shown: G2, viewers: G3 }
+    HiddenRead in HiddenRead: MEMBERSHIP { shown: G2, viewers: G3 } => READING;
 }

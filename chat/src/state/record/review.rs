@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 use crate::event::{Relations, SealedBody};
 use crate::filter::{FilterAction, FilterRule};
 use crate::sealed::SealedText;
+use crate::state::key::Space;
 use crate::stored;
 
 /// A filter of an app. Its id is in the key.
@@ -61,11 +62,11 @@ pub enum ReviewIndexing {
 }
 
 stored! {
-    AppFilter: APP { rule: G1, action: G1 }
-    HeldMessage: REVIEW { time_ms: G2, digest: G1, body: G4, relations: G3, filter: G1 }
-    HeldFromBackend: REVIEW { time_ms: G2 }
-    MessageReport: REVIEW { time_ms: G2, text: G4 }
-    OpenReport: REVIEW { time_ms: G2 }
-    ReviewOrder: REVIEW { time_ms: G2 }
-    ReviewIndexing: REVIEW [ Through: G3, Complete: G1 ]
+    AppFilter in Filter: APP { rule: G1, action: G1 } => APP_SETTINGS;
+    HeldMessage in HeldMessage: REVIEW { time_ms: G2, digest: G1, body: G4, relations: G3, filter: G1 } => REVIEWS;
+    HeldFromBackend in HeldFromBackend: REVIEW { time_ms: G2 } => REVIEWS;
+    MessageReport in MessageReport: REVIEW { time_ms: G2, text: G4 } => REVIEWS;
+    OpenReport in OpenReport: REVIEW { time_ms: G2 } => REVIEWS;
+    ReviewOrder in ReviewOrder: REVIEW { time_ms: G2 } => REVIEWS;
+    ReviewIndexing in ReviewIndexing: REVIEW [ Through: G3, Complete: G1 ] => IN_TRANSIT;
 }

@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 use crate::ids::{AppId, KeyId};
 use crate::muting::{RuleMute, RuleTrial};
 use crate::staff::{RootHashes, StaffLogout, StaffRole};
+use crate::state::key::Space;
 use crate::stored;
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -57,11 +58,13 @@ pub struct RetiredRoot {
 }
 
 stored! {
-    ClosedStaff: STAFF { provider: G2, subject: G2, is_revoked: G2 }
-    StaffLogouts: STAFF { logouts: G2 }
-    RootSecrets: STAFF { hashes: G1, seed: G1 }
-    RetiredRoot: STAFF { since_ms: G1 }
-    StaffAccount: STAFF { roles: G2, app: G1, hash: G1, created_ms: G1, expires_ms: G1, seen_ms: G2, by: G2 }
-    RuleMute: INCIDENT { rule: G1, owner: G2, since_ms: G1, until_ms: G1, words: G3 }
-    RuleTrial: INCIDENT { trial: G1, owner: G2, since_ms: G1, words: G3 }
+    ClosedStaff in ClosedStaff: STAFF { provider: G2, subject: G2, is_revoked: G2 } => STAFF;
+    StaffLogouts in StaffLogouts: STAFF { logouts: G2 } => STAFF;
+    RootSecrets in RootSecrets: STAFF { hashes: G1, seed: G1 } => STAFF;
+    RetiredRoot in RetiredRoot: STAFF { since_ms: G1 } => STAFF;
+    StaffAccount in Staff: STAFF {
+        roles: G2, app: G1, hash: G1, created_ms: G1, expires_ms: G1, seen_ms: G2, by: G2,
+    } => STAFF;
+    RuleMute in RuleMute: INCIDENT { rule: G1, owner: G2, since_ms: G1, until_ms: G1, words: G3 } => CASES;
+    RuleTrial in RuleTrial: INCIDENT { trial: G1, owner: G2, since_ms: G1, words: G3 } => CASES;
 }

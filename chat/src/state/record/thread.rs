@@ -2,6 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
+use crate::state::key::Space;
 use crate::stored;
 
 /// A thread with at least one answer. The seq of its first message is in the key.
@@ -57,9 +58,9 @@ pub struct ThreadFollower {
 }
 
 stored! {
-    ThreadHead: OPERATION { count: G1, last: G1, last_ms: G1 }
-    ThreadAnswer: OPERATION { thread: G1 }
-    ThreadRun: OPERATION { first: G1, last: G1, last_ms: G1 }
-    FollowedThreads: MEMBERSHIP { threads: G2 }
-    ThreadFollower: MEMBERSHIP { since_ms: G2 }
+    ThreadHead in Thread: OPERATION { count: G1, last: G1, last_ms: G1 } => MESSAGE_INDEX;
+    ThreadAnswer in ThreadAnswer, ThreadOrder: OPERATION { thread: G1 } => MESSAGE_INDEX;
+    ThreadRun in ThreadRun, LastThreadRun: OPERATION { first: G1, last: G1, last_ms: G1 } => MESSAGE_INDEX;
+    FollowedThreads in FollowedThreads: MEMBERSHIP { threads: G2 } => MEMBERS;
+    ThreadFollower in ThreadFollower: MEMBERSHIP { since_ms: G2 } => MEMBERS;
 }

@@ -2,6 +2,7 @@
 
 use node_base::clock::{display_utc, unix_ms};
 use node_control::disclosures::ArchivePart;
+use node_control::register;
 
 use super::reading::Chapter;
 use super::tables::{TableEntry, facts};
@@ -78,6 +79,11 @@ pub(super) fn index(order: &CopyOrder, contents: &Contents<'_>) -> String {
         };
         text += &list(language.text("More"), tables.iter().map(row));
     }
+    let left_out = register::left_out_of_copies();
+    text += &list(
+        language.text("Not in this copy"),
+        left_out.iter().map(|kind| format!("<li>{}\n", escaped(language.text(&kind.what)))),
+    );
     let row = |ArchivedFile { path, lines, .. }: &ArchivedFile| {
         let count = language.count("{n} record", "{n} records", *lines);
         format!("<li><a href=\"{}\">{}</a><span>{count}</span>\n", address(path), escaped(path))
@@ -115,7 +121,7 @@ fn introduction(order: &CopyOrder) -> String {
     let fill = |phrase: &str| phrase.replace("{app}", identity.app.as_str()).replace("{user}", identity.user.as_str());
     let is_all = ArchivePart::ALL.iter().all(|part| parts.contains(part));
     let what = if is_all {
-        language.text("Everything that the app {app} keeps of {user}.")
+        language.text("Everything that the app {app} keeps of {user}, except what is listed at the end.")
     } else {
         language.text("Data that the app {app} keeps of {user}.")
     };
@@ -180,7 +186,7 @@ mod tests {
         }
         assert!(!of_court.contains("Everything"), "{of_court}");
         let own = page(&ArchivePart::ALL, Recipient::User, Language::English);
-        assert!(own.contains("<h1>Your data</h1>") && own.contains("Everything that the app main keeps of alice."));
+        assert!(own.contains("<h1>Your data</h1>") && own.contains("Everything that the app main keeps of alice"));
         assert!(own.contains("0001.html\">The &lt;choir&gt;</a> <a href=\"conversations/0002.html\">2</a>"), "{own}");
         let letter = page(&ArchivePart::ALL, Recipient::Person { case: "letter 7".to_owned() }, Language::Chinese);
         assert!(letter.contains("用户本人") && !letter.contains("Your data"), "{letter}");

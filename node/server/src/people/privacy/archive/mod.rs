@@ -5,6 +5,7 @@
 //! - `parts`: the contents. `index`, `reading`, `tables`: the pages. `words`: their languages. `names`: names of files.
 //! - `writer`: writes the formats. `zip`: the zip format. `kept`: interrupted downloads.
 
+mod acts;
 mod index;
 mod kept;
 mod later;
@@ -36,6 +37,7 @@ use node_base::clock::unix_ms;
 use node_base::fair_limit::FairLimit;
 use node_base::net::connection::WriteDeadline;
 use node_control::disclosures::ArchivePart;
+use node_control::register;
 use serde::Serialize;
 use serde_json::json;
 use storage::Texts;
@@ -282,6 +284,8 @@ async fn write_archive(
     let ArchiveSummary { mut missing, chapters, tables, profile } = summary;
     missing.sort_unstable();
     missing.dedup();
+    let left_out = serde_json::to_vec_pretty(&register::left_out_of_copies()).expect("texts serialize");
+    archive.add_file(&archive.data_path("left-out.json"), left_out).await?;
     let contents = Contents { profile: &profile, chapters: &chapters, tables: &tables, files: archive.files() };
     let first_page = index::index(order, &contents);
     archive.add_file("index.html", first_page.into_bytes()).await?;

@@ -12,7 +12,7 @@ use chat::sealed::SealedText;
 use chat::state::record::Device;
 use chat::state::{apps, factors, query};
 use chat::user::{ItemKey, ItemValue};
-use chat::wire::{Attachment, EventContent};
+use chat::wire::{Attachment, EventContent, PushTarget};
 use cluster::ShardView;
 use futures_util::future::join_all;
 use node_auth::Identity;
@@ -24,6 +24,7 @@ use serde_json::{Value, json};
 use storage::TextKind;
 use storage::audit::LogName;
 
+use super::acts::{self, ActWriter};
 use super::names::FileNames;
 use super::reading::{self, Chapter, PageWriter};
 use super::tables::{TableEntry, TablePages, record_facts};
@@ -181,6 +182,8 @@ fn profile(archives: &Archives, identity: &Identity) -> JsonLines {
         "second_factor": second_factor,
         "active": !apps::is_deactivated(&view, app, user)?,
         "last_seen_ms": query::last_seen(&view, app, user)?,
+        "account_kind": query::account_kind(&view, app, user)?,
+        "mailed_ms": query::mailed_ms(&view, app, user)?,
         "privacy": privacy,
         "profile": profile,
         "settings": settings,
@@ -250,6 +253,7 @@ fn devices(archives: &Archives, identity: &Identity) -> JsonLines {
     let view = home(archives, identity)?;
     let logged_out = query::logged_out_devices(&view, app, user)?;
     let provided = chat::state::provider::sessions(&view, app, user)?;
+    let pushes = query::pushes(&view, app, user)?;
     let open = |kind: TextKind<'_>, sealed: &SealedText| archives.texts.open(app, user, kind, sealed);
     let to_json = |(id, device): (DeviceId, Device)| {
         let mut value = json!({ "id": id, "device": device });
@@ -263,6 +267,10 @@ fn devices(archives: &Archives, identity: &Identity) -> JsonLines {
         }
         if let Some((_, session)) = provided.iter().find(|(device, _)| *device == id) {
             value["provider"] = json!(session);
+        }
+        if let Some((_, push)) = pushes.iter().find(|(device, _)| *device == id) {
+            let target = serde_json::from_str(&open(TextKind::Push(&id), &push.target)).ok();
+            value["push"] = json!(target.map(|target| PushTarget { keys: None, ..target }));
         }
         Ok(value)
     };
@@ -309,6 +317,7 @@ async fn messages(
     });
     let mut file = NumberedFile::new("messages", "ndjson");
     let mut reading = PageWriter::new(language);
+    let mut act_writer = ActWriter::new(language);
     let mut names = FileNames::default();
     for (title, conversation) in read_or_abort(conversations.await)? {
         let mut after = 0;
@@ -319,7 +328,7 @@ async fn messages(
             let conversation = conversation.clone();
             let read =
                 tokio::task::spawn_blocking(move || own_messages(&history, &identity, &conversation, after)).await;
-            let Some(OwnMessages { last, mut lines, files }) = read_or_abort(read)? else { break };
+            let Some(OwnMessages { last, mut lines, files, acts }) = read_or_abort(read)? else { break };
             after = last;
             for sent in files {
                 if let Some(path) = add_file(archives, archive, &mut names, &sent).await? {
@@ -328,10 +337,12 @@ async fn messages(
             }
             file.add(archive, to_json_lines(&lines)).await?;
             reading.add(archive, (&title, is_new), &lines).await?;
+            Box::pin(act_writer.add(archive, &title, &acts)).await?;
             is_new &= lines.is_empty();
         }
     }
     file.finish(archive).await?;
+    tables.push(Box::pin(act_writer.finish(archive)).await?);
     tables.push(Box::pin(super::later::write(archives, order, archive, &mut names)).await?);
     reading.finish(archive).await
 }
@@ -359,6 +370,7 @@ struct OwnMessages {
     last: u64,
     lines: Vec<Value>,
     files: Vec<SentFile>,
+    acts: Vec<Value>,
 }
 
 /// The file of a message. Its preview is no data of the user's own.
@@ -418,7 +430,11 @@ fn own_messages(
         }
         lines.push(json!(event));
     }
-    Ok(Some(OwnMessages { last, lines, files }))
+    let mut acts = Vec::new();
+    for shown in &span.events {
+        acts.extend(acts::in_event(history.encoder(), shown, &identity.user, &viewer)?);
+    }
+    Ok(Some(OwnMessages { last, lines, files, acts }))
 }
 
 /// Writes the records from all nodes' audit logs. Nodes that do not respond are added to `missing`.

@@ -62,6 +62,10 @@ pub(super) const LABELS: &[(&str, &str)] = &[
     ("steps", "Steps"),
     ("conversation", "Conversation"),
     ("id", "Device"),
+    ("push.carrier", "Notifications by"),
+    ("push.token", "Push token"),
+    ("account_kind", "Kind of account"),
+    ("mailed_ms", "Last mail about missed messages"),
 ];
 /// Fields that only programs use.
 const HIDDEN: [&str; 8] =

@@ -52,7 +52,32 @@ impl Language {
 const CHINESE: &[(&str, &str)] = &[
     ("Your data", "您的数据"),
     ("Data of {user}", "{user} 的数据"),
-    ("Everything that the app {app} keeps of {user}.", "应用 {app} 保存的关于 {user} 的全部数据。"),
+    (
+        "Everything that the app {app} keeps of {user}, except what is listed at the end.",
+        "应用 {app} 保存的关于 {user} 的全部数据，文末所列内容除外。",
+    ),
+    ("Not in this copy", "本副本不包含"),
+    ("Passwords, codes and keys, which would let others in.", "密码、验证码和密钥，因为他人可借此登录。"),
+    ("A staff account of the same person.", "同一人的工作人员账号。"),
+    (
+        "Records of security incidents, restrictions and disclosures, if there are any.",
+        "安全事件、限制措施和披露的记录（如有）。",
+    ),
+    ("Notices of changes for the app's backend, which are kept for four days.", "发给应用后端的变更通知，保存四天。"),
+    ("Questions about unusual logins.", "关于异常登录的询问。"),
+    (
+        "Positions of mentions, hidden read receipts, and messages deleted only for oneself.",
+        "提及、隐藏的已读回执以及仅对自己删除的消息的位置。",
+    ),
+    ("Groups' lists of bans, mutes, invites and requests to join.", "群组的封禁、禁言、邀请和入群申请列表。"),
+    ("Reports, and messages that wait for a moderator.", "举报，以及等待审核的消息。"),
+    ("Choices in secret polls, which only the poll shows to the voter.", "匿名投票中的选择，仅在投票中向投票人显示。"),
+    ("Older states of this data in backups.", "备份中这些数据的较早状态。"),
+    ("Edits, reactions and other acts", "编辑、回应及其他操作"),
+    ("Notifications by", "通知渠道"),
+    ("Push token", "推送令牌"),
+    ("Kind of account", "账号类型"),
+    ("Last mail about missed messages", "最近一封未读消息邮件"),
     ("Data that the app {app} keeps of {user}.", "应用 {app} 保存的关于 {user} 的数据。"),
     ("What others wrote is theirs, and is not in it.", "他人所写的内容属于他人，不包含在内。"),
     ("Made on {time}.", "生成时间：{time}。"),
@@ -82,6 +107,25 @@ const CHINESE: &[(&str, &str)] = &[
     ("A group without a name", "未命名的群组"),
     ("taken back", "已撤回"),
     ("edited", "已编辑"),
+    ("message", "消息"),
+    ("reacted", "回应"),
+    ("recalled", "撤回"),
+    ("joined", "加入"),
+    ("left", "退出"),
+    ("kicked", "移出"),
+    ("pinned", "置顶"),
+    ("unpinned", "取消置顶"),
+    ("banned", "封禁"),
+    ("unbanned", "解除封禁"),
+    ("muted", "禁言"),
+    ("unmuted", "解除禁言"),
+    ("dissolved", "解散"),
+    ("group created", "创建群组"),
+    ("group changed", "修改群组"),
+    ("role changed", "修改角色"),
+    ("nickname changed", "修改昵称"),
+    ("poll closed", "结束投票"),
+    ("findable changed", "修改可搜索性"),
     ("This file cannot be read any more.", "此文件已无法读取。"),
     ("Location", "位置"),
     ("Contact", "联系人"),
@@ -260,6 +304,9 @@ mod tests {
         }
         assert!(LABELS.iter().all(|(_, label)| is_known(label)));
         assert!(ArchivePart::ALL.iter().all(|part| is_known(part.title())));
+        for kind in node_control::register::left_out_of_copies() {
+            assert!(is_known(&kind.what), "{kind:?}");
+        }
         let mut known: Vec<_> = CHINESE.iter().map(|(known, _)| known).collect();
         known.sort_unstable();
         known.dedup();

@@ -10,7 +10,7 @@ use chat::ids::{ClientMsgId, ConversationId, UserId};
 use chat::limits;
 use chat::poll::Poll;
 use chat::state::query;
-use chat::wire::{Attachment, Body, EventContent, ShownPoll};
+use chat::wire::{Attachment, Body, EventContent, SavedMessage, ShownPoll};
 use node_base::clock::unix_ms;
 use node_interchange::{CastVote, FileLine, LineTime, MentionsOfLine, MessageLine, PollOutcome, ReactionLine};
 use uuid::{Builder, Uuid};
@@ -70,6 +70,7 @@ impl AppWalk {
         let history = self.reader.archives.history.clone();
         let app = self.reader.app.clone();
         let system = UserId::new(SYSTEM).expect("it is a valid id");
+        let is_notes = matches!(conversation, ConversationId::Private(one, other) if one == other);
         let mut ids = ExportedIds::default();
         let mut next = 1;
         while next <= head {
@@ -79,8 +80,14 @@ impl AppWalk {
             next = last.seq() + 1;
             let viewer = Viewer::backend(&system, unix_ms());
             for shown in span.events.iter().filter(|shown| matches!(shown.event.event, Event::Message { .. })) {
-                let content = repeat(|| history.encoder().show(shown, &viewer))?.content;
-                if let Some(id) = self.message(shown, content, &mut ids)? {
+                let event = repeat(|| history.encoder().show(shown, &viewer))?;
+                let saved = SavedMessage::from_note(&event).filter(|_| is_notes);
+                self.left_out.saved_messages += u64::from(saved.is_some());
+                // The format has no reference to another conversation, so only the user's own words are worth a line.
+                if saved.is_some_and(|saved| saved.note.is_empty()) {
+                    continue;
+                }
+                if let Some(id) = self.message(shown, event.content, &mut ids)? {
                     self.reactions(shown, id)?;
                 }
             }
@@ -148,7 +155,12 @@ impl AppWalk {
             expires: expires_ms.map(LineTime),
             ..MessageLine::default()
         };
-        if let Some(poll) = poll {
+        if let Some(mut poll) = poll {
+            // The new cluster does not know who has voted, and would count them again.
+            if poll.secret && poll.voters > 0 && !poll.closed {
+                poll.closed = true;
+                self.left_out.secret_polls_closed += 1;
+            }
             line.poll_result = Some(self.poll_result(shown, &poll)?);
             body = Body::Poll(Box::new(poll_as_sent(*poll, shown.event.time_ms)));
         }

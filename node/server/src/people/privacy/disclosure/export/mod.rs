@@ -23,6 +23,7 @@ use node_base::clock::unix_ms;
 use node_base::metadata;
 use node_base::operator_error::OperatorRefusal;
 use node_control::disclosures::{DisclosureInfo, ErasedQuery, ExportRequest, NewExport};
+use node_control::register;
 use node_interchange::{FORMAT_VERSION, FolderManifest, MANIFEST_FILE, OWN_SOURCE};
 use serde::Serialize;
 use tokio::sync::{OwnedSemaphorePermit, mpsc};
@@ -184,6 +185,7 @@ async fn write_export(
     })?;
     left_out.missing_files = missing_files;
     archive.add_file(&format!("{FOLDER}/left-out.json"), pretty_json(&left_out)).await?;
+    archive.add_file(&format!("{FOLDER}/left-out-kinds.json"), pretty_json(&register::left_out_of_exports())).await?;
     let manifest = FolderManifest { format: FORMAT_VERSION, source: OWN_SOURCE.to_owned(), origin };
     archive.add_file(&format!("{FOLDER}/{MANIFEST_FILE}"), pretty_json(&manifest)).await?;
     archive.end().await

@@ -4,7 +4,7 @@
 use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
 
-use chat::app::{is_reserved, is_system};
+use chat::app::{SYSTEM, is_reserved, is_system};
 use chat::body::FileKey;
 use chat::group::{GroupSettings, Role};
 use chat::ids::{AppId, ConversationId, GroupId, ShardId, UserId};
@@ -62,6 +62,8 @@ pub(super) struct NotExported {
     pub(super) scheduled_messages_and_reminders: u64,
     pub(super) requests_to_join: u64,
     pub(super) retention_policies_of_conversations: u64,
+    pub(super) saved_messages: u64,
+    pub(super) secret_polls_closed: u64,
 }
 
 /// Reads one app's state, wherever its shards are.
@@ -137,6 +139,19 @@ impl AppReader {
         Ok(all)
     }
 
+    fn later_count(&self, owner: &UserId) -> Result<u64, ExportStop> {
+        let mut count = 0;
+        let mut after = None;
+        loop {
+            let page = self.read(self.home(owner), |view| query::later_items(view, &self.app, owner, after, PAGE))?;
+            count += page.items.len() as u64;
+            after = page.items.last().map(|(id, _)| *id);
+            if !page.more {
+                return Ok(count);
+            }
+        }
+    }
+
     /// A request counts, too: in another cluster the user would stay for good.
     pub(super) fn is_erased(&self, user: &UserId) -> Result<bool, ExportStop> {
         let erasure = self.read(self.home(user), |view| query::erasure(view, &self.app, user))?;
@@ -180,6 +195,8 @@ impl AppWalk {
                 self.left_out.users_being_erased += 1;
             }
         }
+        let app_itself = UserId::new(SYSTEM).expect("it is a valid id");
+        self.left_out.scheduled_messages_and_reminders += self.reader.later_count(&app_itself)?;
         for conversation in self.reader.conversations()? {
             self.conversation(&conversation)?;
         }
@@ -242,9 +259,7 @@ impl AppWalk {
         self.left_out.second_factors += u64::from(factors.is_set());
         let link = self.reader.read(home, |view| query::linked_account(view, app, user))?;
         self.left_out.accounts_linked_to_directories += u64::from(link.is_some());
-        let most = limits::LATER_ITEMS as usize;
-        let later = self.reader.read(home, |view| query::later_items(view, app, user, None, most))?;
-        self.left_out.scheduled_messages_and_reminders += later.items.len() as u64;
+        self.left_out.scheduled_messages_and_reminders += self.reader.later_count(user)?;
         let email = email.unwrap_or_default();
         self.write(UserLine { id: user.to_string(), user: None, name, email, avatar, fields, deactivated })
     }

@@ -1,0 +1,50 @@
+//! The keys that an erasure removes because their types declare it ([`OnErasure`]).
+
+use bytes::Bytes;
+
+use crate::ids::{AppId, ConversationId, UserId};
+use crate::lifecycle::OnErasure;
+use crate::state::key::{ConversationPart, Space, in_declared_space};
+use crate::state::record;
+
+/// One step removes a limited number of records, so replicas must agree on the order. Released nodes have this one.
+/// Further spaces follow by their numbers.
+const RELEASED_ORDER: [Space; 14] = [
+    Space::Device,
+    Space::Push,
+    Space::KeptLogin,
+    Space::LoggedOutDevice,
+    Space::DevicePlace,
+    Space::ProviderSession,
+    Space::AskedLogin,
+    Space::Later,
+    Space::ListEntry,
+    Space::ListOrder,
+    Space::UserChange,
+    Space::UserItem,
+    Space::ConsentLine,
+    Space::RightRequest,
+];
+
+fn keys(rule: OnErasure, app: &AppId, parts: &[&[u8]], last: &str) -> Vec<Bytes> {
+    let types = record::maps().into_iter().flatten().filter(|stored| stored.lifecycle.erasure == rule);
+    // The rule is about a type's first space.
+    let mut spaces: Vec<u8> = types.filter_map(|stored| stored.spaces.first().copied()).collect();
+    let rank = |space: u8| RELEASED_ORDER.iter().position(|known| *known as u8 == space).unwrap_or(usize::MAX);
+    spaces.sort_unstable_by_key(|space| (rank(*space), *space));
+    spaces.into_iter().map(|space| in_declared_space(app.as_str().as_bytes(), space, parts, last.as_bytes())).collect()
+}
+
+/// Keys of single records of a user.
+pub(super) fn user_keys(app: &AppId, user: &UserId) -> Vec<Bytes> {
+    keys(OnErasure::ByUserKey, app, &[], user.as_str())
+}
+
+/// Prefixes of keys for which a user has many records.
+pub(super) fn user_prefixes(app: &AppId, user: &UserId) -> Vec<Bytes> {
+    keys(OnErasure::ByUserPrefix, app, &[user.as_str().as_bytes()], "")
+}
+
+pub(super) fn member_keys(app: &AppId, conversation: &ConversationId, user: &UserId) -> Vec<Bytes> {
+    keys(OnErasure::ByMemberKey, app, &[ConversationPart::new(conversation).get()], user.as_str())
+}
