@@ -29,6 +29,12 @@ impl OperatorRefusal {
     }
 }
 
+impl From<ErrorCode> for OperatorRefusal {
+    fn from(code: ErrorCode) -> Self {
+        Self::new(code, code.name())
+    }
+}
+
 impl From<StorageError> for OperatorRefusal {
     fn from(error: StorageError) -> Self {
         Self::internal(error)

@@ -15,7 +15,6 @@ mod sync;
 mod users;
 mod wire;
 
-use std::net::{IpAddr, Ipv4Addr};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -31,9 +30,7 @@ use node_base::net::outbound::Outbound;
 use node_base::operator_error::OperatorRefusal;
 use node_control::ldap::LdapSettings;
 use security::SecurityLog;
-use security::record::{Administration, AdministrationResult};
 use storage::{Texts, WordSealer};
-use uuid::Uuid;
 use zeroize::Zeroizing;
 
 use crate::messaging::rates::RateLimits;
@@ -109,18 +106,17 @@ impl LdapService {
         Directory::new(cluster.clone(), texts.clone(), app.clone(), ldap.settings.id.clone())
     }
 
-    /// Records a change that the directory has caused.
-    fn record(&self, ldap: &OpenedLdap, verb: &str, subject: String) {
-        self.parts.security.administered(Administration {
-            act: Uuid::now_v7(),
-            by: format!("directory {} of {}", ldap.settings.id, ldap.owner),
-            ip: IpAddr::V4(Ipv4Addr::UNSPECIFIED),
-            port: 0,
-            user_agent: String::new(),
-            verb: verb.to_owned(),
-            subject,
-            result: AdministrationResult::Done,
-        });
+    /// Makes a change that the directory has caused. It is recorded before, and again with its result.
+    async fn record<T, E: From<ErrorCode>>(
+        &self,
+        ldap: &OpenedLdap,
+        verb: &str,
+        subject: String,
+        change: impl Future<Output = Result<T, E>>,
+        code_of: fn(&E) -> ErrorCode,
+    ) -> Result<T, E> {
+        let by = format!("directory {} of {}", ldap.settings.id, ldap.owner);
+        self.parts.security.record_act(by, verb, subject, change, code_of).await
     }
 }
 

@@ -185,18 +185,16 @@ impl LdapService {
         person: &ProvidedStaff,
     ) -> Result<(), OperatorRefusal> {
         let hashes = person.logins.iter().map(|login| login.hash).collect();
-        if self.submit(ProviderCommand::EndStaffLogins { name: name.clone(), hashes }).await? {
-            self.record(ldap, "ldap.end_logins", format!("name={name}"));
-        }
+        let end = Box::pin(self.submit(ProviderCommand::EndStaffLogins { name: name.clone(), hashes }));
+        self.record(ldap, "ldap.end_logins", format!("name={name}"), end, |refusal| refusal.code).await?;
         Ok(())
     }
 
     async fn revoke_staff(&self, ldap: &OpenedLdap, name: &KeyId) -> Result<(), OperatorRefusal> {
         let command = Box::new(StaffCommand::Revoke { name: name.clone() });
         let command = Command::Cluster(ClusterCommand::Staff { command });
-        if !metadata::submit(&self.parts.cluster, command, |code| code.name().to_owned()).await?.duplicate {
-            self.record(ldap, "staff.revoke", format!("name={name}"));
-        }
+        let revoke = Box::pin(metadata::submit(&self.parts.cluster, command, |code| code.name().to_owned()));
+        self.record(ldap, "staff.revoke", format!("name={name}"), revoke, |refusal| refusal.code).await?;
         Ok(())
     }
 }

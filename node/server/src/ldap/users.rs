@@ -132,12 +132,10 @@ impl LdapService {
         user: &UserId,
         is_enabled: bool,
     ) -> Result<bool, DirectoryError> {
-        let has_changed = accounts.set_enabled(user, is_enabled).await?;
-        if let Some(app) = ldap.owner.app().filter(|_| has_changed) {
-            let verb = if is_enabled { "user.activate" } else { "user.deactivate" };
-            self.record(ldap, verb, format!("app={app} user={user}"));
-        }
-        Ok(has_changed)
+        let app = ldap.owner.app().ok_or(DirectoryError::Unknown)?;
+        let verb = if is_enabled { "user.activate" } else { "user.deactivate" };
+        let change = Box::pin(accounts.set_enabled(user, is_enabled));
+        self.record(ldap, verb, format!("app={app} user={user}"), change, DirectoryError::code).await
     }
 }
 

@@ -134,7 +134,10 @@ impl ProviderService {
             let ended = person.logins.iter().filter(|login| logout.ends(&person.subject, login));
             let hashes: Vec<[u8; 32]> = ended.map(|login| login.hash).collect();
             if !hashes.is_empty() {
-                self.propose(ProviderCommand::EndStaffLogins { name, hashes }).await?;
+                let by = format!("provider {} of {}", provider.id, provider.owner);
+                let subject = format!("name={name}");
+                let end = Box::pin(self.propose(ProviderCommand::EndStaffLogins { name, hashes }));
+                self.security.record_act(by, "provider.end_logins", subject, end, |refusal| refusal.code).await?;
             }
         }
         Ok(())

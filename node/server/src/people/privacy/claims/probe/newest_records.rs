@@ -26,9 +26,6 @@ const RECORDED_ONCE: [&str; 13] = [
     "security.read_blocks",
 ];
 
-/// The beginnings of the names of authors that are no administrators. The node follows them, and records what it did.
-const SOURCES: [&str; 2] = ["directory ", "provider "];
-
 /// The oldest first.
 pub(in crate::people::privacy::claims) struct NewestRecords(pub(super) Vec<SecurityEvent>);
 
@@ -41,9 +38,7 @@ struct RecordedFields {
 }
 
 fn is_result_of_change(record: &Administration) -> bool {
-    record.result != AdministrationResult::Asked
-        && !RECORDED_ONCE.iter().any(|end| record.verb.ends_with(end))
-        && !SOURCES.iter().any(|source| record.by.starts_with(source))
+    record.result != AdministrationResult::Asked && !RECORDED_ONCE.iter().any(|end| record.verb.ends_with(end))
 }
 
 impl NewestRecords {
@@ -144,7 +139,7 @@ mod tests {
         if let SecurityEvent::Administration(record) = &mut leaver {
             record.by = "directory bell of app main".to_owned();
         }
-        assert_eq!(holds(leaver), None);
+        assert_eq!(holds(leaver), Some(false), "a directory's changes are recorded in advance, too");
     }
 
     #[test]
