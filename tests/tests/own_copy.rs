@@ -13,7 +13,7 @@ use tests::attachments::{brought, client, send};
 use tests::cli::Operator;
 use tests::http::HttpBackend;
 use tests::raw::Raw;
-use tests::{TestStage, user};
+use tests::{TestStage, until, user};
 use uuid::Uuid;
 
 type Files = BTreeMap<String, Vec<u8>>;
@@ -110,7 +110,7 @@ async fn a_user_opens_the_copy_of_her_data_and_finds_who_looked_at_it() -> Resul
     }
     ensure!(text(&files, "files/beach.jpg")? == "Holidays <2026>" && text(&files, "files/Flüge_ 1.pdf")? == "a ticket");
     ensure!(files.keys().filter(|path| path.starts_with("files/")).count() == 3, "{:?}", files.keys());
-    ensure!(index.contains("Who looked at the data</span><span>0 records"), "no read yet: {index}");
+    ensure!(index.contains("Who looked at the data</span><span>1 record"), "the correction: {index}");
 
     // An officer reads her logins, and the next copy says so. What staff wrote about it is only for staff.
     sam.does(&["audit", "read", "--reason", "ticket 77"]).await?;
@@ -145,5 +145,38 @@ async fn a_user_who_writes_a_letter_gets_the_same_copy_from_the_office() -> Resu
     ensure!(text(&files, "conversations/0001.html")?.contains("see you"));
     let ledger = ben.does(&["disclosure", "list"]).await?;
     ensure!(ledger.contains("person") && ledger.contains("L-7"), "{ledger}");
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn what_a_backend_reads_is_listed_at_once_and_survives_a_stop() -> Result<()> {
+    async fn is_listed(stage: &TestStage, name: &str) -> Result<bool> {
+        let found: Value = stage.cluster.admin(1)?.get(&format!("/v1/privacy/readers/main/{name}")).await?;
+        Ok(found["reads"].as_array().context("reads")?.iter().any(|read| read["verb"] == "api.use"))
+    }
+    let mut stage = TestStage::start(1, 2).await?;
+    let backend = HttpBackend::of(&stage, 1).await?;
+    let users = json!({ "users": [{ "user": "alice" }, { "user": "bob" }, { "user": "carl" }] });
+    backend.done("POST", "/v1/users/import", Some(users)).await?;
+    let note = async |name: &str, body: Value| {
+        let message = json!({ "from": name, "to": { "user": name }, "client_msg_id": Uuid::now_v7(), "body": body });
+        backend.done("POST", "/v1/messages", Some(message)).await
+    };
+
+    // An event names its author.
+    let start = backend.get("/v1/events").await?;
+    note("alice", json!({ "kind": "text", "text": "hi" })).await?;
+    backend.get(&format!("/v1/events?wait=30&after={}", start["cursor"].as_str().context("a cursor")?)).await?;
+    until("the read is listed", async || is_listed(&stage, "alice").await).await?;
+
+    // A poll has no id of its author, and the node stops at once.
+    note("carl", json!({ "kind": "text", "text": "never read" })).await?;
+    let sent = note("bob", json!({ "kind": "poll", "question": "Tea?", "options": ["yes", "no"] })).await?;
+    backend.get(&format!("/v1/conversations/p:bob:bob/messages/{}/poll", sent["seq"])).await?;
+    stage.cluster.stop(1, Duration::from_secs(30)).await?;
+    stage.cluster.start(1)?;
+    stage.cluster.wait_ready(1, Duration::from_secs(60)).await?;
+    ensure!(is_listed(&stage, "bob").await?, "the stop has lost a read");
+    ensure!(!is_listed(&stage, "carl").await?, "sending is no read");
     Ok(())
 }

@@ -1,5 +1,7 @@
 //! Identifiers. Constructors validate them, so that every value is valid.
 
+use std::any::Any;
+use std::cell::RefCell;
 use std::fmt;
 use std::str::FromStr;
 
@@ -52,6 +54,45 @@ fn slug_character(c: char) -> bool {
     c.is_ascii_lowercase() || c.is_ascii_digit() || c == '-' || c == '_'
 }
 
+/// An id that was written as JSON.
+#[doc(hidden)]
+#[derive(Debug)]
+pub enum WrittenId {
+    App(AppId),
+    User(UserId),
+}
+
+thread_local! {
+    /// `None` outside of [`collect_written_ids`].
+    static WRITTEN: RefCell<Option<Vec<WrittenId>>> = const { RefCell::new(None) };
+}
+
+/// Runs `work`, and adds the apps and users that it writes as JSON to `ids`, in their order. A node learns in this way
+/// whose data a response shows, whatever its type is. Stored formats are not affected.
+#[doc(hidden)]
+pub fn collect_written_ids<T>(ids: &mut Vec<WrittenId>, work: impl FnOnce() -> T) -> T {
+    let outer = WRITTEN.replace(Some(std::mem::take(ids)));
+    let result = work();
+    *ids = WRITTEN.replace(outer).unwrap_or_default();
+    result
+}
+
+#[inline]
+fn note_written(id: &dyn Any) {
+    // A thread that is ending collects nothing.
+    let _ = WRITTEN.try_with(|written| {
+        let mut written = written.borrow_mut();
+        let Some(ids) = written.as_mut() else { return };
+        if let Some(user) = id.downcast_ref::<UserId>() {
+            ids.push(WrittenId::User(user.clone()));
+        } else if let Some(app) = id.downcast_ref::<AppId>() {
+            ids.push(WrittenId::App(app.clone()));
+        } else if let Some(ConversationId::Private(one, other)) = id.downcast_ref::<ConversationId>() {
+            ids.extend([WrittenId::User(one.clone()), WrittenId::User(other.clone())]);
+        }
+    });
+}
+
 /// Short ids are stored inline and longer ones are shared, because ids are cloned often.
 macro_rules! text_id {
     ($(#[$doc:meta])* $name:ident, $what:literal, $max:expr, $allowed:expr) => {
@@ -102,6 +143,9 @@ macro_rules! text_serde {
     ($name:ident, $text:ident => $as_str:expr) => {
         impl Serialize for $name {
             fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+                if serializer.is_human_readable() {
+                    note_written(self);
+                }
                 let $text = self;
                 serializer.serialize_str($as_str)
             }

@@ -623,6 +623,12 @@ pub const AUDIT_SIGHTS: usize = 64;
 pub const AUDIT_EXPIRE_MS: u64 = 3_600_000;
 /// Requests of a session are counted for this time before the count is recorded, in milliseconds.
 pub const USAGE_WINDOW_MS: u64 = 300_000;
+/// Users that one audit record of a read names. A larger read gets further records.
+pub const READ_PEOPLE_PER_RECORD: usize = 512;
+/// Users whose data backends have read on a node, and who wait for the audit record. Further reads get `overloaded`.
+pub const READ_PEOPLE_WAITING: usize = 65_536;
+/// Users of whom a node remembers that a backend's read is recorded. Above that, their next reads are recorded again.
+pub const READ_PEOPLE_REMEMBERED: usize = 131_072;
 /// Fields of a client's device description. Further ones are dropped.
 pub const DEVICE_FEATURES: usize = 64;
 /// Syslog export: records in one batch, the time limit for sending it, how long the connection must stay open

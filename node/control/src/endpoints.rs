@@ -67,7 +67,7 @@ impl Access {
 /// because they may hold passwords and secrets.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Audit {
-    /// The request changes nothing, and shows no personal data.
+    /// The request changes nothing. If its response shows users, that is recorded as `response.read`, as for a change.
     None,
     /// It is recorded before it is done, and again with its result.
     Change(&'static str, &'static str),

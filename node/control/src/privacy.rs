@@ -137,6 +137,8 @@ pub fn read_phrase(verb: &str) -> &str {
         "disclosure.copy" | "export.copy" => "a copy was made",
         "security.read_blocks" => "restrictions were read",
         "api.use" => "a backend read the account",
+        "webhook.texts" | "filter.texts" => "messages were sent to a backend",
+        "response.read" => "the data was shown to staff",
         other => other,
     }
 }

@@ -3,7 +3,7 @@
 use std::net::Ipv4Addr;
 
 use chat::errors::ErrorCode;
-use chat::ids::{AppId, UserId};
+use chat::ids::{AppId, KeyId, UserId};
 use parking_lot::{Condvar, Mutex};
 use storage::ClusterKey;
 use storage::audit::{self, CheckpointProposal, PublicKey, SignedCheckpoint, SignedNote};
@@ -13,6 +13,7 @@ use super::journal::Cosignature;
 use super::message::MissedGap;
 use super::record::{LoginResult, Visit};
 use super::*;
+use crate::backend_reads::{BackendReader, BackendReaderKind};
 use crate::identity::{AuthError, Identity, Refusal};
 
 #[derive(Default)]
@@ -267,6 +268,30 @@ async fn a_full_mailbox_refuses_logins_and_counts_session_ends() {
     assert_eq!(log.observe().await.unwrap().missed, missed);
     // The mailbox accepts logins again.
     login(&log).await.unwrap();
+}
+
+#[actix::test]
+async fn a_stop_writes_all_that_was_gathered() {
+    let (log, disk) = log(4);
+    disk.hold();
+    log.logout(&visitor(), &alice(), "session");
+    let waiting = disk.clone();
+    tokio::task::spawn_blocking(move || waiting.wait_until_stuck()).await.unwrap();
+
+    log.begin_stop();
+    for _ in 0..20 {
+        log.session_ended(&visitor(), &alice(), "session", EndReason::ClientClosed, 5, Counters::default());
+    }
+    let reader = BackendReader { kind: BackendReaderKind::Webhook, app: alice().app, id: KeyId::new("bot").unwrap() };
+    log.backend_reads().count_text(reader, &alice().user).await;
+    disk.release();
+    log.close().await.unwrap();
+
+    let events = disk.durable();
+    assert_eq!(events.iter().filter(|event| matches!(event, SecurityEvent::SessionEnded { .. })).count(), 20);
+    assert!(
+        events.iter().any(|event| matches!(event, SecurityEvent::Administration(read) if read.subject == "texts=1"))
+    );
 }
 
 #[actix::test]

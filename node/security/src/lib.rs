@@ -9,11 +9,12 @@
 //! - [`record`]: audit records in clear. `envelope`: their stored form. `graded`: the sensitivity of stored fields.
 //! - `witness`, `cosign`, `checkpoint_history`: nodes cosign each other's checkpoints and detect forked logs.
 //! - `core`: decides when to sync. `journal`: writes the logs.
-//! - `usage`: counts requests. `texts`: selects notable messages.
+//! - `usage`: counts requests. [`backend_reads`]: gathers what backends read. `texts`: selects notable messages.
 
 pub mod action;
 pub mod addresses;
 pub mod agent;
+pub mod backend_reads;
 mod bounded;
 mod checkpoint_history;
 pub mod consented;
@@ -44,6 +45,7 @@ pub mod usage;
 pub mod watch;
 pub mod witness;
 
+use std::net::IpAddr;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
@@ -58,6 +60,7 @@ use storage::audit::{BlindIndex, LogName};
 use tokio::sync::oneshot;
 use uuid::Uuid;
 
+use crate::backend_reads::BackendRecord;
 use crate::checkpoint_history::CheckpointHistory;
 use cluster::process_clock::{sure_ms, unix_ms};
 use consented::ConsentSource;
@@ -203,9 +206,9 @@ impl SecurityActor {
         }
     }
 
-    /// Records the refused logins that were only counted, of the minutes before `until_ms`.
-    fn append_refusals(&mut self, now_ms: u64, until_ms: u64) {
-        for (ip, count) in self.refusals.take_counts(until_ms) {
+    /// Records the refused logins that were only counted.
+    fn append_refusals(&mut self, now_ms: u64, counts: Vec<(Option<IpAddr>, u64)>) {
+        for (ip, count) in counts {
             let facts = SignalFacts { ip, ..SignalFacts::default() };
             let reason = format!("{count} more refused logins within a minute");
             let result = LoginResult::Refused { code: ErrorCode::BadCredentials.number(), reason };
@@ -214,6 +217,13 @@ impl SecurityActor {
                 SecurityEvent::Login { visit: visit_of(&facts), method: Method::None, result, tag: None },
                 Vec::new(),
             );
+        }
+    }
+
+    fn append_reads(&mut self, records: Vec<BackendRecord>) {
+        for (read, people) in records {
+            let about = self.shared.indexes(&people);
+            self.append(unix_ms(), SecurityEvent::Administration(read), about);
         }
     }
 
@@ -234,12 +244,16 @@ impl SecurityActor {
 
     /// Runs every second. Signs new records, and once a minute signs even if there are none.
     fn checkpoint(&mut self) {
+        // They are taken after a failure too, so that they do not pile up.
+        let reads = self.shared.backend_reads.take_due(self.started.elapsed().as_millis() as u64);
+        self.append_reads(reads);
         if self.core.has_failed() || self.closed || off::is_off() {
             return;
         }
         self.append_gap();
         let now_ms = unix_ms();
-        self.append_refusals(now_ms, now_ms);
+        let refusals = self.refusals.take_counts(now_ms);
+        self.append_refusals(now_ms, refusals);
         let due = self.last_expiry.is_none_or(|last| last.elapsed() >= Duration::from_millis(limits::AUDIT_EXPIRE_MS));
         let expired = match sure_ms().filter(|_| due) {
             Some(sure_ms) => {
@@ -345,7 +359,7 @@ impl Handler<RecordEvent> for SecurityActor {
 
     fn handle(&mut self, message: RecordEvent, context: &mut Self::Context) {
         self.append_gap();
-        self.append(message.time_ms, message.event, message.about);
+        self.append(message.time_ms, message.event, Vec::new());
         self.schedule_sync(context);
     }
 }
@@ -377,7 +391,10 @@ impl Handler<Close> for SecurityActor {
             return Err(NotRecorded::Failed);
         }
         self.append_gap();
-        self.append_refusals(unix_ms(), u64::MAX);
+        let refusals = self.refusals.take_all();
+        self.append_refusals(unix_ms(), refusals);
+        let reads = self.shared.backend_reads.close();
+        self.append_reads(reads);
         let closed = self.journal.close(unix_ms());
         self.closed = true;
         match closed {

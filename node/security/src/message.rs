@@ -4,7 +4,7 @@
 //! |---|---|---|---|
 //! | [`RecordDurably`] | session | once the record is durable | [`NotRecorded`]: the login is refused |
 //! | [`RecordDurably`] | admin listener | once the record is durable | [`NotRecorded`]: nothing is changed |
-//! | [`RecordEvent`] | session, the node | none | counted; a signed gap record follows |
+//! | [`RecordEvent`] | session, the node | none | counted; a signed gap record follows. Queued if the node stops |
 //! | [`Flush`] | tests | once all is durable | the caller waits |
 //! | [`Close`] | the node, before it stops | once all is durable and signed | the caller waits |
 //! | [`RecordGap`] | [`SecurityLog`] | none | dropped: the next message has the same effect |
@@ -41,6 +41,7 @@ use super::usage::{OperationRecord, UsageWindow};
 use super::watch::signals::visit_of;
 use super::witness::AuditMessage;
 use super::{SecurityActor, agent};
+use crate::backend_reads::BackendReads;
 use crate::consented::{ConsentSource, Consented};
 use crate::identity::{AuthError, Identity};
 
@@ -121,8 +122,6 @@ pub struct Close;
 pub struct RecordEvent {
     pub(super) time_ms: u64,
     pub(super) event: SecurityEvent,
-    /// Blind indexes of users whose data was read.
-    pub(super) about: Vec<Index>,
 }
 
 /// A message about audit logs from another node.
@@ -199,6 +198,8 @@ pub(super) struct SecurityShared {
     /// Records of each log under its newest checkpoint.
     pub(super) signed: Arc<watch::Sender<LogSizes>>,
     pub(super) index: BlindIndex,
+    pub(super) backend_reads: BackendReads,
+    is_stopping: Arc<AtomicBool>,
 }
 
 impl SecurityShared {
@@ -212,7 +213,15 @@ impl SecurityShared {
             pending_consents: Arc::default(),
             signed: Arc::new(watch::Sender::new(LogSizes::default())),
             index,
+            backend_reads: BackendReads::default(),
+            is_stopping: Arc::default(),
         }
+    }
+
+    pub(super) fn indexes(&self, people: &[(AppId, UserId)]) -> Vec<Index> {
+        let of = Indexed::User;
+        let value = |app: &AppId, user: &UserId| self.index.of(app.as_str(), of.as_str(), user.as_str());
+        people.iter().map(|(app, user)| Index { of, value: value(app, user) }).collect()
     }
 }
 
@@ -384,18 +393,12 @@ impl SecurityLog {
         administration: Administration,
         people: &[(AppId, UserId)],
     ) -> Result<(), NotRecorded> {
-        self.record_durably(SecurityEvent::Administration(administration), self.indexes(people)).await
+        self.record_durably(SecurityEvent::Administration(administration), self.shared.indexes(people)).await
     }
 
-    /// The same without waiting, for reads that were counted for a while.
-    pub fn data_was_read(&self, administration: Administration, people: &[(AppId, UserId)]) {
-        self.record_about(SecurityEvent::Administration(administration), self.indexes(people));
-    }
-
-    fn indexes(&self, people: &[(AppId, UserId)]) -> Vec<Index> {
-        let of = Indexed::User;
-        let value = |app: &AppId, user: &UserId| self.shared.index.of(app.as_str(), of.as_str(), user.as_str());
-        people.iter().map(|(app, user)| Index { of, value: value(app, user) }).collect()
+    /// Counts what backends read. The actor writes the records.
+    pub fn backend_reads(&self) -> &BackendReads {
+        &self.shared.backend_reads
     }
 
     /// Records a node's new state in the cluster.
@@ -422,6 +425,12 @@ impl SecurityLog {
         let (durable, answer) = oneshot::channel();
         self.actor.send(Flush { durable }).await.map_err(|_| NotRecorded::Failed)?;
         answer.await.unwrap_or(Err(NotRecorded::Failed))
+    }
+
+    /// Lets events exceed the mailbox from now on. All sessions end at once when the node stops, and their number limits
+    /// these events.
+    pub fn begin_stop(&self) {
+        self.shared.is_stopping.store(true, Ordering::Relaxed);
     }
 
     /// Ends the logs before a planned stop: all records are on disk and signed, and the last one marks the end.
@@ -511,17 +520,17 @@ impl SecurityLog {
     }
 
     fn record(&self, event: SecurityEvent) {
-        self.record_about(event, Vec::new());
-    }
-
-    fn record_about(&self, event: SecurityEvent, about: Vec<Index>) {
         if is_off() {
             return;
         }
         let time_ms = unix_ms();
         let log = log_of(&event);
-        if self.actor.try_send(RecordEvent { time_ms, event, about }).is_ok() {
-            return;
+        match self.actor.try_send(RecordEvent { time_ms, event }) {
+            Ok(()) => return,
+            Err(SendError::Full(message)) if self.shared.is_stopping.load(Ordering::Relaxed) => {
+                return self.actor.do_send(message);
+            }
+            Err(_) => {}
         }
         self.count_missed(log, time_ms);
         // Notify the actor, in case the mailbox was emptied meanwhile. If it is still full, its next message does the

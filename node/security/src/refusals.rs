@@ -54,6 +54,11 @@ impl RefusalCounts {
         if self.minute.replace(minute).is_none_or(|before| before == minute) {
             return Vec::new();
         }
+        self.take_all()
+    }
+
+    /// The same without waiting for the end of the minute.
+    pub(super) fn take_all(&mut self) -> Vec<(Option<IpAddr>, u64)> {
         let all = std::mem::take(&mut self.addresses).into_iter();
         let mut counted: Vec<_> =
             all.filter(|(_, counts)| counts.counted > 0).map(|(ip, counts)| (Some(ip), counts.counted)).collect();

@@ -278,7 +278,7 @@ fn document() -> String {
         vec![format!("`{name}`"), group, operations.into_iter().collect::<Vec<_>>().join(", ")]
     };
     table(&mut text, &["request", "counted as", "own record"], frames().into_iter().map(frame));
-    text.push_str("## Server API\n\nWith an API key that has the scope. Each key gets one record every five minutes, with its requests and the rows that it read. Changes of accounts are recorded before they are made.\n\n");
+    text.push_str("## Server API\n\nWith an API key that has the scope. The records of a key count its requests and the rows that it read. Its first use, and each user whom it is shown, are recorded within about a second, and again after five minutes. Changes of accounts are recorded before they are made.\n\n");
     let endpoints = server_api::described_endpoints();
     let mut scopes: Vec<_> = endpoints.named().map(|(request, endpoint)| (request, endpoint.scope)).collect();
     scopes.sort_by(|(a, _), (b, _)| {

@@ -78,7 +78,6 @@ pub(crate) fn serve_clients(
     let per_second = config.rates.connections_per_ip.div_ceil(NEW_CONNECTION_SHARE);
     let accepting_proxies = (proxies.clone(), config.client.proxy_protocol);
     let address_limits = AddressLimits::paced(limits::GUESTS_PER_ADDRESS, per_second);
-    actix_web::rt::spawn(server_api::record_key_usage(Arc::downgrade(&api)));
     // Called once on each worker thread.
     let endpoint = move || WebSocketEndpoint {
         services: services.clone(),

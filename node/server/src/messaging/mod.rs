@@ -20,5 +20,4 @@ pub mod presence;
 pub mod rates;
 pub mod router;
 pub(crate) mod search;
-pub(crate) mod sent_texts;
 pub(crate) mod shard_level;

@@ -171,6 +171,7 @@ const FORBIDDEN: &[(&str, &str)] = &[
 /// `(file, call, why)`: where a forbidden call is right.
 const EXCEPTIONS: &[(&str, &str, &str)] = &[
     ("bench/floor/src/actors.rs", ".do_send(", "the client's window bounds all mailboxes"),
+    ("node/security/src/message.rs", ".do_send(", "only while the node stops: its sessions bound their last records"),
     ("bench/src/replay/drive.rs", "unbounded_channel(", "a window of permits bounds all its queues together"),
     (
         "bench/src/usage.rs",

@@ -109,12 +109,13 @@ impl AppEvent {
         self.from_backend || by_system
     }
 
-    /// True if the event contains the text of a message.
-    pub(crate) fn has_text(&self) -> bool {
-        matches!(
-            self.content(),
-            EventContent::Message { body: Some(_), .. } | EventContent::Edited { body: Some(_), .. }
-        )
+    /// The author, if the event contains the text of a message.
+    pub(crate) fn author_of_text(&self) -> Option<&UserId> {
+        match self.content() {
+            EventContent::Message { from: author, body: Some(_), .. }
+            | EventContent::Edited { by: author, body: Some(_), .. } => Some(author),
+            _ => None,
+        }
     }
 }
 

@@ -25,6 +25,7 @@ use node_base::clock::sure_ms;
 use node_base::config::host_in_url;
 use node_base::net::outbound::Outbound;
 use security::SecurityLog;
+use security::backend_reads::{BackendReader, BackendReaderKind};
 use storage::{StorageError, WordSealer};
 use tokio::task::JoinHandle;
 use tokio::time::{MissedTickBehavior, interval};
@@ -32,7 +33,6 @@ use tokio::time::{MissedTickBehavior, interval};
 use crate::backends::app_events::{AppEvent, AppEvents, EventNotifier};
 use crate::backends::consumers::{Consumer, FollowEnd, backend_consumer};
 use crate::messaging::filters::waiting::ReviewSweep;
-use crate::messaging::sent_texts::SentTexts;
 use crate::people::notify::Notifier;
 use receiver::WebhookReceiver;
 
@@ -63,14 +63,12 @@ struct WebhookInner {
     security: SecurityLog,
     teller: Notifier,
     sealer: WordSealer,
-    sent_texts: SentTexts,
 }
 
 impl WebhookService {
     pub(crate) fn new(parts: WebhookParts) -> Self {
         let WebhookParts { cluster, events, event_notifier, outbound, security, teller, sealer } = parts;
-        let sent_texts = SentTexts::new("webhook");
-        Self(Arc::new(WebhookInner { cluster, events, event_notifier, outbound, security, teller, sealer, sent_texts }))
+        Self(Arc::new(WebhookInner { cluster, events, event_notifier, outbound, security, teller, sealer }))
     }
 
     /// Runs as long as the node, on its own thread, because it reads this node's replicas from disk.
@@ -92,7 +90,6 @@ impl WebhookService {
                 }
                 Err(error) => tracing::debug!(%error, "cannot read the webhooks, will retry"),
             }
-            self.0.sent_texts.record(&self.0.security);
             if check.is_multiple_of(CHECKS_PER_CLEANUP)
                 && let Err(error) = self.clean_up(&mut reviews).await
             {
@@ -101,9 +98,11 @@ impl WebhookService {
         }
     }
 
-    fn count_text(&self, app: &AppId, id: &KeyId, event: &AppEvent) {
-        if event.has_text() {
-            self.0.sent_texts.count(app, id);
+    /// Called before the event is sent.
+    async fn count_text(&self, app: &AppId, id: &KeyId, event: &AppEvent) {
+        if let Some(author) = event.author_of_text() {
+            let reader = BackendReader { kind: BackendReaderKind::Webhook, app: app.clone(), id: id.clone() };
+            self.0.security.backend_reads().count_text(reader, author).await;
         }
     }
 

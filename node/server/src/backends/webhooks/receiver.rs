@@ -82,10 +82,10 @@ impl EventSink for WebhookReceiver {
                 }
             };
             for event in events.iter().filter(|event| self.selection.includes(event)) {
+                self.service.count_text(&self.app, &self.id, event).await;
                 if let Err(failure) = self.send(event).await {
                     return JobResult { next: event.seq(), failure: Some(failure) };
                 }
-                self.service.count_text(&self.app, &self.id, event);
             }
             next = rest;
         }

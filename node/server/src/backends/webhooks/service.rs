@@ -222,7 +222,7 @@ impl WebhookService {
                     let message = format!("the app's backend sent this message, and webhook {id} leaves those out");
                     return Err(OperatorRefusal::new(ErrorCode::EventNotFound, message));
                 }
-                self.count_text(app, id, &event);
+                self.count_text(app, id, &event).await;
                 self.call(app, &webhook, &event.id, &event).await
             }
         }

@@ -29,8 +29,9 @@ use node_auth::{AccountStatus, Tenant, UnknownKeys, account_status};
 use node_base::apps::secret::ApiSecret;
 use node_base::clock::unix_ms;
 use node_base::fair_limit::{FairLimit, FairSlot};
-use node_base::net::http::{bearer, replayed, user_in_path};
+use node_base::net::http::{bearer, replayed};
 use parking_lot::Mutex;
+use security::backend_reads::BackendUse;
 use security::detect::{Kind, Signal, SignalFacts};
 use security::record::{Administration, AdministrationResult, bounded};
 use security::watch::signals;
@@ -44,7 +45,6 @@ use super::events;
 use super::for_staff::StaffName;
 use super::problem::ApiProblem;
 use super::users::missing_user;
-use super::uses::{self, KeyUsages};
 use super::wrong_keys::WrongKeys;
 use crate::clients::services::Services;
 use crate::clients::waits;
@@ -65,7 +65,6 @@ pub(crate) struct Api {
     body_slots: FairLimit<AppId>,
     /// Requests that wait for events.
     waiting_slots: FairLimit<AppId>,
-    pub(super) key_usages: KeyUsages,
     /// Links for forgotten passwords that are being made and mailed.
     pub(super) reset_link_slots: Arc<Semaphore>,
     unknown_keys: UnknownKeys,
@@ -114,14 +113,12 @@ impl Api {
         let limiter = RateLimiter::keyed(Quota::per_second(per_second).allow_burst(burst));
         let request_slots = FairLimit::in_quarters(limits::API_AT_ONCE);
         let body_slots = FairLimit::in_quarters(limits::API_BODIES_AT_ONCE);
-        let key_usages = KeyUsages::default();
         Self {
             services,
             limiter,
             request_slots,
             body_slots,
             waiting_slots: FairLimit::new(limits::API_WAITING, limits::API_WAITING_PER_APP),
-            key_usages,
             reset_link_slots: Arc::new(Semaphore::new(limits::RESET_LINKS_AT_ONCE)),
             unknown_keys: UnknownKeys::default(),
             wrong_keys: WrongKeys::default(),
@@ -138,10 +135,12 @@ impl Api {
     pub(super) async fn authenticate(self: &Arc<Self>, request: &HttpRequest) -> Result<ApiCall, ApiProblem> {
         // The box keeps the futures of all requests small.
         let valid = Box::pin(self.check_key(request)).await?;
-        self.check_rate(&valid.id)?;
-        self.check_not_frozen(&valid)?;
+        let admitted = self.check_rate(&valid.id).and_then(|()| self.check_not_frozen(&valid));
         let ValidKey { id, key, app, app_record, reads_all } = valid;
-        Ok(ApiCall { reads_all, ..self.new_call(request, app, app_record, id, key.scopes) })
+        let call = ApiCall { reads_all, ..self.new_call(request, app, app_record, id, key.scopes) };
+        call.count_use(BackendUse::Request);
+        admitted.inspect_err(|_| call.count_use(BackendUse::Refusal))?;
+        Ok(call)
     }
 
     /// Does for a request that is not in the description of the API what [`admit`] does for the others. The caller keeps
@@ -279,9 +278,10 @@ pub(super) async fn admit(
             .authenticate(request.request())
             .await
             .inspect_err(|problem| api.report_bad_key(request.request(), problem))?;
-        let unknown = match described_endpoints().of(request.request())? {
+        let endpoint = described_endpoints().of(request.request())?;
+        let unknown = match endpoint {
             Some(endpoint) => {
-                endpoint.check_scope(&call.scopes)?;
+                endpoint.check_scope(&call.scopes).inspect_err(|_| call.count_use(BackendUse::Refusal))?;
                 endpoint.unknown_parameters(request.request())?
             }
             None => None,
@@ -297,13 +297,13 @@ pub(super) async fn admit(
         let request_slot = Arc::new(Mutex::new(request_slot));
         call.slot = Arc::downgrade(&request_slot);
         request.extensions_mut().insert(call.clone());
-        let response = next.call(request).await;
-        if let Some(response) = response.as_ref().ok().filter(|response| is_read && response.status().is_success())
-            && let Some(user) = user_in_path(response.request())
-        {
-            call.show_people([&user]);
+        let response = match endpoint.is_some_and(|endpoint| endpoint.only_confirms) {
+            true => next.call(request).await,
+            false => Box::pin(call.show(async { next.call(request).await })).await,
+        };
+        if !response.as_ref().is_ok_and(|answer| answer.status().is_success()) {
+            call.count_use(BackendUse::Refusal);
         }
-        call.count_use(response.as_ref().is_ok_and(|answer| answer.status().is_success()));
         let mut response = response?.map_into_boxed_body();
         if let Some(unknown) = unknown {
             tracing::info!(event = "api_unknown_parameter", app = %call.app.as_str(), key = %call.key, unknown, "ignored a query parameter");
@@ -382,9 +382,24 @@ impl ApiCall {
         &self.api.services
     }
 
-    /// Counts the answered request for the audit record of its key.
-    pub(super) fn count_use(&self, succeeded: bool) {
-        self.api.key_usages.count(self, succeeded, self.rows.load(Ordering::Relaxed));
+    /// Counts the rows and the users of a response for the audit record of its key.
+    pub(super) fn count_shown(&self) {
+        let people = self.people.take().into_iter().map(|(_, user)| user).collect();
+        self.count_use(BackendUse::Shown { rows: self.rows.load(Ordering::Relaxed), people });
+    }
+
+    /// Runs a handler, and counts whose data its response shows.
+    async fn show<B>(
+        &self,
+        handler: impl Future<Output = Result<ServiceResponse<B>, Error>>,
+    ) -> Result<ServiceResponse<B>, Error> {
+        self.check_recordable()?;
+        let response = self.people.watch(Some(AppId::clone(&self.app)), handler).await?;
+        if response.status().is_success() {
+            self.show_people_of_path(response.request()).await?;
+            self.count_shown();
+        }
+        Ok(response)
     }
 
     /// Exchanges the request's slot for one of the requests that wait, so that waiting keeps no other request out.
@@ -403,14 +418,9 @@ impl ApiCall {
         self.api.check_not_frozen(&valid)
     }
 
-    /// Names users whose data the response shows, for the audit log: each of them can ask who looked at it.
+    /// Names users whose data the response shows without their ids. The ids in a response are recorded anyway.
     pub(super) fn show_people<'a>(&self, users: impl IntoIterator<Item = &'a UserId>) {
         users.into_iter().for_each(|user| self.people.add(&self.app, user));
-    }
-
-    /// Returns the users who were named, and forgets them.
-    pub(super) fn take_people(&self) -> Vec<(AppId, UserId)> {
-        self.people.take()
     }
 
     /// Counts rows of personal data in the response, for the audit log.
@@ -564,7 +574,7 @@ impl ApiCall {
     pub(super) async fn write_audit_record(&self, verb: &str, subject: &str) -> Result<(), ApiProblem> {
         let administration = Administration {
             act: Uuid::now_v7(),
-            by: self.staff.as_deref().map_or_else(|| uses::actor_name(&self.key, &self.app), str::to_owned),
+            by: self.staff.as_deref().map_or_else(|| self.reader().name(), str::to_owned),
             ip: self.from.0,
             port: self.from.1,
             user_agent: self.user_agent.clone(),

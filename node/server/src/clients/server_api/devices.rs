@@ -103,7 +103,6 @@ pub(crate) struct Device {
 pub(super) async fn user_devices(call: ApiCall, user: web::Path<UserId>) -> Result<web::Json<Devices>, ApiProblem> {
     let user = existing_user(&call, user.into_inner()).await;
     call.account(&user).await?;
-    call.show_people([&user]);
     let services = call.services();
     let online = services.connected_devices.devices_of(&call.app, std::slice::from_ref(&user)).await;
     let online: HashSet<DeviceId> = online.into_values().flatten().collect();

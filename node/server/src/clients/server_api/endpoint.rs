@@ -16,6 +16,8 @@ pub(crate) struct Endpoint {
     pub(crate) scope: Option<Scope>,
     /// The names of its query parameters.
     parameters: Vec<String>,
+    /// The response only confirms a change. Every other one is recorded as a read.
+    pub(super) only_confirms: bool,
 }
 
 /// All endpoints by path and method.
@@ -92,7 +94,9 @@ impl Endpoint {
         let parameters = operation["parameters"].as_array().into_iter().flatten();
         let in_query = parameters.filter(|parameter| parameter["in"] == "query");
         let parameters = in_query.filter_map(|parameter| parameter["name"].as_str().map(str::to_owned)).collect();
-        Self { scope, parameters }
+        let response = operation["responses"]["200"]["content"]["application/json"]["schema"]["$ref"].as_str();
+        let only_confirms = matches!(response, Some("#/components/schemas/Done" | "#/components/schemas/Sent"));
+        Self { scope, parameters, only_confirms }
     }
 
     pub(super) fn check_scope(&self, scopes: &[Scope]) -> Result<(), ApiProblem> {

@@ -39,7 +39,6 @@ pub(crate) struct UserPasskey {
 pub(super) async fn user_factors(call: ApiCall, user: web::Path<UserId>) -> Result<web::Json<UserFactors>, ApiProblem> {
     let user = existing_user(&call, user.into_inner()).await;
     call.account(&user).await?;
-    call.show_people([&user]);
     let service = &call.services().factors;
     let owner = FactorOwner::User(call.app.user(user).into());
     let FactorList { code, recovery_codes, passkeys, .. } = service.list(&owner, &service.read(&owner).await?, None);

@@ -276,7 +276,6 @@ pub(super) async fn list_groups(
     });
     let page = page.await?;
     call.count_rows(page.groups.len());
-    call.show_people(page.groups.iter().filter_map(|group| group.owner.as_ref()));
     Ok(web::Json(page))
 }
 
@@ -422,7 +421,6 @@ pub(super) async fn list_members(
     });
     let page = page.await?.ok_or(ErrorCode::NotAMember)?;
     call.count_rows(page.members.len());
-    call.show_people(page.members.iter().map(|member| &member.user));
     Ok(web::Json(page))
 }
 

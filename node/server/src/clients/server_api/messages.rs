@@ -135,13 +135,6 @@ async fn find_same_file(
     .await
 }
 
-pub(super) fn author_of(event: &WireEvent) -> Option<&UserId> {
-    match &event.content {
-        EventContent::Message { from, .. } => Some(from),
-        _ => None,
-    }
-}
-
 /// Compares everything but the address and the preview. `size`: that of the repeated upload.
 fn is_same_file(sent: &Body, repeated: &Body, size: Option<u64>) -> bool {
     let (Some(old), Some(new)) = (sent.attachment(), repeated.attachment()) else { return false };
@@ -222,7 +215,6 @@ pub(super) async fn history(
         let viewer = Viewer::backend(&reader, unix_ms());
         let events = history.show_with_answers(&call.app, &conversation, &viewer, &events).map_err(history_problem)?;
         call.count_rows(events.len());
-        call.show_people(events.iter().filter_map(author_of));
         Ok(web::Json(History { conversation, events, head, oldest_seq, more }))
     })
     .await

@@ -1,7 +1,7 @@
 //! The server API for the backends of apps: HTTP on the client listener, under `/v1` (docs/build/backend-api.md).
 //!
 //! - `call`: authentication, scopes and limits of a request, and the way to the conversation actors.
-//! - `problem`: errors as HTTP responses.
+//! - `problem`: errors as HTTP responses. `uses`: records whose data the responses show.
 //! - `users`, `passwords`, `devices`, `factors`, `profiles`, `memberships`, `shelves`, `messages`, `polls`, `search`, `threads`,
 //!   `events`, `files`, `reviews`, `groups`, `moderation`, `settings`, `scheduled`, `broadcasts`, `privacy`: the
 //!   endpoints with their descriptions. [`document`] combines these, and `endpoint` reads them.
@@ -70,7 +70,6 @@ pub(crate) use files::authenticate_upload;
 pub(crate) use for_staff::StaffApi;
 pub(crate) use for_staff::{StaffName, serve_staff};
 pub(crate) use problem::status_of;
-pub(crate) use uses::record_key_usage;
 pub(crate) use wrong_keys::WrongKeys;
 
 /// Path prefix on the client listener.
@@ -331,6 +330,14 @@ mod tests {
         assert_eq!(password.1.scope, Some(Scope::UsersWrite));
         let used: BTreeSet<Scope> = endpoints.named().filter_map(|(_, endpoint)| endpoint.scope).collect();
         assert_eq!(used, BTreeSet::from(Scope::ALL));
+    }
+
+    #[test]
+    fn every_response_but_a_confirmation_counts_as_a_read() {
+        let confirming = described_endpoints().named().filter(|(_, endpoint)| endpoint.only_confirms);
+        let names: BTreeSet<String> = confirming.map(|(name, _)| name).collect();
+        assert!(names.contains("POST /v1/messages") && names.contains("PUT /v1/users/{user}/password"));
+        assert!(names.iter().all(|name| !name.starts_with("GET") && !name.ends_with("/requests")), "{names:?}");
     }
 
     /// JSON Schema counts characters, and the server counts bytes.

@@ -94,7 +94,6 @@ pub(super) async fn get_poll(
         let page = call.services().history.poll(&call.app, &wanted, &Viewer::backend(&reader, unix_ms()));
         let PollPage { poll, votes, more } = page.map_err(history_problem)??;
         call.count_rows(1 + votes.len());
-        call.show_people(votes.iter().map(|vote| &vote.user));
         Ok(web::Json(PollResult { poll: *poll, votes, more }))
     })
     .await

@@ -13,7 +13,6 @@ use utoipa::ToSchema;
 use super::call::ApiCall;
 use super::forms::{ConversationName, UserName};
 use super::input::{ConversationParameter, JsonBody, null_as_default};
-use super::messages::author_of;
 use super::problem::{ApiProblem, Refusals};
 use crate::messaging::search::{FoundMessages, MessageSearcher, WantedHits};
 
@@ -96,7 +95,7 @@ pub(super) async fn search_messages(
     };
     let FoundMessages { hits, cursor, partial } = call.services().message_search.find(searcher, wanted).await?;
     call.count_rows(hits.len());
-    call.show_people(user.iter().chain(hits.iter().filter_map(|hit| author_of(&hit.message))));
+    call.show_people(user.iter());
     let hits = hits.into_iter().map(|SearchHit { message, marks }| FoundMessage { message, marks }).collect();
     Ok(web::Json(SearchResults { hits, cursor, partial }))
 }

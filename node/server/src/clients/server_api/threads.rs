@@ -14,7 +14,7 @@ use super::Done;
 use super::call::{ApiCall, view};
 use super::forms::{ConversationName, UserName};
 use super::input::{ConversationParameter, Parameters};
-use super::messages::{History, HistoryRange, author_of, history_problem};
+use super::messages::{History, HistoryRange, history_problem};
 use super::problem::{ApiProblem, Refusals};
 use crate::messaging::history::{AnswerPage, HistoryError, HistoryReader, Viewer};
 
@@ -75,7 +75,6 @@ pub(super) async fn main_history(
     });
     let page = page.await?;
     call.count_rows(page.events.len());
-    call.show_people(page.events.iter().filter_map(author_of));
     Ok(web::Json(page))
 }
 
@@ -119,7 +118,6 @@ pub(super) async fn thread_history(
     }
     let Page { items: events, more } = answers;
     call.count_rows(events.len() + usize::from(first.is_some()));
-    call.show_people(events.iter().chain(&first).filter_map(author_of));
     let count = head.map_or(0, |head| head.count);
     Ok(web::Json(ThreadHistory { conversation, thread, first, count, events, more }))
 }

@@ -32,6 +32,7 @@ impl StaffApi {
     ) -> Result<Vec<ListedAccount>, ApiProblem> {
         let call = self.call(app, staff, request).await?;
         users::check_count(list.len())?;
+        call.show_people(list.iter().map(|listed| &listed.user));
         let app = AppId::clone(&call.app);
         let texts = call.services().texts.clone();
         let read = move |cluster: &Cluster| {

@@ -236,7 +236,10 @@ pub(super) async fn missing_user(call: &ApiCall, user: &UserId) -> ApiProblem {
 /// The id of the account that `user` means: people write it with other capitals.
 pub(super) async fn existing_user(call: &ApiCall, user: UserId) -> UserId {
     let other = registration::other_spelling(&call.services().cluster, &call.app, &user).await;
-    other.ok().flatten().unwrap_or(user)
+    let user = other.ok().flatten().unwrap_or(user);
+    // The path may have another spelling.
+    call.show_people([&user]);
+    user
 }
 
 /// Refuses the id of an erased user.
@@ -348,7 +351,6 @@ pub(super) async fn list_users(
         None => read_page(&call, after, limit).await?,
     };
     call.count_rows(page.users.len());
-    call.show_people(page.users.iter().map(|user| &user.user));
     Ok(web::Json(page))
 }
 

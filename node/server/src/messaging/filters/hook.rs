@@ -11,6 +11,7 @@ use node_base::fair_limit::FairLimit;
 use node_base::net::outbound::signing::{SigningKey, signed_headers};
 use node_base::net::outbound::{CallResponse, Outbound};
 use parking_lot::Mutex;
+use security::backend_reads::{BackendReader, BackendReaderKind, BackendReads};
 use serde::Deserialize;
 use serde_json::json;
 use tokio::sync::Semaphore;
@@ -18,12 +19,11 @@ use tokio::time::timeout;
 
 use super::MessageDraft;
 use super::undecided::UndecidedMessages;
-use crate::messaging::sent_texts::SentTexts;
 
 /// What all hooks of a node use for their calls.
 pub(super) struct HookCalls {
     pub(super) outbound: Outbound,
-    pub(super) sent_texts: SentTexts,
+    pub(super) reads: BackendReads,
 }
 
 pub(super) struct MessageHook {
@@ -109,7 +109,8 @@ impl MessageHook {
         let event = serde_json::to_vec(&event).map_err(|error| error.to_string())?;
         let headers = signed_headers(std::slice::from_ref(&self.key), &id, unix_ms(), &event);
         let call = async {
-            calls.sent_texts.count(&draft.app, &self.id);
+            let reader = BackendReader { kind: BackendReaderKind::Filter, app: draft.app.clone(), id: self.id.clone() };
+            calls.reads.count_text(reader, &draft.author).await;
             calls.outbound.for_app(&draft.app).post(&self.url, headers, event.into()).await
         };
         let called = timeout(self.timeout, call).await;
@@ -147,8 +148,6 @@ fn parse_verdict(response: &CallResponse, before: &Body) -> Result<HookVerdict, 
 
 #[cfg(test)]
 mod tests {
-    use std::time::Instant;
-
     use bytes::Bytes;
     use chat::ids::{AppId, ClientMsgId, ConversationId};
     use futures_util::FutureExt;
@@ -159,7 +158,7 @@ mod tests {
     use node_base::config::NodeConfig;
 
     fn calls() -> HookCalls {
-        HookCalls { outbound: Outbound::new(&NodeConfig::default()).unwrap(), sent_texts: SentTexts::new("filter") }
+        HookCalls { outbound: Outbound::new(&NodeConfig::default()).unwrap(), reads: BackendReads::default() }
     }
 
     /// It has no address, so each call fails at once.
@@ -180,10 +179,12 @@ mod tests {
         }
     }
 
-    /// The audit records that are due once the window has passed.
+    /// The audit records that are due, with their numbers of users.
     fn records(calls: &HookCalls) -> Vec<String> {
-        let due = calls.sent_texts.take_due(Instant::now() + Duration::from_millis(limits::USAGE_WINDOW_MS));
-        due.iter().map(|record| format!("{}: {} {}", record.by, record.verb, record.subject)).collect()
+        let due = calls.reads.take_due(0);
+        due.iter()
+            .map(|(read, people)| format!("{}: {} {} of {}", read.by, read.verb, read.subject, people.len()))
+            .collect()
     }
 
     #[tokio::test]
@@ -209,14 +210,13 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn the_texts_for_a_hook_are_counted_in_one_record_for_each_window() {
+    async fn the_texts_for_a_hook_are_counted_in_a_record_that_names_their_authors() {
         let calls = calls();
         let hook = hook();
         for draft in ["alice", "bob"].map(draft) {
             assert!(hook.check(&calls, &draft, &draft.body).await.is_err());
         }
-        assert!(calls.sent_texts.take_due(Instant::now()).is_empty());
-        assert_eq!(records(&calls), ["filter judge of app main: filter.texts texts=2"]);
+        assert_eq!(records(&calls), ["filter judge of app main: filter.texts texts=2 of 2"]);
         assert!(records(&calls).is_empty());
     }
 

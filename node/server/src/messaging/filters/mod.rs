@@ -36,11 +36,10 @@ use node_base::net::outbound::signing::SigningKey;
 use node_base::started_cluster::StartedCluster;
 use node_control::filters::SilentHook;
 use parking_lot::RwLock;
-use security::SecurityLog;
+use security::backend_reads::BackendReads;
 use storage::{StorageError, WordSealer};
 use tokio::time::{MissedTickBehavior, interval};
 
-use crate::messaging::sent_texts::SentTexts;
 use hook::{HookCalls, HookFailure, HookVerdict, MessageHook};
 use links::AllowedHosts;
 use texts::{MASK, TextUse, mask};
@@ -122,8 +121,8 @@ enum ReadyRule {
 }
 
 impl MessageFilters {
-    pub(crate) fn new(cluster: StartedCluster, outbound: Outbound, sealer: WordSealer) -> Self {
-        let calls = HookCalls { outbound, sent_texts: SentTexts::new("filter") };
+    pub(crate) fn new(cluster: StartedCluster, outbound: Outbound, sealer: WordSealer, reads: BackendReads) -> Self {
+        let calls = HookCalls { outbound, reads };
         Self(Arc::new(FiltersInner {
             cluster,
             calls,
@@ -183,13 +182,12 @@ impl MessageFilters {
     }
 
     /// Runs as long as the node.
-    pub(crate) async fn run(self, security: SecurityLog) {
+    pub(crate) async fn run(self) {
         let mut clock = interval(CHECK_INTERVAL);
         clock.set_missed_tick_behavior(MissedTickBehavior::Delay);
         loop {
             clock.tick().await;
             self.reload();
-            self.0.calls.sent_texts.record(&security);
         }
     }
 
@@ -461,7 +459,7 @@ mod tests {
     #[tokio::test]
     async fn a_hook_whose_secret_cannot_be_opened_takes_its_action() {
         let outbound = Outbound::new(&NodeConfig::default()).unwrap();
-        let calls = HookCalls { outbound, sent_texts: SentTexts::new("filter") };
+        let calls = HookCalls { outbound, reads: BackendReads::default() };
         let author = UserId::new("alice").unwrap();
         let draft = MessageDraft {
             app: AppId::new("main").unwrap(),

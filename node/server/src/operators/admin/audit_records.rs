@@ -1,5 +1,8 @@
 //! Records requests to the admin listener in the security log: the caller, the address, the action and its result. An
 //! action is recorded durably before it is done, and refused if that fails. Its result is recorded afterwards.
+//!
+//! **Invariant:** a response that has the id of a user is recorded as a read, also if its row names no read.
+//! [`unlisted_read`] has the exceptions.
 
 use std::net::{IpAddr, Ipv4Addr};
 use std::time::Instant;
@@ -17,7 +20,8 @@ use chat::wire::FactorChange;
 use node_base::net::http::{replayed, user_in_path};
 use node_base::net::outbound;
 use node_base::operator_error::OperatorRefusal;
-use node_control::endpoints::{Audit, Endpoint};
+use node_control::endpoints::{Audit, Endpoint, EndpointName as Name};
+use security::backend_reads::by_record;
 use security::record::{Administration, AdministrationResult, bounded};
 use security::{NotRecorded, fingerprint};
 use serde::Deserialize;
@@ -26,7 +30,7 @@ use uuid::Uuid;
 
 use super::server::{AdminShared, refusal_response};
 use super::staff::AdminCaller;
-use crate::people::privacy::readers::{PeopleRead, by_record, describe_people};
+use crate::people::privacy::readers::{PeopleRead, describe_people};
 
 /// The error code of a refusal, attached to the response.
 #[derive(Debug, Clone, Copy)]
@@ -140,9 +144,60 @@ async fn write_read(
 
 /// Returns the user whose data a request reads.
 fn user_read_by(endpoint: &Endpoint, request: &HttpRequest) -> Option<(AppId, UserId)> {
-    let Audit::Read(..) = endpoint.audit else { return None };
+    if matches!(endpoint.audit, Audit::ReadOfStaff(..)) {
+        return None;
+    }
     let app = endpoint.parameter("{app}", request.match_info().as_str())?;
     Some((AppId::new(app).ok()?, user_in_path(request)?))
+}
+
+/// The app that a request names in its path, its query or its body.
+fn app_of_request(request: &ServiceRequest, endpoint: &Endpoint) -> Option<AppId> {
+    let in_query = || {
+        let query = web::Query::<Vec<(String, String)>>::from_query(request.query_string()).ok()?;
+        query.into_inner().into_iter().find(|(name, _)| name == "app").map(|(_, app)| app)
+    };
+    let in_body = || request.extensions().get::<ReadBody>().and_then(|body| field(&body.0, "app"));
+    let in_path = endpoint.parameter("{app}", request.match_info().as_str()).map(str::to_owned);
+    AppId::new(in_path.or_else(in_query).or_else(in_body)?).ok()
+}
+
+/// The read that is recorded if a response shows users although its row names no read.
+fn unlisted_read(endpoint: &Endpoint) -> Option<AuditedAction> {
+    let verb = match endpoint.name {
+        // These responses only confirm a change.
+        Name::set_profile
+        | Name::set_mail_address
+        | Name::set_password
+        | Name::deactivate_user
+        | Name::activate_user
+        | Name::revoke_logins
+        | Name::allow_device
+        | Name::reset_user_factors
+        | Name::set_role
+        | Name::approve_review => return None,
+        // Their handlers record the copy with its purpose.
+        Name::copy_disclosure | Name::copy_export => return None,
+        // The log would keep a trace of erased users.
+        Name::erased_users | Name::destroy_keys => return None,
+        // Users are not told about reads with this name: an authority may have asked.
+        _ if endpoint.path.starts_with("/v1/disclosures") => "disclosure.read",
+        _ => "response.read",
+    };
+    Some(AuditedAction { verb: verb.to_owned(), subject: format!("request={:?}", endpoint.name) })
+}
+
+/// Runs the handler, and notes the users whose data it shows.
+async fn call_watched(
+    request: ServiceRequest,
+    next: Next<impl MessageBody + 'static>,
+    endpoint: Option<&Endpoint>,
+) -> Result<ServiceResponse<BoxBody>, Error> {
+    let people = PeopleRead::default();
+    request.extensions_mut().insert(people.clone());
+    let app = endpoint.and_then(|endpoint| app_of_request(&request, endpoint));
+    let response = people.watch(app, async { next.call(request).await }).await?;
+    Ok(response.map_into_boxed_body())
 }
 
 /// Records a read with its result, and with the users whose data the response shows. Called before the response leaves.
@@ -152,19 +207,28 @@ async fn record_shown(
     endpoint: &Endpoint,
 ) -> Result<(), OperatorRefusal> {
     let request = response.request();
-    let Some(AuditedAction { verb, subject }) = action(endpoint, request.path(), &Value::Null) else { return Ok(()) };
+    let is_listed = match endpoint.audit {
+        Audit::Read(..) | Audit::ReadOfStaff(..) | Audit::ReadIfPersonal(_) => true,
+        Audit::None | Audit::Change(..) | Audit::Upload(..) => false,
+        Audit::ByHandler(_) => return Ok(()),
+    };
+    let read = if is_listed { action(endpoint, request.path(), &Value::Null) } else { unlisted_read(endpoint) };
+    let Some(AuditedAction { verb, mut subject }) = read else { return Ok(()) };
     let result = result_of(response);
     let shown = request.extensions().get::<PeopleRead>().cloned().unwrap_or_default();
     if let Some((app, user)) = user_read_by(endpoint, request) {
         shown.add(&app, &user);
     }
     let people = if result == AdministrationResult::Done { shown.take() } else { Vec::new() };
-    if people.is_empty() && matches!(endpoint.audit, Audit::ReadIfPersonal(_)) {
+    if shown.without_app() > 0 {
+        subject = format!("{subject} without_app={}", shown.without_app());
+    } else if people.is_empty() && !matches!(endpoint.audit, Audit::Read(..) | Audit::ReadOfStaff(..)) {
         return Ok(());
     }
-    // A user in the subject needs no second name.
+    // A user in the subject needs no second name. Only rows that name a read put names into the text.
     let subject = match people.is_empty() || subject.contains("user=") {
         true => subject,
+        false if !is_listed => format!("{subject} people={}", people.len()),
         false => format!("{subject} {}", describe_people(&people)).trim().to_owned(),
     };
     let act = AuditedAction { verb, subject };
@@ -181,12 +245,10 @@ pub(crate) async fn record_requests(
     next: Next<impl MessageBody + 'static>,
 ) -> Result<ServiceResponse<BoxBody>, Error> {
     let shared = request.app_data::<web::Data<AdminShared>>().cloned();
-    request.extensions_mut().insert(PeopleRead::of_response());
     let endpoint = endpoint_of(&request);
     if matches!(*request.method(), Method::GET | Method::HEAD) {
-        let read = endpoint.filter(|endpoint| !matches!(endpoint.audit, Audit::ByHandler(_))).zip(shared);
-        let response = next.call(request).await?.map_into_boxed_body();
-        if let Some((endpoint, shared)) = read
+        let response = call_watched(request, next, endpoint).await?;
+        if let Some((endpoint, shared)) = endpoint.zip(shared)
             && let Err(refused) = record_shown(&response, &shared, endpoint).await
         {
             return Ok(response.into_response(refusal_response(&refused)));
@@ -209,11 +271,17 @@ pub(crate) async fn record_requests(
     if !is_upload {
         request.set_payload(replayed(body));
     }
-    let response = next.call(request).await?.map_into_boxed_body();
+    let response = call_watched(request, next, endpoint).await?;
     let result = result_of(&response);
     // The action is done, and recorded as requested. An error response would only hide that.
     if let Err(error) = shared.security.administration(Administration { result, ..record }).await {
         tracing::error!(event = "act_result_not_recorded", verb = act.verb, %error, "cannot record the result of an action");
+    }
+    if let Some(endpoint) = endpoint
+        && record_shown(&response, &shared, endpoint).await.is_err()
+    {
+        let message = "the request was handled, but its response has personal data and cannot be recorded";
+        return Ok(response.into_response(refusal_response(&OperatorRefusal::new(ErrorCode::OutcomeUnknown, message))));
     }
     Ok(response)
 }
@@ -271,6 +339,14 @@ mod tests {
         assert_eq!(user("/v1/privacy/erasures/main/eve", "eve").as_deref(), Some("main/eve"));
         assert_eq!(user("/v1/apps/main/users/%C3%28", "%C3%28"), None);
         assert_eq!(user("/v1/privacy/readers/main/eve", "eve"), None, "only what staff did is shown");
+    }
+
+    #[test]
+    fn a_row_that_names_no_read_gets_one() {
+        let verb = |name: Name| unlisted_read(name.endpoint()).map(|read| read.verb);
+        assert_eq!(verb(Name::webhook_deliveries).as_deref(), Some("response.read"));
+        assert_eq!(verb(Name::ask_disclosure).as_deref(), Some("disclosure.read"), "the user is not told");
+        assert_eq!(verb(Name::erased_users), None);
     }
 
     #[test]

@@ -13,9 +13,11 @@ use security::evidence::age::AgeRecipient;
 use security::evidence::{PackageContent, PackedEvidence};
 use security::response::ActionError;
 
+use super::incidents::IncidentService;
 use super::node_parts::NodeParts;
 use super::server::{refusal_response, respond};
 use super::staff::AdminCaller;
+use crate::people::privacy::readers::PeopleRead;
 
 fn not_done(error: ActionError) -> OperatorRefusal {
     OperatorRefusal::new(ErrorCode::Unavailable, error.to_string())
@@ -70,6 +72,8 @@ pub(super) fn recipients(query: &[(String, String)]) -> Result<Vec<AgeRecipient>
 
 /// Makes the package now, adds it to the incident's history, and sends it.
 pub(super) async fn evidence(
+    incidents: web::Data<IncidentService>,
+    people: web::ReqData<PeopleRead>,
     node: web::Data<NodeParts>,
     caller: web::ReqData<AdminCaller>,
     incident: web::Path<u64>,
@@ -78,7 +82,8 @@ pub(super) async fn evidence(
     let made = async {
         let by = caller.by().to_owned();
         let recipients = recipients(&query)?;
-        node.notifier.evidence(incident.into_inner(), by, recipients).await.map_err(not_done)
+        let package = node.notifier.evidence(*incident, by, recipients).await.map_err(not_done)?;
+        incidents.show_people(*incident, &people).await.map(|()| package)
     };
     match made.await {
         Ok(PackedEvidence { content, .. }) => package_response(HttpResponse::Ok(), content),

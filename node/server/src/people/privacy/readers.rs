@@ -2,10 +2,14 @@
 //! it showed. So the question "who looked at my data" has an answer, and a list of a hundred users is still one record.
 
 use std::collections::BTreeSet;
+use std::future::poll_fn;
+use std::pin::pin;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
 
+use chat::app::is_reserved;
 use chat::errors::ErrorCode;
-use chat::ids::{AppId, UserId};
+use chat::ids::{AppId, UserId, WrittenId, collect_written_ids};
 use node_auth::Identity;
 use node_control::privacy::{DataRead, DataReads};
 use parking_lot::Mutex;
@@ -15,47 +19,52 @@ use storage::audit::LogName;
 use super::record_search::{FoundRecord, RecordsQuery};
 use super::records::{RECORDS_FOUND, RecordsService};
 
-/// Maximum number of users that one record names.
-const PEOPLE: usize = 512;
 /// Maximum length of the names in a record's text.
 const NAMES_BYTES: usize = 240;
 
-/// The users whose data was shown so far. Clones share their state.
-#[derive(Debug, Clone)]
+/// The users whose data a response shows. Clones share their state.
+#[derive(Debug, Clone, Default)]
 pub struct PeopleRead {
     people: Arc<Mutex<BTreeSet<(AppId, UserId)>>>,
-    limit: usize,
-}
-
-/// As many users as one record names. API keys are counted for minutes, and may read everybody in that time.
-impl Default for PeopleRead {
-    fn default() -> Self {
-        Self { people: Arc::default(), limit: PEOPLE }
-    }
+    without_app: Arc<AtomicUsize>,
 }
 
 impl PeopleRead {
-    /// All users that one response to staff shows.
-    pub(crate) fn of_response() -> Self {
-        Self { limit: usize::MAX, ..Self::default() }
+    /// Runs the handler of a request, and adds each user whose id it writes as JSON. The user belongs to the app that was
+    /// written last, or else to the `app` of the request.
+    pub(crate) async fn watch<T>(&self, mut app: Option<AppId>, handler: impl Future<Output = T>) -> T {
+        let mut handler = pin!(handler);
+        let mut ids = Vec::new();
+        // Other requests run on this thread between two polls.
+        let response = poll_fn(|context| collect_written_ids(&mut ids, || handler.as_mut().poll(context))).await;
+        for id in ids {
+            match id {
+                WrittenId::App(written) => app = Some(written),
+                WrittenId::User(user) => match &app {
+                    Some(app) => self.add(app, &user),
+                    None => _ = self.without_app.fetch_add(1, Ordering::Relaxed),
+                },
+            }
+        }
+        response
     }
 
+    /// Adds a user whom the response shows without a [`UserId`]: in a sentence, or in a file.
     pub fn add(&self, app: &AppId, user: &UserId) {
-        let mut people = self.people.lock();
-        if people.len() < self.limit {
-            people.insert((app.clone(), user.clone()));
+        if !is_reserved(user) {
+            self.people.lock().insert((app.clone(), user.clone()));
         }
+    }
+
+    /// The number of user ids that no record can name, because neither request nor response has their app.
+    pub(crate) fn without_app(&self) -> usize {
+        self.without_app.load(Ordering::Relaxed)
     }
 
     /// Returns the users, and forgets them.
     pub(crate) fn take(&self) -> Vec<(AppId, UserId)> {
         std::mem::take(&mut *self.people.lock()).into_iter().collect()
     }
-}
-
-/// Divides the users of a read among its records. A read that showed no user has one record, too.
-pub(crate) fn by_record(people: &[(AppId, UserId)]) -> impl Iterator<Item = &[(AppId, UserId)]> {
-    people.is_empty().then_some(people).into_iter().chain(people.chunks(PEOPLE))
 }
 
 /// Returns the number of users and the first of their names, for the text of a record.
@@ -84,6 +93,8 @@ fn parse_read(found: &FoundRecord) -> Option<DataRead> {
     }
     // The reason comes last. It is free text, and may look like a field.
     let (fields, reason) = text("subject").split_once("reason=").unwrap_or((text("subject"), ""));
+    // So is the reason why a key may read everything.
+    let fields = fields.split_once("reads_all=").map_or(fields, |(fields, _)| fields);
     let value = |name: &str| fields.split(' ').find_map(|part| part.strip_prefix(name)?.strip_prefix('='));
     Some(DataRead {
         time_ms: found.time_ms,
@@ -158,22 +169,22 @@ mod tests {
         let expected = json!({ "time_ms": 7, "node": 2, "by": "staff ann", "verb": "log.read", "people": 3 });
         assert_eq!(json!(told), expected);
         assert_eq!(read("disclosure=1 for=authority reason=court order 12").for_the_user(), None);
+        assert!(read("rows=1 reads_all=index for=authority").for_the_user().is_some());
     }
 
-    #[test]
-    fn a_read_of_many_users_has_further_records() {
-        let app = AppId::new("main").unwrap();
-        let (shown, counted) = (PeopleRead::of_response(), PeopleRead::default());
-        for number in 0..=2 * PEOPLE {
-            let user = UserId::new(format!("user{number}")).unwrap();
-            shown.add(&app, &user);
-            counted.add(&app, &user);
-        }
-        let shown = shown.take();
-        assert_eq!(by_record(&shown).map(<[_]>::len).collect::<Vec<_>>(), [PEOPLE, PEOPLE, 1]);
-        assert_eq!(by_record(&shown).flatten().count(), shown.len());
-        assert_eq!(by_record(&[]).count(), 1, "a read that showed no user is recorded, too");
-        assert_eq!(counted.take().len(), PEOPLE);
+    #[tokio::test]
+    async fn a_handler_names_the_users_that_it_writes_and_not_those_of_another_request() {
+        let user = |name: &str| UserId::new(name).unwrap();
+        let shown = PeopleRead::default();
+        let handler = async {
+            let chat = json!([chat::ids::ConversationId::private(user("ann"), user("system")), "only a text"]);
+            tokio::task::yield_now().await;
+            json!([chat, user("bob"), AppId::new("shop").unwrap(), user("cy")])
+        };
+        let other = PeopleRead::default();
+        tokio::join!(shown.watch(AppId::new("main").ok(), handler), other.watch(None, async { json!(user("eve")) }));
+        assert_eq!(describe_people(&shown.take()), "people=3 of=main/ann,main/bob,shop/cy");
+        assert_eq!((shown.without_app(), other.without_app()), (0, 1));
     }
 
     #[test]

@@ -48,6 +48,8 @@ use supervisor::Supervisor;
 
 /// Before a planned stop clients reconnect elsewhere, spread over this time.
 const RECONNECT_SPREAD: Duration = Duration::from_secs(2);
+/// Time that the last sessions have to record their usage and their end.
+const SESSIONS_END_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Runs a node until it has to stop. `disk_failed` ends the process after a failed write, and tells the operator what
 /// to do.
@@ -130,7 +132,6 @@ fn start_background_tasks(config: &NodeConfig, RunningNode { replicas, parts, ..
     tokio::spawn(parts.people.eraser.clone().run());
     tokio::spawn(compaction::release_turn(cluster.clone()));
     let filters = replicas.filters.clone();
-    let security = replicas.security.clone();
     let teller = parts.notifier.clone();
     let webhooks = parts.backends.webhooks.clone();
     let push = parts.backends.push.clone();
@@ -140,7 +141,7 @@ fn start_background_tasks(config: &NodeConfig, RunningNode { replicas, parts, ..
     let read = replicas.notified_keys.lock().take();
     // Tasks that call other servers or send messages by themselves have a thread of their own, which may wait for disks.
     Arbiter::new().spawn_fn(move || {
-        actix::spawn(filters.run(security));
+        actix::spawn(filters.run());
         actix::spawn(webhooks.run());
         actix::spawn(later.run());
         actix::spawn(broadcasts.run());
@@ -238,10 +239,13 @@ fn print_ready(config: &NodeConfig) {
 async fn stop(node: RunningNode) -> anyhow::Result<NodeEnd> {
     let RunningNode { stored, replicas, parts, listeners, .. } = node;
     tracing::info!(event = "node_stopping", "stopping");
+    replicas.security.begin_stop();
     parts.drain_control.drain(RECONNECT_SPREAD).await;
     response::announce_stop(&replicas.cluster, &replicas.detector, |message| Topic::Detection.try_encode(&message));
     listeners.stop().await;
-    if replicas.security.close().await.is_err() {
+    // The threads of a listener end their remaining sessions only after it has stopped.
+    let sessions_ended = tokio::time::timeout(SESSIONS_END_TIMEOUT, replicas.sessions.wait_until_empty()).await;
+    if replicas.security.close().await.is_err() || sessions_ended.is_err() {
         tracing::warn!(event = "security_log_failed", "the audit logs' last records may be missing");
     }
     replicas.health_check.abort();

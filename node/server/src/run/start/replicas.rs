@@ -135,7 +135,8 @@ pub(super) async fn start(config: &NodeConfig, stored: &Stored) -> anyhow::Resul
         .context("cannot start the thread for files")?;
     let sealer = BodySealer::new(vault.clone());
     let encoder = EventEncoder::new(sealer.clone());
-    let filters = MessageFilters::new(started_cluster.clone(), outbound.clone(), WordSealer::new(&keys.cluster));
+    let reads = security.backend_reads().clone();
+    let filters = MessageFilters::new(started_cluster.clone(), outbound.clone(), WordSealer::new(&keys.cluster), reads);
     let before = (files.clone(), filters.clone());
     let directory = ConversationRegistry::new(arbiters, sealer, rate_limits.clone(), before, started_cluster.clone());
     let sessions = SessionRegistry::new(descriptors::client_limit());

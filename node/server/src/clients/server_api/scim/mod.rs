@@ -27,10 +27,11 @@ use actix_web::http::StatusCode;
 use actix_web::http::header::LOCATION;
 use actix_web::{HttpRequest, HttpResponse, web};
 use chat::errors::ErrorCode;
-use chat::ids::{AppId, KeyId, ShardId};
+use chat::ids::{AppId, KeyId, ShardId, UserId};
 use chat::limits;
 use chat::state::query::scim_key;
 use node_auth::directory::Directory;
+use security::backend_reads::BackendUse;
 use serde_json::{Value, json};
 use tokio::sync::oneshot;
 use tokio::time::timeout;
@@ -114,6 +115,7 @@ async fn admit(api: &Arc<Api>, request: &HttpRequest, payload: web::Payload) -> 
     let (call, _slot) = api.admit_unlisted(request).await?;
     let response = async {
         let scim = ScimCall::new(call.clone())?;
+        call.check_recordable()?;
         let body = payload.to_bytes_limited(limits::SCIM_BODY_BYTES).await;
         let body = body.map_err(|_| super::too_large(limits::SCIM_BODY_BYTES))?;
         let body = body.map_err(|_| ScimError::syntax("the request body was incomplete or took too long"))?;
@@ -126,7 +128,10 @@ async fn admit(api: &Arc<Api>, request: &HttpRequest, payload: web::Payload) -> 
         Box::pin(scim.respond_on_own_thread(parts)).await.map(ScimResponse::into_http)
     };
     let response = response.await;
-    call.count_use(response.is_ok());
+    match response.is_ok() {
+        true => call.count_shown(),
+        false => call.count_use(BackendUse::Refusal),
+    }
     response
 }
 
@@ -167,7 +172,10 @@ impl ScimCall {
             ("POST", Some(&".search")) => ScimQuery::from_json(&parse(&request.body)?)?,
             _ => ScimQuery::from_url(&request.query)?,
         };
-        let ok = |body: Value| ScimResponse { status: StatusCode::OK, location: None, body: Some(body.to_string()) };
+        let ok = |body: Value| {
+            self.api.show_people(&people_in(&body));
+            ScimResponse { status: StatusCode::OK, location: None, body: Some(body.to_string()) }
+        };
         Ok(match Box::pin(self.route(method, &path, &query, &request.body)).await? {
             ScimAnswer::Resource(resource) => ok(query.select(resource)),
             ScimAnswer::Created(resource) => {
@@ -263,6 +271,16 @@ impl ScimEdit {
             }
         }
     }
+}
+
+/// The users and the members of groups in a response. Filters and patches build resources that are not shown, so only the
+/// finished body says whose data leaves.
+fn people_in(body: &Value) -> Vec<UserId> {
+    let items = |name: &'static str| body[name].as_array().into_iter().flatten();
+    let own = items("schemas").any(|name| name.as_str() == Some(schema::USER_SCHEMA)).then_some(&body["id"]);
+    let ids = own.into_iter().chain(items("members").map(|member| &member["value"]));
+    let users = ids.filter_map(|id| UserId::new(id.as_str()?).ok());
+    users.chain(items("Resources").flat_map(people_in)).collect()
 }
 
 fn parse(body: &[u8]) -> Result<Resource, ScimError> {

@@ -174,3 +174,12 @@ fn audit_records_name_every_member() {
     assert!(subjects.iter().all(|subject| directory_bytes + subject.len() <= limits::ACT_SUBJECT_BYTES));
     assert_eq!(subjects.concat().matches(" user=").count(), users.len());
 }
+
+#[test]
+fn a_response_names_its_users_and_the_members_of_its_groups() {
+    let list = json!({ "Resources": [
+        { "schemas": [super::schema::USER_SCHEMA], "id": "ann" },
+        { "schemas": [super::schema::GROUP_SCHEMA], "id": "sales", "members": [{ "value": "bob" }] },
+    ] });
+    assert_eq!(json!(super::people_in(&list)), json!(["ann", "bob"]));
+}

@@ -58,6 +58,19 @@ impl IncidentService {
         Ok(())
     }
 
+    /// Names all users of an incident in the record of the request.
+    pub(in crate::operators::admin) async fn show_people(
+        &self,
+        id: u64,
+        people: &PeopleRead,
+    ) -> Result<(), OperatorRefusal> {
+        let subjects = self.subjects_of(&self.metadata().await?, id)?;
+        let Some(app) = subjects.app.as_deref().and_then(|app| AppId::new(app).ok()) else { return Ok(()) };
+        let users = subjects.users.iter().filter_map(|user| UserId::new(user.as_str()).ok());
+        users.for_each(|user| people.add(&app, &user));
+        Ok(())
+    }
+
     fn subjects_of(&self, meta: &cluster::ShardView, id: u64) -> Result<AttackSubjects, OperatorRefusal> {
         let record = query::incident(meta, id)?.ok_or_else(|| not_found(id))?;
         Ok(self.subjects.lock().read(meta, &self.words, id, record.lines)?.clone())

@@ -226,6 +226,8 @@ const CHINESE: &[(&str, &str)] = &[
     ("a copy was made", "制作了副本"),
     ("restrictions were read", "查看了限制措施"),
     ("a backend read the account", "后端读取了账号"),
+    ("messages were sent to a backend", "消息已发送给后端"),
+    ("the data was shown to staff", "数据已向工作人员显示"),
     ("the data was searched", "搜索了数据"),
 ];
 
