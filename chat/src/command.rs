@@ -19,6 +19,7 @@ use crate::erasure::{Erased, ErasureStep};
 use crate::errors::ErrorCode;
 use crate::event::Relations;
 use crate::feed::FeedCommand;
+use crate::hold::HoldCommand;
 use crate::ids::{AppId, ConversationId, DeviceId, KeyId, NodeId, ShardId, UserId};
 use crate::import::ImportCommand;
 use crate::incident::IncidentCommand;
@@ -88,6 +89,8 @@ pub enum Command {
     Directory { app: AppId, directory: KeyId, command: Box<DirectoryCommand> },
     /// Feature level 6: history from another service.
     Import { app: AppId, command: ImportCommand },
+    /// Feature level 7, all shards except the metadata shard: the shard's part in legal holds.
+    LegalHold(HoldCommand),
 }
 
 /// Retention: the settings of operators, and the deletions that a shard's leader proposes.
@@ -467,6 +470,7 @@ impl Command {
             Self::Directory { command, .. } => command.size_bound(),
             Self::Import { command, .. } => command.size_bound(),
             Self::Security(command) => command.size_bound(),
+            Self::LegalHold(command) => command.size_bound(),
             Self::Feed { command, .. } => command.size_bound(),
         }
     }
@@ -497,6 +501,7 @@ impl Command {
             | Self::ListsRestored { .. }
             | Self::PairNews { .. }
             | Self::Security(_)
+            | Self::LegalHold(_)
             | Self::Feed { .. }
             | Self::Upgrade { .. } => true,
         }

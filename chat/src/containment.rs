@@ -51,9 +51,9 @@ pub enum Contained {
     NodeResting { node: NodeId },
     /// Nodes log more about this part of the program. Message texts are never logged.
     LogRaised { part: LogPart },
-    /// Retention does not delete from conversations of the user. Only a person can end this.
+    /// A legal hold on the user. Only a person can end this.
     UserKept { app: AppId, user: UserId },
-    /// Retention does not delete from the conversation. Only a person can end this.
+    /// A legal hold on the conversation. Only a person can end this.
     ConversationKept { app: AppId, conversation: ConversationId },
     /// Messages that name this host or a subdomain are refused, except those of the app's backend.
     LinkBlocked { app: AppId, host: String },
@@ -193,6 +193,10 @@ impl Contained {
     pub fn duration_ms(&self, for_ms: u64) -> u64 {
         let longest_token_s = limits::TOKEN_LIFETIME_S + limits::TOKEN_AHEAD_S + limits::TOKEN_LEEWAY_S;
         if self.ends_earlier_logins() { for_ms.max(longest_token_s * 1_000) } else { for_ms }
+    }
+
+    pub fn is_legal_hold(&self) -> bool {
+        matches!(self, Self::UserKept { .. } | Self::ConversationKept { .. })
     }
 
     /// Returns true if the restriction ends after its duration. Legal holds and the isolation of a node do not.

@@ -362,6 +362,7 @@ pub fn required_level(command: &Command) -> u16 {
         },
         Command::Import { .. } => IMPORTS,
         Command::Security(_) => 4,
+        Command::LegalHold(_) => PROMISES,
         Command::Upgrade { .. } | Command::Feed { .. } => 5,
     }
 }

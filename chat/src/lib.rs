@@ -13,6 +13,7 @@
 //! - [`feed`]: an index of an app's events for consumers outside the cluster; [`webhook`]: one kind of consumer.
 //! - [`filter`]: message filters of apps.
 //! - [`group`]: settings of groups.
+//! - [`hold`]: legal holds.
 //! - [`import`]: history from other services.
 //! - [`later`]: scheduled messages and reminders; [`broadcast`]: messages of an app to many users.
 //! - [`level`]: feature levels, which decide about the commands that a cluster's log may have.
@@ -45,6 +46,7 @@ pub mod feed;
 pub mod files;
 pub mod filter;
 pub mod group;
+pub mod hold;
 pub mod import;
 pub mod incident;
 pub mod later;

@@ -1664,6 +1664,43 @@ fn filters_and_reviews() {
 }
 
 #[test]
+fn legal_holds() {
+    use chat::hold::HoldCommand;
+    use chat::state::record::{HoldEnded, Preserved, PreservedContent};
+
+    let id = client_msg_id();
+    let device = DeviceId::new("desk").unwrap();
+    let contents = [
+        PreservedContent::Event { seq: 300, log_index: 70_000, position: 2 },
+        PreservedContent::Reviewed { id, body: body() },
+        PreservedContent::Report { seq: 300, text: sealed("why") },
+        PreservedContent::JoinRequest(sealed("please")),
+        PreservedContent::Nickname(sealed("Al")),
+        PreservedContent::Item { key: ItemKey::Profile, value: Box::new(ItemValue::Profile(Profile::default())) },
+        PreservedContent::Later { id, content: sealed("soon") },
+        PreservedContent::Device { id: device.clone(), platform: sealed("web"), name: sealed("Desk") },
+        PreservedContent::Place { device: device.clone(), place: sealed("Pisa") },
+        PreservedContent::Push { device, target: sealed("token") },
+        PreservedContent::MailAddress(sealed("a@example.org")),
+        PreservedContent::PasskeyNames(vec![sealed("Key")]),
+        PreservedContent::Directory(sealed("details")),
+        PreservedContent::Request { id: id.0, text: sealed("wrong") },
+    ];
+    let content = contents[0].clone();
+    state("preserved", Preserved { author: user("alice"), conversation: Some(group()), content, removed_ms: TIME_MS });
+    state("preserved_contents", contents.to_vec());
+    state("hold_ended", HoldEnded { at_ms: TIME_MS });
+    let what = chat::containment::Contained::UserKept { app: app(), user: user("alice") };
+    let commands = [
+        HoldCommand::Place { what: what.clone(), since_ms: TIME_MS },
+        HoldCommand::End { what, since_ms: TIME_MS },
+        HoldCommand::Discard { keys: vec![Bytes::from_static(b"key")] },
+    ];
+    let commands = commands.map(Command::LegalHold).to_vec();
+    golden(Kind::Entry, "entry_legal_holds", &EntryBatch { time_ms: TIME_MS, commands });
+}
+
+#[test]
 fn imports() {
     use chat::import::{ImportCommand, ImportContent, ImportItem, item_id};
     use chat::state::record::{ImportedAuthor, ImportedHistory, ImportedId, ImportedPerson, ImportedRun};

@@ -12,7 +12,7 @@ use crate::state::privacy::erasure;
 use crate::state::threads::following;
 use crate::state::users::{items, list};
 use crate::state::view::{Delta, View};
-use crate::state::{feed, import, outbox, query, sequence};
+use crate::state::{feed, hold, import, outbox, query, sequence};
 
 /// Applies the entry at `log_index` to the state seen through `view`.
 ///
@@ -29,6 +29,7 @@ pub fn apply<V: View>(view: &V, log_index: u64, batch: &EntryBatch) -> Result<De
             Err(ApplyError::Rejected(code)) => Outcome::Rejected(code),
             Err(ApplyError::View(error)) => return Err(error),
         });
+        hold::preserve_overwritten(&mut overlay, view)?;
     }
     match feed::record_events(&mut overlay) {
         Err(ApplyError::View(error)) => Err(error),
@@ -52,6 +53,7 @@ fn apply_command<V: View>(overlay: &mut Overlay<'_, V>, command: &Command) -> Ap
         Command::ListsRestored { entries } => list::restore(overlay, entries),
         Command::PairNews { news } => items::apply_pair_news(overlay, news),
         Command::Security(command) => containment::apply(overlay, command),
+        Command::LegalHold(command) => hold::apply(overlay, command),
         Command::Broadcast { app, id, command } => cluster::broadcast::apply(overlay, app, *id, command),
         Command::Directory { app, directory: name, command } => {
             directory::apply(overlay, DirectoryScope { app, name }, command)

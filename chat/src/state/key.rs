@@ -15,6 +15,7 @@ mod erasure;
 mod factor;
 mod feed;
 mod findable;
+pub(crate) mod hold;
 mod import;
 mod incident;
 pub(crate) mod later;
@@ -80,7 +81,7 @@ pub(crate) use user::{
     all_expiring, all_mentioned, app_push, burning, deleted, expiring, hidden_read, hidden_reads, mentioned, pair,
     parse_expiring, push, pushes, user_change, user_changes, user_item, user_items, user_items_head,
 };
-pub(crate) use user::{arrangements, folders};
+pub(crate) use user::{arrangements, folders, parse_user_item};
 
 /// Slots of one index page.
 pub(crate) const PAGE_SLOTS: u64 = 64;
@@ -320,6 +321,7 @@ pub(crate) enum Walk {
     IndexPages,
     Floors,
     Retentions,
+    Preserved,
 }
 
 impl Walk {
@@ -329,6 +331,7 @@ impl Walk {
             Self::IndexPages => Space::IndexPage,
             Self::Floors => Space::Floor,
             Self::Retentions => Space::Retention,
+            Self::Preserved => Space::Preserved,
         }
     }
 

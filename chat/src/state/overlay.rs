@@ -13,6 +13,7 @@ use crate::errors::ErrorCode;
 use crate::event::{Committed, SequencedEvent};
 use crate::feed::AccountEvent;
 use crate::ids::{AppId, ClientMsgId, ConversationId, UserId};
+use crate::state::key::hold::PreservedKind;
 use crate::state::record::{Dedupe, DedupePage, IndexPage, Record, Slot};
 use crate::state::view::{Delta, View};
 
@@ -124,6 +125,13 @@ pub(crate) trait StateKey: Deref<Target = [u8]> + Into<Bytes> {}
 
 impl<K: Deref<Target = [u8]> + Into<Bytes>> StateKey for K {}
 
+/// A write to a record whose content a legal hold may preserve.
+pub(crate) struct Overwritten {
+    pub(crate) key: Bytes,
+    /// What this entry had written there before, if anything. The inner value is none after a removal.
+    pub(crate) in_entry: Option<Option<Bytes>>,
+}
+
 pub(crate) struct Overlay<'v, V> {
     view: &'v V,
     writes: BTreeMap<Bytes, Option<StoredRecord>>,
@@ -134,6 +142,8 @@ pub(crate) struct Overlay<'v, V> {
     events: Vec<Committed>,
     /// For the feeds of apps.
     account_events: Vec<(AppId, UserId, AccountEvent)>,
+    /// The writes of the current command that legal holds must see.
+    pub(crate) overwritten: Vec<Overwritten>,
     pub(crate) time_ms: u64,
     pub(crate) log_index: u64,
     /// The shard's feature level.
@@ -155,6 +165,7 @@ impl<'v, V: View> Overlay<'v, V> {
             ids,
             events,
             account_events,
+            overwritten: Vec::new(),
             time_ms,
             log_index,
             level,
@@ -171,6 +182,7 @@ impl<'v, V: View> Overlay<'v, V> {
     }
 
     pub(crate) fn store<T: Record>(&mut self, key: impl StateKey, record: &T) {
+        self.note_write(&key);
         match self.writes.get_mut(&key[..]) {
             Some(Some(stored)) => stored.replace(record),
             _ => drop(self.writes.insert(key.into(), Some(StoredRecord::new(record)))),
@@ -178,7 +190,15 @@ impl<'v, V: View> Overlay<'v, V> {
     }
 
     pub(crate) fn remove(&mut self, key: impl StateKey) {
+        self.note_write(&key);
         self.writes.insert(key.into(), None);
+    }
+
+    fn note_write(&mut self, key: &[u8]) {
+        if PreservedKind::of(key).is_some() {
+            let in_entry = self.writes.get(key).map(encoded);
+            self.overwritten.push(Overwritten { key: Bytes::copy_from_slice(key), in_entry });
+        }
     }
 
     /// Appends a slot to the index page under `key`, which is created if it does not exist. Returns the slot's index.

@@ -26,6 +26,7 @@ mod erasure;
 mod factor;
 mod feed;
 mod findable;
+mod hold;
 mod import;
 mod incident;
 mod later;
@@ -55,6 +56,7 @@ pub use erasure::{Certificate, CertificateOpen, Erasure, ErasureDue};
 pub use factor::{FactorRoles, StaffFactors};
 pub use feed::{FeedHead, FeedPage, StoredAccountEvent, SwitchedOff, Webhook, WebhookSecret};
 pub use findable::{FindableGroup, FindableHead};
+pub use hold::{HoldEnded, Preserved, PreservedContent};
 pub use import::{ImportedAuthor, ImportedHistory, ImportedId, ImportedPerson, ImportedRun};
 pub use incident::{Gravity, Incident, IncidentHead, IncidentLine, IncidentOpen, Line, Lowering, Owing, Run, Step};
 pub use later::{Broadcast, BroadcastContent, BroadcastQuota, LaterCount, LaterDue, OpenBroadcast, StoredLater};
@@ -497,7 +499,7 @@ impl Default for OutboxHead {
 }
 
 /// The data maps of all files with records.
-pub(crate) fn maps() -> [&'static [StoredType]; 25] {
+pub(crate) fn maps() -> [&'static [StoredType]; 26] {
     [
         MAPS,
         app::MAPS,
@@ -507,6 +509,7 @@ pub(crate) fn maps() -> [&'static [StoredType]; 25] {
         factor::MAPS,
         feed::MAPS,
         findable::MAPS,
+        hold::MAPS,
         import::MAPS,
         incident::MAPS,
         later::MAPS,

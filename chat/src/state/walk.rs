@@ -6,7 +6,9 @@ use bytes::Bytes;
 use crate::ids::{AppId, ConversationId};
 use crate::limits;
 use crate::state::key::{self, PAGE_SLOTS, Walk};
-use crate::state::record::{Conversation, Dedupe, DedupePage, Floor, IndexPage, Record, Slot};
+use crate::state::record::{
+    Conversation, Dedupe, DedupePage, Floor, IndexPage, Preserved, PreservedContent, Record, Slot,
+};
 use crate::state::view::View;
 
 /// One step of a walk.
@@ -45,7 +47,14 @@ pub fn entries_in_use<V: View>(
     limit: usize,
     mut mark: impl FnMut(u64),
 ) -> Result<Option<Bytes>, V::Error> {
+    if after.as_ref().is_some_and(|key| Walk::Preserved.is_of(key)) {
+        return preserved_entries(view, after, limit, mark);
+    }
     let records = pairs(view, Walk::IndexPages, after, limit)?;
+    // Preserved messages come last, so that one that is recalled during the walk is not missed.
+    if records.is_empty() {
+        return preserved_entries(view, None, limit, mark);
+    }
     // The key prefix and the oldest seq of the current conversation.
     let mut floor: Option<(Bytes, u64)> = None;
     for (page_key, value) in &records {
@@ -66,6 +75,22 @@ pub fn entries_in_use<V: View>(
                 Slot::Message { log_index, .. } | Slot::Edit { log_index, .. } if seq >= oldest_seq => mark(log_index),
                 _ => {}
             }
+        }
+    }
+    Ok(records.last().map(|(key, _)| key.clone()))
+}
+
+/// The part of [`entries_in_use`] for messages that only a legal hold keeps.
+fn preserved_entries<V: View>(
+    view: &V,
+    after: Option<Bytes>,
+    limit: usize,
+    mut mark: impl FnMut(u64),
+) -> Result<Option<Bytes>, V::Error> {
+    let records = pairs(view, Walk::Preserved, after, limit)?;
+    for (_, value) in &records {
+        if let PreservedContent::Event { log_index, .. } = Preserved::from_bytes(value).content {
+            mark(log_index);
         }
     }
     Ok(records.last().map(|(key, _)| key.clone()))
@@ -166,7 +191,12 @@ fn newest_seq(space: u8, value: &[u8]) -> u64 {
 
 /// Up to `limit` pairs of one kind after `after`. There are fewer only at the end of an app, and none at the end of the
 /// state.
-fn pairs<V: View>(view: &V, walk: Walk, after: Option<Bytes>, limit: usize) -> Result<Vec<(Bytes, Bytes)>, V::Error> {
+pub(crate) fn pairs<V: View>(
+    view: &V,
+    walk: Walk,
+    after: Option<Bytes>,
+    limit: usize,
+) -> Result<Vec<(Bytes, Bytes)>, V::Error> {
     let mut position = after;
     loop {
         // Continues within the current app, or finds the next app by its first key of any kind.

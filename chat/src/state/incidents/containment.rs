@@ -9,12 +9,13 @@ use crate::command::Outcome;
 use crate::containment::{Contained, Containment, SecurityCommand, is_playbook_step};
 use crate::errors::ErrorCode;
 use crate::event::Committed;
-use crate::ids::{AppId, ConversationId, NodeId, UserId};
-use crate::limits;
+use crate::hold::{LegalHold, LegalHolds};
+use crate::ids::NodeId;
 use crate::state::overlay::{ApplyError, ApplyResult, Overlay, done, require};
-use crate::state::record::{ContainmentCount, NodeState, Record};
+use crate::state::record::{ContainmentCount, HoldEnded, NodeState, Record};
 use crate::state::view::View;
 use crate::state::{key, query};
+use crate::{level, limits};
 
 pub(crate) fn apply<V: View>(overlay: &mut Overlay<'_, V>, command: &SecurityCommand) -> ApplyResult<Outcome, V> {
     match command {
@@ -105,31 +106,49 @@ pub fn isolated_nodes<V: View>(view: &V) -> Result<BTreeSet<NodeId>, V::Error> {
     Ok(all(view)?.into_iter().filter_map(isolated).collect())
 }
 
-/// Conversations and users whose data retention does not delete, because of a legal hold.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct LegalHolds {
-    pub conversations: BTreeSet<(AppId, ConversationId)>,
-    pub users: BTreeSet<(AppId, UserId)>,
-}
-
-impl LegalHolds {
-    pub fn is_empty(&self) -> bool {
-        self.conversations.is_empty() && self.users.is_empty()
-    }
-}
-
+/// The legal holds of the metadata shard, or another shard's copy of them.
 pub fn legal_holds<V: View>(view: &V) -> Result<LegalHolds, V::Error> {
-    let mut legal_holds = LegalHolds::default();
-    for (what, _) in all(view)? {
-        match what {
-            Contained::UserKept { app, user } => _ = legal_holds.users.insert((app, user)),
-            Contained::ConversationKept { app, conversation } => {
-                _ = legal_holds.conversations.insert((app, conversation))
-            }
-            _ => {}
+    // Most shards have none, and one record is cheaper to read than a range.
+    if view.get(&key::containment_count())?.is_none_or(|value| ContainmentCount::from_bytes(&value).count == 0) {
+        return Ok(LegalHolds::default());
+    }
+    let mut holds = Vec::new();
+    for (what, Containment { since_ms, reason, .. }) in all(view)? {
+        if what.is_legal_hold() {
+            holds.push(LegalHold { what, since_ms, reason, conversations: BTreeSet::new() });
         }
     }
-    Ok(legal_holds)
+    Ok(LegalHolds(holds))
+}
+
+/// Stores a hold in another shard than the metadata shard, which alone has its reason and initiator.
+pub(crate) fn copy_hold<V: View>(
+    overlay: &mut Overlay<'_, V>,
+    what: &Contained,
+    since_ms: u64,
+) -> ApplyResult<Outcome, V> {
+    require(what.is_legal_hold(), ErrorCode::InvalidField)?;
+    let key = record_key(what);
+    let before: Option<Containment> = overlay.load(&key)?;
+    if before.is_none() {
+        let ContainmentCount { count } = overlay.load(&key::containment_count())?.unwrap_or_default();
+        overlay.store(key::containment_count(), &ContainmentCount { count: count + 1 });
+    }
+    overlay.store(key, &Containment { since_ms, until_ms: u64::MAX, reason: String::new(), by: String::new() });
+    Ok(done(before.is_some_and(|before| before.since_ms == since_ms)))
+}
+
+pub(crate) fn end_copied_hold<V: View>(
+    overlay: &mut Overlay<'_, V>,
+    what: &Contained,
+    since_ms: u64,
+) -> ApplyResult<Outcome, V> {
+    let key = record_key(what);
+    let is_there = overlay.load::<Containment>(&key)?.is_some_and(|copy| copy.since_ms == since_ms);
+    if is_there {
+        remove(overlay, &[key])?;
+    }
+    Ok(done(!is_there))
 }
 
 /// With `by`, only ends restrictions of this initiator.
@@ -141,6 +160,10 @@ fn release<V: View>(overlay: &mut Overlay<'_, V>, what: &Contained, by: Option<&
         return Ok(done(true));
     }
     remove(overlay, &[key])?;
+    if what.is_legal_hold() && overlay.level >= level::PROMISES {
+        let at_ms = overlay.time_ms;
+        overlay.store(key::hold::ended(), &HoldEnded { at_ms });
+    }
     overlay.emit(Committed::Released { what });
     Ok(done(false))
 }

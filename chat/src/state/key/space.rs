@@ -82,6 +82,8 @@ pub(crate) enum Space {
     AppInbox = 85,
     Containment = 90,
     ContainmentCount = 91,
+    Preserved = 92,
+    HoldEnded = 93,
     IncidentHead = 100,
     Incident = 101,
     IncidentOpen = 102,

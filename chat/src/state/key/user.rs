@@ -3,6 +3,7 @@
 use std::borrow::Cow;
 
 use bytes::Bytes;
+use uuid::Uuid;
 
 use super::space::{ConversationPart, Space, StackKey, conversation_of, of_app};
 use crate::ids::{AppId, ConversationId, DeviceId, UserId};
@@ -85,6 +86,22 @@ pub(crate) fn user_item(app: &AppId, user: &UserId, item: &ItemKey) -> Bytes {
         ItemKey::Arrangement(of) => Cow::Owned([ARRANGEMENT, ConversationPart::new(of).get()].concat()),
     };
     of_app(app, Space::UserItem, &[user.as_str().as_bytes()], &item)
+}
+
+/// Parses the last part of a [`user_item`].
+pub(crate) fn parse_user_item(last: &[u8]) -> Option<ItemKey> {
+    let (kind, of) = last.split_at_checked(1)?;
+    let user = || UserId::new(std::str::from_utf8(of).ok()?).ok();
+    match kind {
+        b"p" => Some(ItemKey::Profile),
+        b"s" => Some(ItemKey::Settings),
+        b"c" => user().map(ItemKey::Contact),
+        b"b" => user().map(ItemKey::Blocked),
+        b"m" => conversation_of(of).map(ItemKey::Marks),
+        FOLDER => Uuid::from_slice(of).ok().map(ItemKey::Folder),
+        ARRANGEMENT => conversation_of(of).map(ItemKey::Arrangement),
+        _ => None,
+    }
 }
 
 pub(crate) fn user_changes(app: &AppId, user: &UserId) -> Bytes {

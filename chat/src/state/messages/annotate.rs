@@ -2,7 +2,7 @@
 //! record with its current state.
 //!
 //! A recalled message is removed from the index, and an event without a body takes its slot. So readers cannot find the
-//! body any more, and the log record that contains it can be deleted.
+//! body any more, and the log record that contains it can be deleted, unless a legal hold preserves it.
 
 use super::ids::first_use;
 use super::{poll, reactions};
@@ -10,7 +10,7 @@ use crate::app::is_system;
 use crate::command::{Original, Outcome};
 use crate::errors::ErrorCode;
 use crate::event::{BodyKind, Event, Relations, Role, SealedBody};
-use crate::ids::{AppId, ClientMsgId, ConversationId};
+use crate::ids::{AppId, ClientMsgId, ConversationId, UserId};
 use crate::level::since;
 use crate::permission::Permission;
 use crate::state::groups::{group, moderation};
@@ -18,7 +18,7 @@ use crate::state::overlay::{ApplyError, ApplyResult, CommandScope, Overlay, done
 use crate::state::record::{Annotation, Conversation, Edit, InlineEvent, Member, Pins, Recall, Record, Slot};
 use crate::state::threads::runs;
 use crate::state::view::View;
-use crate::state::{key, sequence};
+use crate::state::{hold, key, sequence};
 use crate::{limits, text};
 
 /// The number of annotations to read at once.
@@ -272,10 +272,10 @@ fn remove_bodies<V: View>(
     // An answer keeps its place in its thread.
     let relations = runs::thread_of(overlay, scope, seq)?.map(|thread| Box::new(Relations::in_thread(thread)));
     let message = Event::Message { author: author.clone(), client_msg_id, body: None, relations };
-    replace(overlay, scope, seq, InlineEvent { time_ms, event: message })?;
+    replace(overlay, scope, &author, seq, InlineEvent { time_ms, event: message })?;
     for Edit { seq: edited, time_ms, client_msg_id } in edits.iter().copied() {
         let event = Event::Edited { target: seq, by: author.clone(), client_msg_id, body: None };
-        replace(overlay, scope, edited, InlineEvent { time_ms, event })?;
+        replace(overlay, scope, &author, edited, InlineEvent { time_ms, event })?;
     }
     Ok(())
 }
@@ -283,13 +283,15 @@ fn remove_bodies<V: View>(
 fn replace<V: View>(
     overlay: &mut Overlay<'_, V>,
     scope: &CommandScope<'_>,
+    author: &UserId,
     seq: u64,
     event: InlineEvent,
 ) -> ApplyResult<(), V> {
     let (page, slot_index) = key::page_of(seq);
     let page = overlay.page(&key::index_page(scope.app, scope.conversation, page))?;
     let slot = page.slots.get_mut(slot_index).expect("a kept event has its slot");
-    *slot = Slot::Inline;
+    let removed = std::mem::replace(slot, Slot::Inline);
+    hold::preserve_event(overlay, scope, author, seq, removed)?;
     overlay.store(key::inline(scope.app, scope.conversation, seq), &event);
     Ok(())
 }

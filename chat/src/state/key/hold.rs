@@ -1,0 +1,60 @@
+//! Keys of legal holds, and of the records whose content they preserve.
+
+use bytes::Bytes;
+
+use super::space::{Space, of_app, of_cluster};
+use crate::ids::{AppId, UserId};
+
+/// Metadata shard.
+pub(crate) fn ended() -> Bytes {
+    of_cluster(Space::HoldEnded, b"")
+}
+
+/// With an empty `digest` it is the prefix of all preserved content of the author.
+pub(crate) fn preserved(app: &AppId, author: &UserId, digest: &[u8]) -> Bytes {
+    of_app(app, Space::Preserved, &[author.as_str().as_bytes()], digest)
+}
+
+/// The kinds of records whose content a hold preserves.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum PreservedKind {
+    Reviewed,
+    Report,
+    JoinRequest,
+    Nickname,
+    Item,
+    Later,
+    Device,
+    Place,
+    Push,
+    MailAddress,
+    Factors,
+    Directory,
+    Request,
+}
+
+/// By the number of the key space. It is a table because every write looks here.
+static KINDS: [Option<PreservedKind>; 256] = {
+    let mut kinds = [None; 256];
+    kinds[Space::HeldMessage as usize] = Some(PreservedKind::Reviewed);
+    kinds[Space::MessageReport as usize] = Some(PreservedKind::Report);
+    kinds[Space::JoinRequest as usize] = Some(PreservedKind::JoinRequest);
+    kinds[Space::Nickname as usize] = Some(PreservedKind::Nickname);
+    kinds[Space::UserItem as usize] = Some(PreservedKind::Item);
+    kinds[Space::Later as usize] = Some(PreservedKind::Later);
+    kinds[Space::Device as usize] = Some(PreservedKind::Device);
+    kinds[Space::DevicePlace as usize] = Some(PreservedKind::Place);
+    kinds[Space::Push as usize] = Some(PreservedKind::Push);
+    kinds[Space::MailAddress as usize] = Some(PreservedKind::MailAddress);
+    kinds[Space::Factors as usize] = Some(PreservedKind::Factors);
+    kinds[Space::DirectoryPerson as usize] = Some(PreservedKind::Directory);
+    kinds[Space::RightRequest as usize] = Some(PreservedKind::Request);
+    kinds
+};
+
+impl PreservedKind {
+    pub(crate) fn of(key: &[u8]) -> Option<Self> {
+        let space = key.get(1 + usize::from(*key.first()?))?;
+        KINDS[usize::from(*space)]
+    }
+}
