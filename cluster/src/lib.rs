@@ -8,7 +8,7 @@
 //!
 //! Modules use only those below them. From the bottom: communication between nodes (`peer`), one shard on this node
 //! (`integrity`, `consensus`, `proposer`, `replica`), the state that all parts of a running node share (`context`),
-//! background tasks (`leadership`, `membership`, `maintenance`, `outbox`), shards without a local replica (`remote`),
+//! shards without a local replica (`remote`), background tasks (`leadership`, `membership`, `maintenance`, `outbox`),
 //! the start and removal of replicas (`holding`), requests of peers (`requests`), and the public handle (`handle`).
 
 #![cfg_attr(feature = "simulation", allow(warnings, reason = "this source is linted where nodes compile it"))]

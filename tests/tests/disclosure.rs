@@ -3,14 +3,17 @@
 use std::io::Read;
 
 use anyhow::{Context, Result, ensure};
-use chat::ids::KeyId;
+use chat::ids::{ConversationId, GroupId, KeyId};
 use chat::staff::StaffRole;
-use chat::wire::Target;
+use chat::user::Profile;
+use chat::wire::{Body, Target};
+use node_control::retention::{RetentionChange, RetentionLimits, RetentionTarget};
 use node_control::staff::AddStaff;
 use serde_json::Value;
 use sha2::{Digest, Sha256};
 use tests::cli::{done, refused};
-use tests::{TestStage, secret, user};
+use tests::{TestStage, app, secret, until, user};
+use uuid::Uuid;
 
 /// A person of staff, with a file that holds the token.
 async fn hire(stage: &TestStage, name: &str) -> Result<String> {
@@ -94,4 +97,59 @@ async fn two_people_open_what_somebody_said_and_the_ledger_has_each_copy() -> Re
     let shown = run("list", as_ann, &[]).await?;
     ensure!(shown.contains("2 were copied, 1 of them for authorities"), "{shown}");
     Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_hold_keeps_what_anybody_removes_until_it_ends() -> Result<()> {
+    let stage = TestStage::configured(1, 1, "\n[retention]\nsweep_every = \"300ms\"\n").await?;
+    let (eve, _events) = stage.connect("eve", &[1]).await?;
+    let (bob, _events) = stage.connect("bob", &[1]).await?;
+    let group = GroupId(Uuid::now_v7());
+    let choir = ConversationId::Group(group);
+    bob.create_group(group, "The choir", vec![user("eve")]).await?;
+    eve.set_profile(Profile { name: "word-profile".to_owned(), ..Profile::default() }).await?;
+    let recalled = eve.send_text(Target::Group(group), "word-recalled").await?;
+    let edited = eve.send_text(Target::Group(group), "word-edited").await?;
+    eve.react(choir.clone(), recalled.seq, "word-react", true).await?;
+    let config = stage.config_file(1);
+    let hold = ["--config", &config, "--user", "eve", "--how", "kept"];
+    done(&[&["security", "block", "--reason", "case-17"][..], &hold].concat()).await?;
+
+    // Users notice nothing, and staff learn of the hold.
+    eve.set_profile(Profile::default()).await?;
+    eve.edit(choir.clone(), edited.seq, Body::Text { text: "harmless".to_owned() }).await?;
+    bob.recall(choir.clone(), recalled.seq).await?;
+    eve.leave(group).await?;
+    refused(&["keys", "destroy", "--config", &config, "--app", "main", "--user", "eve", "--yes"], 5, "case-17").await?;
+    refused(&["keys", "destroy", "--config", &config, "--app", "main", "--yes"], 5, "case-17").await?;
+    bob.send_text(Target::User(user("bob")), "old").await?;
+    let notes = bob.send_text(Target::User(user("bob")), "new").await?.conversation;
+    let policy = Some(RetentionLimits { max_age_ms: None, max_count: Some(1) });
+    stage.cluster.admin(1)?.call(&RetentionChange { app: app(), conversation: None, policy }).await?;
+    let target = RetentionTarget { app: app(), conversation: Some(notes) };
+    until("retention has run", async || Ok(stage.cluster.admin(1)?.retention(&target).await?.oldest_seq == Some(2)))
+        .await?;
+
+    let ann = hire(&stage, "ann").await?;
+    let ben = hire(&stage, "ben").await?;
+    let about = ["eve", "--part", "messages", "--part", "profile", "--reason", "A court asks", "--case", "17"];
+    done(&[&["disclosure", "ask", "--config", &config, "--token-file", &ann][..], &about].concat()).await?;
+    done(&["disclosure", "agree", "--config", &config, "--token-file", &ben, "1"]).await?;
+    let to = stage.cluster.dir().join("copy.tar");
+    let to = to.to_str().context("a path")?;
+    let copy = async || -> Result<String> {
+        done(&["disclosure", "fetch", "--config", &config, "--token-file", &ann, "1", "--to", to]).await?;
+        let bytes = std::fs::read(to)?;
+        std::fs::remove_file(to)?;
+        Ok(String::from_utf8_lossy(&bytes).into_owned())
+    };
+    let held = copy().await?;
+    for word in ["word-profile", "word-recalled", "word-edited", "word-react"] {
+        ensure!(held.contains(word), "{word} is gone");
+    }
+
+    done(&[&["security", "unblock"][..], &hold].concat()).await?;
+    let target = RetentionTarget { app: app(), conversation: Some(choir) };
+    until("it catches up", async || Ok(stage.cluster.admin(1)?.retention(&target).await?.oldest_seq > Some(1))).await?;
+    until("what waited is deleted", async || Ok(!copy().await?.contains("word-"))).await
 }

@@ -8,6 +8,7 @@ use std::sync::atomic::Ordering;
 use bytes::Bytes;
 use chat::codec::{self, Kind};
 use chat::command::{Command, ConversationCommand, EntryBatch, RetentionCommand};
+use chat::hold::HoldCommand;
 use chat::ids::ShardId;
 use chat::import::ImportCommand;
 use chat::state::View;
@@ -253,6 +254,7 @@ impl ShardStateMachine {
                     self.maintenance_hints.send_modify(|chores| chores.purge_through = *through);
                 }
                 Command::Retention(RetentionCommand::Trim { .. })
+                | Command::LegalHold(HoldCommand::Discard { .. })
                 | Command::Import { command: ImportCommand::Expire { .. }, .. }
                 | Command::Conversation { command: ConversationCommand::Recall { .. }, .. }
                 | Command::FromBackend { command: ConversationCommand::Recall { .. }, .. } => {

@@ -1,6 +1,7 @@
 //! The handle itself: its start and shutdown, and the members of the cluster.
 
 use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
 
 use bytes::Bytes;
 use chat::ids::{AppId, ConversationId, NodeId, ShardId, UserId};
@@ -34,6 +35,8 @@ pub struct Cluster {
     runtime: Arc<Mutex<Option<Runtime>>>,
     /// The answers of other nodes, if this handle reads without waiting.
     pub(super) answers: Option<Arc<ReadAnswers>>,
+    /// Set once this node has the legal holds that were placed while it was down.
+    pub(super) knows_holds: Arc<AtomicBool>,
 }
 
 impl Cluster {
@@ -61,7 +64,13 @@ impl Cluster {
                 return Err(StartError::Runtime(std::io::Error::other(error)));
             }
         };
-        Ok(Self { inner, scrub, runtime: Arc::new(Mutex::new(Some(runtime))), answers: None })
+        Ok(Self {
+            inner,
+            scrub,
+            runtime: Arc::new(Mutex::new(Some(runtime))),
+            answers: None,
+            knows_holds: Arc::default(),
+        })
     }
 
     pub(super) fn with_answers(&self, answers: Arc<ReadAnswers>) -> Self {

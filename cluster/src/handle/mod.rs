@@ -2,6 +2,7 @@
 
 mod background;
 mod cluster;
+mod holds;
 mod listen;
 mod operate;
 mod options;

@@ -2,6 +2,7 @@
 
 pub(crate) mod clock_watch;
 pub(crate) mod format_upgrade;
+pub(crate) mod holds;
 pub(crate) mod housekeeping;
 mod imported;
 pub(crate) mod log_gc;

@@ -7,11 +7,12 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use chat::command::{Command, RetentionCommand};
+use chat::hold::LegalHolds;
 use chat::ids::{AppId, ConversationId, ShardId};
 use chat::import::is_imported;
 use chat::limits;
 use chat::retention::Retention;
-use chat::state::containment::{self, LegalHolds};
+use chat::state::hold::keeps_history;
 use chat::state::query::{self, Located};
 use chat::state::record::{FloorMark, ImportedHistory};
 use chat::state::walk;
@@ -21,7 +22,7 @@ use tokio::time::{MissedTickBehavior, interval};
 
 use super::housekeeping::Housekeeping;
 use super::imported::{self, ImportedItems};
-use super::polls;
+use super::{holds, polls};
 use crate::clock::Clock;
 use crate::clock::stamps::LogTimes;
 use crate::context::ClusterInner;
@@ -143,13 +144,14 @@ impl AppPolicies {
 }
 
 /// Checks one shard, as long as this node leads it.
-async fn sweep(inner: &ClusterInner, replica: &Replica) -> Result<(), StorageError> {
+async fn sweep(inner: &Arc<ClusterInner>, replica: &Replica) -> Result<(), StorageError> {
     let Some(meta) = inner.replica(ShardId::META).map(|meta| meta.view()) else { return Ok(()) };
-    let kept = Arc::new(containment::legal_holds(&meta)?);
-    expire(inner, replica, &meta, &kept).await?;
+    // The holds are only read once there is something to delete.
+    let mut kept = Arc::new(LegalHolds::default());
+    expire(inner, replica, &meta, &mut kept).await?;
     polls::sweep(inner, replica).await?;
     let view = replica.view();
-    let policies = AppPolicies { meta, apps: BTreeMap::new(), kept };
+    let mut policies = AppPolicies { meta, apps: BTreeMap::new(), kept };
     let asked = policies.clone();
     if !blocking(move || Ok(walk::has_retention(&view)? || asked.any()?)).await? {
         return Ok(());
@@ -160,6 +162,13 @@ async fn sweep(inner: &ClusterInner, replica: &Replica) -> Result<(), StorageErr
         let piece = RetentionBatch { view: replica.view(), log: replica.log.clone(), policies: policies.clone(), now };
         let from = after.clone();
         let Planned { commands, is_incomplete: again, next } = blocking(move || piece.plan(from)).await?;
+        if !commands.is_empty() {
+            match refresh_holds(inner, &mut policies.kept).await {
+                HoldsCheck::Same => {}
+                HoldsCheck::Changed => continue,
+                HoldsCheck::Unknown => return Ok(()),
+            }
+        }
         let done = join_all(commands.into_iter().map(|command| replica.proposer.propose(command)));
         if let Some(error) = done.await.into_iter().find_map(Result::err) {
             tracing::debug!(shard = %replica.shard, %error, "retention continues at the next interval");
@@ -180,16 +189,16 @@ async fn sweep(inner: &ClusterInner, replica: &Replica) -> Result<(), StorageErr
 
 /// Deletes the messages of one shard that have expired. Clients no longer see them.
 async fn expire(
-    inner: &ClusterInner,
+    inner: &Arc<ClusterInner>,
     replica: &Replica,
     meta: &ShardView,
-    kept: &Arc<LegalHolds>,
+    known_holds: &mut Arc<LegalHolds>,
 ) -> Result<(), StorageError> {
     while replica.leader() == Some(inner.node) {
         let Some(RetentionTimes { sure_ms, .. }) = RetentionTimes::of(&inner.clock) else { return Ok(()) };
         let view = replica.view();
         let meta = meta.clone();
-        let kept = kept.clone();
+        let kept = Arc::clone(known_holds);
         // Extra items, so that conversations on hold do not block the others.
         let more = if kept.is_empty() { 0 } else { limits::KEPT_EXPIRED };
         let find_expired = move || {
@@ -198,7 +207,7 @@ async fn expire(
                 let left = limits::EXPIRE_AT_ONCE - commands.len();
                 let over = query::expired(&view, &app, sure_ms, left + more)?;
                 for (at_ms, conversation, seq) in over {
-                    if commands.len() < limits::EXPIRE_AT_ONCE && !is_on_hold(&kept, &view, &app, &conversation)? {
+                    if commands.len() < limits::EXPIRE_AT_ONCE && !keeps_history(&kept, &view, &app, &conversation)? {
                         commands.push(RetentionCommand::Expire { app: app.clone(), conversation, seq, at_ms });
                     }
                 }
@@ -206,6 +215,13 @@ async fn expire(
             Ok::<_, StorageError>(commands)
         };
         let commands = blocking(find_expired).await?;
+        if !commands.is_empty() {
+            match refresh_holds(inner, known_holds).await {
+                HoldsCheck::Same => {}
+                HoldsCheck::Changed => continue,
+                HoldsCheck::Unknown => return Ok(()),
+            }
+        }
         let last = commands.len() < limits::EXPIRE_AT_ONCE;
         let done = join_all(commands.into_iter().map(|command| replica.proposer.propose(Command::Retention(command))));
         if let Some(error) = done.await.into_iter().find_map(Result::err) {
@@ -219,22 +235,26 @@ async fn expire(
     Ok(())
 }
 
-/// Returns whether the conversation or one of its members is on a legal hold.
-fn is_on_hold(
-    kept: &LegalHolds,
-    view: &ShardView,
-    app: &AppId,
-    conversation: &ConversationId,
-) -> Result<bool, StorageError> {
-    if kept.conversations.contains(&(app.clone(), conversation.clone())) {
-        return Ok(true);
-    }
-    for (_, user) in kept.users.iter().filter(|(of, _)| of == app) {
-        if query::member(view, app, conversation, user)?.is_some() {
-            return Ok(true);
+/// How the holds in force compare with those that a plan was made with.
+enum HoldsCheck {
+    Same,
+    Changed,
+    Unknown,
+}
+
+/// Runs between each plan and its commands, because a hold may be placed during a long sweep.
+async fn refresh_holds(inner: &Arc<ClusterInner>, known: &mut Arc<LegalHolds>) -> HoldsCheck {
+    match holds::with_conversations(inner).await {
+        Ok(now) if now == **known => HoldsCheck::Same,
+        Ok(now) => {
+            *known = Arc::new(now);
+            HoldsCheck::Changed
+        }
+        Err(error) => {
+            tracing::debug!(%error, "retention waits until the legal holds can be read");
+            HoldsCheck::Unknown
         }
     }
-    Ok(false)
 }
 
 /// A batch of conversations that is checked on the blocking pool.
@@ -278,11 +298,11 @@ impl RetentionBatch {
             let later_runs = imported.runs.iter().filter(|run| run.first > oldest_seq);
             let of = (&app, &conversation);
             let expired = imported::expire(&self.view, &self.log, of, later_runs, old_before_ms.unwrap_or(0))?;
-            if !expired.is_empty() && !is_on_hold(&self.policies.kept, &self.view, &app, &conversation)? {
+            if !expired.is_empty() && !keeps_history(&self.policies.kept, &self.view, &app, &conversation)? {
                 planned.is_incomplete = true;
                 planned.commands.extend(expired);
             }
-            if oldest_seq > floor.oldest_seq && !is_on_hold(&self.policies.kept, &self.view, &app, &conversation)? {
+            if oldest_seq > floor.oldest_seq && !keeps_history(&self.policies.kept, &self.view, &app, &conversation)? {
                 planned.is_incomplete |= oldest_seq >= floor.oldest_seq + limits::TRIM_EVENTS;
                 planned.commands.push(Command::Retention(trim(app, conversation, oldest_seq, window_ms)));
             }

@@ -195,7 +195,7 @@ enum BlockKind {
     Slowed,
     /// No copies of the data are made. Archives wait
     NoCopies,
-    /// Legal hold: retention deletes nothing
+    /// Legal hold: what was written is kept, whoever removes it
     Kept,
     Blocked,
     Quarantined,

@@ -1,7 +1,7 @@
 //! `campanile security block`, `unblock` and `blocks`.
 
 use chat::containment::{Contained, LoginScope};
-use chat::limits;
+use chat::{level, limits};
 use serde_json::json;
 
 use super::output::table;
@@ -9,6 +9,9 @@ use super::security_args::{BlockArgs, SecuritySubcommand};
 use super::{Code, CommandFailure, Exit, rule_commands};
 use node_base::clock::unix_ms;
 use node_control::containments::{ActiveContainment, NewContainment, Release};
+
+const PARTIAL_HOLD: &str =
+    "\nrecalled and replaced texts are only kept from feature level 7 on: run campanile cluster upgrade";
 
 pub(super) async fn run(command: SecuritySubcommand) -> Result<(), CommandFailure> {
     match command {
@@ -30,16 +33,19 @@ pub(super) async fn run(command: SecuritySubcommand) -> Result<(), CommandFailur
             };
             let new = NewContainment { what, for_ms, reason };
             let done = admin.call(&new).await?;
+            let is_partial = new.what.is_legal_hold()
+                && admin.status().await.is_ok_and(|status| status.cluster.level < level::PROMISES);
+            let warning = if is_partial { PARTIAL_HOLD } else { "" };
             at.print(&done, || {
                 let what = describe(&new.what);
                 if !done.changed {
-                    return format!("{what} already, for at least as long");
+                    return format!("{what} already, for at least as long{warning}");
                 }
                 let end = match new.what.ends_by_itself() {
                     true => format!(" for {} s", new.what.duration_ms(for_ms) / 1_000),
                     false => ", until an operator ends it".to_owned(),
                 };
-                format!("{what}{end}\nnext: campanile security unblock --help")
+                format!("{what}{end}{warning}\nnext: campanile security unblock --help")
             })
         }
         SecuritySubcommand::Unblock { at, target } => {

@@ -241,11 +241,13 @@ impl SecurityActor {
         let now_ms = unix_ms();
         self.append_refusals(now_ms, now_ms);
         let due = self.last_expiry.is_none_or(|last| last.elapsed() >= Duration::from_millis(limits::AUDIT_EXPIRE_MS));
-        let expired = match sure_ms().filter(|_| due) {
-            Some(sure_ms) => {
+        let is_held = || self.parts.peers.as_ref().map_or(Some(false), |peers| peers.has_legal_holds());
+        let is_held = due.then(is_held).flatten();
+        let expired = match sure_ms().zip(is_held) {
+            Some((sure_ms, is_held)) => {
                 self.last_expiry = Some(Instant::now());
                 self.core.remove_erased(|event| self.journal.is_erased(event));
-                self.journal.expire(now_ms, sure_ms)
+                if is_held { Ok(0) } else { self.journal.expire(now_ms, sure_ms) }
             }
             None => Ok(0),
         };

@@ -31,6 +31,8 @@ pub trait Peers: Send {
     fn store_checkpoint(&self, checkpoint: Checkpoint);
     /// Checkpoints of all nodes that the cluster has stored.
     fn stored_checkpoints(&self) -> Vec<Checkpoint>;
+    /// True while a legal hold stops the expiry of records. `None` until this node knows.
+    fn has_legal_holds(&self) -> Option<bool>;
     /// Reports to detection that a node's log has two histories.
     fn report_fork(&self, node: NodeId, log: &str);
 }

@@ -18,6 +18,7 @@ use cluster::{Cluster, ReplicaReadError, ShardView};
 use node_base::net::frames::{encode, encode_text};
 use storage::{BodyContext, BodySealer, SealError, StorageError, TextKind, Texts};
 
+mod held;
 mod imported;
 mod kept;
 mod nickname;

@@ -2,10 +2,11 @@
 //!
 //! The messages themselves show whether they still have a file. So recall, expiry, retention and erasure need no code
 //! for files. One of the nodes that have a file is responsible for it. It removes the file only if every member has
-//! responded, and none of them knows a message that has the file.
+//! responded, and none of them knows a message that has the file. A legal hold keeps the files of removed messages.
 
 use std::collections::BTreeSet;
 
+use chat::hold::Holdable;
 use chat::ids::{AppId, NodeId, ShardId};
 use chat::limits::{FILE_NAMES_INLINE, FILE_UNNAMED_MS};
 use chat::state::query;
@@ -136,6 +137,7 @@ impl FileCollector {
         )
         .await?;
         let history = self.history.clone();
+        let app = named.app.clone();
         let named = named.clone();
         let gone = move || {
             let mut gone = Vec::new();
@@ -146,7 +148,16 @@ impl FileCollector {
             }
             Ok(gone)
         };
-        tokio::task::spawn_blocking(gone).await.map_err(|_| FileFailure::Unavailable)?
+        let gone: Result<Vec<NamedBy>, FileFailure> =
+            tokio::task::spawn_blocking(gone).await.map_err(|_| FileFailure::Unavailable)?;
+        let mut gone = gone?;
+        // This comes last, so that it includes every hold under which one of the messages was removed.
+        let holds = cluster.legal_holds().await.map_err(|_| FileFailure::Unavailable)?;
+        gone.retain(|name| {
+            let file = Holdable::Content { author: &name.author, conversation: Some(&name.conversation) };
+            holds.covering(&app, file).is_none()
+        });
+        Ok(gone)
     }
 
     /// Leaves out the names of messages that are scheduled.

@@ -99,7 +99,12 @@ async fn change(cluster: &Cluster, command: SecurityCommand) -> Result<Containme
         ErrorCode::Forbidden => "the node does not exist, or no majority would remain without it".to_owned(),
         code => format!("the cluster refused: {} (at most {} at once)", code.name(), limits::CONTAINMENTS),
     };
+    let is_hold = matches!(&command, SecurityCommand::Contain { what, .. } if what.is_legal_hold());
     let applied = metadata::submit(cluster, Command::Security(command), explain).await?;
+    if is_hold && let Err(error) = cluster.spread_legal_holds().await {
+        let message = format!("the hold is placed, but has not reached every shard yet ({error}): repeat the command");
+        return Err(OperatorRefusal::new(ErrorCode::Unavailable, message));
+    }
     Ok(ContainmentChanged { changed: !applied.duplicate })
 }
 

@@ -6,7 +6,8 @@ use chat::app::GroupMessages;
 use chat::command::{ClusterCommand, Command};
 use chat::erasure::{Erased, ErasedCounts};
 use chat::errors::ErrorCode;
-use chat::ids::{NodeId, ShardId, UserId};
+use chat::hold::Holdable;
+use chat::ids::{AppId, NodeId, ShardId, UserId};
 use chat::ledger::KeysCommand;
 use chat::state::query;
 use node_base::clock::unix_ms;
@@ -48,6 +49,7 @@ impl KeySync {
     }
 
     pub(crate) async fn destroy(&self, Destroy { app, user }: &Destroy) -> Result<Destruction, OperatorRefusal> {
+        self.require_not_held(app, user.as_ref()).await?;
         let subject = self.0.vault.name(app.as_str(), user.as_ref().map(UserId::as_str));
         if user.is_some() {
             let through = self.submit(keys(KeysCommand::Destroy { subjects: vec![subject] })).await?;
@@ -68,6 +70,19 @@ impl KeySync {
         };
         let through = self.submit(Command::Cluster(ClusterCommand::Erased { erased: Box::new(erased) })).await?;
         Ok(Destruction { through, commitment: Some(commitment(subject)) })
+    }
+
+    async fn require_not_held(&self, app: &AppId, user: Option<&UserId>) -> Result<(), OperatorRefusal> {
+        let Some(cluster) = self.0.cluster.get() else {
+            return Err(OperatorRefusal::new(ErrorCode::Unavailable, "the node has not started yet"));
+        };
+        let hold = match user {
+            Some(user) => cluster.legal_hold_on(app, user).await?,
+            None => cluster.legal_holds().await?.covering(app, Holdable::App).cloned(),
+        };
+        let Some(hold) = hold else { return Ok(()) };
+        let message = format!("{hold} needs this key: end it first with campanile security unblock");
+        Err(OperatorRefusal::new(ErrorCode::Forbidden, message))
     }
 
     async fn submit(&self, command: Command) -> Result<u64, OperatorRefusal> {

@@ -50,6 +50,10 @@ impl Peers for AuditPeers {
         meta.and_then(|meta| checkpoint::all(&meta).ok()).unwrap_or_default()
     }
 
+    fn has_legal_holds(&self) -> Option<bool> {
+        self.0.get()?.has_legal_holds()
+    }
+
     fn report_fork(&self, node: NodeId, log: &str) {
         let reason = Some("checkpoint_inconsistent");
         let log = Some(log.to_owned());

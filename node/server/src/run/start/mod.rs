@@ -123,6 +123,7 @@ fn start_background_tasks(config: &NodeConfig, RunningNode { replicas, parts, ..
     tokio::spawn(nodes::publish_build(cluster.clone(), node));
     tokio::spawn(nodes::publish_facts(cluster.clone(), node, nodes::node_facts(config)));
     tokio::spawn(shard_level::propose_upgrades(cluster.clone()));
+    tokio::spawn(cluster.clone().follow_legal_holds());
     tokio::spawn(lists::shorten_full_lists(cluster.clone()));
     tokio::spawn(parts.people.claims.clone().run());
     tokio::spawn(notify::remind(cluster.clone(), parts.people.privacy.clone(), parts.notifier.clone()));

@@ -5,6 +5,7 @@
 //! - `parts`: the contents. `index`, `reading`, `tables`: the pages. `words`: their languages. `names`: names of files.
 //! - `writer`: writes the formats. `zip`: the zip format. `kept`: interrupted downloads.
 
+mod held;
 mod index;
 mod kept;
 mod later;
@@ -279,6 +280,7 @@ async fn write_archive(
     for part in parts {
         parts::write_part(*part, archives, order, &mut archive, &mut summary).await?;
     }
+    Box::pin(held::write(archives, order, &mut archive)).await?;
     let ArchiveSummary { mut missing, chapters, tables, profile } = summary;
     missing.sort_unstable();
     missing.dedup();

@@ -7,7 +7,7 @@ use chat::app_client::AppClientKind;
 use chat::ids::{AppId, DeviceId, ShardId, UserId};
 use chat::limits;
 use chat::state::record::{App, Consent, Disclosure, Incident};
-use chat::state::{apps, disclosure, query};
+use chat::state::{apps, disclosure, hold, query};
 use chat::wire::Device;
 use cluster::ShardView;
 use node_base::apps::clients;
@@ -130,22 +130,34 @@ impl ProbeParts {
         ))
     }
 
+    /// True for a day after a legal hold has ended, in which the deletions that waited for it catch up.
+    pub(super) fn has_hold_just_ended(&self) -> bool {
+        let ended_ms = self.cluster.view(ShardId::META).and_then(|meta| hold::last_ended_ms(&meta).ok());
+        ended_ms.is_some_and(|ended_ms| unix_ms() <= ended_ms.saturating_add(DAY_MS))
+    }
+
     /// No erasure is late, and this node has no key of the users who were erased last.
-    pub(super) fn erasure(&self) -> ProbeResult {
+    pub(super) async fn erasure(&self) -> ProbeResult {
         let now_ms = unix_ms();
         let times: BTreeMap<AppId, u64> =
             self.apps()?.into_iter().map(|(app, record)| (app, record.settings.cooling_off_ms)).collect();
         let mut waiting = 0;
+        let mut overdue = Vec::new();
         for view in self.led_shards() {
             for (_, due, erasure) in query::erasures(&view, None, SAMPLE)? {
                 let cooling_ms = times.get(&due.app).copied().unwrap_or(limits::COOLING_OFF_MS);
                 if erasure.gone.is_none() && now_ms > erasure.asked_ms.saturating_add(cooling_ms + DAY_MS) {
-                    return Ok(evidence(
-                        false,
-                        format!("the erasure of a user of {} is more than a day late", due.app),
-                    ));
+                    overdue.push(due);
                 }
                 waiting += 1;
+            }
+        }
+        for due in overdue {
+            let Ok(hold) = self.cluster.legal_hold_on(&due.app, &due.user).await else {
+                return Ok(nothing_yet("an erasure waits, and the legal holds cannot be read now"));
+            };
+            if hold.is_none() && !self.has_hold_just_ended() {
+                return Ok(evidence(false, format!("the erasure of a user of {} is more than a day late", due.app)));
             }
         }
         let Some(meta) = self.cluster.view(ShardId::META) else {

@@ -151,7 +151,7 @@ impl ProbeParts {
             ClaimProbe::Playbooks => playbooks(),
             ClaimProbe::Isolated => self.isolated(),
             ClaimProbe::Withdrawal => evidence_of(self.withdrawal()),
-            ClaimProbe::Erasure => evidence_of(self.erasure()),
+            ClaimProbe::Erasure => evidence_of(Box::pin(self.erasure()).await),
             ClaimProbe::AuthorisedApps => evidence_of(self.authorised_apps()),
             ClaimProbe::Disclosure => evidence_of(self.disclosure()),
             ClaimProbe::Told => evidence_of(self.notices()),
@@ -177,7 +177,11 @@ impl ProbeParts {
             let allowed = self.keep.days(log);
             let age_text = format!("{}: {age} days of at most {allowed}", log.as_str());
             if age > allowed + 1 {
-                return evidence(false, age_text);
+                return match self.cluster.has_legal_holds() {
+                    None => nothing_yet("nothing is removed until this node knows the legal holds"),
+                    Some(false) if !self.has_hold_just_ended() => evidence(false, age_text),
+                    Some(_) => evidence(true, format!("{age_text}, kept for a legal hold")),
+                };
             }
             words.push(age_text);
         }

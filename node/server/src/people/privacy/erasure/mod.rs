@@ -17,13 +17,11 @@ use chat::command::{ClusterCommand, Command, ConversationCommand, Outcome, UserC
 use chat::erasure::{Erased, ErasureStep};
 use chat::errors::ErrorCode;
 use chat::ids::{AppId, ConversationId, ShardId, UserId};
-use chat::state::containment::{self, LegalHolds};
 use chat::state::query;
 use chat::state::record::{Erasure, ErasureDue};
 use chat::{level, limits};
 use cluster::{Cluster, ProposeError, ShardView};
 use futures_util::{StreamExt, TryStreamExt, stream};
-use node_auth::Identity;
 use node_auth::directory::forget_erased;
 use node_auth::registration::{RegistrationError, release_spelling};
 use node_base::clock::{sure_ms, unix_ms};
@@ -48,6 +46,8 @@ enum ErasureError {
     /// The id is still reserved in other capitals.
     #[error(transparent)]
     Spelling(#[from] RegistrationError),
+    #[error("a legal hold keeps the data")]
+    Held,
     #[error("the node is stopping")]
     Ending,
 }
@@ -106,7 +106,9 @@ impl Eraser {
             let Some((last, ..)) = page.last() else { return Ok(after.is_none()) };
             after = Some(last.clone());
             for (_, due, erasure) in page {
-                if let Err(error) = self.advance(&due, erasure).await {
+                if let Err(error) = self.advance(&due, erasure).await
+                    && !matches!(error, ErasureError::Held)
+                {
                     // Other erasures continue after an error.
                     tracing::warn!(event = "erasure_waits", %error, "an erasure is interrupted, will retry");
                 }
@@ -126,8 +128,8 @@ impl Eraser {
         let facts = ErasureFacts { now_ms: sure_ms, cooling_off_ms, certificate: query::certificate(&meta, subject)? };
         match core::next_step(&erasure, &facts) {
             ErasureNext::Wait => Ok(()),
-            ErasureNext::Begin if self.is_on_hold(&meta, due).await? => Ok(()),
             ErasureNext::Begin => {
+                self.require_not_held(due).await?;
                 tracing::info!(event = "erasure_begun", "the erasure of an account begins");
                 self.submit_step(due, ErasureStep::Begin).await?;
                 self.leave_conversations(due).await?;
@@ -146,11 +148,14 @@ impl Eraser {
         }
     }
 
-    async fn is_on_hold(&self, meta: &ShardView, due: &ErasureDue) -> Result<bool, ErasureError> {
-        let holds = containment::legal_holds(meta)?;
-        let home = self.home(due)?;
-        let ErasureDue { app, user } = due.clone();
-        blocking(move || is_on_hold(&holds, &home, &Identity { app, user })).await
+    /// Runs before each step, because a hold may be placed after the erasure has begun.
+    async fn require_not_held(&self, ErasureDue { app, user }: &ErasureDue) -> Result<(), ErasureError> {
+        // A restore may bring back records whose key is destroyed. A hold has no use for them.
+        let has_key = self.vault.keys(self.vault.name(app.as_str(), Some(user.as_str()))).is_ok();
+        if has_key && self.cluster.legal_hold_on(app, user).await?.is_some() {
+            return Err(ErasureError::Held);
+        }
+        Ok(())
     }
 
     async fn conversations_of(&self, due: &ErasureDue) -> Result<Vec<ConversationId>, ErasureError> {
@@ -166,6 +171,7 @@ impl Eraser {
 
     /// Removes the user from the directory and from all conversations, and counts the user's messages there.
     async fn leave_conversations(&self, due: &ErasureDue) -> Result<(), ErasureError> {
+        self.require_not_held(due).await?;
         forget_erased(&self.cluster, &due.app, &due.user).await.map_err(ErasureError::Refused)?;
         let ids = self.conversations_of(due).await?;
         let conversations = ids.len() as u64;
@@ -191,6 +197,7 @@ impl Eraser {
 
     /// Removes the user's remaining records, and orders the destruction of the key.
     async fn remove_data(&self, due: &ErasureDue) -> Result<(), ErasureError> {
+        self.require_not_held(due).await?;
         self.remove_records(due).await?;
         let ErasureDue { app, user } = due;
         let erasure = query::erasure(&self.home(due)?, app, user)?.ok_or(ErasureError::Ending)?;
@@ -207,6 +214,7 @@ impl Eraser {
                 .saturating_add(u64::try_from(self.backup_retention.as_millis()).unwrap_or(u64::MAX)),
             group_messages: settings.group_messages_of_erased(),
         };
+        self.require_not_held(due).await?;
         let command = Command::Cluster(ClusterCommand::Erased { erased: Box::new(erased) });
         let (number, _) = self.submit(ShardId::META, command).await?;
         tracing::info!(
@@ -241,20 +249,6 @@ impl Eraser {
             Outcome::Rejected(code) => Err(ErasureError::Refused(code)),
         }
     }
-}
-
-/// True if the user's data, or a conversation of the user, is on legal hold. Then access has ended, but everything else
-/// stays.
-pub(super) fn is_on_hold(
-    holds: &LegalHolds,
-    home: &ShardView,
-    Identity { app, user }: &Identity,
-) -> Result<bool, StorageError> {
-    if holds.users.contains(&(app.clone(), user.clone())) {
-        return Ok(true);
-    }
-    let is_held = |conversation: &ConversationId| holds.conversations.contains(&(app.clone(), conversation.clone()));
-    Ok(!holds.conversations.is_empty() && query::conversations_that_know(home, app, user)?.iter().any(is_held))
 }
 
 /// Runs a storage read on the blocking pool.

@@ -8,7 +8,7 @@ use chat::errors::ErrorCode;
 use chat::ids::ShardId;
 use chat::ledger::Subject;
 use chat::privacy::{Right, RightCommand};
-use chat::state::{containment, query};
+use chat::state::query;
 use cluster::outcome::{code_of, propose_for};
 use cluster::{Cluster, ShardView};
 use node_auth::Identity;
@@ -19,8 +19,6 @@ use node_control::receipts::Receipts;
 use storage::StorageError;
 use storage::vault::Vault;
 use uuid::Uuid;
-
-use super::is_on_hold;
 
 /// Path of certificates on the client listener. The commitment follows.
 pub(crate) const PATH: &str = "/v1/erasures/";
@@ -87,13 +85,9 @@ impl ErasureService {
         let home = self.cluster.home_shard(app, user);
         let meta = self.fresh_view(ShardId::META).await?;
         self.cluster.read_barrier(home).await.map_err(|error| code_of(&error))?;
-        let holds = containment::legal_holds(&meta).map_err(storage_error)?;
-        let read = |home: &ShardView| {
-            let is_on_hold = is_on_hold(&holds, home, identity);
-            Ok((query::erasure(home, app, user)?, is_on_hold?))
-        };
+        let read = |home: &ShardView| query::erasure(home, app, user);
         let erasure = self.cluster.reading(home, read).await.ok_or(ErrorCode::Internal)?;
-        let (erasure, is_on_hold) = erasure.map_err(storage_error)?;
+        let erasure = erasure.map_err(storage_error)?;
         let subject = self.subject(identity);
         let commitment = commitment(subject);
         let certificate = self.signed_certificate(&meta, subject)?;
@@ -106,9 +100,11 @@ impl ErasureService {
         let cooling_off_ms =
             query::app(&meta, app).map_err(storage_error)?.map_or(0, |app| app.settings.cooling_off_ms);
         let until_ms = erasure.asked_ms.saturating_add(cooling_off_ms);
+        let is_due = erasure.begun_ms.is_some() || unix_ms() >= until_ms;
+        let is_held = is_due && self.cluster.legal_hold_on(app, user).await.map_err(|error| code_of(&error))?.is_some();
         let stage = match erasure.begun_ms {
+            _ if is_held => ErasureStage::Held,
             Some(_) => ErasureStage::Begun,
-            None if unix_ms() >= until_ms && is_on_hold => ErasureStage::Held,
             None => ErasureStage::Waiting,
         };
         let keep_until_ms = erasure.begun_ms.is_none().then_some(until_ms);
