@@ -3,6 +3,7 @@
 
 mod conversation;
 mod imported;
+mod reserve;
 
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};

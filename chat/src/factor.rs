@@ -112,11 +112,6 @@ impl StoredFactors {
 }
 
 impl FactorCommand {
-    /// Returns true if the command belongs to a login, and so does not make the record grow.
-    pub fn is_proof(&self) -> bool {
-        !matches!(self.action, FactorAction::Change { .. } | FactorAction::Reset)
-    }
-
     pub(crate) fn size_bound(&self) -> usize {
         const LABELS: usize = 1_024;
         LABELS + limits::PASSKEY_ID_BYTES + limits::PASSKEY_KEY_BYTES + 32 * limits::RECOVERY_CODES

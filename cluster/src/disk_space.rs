@@ -7,10 +7,8 @@
 
 use std::sync::atomic::{AtomicU8, Ordering};
 
-use chat::command::{Command, UserCommand};
+use chat::command::Command;
 use chat::ids::ShardId;
-use chat::import::ImportCommand;
-use chat::login::LoginCommand;
 use serde::{Deserialize, Serialize};
 
 use crate::peer::message::PeerRequest;
@@ -57,19 +55,9 @@ impl DiskSpaceGauge {
         }
     }
 
-    /// Returns whether there is space for the command. Without enough, writes of users are refused. Commands that the
-    /// cluster needs, or that may free space, are accepted. So is a second factor, without which a user could not read.
+    /// Returns whether there is space for the command.
     pub(crate) fn admits(&self, command: &Command) -> bool {
-        if let Command::User { command: UserCommand::Login { command: LoginCommand::Factor { command } }, .. } = command
-            && command.is_proof()
-        {
-            return true;
-        }
-        let is_of_users = match command {
-            Command::Import { command, .. } => !matches!(command, ImportCommand::Expire { .. }),
-            _ => matches!(command, Command::Conversation { .. } | Command::FromBackend { .. } | Command::User { .. }),
-        };
-        !is_of_users || self.disk_space().may_lead()
+        self.disk_space().may_lead() || command.may_use_reserve()
     }
 
     /// Returns whether a peer's request may be served.
@@ -86,6 +74,7 @@ impl DiskSpaceGauge {
 #[cfg(test)]
 mod tests {
     use bytes::Bytes;
+    use chat::command::UserCommand;
     use chat::ids::{AppId, UserId};
     use storage::{LogPayload, LogPosition, LogRecord};
 
@@ -107,7 +96,7 @@ mod tests {
         let gauge = DiskSpaceGauge::default();
         let app = AppId::new("main").unwrap();
         let user = UserId::new("alice").unwrap();
-        let write = Command::User { app, user, command: UserCommand::SetPassword { password: None } };
+        let write = Command::User { app, user, command: UserCommand::SetActive { active: true } };
         let mut seen = Vec::new();
         for room in [DiskSpace::Ample, DiskSpace::Low, DiskSpace::Tight, DiskSpace::Full] {
             gauge.set(room);
