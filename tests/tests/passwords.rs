@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 use tests::cli::{done, refused};
 use tests::http::HttpBackend;
 use tests::raw::Raw;
-use tests::{TestStage, secret, until};
+use tests::{DEADLINE, TestStage, secret, until};
 
 const OLD: &str = "correct horse";
 const NEW: &str = "battery staple";
@@ -164,5 +164,27 @@ async fn one_person_has_one_account_however_the_id_is_written() -> Result<()> {
         Ok(login(&stage, 1, "phone", stay(&hello)?).await?.1["name"] == "bad_credentials")
     })
     .await?;
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_account_from_before_the_reservations_gets_no_twin() -> Result<()> {
+    let mut stage = TestStage::start(1, 2).await?;
+    let config = stage.config_file(1);
+    // This leaves what feature level 5 left: an account whose id is not reserved.
+    done(&["app", "set", "--config", &config, "main", "--case-sensitive-ids", "on"]).await?;
+    add_user(&stage, "Olga").await?;
+    done(&["app", "set", "--config", &config, "main", "--case-sensitive-ids", "off"]).await?;
+    stage.cluster.kill(1)?;
+    stage.cluster.start(1)?;
+    stage.cluster.wait_ready(1, DEADLINE).await?;
+
+    let list = json!({"users": [{"user": "olga"}]});
+    until("her id is reserved, although she has not logged in", async || {
+        let found: Value = stage.cluster.admin(1)?.post("/v1/apps/main/users/compare", &list).await?;
+        Ok(found == json!([{"other_spelling": "Olga"}]))
+    })
+    .await?;
+    ensure!(add_user(&stage, "olga").await.is_err());
     Ok(())
 }

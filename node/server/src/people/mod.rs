@@ -15,4 +15,5 @@ pub(crate) mod later;
 pub mod notify;
 pub mod privacy;
 pub mod search;
+pub(crate) mod spellings;
 pub mod vault;

@@ -37,8 +37,8 @@ use security::response;
 use crate::messaging::{files, lists, shard_level};
 use crate::operators::{compaction, nodes};
 use crate::peers::Topic;
-use crate::people::notify;
 use crate::people::vault::KeySync;
+use crate::people::{notify, spellings};
 use listeners::NodeListeners;
 use replicas::Replicas;
 use services::NodeServices;
@@ -123,6 +123,7 @@ fn start_background_tasks(config: &NodeConfig, RunningNode { replicas, parts, ..
     tokio::spawn(nodes::publish_build(cluster.clone(), node));
     tokio::spawn(nodes::publish_facts(cluster.clone(), node, nodes::node_facts(config)));
     tokio::spawn(shard_level::propose_upgrades(cluster.clone()));
+    tokio::spawn(spellings::reserve_existing(cluster.clone()));
     tokio::spawn(lists::shorten_full_lists(cluster.clone()));
     tokio::spawn(parts.people.claims.clone().run());
     tokio::spawn(notify::remind(cluster.clone(), parts.people.privacy.clone(), parts.notifier.clone()));
