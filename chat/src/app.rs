@@ -20,9 +20,12 @@ pub fn is_system(user: &UserId) -> bool {
     user.as_str() == SYSTEM
 }
 
-/// The displayed author of group messages that remain after the author was erased ([`GroupMessages::Unattributed`]). No
-/// account has this id.
+/// Is shown in place of the id and the name of an erased user. No account has this id.
 pub const DELETED_USER: &str = "deleted-user";
+
+pub fn deleted_user() -> UserId {
+    UserId::new(DELETED_USER).expect("it is a valid id")
+}
 
 /// Returns true for ids that have a special meaning. No account can have one.
 pub fn is_reserved(user: &UserId) -> bool {

@@ -8,9 +8,9 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, Result, ensure};
 use bench::logs::parse_log;
 use campanile_client::chat::user::Profile;
-use campanile_client::{Client, ConnectError, Mark, Range};
+use campanile_client::{Client, ClientEvent, ConnectError, Mark, Range};
 use chat::app::{AppChange, DELETED_USER, GroupMessages};
-use chat::errors::ErrorCode;
+use chat::errors::{CloseCode, ErrorCode};
 use chat::ids::{AppId, ConversationId, GroupId, NodeId, ShardId, UserId};
 use chat::privacy::{FieldGroup, Right};
 use chat::wire::{Credentials, EventContent, Target};
@@ -27,7 +27,7 @@ use storage::{LogPayload, LogRecord, SnapshotChunk};
 use tests::cli::{done, refused};
 use tests::http::HttpBackend;
 use tests::person::{comes, publish};
-use tests::{DEADLINE, TestStage, app, until, user};
+use tests::{DEADLINE, TestStage, app, closed, until, user};
 use uuid::Uuid;
 
 /// Strings that are nowhere but in what wren says and keeps, or in what others say of wren.
@@ -320,10 +320,13 @@ async fn nothing_of_an_erased_person_is_legible_anywhere_and_everything_else_is(
     // The remaining members read what was said, but for wren's part of it.
     let after = heard(&bob, group).await?;
     let of_others = |heard: &[(UserId, Option<String>)]| -> Vec<String> {
-        heard.iter().filter(|(from, _)| from.as_str() != "wren").filter_map(|(_, text)| text.clone()).collect()
+        heard.iter().filter(|(from, _)| from.as_str() != DELETED_USER).filter_map(|(_, text)| text.clone()).collect()
     };
     ensure!(of_others(&after) == said && after.len() == before.len());
-    ensure!(after.iter().filter(|(from, text)| from.as_str() == "wren" && text.is_none()).count() == 6, "{after:?}");
+    ensure!(
+        after.iter().filter(|(from, text)| from.as_str() == DELETED_USER && text.is_none()).count() == 6,
+        "{after:?}"
+    );
     ensure!(bob.members(group, None).await?.members.len() == 2, "wren is no member any more");
     let kept = format!("{:?}", bob.sync(0).await?);
     ensure!(!kept.contains("zq-"), "{kept}");
@@ -473,7 +476,8 @@ async fn nodes_that_die_on_the_way_lose_and_double_nothing() -> Result<()> {
 async fn an_app_that_leaves_is_illegible_on_every_node_and_gets_a_certificate() -> Result<()> {
     let mut stage = TestStage::start(3, 2).await?;
     let backend = HttpBackend::of(&stage, 2).await?;
-    let (alice, _events) = stage.connect("alice", &[1]).await?;
+    let (alice, mut alices) = stage.connect("alice", &[1]).await?;
+    let (_bob, mut bobs) = stage.connect("bob", &[2]).await?;
     alice.send_text(Target::User(user("alice")), "milk").await?;
     stage.cluster.kill(3)?;
 
@@ -487,11 +491,52 @@ async fn an_app_that_leaves_is_illegible_on_every_node_and_gets_a_certificate() 
         Ok(status == 200 && claims?.pending == [3])
     })
     .await?;
+    for events in [&mut alices, &mut bobs] {
+        ensure!(closed(events).await? == CloseCode::Revoked as u16);
+    }
     for node in [1, 2] {
         ensure!(stage.connect("alice", &[node]).await.is_err(), "node {node} accepts the login");
     }
     stage.cluster.start(3)?;
     let (_, claims) = certificate(&backend, &path).await?;
     ensure!(claims.nodes.len() == 3 && claims.app == app(), "{claims:?}");
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn members_learn_of_an_erasure_and_find_neither_the_id_nor_the_reactions() -> Result<()> {
+    let stage = TestStage::start(1, 2).await?;
+    let backend = HttpBackend::of(&stage, 1).await?;
+    cooling_off(&stage, 0).await?;
+    let (alice, mut events) = stage.connect("alice", &[1]).await?;
+    let (wren, _wrens) = stage.connect("wren", &[1]).await?;
+    let group = GroupId(Uuid::now_v7());
+    let choir = ConversationId::Group(group);
+    wren.create_group(group, "The choir", vec![user("alice")]).await?;
+    wren.send_text(Target::Group(group), "zq-message").await?;
+    let sent = alice.send_text(Target::Group(group), "at noon").await?;
+    for (client, reaction) in [(&wren, "zq-own"), (&wren, "yes"), (&alice, "yes")] {
+        client.react(choir.clone(), sent.seq, reaction, true).await?;
+    }
+    until("alice follows the group", async || Ok(matches!(events.try_next(), Some(ClientEvent::Event(_))))).await?;
+
+    let asked = wren.ask_right(Uuid::now_v7(), Right::Deletion, stage.credentials("wren")?).await?;
+    certificate(&backend, &asked.certificate.context("an address")?).await?;
+    until("alice is told", async || {
+        let Some(ClientEvent::Signal { from, body, .. }) = events.try_next() else { return Ok(false) };
+        Ok(from.as_str() == DELETED_USER && json!(body) == json!({ "erased": "wren" }))
+    })
+    .await?;
+    ensure!(alice.profiles(vec![user("wren")]).await?[0].profile.name == DELETED_USER);
+    let history = alice.history(choir, Range::After(0)).await?.events;
+    let info = alice.group(group).await?;
+    let for_backend = backend.get(&format!("/v1/groups/{}", group.0)).await?;
+    let shown = json!([history, info, for_backend]).to_string();
+    ensure!(!shown.contains("wren") && !shown.contains("zq-"), "{shown}");
+    let hers = json!(history.iter().find(|event| event.seq == sent.seq));
+    ensure!(
+        hers["reactions"] == json!([{ "reaction": "yes", "count": 1, "users": ["alice"], "mine": true }]),
+        "{hers}"
+    );
     Ok(())
 }

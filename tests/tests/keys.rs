@@ -5,14 +5,14 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 
 use anyhow::{Context, Result, ensure};
-use campanile_client::{Client, Range, SendError};
-use chat::errors::ErrorCode;
+use campanile_client::{Client, Range};
+use chat::errors::CloseCode;
 use chat::ids::{AppId, ConversationId, NodeId};
 use chat::wire::{Body, EventContent, Target};
 use node_control::keys::{Destroy, Destruction, KeysStatus, Renewal};
 use node_control::local::LocalCluster;
 use tests::cli::{done, refused as says_no};
-use tests::{TestStage, app, until, user};
+use tests::{TestStage, app, closed, until, user};
 
 async fn status(stage: &TestStage, node: NodeId) -> Result<KeysStatus> {
     Ok(stage.cluster.admin(node)?.get("/v1/keys").await?)
@@ -106,16 +106,11 @@ fn line(name: &str, text: &str) -> (String, Option<String>) {
     (name.to_owned(), Some(text.to_owned()))
 }
 
-fn refused(error: SendError) -> bool {
-    let not_found = ErrorCode::UserNotFound.number();
-    matches!(&error, SendError::Rejected { error } if error.code == not_found)
-}
-
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn who_was_away_shows_nothing_that_was_destroyed_meanwhile_and_reads_what_is_new() -> Result<()> {
     let mut stage = TestStage::start(3, 4).await?;
     let (alice, _alices) = stage.connect("alice", &[1]).await?;
-    let (eve, _eves) = stage.connect("eve", &[2]).await?;
+    let (eve, mut eves) = stage.connect("eve", &[2]).await?;
     let to = |name: &str| Target::User(user(name));
     let conversation = alice.send_text(to("eve"), "from alice").await?.conversation;
     eve.send_text(to("alice"), "from eve").await?;
@@ -134,9 +129,9 @@ async fn who_was_away_shows_nothing_that_was_destroyed_meanwhile_and_reads_what_
     })
     .await?;
     ensure!(status(&stage, 2).await?.generation == 1, "node 3 could not read what is sealed with the next one");
-    let after = [line("alice", "from alice"), ("eve".to_owned(), None)];
+    let after = [line("alice", "from alice"), ("deleted-user".to_owned(), None)];
     ensure!(said(&alice, &conversation).await? == after);
-    ensure!(eve.send_text(to("alice"), "again").await.is_err_and(refused), "nothing is sealed for eve any more");
+    ensure!(closed(&mut eves).await? == CloseCode::Revoked as u16, "her connection ends with her key");
     alice.send_text(to("eve"), "on we go").await?;
 
     stage.cluster.start(3)?;
@@ -180,6 +175,6 @@ async fn what_was_destroyed_comes_back_with_no_backup_and_no_older_copy_of_the_k
     std::fs::write(temp.path().join("restored/apps/main.key"), stage.cluster.app_key_pem())?;
     let restored = TestStage::of(LocalCluster::open(&temp.path().join("restored"))?, temp).await?;
     let (alice, _events) = restored.connect("alice", &[1]).await?;
-    ensure!(said(&alice, &conversation).await? == [line("alice", "from alice"), ("eve".to_owned(), None)]);
+    ensure!(said(&alice, &conversation).await? == [line("alice", "from alice"), ("deleted-user".to_owned(), None)]);
     Ok(())
 }

@@ -10,6 +10,7 @@ mod golden;
 #[cfg(test)]
 #[path = "../../../chat/protocol/src/growth.rs"]
 mod growth;
+mod keys_gone;
 pub mod ldap;
 #[cfg(test)]
 #[path = "../../../chat/src/mangled.rs"]

@@ -2,6 +2,7 @@
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD_NO_PAD;
+use chat::app::{deleted_user, is_reserved};
 use chat::ids::{AppId, ConversationId, DeviceId, UserId};
 use chat::sealed::SealedText;
 use chat::state::{View, query};
@@ -87,7 +88,12 @@ impl Texts {
 
     /// True if the user was erased. Then no text can be sealed or opened.
     pub fn is_erased(&self, app: &AppId, user: &UserId) -> bool {
-        self.0.subject(app, user).is_err()
+        self.0.is_destroyed(app, user)
+    }
+
+    /// The id under which others see the user: `deleted-user` after an erasure.
+    pub fn shown_id(&self, app: &AppId, user: UserId) -> UserId {
+        if !is_reserved(&user) && self.is_erased(app, &user) { deleted_user() } else { user }
     }
 
     /// The mark by which this cluster knows the exports of this app. It tells others nothing.

@@ -138,6 +138,12 @@ impl Vault {
         self.0.held.read().contents.subject(app, user)
     }
 
+    /// True if the user's key is destroyed, alone or with the app. It derives no key, so it suits long lists of users.
+    pub fn is_destroyed(&self, app: &AppId, user: &UserId) -> bool {
+        let held = self.0.held.read();
+        !held.contents.has_any(&[held.contents.subject(app.as_str(), Some(user.as_str()))])
+    }
+
     /// Destroys the keys of subjects in all generations. On return they are deleted from memory and from the disk, as
     /// reliably as the receipt says. Writes nothing if all of them were destroyed before. Waits for the disk.
     pub fn destroy(&self, subjects: &[Subject]) -> io::Result<DestructionReceipt> {

@@ -77,7 +77,7 @@ pub(crate) struct Services {
     pub(crate) message_search: MessageSearch,
     /// Finds groups by name.
     pub(crate) group_names: GroupNames,
-    pub(crate) link_previews: LinkPreviews,
+    pub(crate) link_previews: Arc<LinkPreviews>,
     /// Sends mail to users.
     pub notifier: Notifier,
     /// The address of the chat page.

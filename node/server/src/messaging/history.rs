@@ -4,7 +4,7 @@
 use std::collections::HashMap;
 
 use bytestring::ByteString;
-use chat::app::DELETED_USER;
+use chat::app::deleted_user;
 use chat::body::{BodyUnreadable, open_body};
 use chat::command::{Command, ConversationCommand, EntryBatch};
 use chat::event::{BodyKind, Event, Relations, SealedBody, SequencedEvent};
@@ -18,6 +18,7 @@ use cluster::{Cluster, ReplicaReadError, ShardView};
 use node_base::net::frames::{encode, encode_text};
 use storage::{BodyContext, BodySealer, SealError, StorageError, TextKind, Texts};
 
+mod erased;
 mod imported;
 mod kept;
 mod nickname;
@@ -26,6 +27,7 @@ mod polls;
 mod threads;
 mod unread;
 
+pub(crate) use erased::{ErasedUsers, erasure_signal};
 pub(crate) use nickname::nickname;
 pub(crate) use now::{ShownEvent, Viewer};
 pub(crate) use polls::{PollPage, PollQuery};
@@ -106,8 +108,10 @@ impl EventEncoder {
         if let (true, EventContent::Message { from: by, .. } | EventContent::Edited { by, .. }) =
             (unattributed, &mut shown.content)
         {
-            *by = deleted_user_id();
+            *by = deleted_user();
         }
+        let erased = ErasedUsers { texts: &self.texts, app: &event.app };
+        erased.hide_in_event(&mut shown);
         Ok(shown)
     }
 
@@ -161,11 +165,6 @@ impl EventEncoder {
         let Some(plain) = self.plain(*seq, &context, body)? else { return Ok(None) };
         Ok(std::str::from_utf8(&plain).ok().map(|text| encode_text(event, author, *client_msg_id, text)))
     }
-}
-
-/// Stands for an erased user whose messages stay.
-fn deleted_user_id() -> UserId {
-    UserId::new(DELETED_USER).expect("it is a valid id")
 }
 
 /// Reads conversations from the replicas, in their current state. It blocks on storage, so it belongs on the blocking

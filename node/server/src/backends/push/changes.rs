@@ -226,6 +226,7 @@ impl PushSink {
         let shown = if let Replacement::Message(message) = &replacement { message.seq } else { seq };
         let Some(notice) = notifier.0.notified.begin(&to, shown, true) else { return };
         let unread = if with_badge { notifier.unread(&self.app, &to.1, None).await } else { None };
+        let author = if let Replacement::Message(message) = &replacement { Some(message.from.clone()) } else { None };
         let notification = match replacement {
             Replacement::Message(message) => {
                 let origin = notifier.0.audience.origin(&self.app, &message.from).await;
@@ -244,7 +245,7 @@ impl PushSink {
                 Notification { topic, content, title, badge, unread: unread.and_then(|unread| unread.names), kind }
             }
         };
-        notifier.send_to_devices(&to, notice, devices, notification).await;
+        notifier.send_to_devices(&to, author.as_ref(), notice, devices, notification).await;
     }
 }
 

@@ -43,12 +43,13 @@ use node_control::push_credentials::PushCredentials;
 use parking_lot::Mutex;
 use serde_json::json;
 use storage::{Texts, WordSealer};
-use tokio::sync::Semaphore;
 use tokio::sync::mpsc::{Receiver, Sender, channel};
+use tokio::sync::{Semaphore, watch};
 use tokio::task::JoinHandle;
-use tokio::time::{Instant, MissedTickBehavior, interval, sleep, timeout};
+use tokio::time::{Instant, MissedTickBehavior, interval, timeout};
 
 use crate::backends::app_events::{AppEvents, EventNotifier};
+use crate::keys_gone::{KeyDependent, KeysGone};
 use apple::AppleConnections;
 use audience::{Audience, UnreadConversations};
 pub(crate) use away_limits::AwayLimits;
@@ -104,6 +105,8 @@ struct PushNotifierInner {
     /// Users who were erased, and conversations that they have left.
     erased: Sender<ErasedAuthor>,
     erased_receiver: Mutex<Option<Receiver<ErasedAuthor>>>,
+    /// Wakes the notifications that wait for another attempt.
+    keys_gone: watch::Sender<()>,
     /// The apps that have carriers, with their current settings.
     apps: Mutex<HashMap<AppId, Arc<AppCarriers>>>,
 }
@@ -121,6 +124,8 @@ struct ErasedAuthor {
 /// A notification on its way to one device.
 struct Sending {
     to: NotifiedKey,
+    /// The user whose name or text it shows.
+    author: Option<UserId>,
     notice: Notice,
     notification: Notification,
 }
@@ -130,6 +135,12 @@ struct AppCarriers {
     push: AppPush,
     carriers: Carriers,
     queues: CarrierQueues,
+}
+
+impl KeyDependent for PushNotifier {
+    fn on_keys_gone(&self, _: &KeysGone<'_>) {
+        self.0.keys_gone.send_replace(());
+    }
 }
 
 impl PushNotifier {
@@ -153,6 +164,7 @@ impl PushNotifier {
             count_permits,
             erased,
             erased_receiver: Mutex::new(Some(erased_receiver)),
+            keys_gone: watch::channel(()).0,
             apps,
         }))
     }
@@ -247,13 +259,19 @@ impl PushNotifier {
     async fn send_to_devices(
         &self,
         to: &NotifiedKey,
+        author: Option<&UserId>,
         notice: Notice,
         devices: PushDevices,
         notification: Notification,
     ) {
         let Some(carriers) = self.carriers_of(&to.0) else { return };
         let starts = devices.into_iter().map(|device| {
-            let sending = Sending { to: to.clone(), notice: notice.clone(), notification: notification.clone() };
+            let sending = Sending {
+                to: to.clone(),
+                author: author.cloned(),
+                notice: notice.clone(),
+                notification: notification.clone(),
+            };
             let queue = carriers.queues.of(device.1.carrier);
             async move {
                 let Some(place) = queue.enter(START_TIMEOUT).await else {
@@ -267,8 +285,10 @@ impl PushNotifier {
     }
 
     async fn send_until_accepted(self, sending: Sending, (device, target): (DeviceId, PushTarget), place: QueuePlace) {
-        let Sending { to, notice, notification } = sending;
+        let Sending { to, author, notice, notification } = sending;
         let (app, user, conversation) = &to;
+        let is_erased = || author.iter().chain([user]).any(|user| self.0.audience.texts.is_erased(app, user));
+        let mut keys_gone = self.0.keys_gone.subscribe();
         let mut pauses = RetryPauses::default();
         let until = Instant::now() + Duration::from_millis(limits::PUSH_AGE_MS);
         loop {
@@ -279,8 +299,8 @@ impl PushNotifier {
                     return;
                 }
                 let _turn = place.turn().await;
-                // The message may have been read or recalled meanwhile.
-                if !self.0.notified.is_current(&to, &notice) {
+                // The message may have been read, recalled or erased meanwhile.
+                if !self.0.notified.is_current(&to, &notice) || is_erased() {
                     return;
                 }
                 // In a box, so that a notification takes little memory while it waits.
@@ -301,7 +321,9 @@ impl PushNotifier {
             if Instant::now() + pause > until {
                 return;
             }
-            sleep(pause).await;
+            if timeout(pause, keys_gone.wait_for(|()| is_erased())).await.is_ok() {
+                return;
+            }
             let (seq, kind) = (notice.seq(), notification.kind);
             if self.0.audience.is_outdated(app, user, conversation, seq, kind == NotificationKind::Message).await {
                 return;

@@ -153,7 +153,7 @@ impl PushSink {
         let Some(notice) = notifier.0.notified.begin(&to, message.seq, false) else { return };
         let unread = if with_badge { notifier.unread(&self.app, &to.1, Some(&to.2)).await } else { None };
         let notification = self.notification(message, origin, &to.1, unread, NotificationKind::Message);
-        notifier.send_to_devices(&to, notice, devices, notification).await;
+        notifier.send_to_devices(&to, Some(&message.from), notice, devices, notification).await;
     }
 
     /// Reads events in their current state.

@@ -26,6 +26,7 @@ use node_base::fair_limit::FairLimit;
 use node_base::net::outbound::Outbound;
 use parking_lot::Mutex;
 
+use crate::keys_gone::{KeyDependent, KeysGone};
 use crate::messaging::rates::{RateExceeded, RateLimits};
 use cache::{PreviewCache, PreviewKey};
 use fetch::PreviewFetcher;
@@ -53,6 +54,13 @@ pub(crate) struct LinkPreviews {
     known: Arc<Mutex<KnownPreviews>>,
     slots: FairLimit<(AppId, UserId)>,
     rate_limits: Arc<RateLimits>,
+}
+
+impl KeyDependent for Arc<LinkPreviews> {
+    /// All previews go, because the cache does not know whose message had a link.
+    fn on_keys_gone(&self, _: &KeysGone<'_>) {
+        self.known.lock().cache = PreviewCache::default();
+    }
 }
 
 impl LinkPreviews {

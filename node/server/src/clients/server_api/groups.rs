@@ -27,6 +27,7 @@ use super::input::{JsonBody, Parameters, null_as_default};
 use super::problem::{ApiProblem, Refusals};
 use super::users::existing_accounts;
 use super::{Done, system};
+use crate::messaging::history::ErasedUsers;
 use crate::messaging::history::nickname;
 
 /// Number of groups that a search reads at once.
@@ -159,10 +160,12 @@ pub(crate) struct Group {
 
 impl Group {
     /// Returns `None` if there is no such group.
-    pub(super) fn read(cluster: &Cluster, app: &AppId, group: GroupId) -> Result<Option<Self>, StorageError> {
+    pub(super) fn read(call: &ApiCall, cluster: &Cluster, group: GroupId) -> Result<Option<Self>, StorageError> {
+        let app: &AppId = &call.app;
         let conversation = ConversationId::from(group);
         let view = view(cluster, cluster.conversation_shard(app, &conversation))?;
         let Some(info) = group_info(cluster, &view, app, group, unix_ms())? else { return Ok(None) };
+        let info = ErasedUsers { texts: &call.services().texts, app }.hide_in_group(info);
         let roles = read_all(&info.admins, |admin| query::role(&view, app, &conversation, admin))?;
         let mut admins = info.admins.iter().zip(roles);
         let owner = admins.find(|(_, role)| *role == Some(Role::Owner)).map(|(owner, _)| owner.clone());
@@ -203,7 +206,7 @@ impl Group {
 pub(super) async fn get_group(call: ApiCall, group: web::Path<GroupId>) -> Result<web::Json<Group>, ApiProblem> {
     let group = group.into_inner();
     call.await_shards([call.services().cluster.conversation_shard(&call.app, &group.into())]).await?;
-    let group = call.gather(move |call, cluster| Group::read(cluster, &call.app, group)).await?;
+    let group = call.gather(move |call, cluster| Group::read(call, cluster, group)).await?;
     Ok(web::Json(group.ok_or(ErrorCode::NotAMember)?))
 }
 
@@ -264,7 +267,7 @@ pub(super) async fn list_groups(
         let more = ids.len() > limit;
         ids.truncate(limit);
         let groups = read_all(ids, |group| {
-            let mut found = Group::read(cluster, &call.app, group)?;
+            let mut found = Group::read(call, cluster, group)?;
             if let Some(group) = &mut found
                 && let Some(owner) = &group.owner
             {

@@ -52,7 +52,7 @@ pub(super) async fn user_groups(
     let to_group = |call: &ApiCall, cluster: &Cluster, membership: Membership| {
         let ConversationId::Group(group) = membership.conversation else { return Ok(None) };
         let record::Member { role, joined, .. } = membership.member;
-        Ok(Group::read(cluster, &call.app, group)?.map(|group| UserGroup { group, role, joined }))
+        Ok(Group::read(call, cluster, group)?.map(|group| UserGroup { group, role, joined }))
     };
     let Page { items: groups, more } = read_memberships(&call, wanted, to_group).await?;
     Ok(web::Json(UserGroups { groups, more }))

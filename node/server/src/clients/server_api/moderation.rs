@@ -60,7 +60,7 @@ pub(super) async fn list_bans(
     let mut bans: Vec<BannedUser> = holding
         .map(|(user, ban)| BannedUser {
             user,
-            by: ban.by,
+            by: call.services().texts.shown_id(&call.app, ban.by),
             until_ms: (ban.until_ms != u64::MAX).then_some(ban.until_ms),
         })
         .collect();

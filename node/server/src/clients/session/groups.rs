@@ -20,7 +20,7 @@ use storage::{StorageError, TextKind};
 
 use super::reads::{SessionReader, internal};
 use super::work::{Checked, PageRead, RequestRefusal, page_limit};
-use crate::messaging::history::nickname;
+use crate::messaging::history::{ErasedUsers, nickname};
 
 /// Applies the rule for names. `chat::parse` has refused empty ones.
 fn clean_name(field: &str, name: &str) -> Checked<String> {
@@ -49,6 +49,8 @@ pub(super) fn info(group: GroupId, read: ReadMode) -> PageRead {
         let member = query::member(&view, app, conversation, user).map_err(internal)?.ok_or(ErrorCode::NotAMember)?;
         let now_ms = unix_ms();
         let stored_info = group_info(&reader.cluster, &view, app, group, now_ms).map_err(internal)?;
+        let erased = ErasedUsers { texts: &reader.services.texts, app };
+        let stored_info = stored_info.map(|info| erased.hide_in_group(info));
         let muted_until_ms = (member.muted_until_ms > now_ms).then_some(member.muted_until_ms);
         let info = GroupInfo { muted_until_ms, ..stored_info.ok_or(ErrorCode::NotAMember)? };
         Ok(encode(&ServerFrame::Group { re, info }))
@@ -105,7 +107,7 @@ pub(super) fn bans(group: GroupId, after: Option<UserId>, limit: Option<usize>) 
         let active = page.items.into_iter().filter(|(_, ban)| ban.until_ms > now_ms);
         let bans = active.map(|(user, ban)| {
             let until_ms = (ban.until_ms != u64::MAX).then_some(ban.until_ms);
-            Ban { user, until_ms, by: ban.by }
+            Ban { user, until_ms, by: reader.services.texts.shown_id(&reader.caller.app, ban.by) }
         });
         Ok(encode(&ServerFrame::Bans { re, group, bans: bans.collect(), more: page.more }))
     });

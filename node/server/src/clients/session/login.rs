@@ -176,6 +176,8 @@ async fn admitted_settings(
         Some(account) if login.is_revoked_by(&account) || login.is_overtaken_by(&account) => {
             return Err(AuthError::Revoked);
         }
+        // The key may have been destroyed before the session had its slot.
+        None if services.texts.is_erased(app, user) => return Err(AuthError::Revoked),
         Some(_) | None => {}
     }
     match apps::record(&services.cluster, app) {

@@ -5,12 +5,10 @@ use chat::errors::ErrorCode;
 use chat::ids::{AppId, ConversationId, ShardId, UserId};
 use chat::limits;
 use chat::state::query;
-use chat::user::{ItemKey, ItemValue};
 use chat::wire::{ReadMode, RecentConversation, ServerFrame};
 use cluster::Cluster;
 use node_auth::Identity;
 use node_base::net::frames::encode;
-use storage::TextKind;
 use uuid::Uuid;
 
 use super::reads::{SessionReader, internal, read_all};
@@ -122,7 +120,7 @@ impl SessionReader {
         let shelf = self.shelf(&conversation, last.as_ref().map(ShownEvent::seq))?;
         let last_message = last.map(|last| history.encoder().show(&last, &viewer)).transpose().map_err(internal)?;
         let (name, avatar) = match conversation.peer_of(user) {
-            Some(peer) => self.name_and_avatar(app, peer)?,
+            Some(peer) => self.name_and_avatar(peer)?,
             None => (item.name, self.group_avatar(app, &conversation)?),
         };
         let recent = RecentConversation {
@@ -143,19 +141,10 @@ impl SessionReader {
     }
 
     /// The name and avatar from a user's profile.
-    fn name_and_avatar(&self, app: &AppId, user: &UserId) -> Result<(Option<String>, Option<String>), ErrorCode> {
-        let view = self.view(self.cluster.home_shard(app, user))?;
-        // The profile of a user who is being erased is hidden.
-        if query::erasure(&view, app, user).map_err(internal)?.is_some() {
-            return Ok((None, None));
-        }
-        let Some(ItemValue::Profile(profile)) = query::item(&view, app, user, &ItemKey::Profile).map_err(internal)?
-        else {
-            return Ok((None, None));
-        };
-        let open = |name, text| self.services.texts.open(app, user, TextKind::Profile(name), text);
+    fn name_and_avatar(&self, user: &UserId) -> Result<(Option<String>, Option<String>), ErrorCode> {
+        let profile = self.profile(user)?.map(|known| known.profile).unwrap_or_default();
         let non_empty = |text: String| (!text.is_empty()).then_some(text);
-        Ok((non_empty(open("name", &profile.name)), non_empty(open("avatar", &profile.avatar))))
+        Ok((non_empty(profile.name), non_empty(profile.avatar)))
     }
 
     fn group_avatar(&self, app: &AppId, group: &ConversationId) -> Result<Option<String>, ErrorCode> {

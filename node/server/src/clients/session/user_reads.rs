@@ -3,12 +3,13 @@
 use std::collections::BTreeSet;
 
 use bytestring::ByteString;
+use chat::app::{DELETED_USER, is_reserved};
 use chat::errors::ErrorCode;
 use chat::event::{Event, SequencedEvent};
 use chat::ids::{ConversationId, ShardId, UserId};
 use chat::limits;
 use chat::state::{apps, query};
-use chat::user::{Contact, ContactState, ItemKey, ItemValue};
+use chat::user::{Contact, ContactState, ItemKey, ItemValue, Profile};
 use chat::wire::{ReadMode, Reader as Receipts, ServerFrame, UserProfile};
 use node_auth::Identity;
 use node_base::net::frames::encode;
@@ -79,10 +80,22 @@ impl SessionReader {
         let view = self.view(self.cluster.home_shard(app, user))?;
         let erasure = query::erasure(&view, app, user);
         let item = query::item(&view, app, user, &ItemKey::Profile).map_err(internal)?;
-        // The profile of a user who is being erased is hidden.
-        let (None, Some(ItemValue::Profile(sealed))) = (erasure.map_err(internal)?, item) else { return Ok(None) };
+        let erasure = erasure.map_err(internal)?;
+        let is_final = erasure.as_ref().is_some_and(|erasure| erasure.begun_ms.is_some());
+        if !is_reserved(user) && (is_final || self.services.texts.is_erased(app, user)) {
+            // A client that was away learns from this name that it has to drop what it kept of the user.
+            let profile = Profile { name: DELETED_USER.to_owned(), ..Profile::default() };
+            return Ok(Some(UserProfile { user: user.clone(), profile }));
+        }
+        // The profile is hidden while the erasure can be cancelled.
+        let (None, Some(ItemValue::Profile(sealed))) = (erasure, item) else { return Ok(None) };
         let open = |name: &str, text| self.services.texts.open(app, user, TextKind::Profile(name), &text);
-        Ok(Some(UserProfile { user: user.clone(), profile: sealed.map(open) }))
+        let mut profile: Profile = sealed.map(open);
+        // An app can set this name, and clients would take the user for an erased one.
+        if profile.name == DELETED_USER {
+            profile.name.clear();
+        }
+        Ok(Some(UserProfile { user: user.clone(), profile }))
     }
 
     /// Those of `users` who are neither contacts of the reader nor share a conversation with the reader, as far as this

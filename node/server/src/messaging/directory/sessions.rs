@@ -21,6 +21,8 @@ use parking_lot::Mutex;
 use security::addresses::Proxies;
 use uuid::Uuid;
 
+use crate::keys_gone::{KeyDependent, KeysGone};
+
 #[derive(Default)]
 struct ConnectionCounts {
     max_connections: usize,
@@ -360,6 +362,16 @@ impl SessionRegistry {
     /// Users with a connection that is logged in.
     pub fn users(&self) -> usize {
         self.0.users.lock().len()
+    }
+}
+
+impl KeyDependent for SessionRegistry {
+    fn on_keys_gone(&self, gone: &KeysGone<'_>) {
+        // The ids are copied, so that logins do not wait while each one is hashed.
+        let connected: Vec<Identity> = self.0.users.lock().keys().cloned().collect();
+        for Identity { app, user } in connected.into_iter().filter(|who| gone.covers(&who.app, &who.user)) {
+            self.end_logins(&app, &LoginScope::User(user), u64::MAX);
+        }
     }
 }
 

@@ -13,7 +13,7 @@ use node_base::net::frames::hidden_event;
 use storage::BodyContext;
 
 use super::polls::{PollState, add_polls};
-use super::{EventEncoder, HistoryError, HistoryReader, deleted_user_id, json_bound, without_body};
+use super::{ErasedUsers, EventEncoder, HistoryError, HistoryReader, json_bound, without_body};
 
 /// An event. If it is a message that has changed, it has its current state.
 #[derive(Debug)]
@@ -240,8 +240,7 @@ impl EventEncoder {
             state.show(&shown.event, viewer, poll)?;
         }
         let Some(state) = &shown.state else { return Ok(event) };
-        let EventContent::Message { from, body, edited_seq, recalled, reactions, pinned, .. } = &mut event.content
-        else {
+        let EventContent::Message { body, edited_seq, recalled, reactions, pinned, .. } = &mut event.content else {
             return Ok(event);
         };
         if let Some((edit, sealed)) = &state.edit {
@@ -250,19 +249,18 @@ impl EventEncoder {
             let Event::Message { author, .. } = &shown.event.event else { return Ok(event) };
             let context = BodyContext { app, conversation, author, client_msg_id: edit.client_msg_id };
             *body = self.body(edit.seq, &context, sealed)?;
-            if self.sealer.is_unattributed(&context, sealed) {
-                *from = deleted_user_id();
-            }
             *edited_seq = Some(edit.seq);
         }
         // An edit may still have a body although the message has lost its own.
         *recalled = body.is_none().then_some(Recalled { by: None, expired: false });
         if let Some(recall) = &state.annotation.recalled {
-            let by = (!recall.expired).then(|| recall.by.clone());
+            let by = (!recall.expired).then(|| self.texts.shown_id(&shown.event.app, recall.by.clone()));
             *recalled = Some(Recalled { by, expired: recall.expired });
         }
         let SequencedEvent { app, conversation, seq, .. } = &shown.event;
         *reactions = query::reactions(&state.view, app, conversation, (*seq, &state.annotation), reader)?;
+        let erased = ErasedUsers { texts: &self.texts, app };
+        erased.remove_reactions(reactions, &state.annotation.reactions);
         *pinned = state.annotation.pinned;
         Ok(event)
     }

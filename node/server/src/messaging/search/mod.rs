@@ -27,7 +27,6 @@ use std::time::{Duration, Instant};
 use chat::errors::ErrorCode;
 use chat::event::{Committed, Event, SequencedEvent};
 use chat::ids::{AppId, ConversationId, NodeId, ShardId, UserId};
-use chat::ledger::Subject;
 use chat::wire::{MessageQuery, SearchHit};
 use chat::{level, limits};
 use cluster::Cluster;
@@ -48,6 +47,7 @@ use self::core::{MessageScan, ScanRequest};
 use self::page::{HitPosition, ScannedPage};
 use self::replica::ReplicaSource;
 use self::signature::SignatureKey;
+use crate::keys_gone::{KeyDependent, KeysGone};
 use crate::messaging::history::{EventEncoder, HistoryError, HistoryReader};
 use crate::peers::Topic;
 
@@ -116,6 +116,12 @@ struct MessageSearchInner {
     apps: FairLimit<AppId>,
     users: FairLimit<(AppId, UserId)>,
     pending_calls: Questions<Result<ScannedPage, ErrorCode>>,
+}
+
+impl KeyDependent for MessageSearch {
+    fn on_keys_gone(&self, gone: &KeysGone<'_>) {
+        self.0.cache.forget_subjects(gone.subjects);
+    }
 }
 
 impl MessageSearch {
@@ -296,12 +302,6 @@ impl MessageSearch {
     /// The replica has entries whose events were not passed on.
     pub(crate) fn on_missed_events(&self, shard: ShardId) {
         self.0.cache.forget_shard(shard);
-    }
-
-    /// Drops the signatures of these users' messages, after their keys were destroyed. It looks at all blocks, so it
-    /// belongs on the blocking pool.
-    pub(crate) fn on_keys_destroyed(&self, subjects: &[Subject]) {
-        self.0.cache.forget_subjects(subjects);
     }
 
     pub(crate) fn cache_bytes(&self) -> u64 {

@@ -298,7 +298,8 @@ impl PrivacyService {
 
     /// True if an incident has paused copies of the user's data.
     pub(crate) fn is_paused(&self, identity: &Identity) -> bool {
-        self.containments.pauses_exports(identity)
+        // An archive that is being written or downloaded stops with its owner's key.
+        self.containments.pauses_exports(identity) || self.texts.is_erased(&identity.app, &identity.user)
     }
 
     /// Returns a request with a new link if its archive can be downloaded. The previous link becomes invalid. There is no
@@ -344,7 +345,7 @@ impl PrivacyService {
             let is_hashed = verify_slices_are_equal(&link.secret, &hash(&secret)).is_ok();
             is_hashed || verify_slices_are_equal(expected.as_bytes(), secret.as_bytes()).is_ok()
         });
-        match is_valid {
+        match is_valid && !self.texts.is_erased(&identity.app, &identity.user) {
             true if self.is_paused(&identity) => Err(ErrorCode::ExportsPaused),
             true => Ok(OpenedLink { identity, id, was_delivered }),
             false => Err(ErrorCode::NoSuchResource),

@@ -74,6 +74,10 @@ impl SearchedUser {
 pub(super) struct ShardNames(HashMap<UserId, SearchedUser>);
 
 impl ShardNames {
+    pub(super) fn retain(&mut self, is_kept: impl Fn(&UserId) -> bool) {
+        self.0.retain(|user, _| is_kept(user));
+    }
+
     pub(super) fn len(&self) -> usize {
         self.0.len()
     }

@@ -33,6 +33,7 @@ use serde::{Deserialize, Serialize};
 use storage::{StorageError, TextKind, Texts};
 use tokio::sync::Semaphore;
 
+use crate::keys_gone::{KeyDependent, KeysGone};
 use crate::peers::Topic;
 use changes::{Changed, Changes};
 pub(crate) use groups::GroupNames;
@@ -171,6 +172,15 @@ impl UserSearch {
     /// A snapshot replaced the replica.
     pub(crate) fn on_snapshot(&self, shard: ShardId) {
         self.0.changes.on_snapshot(shard);
+    }
+}
+
+impl KeyDependent for UserSearch {
+    fn on_keys_gone(&self, gone: &KeysGone<'_>) {
+        let apps: Vec<_> = self.0.apps.lock().iter().map(|(app, known)| (app.clone(), known.names.clone())).collect();
+        for (app, names) in apps.iter().filter(|(app, _)| gone.concerns(app)) {
+            names.write().values_mut().for_each(|shard| shard.retain(|user| !gone.covers(app, user)));
+        }
     }
 }
 

@@ -20,10 +20,11 @@ use cluster::Cluster;
 use cluster::outcome::code_of;
 use cluster::pending_calls::Questions;
 use node_base::started_cluster::StartedCluster;
+use parking_lot::Mutex;
 use storage::StorageError;
 use storage::vault::Vault;
 
-use crate::messaging::search::MessageSearch;
+use crate::keys_gone::{KeyDependent, KeysGone};
 use core::{KeyStep, LedgerView};
 use parts::VaultPart;
 
@@ -48,8 +49,7 @@ pub struct KeySync(Arc<KeySyncInner>);
 
 struct KeySyncInner {
     vault: Vault,
-    /// Has signatures of the messages that the keys open.
-    search: MessageSearch,
+    subscribers: Mutex<Vec<Arc<dyn KeyDependent>>>,
     cluster: StartedCluster,
     /// Number of subjects in the ledger, from the beginning, whose keys are destroyed in this vault. It is not stored:
     /// after a start all of them are destroyed again.
@@ -60,15 +60,16 @@ struct KeySyncInner {
 }
 
 impl KeySync {
-    pub(crate) fn new(
-        vault: Vault,
-        search: MessageSearch,
-        backup_retention: Duration,
-        cluster: StartedCluster,
-    ) -> Self {
+    pub(crate) fn new(vault: Vault, backup_retention: Duration, cluster: StartedCluster) -> Self {
         let purged = AtomicU64::new(0);
         let pending_calls = Questions::default();
-        Self(Arc::new(KeySyncInner { vault, search, cluster, purged, pending_calls, backup_retention }))
+        let subscribers = Mutex::default();
+        Self(Arc::new(KeySyncInner { vault, subscribers, cluster, purged, pending_calls, backup_retention }))
+    }
+
+    /// From now on `part` learns of every key that this node destroys.
+    pub(crate) fn subscribe(&self, part: impl KeyDependent) {
+        self.0.subscribers.lock().push(Arc::new(part));
     }
 
     fn read_ledger(&self, cluster: &Cluster) -> Result<Option<LedgerView>, StorageError> {
@@ -138,9 +139,12 @@ impl KeySync {
         let Some(meta) = cluster.view(ShardId::META) else { return Ok(()) };
         let subjects = query::ledger(&meta, after, limits::LEDGER_SUBJECTS)?;
         let through = after + subjects.len() as u64;
-        let search = self.0.search.clone();
-        // The signatures go after the keys, so that no search builds them again, and before the node reports.
-        let destroy = move |vault: &Vault| vault.destroy(&subjects).inspect(|_| search.on_keys_destroyed(&subjects));
+        let subscribers = self.0.subscribers.lock().clone();
+        // Opened data goes after the keys, so that nothing opens it again, and before the node reports.
+        let destroy = move |vault: &Vault| {
+            let gone = KeysGone { vault, subjects: &subjects };
+            vault.destroy(&subjects).inspect(|_| subscribers.iter().for_each(|part| part.on_keys_gone(&gone)))
+        };
         let receipt = self.write(destroy).await?;
         self.0.purged.store(through, Ordering::Release);
         tracing::info!(event = "keys_destroyed", through, epoch = receipt.epoch, "destroyed keys on this node");

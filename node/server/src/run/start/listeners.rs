@@ -138,11 +138,12 @@ impl NodeListeners {
             user_search: replicas.user_search.clone(),
             message_search: replicas.message_search.clone(),
             group_names: Default::default(),
-            link_previews: LinkPreviews::new(&replicas.outbound, replicas.rate_limits.clone()),
+            link_previews: Arc::new(LinkPreviews::new(&replicas.outbound, replicas.rate_limits.clone())),
             notifier: parts.notifier.clone(),
             page_url: config.page_url(),
             serves_clients: Box::new(move || node.serves_clients()),
         });
+        replicas.key_sync.subscribe(services.link_previews.clone());
         self.people.open(services.clone());
         let fan_out = replicas.delivery.clone();
         let history = parts.history.clone();

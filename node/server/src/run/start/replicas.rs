@@ -152,12 +152,15 @@ pub(super) async fn start(config: &NodeConfig, stored: &Stored) -> anyhow::Resul
     let search_cache = config.storage.search_cache_bytes;
     let message_search = MessageSearch::new(started_cluster.clone(), vault.clone(), search_cache, threads());
     let keep_copies = config.retention.keep_copies;
-    let key_sync = KeySync::new(vault.clone(), message_search.clone(), keep_copies, started_cluster.clone());
+    let key_sync = KeySync::new(vault.clone(), keep_copies, started_cluster.clone());
     let metrics = Arc::<ClientMetrics>::default();
     let event_notifier = EventNotifier::new(started_cluster.clone());
     let connected_devices = ConnectedDevices::new(sessions.clone(), started_cluster.clone());
     let node_reports = NodeReports::new(started_cluster.clone());
     let user_search = UserSearch::new(started_cluster.clone(), Texts::new(vault.clone()));
+    key_sync.subscribe(sessions.clone());
+    key_sync.subscribe(message_search.clone());
+    key_sync.subscribe(user_search.clone());
     let (notified_users, notified_keys) = NotifiedUsers::new();
     let listener = Arc::new(NodeListener {
         delivery: delivery.clone(),

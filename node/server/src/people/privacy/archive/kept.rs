@@ -1,6 +1,8 @@
 //! Finished archives, for readers whose download was interrupted. They are kept for an hour, sealed so that only this
 //! process can read them. A download can start at any position.
 
+mod gone;
+
 use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::Duration;

@@ -59,7 +59,7 @@ pub struct Eraser {
     pub vault: Vault,
     /// Time for which backups, and copies of keys, are kept.
     pub backup_retention: Duration,
-    /// Called for each conversation that the user has left: the user's messages disappear from lock screens.
+    /// Called for each conversation that the user has left: the user's messages disappear from clients and lock screens.
     pub on_left: OnLeft,
 }
 

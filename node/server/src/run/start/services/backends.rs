@@ -37,6 +37,7 @@ pub(super) fn create(shared: SharedParts<'_>) -> BackendServices {
         notified: replicas.notified_users.clone(),
         away_limits: AwayLimits::new(config),
     });
+    replicas.key_sync.subscribe(push.clone());
     let broadcasts = Broadcasts {
         cluster: cluster.clone(),
         sealer: BodySealer::new(stored.vault.clone()),

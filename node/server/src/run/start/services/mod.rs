@@ -74,7 +74,7 @@ pub(super) fn start(
     Ok(NodeServices {
         response: incidents::start(shared, detections),
         logins: logins::create(shared),
-        people: privacy::create(shared, backends.push.clone()),
+        people: privacy::create(shared, backends.push.clone(), router.clone()),
         backends,
         later: LaterService {
             cluster: cluster.clone(),

@@ -6,6 +6,8 @@ use node_control::receipts::Receipts;
 
 use super::{Replicas, SharedParts, Stored};
 use crate::backends::push::PushNotifier;
+use crate::messaging::history::erasure_signal;
+use crate::messaging::router::Router;
 use crate::people::privacy::claims::ProbeParts;
 use crate::people::privacy::{
     ArchiveCopies, Archives, ClaimsService, DisclosureService, Eraser, ErasureService, PrivacyService,
@@ -21,7 +23,7 @@ pub(crate) struct PrivacyServices {
     pub(crate) eraser: Eraser,
 }
 
-pub(super) fn create(shared: SharedParts<'_>, notifications: PushNotifier) -> PrivacyServices {
+pub(super) fn create(shared: SharedParts<'_>, notifications: PushNotifier, router: Router) -> PrivacyServices {
     let SharedParts { config, stored, replicas, texts, history, .. } = shared;
     let Replicas { cluster, security, .. } = replicas;
     let Stored { keys, vault, .. } = stored;
@@ -31,6 +33,7 @@ pub(super) fn create(shared: SharedParts<'_>, notifications: PushNotifier) -> Pr
     let contained = replicas.containments.clone();
     let privacy = PrivacyService::new(cluster.clone(), receipts, contained, texts.clone(), records.clone());
     let copies = ArchiveCopies::new(stored.engine.spools());
+    replicas.key_sync.subscribe(copies.clone());
     let archives = {
         let from = (records.clone(), replicas.files.clone());
         Archives::new(cluster.clone(), history.clone(), texts.clone(), privacy.clone(), from, copies)
@@ -52,7 +55,11 @@ pub(super) fn create(shared: SharedParts<'_>, notifications: PushNotifier) -> Pr
         cluster: cluster.clone(),
         vault: vault.clone(),
         backup_retention: config.retention.keep_copies,
-        on_left: Arc::new(move |app, conversation, user| notifications.on_author_erased(app, conversation, user)),
+        on_left: Arc::new(move |app, conversation, user| {
+            let signal = erasure_signal(&conversation, &user);
+            router.broadcast_ephemeral(app.clone(), conversation.clone(), None, signal);
+            notifications.on_author_erased(app, conversation, user);
+        }),
     };
     PrivacyServices { privacy, erasures, archives, disclosures, claims, eraser }
 }
