@@ -26,12 +26,19 @@ export function face(id, name, picture, presence) {
 /** The app itself, which sends reminders. It is no person, and has a name only if the app gave it one. */
 export const SYSTEM = "system";
 
+/** The service has this in place of the id and the name of an erased user. */
+const DELETED_USER = "deleted-user";
+
 /** How a user is called: by the profile, else by the id. */
-export const nameOf = (client, user) => client.getProfile(user)?.name || (user === SYSTEM ? t("Notices") : user);
+export function nameOf(client, user) {
+  const name = client.getProfile(user)?.name || (user === SYSTEM ? t("Notices") : user);
+  return name === DELETED_USER ? t("Deleted user") : name;
+}
 
 /** How a conversation is called. Only members learn a group's name. @param {{ id?: string, peer?: string, title: string }} conversation */
 export function titleIn({ id, peer, title }) {
   if (peer === SYSTEM && title === SYSTEM) return t("Notices");
+  if (peer && title === DELETED_USER) return t("Deleted user");
   return !peer && title === id ? t("Group") : title;
 }
 

@@ -552,6 +552,7 @@ export default {
   "Who may join": "من يمكنه الانضمام",
   "What new members read": "ما يقرؤه الأعضاء الجدد",
   "Nobody is waiting.": "لا أحد ينتظر.",
+  "Deleted user": "مستخدم محذوف",
   Notices: "تنبيهات",
   "Removed. The group has too many bans to keep this person out.":
     "تمت الإزالة. في المجموعة حالات حظر كثيرة، فلا يمكن منع هذا الشخص من العودة.",

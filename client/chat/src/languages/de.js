@@ -564,6 +564,7 @@ export default {
   "Who may join": "Wer beitreten darf",
   "What new members read": "Was neue Mitglieder lesen",
   "Nobody is waiting.": "Niemand wartet.",
+  "Deleted user": "Gelöschter Benutzer",
   Notices: "Mitteilungen",
   "Removed. The group has too many bans to keep this person out.":
     "Entfernt. Die Gruppe hat zu viele Sperren, um diese Person fernzuhalten.",

@@ -555,6 +555,7 @@ export default {
   "Who may join": "Who may join",
   "What new members read": "What new members read",
   "Nobody is waiting.": "Nobody is waiting.",
+  "Deleted user": "Deleted user",
   Notices: "Notices",
   "Removed. The group has too many bans to keep this person out.":
     "Removed. The group has too many bans to keep this person out.",

@@ -561,6 +561,7 @@ export default {
   "Who may join": "Quién puede unirse",
   "What new members read": "Qué leen los nuevos miembros",
   "Nobody is waiting.": "Nadie está esperando.",
+  "Deleted user": "Usuario eliminado",
   Notices: "Avisos",
   "Removed. The group has too many bans to keep this person out.":
     "Se ha quitado. El grupo tiene demasiados bloqueos para impedir que vuelva.",

@@ -566,6 +566,7 @@ export default {
   "Who may join": "Qui peut rejoindre le groupe",
   "What new members read": "Ce que lisent les nouveaux membres",
   "Nobody is waiting.": "Personne n’attend.",
+  "Deleted user": "Utilisateur supprimé",
   Notices: "Avis",
   "Removed. The group has too many bans to keep this person out.":
     "Personne retirée. Le groupe compte trop d’exclusions pour l’empêcher de revenir.",

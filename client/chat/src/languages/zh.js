@@ -533,6 +533,7 @@ export default {
   "Who may join": "谁可以加入",
   "What new members read": "新成员可见内容",
   "Nobody is waiting.": "没有待处理的申请。",
+  "Deleted user": "已注销用户",
   Notices: "通知",
   "Removed. The group has too many bans to keep this person out.": "已移除。群的封禁名单已满，无法阻止此人再次加入。",
   "Nobody was found. People with whom you share no conversation may be found only by their complete user id.":

@@ -1,3 +1,4 @@
+import { DELETED_USER, forgetUser } from "./erased.js";
 import { conversationId, stable } from "./ids.js";
 
 /** @import { Presence, Profile } from "../types.js" */
@@ -41,6 +42,12 @@ export class People {
     if (this.profiles.size > PROFILES_MOST) this.profiles.delete(this.profiles.keys().next().value ?? "");
     const conversation = this.#store.conversation(conversationId(this.#store.user, { user }));
     this.#store.list.update(conversation, { title: profile?.name || user, avatar: profile?.avatar || undefined });
+    this.#forgetErased(user);
+  }
+
+  /** @param {string} user */
+  #forgetErased(user) {
+    if (this.profiles.get(user)?.name === DELETED_USER) forgetUser(this.#store, user);
   }
 
   /** The list brings names. @param {string} user @param {string} [name] @param {string} [avatar] */
@@ -52,7 +59,12 @@ export class People {
 
   /** Somebody wants to see their names. @param {Iterable<string | undefined>} users */
   want(users) {
-    for (const user of users) if (user && !this.#asked.has(user)) this.#wanted.add(user);
+    for (const user of users) {
+      if (!user || user === DELETED_USER) continue;
+      if (!this.#asked.has(user)) this.#wanted.add(user);
+      // A page that was read before the key was destroyed may arrive after the notice.
+      this.#forgetErased(user);
+    }
     if (this.#wanted.size) this.#store.after("profiles", TOGETHER_MS, () => this.#ask());
   }
 
@@ -66,9 +78,13 @@ export class People {
   /** The people of an open conversation. @param {Conversation} conversation */
   met(conversation) {
     const users = new Set(conversation.id.startsWith("p:") ? conversation.id.split(":").slice(1) : []);
-    for (const { view } of conversation.timeline?.lines ?? []) {
-      const { from, by, user, users: more = [] } = /** @type {any} */ (view.type === "change" ? view.event : view);
-      for (const one of [from, by, user, ...more]) users.add(one);
+    const { timeline } = conversation;
+    for (const { view } of timeline ? [...timeline.lines, ...timeline.quotes.values()] : []) {
+      const said = /** @type {any} */ (view?.type === "change" ? view.event : (view ?? {}));
+      for (const one of [said.from, said.by, said.user, said.forwardedFrom, said.answers?.lastFrom]) users.add(one);
+      for (const part of [said, said.mentions, ...(said.reactions ?? [])]) {
+        for (const one of part?.users ?? []) users.add(one);
+      }
     }
     this.want(users);
   }
@@ -134,7 +150,8 @@ export class People {
     this.#subscribed.clear();
     this.#subscribe();
     this.#asked.clear();
-    for (const conversation of this.#store.timelines.all) if (conversation.timeline?.viewers) this.met(conversation);
+    // Profiles also tell who was erased meanwhile, so timelines that nobody looks at count.
+    for (const conversation of this.#store.timelines.all) this.met(conversation);
     this.want([this.#store.user]);
   }
 }

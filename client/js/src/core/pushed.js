@@ -1,4 +1,5 @@
 // Frames that answer no request.
+import { DELETED_USER, rereadSoon } from "./erased.js";
 import { keep, sync } from "./marks.js";
 import { messageId } from "./message.js";
 import { recount } from "./polls.js";
@@ -60,7 +61,11 @@ export const PUSHED = {
   typing(store, { user }, conversation) {
     store.people.types(conversation, user);
   },
-  signal(store, { type, ...value }) {
+  signal(store, { type, ...value }, conversation) {
+    if (value.from === DELETED_USER && value.body.erased) {
+      store.people.know(value.body.erased, { name: DELETED_USER, avatar: "", fields: {} });
+      rereadSoon(store, conversation);
+    }
     store.out.push({ emit: "signal", value });
   },
   stream(store, { type, client_msg_id, ...value }) {
