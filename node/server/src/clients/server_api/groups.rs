@@ -27,8 +27,7 @@ use super::input::{JsonBody, Parameters, null_as_default};
 use super::problem::{ApiProblem, Refusals};
 use super::users::existing_accounts;
 use super::{Done, system};
-use crate::messaging::history::ErasedUsers;
-use crate::messaging::history::nickname;
+use crate::messaging::history::{ErasedUsers, nickname};
 
 /// Number of groups that a search reads at once.
 const GROUPS_READ: usize = 500;

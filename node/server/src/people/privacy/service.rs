@@ -296,7 +296,7 @@ impl PrivacyService {
         self.change(identity, UserCommand::Right { command }).await.map(drop)
     }
 
-    /// True if an incident has paused copies of the user's data.
+    /// True if an incident has paused copies of the user's data, or the user's key is destroyed.
     pub(crate) fn is_paused(&self, identity: &Identity) -> bool {
         // An archive that is being written or downloaded stops with its owner's key.
         self.containments.pauses_exports(identity) || self.texts.is_erased(&identity.app, &identity.user)
