@@ -296,10 +296,14 @@ impl PrivacyService {
         self.change(identity, UserCommand::Right { command }).await.map(drop)
     }
 
-    /// True if an incident has paused copies of the user's data, or the user's key is destroyed.
+    /// True if an incident has paused copies of the user's data.
     pub(crate) fn is_paused(&self, identity: &Identity) -> bool {
-        // An archive that is being written or downloaded stops with its owner's key.
-        self.containments.pauses_exports(identity) || self.texts.is_erased(&identity.app, &identity.user)
+        self.containments.pauses_exports(identity)
+    }
+
+    /// True if an archive of the user that is being written or downloaded has to stop.
+    pub(crate) fn must_stop(&self, identity: &Identity) -> bool {
+        self.is_paused(identity) || self.texts.is_erased(&identity.app, &identity.user)
     }
 
     /// Returns a request with a new link if its archive can be downloaded. The previous link becomes invalid. There is no

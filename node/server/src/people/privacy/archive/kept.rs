@@ -153,7 +153,7 @@ pub(super) fn serve(
             }
             let read = tokio::task::spawn_blocking(move || copy.bytes.read(at)).await;
             let piece = match read {
-                Ok(Ok(piece)) if !piece.is_empty() && !archives.privacy.is_paused(&link.identity) => Bytes::from(piece),
+                Ok(Ok(piece)) if !piece.is_empty() && !archives.privacy.must_stop(&link.identity) => Bytes::from(piece),
                 _ => return Some((Err(std::io::Error::other("the archive is incomplete")), None)),
             };
             let remaining = usize::try_from(to - at).unwrap_or(usize::MAX);

@@ -178,7 +178,7 @@ pub(crate) async fn fetch(archives: Arc<Archives>, request: &HttpRequest, link: 
         // Continues even if the reader goes, so that an interrupted download can be resumed.
         let (copy, pending) = archives.copies.store();
         let (on_slow, mut slow_reader) = mpsc::channel(1);
-        let writer = ArchiveWriter::new(format, sender, move || service.is_paused(&owner)).with_copy(copy, on_slow);
+        let writer = ArchiveWriter::new(format, sender, move || service.must_stop(&owner)).with_copy(copy, on_slow);
         let parts = ArchivePart::ALL.to_vec();
         let order = CopyOrder { identity: identity.clone(), id, parts, recipient: Recipient::User, language };
         let result = write_archive(&archives, &order, writer).await;
@@ -189,7 +189,7 @@ pub(crate) async fn fetch(archives: Arc<Archives>, request: &HttpRequest, link: 
         // The slot is for creating archives. Other users do not wait for this one's reader.
         drop(slot);
         if let Some((stored, reader)) = stored.zip(slow_reader.try_recv().ok()) {
-            stored.send_rest(reader, || archives.privacy.is_paused(&identity)).await;
+            stored.send_rest(reader, || archives.privacy.must_stop(&identity)).await;
         }
         // The reader has received the whole archive.
         let is_delivered = result == Ok(true) && delivered.await.is_ok();
