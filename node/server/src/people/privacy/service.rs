@@ -301,6 +301,11 @@ impl PrivacyService {
         self.containments.pauses_exports(identity)
     }
 
+    /// True if an archive of the user that is being written or downloaded has to stop.
+    pub(crate) fn must_stop(&self, identity: &Identity) -> bool {
+        self.is_paused(identity) || self.texts.is_erased(&identity.app, &identity.user)
+    }
+
     /// Returns a request with a new link if its archive can be downloaded. The previous link becomes invalid. There is no
     /// link while copies are paused: it would still be valid afterwards, for the one who requested it.
     async fn filed_request(&self, identity: &Identity, id: Uuid) -> Result<FiledRequest, ErrorCode> {
@@ -344,7 +349,7 @@ impl PrivacyService {
             let is_hashed = verify_slices_are_equal(&link.secret, &hash(&secret)).is_ok();
             is_hashed || verify_slices_are_equal(expected.as_bytes(), secret.as_bytes()).is_ok()
         });
-        match is_valid {
+        match is_valid && !self.texts.is_erased(&identity.app, &identity.user) {
             true if self.is_paused(&identity) => Err(ErrorCode::ExportsPaused),
             true => Ok(OpenedLink { identity, id, was_delivered }),
             false => Err(ErrorCode::NoSuchResource),
