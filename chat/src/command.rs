@@ -13,6 +13,7 @@ use crate::arrangement::ArrangeCommand;
 use crate::broadcast::BroadcastCommand;
 use crate::checkpoint::Checkpoint;
 use crate::containment::SecurityCommand;
+use crate::deferred::DeferredCommand;
 use crate::directory::DirectoryCommand;
 use crate::disclosure::DisclosureCommand;
 use crate::erasure::{Erased, ErasureStep};
@@ -185,6 +186,8 @@ pub enum ClusterCommand {
     RenewCertificate { node: NodeId, since_s: u64 },
     /// Feature level 6: OpenID Connect providers.
     Provider { command: Box<ProviderCommand> },
+    /// Feature level 7: decisions of staff about deferred work.
+    Deferred { command: DeferredCommand },
 }
 
 /// A node's description of itself.

@@ -303,6 +303,7 @@ pub fn required_level(command: &Command) -> u16 {
             | ClusterCommand::Mutes { .. }
             | ClusterCommand::Keys { .. }
             | ClusterCommand::Erased { .. } => 4,
+            ClusterCommand::Deferred { .. } => PROMISES,
             ClusterCommand::Disclosure { command } => command.required_level(),
             ClusterCommand::RenewCertificate { .. } => 5,
             ClusterCommand::Provider { command } => match **command {

@@ -36,6 +36,7 @@ pub mod codec;
 pub mod command;
 pub mod containment;
 pub mod datamap;
+pub mod deferred;
 pub mod directory;
 pub mod disclosure;
 pub mod erasure;

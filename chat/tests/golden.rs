@@ -1234,6 +1234,19 @@ fn scheduled_messages_and_reminders() {
 }
 
 #[test]
+fn deferred_work() {
+    use chat::deferred::DeferredCommand;
+    use chat::state::record::{RestorePause, RetiredApiKey};
+
+    state("restore_pause", RestorePause { restored_ms: TIME_MS, resumed_ms: Some(TIME_MS + 1) });
+    state("retired_api_key", RetiredApiKey { since_ms: TIME_MS });
+    let commands =
+        [DeferredCommand::Resume, DeferredCommand::RetireApiKey { app: app(), id: KeyId::new("old").unwrap() }];
+    let commands = commands.map(|command| Command::Cluster(ClusterCommand::Deferred { command })).to_vec();
+    golden(Kind::Entry, "entry_deferred", &EntryBatch { time_ms: TIME_MS, commands });
+}
+
+#[test]
 fn broadcasts() {
     use chat::broadcast::{BroadcastCommand, BroadcastCounts, BroadcastPosition, BroadcastState, message_id};
     use chat::state::record::{Broadcast, BroadcastContent, BroadcastQuota, OpenBroadcast};

@@ -34,6 +34,11 @@ pub fn sure_ms() -> Option<u64> {
     CLOCK.get().map_or_else(|| Some(machine_ms()), Clock::sure_ms)
 }
 
+/// The time since which the clock has run without a pause or a jump. `None` while another node contradicts it.
+pub fn steady_since_ms() -> Option<u64> {
+    CLOCK.get().and_then(Clock::steady_since_ms)
+}
+
 /// Corrects a stored time that is in the future because a clock was wrong.
 pub fn past_ms(stored_ms: u64) -> u64 {
     CLOCK.get().map_or(stored_ms, |clock| clock.past_ms(stored_ms))

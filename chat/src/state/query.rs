@@ -52,7 +52,10 @@ pub use feed::{account_events, consumer, consumers, feed, feed_head, feed_since,
 pub use findable::{findable_names, findable_version, has_asked_to_join, is_findable};
 pub use import::{imported_history, imported_id, imported_person};
 pub use incident::{incident, incident_lines, incident_runs, incidents, lowering};
-pub use later::{broadcast, broadcast_content, broadcasts, later_due, later_item, later_items, open_broadcasts};
+pub use later::{
+    api_key_marks, broadcast, broadcast_content, broadcasts, is_work_revoked, later_due, later_due_after, later_item,
+    later_items, open_broadcasts, restore_pause,
+};
 pub use ledger::{ledger, ledger_head, vaults};
 pub use list::{
     conversations, crowded_lists, has_left_list, joined_conversations, joining_conversations, listed, shown_list,

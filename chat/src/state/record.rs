@@ -20,6 +20,7 @@ use crate::stored;
 use crate::stored::StoredType;
 
 mod app;
+mod deferred;
 mod directory;
 mod disclosure;
 mod erasure;
@@ -49,6 +50,7 @@ pub use app::{
     ApiKey, App, AppCounts, AppDirectory, AppFiles, AppIds, AppInbox, AppLogins, AppMailAddresses, AppReceipts,
     Deactivated, KindOfAccount, Profiles, ReadsAll, TokenKey,
 };
+pub use deferred::{RestorePause, RetiredApiKey};
 pub use directory::{GroupOfName, LinkedAccount, LinkedGroup, LinkedStaff, PersonOfName, ScimKey};
 pub use disclosure::{DisclosedCopy, Disclosure, DisclosureHead};
 pub use erasure::{Certificate, CertificateOpen, Erasure, ErasureDue};
@@ -497,10 +499,11 @@ impl Default for OutboxHead {
 }
 
 /// The data maps of all files with records.
-pub(crate) fn maps() -> [&'static [StoredType]; 25] {
+pub(crate) fn maps() -> [&'static [StoredType]; 26] {
     [
         MAPS,
         app::MAPS,
+        deferred::MAPS,
         directory::MAPS,
         disclosure::MAPS,
         erasure::MAPS,

@@ -23,7 +23,7 @@ use tokio::sync::Notify;
 use tokio::time::Instant;
 
 use self::core::{ClockCore, ClockReading, PeerClock, ahead};
-use self::status::ClockStatus;
+use self::status::{ClockState, ClockStatus};
 use crate::outside;
 
 /// Format version of the file with the newest confirmed time.
@@ -127,6 +127,14 @@ impl Clock {
         now_ms.saturating_sub(self.running_ms().saturating_sub(self.0.evaluation.lock().steady_since_ms))
     }
 
+    /// The time since which the clock has run without a pause or a jump. `None` while another node contradicts it.
+    pub(crate) fn steady_since_ms(&self) -> Option<u64> {
+        let evaluation = self.0.evaluation.lock();
+        let steady_for_ms = self.running_ms().saturating_sub(evaluation.steady_since_ms);
+        matches!(evaluation.status.state, ClockState::Right | ClockState::Jumped)
+            .then(|| self.now_ms().saturating_sub(steady_for_ms))
+    }
+
     /// Returns whether the clock is reliable enough to accuse a user or a node.
     pub fn judges(&self) -> bool {
         self.0.evaluation.lock().status.judges()
@@ -201,7 +209,6 @@ fn load(file: &Path) -> Option<u64> {
 
 #[cfg(test)]
 mod tests {
-    use super::status::ClockState;
     use super::*;
 
     const DAY: u64 = 86_400_000;

@@ -27,6 +27,7 @@ pub(crate) fn apply<V: View>(overlay: &mut Overlay<'_, V>, command: &ClusterComm
         ClusterCommand::Staff { command } => staff::apply(overlay, command),
         ClusterCommand::Provider { command } => super::provider::apply(overlay, command),
         ClusterCommand::Mutes { command } => muting::apply(overlay, command),
+        ClusterCommand::Deferred { command } => super::deferred::apply(overlay, command),
         ClusterCommand::Disclosure { command } => disclosure::apply(overlay, command),
         ClusterCommand::Notice { incident, command } => notice::apply(overlay, *incident, command),
         ClusterCommand::AddJoinToken { .. }
@@ -68,6 +69,7 @@ fn restore<V: View>(
         overlay.store(key::cluster_settings(), &settings);
         nodes::reset(overlay, &settings)?;
         webhook::switch_off_all(overlay)?;
+        super::deferred::on_restore(overlay);
         root_token::on_restore(overlay)?;
     }
     Ok(done(settings == before))

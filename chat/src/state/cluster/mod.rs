@@ -4,6 +4,7 @@ pub(crate) mod app;
 pub(crate) mod broadcast;
 pub mod checkpoint;
 pub mod closed_staff;
+pub(crate) mod deferred;
 pub(crate) mod filter;
 pub(crate) mod founding;
 pub mod ldap;

@@ -41,6 +41,7 @@ pub(crate) fn apply<V: View>(overlay: &mut Overlay<'_, V>, command: &ClusterComm
         | ClusterCommand::Staff { .. }
         | ClusterCommand::Provider { .. }
         | ClusterCommand::Mutes { .. }
+        | ClusterCommand::Deferred { .. }
         | ClusterCommand::Notice { .. }
         | ClusterCommand::Disclosure { .. }
         | ClusterCommand::Restored { .. } => Err(ApplyError::Rejected(ErrorCode::Internal)),

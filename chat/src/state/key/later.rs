@@ -4,7 +4,7 @@ use bytes::Bytes;
 use uuid::Uuid;
 
 use super::space::{Space, of_app, of_cluster};
-use crate::ids::{AppId, ClientMsgId, UserId};
+use crate::ids::{AppId, ClientMsgId, KeyId, UserId};
 
 pub(crate) fn items(app: &AppId, user: &UserId) -> Bytes {
     of_app(app, Space::Later, &[user.as_str().as_bytes()], b"")
@@ -33,6 +33,14 @@ pub(crate) fn due(due_ms: u64, app: &AppId, user: &UserId, id: ClientMsgId) -> B
 /// The id in the key of an item or a broadcast.
 pub(crate) fn parse_id(key: &[u8]) -> Option<Uuid> {
     key.last_chunk().copied().map(Uuid::from_bytes)
+}
+
+pub(crate) fn restore_pause() -> Bytes {
+    of_cluster(Space::RestorePause, b"")
+}
+
+pub(crate) fn retired_api_key(app: &AppId, id: &KeyId) -> Bytes {
+    of_app(app, Space::RetiredApiKey, &[], id.as_str().as_bytes())
 }
 
 pub(crate) fn broadcasts(app: &AppId) -> Bytes {

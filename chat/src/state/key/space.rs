@@ -139,6 +139,8 @@ pub(crate) enum Space {
     BroadcastContent = 214,
     BroadcastQuota = 215,
     OpenBroadcast = 216,
+    RestorePause = 70,
+    RetiredApiKey = 71,
     Provider = 217,
     ProviderSession = 218,
     ProvidedStaff = 219,

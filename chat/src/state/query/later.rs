@@ -4,10 +4,10 @@ use bytes::Bytes;
 use uuid::Uuid;
 
 use super::load::{Page, load};
-use crate::ids::{AppId, ClientMsgId, UserId};
+use crate::ids::{AppId, ClientMsgId, KeyId, UserId};
 use crate::limits;
-use crate::state::key::later as key;
-use crate::state::record::{Broadcast, BroadcastContent, LaterDue, OpenBroadcast, Record, StoredLater};
+use crate::state::key::{api_key, api_keys, later as key};
+use crate::state::record::{Broadcast, BroadcastContent, LaterDue, OpenBroadcast, Record, RestorePause, StoredLater};
 use crate::state::view::View;
 
 pub fn later_item<V: View>(
@@ -34,7 +34,32 @@ pub fn later_items<V: View>(
 
 /// The items of all apps whose next step comes first, whether or not its time has come.
 pub fn later_due<V: View>(view: &V, limit: usize) -> Result<Vec<LaterDue>, V::Error> {
-    Ok(view.scan(&key::all_due(), None, limit)?.iter().map(|(_, value)| LaterDue::from_bytes(value)).collect())
+    later_due_after(view, None, limit)
+}
+
+/// The items that follow `after` in the order of time.
+pub fn later_due_after<V: View>(view: &V, after: Option<&LaterDue>, limit: usize) -> Result<Vec<LaterDue>, V::Error> {
+    let after = after.map(|due| key::due(due.due_ms, &due.app, &due.user, due.id));
+    Ok(view
+        .scan(&key::all_due(), after.as_deref(), limit)?
+        .iter()
+        .map(|(_, value)| LaterDue::from_bytes(value))
+        .collect())
+}
+
+/// None unless the cluster was restored from a backup (metadata shard).
+pub fn restore_pause<V: View>(view: &V) -> Result<Option<RestorePause>, V::Error> {
+    load(view, &key::restore_pause())
+}
+
+/// Returns true if the API key was revoked together with its deferred work (metadata shard).
+pub fn is_work_revoked<V: View>(view: &V, app: &AppId, id: &KeyId) -> Result<bool, V::Error> {
+    Ok(view.get(&api_key(id))?.is_none() && view.get(&key::retired_api_key(app, id))?.is_none())
+}
+
+/// An opaque value for each API key of any app, to notice that keys have changed (metadata shard).
+pub fn api_key_marks<V: View>(view: &V) -> Result<Vec<Bytes>, V::Error> {
+    Ok(view.scan(&api_keys(), None, limits::APPS * limits::API_KEYS)?.into_iter().map(|(key, _)| key).collect())
 }
 
 pub fn broadcast<V: View>(view: &V, app: &AppId, id: Uuid) -> Result<Option<Broadcast>, V::Error> {

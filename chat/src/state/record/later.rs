@@ -31,7 +31,7 @@ pub struct LaterCount {
 }
 
 /// An item in the order of time.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct LaterDue {
     pub due_ms: u64,
     pub app: AppId,
