@@ -92,6 +92,7 @@ follow operate/users
 follow operate/scim
 follow operate/directory
 follow operate/identities
+follow operate/deferred
 # Before any push service is set up, which this would call.
 follow operate/outbound
 

@@ -25,6 +25,7 @@ mod containment_data;
 mod containment_kinds;
 mod convert;
 mod convert_matrix;
+mod deferred;
 mod detection;
 mod dev;
 mod directory;

@@ -52,6 +52,7 @@ POST   /v1/apps/{app}/clients          operator app_admin
 DELETE /v1/apps/{app}/clients          operator app_admin
 POST   /v1/apps/{app}/api-keys         app_admin
 POST   /v1/apps/{app}/scim-keys        app_admin
+POST   /v1/apps/{app}/api-keys/{key}/retire operator security app_admin
 DELETE /v1/apps/{app}/api-keys/{key}   operator security app_admin
 POST   /v1/apps/{app}/freeze           operator security
 DELETE /v1/apps/{app}/freeze           operator security
@@ -111,6 +112,10 @@ GET    /v1/security/records            security auditor
 GET    /v1/containments                security auditor
 POST   /v1/containments                security
 POST   /v1/containments/release        security
+GET    /v1/deferred                    operator security privacy auditor
+GET    /v1/apps/{app}/deferred         operator security privacy auditor app_admin
+POST   /v1/apps/{app}/deferred/stop    operator security app_admin
+POST   /v1/deferred/resume             operator
 POST   /v1/join-tokens                 -
 DELETE /v1/join-tokens                 operator security
 PUT    /v1/level                       operator

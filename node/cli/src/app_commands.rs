@@ -7,6 +7,7 @@ use serde_json::json;
 use super::args_apps::{ApiKeyCommand, AppClientCommand, AppKeyCommand, AppSubcommand};
 use super::at::AdminTarget;
 use super::cluster_status::bytes;
+use super::deferred::work_of_key;
 use super::output::table;
 use super::{Code, CommandFailure, Exit, read_text_file};
 use node_base::app_key::{self, StoredKey};
@@ -90,7 +91,16 @@ async fn api_key(command: ApiKeyCommand) -> Result<(), CommandFailure> {
             let app = at.client()?.app(&app).await?;
             at.print(&app.api_keys, || api_keys(&app))
         }
-        ApiKeyCommand::Revoke { at, app, key } => show(&at, at.client()?.revoke_api_key(&app, &key).await),
+        ApiKeyCommand::Revoke { at, app, key, keep_deferred } => {
+            let admin = at.client()?;
+            // Work that has stopped is no longer listed.
+            let work = work_of_key(&admin, &app, &key).await;
+            let (app, fate) = match keep_deferred {
+                true => (admin.retire_api_key(&app, &key).await?, "kept"),
+                false => (admin.revoke_api_key(&app, &key).await?, "stopped"),
+            };
+            at.print(&app, || format!("{}\n\n{fate}: {work}", describe(&app)))
+        }
     }
 }
 

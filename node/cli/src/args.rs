@@ -16,6 +16,7 @@ use super::at::AdminTarget;
 use super::audit_args::AuditCommand;
 use super::backup_args::BackupCommand;
 use super::chat_args::{SendArgs, TailArgs};
+use super::deferred::DeferredSubcommand;
 use super::dev::DevArgs;
 use super::disclosure_args::DisclosureSubcommand;
 use super::doctor::DoctorArgs;
@@ -157,6 +158,9 @@ pub(crate) enum CliCommand {
     /// Show or set how long messages are kept
     #[command(subcommand)]
     Retention(RetentionSubcommand),
+    /// List, stop or resume broadcasts, scheduled messages and reminders
+    #[command(subcommand)]
+    Deferred(DeferredSubcommand),
     /// Send one message, and wait until a majority of the replicas has stored it
     Send(SendArgs),
     /// Follow a user's conversations

@@ -381,7 +381,7 @@ Examples:
         /// Id of the app
         app: AppId,
     },
-    /// Revoke a key, on every node at once
+    /// Revoke a key, on every node at once, and stop its broadcasts and scheduled messages
     Revoke {
         #[command(flatten)]
         at: AdminTarget,
@@ -389,5 +389,8 @@ Examples:
         app: AppId,
         /// Id of the key, as `api-key list` shows it
         key: KeyId,
+        /// Let its broadcasts and scheduled messages go on: for a key that was replaced, not stolen
+        #[arg(long)]
+        keep_deferred: bool,
     },
 }

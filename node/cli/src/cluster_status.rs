@@ -13,10 +13,12 @@ use serde::Serialize;
 use super::args::{NodesArgs, StatusArgs};
 use super::cluster_nodes::{ClusterNodes, node_options};
 use super::copies::{self, files_missing, pluralize};
+use super::deferred::{wait_lines, waiting_work};
 use super::output::{print_result, table};
 use super::when::span;
 use super::{Code, CommandFailure, Exit, load_config, read_file, read_secret};
 use node_control::client::{AdminClient, AdminError};
+use node_control::deferred::DeferredWait;
 use node_control::files::{ClusterFiles, FileCounts};
 use node_control::local::LocalCluster;
 use node_control::status::{NodeStatus, StorageStatus, shard_name};
@@ -31,6 +33,9 @@ struct NodeAnswer {
     /// Files of the whole cluster. Only the first node that answers is asked.
     #[serde(skip_serializing_if = "Option::is_none")]
     cluster_files: Option<ClusterFiles>,
+    /// Overdue deferred work of the whole cluster, from the same node.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    deferred_waiting: BTreeMap<DeferredWait, u64>,
     #[serde(skip_serializing_if = "Option::is_none")]
     digests: Option<Vec<ShardDigest>>,
     /// The reason if there is no status.
@@ -51,6 +56,10 @@ pub(super) async fn run(args: StatusArgs) -> Result<(), CommandFailure> {
         if answer.status.is_some() && answers.iter().all(|answer| answer.status.is_none()) {
             // An earlier release does not have this request.
             answer.cluster_files = client.cluster_files().await.ok();
+            // Without a majority the request would only delay the status.
+            if answer.status.as_ref().is_some_and(|status| status.cluster.stopped_writes().is_none()) {
+                answer.deferred_waiting = waiting_work(&client).await;
+            }
         }
         answers.push(answer);
         last_error = more_telling(last_error, error);
@@ -142,7 +151,14 @@ pub(super) fn admin_failure(error: &AdminError) -> CommandFailure {
 }
 
 async fn ask(admin: String, client: &AdminClient, with_digests: bool) -> (NodeAnswer, Option<AdminError>) {
-    let mut answer = NodeAnswer { admin, status: None, cluster_files: None, digests: None, error: None };
+    let mut answer = NodeAnswer {
+        admin,
+        status: None,
+        cluster_files: None,
+        deferred_waiting: BTreeMap::new(),
+        digests: None,
+        error: None,
+    };
     let result = async {
         answer.status = Some(client.status().await?);
         if with_digests {
@@ -175,6 +191,7 @@ fn report(answers: &[NodeAnswer]) -> String {
         parts.push(nodes(answers, first));
         parts.push(shards(&answered));
         parts.extend(clocks(&answered));
+        parts.extend(answers.iter().flat_map(|answer| wait_lines(&answer.deferred_waiting, "")));
         parts.extend(damage(&answered));
         parts.extend(compactions(&answered));
         parts.extend(files(&answered));

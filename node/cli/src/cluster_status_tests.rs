@@ -63,6 +63,7 @@ fn node(id: NodeId, applied: u64) -> NodeAnswer {
     NodeAnswer {
         admin: format!("https://{id}"),
         status: Some(status),
+        deferred_waiting: Default::default(),
         cluster_files: Some(ClusterFiles { known: true, ..ClusterFiles::default() }),
         digests: None,
         error: None,
@@ -105,6 +106,7 @@ fn nodes_shards_and_lag_are_shown_and_a_silent_node_is_named() {
     let silent = NodeAnswer {
         admin: "https://3".into(),
         status: None,
+        deferred_waiting: Default::default(),
         cluster_files: None,
         digests: None,
         error: Some("refused".into()),

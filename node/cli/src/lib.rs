@@ -29,6 +29,7 @@ mod cluster_upgrade;
 mod cluster_verify;
 mod config_commands;
 mod copies;
+mod deferred;
 pub(crate) mod demo;
 mod dev;
 mod disclosure_args;
@@ -255,6 +256,7 @@ fn dispatch(command: CliCommand, server: Server) -> Result<(), CommandFailure> {
         CliCommand::Retention(RetentionSubcommand::Show { target }) => block_on(retention_commands::show(target)),
         CliCommand::Retention(RetentionSubcommand::Set(args)) => block_on(retention_commands::set(args)),
         CliCommand::Retention(RetentionSubcommand::Ids(args)) => block_on(retention_commands::ids(args)),
+        CliCommand::Deferred(command) => block_on(deferred::run(command)),
         CliCommand::Send(args) => block_on(chat_commands::send(args)),
         CliCommand::Tail(args) => block_on(chat_commands::tail(args)),
         CliCommand::Dev(args) => block_on(dev::run(args)),

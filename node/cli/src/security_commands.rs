@@ -4,6 +4,7 @@ use chat::containment::{Contained, LoginScope};
 use chat::limits;
 use serde_json::json;
 
+use super::deferred::work_of_key;
 use super::output::table;
 use super::security_args::{BlockArgs, SecuritySubcommand};
 use super::{Code, CommandFailure, Exit, rule_commands};
@@ -30,16 +31,23 @@ pub(super) async fn run(command: SecuritySubcommand) -> Result<(), CommandFailur
             };
             let new = NewContainment { what, for_ms, reason };
             let done = admin.call(&new).await?;
+            let work = match &new.what {
+                Contained::ApiKeyDisabled { app, key } => format!(
+                    "\nstopped until the block ends, or for good if you revoke the key: {}",
+                    work_of_key(&admin, app, key).await
+                ),
+                _ => String::new(),
+            };
             at.print(&done, || {
                 let what = describe(&new.what);
                 if !done.changed {
-                    return format!("{what} already, for at least as long");
+                    return format!("{what} already, for at least as long{work}");
                 }
                 let end = match new.what.ends_by_itself() {
                     true => format!(" for {} s", new.what.duration_ms(for_ms) / 1_000),
                     false => ", until an operator ends it".to_owned(),
                 };
-                format!("{what}{end}\nnext: campanile security unblock --help")
+                format!("{what}{end}{work}\nnext: campanile security unblock --help")
             })
         }
         SecuritySubcommand::Unblock { at, target } => {

@@ -11,6 +11,7 @@ pub mod backups;
 pub mod claims;
 pub mod client;
 pub mod containments;
+pub mod deferred;
 pub mod disclosures;
 pub mod endpoints;
 pub mod erasure_certificate;

@@ -5,6 +5,7 @@ mod backups;
 mod certificates;
 mod clock;
 mod copies;
+mod deferred;
 mod disk;
 mod finding;
 mod identities;
@@ -119,6 +120,7 @@ pub(super) async fn examine(path: &Path) -> Result<Examination, CommandFailure> 
     findings.extend(node.iter().flat_map(|answers| running::judge(answers, &shown, now_ms)));
     if node.is_some() {
         findings.extend(Box::pin(identities::examine(path, &shown)).await);
+        findings.extend(Box::pin(deferred::examine(path, &shown)).await);
     }
     let time_source = clock::detect_time_source().await;
     findings.extend(clock::judge(time_source, node.as_ref().map(|answers| &answers.status.cluster.clock)));

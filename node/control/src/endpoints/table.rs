@@ -26,6 +26,7 @@ use crate::backups::BackupDone;
 use crate::claims::ClaimVerdict;
 use crate::client::{AdminCall, AdminClient, AdminRequest, Stream, url_encode};
 use crate::containments::{ActiveContainment, ContainmentChanged, NewContainment, Release};
+use crate::deferred::{DeferredList, DeferredQuery, StopDeferred};
 use crate::disclosures::{DisclosureInfo, ErasedQuery, NewDisclosure, NewExport};
 use crate::files::{ClusterFiles, FileList};
 use crate::filters::{CreatedFilter, FilterConfig, FilterInfo, FilterTest, FilterTested};
@@ -181,6 +182,9 @@ endpoints! {
     /// revokes it. Command: `app api-key revoke`
     DELETE "/v1/apps/{app}/api-keys/{key}" revoke_api_key(app, key) => AppInfo,
         [Operator, Security, AppAdmin], Change("app.api_key.revoke", "app={app} id={key}");
+    /// revokes it, but keeps its deferred work. Command: `app api-key revoke`
+    POST "/v1/apps/{app}/api-keys/{key}/retire" retire_api_key(app, key) => AppInfo,
+        [Operator, Security, AppAdmin], Change("app.api_key.retire", "app={app} id={key}");
     // App admins may not unfreeze an app that security staff has frozen.
     /// refuses all logins. Command: `app freeze`
     POST "/v1/apps/{app}/freeze" freeze_app(app) => AppInfo, [Operator, Security], Change("app.freeze", "app={app}");
@@ -420,6 +424,16 @@ endpoints! {
         [Security], Change("security.block", ".what .for_ms .reason");
     /// lifts one: `what`. Command: `security unblock`
     POST "/v1/containments/release" release() body: Release => ContainmentChanged, [Security], Change("security.unblock", ".what");
+    /// [deferred work](../operate/deferred.md). Query: `api_key`, `waiting=true`. Command: `deferred list`
+    GET "/v1/deferred" list_deferred() query: DeferredQuery => DeferredList, [Operator, Security, Privacy, Auditor], None;
+    /// that of one app
+    GET "/v1/apps/{app}/deferred" app_deferred(app) query: DeferredQuery => DeferredList,
+        [Operator, Security, Privacy, Auditor, AppAdmin], None;
+    /// stops `what`: `"waiting"`, or an object with `id`, `api_key` or `user`. Command: `deferred stop`
+    POST "/v1/apps/{app}/deferred/stop" stop_deferred(app) body: StopDeferred => DeferredList,
+        [Operator, Security, AppAdmin], Change("deferred.stop", "app={app} .what");
+    /// ends the wait after a restore. Command: `deferred resume`
+    POST "/v1/deferred/resume" resume_deferred() => ContainmentChanged, [Operator], Change("deferred.resume", "");
     /// [detection rules](../operate/detection.md) and their precision. Command: `security rules`
     GET "/v1/security/rules" list_rules() => Rules, [Security, Auditor], None;
     /// mutes a `rule`: `value`, `for_ms`, `reason`. Command: `security mute`

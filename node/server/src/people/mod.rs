@@ -10,6 +10,7 @@
 
 pub mod actions;
 pub mod containment;
+pub(crate) mod deferred;
 pub mod html;
 pub(crate) mod later;
 pub mod notify;

@@ -11,27 +11,30 @@ mod runner;
 use std::convert::Infallible;
 
 use chat::body::{FileKey, for_each_file, kind_of};
-use chat::broadcast::{BroadcastCommand, message_id};
+use chat::broadcast::{BroadcastCommand, BroadcastState, message_id};
 use chat::command::Command;
 use chat::errors::ErrorCode;
-use chat::ids::{AppId, ConversationId, ShardId};
+use chat::ids::{AppId, ConversationId, KeyId, ShardId};
 use chat::state::query;
-use chat::state::record::Broadcast;
+use chat::state::record::{Broadcast, OpenBroadcast};
 use chat::wire::{Attachment, Body};
 use chat::{level, limits};
-use cluster::Cluster;
 use cluster::outcome::propose;
+use cluster::{Cluster, ShardView};
 use node_auth::Caller;
 use node_base::apps::quota;
+use node_base::clock::unix_ms;
 use node_base::fresh_read::{read_failure, read_fresh};
+use node_control::deferred::{DeferredItem, DeferredKind, DeferredList};
 use serde::{Deserialize, Serialize};
-use storage::{BodyContext, BodySealer, TextKind};
+use storage::{BodyContext, BodySealer, StorageError, TextKind};
 use uuid::Uuid;
 
 use crate::messaging::conversation::{ConversationKey, FileResolver};
 use crate::messaging::files::FileService;
 use crate::messaging::history::HistoryReader;
 use crate::people::containment::Containments;
+use crate::people::deferred::{WorkCredential, WorkOrder, WorkSearch, WorkVerdict, judge_credential, restore_of};
 
 pub(crate) use self::core::BroadcastFilter;
 
@@ -42,11 +45,14 @@ pub(crate) struct BroadcastMessage {
     filter: BroadcastFilter,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     files: Vec<FileKey>,
+    /// None if an older release has stored it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    order: Option<WorkOrder>,
 }
 
 impl BroadcastMessage {
     pub(crate) fn new(body: Body, filter: BroadcastFilter) -> Self {
-        Self { body, filter, files: Vec::new() }
+        Self { body, filter, files: Vec::new(), order: None }
     }
 
     fn to_json(&self) -> String {
@@ -66,6 +72,15 @@ impl BroadcastMessage {
     }
 }
 
+/// A broadcast that has not ended, and what is to happen with it.
+struct JudgedBroadcast {
+    broadcast: Broadcast,
+    per_second: u32,
+    /// None if the app's key does not open it.
+    message: Option<BroadcastMessage>,
+    verdict: WorkVerdict,
+}
+
 /// Cheap to clone.
 #[derive(Clone)]
 pub(crate) struct Broadcasts {
@@ -81,6 +96,7 @@ impl Broadcasts {
     pub(crate) async fn start(
         &self,
         app: &AppId,
+        api_key: KeyId,
         id: Uuid,
         mut message: BroadcastMessage,
         per_second: u32,
@@ -108,6 +124,8 @@ impl Broadcasts {
         let resolver = FileResolver { files: self.files.clone(), history: self.history.clone(), key, author };
         let files = Box::pin(resolver.keep_files(message_id(id), &mut message.body)).await;
         message.files = files.map_err(|failure| failure.code())?;
+        // The order is not in the digest, because a repetition may come with another key.
+        message.order = Some(WorkOrder { by: WorkCredential::ApiKey(api_key), at_ms: unix_ms() });
         let json = message.to_json();
         if json.len() > limits::LATER_BYTES {
             return Err(ErrorCode::LimitReached);
@@ -125,6 +143,47 @@ impl Broadcasts {
 
     pub(crate) async fn get(&self, app: &AppId, id: Uuid) -> Result<Option<Broadcast>, ErrorCode> {
         read_fresh(&self.cluster, ShardId::META, |meta| query::broadcast(meta, app, id)).await
+    }
+
+    /// Adds the running broadcasts that staff ask about to `list`.
+    pub(crate) async fn search(&self, search: &WorkSearch, list: &mut DeferredList) -> Result<(), ErrorCode> {
+        for open in read_fresh(&self.cluster, ShardId::META, query::open_broadcasts::<ShardView>).await? {
+            let judged = read_fresh(&self.cluster, ShardId::META, |meta| self.judge(meta, &open)).await?;
+            let Some(JudgedBroadcast { broadcast, message, verdict, .. }) = judged else { continue };
+            let item = DeferredItem {
+                kind: DeferredKind::Broadcast,
+                app: open.app.clone(),
+                id: open.id,
+                at_ms: broadcast.started_ms,
+                api_key: message.and_then(|message| message.order?.api_key().cloned()),
+                waits_for: verdict.wait(),
+            };
+            let runs = broadcast.state == BroadcastState::Running && !matches!(verdict, WorkVerdict::Stop(_));
+            if runs && search.finds(&item, &Caller::service(open.app.clone()).user) {
+                if search.stops {
+                    self.stop(&open.app, open.id).await?;
+                }
+                list.add(item);
+            }
+        }
+        Ok(())
+    }
+
+    /// None once the broadcast has ended.
+    fn judge(
+        &self,
+        meta: &ShardView,
+        OpenBroadcast { app, id }: &OpenBroadcast,
+    ) -> Result<Option<JudgedBroadcast>, StorageError> {
+        let stored = query::broadcast(meta, app, *id)?.zip(query::broadcast_content(meta, app, *id)?);
+        let Some((broadcast, content)) = stored else { return Ok(None) };
+        let system = Caller::service(app.clone());
+        let json = self.sealer.texts().open(app, &system.user, TextKind::Broadcast(*id), &content.content);
+        let message: Option<BroadcastMessage> = serde_json::from_str(&json).ok();
+        let order = message.as_ref().and_then(|message| message.order.as_ref());
+        let restore = restore_of(meta, broadcast.started_ms, order)?;
+        let verdict = judge_credential(meta, &self.containments, &system, order)?.after(restore);
+        Ok(Some(JudgedBroadcast { broadcast, per_second: content.per_second, message, verdict }))
     }
 
     /// Returns true if the command has changed nothing.

@@ -22,13 +22,14 @@ use node_auth::Caller;
 use node_base::clock::unix_ms;
 use node_base::fresh_read::{await_commits, read_failure, read_fresh};
 use storage::files::NamedBy;
-use storage::{BodyContext, Owner, StorageError, TextKind};
+use storage::{BodyContext, Owner, StorageError};
 use tokio::time::{Instant, sleep, sleep_until};
 
 use super::core::{ACCOUNTS_MAX, BroadcastPace, time_for};
 use super::recipients::{RecipientReader, view};
-use super::{BroadcastMessage, Broadcasts};
+use super::{BroadcastMessage, Broadcasts, JudgedBroadcast};
 use crate::backends::app_events::read_each;
+use crate::people::deferred::WorkVerdict;
 
 /// Interval of the search for broadcasts, and the pause of one after a failure.
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
@@ -95,11 +96,12 @@ impl Broadcasts {
     /// Sends one page, and rests. Returns the time that the page takes at the broadcast's own rate.
     async fn step(&self, open: &OpenBroadcast, pace: &mut BroadcastPace) -> Result<Duration, ErrorCode> {
         let OpenBroadcast { app, id } = open;
-        let (broadcast, content, record) = read_fresh(&self.cluster, ShardId::META, |meta| {
-            Ok((query::broadcast(meta, app, *id)?, query::broadcast_content(meta, app, *id)?, query::app(meta, app)?))
-        })
-        .await?;
-        let Some((broadcast, content)) = broadcast.zip(content) else { return Ok(CHECK_INTERVAL) };
+        let (judged, record) =
+            read_fresh(&self.cluster, ShardId::META, |meta| Ok((self.judge(meta, open)?, query::app(meta, app)?)))
+                .await?;
+        let Some(JudgedBroadcast { broadcast, per_second, message, verdict }) = judged else {
+            return Ok(CHECK_INTERVAL);
+        };
         let position = broadcast.position.ok_or(ErrorCode::Internal)?;
         let page = broadcast.pages;
         let system = Caller::service(app.clone()).user.clone();
@@ -110,14 +112,18 @@ impl Broadcasts {
             self.submit(app, *id, BroadcastCommand::Advance { page, counts, next: None }).await?;
             return Ok(CHECK_INTERVAL);
         }
+        match verdict {
+            WorkVerdict::Run => {}
+            WorkVerdict::Wait(_) => return Ok(CHECK_INTERVAL),
+            WorkVerdict::Stop(_) => return self.stop(app, *id).await.map(|_| Duration::ZERO),
+        }
         if record.is_none_or(|record| record.frozen) || self.containments.freezes(app) {
             return Err(ErrorCode::AppFrozen);
         }
-        let json = texts.open(app, &system, TextKind::Broadcast(*id), &content.content);
-        let message: BroadcastMessage = serde_json::from_str(&json).map_err(|_| ErrorCode::Internal)?;
+        let message = message.ok_or(ErrorCode::Internal)?;
         let started = Instant::now();
         let reader = RecipientReader { texts, app: app.clone(), filter: message.filter.clone(), position };
-        let recipients = Box::pin(reader.page(&self.cluster, pace.messages(content.per_second))).await?;
+        let recipients = Box::pin(reader.page(&self.cluster, pace.messages(per_second))).await?;
         let counts = self.send_page(open, &system, &message, &recipients.users).await;
         let rest = pace.rest_after(started.elapsed(), self.cluster.is_pressed() || counts.is_err());
         let rested = sleep(rest);
@@ -129,7 +135,7 @@ impl Broadcasts {
             Err(code) => Err(code),
         };
         rested.await;
-        advanced.map(|_| time_for(recipients.users.len() as u64, content.per_second))
+        advanced.map(|_| time_for(recipients.users.len() as u64, per_second))
     }
 
     /// Fails unless every message is decided.

@@ -108,7 +108,13 @@ pub(super) async fn start_broadcast(
     let filter = filter.unwrap_or_default();
     let to = serde_json::to_string(&filter).expect("plain fields serialize");
     call.write_audit_record("api.broadcast.start", &format!("broadcast={id} filter={to}")).await?;
-    let started = call.services().broadcasts.start(&call.app, id, BroadcastMessage::new(body, filter), per_second);
+    let started = call.services().broadcasts.start(
+        &call.app,
+        call.key.clone(),
+        id,
+        BroadcastMessage::new(body, filter),
+        per_second,
+    );
     let duplicate = Box::pin(started).await.map_err(problem)?;
     progress(&call, id, duplicate).await
 }

@@ -17,6 +17,7 @@ use super::forms::{Content, Mentioned, ScheduledForm, To, UserName, When};
 use super::input::{JsonBody, Parameters, null_as_default};
 use super::messages::tidied;
 use super::problem::{ApiProblem, Refusals};
+use crate::people::deferred::WorkCredential;
 use crate::people::later::{self, LaterDraft, LaterTask};
 
 #[derive(Deserialize, ToSchema)]
@@ -65,8 +66,9 @@ pub(super) async fn schedule_message(
     let message = ScheduledMessage { reply_to, thread, mentions, ..ScheduledMessage::new(to, tidied(body)?) };
     call.check_actor(&user).await?;
     let task = LaterTask::Message(Box::new(message));
-    let draft = LaterDraft { id: ClientMsgId(id), when, task, replace: replace.unwrap_or(false), from_backend: true };
-    Box::pin(call.services().later.set(&call.app.user(user), draft)).await.map(web::Json).map_err(problem)
+    let draft = LaterDraft { id: ClientMsgId(id), when, task, replace: replace.unwrap_or(false) };
+    let by = WorkCredential::ApiKey(call.key.clone());
+    Box::pin(call.services().later.set(&call.app.user(user), by, draft)).await.map(web::Json).map_err(problem)
 }
 
 /// Removes a message that a backend has scheduled. The error is `too_late` if it is being sent or is not there.

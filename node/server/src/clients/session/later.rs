@@ -15,6 +15,7 @@ use serde::Serialize;
 
 use super::reads::{SessionReader, internal, read_all};
 use super::work::{Checked, PageRead, RequestRefusal, SessionTask, TaskResult, answer, page_limit};
+use crate::people::deferred::WorkCredential;
 use crate::people::later::{LaterDraft, LaterTask, explain, resolve_time};
 
 /// A message in a conversation.
@@ -42,7 +43,7 @@ pub(super) fn remind(
 
 fn set(id: ClientMsgId, when: DueTime, task: LaterTask, replace: bool) -> Checked<SessionTask> {
     let when = resolve_time(when).map_err(RequestRefusal::invalid)?;
-    let draft = LaterDraft { id, when, task, replace, from_backend: false };
+    let draft = LaterDraft { id, when, task, replace };
     let task = SessionTask::new(async move |task| Box::pin(task.reader.set_later(task.re, draft)).await);
     Ok(SessionTask { explain, ..task })
 }
@@ -83,7 +84,8 @@ impl SessionReader {
             let found = self.referenced(vec![(reminder.conversation.clone(), reminder.seq)]).await?;
             found.into_iter().flatten().next().ok_or(ErrorCode::EventNotFound)?;
         }
-        let mut item = self.services.later.set(&self.caller, draft).await?;
+        let by = WorkCredential::Login { device: (*self.device).clone(), token: self.token };
+        let mut item = self.services.later.set(&self.caller, by, draft).await?;
         self.add_reminded(std::slice::from_mut(&mut item)).await?;
         answer(&ServerFrame::LaterItem { re, item: Box::new(item) })
     }

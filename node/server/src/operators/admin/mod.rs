@@ -6,6 +6,7 @@ mod audit_records;
 mod case_files;
 mod console;
 mod containments;
+mod deferred;
 mod directories;
 mod disclosures;
 mod evidence;

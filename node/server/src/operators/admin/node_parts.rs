@@ -23,6 +23,7 @@ use uuid::Uuid;
 
 use super::apps;
 use super::metrics::{self, MetricsFormat, NodeReadings, ProcessUse};
+use crate::backends::broadcasts::Broadcasts;
 use crate::clients::client_metrics::ClientMetrics;
 use crate::messaging::drain::DrainControl;
 use crate::messaging::files::FileService;
@@ -32,6 +33,7 @@ use crate::operators::backup_source::BackupService;
 use crate::operators::compaction::CompactionWatch;
 use crate::operators::disk_space::DiskSpaceWatch;
 use crate::operators::importing::ImportService;
+use crate::people::later::LaterService;
 use crate::people::notify::Notifier;
 use crate::people::privacy::ClaimsService;
 
@@ -54,6 +56,8 @@ pub struct NodeParts {
     pub(crate) metrics: Arc<ClientMetrics>,
     pub(crate) message_search: MessageSearch,
     pub(crate) imports: ImportService,
+    pub(crate) later: LaterService,
+    pub(crate) broadcasts: Broadcasts,
     /// The certificates, with the listeners that use them.
     pub certificates: [(&'static str, Arc<LiveCertificate>); 2],
     /// `None` without `[acme] name`.

@@ -16,9 +16,9 @@ use super::console::session;
 use super::server::{self, not_found, refusal_response};
 use super::staff::{AdminCaller, accounts, authenticate, factors, ldap_login, provider_login, root};
 use super::{
-    app_people, apps, case_files, containments, directories, disclosures, evidence, exports, filters, identities,
-    imports, incidents, keys, ldap, node_queries, nodes, opened, privacy, providers, push, requests, retention, rules,
-    user_lists, webhooks,
+    app_people, apps, case_files, containments, deferred, directories, disclosures, evidence, exports, filters,
+    identities, imports, incidents, keys, ldap, node_queries, nodes, opened, privacy, providers, push, requests,
+    retention, rules, user_lists, webhooks,
 };
 use crate::clients::server_api::serve_staff;
 
@@ -131,6 +131,11 @@ fn route(endpoint: &Endpoint) -> Option<Route> {
         Name::list_containments => route.to(containments::list),
         Name::contain => route.to(containments::contain),
         Name::release => route.to(containments::release),
+        Name::list_deferred => route.to(deferred::list),
+        Name::app_deferred => route.to(deferred::list_of_app),
+        Name::stop_deferred => route.to(deferred::stop),
+        Name::resume_deferred => route.to(deferred::resume),
+        Name::retire_api_key => route.to(deferred::retire_api_key),
         Name::list_rules => route.to(rules::list),
         Name::mute_rule => route.to(rules::mute),
         Name::end_mute => route.to(rules::unmute),

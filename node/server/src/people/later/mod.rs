@@ -2,8 +2,10 @@
 //!
 //! - `time`: local times and zones. `core`: the decisions.
 //! - `runner`: carries out what is due, on the leader of the owner's home shard.
+//! - `oversight`: judges items, lists them for staff, and ends them before their time.
 
 mod core;
+mod oversight;
 mod runner;
 mod time;
 
@@ -15,7 +17,7 @@ use chat::ids::{ClientMsgId, ConversationId, ShardId};
 use chat::later::{LaterCommand, LaterStage};
 use chat::state::query::{self, Page};
 use chat::state::record::StoredLater;
-use chat::wire::{DueTime, LaterItem, Reminder, ScheduledMessage};
+use chat::wire::{DueTime, LaterItem, Reminder, ScheduledMessage, Target};
 use chat::{level, limits};
 use cluster::outcome::propose_for;
 use cluster::{Cluster, ShardView};
@@ -30,6 +32,7 @@ use crate::messaging::files::FileService;
 use crate::messaging::history::HistoryReader;
 use crate::messaging::router::Router;
 use crate::people::containment::Containments;
+use crate::people::deferred::{WorkCredential, WorkOrder};
 
 pub(crate) use self::time::resolve as resolve_time;
 
@@ -49,11 +52,23 @@ pub(crate) struct LaterContent {
     /// The files of the message. Their keys are nowhere else until it is sent.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) files: Vec<FileKey>,
+    /// None if an older release has stored it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    order: Option<WorkOrder>,
 }
 
 impl LaterContent {
-    /// None if the owner's key does not open it.
+    /// None if the owner's key does not open it, or if it is a message to an erased user.
     pub(crate) fn open(texts: &Texts, owner: &Identity, id: ClientMsgId, stored: &StoredLater) -> Option<Self> {
+        Self::unseal(texts, owner, id, stored).filter(|content| !content.is_for_erased(texts, owner))
+    }
+
+    fn is_for_erased(&self, texts: &Texts, owner: &Identity) -> bool {
+        let LaterTask::Message(message) = &self.task else { return false };
+        matches!(&message.to, Target::User(peer) if texts.is_erased(&owner.app, peer))
+    }
+
+    fn unseal(texts: &Texts, owner: &Identity, id: ClientMsgId, stored: &StoredLater) -> Option<Self> {
         serde_json::from_str(&texts.open(&owner.app, &owner.user, TextKind::Later(id.0), &stored.content)).ok()
     }
 
@@ -76,7 +91,6 @@ pub(crate) struct LaterDraft {
     pub(crate) when: DueTime,
     pub(crate) task: LaterTask,
     pub(crate) replace: bool,
-    pub(crate) from_backend: bool,
 }
 
 /// Cheap to clone.
@@ -92,14 +106,21 @@ pub(crate) struct LaterService {
 
 impl LaterService {
     /// Stores an item, and returns it. A repetition returns the stored one, even if its time has passed.
-    pub(crate) async fn set(&self, owner: &Identity, draft: LaterDraft) -> Result<LaterItem, ErrorCode> {
-        let LaterDraft { id, when, mut task, replace, from_backend } = draft;
+    pub(crate) async fn set(
+        &self,
+        owner: &Identity,
+        by: WorkCredential,
+        draft: LaterDraft,
+    ) -> Result<LaterItem, ErrorCode> {
+        let LaterDraft { id, when, mut task, replace } = draft;
+        let from_backend = matches!(by, WorkCredential::ApiKey(_));
+        let order = Some(WorkOrder { by, at_ms: unix_ms() });
         self.require_level()?;
         let stored = self.read_home(owner, |home| query::later_item(home, &owner.app, &owner.user, id)).await?;
         let known_files = match stored {
             Some(stored) if from_backend && !stored.from_backend => return Err(ErrorCode::IdConflict),
             Some(stored) => {
-                let content = LaterContent::open(&self.texts, owner, id, &stored).ok_or(ErrorCode::Internal)?;
+                let content = LaterContent::open(&self.texts, owner, id, &stored).ok_or(ErrorCode::UserErased)?;
                 if !replace {
                     return Ok(content.into_item(id, stored.stage, stored.from_backend));
                 }
@@ -114,7 +135,7 @@ impl LaterService {
             LaterTask::Message(message) => Box::pin(self.prepare(owner, id, message, &known_files)).await?,
             LaterTask::Reminder(_) => Vec::new(),
         };
-        let content = LaterContent { when, task, files };
+        let content = LaterContent { when, task, files, order };
         let json = serde_json::to_string(&content).expect("plain fields serialize");
         if json.len() > limits::LATER_BYTES {
             return Err(ErrorCode::LimitReached);
@@ -138,21 +159,28 @@ impl LaterService {
     pub(crate) async fn list(
         &self,
         owner: &Identity,
-        after: Option<ClientMsgId>,
+        mut after: Option<ClientMsgId>,
         limit: usize,
         for_backend: bool,
     ) -> Result<Page<LaterItem>, ErrorCode> {
         self.require_level()?;
-        // Any of a user's items may be left out, so all are read. The app itself has none that would be.
-        let read = if for_backend && !is_system(&owner.user) { limits::LATER_ITEMS as usize } else { limit };
-        let page = self.read_home(owner, |home| query::later_items(home, &owner.app, &owner.user, after, read)).await?;
-        let mut stored = page.items;
-        stored.retain(|(_, stored)| stored.from_backend || !for_backend);
-        let more = page.more || stored.len() > limit;
         let open = |(id, stored): (ClientMsgId, StoredLater)| {
             Some(LaterContent::open(&self.texts, owner, id, &stored)?.into_item(id, stored.stage, stored.from_backend))
         };
-        Ok(Page { items: stored.into_iter().take(limit).filter_map(open).collect(), more })
+        let mut items = Vec::new();
+        // Any item may be left out, and a caller cannot go on from an empty page.
+        loop {
+            let read = |home: &ShardView| query::later_items(home, &owner.app, &owner.user, after, limits::LATER_PAGE);
+            let page = self.read_home(owner, read).await?;
+            after = page.items.last().map(|(id, _)| *id);
+            let visible = page.items.into_iter().filter(|(_, stored)| stored.from_backend || !for_backend);
+            items.extend(visible.filter_map(open).take(limit + 1 - items.len()));
+            let more = items.len() > limit;
+            if more || !page.more {
+                items.truncate(limit);
+                return Ok(Page { items, more });
+            }
+        }
     }
 
     /// Checks that the conversation is there, and finds the message's files. Rights and filters count when it is sent.

@@ -10,27 +10,30 @@ use std::time::Duration;
 use chat::app::is_system;
 use chat::command::{Command, ConversationAction, Outcome, UserCommand};
 use chat::errors::ErrorCode;
-use chat::ids::{ClientMsgId, ConversationId, ShardId};
+use chat::ids::{ConversationId, KeyId, ShardId};
 use chat::later::{LaterCommand, LaterStage};
 use chat::limits;
 use chat::state::query;
-use chat::state::record::{LaterDue, StoredLater};
+use chat::state::record::LaterDue;
 use chat::wire::Body;
 use cluster::outcome::code_of;
 use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
 use node_auth::{AccountStatus, Caller, Identity, account_status};
 use node_base::apps;
-use node_base::clock::{sure_ms, unix_ms};
-use node_base::fresh_read::{read_failure, read_fresh};
+use node_base::clock::unix_ms;
+use node_base::fresh_read::{await_commits, read_failure, read_fresh};
+use node_control::deferred::DeferredWait;
 use storage::StorageError;
 use tokio::time::{Instant, MissedTickBehavior, interval, sleep};
 use uuid::Uuid;
 
 use super::core::{LaterLane, due_again_ms, is_tried_again, lanes, notice, working_stage};
+use super::oversight::JudgedItem;
 use super::{LaterContent, LaterService, LaterTask};
 use crate::messaging::conversation::{RequestOrder, new_backend_session};
 use crate::messaging::router::ConversationRequest;
+use crate::people::deferred::{WorkClock, WorkCredential, WorkOrder, WorkVerdict, work_clock};
 use crate::people::privacy::archive::Language;
 
 /// Interval of the search for due items, and the pause after a failure.
@@ -43,12 +46,15 @@ const DUE_AT_ONCE: usize = 1_024;
 /// For each shard: its last entry when it was read, and the time of its next item.
 type QuietShards = HashMap<ShardId, (Option<u64>, u64)>;
 
-/// An item that this node works on.
-struct DueItem {
-    owner: Identity,
-    id: ClientMsgId,
-    stored: StoredLater,
+/// An overdue item that has to wait. The search passes over it, so that it holds up no other.
+struct ParkedItem {
+    wait: DeferredWait,
+    api_key: Option<KeyId>,
+    /// Until then its owner may replace it by an item with the same time, which the search cannot tell from it.
+    recheck_ms: Option<u64>,
 }
+
+type ParkedItems = HashMap<LaterDue, ParkedItem>;
 
 impl LaterService {
     /// Runs on every node until the node stops.
@@ -58,17 +64,23 @@ impl LaterService {
         let mut working = FuturesUnordered::new();
         let mut busy: HashSet<LaterLane> = HashSet::new();
         let mut quiet = QuietShards::new();
+        let mut parked = ParkedItems::new();
         loop {
             tokio::select! {
-                _ = clock.tick() => {}
-                Some(lane) = working.next() => {
+                _ = clock.tick() => {
+                    if self.unpark(&mut parked) {
+                        quiet.clear();
+                    }
+                }
+                Some((lane, waiting)) = working.next() => {
+                    parked.extend::<ParkedItems>(waiting);
                     busy.remove(&lane);
                     if !busy.is_empty() && busy.len() != LANES / 2 {
                         continue;
                     }
                 }
             }
-            for (lane, items) in lanes(self.find_due(&mut quiet)) {
+            for (lane, items) in lanes(self.find_due(&mut quiet, &parked)) {
                 if busy.len() < LANES && busy.insert(lane.clone()) {
                     working.push(self.work_on(lane, items));
                 }
@@ -76,9 +88,27 @@ impl LaterService {
         }
     }
 
-    /// A message cannot be taken back, so its time must certainly have come. Blocks on storage.
-    fn find_due(&self, quiet: &mut QuietShards) -> Vec<LaterDue> {
-        let Some(now_ms) = sure_ms() else { return Vec::new() };
+    /// Forgets the items that may no longer have to wait. Returns true if there were any.
+    fn unpark(&self, parked: &mut ParkedItems) -> bool {
+        let before = parked.len();
+        let Some(clock) = work_clock().ok().filter(|_| before > 0) else { return false };
+        let Ok(pause) = self.meta().and_then(|meta| query::restore_pause(&meta)) else { return false };
+        parked.retain(|due, item| {
+            let waits = match item.wait {
+                DeferredWait::Restore => pause.is_some_and(|pause| pause.resumed_ms.is_none()),
+                DeferredWait::BlockedKey => {
+                    item.api_key.as_ref().is_some_and(|key| self.containments.disables(&due.app, key))
+                }
+                DeferredWait::Clock => due.due_ms > clock.sure_ms,
+            };
+            waits && item.recheck_ms.is_none_or(|at_ms| clock.now_ms < at_ms)
+        });
+        parked.len() < before
+    }
+
+    /// Finds nothing while the node's clock is off. Blocks on storage.
+    fn find_due(&self, quiet: &mut QuietShards, parked: &ParkedItems) -> Vec<LaterDue> {
+        let Ok(WorkClock { now_ms, .. }) = work_clock() else { return Vec::new() };
         let mut all = Vec::new();
         for shard in (1..=self.cluster.shards()).map(ShardId) {
             let applied = self.cluster.applied(shard);
@@ -86,7 +116,7 @@ impl LaterService {
             if is_quiet || self.cluster.leader(shard) != Some(self.cluster.node()) {
                 continue;
             }
-            match self.read_due(shard, now_ms) {
+            match self.read_due(shard, now_ms, parked) {
                 Ok(items) => {
                     quiet.insert(shard, (applied, items.first().map_or(u64::MAX, |first| first.due_ms)));
                     all.extend(items.into_iter().take_while(|item| item.due_ms <= now_ms));
@@ -97,59 +127,94 @@ impl LaterService {
         all
     }
 
-    /// The first item of the shard, and more if that one is due.
-    fn read_due(&self, shard: ShardId, now_ms: u64) -> Result<Vec<LaterDue>, StorageError> {
+    /// The first item of the shard that is not parked, and more if an item is due.
+    fn read_due(&self, shard: ShardId, now_ms: u64, parked: &ParkedItems) -> Result<Vec<LaterDue>, StorageError> {
         let view = self.cluster.view_here(shard).ok_or(StorageError::Elsewhere { shard })?;
         let first = query::later_due(&view, 1)?;
-        if first.iter().any(|item| item.due_ms <= now_ms) { query::later_due(&view, DUE_AT_ONCE) } else { Ok(first) }
+        if first.iter().all(|item| item.due_ms > now_ms) {
+            return Ok(first);
+        }
+        let items = query::later_due(&view, DUE_AT_ONCE + parked.len())?;
+        Ok(items.into_iter().filter(|item| !parked.contains_key(item)).take(DUE_AT_ONCE).collect())
     }
 
-    async fn work_on(&self, lane: LaterLane, items: Vec<LaterDue>) -> LaterLane {
-        for item in items {
-            if let Err(code) = Box::pin(self.step(item)).await {
-                tracing::debug!(code = code.name(), "a scheduled message or a reminder has not moved on, will retry");
-                sleep(CHECK_INTERVAL).await;
-                break;
+    async fn work_on(&self, lane: LaterLane, items: Vec<LaterDue>) -> (LaterLane, ParkedItems) {
+        let mut parked = ParkedItems::new();
+        for due in items {
+            match Box::pin(self.step(due.clone())).await {
+                Ok(waiting) => parked.extend(waiting.map(|item| (due, item))),
+                Err(code) => {
+                    tracing::debug!(
+                        code = code.name(),
+                        "a scheduled message or a reminder has not moved on, will retry"
+                    );
+                    sleep(CHECK_INTERVAL).await;
+                    break;
+                }
             }
         }
-        lane
+        (lane, parked)
     }
 
-    async fn step(&self, LaterDue { due_ms, app, user, id }: LaterDue) -> Result<(), ErrorCode> {
-        let owner = Identity { app, user };
-        let stored = self.read_home(&owner, |home| query::later_item(home, &owner.app, &owner.user, id)).await?;
+    async fn step(&self, due: LaterDue) -> Result<Option<ParkedItem>, ErrorCode> {
+        let home = self.cluster.home_shard(&due.app, &due.user);
+        let stored =
+            read_fresh(&self.cluster, home, |view| query::later_item(view, &due.app, &due.user, due.id)).await?;
         // The owner may have changed it since it was found.
-        let stored = stored.filter(|stored| stored.due_ms == due_ms).ok_or(ErrorCode::TooLate)?;
-        let content = LaterContent::open(&self.texts, &owner, id, &stored);
-        let is_reminder = matches!(content, Some(LaterContent { task: LaterTask::Reminder(_), .. }));
-        let stage = working_stage(stored.stage, is_reminder, sure_now_ms()?);
-        let mut item = DueItem { owner, id, stored };
-        let Some(stage) = stage.filter(|_| !self.texts.is_erased(&item.owner.app, &item.owner.user)) else {
-            return self.remove(&item).await;
+        let stored = stored.filter(|stored| stored.due_ms == due.due_ms).ok_or(ErrorCode::TooLate)?;
+        await_commits(&self.cluster, ShardId::META).await?;
+        let mut item = self.judge(due, stored).map_err(read_failure)?;
+        // A restored conversation may have the message. It is asked now: retention may forget the id during the wait.
+        if self.texts.is_erased(&item.owner.app, &item.owner.user)
+            || item.restore.is_some() && self.was_sent(&item).await?
+        {
+            return self.remove(&item).await.map(|()| None);
+        }
+        if item.is_for_erased {
+            if !self.remove_unless_held(&item).await? {
+                self.advance(&mut item, LaterStage::Ended { error: Some(ErrorCode::UserErased) }).await?;
+            }
+            return Ok(None);
+        }
+        let wait = match item.verdict {
+            WorkVerdict::Stop(error) => return Box::pin(self.stop(&mut item, error)).await.map(|_| None),
+            WorkVerdict::Wait(wait) => wait,
+            WorkVerdict::Run if item.due.due_ms > item.now_ms()? => DeferredWait::Clock,
+            WorkVerdict::Run => return Box::pin(self.carry_out(&mut item)).await.map(|()| None),
         };
-        self.advance(&mut item, stage).await?;
+        let recheck_ms = Some(item.due.due_ms + 2 * limits::CLOCK_APART_MS).filter(|at_ms| *at_ms > unix_ms());
+        Ok(Some(ParkedItem { wait, api_key: item.api_key(), recheck_ms }))
+    }
+
+    async fn carry_out(&self, item: &mut JudgedItem) -> Result<(), ErrorCode> {
+        let Some(stage) = working_stage(item.stored.stage, item.is_reminder(), item.now_ms()?) else {
+            return self.remove(item).await;
+        };
+        self.advance(item, stage).await?;
         if let LaterStage::Sending { since_ms } = stage {
-            let Err(error) = self.send(&item, content.as_ref()).await else { return self.remove(&item).await };
-            if is_tried_again(error, since_ms, sure_now_ms()?) {
+            let Err(error) = self.send(item).await else { return self.remove(item).await };
+            let now_ms = item.now_ms()?;
+            if is_tried_again(error, item.after_pause(since_ms), now_ms) {
                 return Ok(());
             }
-            if self.was_sent(&item, content.as_ref()).await? {
-                return self.remove(&item).await;
+            if self.was_sent(item).await? {
+                return self.remove(item).await;
             }
-            self.advance(&mut item, LaterStage::Notifying { since_ms: sure_now_ms()?, error: Some(error) }).await?;
+            self.advance(item, LaterStage::Notifying { since_ms: now_ms, error: Some(error) }).await?;
         }
         let LaterStage::Notifying { since_ms, error } = item.stored.stage else { return Ok(()) };
-        match self.notify(&item).await {
-            Err(failure) if is_tried_again(failure, since_ms, sure_now_ms()?) => Ok(()),
+        let notified = self.notify(item).await;
+        match notified {
+            Err(failure) if is_tried_again(failure, since_ms, item.now_ms()?) => Ok(()),
             // A user who has blocked the app finds the item in the list.
-            _ => self.advance(&mut item, LaterStage::Ended { error }).await,
+            _ => self.advance(item, LaterStage::Ended { error }).await,
         }
     }
 
     /// Fails if the item has changed since it was read.
-    async fn advance(&self, item: &mut DueItem, stage: LaterStage) -> Result<(), ErrorCode> {
-        let due_ms = due_again_ms(stage, sure_now_ms()?);
-        let command = LaterCommand::Advance { id: item.id, version: item.stored.version, stage, due_ms };
+    pub(super) async fn advance(&self, item: &mut JudgedItem, stage: LaterStage) -> Result<(), ErrorCode> {
+        let due_ms = due_again_ms(stage, item.now_ms()?);
+        let command = LaterCommand::Advance { id: item.due.id, version: item.stored.version, stage, due_ms };
         let Identity { app, user } = item.owner.clone();
         let command = Command::User { app, user, command: UserCommand::Later { command } };
         let proposed = Box::pin(self.cluster.submit(self.home(&item.owner), command)).await;
@@ -163,24 +228,30 @@ impl LaterService {
         }
     }
 
-    async fn remove(&self, item: &DueItem) -> Result<(), ErrorCode> {
-        self.submit(&item.owner, LaterCommand::Remove { id: item.id, version: item.stored.version }).await
+    pub(super) async fn remove(&self, item: &JudgedItem) -> Result<(), ErrorCode> {
+        self.submit(&item.owner, LaterCommand::Remove { id: item.due.id, version: item.stored.version }).await
     }
 
     /// Sends the message the way a session does, so that filters, rights and rates apply.
-    async fn send(&self, item: &DueItem, content: Option<&LaterContent>) -> Result<(), ErrorCode> {
-        let DueItem { owner, id, stored } = item;
+    async fn send(&self, item: &JudgedItem) -> Result<(), ErrorCode> {
+        let JudgedItem { owner, due, stored, content, .. } = item;
         let Some(LaterContent { task: LaterTask::Message(message), files, .. }) = content else {
             return Err(ErrorCode::Internal);
         };
-        if unix_ms().saturating_sub(stored.at_ms) > limits::LATER_LATE_MS {
+        if unix_ms().saturating_sub(item.after_pause(stored.at_ms)) > limits::LATER_LATE_MS {
             return Err(ErrorCode::TooLate);
         }
         self.check_account(owner).await?;
+        // This is checked only now, because the user may allow the device again.
+        if let Some(WorkOrder { by: WorkCredential::Login { device, .. }, .. }) = item.order()
+            && self.read_home(owner, |home| query::is_logged_out(home, &owner.app, &owner.user, device)).await?
+        {
+            return Err(ErrorCode::DeviceLoggedOut);
+        }
         let conversation = message.to.conversation(&owner.user);
         let mut body = message.body.clone();
         self.files.restore_addresses(owner, &mut body, files);
-        let action = ConversationAction::send(*id, body, message.relations());
+        let action = ConversationAction::send(due.id, body, message.relations());
         if !is_system(&owner.user) {
             if self.containments.keeps_out(owner) {
                 return Err(ErrorCode::AccountLocked);
@@ -205,16 +276,16 @@ impl LaterService {
     }
 
     /// Returns true if an earlier attempt has succeeded. A refusal does not rule that out: rights may have ended since.
-    async fn was_sent(&self, item: &DueItem, content: Option<&LaterContent>) -> Result<bool, ErrorCode> {
-        let Some(LaterContent { task: LaterTask::Message(message), .. }) = content else { return Ok(false) };
+    pub(super) async fn was_sent(&self, item: &JudgedItem) -> Result<bool, ErrorCode> {
+        let Some(LaterContent { task: LaterTask::Message(message), .. }) = &item.content else { return Ok(false) };
         let Identity { app, user } = &item.owner;
         let conversation = message.to.conversation(user);
         let shard = self.cluster.conversation_shard(app, &conversation);
-        read_fresh(&self.cluster, shard, |view| query::was_sent(view, app, &conversation, user, item.id)).await
+        read_fresh(&self.cluster, shard, |view| query::was_sent(view, app, &conversation, user, item.due.id)).await
     }
 
     /// Tells the owner in a message of the app itself, which every client shows and which wakes a phone.
-    async fn notify(&self, DueItem { owner, id, stored }: &DueItem) -> Result<(), ErrorCode> {
+    async fn notify(&self, JudgedItem { owner, due, stored, .. }: &JudgedItem) -> Result<(), ErrorCode> {
         let Identity { app, user } = owner;
         if is_system(user) {
             return Ok(());
@@ -225,7 +296,7 @@ impl LaterService {
         let text = notice(stored.stage.error().is_some(), language == Some(Language::Chinese)).to_owned();
         let caller = Caller::service(app.clone());
         let conversation = ConversationId::private(caller.user.clone(), user.clone());
-        let action = ConversationAction::send(*id, Body::Text { text }, None);
+        let action = ConversationAction::send(due.id, Body::Text { text }, None);
         self.request(caller, Uuid::now_v7(), conversation, action).await
     }
 
@@ -241,8 +312,4 @@ impl LaterService {
         let deadline = Instant::now() + Duration::from_millis(limits::REQUEST_TIMEOUT_MS);
         Box::pin(self.router.request(request, deadline)).await.map(drop).map_err(|failure| failure.code())
     }
-}
-
-fn sure_now_ms() -> Result<u64, ErrorCode> {
-    sure_ms().ok_or(ErrorCode::Unavailable)
 }

@@ -64,6 +64,8 @@ impl NodeListeners {
             metrics: replicas.metrics.clone(),
             message_search: replicas.message_search.clone(),
             imports: ImportService::new(cluster.clone(), stored.vault.clone(), replicas.files.clone()),
+            later: parts.later.clone(),
+            broadcasts: parts.backends.broadcasts.clone(),
             certificates: [
                 ("clients", replicas.client_certificate.clone()),
                 ("nodes", replicas.peer_certificate.clone()),

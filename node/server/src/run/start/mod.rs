@@ -142,6 +142,7 @@ fn start_background_tasks(config: &NodeConfig, RunningNode { replicas, parts, ..
     Arbiter::new().spawn_fn(move || {
         actix::spawn(filters.run(security));
         actix::spawn(webhooks.run());
+        actix::spawn(later.clone().run_sweeps());
         actix::spawn(later.run());
         actix::spawn(broadcasts.run());
         actix::spawn(ldap.run_sync());

@@ -33,11 +33,18 @@ function apiKeys(app, redraw) {
       run: () => ask("DELETE", `${at}/${key.id}`),
       command: () => `campanile app api-key revoke ${app.app} ${key.id}`,
     };
+    const retire = {
+      verb: t("Revoke, but keep its scheduled messages and broadcasts"),
+      danger: true,
+      run: () => ask("POST", `${at}/${key.id}/retire`),
+      command: () => `campanile app api-key revoke ${app.app} ${key.id} --keep-deferred`,
+    };
     return [
       key.reads_all ? `${key.name} (${key.reads_all})` : key.name,
       key.scopes.join(", "),
       key.expires_ms ? time(key.expires_ms) : t("for ever"),
-      may("DELETE", "/apps/{app}/api-keys/{key}") && fold(t("Revoke"), deed(revoke, [], redraw)),
+      may("DELETE", "/apps/{app}/api-keys/{key}") &&
+        fold(t("Revoke"), deed(revoke, [], redraw), deed(retire, [], redraw)),
     ];
   });
   const shown = make("div", { "aria-live": "polite" });

@@ -148,6 +148,7 @@ export const ofPages = {
   "Make a backup.": "先做备份。",
   "Make a join token": "生成加入令牌",
   "Make a key": "生成密钥",
+  "Revoke, but keep its scheduled messages and broadcasts": "撤销，但保留其定时消息和广播",
   "Make an account for yourself": "为自己创建账号",
   "Make it part of the other one": "并入另一事件",
   "Make the account": "创建账号",
