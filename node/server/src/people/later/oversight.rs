@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use chat::errors::ErrorCode;
+use chat::hold::Holdable;
 use chat::ids::{KeyId, NodeId, ShardId};
 use chat::later::LaterStage;
 use chat::state::record::{LaterDue, NodeVault, RestorePause, StoredLater};
@@ -184,7 +185,12 @@ impl LaterService {
     /// Removes a message to an erased user. Returns false if a legal hold keeps it.
     pub(super) async fn remove_unless_held(&self, item: &JudgedItem) -> Result<bool, ErrorCode> {
         let holds = self.meta().and_then(|meta| containment::legal_holds(&meta)).map_err(read_failure)?;
-        if holds.users.contains(&(item.owner.app.clone(), item.owner.user.clone())) {
+        let Identity { app, user } = &item.owner;
+        let conversation = item.content.as_ref().map(|content| match &content.task {
+            LaterTask::Message(message) => message.to.conversation(user),
+            LaterTask::Reminder(reminder) => reminder.conversation.clone(),
+        });
+        if holds.covering(app, Holdable::Content { author: user, conversation: conversation.as_ref() }).is_some() {
             return Ok(false);
         }
         self.remove(item).await.map(|()| true)
