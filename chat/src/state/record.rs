@@ -21,6 +21,7 @@ use crate::stored;
 use crate::stored::StoredType;
 
 mod app;
+mod deferred;
 mod directory;
 mod disclosure;
 mod erasure;
@@ -51,6 +52,7 @@ pub use app::{
     ApiKey, App, AppCounts, AppDirectory, AppFiles, AppIds, AppInbox, AppLogins, AppMailAddresses, AppReceipts,
     Deactivated, KindOfAccount, Profiles, ReadsAll, TokenKey,
 };
+pub use deferred::{RestorePause, RetiredApiKey};
 pub use directory::{GroupOfName, LinkedAccount, LinkedGroup, LinkedStaff, PersonOfName, ScimKey};
 pub use disclosure::{DisclosedCopy, Disclosure, DisclosureHead};
 pub use erasure::{Certificate, CertificateOpen, Erasure, ErasureDue};
@@ -504,6 +506,7 @@ pub(crate) fn maps() -> [&'static [StoredType]; 26] {
     [
         MAPS,
         app::MAPS,
+        deferred::MAPS,
         directory::MAPS,
         disclosure::MAPS,
         erasure::MAPS,
