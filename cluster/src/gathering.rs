@@ -13,6 +13,8 @@ use std::time::Duration;
 use parking_lot::Mutex;
 use tokio::time::Instant;
 
+use crate::write_pause::WritePause;
+
 /// Entries with fewer commands say nothing about the load.
 const COMMANDS_MIN: usize = 4;
 /// The shortest wait that is worth a timer.
@@ -47,14 +49,18 @@ impl BatchDelay {
     }
 }
 
-/// The end of the running delay, which all shards of a node share.
+/// The delays that all shards of a node share.
 #[derive(Debug, Default)]
-pub(crate) struct SharedDelay(Mutex<Option<Instant>>);
+pub(crate) struct SharedDelay {
+    /// The end of the running delay.
+    end: Mutex<Option<Instant>>,
+    pub(crate) pause: WritePause,
+}
 
 impl SharedDelay {
     /// Returns the end of a shard's delay that begins now.
     pub(crate) fn end(&self, now: Instant, delay: Duration) -> Instant {
-        let mut shared = self.0.lock();
+        let mut shared = self.end.lock();
         match shared.filter(|end| *end > now) {
             None => *shared.insert(now + delay),
             Some(end) if end - now <= delay * JOIN_FACTOR => end,

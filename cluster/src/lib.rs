@@ -50,6 +50,7 @@ pub mod serving;
 mod start_error;
 mod storage_work;
 mod stream;
+mod write_pause;
 
 pub use callbacks::{AppliedEvents, ApplyListener, PeerService};
 pub use clock::status::{ClockState, ClockStatus, OtherClock};

@@ -167,6 +167,8 @@ async fn run(
         let since = first.since;
         // Other tasks that are ready to run may add a command to the same entry.
         tokio::task::yield_now().await;
+        let (permission, paused) = shared_delay.pause.admit().await;
+        last_delay += paused;
         let (commands, replies) = gather(Fence(fence.load(Ordering::Relaxed)), first, &mut waiting, &mut carried_over);
         let now = Instant::now();
         let taken = commands.len() as u64;
@@ -179,7 +181,9 @@ async fn run(
         }
         let time_ms = stamps.next_ms();
         let began = Instant::now();
-        match propose(shard, &log, EntryBatch { time_ms, commands }).await {
+        let proposed = propose(shard, &log, EntryBatch { time_ms, commands }).await;
+        drop(permission);
+        match proposed {
             Ok(AppliedEntry { index, outcomes }) => {
                 let took = began.elapsed();
                 stamps.on_written(index, time_ms);

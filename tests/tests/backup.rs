@@ -247,7 +247,8 @@ async fn a_backup_under_load_becomes_clusters_of_other_sizes() -> Result<()> {
     let acked_before = channels.load.acked.load(Ordering::Relaxed);
     refused(&["backup", "create", "--dir", &dir, "--key", &key, "--to", &backup], "backup key new").await?;
     done(&["backup", "key", "new", &key]).await?;
-    done(&["backup", "create", "--dir", &dir, "--key", &key, "--to", &backup, "--json"]).await?;
+    let created = done(&["backup", "create", "--dir", &dir, "--key", &key, "--to", &backup, "--json"]).await?;
+    ensure!(created["one_moment"] == true, "{created}");
     let people = path("people.keys");
     let config = stage.config_file(1);
     done(&["keys", "copy", "--config", &config, "--key", &key, &people]).await?;
@@ -429,6 +430,7 @@ async fn a_backup_that_lacks_messages_says_which_and_is_restored_around_them() -
     let restore = ["backup", "restore", &holed, "--key", &key, "--people", &people, "--to", &to, "--nodes", "1"];
     let made = done(&[&restore[..], &["--port", &port, "--json"]].concat()).await?;
     ensure!(made["messages_missing"] == 3, "{made}");
+    ensure!(made["left_to_do"].to_string().contains("not of one moment"), "the copy has no mark: {made}");
 
     let file = Path::new(&to).join("node-1/campanile.toml");
     let hurried = std::fs::read_to_string(&file)? + "\n[retention]\nsweep_every = \"300ms\"\n";

@@ -596,6 +596,10 @@ pub const PEER_TIMEOUT_MS: u64 = 4_000;
 /// Concurrent backups of one node, and how long each side waits for the other, in milliseconds.
 pub const BACKUPS: usize = 1;
 pub const BACKUP_STALL_MS: u64 = 300_000;
+/// The longest pause of writes in which a backup cuts all shards, in milliseconds.
+pub const BACKUP_PAUSE_MS: u64 = 1_000;
+/// The interval at which a backup tells nodes that it still needs its cut, in milliseconds.
+pub const BACKUP_RENEW_MS: u64 = 2_000;
 /// The time for which a node keeps a replica that was moved away, for nodes that still copy it, in milliseconds.
 pub const REMOVED_REPLICA_COPY_MS: u64 = 6 * 60 * 60 * 1_000;
 /// Entries of users' lists that one log entry corrects in a restored cluster.
@@ -996,6 +1000,7 @@ const _: () = {
     assert!(SECURITY_SYNC_MS <= 50 && SECURITY_BATCH < SECURITY_MAILBOX);
     assert!(LDAP_SERVERS as u64 * LDAP_CONNECT_MS < LDAP_LOGIN_MS && LDAP_LOGIN_MS < REQUEST_TIMEOUT_MS);
     assert!(REQUEST_TIMEOUT_MS > 2 * PEER_TIMEOUT_MS);
+    assert!(2 * BACKUP_PAUSE_MS < PEER_TIMEOUT_MS, "no write fails because of the pause");
     assert!(DEDUPE_WINDOW_MS_MIN > 10 * REQUEST_TIMEOUT_MS, "longer than a request is repeated");
     assert!(DEDUPE_WINDOW_MS_MIN < DEDUPE_WINDOW_MS);
     assert!(SHED_ABOVE_MS + SHED_AFTER_MS < PEER_TIMEOUT_MS, "refused before the commands ahead time out");

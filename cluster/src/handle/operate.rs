@@ -4,6 +4,8 @@ use std::time::Duration;
 
 use chat::ids::ShardId;
 use chat::state::record::Turn;
+use chat::{level, limits};
+use futures_util::future::{join, join_all};
 
 use super::cluster::Cluster;
 use super::status::{self, ClusterStatus, PeerStatus};
@@ -14,6 +16,7 @@ use crate::maintenance::maintenance_slot::{self, NotNow};
 use crate::maintenance::verify::{self, Comparison};
 use crate::membership::drain;
 use crate::membership::placement::{self, PlacementPlan};
+use crate::peer::message::PeerRequest;
 use crate::proposal::ProposeError;
 
 impl Cluster {
@@ -29,6 +32,17 @@ impl Cluster {
     /// Compares all replicas of a shard after the same entry. Reads their whole states, so it must not be used often.
     pub async fn verify(&self, shard: ShardId) -> Result<Comparison, ProposeError> {
         verify::verify(&self.inner, shard).await
+    }
+
+    /// Begins or ends a pause of writes, which lasts [`limits::BACKUP_PAUSE_MS`] at most. Nothing may rely on it: nodes
+    /// that do not answer go on writing, and so do all other nodes below [`level::PROMISES`].
+    pub async fn pause_writes(&self, paused: bool) {
+        let peers = self.inner.peers.all();
+        // A silent node must not use up the pause of the others.
+        let within = Duration::from_millis(limits::BACKUP_PAUSE_MS / 2);
+        let asked = peers.iter().filter(|_| self.level() >= level::PROMISES);
+        let calls = join_all(asked.map(|peer| peer.call(PeerRequest::Pause { paused }, within)));
+        join(self.inner.shared_delay.pause.set(paused), calls).await;
     }
 
     /// Starts to read every stored record of this node, unless that is in progress. [`ClusterStatus`] contains the

@@ -253,6 +253,10 @@ pub(crate) enum PeerRequest {
     },
     /// Returns the load that the receiver's replicas cause. Since [`chat::level::PLACEMENT`].
     Loads,
+    /// Begins or ends a short pause of the receiver's proposers. Since [`chat::level::PROMISES`].
+    Pause {
+        paused: bool,
+    },
 }
 
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -374,7 +378,7 @@ impl PeerRequest {
             | Self::Leave { shard }
             | Self::IsMember { shard }
             | Self::Submit { shard, .. } => Some(*shard),
-            Self::Leaving { .. } | Self::Reach | Self::Clock | Self::Loads => None,
+            Self::Leaving { .. } | Self::Reach | Self::Clock | Self::Loads | Self::Pause { .. } => None,
         }
     }
 
@@ -411,6 +415,7 @@ impl PeerRequest {
             | Self::IsMember { .. }
             | Self::Reach
             | Self::Clock
+            | Self::Pause { .. }
             | Self::Loads => 64,
         }
     }
@@ -433,6 +438,7 @@ mod tests {
         let messages = [
             (ConnectionMessage::Request { id: 7, request: leave }, &[0, 7, 20, 3][..]),
             (ConnectionMessage::Request { id: 7, request: PeerRequest::Loads }, &[0, 7, 22]),
+            (ConnectionMessage::Request { id: 7, request: PeerRequest::Pause { paused: true } }, &[0, 7, 23, 1]),
             (ConnectionMessage::respond(7, response.clone(), None), &[1, 7, 8]),
             (ConnectionMessage::respond(7, Response::IsMember(true), None), &[1, 7, 18, 1]),
             (ConnectionMessage::PeerMessage(Bytes::from_static(b"a")), &[2, 1, b'a']),

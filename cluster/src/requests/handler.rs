@@ -22,7 +22,6 @@ use crate::replica::ballot::VoteRequest;
 use crate::replica::leader_liveness::KnownLeader;
 
 impl ClusterInner {
-    /// Long because it has an arm for each request.
     async fn serve(&self, from: NodeId, request: PeerRequest) -> Response {
         match request {
             PeerRequest::Leaving { leaving } => {
@@ -35,6 +34,10 @@ impl ClusterInner {
                 return Response::Clock { unix_ms, sure };
             }
             PeerRequest::Loads => return Response::Loads(self.local_loads()),
+            PeerRequest::Pause { paused } => {
+                self.shared_delay.pause.set(paused).await;
+                return Response::Done;
+            }
             _ => {}
         }
         if !self.disk_space.accepts(&request) {
@@ -43,15 +46,21 @@ impl ClusterInner {
         let Some(replica) = request.shard().and_then(|shard| self.replica(shard)) else {
             return Response::Failed(PeerFailure::NoShard);
         };
-        let replica = &replica;
+        self.serve_shard(&replica, from, request).await
+    }
+
+    /// Long because it has an arm for each request.
+    async fn serve_shard(&self, replica: &Arc<Replica>, from: NodeId, request: PeerRequest) -> Response {
         match request {
             PeerRequest::Append { append, .. } => self.append(replica, append).await,
             PeerRequest::Vote { vote, last, transfer, pre, .. } => {
                 self.vote(replica, from, VoteRequest { vote, last, transfer, pre }).await
             }
-            PeerRequest::Leaving { .. } | PeerRequest::Reach | PeerRequest::Clock | PeerRequest::Loads => {
-                Response::Done
-            }
+            PeerRequest::Leaving { .. }
+            | PeerRequest::Reach
+            | PeerRequest::Clock
+            | PeerRequest::Loads
+            | PeerRequest::Pause { .. } => Response::Done,
             PeerRequest::Settle { voters, members, .. } => {
                 settle::serve(self, replica, ShardTarget { voters, members }).await
             }

@@ -100,6 +100,7 @@ async fn create(args: CreateArgs) -> Result<(), CommandFailure> {
         output["messages_with_files"] = json!(with_files);
         print_json(&output);
     } else {
+        warn_of_moments(&manifest);
         print(cuts(&manifest));
         print(format_args!(
             "\nbackup {} of cluster {} is in {}: {:.1} MiB in {:.1} s\n{}\
@@ -193,9 +194,21 @@ pub(super) fn create_failure(error: &CreateError) -> CommandFailure {
         | CreateError::CutShort { .. }
         | CreateError::NoNodeReached { .. }
         | CreateError::Behind { .. }
+        | CreateError::CutLost { .. }
         | CreateError::MissingTexts { .. } => CommandFailure::new(Code::Backup, Exit::Failed, error.to_string())
             .detail("nothing is left behind")
             .next("check that node's log, then try again, or name another node with --config"),
+    }
+}
+
+/// Says so if the shards of a backup were cut at different moments.
+pub(super) fn warn_of_moments(manifest: &BackupManifest) {
+    if !manifest.one_moment {
+        eprint(format_args!(
+            "warning: this backup is not of one moment, so it may lack scheduled messages and other work that was under way. \
+             One moment needs feature level {} (campanile cluster upgrade), and nodes that answer within a second",
+            chat::level::PROMISES
+        ));
     }
 }
 
@@ -209,7 +222,7 @@ pub(super) fn summary(manifest: &BackupManifest, dir: &Path) -> serde_json::Valu
     let cuts = cuts.collect::<Vec<_>>();
     json!({
         "backup": manifest.backup, "cluster": manifest.cluster, "created": manifest.created, "dir": dir,
-        "bytes": manifest.bytes(), "shards": cuts,
+        "bytes": manifest.bytes(), "shards": cuts, "one_moment": manifest.one_moment,
     })
 }
 
@@ -265,6 +278,7 @@ fn verify(args: &BackupVerifyArgs) -> Result<(), CommandFailure> {
         return Err(missing);
     }
     if !args.json {
+        warn_of_moments(&manifest);
         print(cuts(&manifest));
         let checked = match key {
             Some(_) => {

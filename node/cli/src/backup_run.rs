@@ -7,7 +7,9 @@ use std::path::Path;
 use serde_json::json;
 
 use super::backup_args::RunArgs;
-use super::backup_commands::{backup_failure, create_failure, interrupted, load_key, mebibytes, summary};
+use super::backup_commands::{
+    backup_failure, create_failure, interrupted, load_key, mebibytes, summary, warn_of_moments,
+};
 use super::backup_note::note_backup;
 use super::backup_restore::listen_for_signals;
 use super::cluster_status::{admin_failure, client_from_config};
@@ -78,7 +80,7 @@ async fn by_number(url: &str) -> String {
     found.map_or_else(|| url.to_owned(), |address| format!("https://{address}"))
 }
 
-/// Says nothing without a terminal, because cron mails every word. The system's journal gets one line.
+/// Only warns without a terminal, because cron mails every word. The system's journal gets one line.
 fn report(made: &NightlyBackup, args: &RunArgs) {
     if args.json {
         let mut output = summary(&made.manifest, &made.dir);
@@ -90,6 +92,7 @@ fn report(made: &NightlyBackup, args: &RunArgs) {
         output["removed"] = json!(made.removed);
         return print_json(&output);
     }
+    warn_of_moments(&made.manifest);
     let has_terminal = io::stdout().is_terminal();
     if !has_terminal && std::env::var_os("JOURNAL_STREAM").is_none() {
         return;

@@ -1,8 +1,29 @@
-//! What a finished backup tells the nodes.
+//! What a backup asks of the nodes, and tells them at its end.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
+use chat::ids::ShardId;
 use serde::{Deserialize, Serialize};
+
+/// A node's steps in cutting all shards at one moment. It takes them in the order of the fields.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct CutSteps {
+    /// Pauses the writes of the cluster.
+    pub pause: bool,
+    /// The node keeps these shards as they are now, until the backup has copied them.
+    pub keep: BTreeSet<ShardId>,
+    /// Reads how far all shards have come, and ends the pause.
+    pub finish: bool,
+}
+
+/// The log indexes that [`CutSteps`] have found.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct CutIndexes {
+    pub kept: BTreeMap<ShardId, u64>,
+    /// Empty without [`CutSteps::finish`].
+    pub committed: BTreeMap<ShardId, u64>,
+}
 
 /// What a restore needs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]

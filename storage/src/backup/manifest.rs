@@ -15,6 +15,8 @@ pub(super) const FILE: &str = "manifest.toml";
 /// The layout of the directory. Another layout needs another number.
 pub(super) const FORMAT: u32 = 1;
 const CHECKSUM: &str = "# checksum ";
+/// The first line of a backup of one moment. It is a comment because earlier releases refuse unknown keys.
+const ONE_MOMENT: &str = "# all shards are of one moment\n";
 const SEAL: &str = "# seal ";
 
 /// The content of a backup.
@@ -33,6 +35,9 @@ pub struct BackupManifest {
     pub node: NodeId,
     /// Shards besides the metadata group.
     pub shards: u16,
+    /// There was an instant at which every shard had committed exactly what the backup has of it.
+    #[serde(skip)]
+    pub one_moment: bool,
     /// Distinguishes a wrong backup key from damage.
     pub key_check: String,
     /// The cluster's key, sealed under the backup key; hexadecimal.
@@ -83,6 +88,7 @@ impl BackupManifest {
 
     pub(super) fn to_text(&self, key: &BackupKey) -> Result<String, BackupError> {
         let body = toml::to_string(self).map_err(|error| damaged(error.to_string()))?;
+        let body = if self.one_moment { format!("{ONE_MOMENT}{body}") } else { body };
         let checksum = blake3::hash(body.as_bytes());
         let seal = key.sign(body.as_bytes());
         Ok(format!("{body}{CHECKSUM}{checksum}\n{SEAL}{seal}\n"))
@@ -109,7 +115,7 @@ impl BackupManifest {
             }
         }
         manifest.check()?;
-        Ok(manifest)
+        Ok(Self { one_moment: body.starts_with(ONE_MOMENT), ..manifest })
     }
 
     pub(super) fn load(dir: &Path, key: Option<&BackupKey>) -> Result<Self, BackupError> {

@@ -57,11 +57,17 @@ impl BackupWriter {
             created: about.created,
             node: about.node,
             shards: about.shards,
+            one_moment: false,
             key_check: key.check(),
             cluster_key: hex(&sealer.seal_cluster_key(about.backup, cluster)),
             cuts: Vec::new(),
         };
         Ok(Self { staging, key: key.clone(), sealer, manifest })
+    }
+
+    /// Records that all shards were cut at the same instant.
+    pub fn mark_one_moment(&mut self) {
+        self.manifest.one_moment = true;
     }
 
     /// Begins the next shard. Removes an earlier attempt that was not finished.

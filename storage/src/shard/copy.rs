@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 use super::copies::CopyGuard;
 use super::digest::PairHasher;
 use super::log::LogShared;
-use super::state::{StateShared, StateStore};
+use super::state::{PinnedState, StateShared, StateStore};
 use crate::error::StorageError;
 use crate::limits::{CHUNK_BYTES, RECORDS_CHUNK_BYTES};
 use crate::record::{AppliedPosition, SnapshotChunk};
@@ -34,28 +34,75 @@ pub struct ShardCopy {
     log: Arc<LogShared>,
     next_record: u64,
     copy_guard: CopyGuard,
+    /// The state, if it needs a checkpoint before the log is read.
+    unsynced: Option<Arc<StateShared>>,
+}
+
+/// A shard at one applied position, before it is copied. Later changes stay in memory meanwhile.
+pub struct PinnedShard {
+    state: Arc<StateShared>,
+    pinned: PinnedState,
+    copy_guard: CopyGuard,
+}
+
+impl PinnedShard {
+    /// The last entry that the copy will have.
+    pub fn index(&self) -> u64 {
+        self.pinned.applied.position.map_or(0, |position| position.index)
+    }
+
+    /// True if later changes have filled their memory, so that writes wait for the copy.
+    pub fn delays_writes(&self) -> bool {
+        !self.state.memory.has_room()
+    }
+
+    /// Copies the state. Reads all of it: for the blocking pool. The checkpoint is left to the reader, because it waits
+    /// for other pins, and the caller may hold pins that others wait for.
+    pub fn copy(self, spools: &Spools) -> Result<ShardCopy, StorageError> {
+        let Self { state, pinned, copy_guard } = self;
+        copy_guard.check()?;
+        let (cut, pairs) =
+            copy_pairs(state.shard, pinned, spools)?.ok_or(StorageError::Replaced { shard: state.shard })?;
+        Ok(ShardCopy { cut, pairs, log: state.log.clone(), next_record: 0, copy_guard, unsynced: Some(state) })
+    }
 }
 
 impl StateStore {
+    /// Pins the shard for a copy, without reading the disk.
+    pub fn pin_for_copy(&self) -> PinnedShard {
+        let copy_guard = CopyGuard::begin(&self.0);
+        PinnedShard { state: self.0.clone(), pinned: self.0.pin(), copy_guard }
+    }
+
     /// Copies the state. Reads all of it: for the blocking pool.
     pub fn copy(&self, spools: &Spools) -> Result<ShardCopy, StorageError> {
         let copy_guard = CopyGuard::begin(&self.0);
         loop {
             copy_guard.check()?;
-            if let Some((cut, pairs)) = copy_pairs(&self.0, spools)? {
+            if let Some((cut, pairs)) = copy_pairs(self.0.shard, self.0.pin(), spools)? {
                 // A follower may have applied entries that are not durable in its own log yet.
                 self.0.checkpoint()?;
-                return Ok(ShardCopy { cut, pairs, log: self.0.log.clone(), next_record: 0, copy_guard });
+                return Ok(ShardCopy {
+                    cut,
+                    pairs,
+                    log: self.0.log.clone(),
+                    next_record: 0,
+                    copy_guard,
+                    unsynced: None,
+                });
             }
         }
     }
 }
 
 /// Returns none if another state was installed meanwhile.
-fn copy_pairs(state: &Arc<StateShared>, spools: &Spools) -> Result<Option<(ShardCut, SpoolReader)>, StorageError> {
+fn copy_pairs(
+    shard: ShardId,
+    mut pinned: PinnedState,
+    spools: &Spools,
+) -> Result<Option<(ShardCut, SpoolReader)>, StorageError> {
     let mut spool = spools.begin()?;
     let mut digest = PairHasher::default();
-    let mut pinned = state.pin();
     let mut pairs = Vec::new();
     let mut bytes = 0;
     for pair in pinned.pairs() {
@@ -76,7 +123,7 @@ fn copy_pairs(state: &Arc<StateShared>, spools: &Spools) -> Result<Option<(Shard
     }
     let applied = pinned.applied.clone();
     let digest = digest.finish(applied.position);
-    let cut = ShardCut { shard: state.shard, applied, digest: digest.digest, records: digest.records };
+    let cut = ShardCut { shard, applied, digest: digest.digest, records: digest.records };
     Ok(Some((cut, spool.finish()?)))
 }
 
@@ -89,6 +136,10 @@ impl ShardCopy {
     pub fn next_chunk(&mut self) -> Result<Option<SnapshotChunk>, StorageError> {
         if let Some(chunk) = self.pairs.next_chunk()? {
             return Ok(Some(chunk));
+        }
+        if let Some(state) = self.unsynced.take() {
+            self.copy_guard.check()?;
+            state.checkpoint()?;
         }
         let Some(last) = self.cut.applied.position else { return Ok(None) };
         let records = self.log.read_stored(self.next_record, last.index, RECORDS_CHUNK_BYTES)?;

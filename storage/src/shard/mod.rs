@@ -15,7 +15,7 @@ mod state;
 
 pub use collect::Collected;
 pub use copies::ShardRemoval;
-pub use copy::{ShardCopy, ShardCut};
+pub use copy::{PinnedShard, ShardCopy, ShardCut};
 pub(crate) use digest::PairHasher;
 pub use digest::StateDigest;
 pub use frozen::FrozenState;

@@ -1,6 +1,8 @@
 //! tokio's own types, which need no runtime and wake tasks in order. Only `watch` wakes them in random order.
 
-pub use tokio::sync::{Mutex, Notify, OwnedSemaphorePermit, Semaphore, SemaphorePermit, mpsc, oneshot};
+pub use tokio::sync::{
+    Mutex, Notify, OwnedSemaphorePermit, RwLock, RwLockReadGuard, Semaphore, SemaphorePermit, mpsc, oneshot,
+};
 
 pub mod watch {
     //! A value with receivers that wait for it to change.

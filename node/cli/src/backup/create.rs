@@ -1,7 +1,7 @@
-//! Creates a backup: copies one shard after the other from running nodes. If a node cannot give a complete shard, for
-//! example because it is moving, the shard is copied from another node, or again later.
+//! Creates a backup: cuts all shards at one moment, and copies one after the other from running nodes. If a node cannot
+//! give a complete shard, the backup begins again with other nodes, because no other node has the shard of that moment.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::time::Duration;
 
@@ -17,10 +17,11 @@ use tokio::time::sleep;
 use uuid::Uuid;
 
 use super::Gaps;
+use super::cut::{SourceNode, cut_at_one_moment, keep_renewing};
 use node_control::client::{AdminClient, AdminError};
 use node_control::stream::FrameStream;
 
-/// Number of attempts for each shard. They go to its nodes in turn.
+/// Number of attempts for a backup.
 const ATTEMPTS: usize = 8;
 const PAUSE: Duration = Duration::from_secs(1);
 
@@ -40,6 +41,8 @@ pub(crate) enum CreateError {
     CutShort { node: NodeId, shard: ShardId },
     #[error("node {node} has shard {shard} only up to entry {found}, but the cluster has entry {expected}")]
     Behind { node: NodeId, shard: ShardId, found: u64, expected: u64 },
+    #[error("node {node} no longer has shard {shard} as it was when the backup began")]
+    CutLost { node: NodeId, shard: ShardId },
     #[error("node {node} lacks the texts of {messages} messages of shard {shard}")]
     MissingTexts { node: NodeId, shard: ShardId, messages: usize },
 }
@@ -61,6 +64,7 @@ impl CreateError {
             | Self::NoNodeReached { .. }
             | Self::CutShort { .. }
             | Self::Behind { .. }
+            | Self::CutLost { .. }
             | Self::MissingTexts { .. } => true,
         }
     }
@@ -107,19 +111,19 @@ pub(crate) async fn create(
         node,
         shards,
     };
-    let mut writer = BackupWriter::begin(target, key, cluster_key, about)?;
-    let source = BackupSource { admin, sealer: StreamSealer::new(cluster_key), backup };
-    let mut gaps = Gaps::new();
-    let mut with_files = 0;
-    for shard in (0..=shards).map(ShardId) {
-        let copied = source.copy(shard, &mut writer, &mut progress).await?;
-        with_files += copied.with_files;
-        if !copied.gaps.is_empty() {
-            gaps.insert(shard, copied.gaps);
+    let mut source =
+        BackupSource { admin, sealer: StreamSealer::new(cluster_key), backup, choice: SourceChoice::default() };
+    loop {
+        let writer = BackupWriter::begin(target, key, cluster_key, about.clone())?;
+        match Box::pin(source.attempt(shards, writer, &mut progress)).await {
+            Err(error) if error.is_temporary() && !source.choice.is_last_attempt() => {
+                progress(CreateProgress::Retry { error: &error });
+            }
+            result => return result,
         }
-        progress(CreateProgress::Copied { shard, shards });
+        source.choice.attempt += 1;
+        sleep(PAUSE).await;
     }
-    Ok(CreatedBackup { manifest: writer.finish()?, gaps, with_files })
 }
 
 /// A node that has the shard or will have it.
@@ -151,60 +155,120 @@ struct CopiedShard {
     with_files: u64,
 }
 
+/// Chooses the nodes to copy from, by what earlier attempts have shown.
+#[derive(Default)]
+struct SourceChoice {
+    attempt: usize,
+    failures: BTreeMap<NodeId, usize>,
+    /// Replicas that lack the texts of some messages.
+    incomplete: BTreeSet<(NodeId, ShardId)>,
+}
+
+impl SourceChoice {
+    fn is_last_attempt(&self) -> bool {
+        self.attempt + 1 == ATTEMPTS
+    }
+
+    /// Remembers a node's error, and passes it on.
+    fn note(&mut self, node: NodeId, error: CreateError) -> CreateError {
+        if let CreateError::MissingTexts { shard, .. } = &error {
+            self.incomplete.insert((node, *shard));
+        } else {
+            *self.failures.entry(node).or_default() += 1;
+        }
+        error
+    }
+
+    /// The last attempt prefers a node that answers to one that may have more texts.
+    fn best(&self, shard: ShardId, holders: Vec<ShardHolder>) -> Option<ShardHolder> {
+        holders.into_iter().min_by_key(|holder| {
+            let is_incomplete = self.incomplete.contains(&(holder.node, shard));
+            let failures = self.failures.get(&holder.node).copied();
+            (is_incomplete && !self.is_last_attempt(), failures, is_incomplete)
+        })
+    }
+
+    /// If all nodes lack some texts, the backup is made without them.
+    fn accepts_gaps(&self, node: NodeId, shard: ShardId, holders: &[ShardHolder]) -> bool {
+        let is_no_better =
+            |holder: &ShardHolder| holder.node == node || self.incomplete.contains(&(holder.node, shard));
+        self.is_last_attempt() || holders.iter().all(is_no_better)
+    }
+}
+
 struct BackupSource<'a> {
     /// Client of the node that the operator named.
     admin: &'a AdminClient,
     sealer: StreamSealer,
     backup: Uuid,
+    choice: SourceChoice,
 }
 
 impl BackupSource<'_> {
-    /// Copies the shard from one of its nodes.
-    async fn copy(
-        &self,
-        shard: ShardId,
-        writer: &mut BackupWriter,
+    /// Cuts all shards and copies them.
+    async fn attempt(
+        &mut self,
+        shards: u16,
+        mut writer: BackupWriter,
         progress: &mut impl FnMut(CreateProgress<'_>),
-    ) -> Result<CopiedShard, CreateError> {
-        let mut incomplete_nodes = BTreeSet::new();
-        let mut attempt = 0;
-        loop {
-            let error = match self.attempt(shard, attempt, &incomplete_nodes, writer).await {
-                Ok(copied) => return Ok(copied),
-                Err(error) => error,
-            };
-            attempt += 1;
-            if attempt == ATTEMPTS || !error.is_temporary() {
-                return Err(error);
-            }
-            if let CreateError::MissingTexts { node, .. } = &error {
-                incomplete_nodes.insert(*node);
-            }
-            progress(CreateProgress::Retry { error: &error });
-            sleep(PAUSE).await;
+    ) -> Result<CreatedBackup, CreateError> {
+        let status = self.admin.status().await?.cluster;
+        let sources = self.sources(&status, shards)?;
+        let moment = Box::pin(cut_at_one_moment(&sources, self.backup)).await;
+        let moment = moment.map_err(|(node, error)| self.choice.note(node, error.into()))?;
+        if moment.is_some() {
+            writer.mark_one_moment();
         }
+        let mut renewing = Box::pin(keep_renewing(&sources, self.backup));
+        let mut gaps = Gaps::new();
+        let mut with_files = 0;
+        for shard in (0..=shards).map(ShardId) {
+            let source = sources.iter().find(|source| source.shards.contains(&shard)).expect("each shard has one");
+            let index = moment.as_ref().and_then(|moment| moment.get(&shard).copied());
+            let copied = tokio::select! {
+                copied = Box::pin(self.copy(source, shard, index, &status, &mut writer)) => copied,
+                never = &mut renewing => match never {},
+            };
+            let copied = copied.map_err(|error| self.choice.note(source.node, error))?;
+            with_files += copied.with_files;
+            if !copied.gaps.is_empty() {
+                gaps.insert(shard, copied.gaps);
+            }
+            progress(CreateProgress::Copied { shard, shards });
+        }
+        Ok(CreatedBackup { manifest: writer.finish()?, gaps, with_files })
     }
 
-    /// `incomplete_nodes` lack the texts of some messages. If all nodes do, the backup is made without those texts.
-    async fn attempt(
+    /// Chooses a node for each shard.
+    fn sources(&self, status: &ClusterStatus, shards: u16) -> Result<Vec<SourceNode>, CreateError> {
+        let mut sources: BTreeMap<NodeId, SourceNode> = BTreeMap::new();
+        for shard in (0..=shards).map(ShardId) {
+            let best = self.choice.best(shard, holders(status, shard)?);
+            let ShardHolder { node, address } = best.expect("a shard without holders is an error");
+            let admin = match address {
+                Some(address) => self.admin.for_node(&format!("https://{address}"))?,
+                None => self.admin.clone(),
+            };
+            sources.entry(node).or_insert(SourceNode { node, admin, shards: BTreeSet::new() }).shards.insert(shard);
+        }
+        Ok(sources.into_values().collect())
+    }
+
+    /// Copies a shard. `index` is its last entry in a backup of one moment. `status` is from before the cut.
+    async fn copy(
         &self,
+        source: &SourceNode,
         shard: ShardId,
-        attempt: usize,
-        incomplete_nodes: &BTreeSet<NodeId>,
+        index: Option<u64>,
+        status: &ClusterStatus,
         writer: &mut BackupWriter,
     ) -> Result<CopiedShard, CreateError> {
-        let status = self.admin.status().await?.cluster;
-        let holders = holders(&status, shard)?;
-        let ShardHolder { node, address } = &holders[attempt % holders.len()];
-        let admin = match address {
-            Some(address) => self.admin.for_node(&format!("https://{address}"))?,
-            None => self.admin.clone(),
-        };
+        let node = source.node;
         let mut stream = ShardStream {
-            frames: admin.copy_shard(&self.backup, &shard.0).frames().await?,
+            frames: source.admin.copy_shard(&self.backup, &shard.0).frames().await?,
             sealer: &self.sealer,
             backup: self.backup,
-            node: *node,
+            node,
             shard,
             number: 0,
         };
@@ -212,7 +276,10 @@ impl BackupSource<'_> {
         let found = cut.applied.position.map_or(0, |position| position.index);
         let expected = status.shards.iter().find(|known| known.shard == shard).map_or(0, |known| known.applied);
         if found < expected {
-            return Err(CreateError::Behind { node: *node, shard, found, expected });
+            return Err(CreateError::Behind { node, shard, found, expected });
+        }
+        if index.is_some_and(|index| index != found) {
+            return Err(CreateError::CutLost { node, shard });
         }
         let mut shard_writer = writer.shard(&cut)?;
         while let Some(chunk) = stream.chunk().await? {
@@ -220,9 +287,8 @@ impl BackupSource<'_> {
             shard_writer.add(&chunk)?;
         }
         let gaps = shard_writer.gaps()?;
-        let is_last = holders.iter().all(|holder| holder.node == *node || incomplete_nodes.contains(&holder.node));
-        if !gaps.is_empty() && !is_last && attempt + 1 < ATTEMPTS {
-            return Err(CreateError::MissingTexts { node: *node, shard, messages: gaps.len() });
+        if !gaps.is_empty() && !self.choice.accepts_gaps(node, shard, &holders(status, shard)?) {
+            return Err(CreateError::MissingTexts { node, shard, messages: gaps.len() });
         }
         let with_files = shard_writer.with_files();
         shard_writer.finish()?;
@@ -274,5 +340,26 @@ impl ShardStream<'_> {
             StreamFrame::End { chunks } if chunks == received => Ok(None),
             _ => Err(self.out_of_order()),
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn other_nodes_are_tried_and_an_incomplete_one_is_the_last_resort() {
+        let shard = ShardId(1);
+        let holders = [1, 2, 3].map(|node| ShardHolder { node, address: None });
+        let best = |choice: &SourceChoice| choice.best(shard, holders.to_vec()).unwrap().node;
+        let mut choice = SourceChoice::default();
+        assert!(best(&choice) == 1 && !choice.accepts_gaps(1, shard, &holders));
+        choice.note(1, CreateError::MissingTexts { node: 1, shard, messages: 1 });
+        for node in [2, 3, 2] {
+            assert_eq!(best(&choice), node);
+            choice.note(node, CreateError::CutShort { node, shard });
+        }
+        choice.attempt = ATTEMPTS - 1;
+        assert!(best(&choice) == 1 && choice.accepts_gaps(1, shard, &holders));
     }
 }

@@ -3,6 +3,7 @@
 //! [`drill()`] tests that a backup can be restored. [`back_up()`] makes a backup with files, keys and settings every night.
 
 mod create;
+mod cut;
 mod drill;
 mod files;
 mod keep;

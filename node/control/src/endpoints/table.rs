@@ -22,7 +22,7 @@ use serde_json::Value;
 use super::{Access, Audit, Endpoint};
 use crate::apps::{AddApiKey, AddScimKey, AppChanges, AppInfo, CreatedApiKey, NamedClient, NewApp, NewTokenKey};
 use crate::audit::{Agree, PersonSearch};
-use crate::backups::BackupDone;
+use crate::backups::{BackupDone, CutIndexes, CutSteps};
 use crate::claims::ClaimVerdict;
 use crate::client::{AdminCall, AdminClient, AdminRequest, Stream, url_encode};
 use crate::containments::{ActiveContainment, ContainmentChanged, NewContainment, Release};
@@ -109,6 +109,10 @@ endpoints! {
     POST "/v1/place" place_shard() body: ShardPlacement => IgnoredAny, [Operator], Change("shard.place", ".shard .voters");
 
     "Backups":
+    /// cuts shards at one moment: `pause` writes for a second at most, `keep` these shards, `finish`. Command: `backup create`
+    POST "/v1/cuts/{backup}" cut_shards(backup) body: CutSteps => CutIndexes, [Operator], Change("backup.cut", "backup={backup}");
+    /// whether the node keeps shards for this backup. It drops them five minutes after the last question. Command: `backup create`
+    GET "/v1/cuts/{backup}" keeps_cut(backup) => bool, [Operator], None;
     /// a shard's data, encrypted with the cluster key; 429 during another backup. Command: `backup create`
     POST "/v1/backup/{backup}/{shard}" copy_shard(backup, shard) => Stream,
         [Operator], Change("backup.copy", "backup={backup} shard={shard}");

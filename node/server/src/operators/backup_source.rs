@@ -5,18 +5,18 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use chat::errors::ErrorCode;
 use chat::ids::ShardId;
 use chat::limits::{BACKUP_STALL_MS, BACKUPS};
 use node_base::clock::unix_ms;
 use node_base::operator_error::OperatorRefusal;
 use node_control::backups::BackupDone;
 use storage::backup::{StreamFrame, StreamSealer};
-use storage::{ClusterKey, Engine, StorageError};
+use storage::{ClusterKey, Engine, ShardCopy, StorageError};
 use tokio::runtime::Handle;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc};
 use uuid::Uuid;
 
+use crate::operators::backup_cut::{CutKeeper, KeptShard, busy};
 use crate::operators::backup_times::{BackupTimes, LastCopies};
 
 /// Limit of sealed frames that wait for the socket.
@@ -29,6 +29,7 @@ const STALL_TIMEOUT: Duration = Duration::from_millis(BACKUP_STALL_MS);
 pub struct BackupService {
     sealer: StreamSealer,
     slots: Arc<Semaphore>,
+    pub(crate) cuts: CutKeeper,
     /// The time of each shard's last complete copy.
     backup_times: BackupTimes,
 }
@@ -36,12 +37,17 @@ pub struct BackupService {
 impl BackupService {
     pub(crate) fn new(key: &ClusterKey, data_dir: &Path) -> Self {
         let backup_times = BackupTimes::open(data_dir);
-        Self { sealer: StreamSealer::new(key), slots: Arc::new(Semaphore::new(BACKUPS)), backup_times }
+        Self {
+            sealer: StreamSealer::new(key),
+            slots: Arc::new(Semaphore::new(BACKUPS)),
+            cuts: CutKeeper::default(),
+            backup_times,
+        }
     }
 
     /// True while a backup of this node is being made.
     pub fn is_busy(&self) -> bool {
-        self.slots.available_permits() < BACKUPS
+        self.slots.available_permits() < BACKUPS || self.cuts.has_cut()
     }
 
     pub(crate) fn last_copies(&self) -> LastCopies {
@@ -53,8 +59,8 @@ impl BackupService {
         self.backup_times.add_parts(&done.parts, unix_ms());
     }
 
-    /// Starts to copy the shard in its current state, and sends frames while it is read. The copy fails if the replica
-    /// lacks entry `committed`: it is still being filled, or has been removed.
+    /// Starts to copy the shard as it was cut, and sends frames while it is read. Without a cut it copies the current
+    /// state, and fails if the replica lacks entry `committed`: it is still being filled, or has been removed.
     pub(crate) fn copy(
         &self,
         engine: Engine,
@@ -62,14 +68,14 @@ impl BackupService {
         shard: ShardId,
         committed: u64,
     ) -> Result<mpsc::Receiver<Bytes>, OperatorRefusal> {
-        let busy = || OperatorRefusal::new(ErrorCode::Overloaded, "another backup is being made of this node");
         let permit = self.slots.clone().try_acquire_owned().map_err(|_| busy())?;
+        let kept = self.cuts.take(backup, shard);
         let (sender, frames) = mpsc::channel(FRAME_QUEUE);
         let sealer = self.sealer.clone();
         let backup_times = self.backup_times.clone();
         let runtime = Handle::current();
         let mut stream = BackupStream { sealer, backup_times, backup, shard, committed, number: 0, sender, runtime };
-        tokio::task::spawn_blocking(move || stream.run(&engine, permit));
+        tokio::task::spawn_blocking(move || stream.run(&engine, kept, permit));
         Ok(frames)
     }
 }
@@ -97,9 +103,9 @@ enum NotSent {
 }
 
 impl BackupStream {
-    fn run(&mut self, engine: &Engine, permit: OwnedSemaphorePermit) {
+    fn run(&mut self, engine: &Engine, kept: Option<KeptShard>, permit: OwnedSemaphorePermit) {
         let shard = self.shard;
-        let last = match self.send_all(engine) {
+        let last = match self.open(engine, kept).and_then(|copy| self.send_all(copy)) {
             Ok(chunks) => StreamFrame::End { chunks },
             Err(NotSent::ReaderStopped) => {
                 tracing::warn!(event = "backup_cut_short", %shard, "the reader stopped before the end of a backup");
@@ -115,20 +121,28 @@ impl BackupStream {
                 StreamFrame::Failed { reason: error.to_string() }
             }
         };
+        // The reader asks for the next shard as soon as it has the last frame.
+        drop(permit);
         // Without the last frame the reader knows that the stream was cut short.
         if self.send(&last).is_ok() && matches!(last, StreamFrame::End { .. }) {
             self.backup_times.add(self.shard, unix_ms());
         }
-        drop(permit);
     }
 
-    /// Sends the whole shard and returns the number of chunks.
-    fn send_all(&mut self, engine: &Engine) -> Result<u64, NotSent> {
-        let mut copy = engine.state(self.shard)?.copy(&engine.spools())?;
+    fn open(&self, engine: &Engine, kept: Option<KeptShard>) -> Result<ShardCopy, NotSent> {
+        if let Some(kept) = kept {
+            return Ok(self.runtime.block_on(kept).map_err(|_| StorageError::Closed)??);
+        }
+        let copy = engine.state(self.shard)?.copy(&engine.spools())?;
         let applied = copy.cut().applied.position.map_or(0, |position| position.index);
         if applied < self.committed {
             return Err(NotSent::Incomplete { applied, committed: self.committed });
         }
+        Ok(copy)
+    }
+
+    /// Sends the whole shard and returns the number of chunks.
+    fn send_all(&mut self, mut copy: ShardCopy) -> Result<u64, NotSent> {
         self.send(&StreamFrame::Cut(copy.cut().clone()))?;
         let mut chunks = 0;
         while let Some(chunk) = copy.next_chunk()? {
@@ -156,7 +170,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn a_replica_that_is_being_filled_gives_no_backup() {
+    async fn a_backup_gets_a_complete_replica_or_the_shard_as_it_was_cut() {
         let dir = tempfile::tempdir().unwrap();
         let options = EngineOptions {
             dir: dir.path().join("data"),
@@ -186,5 +200,14 @@ mod tests {
         assert!(matches!(first(40).await, StreamFrame::Cut(cut) if cut.applied.position == Some(position)));
         let copied: Vec<ShardId> = service.last_copies().shards.into_keys().collect();
         assert_eq!(copied, [shard], "only a whole copy counts");
+
+        assert_eq!(service.cuts.keep(&engine, backup, &[shard].into()).unwrap()[&shard], 40);
+        let later = LogPosition { index: 41, ..position };
+        engine.log(shard).unwrap().purge(later).unwrap();
+        let applied = AppliedPosition { position: Some(later), membership: Bytes::new() };
+        engine.state(shard).unwrap().apply([], applied).unwrap();
+        assert!(service.is_busy() && service.cuts.renew(backup) && !service.cuts.renew(Uuid::from_u128(1)));
+        assert!(matches!(first(41).await, StreamFrame::Cut(cut) if cut.applied.position == Some(position)));
+        assert!(!service.is_busy(), "the cut ends with its last shard");
     }
 }

@@ -1,7 +1,7 @@
 //! The listener for operators and staff, and the upkeep of a node: membership, certificates, compaction and disk space.
 //!
 //! `admin` serves requests. `compaction` and `disk_space` act without one: they compact the database, and hand over
-//! leaderships when a disk fills up. `backup_source` streams shards to a backup. `importing`
+//! leaderships when a disk fills up. `backup_cut` keeps shards for a backup, and `backup_source` streams them. `importing`
 //! writes history from other services.
 //!
 //! Imports: all rooms but `run`, and the modules at the crate's root.
@@ -9,6 +9,7 @@
 //! Start with `admin` for the admin API and the console, `nodes` for joining and leaving.
 
 pub mod admin;
+pub(crate) mod backup_cut;
 pub(crate) mod backup_source;
 pub(crate) mod backup_times;
 pub mod compaction;

@@ -174,7 +174,7 @@ impl NodeParts {
         Ok(self.cluster.verify(shard).await?)
     }
 
-    /// The sealed frames of one shard for a backup, after everything that was committed before the call.
+    /// The sealed frames of one shard for a backup: as it was cut, or else with everything that is committed.
     pub(super) async fn backup(&self, backup: Uuid, shard: ShardId) -> Result<mpsc::Receiver<Bytes>, OperatorRefusal> {
         self.require_shard(shard)?;
         let committed = self.cluster.read_barrier(shard).await?;

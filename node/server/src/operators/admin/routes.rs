@@ -48,6 +48,8 @@ fn route(endpoint: &Endpoint) -> Option<Route> {
         Name::plan => route.to(nodes::plan),
         Name::rebalance => route.to(nodes::rebalance),
         Name::place_shard => route.to(nodes::place),
+        Name::cut_shards => route.to(server::cut_shards),
+        Name::keeps_cut => route.to(server::keeps_cut),
         Name::copy_shard => route.to(server::backup),
         Name::list_files => route.to(server::list_files),
         Name::copy_file => route.to(server::copy_file),

@@ -20,7 +20,7 @@ use node_base::config::ProxyProtocol;
 use node_base::net::connection::{AcceptedStream, tls_acceptor};
 use node_base::net::http::{AddressLimits, CHALLENGE, get_or_head, limit_requests, read_dot_names};
 use node_base::operator_error::OperatorRefusal;
-use node_control::backups::BackupDone;
+use node_control::backups::{BackupDone, CutSteps};
 use node_control::status::{AdminProblem, ConfirmedTime, DrainRequest, NewUser, SPREAD_MS_MAX};
 use rustls::ServerConfig;
 use security::addresses::Proxies;
@@ -277,6 +277,18 @@ pub(super) async fn scrub(node: web::Data<NodeParts>) -> HttpResponse {
 /// Confirms that the machine's clock is right.
 pub(super) async fn confirm_time(node: web::Data<NodeParts>) -> HttpResponse {
     HttpResponse::Ok().json(ConfirmedTime { unix_ms: node.cluster.clock().confirm() })
+}
+
+pub(super) async fn cut_shards(
+    node: web::Data<NodeParts>,
+    backup: web::Path<Uuid>,
+    steps: web::Json<CutSteps>,
+) -> HttpResponse {
+    respond(Box::pin(node.backups.cuts.take_steps(&node.cluster, &node.engine, backup.into_inner(), &steps)).await)
+}
+
+pub(super) async fn keeps_cut(node: web::Data<NodeParts>, backup: web::Path<Uuid>) -> HttpResponse {
+    HttpResponse::Ok().json(node.backups.cuts.renew(backup.into_inner()))
 }
 
 pub(super) async fn backup(node: web::Data<NodeParts>, asked: web::Path<(Uuid, u16)>) -> HttpResponse {

@@ -223,6 +223,7 @@ export const english = {
   "join_token.make": "made a join token",
   "level.raise": "switched features on",
   "shard.rebalance": "spread shards evenly",
+  "backup.cut": "fixed the moment of a backup",
   "backup.copy": "copied a shard for a backup",
   "backup.copy_file": "copied a file for a backup",
   "evidence.search": "looked for what belongs to it",

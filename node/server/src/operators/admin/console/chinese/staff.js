@@ -84,6 +84,7 @@ export const ofStaff = {
   "join_token.make": "生成加入令牌",
   "level.raise": "启用新功能",
   "shard.rebalance": "均衡分片",
+  "backup.cut": "确定备份的时间点",
   "backup.copy": "为备份复制分片",
   "backup.copy_file": "为备份复制文件",
   "incident.list": "查看事件列表",
