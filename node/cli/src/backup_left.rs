@@ -20,6 +20,7 @@ pub(super) fn left_to_do(restored: &RestoredCluster, args: &RestoreArgs, without
             "stop the old cluster for good before people use this one: two with the same users diverge".to_owned(),
         );
     }
+    left.extend(undone_acts(restored, needs_sudo));
     if without_files > 0 {
         left.push(missing_files_notice(without_files));
     }
@@ -46,6 +47,29 @@ pub(super) fn left_to_do(restored: &RestoredCluster, args: &RestoreArgs, without
          keys of users who are erased from now on"
             .to_owned(),
     );
+    left
+}
+
+/// A backup knows nothing of later acts. They are repeated before clients come back and before waiting work goes on.
+fn undone_acts(restored: &RestoredCluster, needs_sudo: bool) -> Vec<String> {
+    let acts = chat::datamap::to_repeat_after_restore().join("\n");
+    let sudo = if needs_sudo { "sudo " } else { "" };
+    let config = shell_quoted(restored.created.layout.config(1).display()).to_string();
+    let mut left = vec![
+        format!("the restore has undone what was done after the backup. Before people use this cluster:\n{acts}"),
+        format!(
+            "look at the overdue scheduled messages, reminders and open broadcasts: they may have been sent or withdrawn since. \
+             End those with campanile deferred stop, and let the others go on:\n\
+             {sudo}campanile deferred list --waiting --config {config}\n{sudo}campanile deferred resume --config {config}"
+        ),
+    ];
+    if !restored.one_moment {
+        left.push(
+            "this backup is not of one moment: check the scheduled messages, broadcasts, imports and erasures that were under \
+             way while it was made"
+                .to_owned(),
+        );
+    }
     left
 }
 
@@ -154,6 +178,7 @@ mod tests {
         RestoredCluster {
             created: Created { cluster: "c".to_owned(), layout: ClusterLayout::new("chat2"), addresses },
             stream_epoch: 2,
+            one_moment: true,
             repaired_list_entries: 0,
             missing_messages: 0,
             destroyed_keys: 0,
@@ -180,6 +205,9 @@ mod tests {
         let left = numbered(&left_to_do(&restored(Some(settings.clone()), vec![link]), &args(""), 3));
         for expected in [
             "1. stop the old cluster for good",
+            "2. the restore has undone",
+            chat::datamap::to_repeat_after_restore()[0],
+            "\n       campanile deferred resume --config chat2/node-1/campanile.toml",
             "the files of 3 messages are missing",
             "delete the old cluster's backups",
             "let wss://chat.example.org lead to the new machine",
@@ -189,7 +217,7 @@ mod tests {
             assert!(left.contains(expected), "{expected} is not in\n{left}");
         }
         let gone = RestoredSettings { is_quiet: false, ..settings };
-        assert_eq!(left_to_do(&restored(Some(gone), Vec::new()), &args(" --old-is-gone"), 0).len(), 4);
+        assert_eq!(left_to_do(&restored(Some(gone), Vec::new()), &args(" --old-is-gone"), 0).len(), 6);
     }
 
     #[test]

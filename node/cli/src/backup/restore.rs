@@ -84,6 +84,8 @@ pub(crate) struct RestoreOptions {
 pub(crate) struct RestoredCluster {
     pub(crate) created: Created,
     pub(crate) stream_epoch: u32,
+    /// All shards of the backup were cut at the same instant.
+    pub(crate) one_moment: bool,
     /// Corrected entries of conversation lists. They were on their way between shards when the shards were cut.
     pub(crate) repaired_list_entries: usize,
     /// Messages that the backup lacks. Each is replaced by an event without a body.
@@ -162,6 +164,7 @@ pub(crate) fn restore(
     Ok(RestoredCluster {
         created,
         stream_epoch,
+        one_moment: backup.manifest().one_moment,
         repaired_list_entries,
         missing_messages,
         destroyed_keys,
