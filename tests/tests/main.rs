@@ -10,6 +10,7 @@ mod audit_proofs;
 mod backend_waits;
 mod backend_week;
 mod backup;
+mod backup_moment;
 mod balancers;
 mod broadcasts;
 mod broken_wal;

@@ -3,10 +3,10 @@
 
 use bytes::Bytes;
 
-use crate::ids::{AppId, ConversationId};
+use crate::ids::{AppId, ClientMsgId, ConversationId, UserId};
 use crate::limits;
 use crate::state::key::{self, PAGE_SLOTS, Walk};
-use crate::state::record::{Conversation, Dedupe, DedupePage, Floor, IndexPage, Record, Slot};
+use crate::state::record::{Conversation, Dedupe, DedupePage, Floor, IndexPage, Record, Slot, StoredLater};
 use crate::state::view::View;
 
 /// One step of a walk.
@@ -90,6 +90,16 @@ pub fn parse_event_index(key: &[u8], value: &[u8]) -> Option<(AppId, Conversatio
     }
     let conversation = key::rest_of(key).filter(|_| Walk::Floors.is_of(key)).and_then(key::conversation_of)?;
     Some((key::app_of(key)?, conversation, EventIndexRecord::Floor { oldest_seq: Floor::from_bytes(value).oldest_seq }))
+}
+
+/// Parses a pair of the state if it is a scheduled message or a reminder, with its owner and its id.
+pub fn parse_later_item(item_key: &[u8], value: &[u8]) -> Option<(AppId, UserId, ClientMsgId, StoredLater)> {
+    let (user, id) = key::rest_of(item_key).and_then(key::split_part)?;
+    let id = ClientMsgId(uuid::Uuid::from_slice(id).ok()?);
+    let user = UserId::new(std::str::from_utf8(user).ok()?).ok()?;
+    let app = key::app_of(item_key)?;
+    let is_item = key::later::item(&app, &user, id) == item_key;
+    is_item.then(|| (app, user, id, StoredLater::from_bytes(value)))
 }
 
 /// Parses the app, the conversation and the page number.

@@ -9,6 +9,7 @@ pub mod apps;
 pub mod certificates;
 pub mod clock;
 pub mod config;
+pub mod drill;
 pub mod fair_limit;
 pub mod fold;
 pub mod fresh_read;

@@ -6,7 +6,9 @@ use serde_json::json;
 use storage::backup::{Backup, BackupManifest};
 
 use super::backup_args::DrillArgs;
-use super::backup_commands::{backup_failure, damaged, examine, interrupted, load_key, run_blocking, summary};
+use super::backup_commands::{
+    backup_failure, damaged, examine, interrupted, load_key, run_blocking, summary, warn_of_moments,
+};
 use super::backup_restore::{listen_for_signals, load_vault, people_file, restore_failure};
 use super::output::{eprint, print, print_json};
 use super::{Code, CommandFailure, Exit, backup_lacks};
@@ -50,6 +52,7 @@ pub(super) async fn run(args: DrillArgs) -> Result<(), CommandFailure> {
         print_json(&json!({
             "backup": backup_json, "nodes": args.nodes, "conversations": proof.conversations, "messages": proof.messages,
             "without_text": proof.without_text, "differences": proof.differences, "files": proof.files.as_ref().map(files_json),
+            "waiting": proof.waiting,
             "seconds": {
                 "restored": proof.restored_in.as_secs_f64(), "started": proof.started_in.as_secs_f64(),
                 "read": proof.read_in.as_secs_f64(),
@@ -61,7 +64,9 @@ pub(super) async fn run(args: DrillArgs) -> Result<(), CommandFailure> {
     }
     if !args.json {
         print(report(&proof, &manifest, &path, args.nodes));
-        print(describe_files(proof.files.as_ref(), verified.with_files));
+        print(format_args!("{} scheduled messages and reminders wait, and can be decrypted", proof.waiting));
+        print(describe_files(proof.files.as_ref(), verified.with_files + proof.waiting_with_files));
+        warn_of_moments(&manifest);
     }
     backup_lacks::failure(&verified.gaps).map_or(Ok(()), Err)
 }

@@ -25,6 +25,7 @@ use std::time::{Duration, Instant};
 
 use chat::ids::NodeId;
 use node_base::config::{ConfigError, NodeConfig};
+use node_base::drill::DRILL_VARIABLE;
 use node_base::refusal_log::with_refusals;
 use security::addresses::local_address;
 
@@ -88,6 +89,7 @@ pub struct LocalCluster {
     binary: Option<PathBuf>,
     automatic_playbooks: bool,
     logs_refusals: bool,
+    is_drill: bool,
 }
 
 impl LocalCluster {
@@ -135,6 +137,7 @@ impl LocalCluster {
             binary: None,
             automatic_playbooks: false,
             logs_refusals: false,
+            is_drill: false,
         })
     }
 
@@ -247,6 +250,11 @@ impl LocalCluster {
         self.layout.log(node)
     }
 
+    /// Nodes that start from now on only answer requests: see [`node_base::drill`].
+    pub fn use_for_drill(&mut self) {
+        self.is_drill = true;
+    }
+
     /// Enables automatic playbooks in nodes that start from now on. They are off otherwise, because tests and demos
     /// write faster, and log in more often, than people do.
     pub fn enable_playbooks(&mut self) {
@@ -270,6 +278,9 @@ impl LocalCluster {
         }
         let binary = self.binary.clone().or_else(find_binary).ok_or(LocalError::NoBinary)?;
         let mut settings = vec![("CAMPANILE_SECURITY__AUTOMATIC_PLAYBOOKS", self.automatic_playbooks.to_string())];
+        if self.is_drill {
+            settings.push((DRILL_VARIABLE, "1".to_owned()));
+        }
         if self.logs_refusals {
             settings.push(("CAMPANILE_LOG__LEVEL", level));
         }

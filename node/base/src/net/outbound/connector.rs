@@ -28,6 +28,7 @@ use tower_service::Service;
 use super::guard::{Guard, NotPublic, Target};
 use super::proxy::{OutboundProxy, ProxyServer};
 use super::{CaUnreadable, read_ca};
+use crate::drill::is_drill_node;
 
 /// The time for a connection, with its encryption.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
@@ -134,6 +135,9 @@ impl Connector {
 
     /// Opens a connection to addresses that the guard has checked.
     async fn open(&self, uri: &Uri, target: &Target, proxy: Option<ProxyServer>) -> Result<Stream, ConnectError> {
+        if is_drill_node() {
+            return Err(ConnectError::Unreachable(io::Error::other("the node of a backup drill calls no server")));
+        }
         let ConnectorInner { guard, lookup, .. } = &*self.0;
         let found = lookup(target.host.clone(), target.port);
         let may_ask = proxy.is_some() && guard.may_be_looked_up(&target.host);

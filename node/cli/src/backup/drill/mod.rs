@@ -3,11 +3,13 @@
 //!
 //! - `scratch`: the temporary directory. `said`: the messages in the backup. `reading`: the messages in the cluster.
 //! - `files`: the files of messages, which are copied separately from backups.
+//! - `waiting`: scheduled messages and reminders.
 
 mod files;
 mod reading;
 mod said;
 mod scratch;
+mod waiting;
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -17,7 +19,7 @@ use std::time::{Duration, Instant};
 use chat::ids::{NodeId, ShardId};
 use storage::backup::{Backup, BackupError};
 use storage::vault::{SealedFiles, Vault, VaultContents};
-use storage::{BodySealer, NodeKey};
+use storage::{BodySealer, NodeKey, Texts};
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::task::JoinHandle;
 
@@ -31,6 +33,7 @@ use node_control::local::{LocalCluster, LocalError};
 use reading::DrillReader;
 use said::ConversationSample;
 use scratch::ScratchDirectory;
+use waiting::DrilledItems;
 
 /// A start may have to read the last checkpoint of every shard.
 const READY: Duration = Duration::from_secs(600);
@@ -88,7 +91,11 @@ pub(crate) struct Proof {
     pub(crate) messages: usize,
     /// Number of those without text: they were recalled, have expired, or their author's keys were destroyed.
     pub(crate) without_text: usize,
-    /// Files of the messages that were read. `None` without a copy of files.
+    /// Number of scheduled messages and reminders that were decrypted.
+    pub(crate) waiting: usize,
+    /// Number of those with a file.
+    pub(crate) waiting_with_files: u64,
+    /// Files of the messages that were read, and of those that wait. `None` without a copy of files.
     pub(crate) files: Option<OpenedFiles>,
     /// Differences between the restored cluster and the backup.
     pub(crate) differences: Vec<String>,
@@ -204,6 +211,7 @@ async fn check_restored(
     let begun = Instant::now();
     let mut cluster = LocalCluster::open(dir)?;
     cluster.use_binary(std::env::current_exe().map_err(DrillError::Binary)?);
+    cluster.use_for_drill();
     cluster.start_all()?;
     cluster.wait_all_ready(READY).await?;
     proof.started_in = begun.elapsed();
@@ -219,7 +227,8 @@ async fn check_restored(
         proof.differences.extend(compared.divergent().into_iter().map(differs));
         proof.differences.extend(compared.silent().into_iter().map(is_silent));
     }
-    let sealer = BodySealer::new(open_vault(&cluster, dir)?);
+    let vault = open_vault(&cluster, dir)?;
+    let sealer = BodySealer::new(vault.clone());
     let reader = DrillReader::new(&cluster).await?;
     for (number, shard) in (0..).zip(shards) {
         // If a shard has too few conversations, the next ones get its share.
@@ -227,14 +236,21 @@ async fn check_restored(
         let limit = remaining.div_ceil(proof.shards - number);
         let backup = backup.clone();
         let sealer = sealer.clone();
+        let texts = Texts::new(vault.clone());
         let interrupted = interrupted.clone();
         let files = files.clone();
         let sample = move || {
             let sample = ConversationSample::of(&backup, shard, &sealer, limit, &interrupted)?;
-            let opened = files.map(|copy| copy.read(&sample.files(), &interrupted));
-            Ok::<_, BackupError>((sample, opened))
+            let mut waiting = DrilledItems::of(&backup, shard, &texts, &interrupted)?;
+            let mut keys = sample.files();
+            keys.append(&mut waiting.files);
+            let opened = files.map(|copy| copy.read(&keys, &interrupted));
+            Ok::<_, BackupError>((sample, waiting, opened))
         };
-        let (sample, opened) = tokio::task::spawn_blocking(sample).await??;
+        let (sample, waiting, opened) = tokio::task::spawn_blocking(sample).await??;
+        proof.waiting += waiting.opened;
+        proof.waiting_with_files += waiting.with_files;
+        proof.differences.extend(waiting.differences);
         if let Some(opened) = opened {
             proof.files.get_or_insert_default().add(opened);
         }

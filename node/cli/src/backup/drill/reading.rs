@@ -1,7 +1,7 @@
 //! Reads the history of a restored cluster as the backends of its apps do, and compares it with the backup.
 
-use std::collections::BTreeMap;
 use std::collections::hash_map::RandomState;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use chat::app::Scope;
@@ -34,6 +34,10 @@ struct ReadConversation {
     messages: usize,
     without_text: usize,
     difference: Option<String>,
+    /// Retention has deleted the events before this one.
+    oldest_seq: u64,
+    /// Messages whose time is over. Their edits have lost their texts, too.
+    expired: BTreeSet<u64>,
 }
 
 /// The fields of a page that are needed here.
@@ -80,17 +84,28 @@ impl DrillReader {
         }
     }
 
+    /// A message can expire between its page and that of its edit. A difference counts if a second reading has one, too.
     async fn read(
         &self,
-        (app, conversation): AppConversation,
+        conversation: AppConversation,
         expected: MessageHashes,
+        hasher: &RandomState,
+    ) -> ReadConversation {
+        let read = self.read_once(&conversation, &expected, hasher).await;
+        if read.difference.is_none() { read } else { self.read_once(&conversation, &expected, hasher).await }
+    }
+
+    async fn read_once(
+        &self,
+        (app, conversation): &AppConversation,
+        expected: &MessageHashes,
         hasher: &RandomState,
     ) -> ReadConversation {
         let mut read = ReadConversation::default();
         let path = format!("/v1/conversations/{}/messages", url_encode(&conversation.to_string()));
         let mut next = 1;
         loop {
-            let page = match self.page(&app, &format!("{path}?after={}", next - 1)).await {
+            let page = match self.page(app, &format!("{path}?after={}", next - 1)).await {
                 // An empty page is the last one.
                 Ok(page) => ReadPage { more: page.more && !page.events.is_empty(), ..page },
                 Err(error) => {
@@ -100,7 +115,7 @@ impl DrillReader {
                 }
             };
             let more = page.more;
-            if let Err(what) = read.compare_page(page, &expected, &mut next, hasher) {
+            if let Err(what) = read.compare_page(page, expected, &mut next, hasher) {
                 read.difference = Some(format!("app {app}, {conversation}: {what}"));
                 return read;
             }
@@ -139,6 +154,7 @@ impl ReadConversation {
         next: &mut u64,
         hasher: &RandomState,
     ) -> Result<(), String> {
+        self.oldest_seq = page.oldest_seq;
         *next = page.oldest_seq.max(*next);
         for event in page.events {
             if event.seq != *next {
@@ -158,11 +174,19 @@ impl ReadConversation {
         let (body_seq, body, is_expired): (u64, &Option<Body>, bool) = match &event.content {
             EventContent::Message { body, edited_seq, recalled, .. } => {
                 let is_expired = recalled.as_ref().is_some_and(|recalled| recalled.expired);
+                self.expired.extend(is_expired.then_some(event.seq));
                 (edited_seq.unwrap_or(event.seq), body, is_expired)
             }
-            EventContent::Edited { body, .. } => (event.seq, body, false),
+            EventContent::Edited { target, body, .. } => {
+                let is_gone = *target < self.oldest_seq || self.expired.contains(target);
+                (event.seq, body, is_gone && body.is_none())
+            }
             _ => return Ok(()),
         };
+        // The backup says nothing about texts that were added after it.
+        if event.seq > expected.last() && body.is_some() {
+            return Ok(());
+        }
         self.messages += 1;
         self.without_text += usize::from(body.is_none());
         // Events without a record in the backup have no text.
@@ -243,6 +267,15 @@ mod tests {
             read(events, 1)
         };
         assert_eq!(with(expired(2)), Ok((7, 4)), "its time is over since");
+        assert_eq!(with(message(7, Some("sent since"))), Ok((6, 2)));
+        let mut emptied = whole();
+        let by = UserId::new("alice").unwrap();
+        emptied[5].content =
+            EventContent::Edited { target: 3, by, client_msg_id: ClientMsgId(Uuid::nil()), body: None };
+        assert!(read(emptied.clone(), 1).unwrap_err().contains("seq 6 differs"));
+        assert_eq!(read(emptied[3..].to_vec(), 4), Ok((4, 3)), "the edited message was deleted");
+        emptied[2] = expired(3);
+        assert_eq!(read(emptied, 1), Ok((7, 5)), "an edit expires with its message");
         assert!(with(message(2, Some("two"))).unwrap_err().contains("seq 2 differs"));
         assert!(with(message(2, None)).unwrap_err().contains("seq 2 differs"));
         assert!(with(message(5, Some("back"))).unwrap_err().contains("seq 5 differs"), "no user may read it");

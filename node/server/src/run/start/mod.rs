@@ -30,6 +30,7 @@ use actix_web::web;
 use anyhow::Context;
 use cluster::{Cluster, StartError};
 use node_base::config::NodeConfig;
+use node_base::drill::is_drill_node;
 use node_base::log_level;
 use node_control::exit::removal_mark;
 use security::response;
@@ -105,7 +106,9 @@ async fn serve(config: NodeConfig, disk_failed: FailureHook) -> anyhow::Result<N
     node.listeners.serve_clients(&config, &node.replicas, &node.parts, epoch)?;
     print_ready(&config);
     node.supervisor.ready(&config.client.listen.to_string());
-    start_background_tasks(&config, &node);
+    if !is_drill_node() {
+        start_background_tasks(&config, &node);
+    }
     Box::pin(run_until_end(node, signals, &config.node.data_dir)).await
 }
 
