@@ -138,6 +138,8 @@ pub const AUDIT_SILENCE_MS: u64 = 60_000;
 pub const AUDIT_KEY_MS: u64 = 24 * 60 * 60 * 1_000;
 /// A clock that is behind the newest record by less than this was not set back, in milliseconds.
 pub(crate) const AUDIT_CLOCK_SLACK_MS: u64 = 1_000;
+/// Bytes of a log's file that are sent to another node, or to a backup, at once.
+pub(crate) const AUDIT_PIECE_BYTES: usize = BACKUP_FRAME_BYTES / 2;
 
 /// Generations of user keys in a vault: one a month for five years.
 pub(crate) const VAULT_GENERATIONS: usize = 64;

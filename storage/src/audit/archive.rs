@@ -8,6 +8,7 @@ use std::path::{Path, PathBuf};
 
 use super::day::Day;
 use super::journal;
+use super::lengths::{COPY_STATE, LogCopyState};
 use super::merkle::Hash;
 use super::note::{NoteError, PublicKey, SignedNote, Verifier};
 use super::record::{self, AuditRecord};
@@ -89,6 +90,11 @@ pub trait LogArchive {
     fn open(&self, name: &str) -> io::Result<Box<dyn Read + '_>>;
 }
 
+/// True if the directory has the copy of another node's logs.
+pub(super) fn is_copy(audit: &Path) -> bool {
+    audit.join(COPY_STATE).exists() && !audit.join(journal::JOURNAL).exists()
+}
+
 /// A log's directory.
 pub struct LogDirectory {
     path: PathBuf,
@@ -103,9 +109,14 @@ impl LogDirectory {
     }
 
     /// Opens a log of a node, which may be running. Reads its state at one moment, including records that are only in
-    /// the journal.
+    /// the journal. `audit` may also be the copy that another node keeps.
     pub fn of_node(audit: &Path, log: &str) -> io::Result<Self> {
         let path = audit.join(log);
+        if is_copy(audit) {
+            let state = LogCopyState::load(audit)?;
+            let live = state.of_log(log).map(|(name, len)| (name.to_owned(), (len, Vec::new()))).collect();
+            return Ok(Self { path, live: Some(live) });
+        }
         for _ in 0..SNAPSHOT_TRIES {
             let before = fs::read(audit.join(journal::JOURNAL))?;
             let mut live = BTreeMap::new();

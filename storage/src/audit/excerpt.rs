@@ -89,8 +89,10 @@ pub fn anchor(audit: &Path, log: LogName) -> Result<Option<(Anchor, LogCheckpoin
     let leaves = HashFiles::open(&audit.join(log.as_str()))?.complete_leaves()?;
     let Some(newest) = last_checkpoint(&directory, archive::NOTES, leaves)? else { return Ok(None) };
     let cosigned = last_checkpoint(&directory, archive::COSIGNED, leaves)?;
+    // The last checkpoint of a copy may never get a cosignature.
+    let can_wait = !archive::is_copy(audit);
     let recent = |(_, cosigned): &(SignedNote, LogCheckpoint)| {
-        cosigned.tree == newest.1.tree || cosigned.time_ms + COSIGNED_MS >= newest.1.time_ms
+        cosigned.tree == newest.1.tree || (can_wait && cosigned.time_ms + COSIGNED_MS >= newest.1.time_ms)
     };
     let (note, checkpoint) = cosigned.filter(recent).unwrap_or(newest);
     let keys = archive::key_notes(&directory)?.iter().map(SignedNote::encode).collect();

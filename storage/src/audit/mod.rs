@@ -6,17 +6,20 @@
 //! invalidates no proof ([ADR 50]). One journal makes all four logs durable with one fdatasync ([ADR 51]).
 //!
 //! - [`AuditLogs`]: the writer, one per node.
+//! - [`copies`]: the logs of other nodes on this one.
 //! - [`verify::verify`]: the verifier, pure over an [`LogArchive`].
 //! - [`merkle`], [`SignedNote`], [`LogCheckpoint`]: the formats, each of a public specification.
 
 mod archive;
 mod blob;
+pub mod copies;
 mod day;
 mod error;
 mod excerpt;
 mod export;
 mod files;
 mod journal;
+mod lengths;
 mod log;
 pub mod merkle;
 mod note;
@@ -36,6 +39,7 @@ pub use excerpt::{
     Anchor, ExcerptPage, ExcerptSpan, Proved, anchor, check_anchor, check_beside, check_record, excerpt, sign_beside,
 };
 pub use export::{Exported, MANIFEST, ManifestError, check_manifest, export, keys_of, newest_checkpoint, seal_export};
+pub use lengths::{COPY_STATE, CommittedLengths, FileLengths, LogCopyHead, LogCopyState};
 pub use merkle::{Hash, TreeHead};
 pub use note::{NoteError, PublicKey, SignedNote, Signer, Verifier};
 pub use record::{AuditRecord, Before, GapCause, KeyId, RecordEntry};

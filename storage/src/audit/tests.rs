@@ -307,6 +307,7 @@ fn an_export_ends_at_a_checkpoint_and_every_flipped_bit_of_it_is_found() {
     assert!(check_manifest(to.path()).is_err());
 }
 
+mod copied;
 mod hostile;
 
 /// A log in its first format. A failure means that old logs can no longer be verified: restore the old layout, or give

@@ -7,6 +7,7 @@ use chat::codec::{self, Kind};
 
 use super::files::HashFiles;
 use super::journal::{FilePiece, RecoveryJournal};
+use super::lengths::CommittedLengths;
 use super::log::OpenLog;
 use super::merkle::{self, Hash, TreeHead};
 use super::note::{PublicKey, SignedNote, Signer, Verifier};
@@ -51,6 +52,7 @@ pub struct AuditLogs {
     key: NodeKey,
     vault: Vault,
     journal: RecoveryJournal,
+    lengths: CommittedLengths,
     logs: [OpenLog; LogName::ALL.len()],
     signer: Signer,
     /// The time at which the current signing key was introduced, in Unix milliseconds.
@@ -95,12 +97,15 @@ impl AuditLogs {
         let before: Vec<Before> = before.collect();
         let opened = OpenedLogs { before: before[0], torn_bytes: recovered.torn_bytes };
         let signer_ms = logs[0].key_ms();
+        let lengths = CommittedLengths::default();
+        lengths.measure(&dir).map_err(io)?;
         let clock_is_back = false;
         let mut logs = Self {
             dir,
             key,
             vault,
             journal,
+            lengths,
             logs,
             signer,
             signer_ms,
@@ -181,9 +186,12 @@ impl AuditLogs {
             return Ok(());
         }
         self.journal.commit(&pieces)?;
+        let grown =
+            pieces.iter().map(|piece| (piece.path.to_owned(), piece.offset + piece.bytes.len() as u64)).collect();
         for log in &mut self.logs {
             log.write_pending(&self.dir)?;
         }
+        self.lengths.extend(grown);
         if self.journal.len() > AUDIT_JOURNAL_BYTES { self.sync_files() } else { Ok(()) }
     }
 
@@ -262,6 +270,7 @@ impl AuditLogs {
             self.sync_files().map_err(io)?;
             let open = self.log(name).open_paths().into_iter().map(|path| path.to_owned()).collect::<Vec<_>>();
             dropped += expired.remove_from(&dir, name, &open).map_err(io)?;
+            self.lengths.measure(&self.dir).map_err(io)?;
         }
         Ok(dropped)
     }
@@ -273,6 +282,11 @@ impl AuditLogs {
 
     pub fn origin(&self, name: LogName) -> &str {
         &self.logs[name as usize].origin
+    }
+
+    /// Returns how much of each file other nodes may copy, now and later.
+    pub fn lengths(&self) -> CommittedLengths {
+        self.lengths.clone()
     }
 
     pub fn dir(&self) -> &Path {

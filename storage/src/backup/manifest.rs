@@ -37,6 +37,9 @@ pub struct BackupManifest {
     pub key_check: String,
     /// The cluster's key, sealed under the backup key; hexadecimal.
     pub cluster_key: String,
+    /// The chunks of the audit logs, listed like those of a shard. There are none below feature level 7.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub audit: Vec<String>,
     /// By shard, from the metadata group (0) on.
     #[serde(rename = "shard")]
     pub cuts: Vec<ShardManifest>,
@@ -66,19 +69,27 @@ pub struct ShardManifest {
 impl ShardManifest {
     /// Returns the checksum and the bytes of each chunk.
     pub(super) fn chunks(&self) -> Result<Vec<(blake3::Hash, u64)>, BackupError> {
-        let parse = |text: &String| {
-            let (hash, len) = text.split_once(' ')?;
-            Some((blake3::Hash::from_hex(hash).ok()?, len.parse().ok()?))
-        };
         let bad = || damaged(format!("invalid list of the chunks of shard {}", ShardId(self.shard)));
-        self.chunks.iter().map(|text| parse(text).ok_or_else(bad)).collect()
+        self.chunks.iter().map(|text| parse_chunk(text).ok_or_else(bad)).collect()
     }
 }
 
+fn parse_chunk(text: &str) -> Option<(blake3::Hash, u64)> {
+    let (hash, len) = text.split_once(' ')?;
+    Some((blake3::Hash::from_hex(hash).ok()?, len.parse().ok()?))
+}
+
 impl BackupManifest {
+    /// Returns the checksum and the bytes of each chunk of the audit logs.
+    pub(super) fn audit_chunks(&self) -> Result<Vec<(blake3::Hash, u64)>, BackupError> {
+        let bad = || damaged("invalid list of the chunks of the audit logs".to_owned());
+        self.audit.iter().map(|text| parse_chunk(text).ok_or_else(bad)).collect()
+    }
+
     /// Returns the bytes of all chunks.
     pub fn bytes(&self) -> u64 {
-        self.cuts.iter().map(|cut| cut.bytes).sum()
+        let audit = self.audit.iter().filter_map(|text| parse_chunk(text)).map(|(_, len)| len);
+        self.cuts.iter().map(|cut| cut.bytes).chain(audit).sum()
     }
 
     pub(super) fn to_text(&self, key: &BackupKey) -> Result<String, BackupError> {

@@ -3,6 +3,7 @@
 //! ```text
 //! D/manifest.toml            readable description: cluster, cuts, digests, chunks; sealed as a whole
 //! D/shard-0000/000000.chunk  pieces of 4 MiB, each sealed under the backup key and bound to backup, shard and number
+//! D/audit/000000.chunk       the audit logs of all nodes, sealed in the same way
 //! ```
 //!
 //! [`key`] is the backup key, and [`manifest`] the manifest. `write` and [`read`] handle the directory, [`gaps`]
@@ -30,10 +31,16 @@ pub use read::{Backup, MESSAGES, ShardReader};
 pub use staging::Staging;
 pub use stream::{StreamFrame, StreamSealer};
 pub use verify::VerifiedBackup;
-pub use write::{About, BackupWriter, ShardWriter};
+pub use write::{About, AuditChunkWriter, BackupWriter, ShardWriter};
+
+/// Takes the place of a shard in the seals of the audit logs. No cluster has that many shards.
+pub const AUDIT_PART: ShardId = ShardId(u16::MAX);
 
 /// Returns a name such as `shard-0003/000017.chunk`.
 fn chunk_name(shard: ShardId, number: u64) -> String {
+    if shard == AUDIT_PART {
+        return format!("audit/{number:06}.chunk");
+    }
     format!("shard-{:04}/{number:06}.chunk", shard.0)
 }
 

@@ -10,7 +10,8 @@ use uuid::Uuid;
 use super::error::{BackupError, FileDamage, io_error};
 use super::key::ChunkSealer;
 use super::manifest::FILE;
-use super::{BackupKey, BackupManifest, ShardManifest, chunk_name};
+use super::{AUDIT_PART, BackupKey, BackupManifest, ShardManifest, chunk_name};
+use crate::audit::copies::LogPiece;
 use crate::key::hex;
 use crate::record::{self, LogPosition, SnapshotChunk};
 use crate::secret::ClusterKey;
@@ -74,6 +75,26 @@ impl Backup {
         let manifest = self.manifest.cuts.get(usize::from(shard.0))?;
         let files = ChunkFiles { dir: &self.dir, backup: self.manifest.backup, sealer: &self.sealer };
         Some(files.shard(manifest))
+    }
+
+    /// Passes on the pieces of the audit logs. Each is checked before.
+    pub fn read_audit_logs(
+        &self,
+        mut take: impl FnMut(LogPiece) -> Result<(), BackupError>,
+    ) -> Result<(), BackupError> {
+        for (number, (hash, len)) in (0..).zip(self.manifest.audit_chunks()?) {
+            let file = chunk_name(AUDIT_PART, number);
+            let damage = |what: String| FileDamage { file: file.clone(), what };
+            let sealed = read_chunk(&self.dir, &file, len)?;
+            if blake3::hash(&sealed) != hash {
+                return Err(damage(CHANGED.to_owned()).into());
+            }
+            let plain = self.sealer.open(self.manifest.backup, AUDIT_PART, number, &sealed);
+            let plain = plain.map_err(|error| damage(error.to_string()))?;
+            let pieces: Vec<LogPiece> = record::decode(&plain).map_err(|error| damage(error.to_string()))?;
+            pieces.into_iter().try_for_each(&mut take)?;
+        }
+        Ok(())
     }
 
     /// Checks all files without a key. Returns those that are missing, too short, changed, swapped or not in the
@@ -207,6 +228,8 @@ impl ListedChunks {
             let chunks = (0..).zip(cut.chunks()?);
             files.extend(chunks.map(|(number, chunk)| (chunk_name(ShardId(cut.shard), number), chunk)));
         }
+        let audit = (0..).zip(manifest.audit_chunks()?);
+        files.extend(audit.map(|(number, chunk)| (chunk_name(AUDIT_PART, number), chunk)));
         let by_hash = files.iter().map(|(file, (hash, _))| (*hash, file.clone())).collect();
         Ok(Self { files, by_hash })
     }

@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use super::{BackupError, chunk_context};
+use crate::audit::copies::LogPiece;
 use crate::cipher::{SealContext, ValueSealer};
 use crate::record::{self, SnapshotChunk};
 use crate::secret::ClusterKey;
@@ -28,6 +29,8 @@ pub enum StreamFrame {
     Failed {
         reason: String,
     },
+    /// The stream of the audit logs has these instead of a cut and chunks.
+    Audit(LogPiece),
 }
 
 /// Seals and opens the frames of streams.

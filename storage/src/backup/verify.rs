@@ -39,6 +39,10 @@ impl Backup {
                 Err(error) => return Err(error),
             }
         }
+        match self.read_audit_logs(|_| Ok(())) {
+            Err(BackupError::Damaged(damage)) => verified.damages.push(damage),
+            other => other?,
+        }
         Ok(verified)
     }
 }

@@ -14,7 +14,8 @@ use super::key::ChunkSealer;
 use super::manifest::{FILE, FORMAT};
 use super::read::{ChunkFiles, ShardContent};
 use super::staging::{self, Staging};
-use super::{BackupKey, BackupManifest, ShardManifest, chunk_name};
+use super::{AUDIT_PART, BackupKey, BackupManifest, ShardManifest, chunk_name};
+use crate::audit::copies::LogPiece;
 use crate::key::hex;
 use crate::limits::{BACKUP_CHUNK_BYTES, BACKUP_SEARCH_MESSAGES};
 use crate::record::{self, SnapshotChunk};
@@ -59,6 +60,7 @@ impl BackupWriter {
             shards: about.shards,
             key_check: key.check(),
             cluster_key: hex(&sealer.seal_cluster_key(about.backup, cluster)),
+            audit: Vec::new(),
             cuts: Vec::new(),
         };
         Ok(Self { staging, key: key.clone(), sealer, manifest })
@@ -100,6 +102,17 @@ impl BackupWriter {
         let content = ShardContent::new(cut.shard, position.index);
         let search = Some(GapSearch::new(max_messages, position));
         Ok(ShardWriter { backup: self, manifest, content, search, with_files: 0, plain: Vec::new() })
+    }
+
+    /// Begins the audit logs. Removes an earlier attempt.
+    pub fn audit_logs(&mut self) -> Result<AuditChunkWriter<'_>, BackupError> {
+        let dir = self.staging.dir().join("audit");
+        if dir.exists() {
+            remove_dir_all(&dir).map_err(io_error("cannot remove", &dir))?;
+        }
+        DirBuilder::new().mode(0o700).create(&dir).map_err(io_error("cannot make", &dir))?;
+        self.manifest.audit.clear();
+        Ok(AuditChunkWriter { backup: self, pieces: Vec::new(), bytes: 0 })
     }
 
     /// Writes the manifest and renames the directory. The backup is complete on return.
@@ -196,6 +209,42 @@ impl ShardWriter<'_> {
         write_synced(&self.backup.staging.dir().join(chunk_name(shard, number)), &sealed)?;
         self.manifest.bytes += sealed.len() as u64;
         self.manifest.chunks.push(format!("{} {}", blake3::hash(&sealed), sealed.len()));
+        Ok(())
+    }
+}
+
+/// The audit logs of a backup that is being made.
+pub struct AuditChunkWriter<'b> {
+    backup: &'b mut BackupWriter,
+    /// The content of the next chunk file, and about its size.
+    pieces: Vec<LogPiece>,
+    bytes: usize,
+}
+
+impl AuditChunkWriter<'_> {
+    pub fn add(&mut self, piece: LogPiece) -> Result<(), BackupError> {
+        let bytes = piece.source.cluster.len() + piece.path.len() + piece.bytes.len();
+        if self.bytes + bytes > BACKUP_CHUNK_BYTES {
+            self.write_chunk()?;
+        }
+        self.bytes += bytes;
+        self.pieces.push(piece);
+        Ok(())
+    }
+
+    pub fn finish(mut self) -> Result<(), BackupError> {
+        self.write_chunk()?;
+        staging::sync_dir(&self.backup.staging.dir().join("audit"))
+    }
+
+    fn write_chunk(&mut self) -> Result<(), BackupError> {
+        let BackupWriter { staging, sealer, manifest, .. } = &mut *self.backup;
+        let number = manifest.audit.len() as u64;
+        let sealed = sealer.seal(manifest.backup, AUDIT_PART, number, &record::encode(&self.pieces));
+        self.pieces.clear();
+        self.bytes = 0;
+        write_synced(&staging.dir().join(chunk_name(AUDIT_PART, number)), &sealed)?;
+        manifest.audit.push(format!("{} {}", blake3::hash(&sealed), sealed.len()));
         Ok(())
     }
 }

@@ -19,6 +19,8 @@ pub struct AuditTrust {
     /// Requires that the newest checkpoint covers all records, as in an export. The last records of a running log are
     /// not signed yet.
     pub complete: bool,
+    /// Accepts that the oldest days are gone without a signed record: the keeper of a copy cannot sign for the log.
+    pub is_copy: bool,
 }
 
 /// Problems of a log.

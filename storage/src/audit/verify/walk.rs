@@ -277,7 +277,9 @@ impl<'a> AuditWalk<'a> {
     fn check_checkpoint(&mut self, at: &PlacedCheckpoint, root: &Hash, file: &str) -> Result<(), Finding> {
         let before_ms = self.order.last_ms;
         let wrong = |why| finding(&at.file, self.verified, Fault::Checkpoint { number: at.checkpoint.number, why });
-        self.order.check(&at.checkpoint, self.kept_from).map_err(wrong)?;
+        // A copy has no checkpoints of expired days, so its first one may have any number.
+        let follows_expiry = self.trust.is_copy && self.kept_from > 0 && self.report.checkpoints == 0;
+        self.order.check(&at.checkpoint, if follows_expiry { u64::MAX } else { self.kept_from }).map_err(wrong)?;
         self.check_signature(at, root, file, None)?;
         if at.checkpoint.time_ms < self.report.last_ms {
             let why = "its time is earlier than that of a record in it".to_owned();
@@ -348,7 +350,7 @@ impl<'a> AuditWalk<'a> {
                 return Err(finding(&hashes.name, size, Fault::OtherHash));
             }
         }
-        if self.declared_expired < self.kept_from {
+        if self.declared_expired < self.kept_from && !self.trust.is_copy {
             return Err(finding(file, 0, Fault::Missing { end: self.kept_from }));
         }
         self.report.unsigned = size - self.verified;

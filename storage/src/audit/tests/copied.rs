@@ -1,0 +1,62 @@
+//! Copies of logs on other nodes.
+
+use chat::codec::{self, Kind};
+
+use super::{DAY, START, event, files, open, verified};
+use crate::audit::copies::{LogCopies, LogPiece, LogSource, each_piece};
+use crate::audit::verify::{AuditTrust, verify};
+use crate::audit::{Day, LogCopyHead, LogCopyState, LogName};
+
+#[test]
+fn a_copy_verifies_after_a_broken_transfer_and_while_it_expires() {
+    let original = tempfile::tempdir().unwrap();
+    let mut logs = open(original.path());
+    for now_ms in [START, START + DAY, START + 2 * DAY] {
+        event(&mut logs, LogName::Login, now_ms, "a");
+        logs.checkpoint(now_ms).unwrap();
+    }
+    let keeper = tempfile::tempdir().unwrap();
+    let copies = LogCopies::beside(&keeper.path().join("audit")).unwrap();
+    let source = LogSource { cluster: "c".to_owned(), node: 1 };
+    let state = LogCopyState { files: logs.lengths().get(), ..LogCopyState::default() };
+    let offset = state.files["login/keys"];
+    each_piece(original.path(), &source, state, |piece| copies.write(&piece)).unwrap();
+    let path = "login/keys".to_owned();
+    copies.write(&LogPiece { source: source.clone(), path, offset, bytes: "half".into(), is_last: false }).unwrap();
+    let dir = copies.dir(&source).unwrap();
+    assert_eq!(files(&dir, LogName::Login), files(original.path(), LogName::Login));
+    verified(&files(&dir, LogName::Login)).unwrap();
+
+    copies.expire(&source, [Day::of(START + DAY); 4]).unwrap();
+    assert!(!dir.join(format!("login/{}.seg", Day::of(START))).exists());
+    let rest = files(&dir, LogName::Login);
+    assert!(verified(&rest).is_err(), "an original must sign what it removes");
+    assert_eq!(verify(&rest, None, &AuditTrust { is_copy: true, ..AuditTrust::default() }).unwrap().expired, 3);
+
+    copies.expire(&source, [Day::of(START + 3 * DAY); 4]).unwrap();
+    assert!(!dir.join("login").exists());
+}
+
+#[test]
+fn records_that_are_in_no_copy_are_named() {
+    let keeper = tempfile::tempdir().unwrap();
+    let copies = LogCopies::beside(&keeper.path().join("audit")).unwrap();
+    copies.end(&LogSource { cluster: "c".to_owned(), node: 2 }, 61_000).unwrap();
+    let heads = copies.expected("c", &[], Some(1_000));
+    let gaps = heads.iter().flat_map(|(source, head)| source.gaps("c", head, true));
+    let expected = [
+        "records of node 2 until 1970-01-01 00:01:01 UTC",
+        "records of the cluster before a restore until 1970-01-01 00:00:01 UTC",
+    ];
+    assert_eq!(gaps.map(|gap| gap.to_string()).collect::<Vec<_>>(), expected);
+}
+
+#[test]
+fn the_stored_forms_do_not_change() {
+    let head = LogCopyHead { as_of_ms: 7, bytes: 8, is_final: true, ended_ms: Some(9), replaced_ms: None };
+    let state = LogCopyState { head, files: [("k".to_owned(), 5)].into() };
+    assert_eq!(codec::encode(Kind::Engine, &state).unwrap()[2..], [7, 8, 1, 1, 9, 0, 1, 1, b'k', 5]);
+    let source = LogSource { cluster: "c".to_owned(), node: 2 };
+    let piece = LogPiece { source, path: "k".to_owned(), offset: 3, bytes: "x".into(), is_last: true };
+    assert_eq!(codec::encode(Kind::Engine, &piece).unwrap()[2..], [1, b'c', 2, 1, b'k', 3, 1, b'x', 1]);
+}
