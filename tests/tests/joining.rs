@@ -99,7 +99,7 @@ async fn a_removed_node_is_refused_and_its_id_is_not_given_again() -> Result<()>
     // Lost, with its disk: the others go on, and give its place to another.
     stage.cluster.kill(3)?;
     let removed = done(&["node", "remove", "3", "--config", &stage.config_file(1), "--yes"]).await?;
-    ensure!(removed.ends_with("its directory can be deleted\n"), "{removed}");
+    ensure!(removed.starts_with("node 3 is no member") && !removed.contains("files"), "{removed}");
     let newcomer = stage.cluster.join("", None).await?;
     assert_eq!(newcomer, 4, "an id is given once");
     stage.cluster.start(4)?;

@@ -6,6 +6,7 @@ mod alerts;
 mod announcements;
 mod apps;
 mod audit;
+mod audit_copies;
 mod audit_proofs;
 mod backend_waits;
 mod backend_week;

@@ -26,6 +26,7 @@ GET    /v1/metrics                     operator security auditor
 POST   /v1/scrub                       operator
 POST   /v1/backup/{backup}/{shard}     operator
 POST   /v1/backups                     operator
+POST   /v1/backups/{backup}/audit-logs operator
 GET    /v1/files                       operator security privacy auditor
 GET    /v1/files/{batch}               operator
 POST   /v1/files/{file}/copy           operator

@@ -91,6 +91,9 @@ pub(crate) struct AuditVerifyArgs {
     /// Checkpoints that were saved elsewhere
     #[arg(long, value_name = "FILE")]
     pub(crate) seen: Option<PathBuf>,
+    /// DIR is a copy that another node kept: accept that expired days are gone without a signed record
+    #[arg(long)]
+    pub(crate) copy: bool,
     /// Print JSON
     #[arg(long)]
     pub(crate) json: bool,
@@ -110,6 +113,9 @@ pub(crate) struct SearchArgs {
     /// The node's configuration
     #[arg(long, value_name = "FILE")]
     pub(crate) config: PathBuf,
+    /// Include this node's copies of the logs of all other nodes, also of those that are gone
+    #[arg(long)]
+    pub(crate) all_nodes: bool,
     /// One log: login, usage, admin or incident
     #[arg(long)]
     pub(crate) log: Option<String>,
@@ -176,6 +182,9 @@ pub(crate) struct ExportArgs {
     /// The node's configuration
     #[arg(long, value_name = "FILE")]
     pub(crate) config: PathBuf,
+    /// Include this node's copies of the logs of all other nodes, also of those that are gone
+    #[arg(long)]
+    pub(crate) all_nodes: bool,
     /// Directory to create. It must not exist
     #[arg(long)]
     pub(crate) to: PathBuf,

@@ -5,9 +5,11 @@ use std::fs;
 use std::io::{BufWriter, Write};
 use std::path::Path;
 
+use security::copies::OtherLogs;
 use security::envelope::{Index, Indexed, RecordSkeleton, net_of};
 use security::ocsf;
 use serde_json::json;
+use storage::audit::copies::{LogCopies, LogSource};
 use storage::audit::verify::{AuditReport, AuditTrust, verify};
 use storage::audit::{
     self, AuditRecord, BlindIndex, Day, LogDirectory, LogName, MANIFEST, ManifestError, RecordEntry, Segment,
@@ -17,10 +19,11 @@ use storage::audit::{
 use super::args::NodesArgs;
 use super::audit_args::{AuditCommand, AuditVerifyArgs, ExportArgs, KeysArgs, SearchArgs};
 use super::cluster_status::reachable_node;
-use super::output::{print, print_json, print_json_line, print_raw, print_result};
+use super::output::{eprint, print, print_json, print_json_line, print_raw, print_result};
 use super::when::parse_day;
 use super::{Code, CommandFailure, Exit, audit_reads, load_config, load_keys, read_file};
 use node_base::clock::unix_ms;
+use node_base::config::NodeConfig;
 use node_base::quoting::shell_quoted;
 
 pub(super) fn run(command: AuditCommand) -> Result<(), CommandFailure> {
@@ -64,7 +67,7 @@ fn open_log(dir: &Path, log: LogName) -> Result<Option<LogDirectory>, CommandFai
     if !dir.join(log.as_str()).is_dir() {
         return Ok(None);
     }
-    if dir.join("journal").exists() {
+    if dir.join("journal").exists() || dir.join(audit::COPY_STATE).exists() {
         return LogDirectory::of_node(dir, log.as_str()).map(Some).map_err(unreadable);
     }
     Ok(Some(LogDirectory::new(&dir.join(log.as_str()))))
@@ -117,6 +120,7 @@ fn verify_logs(args: &AuditVerifyArgs) -> Result<(), CommandFailure> {
             witnesses: witnesses.clone(),
             seen: seen.clone(),
             complete: is_export,
+            is_copy: args.copy,
         };
         match verify(&directory, key.map(|key| key.name.as_str()), &trust) {
             Ok(report) => drop(reports.insert(log.as_str(), report)),
@@ -267,14 +271,42 @@ fn for_each_record(
     Ok(())
 }
 
+/// Returns the copies that a command reads besides the node's own logs, and says what it lacks.
+fn copies(config: &NodeConfig, all_nodes: bool) -> Result<OtherLogs, CommandFailure> {
+    let unreadable = |error: std::io::Error| audit_failure("the copies of audit logs cannot be read").because(&error);
+    let copies = LogCopies::beside(&config.audit_dir()).map_err(unreadable)?;
+    let mut other = OtherLogs::default();
+    if !all_nodes {
+        if !copies.heads().is_empty() {
+            eprint("these are the records of one node: --all-nodes adds the others, also those that are gone");
+        }
+        return Ok(other);
+    }
+    if copies.heads().is_empty() {
+        eprint("this node has no copies: it is alone, or its cluster is below feature level 7");
+    }
+    for (source, head) in copies.heads() {
+        other.gaps.extend(source.gaps(&config.cluster.id, &head, true));
+        if head.as_of_ms > 0 {
+            let dir = copies.dir(&source).map_err(unreadable)?;
+            other.copies.push((source, dir));
+        }
+    }
+    other.gaps.iter().for_each(|gap| eprint(format!("may be missing: {gap}")));
+    Ok(other)
+}
+
 fn search(args: &SearchArgs) -> Result<(), CommandFailure> {
     let config = load_config(&args.config)?;
     let filter = RecordFilter::new(args, &BlindIndex::new(&load_keys(&config)?.cluster))?;
     super::block_on(audit_reads::record_search(args))?;
     let mut remaining = args.limit;
-    for log in selected_logs(args.log.as_deref())? {
-        let Some(directory) = open_log(&config.audit_dir(), log)? else { continue };
-        let origin = audit::origin(&config.cluster.id, config.node.id, log);
+    let logs = selected_logs(args.log.as_deref())?;
+    let mut nodes = vec![(LogSource { cluster: config.cluster.id.clone(), node: config.node.id }, config.audit_dir())];
+    nodes.extend(copies(&config, args.all_nodes)?.copies);
+    for ((source, dir), log) in nodes.iter().flat_map(|node| logs.iter().map(move |log| (node, *log))) {
+        let Some(directory) = open_log(dir, log)? else { continue };
+        let origin = audit::origin(&source.cluster, source.node, log);
         let searched = for_each_record(&directory, &filter, |record| {
             if remaining == 0 {
                 return Ok(false);
@@ -288,30 +320,43 @@ fn search(args: &SearchArgs) -> Result<(), CommandFailure> {
     Ok(())
 }
 
+/// Writes the records of a log with their proof. Returns `None` if `dir` has no such log.
+fn export_log(dir: &Path, log: LogName, to: &Path) -> Result<Option<audit::Exported>, CommandFailure> {
+    let unwritable = |error: std::io::Error| audit_failure(format!("cannot write {}", to.display())).because(&error);
+    let Some(directory) = open_log(dir, log)? else { return Ok(None) };
+    let proof = to.join("proof").join(log.as_str());
+    let unreadable =
+        |error: audit::ArchiveError| audit_failure(format!("the {} log cannot be read", log.as_str())).because(&error);
+    let exported = audit::export(&directory, &proof).map_err(unreadable)?;
+    let lines = fs::File::create_new(to.join(format!("{}.jsonl", log.as_str()))).map_err(unwritable)?;
+    let mut lines = BufWriter::new(lines);
+    let all = RecordFilter { indexes: Vec::new(), event: None, since_ms: 0, until_ms: u64::MAX };
+    // Reads the copy, so that every exported record can be verified.
+    let written = for_each_record(&LogDirectory::new(&proof), &all, |record| {
+        writeln!(lines, "{}", ocsf::event(log, &exported.origin, record)).map(|()| true)
+    });
+    written.map_err(unreadable)?;
+    lines.into_inner().map_err(|error| unwritable(error.into_error()))?.sync_all().map_err(unwritable)?;
+    Ok(Some(exported))
+}
+
 fn export(args: &ExportArgs) -> Result<(), CommandFailure> {
     let config = load_config(&args.config)?;
     let keys = load_keys(&config)?;
     let unwritable =
         |error: std::io::Error| audit_failure(format!("cannot write {}", args.to.display())).because(&error);
     fs::create_dir(&args.to).map_err(unwritable)?;
+    let other = copies(&config, args.all_nodes)?;
+    if args.all_nodes {
+        fs::write(args.to.join("gaps.json"), json!(other.gaps).to_string()).map_err(unwritable)?;
+    }
     let mut last = None;
     let mut counts = BTreeMap::new();
     for log in selected_logs(args.log.as_deref())? {
-        let Some(directory) = open_log(&config.audit_dir(), log)? else { continue };
-        let proof = args.to.join("proof").join(log.as_str());
-        let unreadable = |error: audit::ArchiveError| {
-            audit_failure(format!("the {} log cannot be read", log.as_str())).because(&error)
-        };
-        let exported = audit::export(&directory, &proof).map_err(unreadable)?;
-        let lines = fs::File::create_new(args.to.join(format!("{}.jsonl", log.as_str()))).map_err(unwritable)?;
-        let mut lines = BufWriter::new(lines);
-        let all = RecordFilter { indexes: Vec::new(), event: None, since_ms: 0, until_ms: u64::MAX };
-        // Reads the copy, so that every exported record can be verified.
-        let written = for_each_record(&LogDirectory::new(&proof), &all, |record| {
-            writeln!(lines, "{}", ocsf::event(log, &exported.origin, record)).map(|()| true)
-        });
-        written.map_err(unreadable)?;
-        lines.into_inner().map_err(|error| unwritable(error.into_error()))?.sync_all().map_err(unwritable)?;
+        for (source, dir) in &other.copies {
+            export_log(dir, log, &args.to.join("copies").join(source.path()))?;
+        }
+        let Some(exported) = export_log(&config.audit_dir(), log, &args.to)? else { continue };
         counts.insert(log.as_str(), exported.size);
         last = Some(exported);
     }

@@ -190,6 +190,7 @@ pub(super) fn create_failure(error: &CreateError) -> CommandFailure {
         CreateError::Backup(error) => backup_failure(error),
         CreateError::OtherCluster { .. } => CommandFailure::new(Code::Argument, Exit::Configuration, error.to_string()),
         CreateError::Failed { .. }
+        | CreateError::AuditLogs(_)
         | CreateError::CutShort { .. }
         | CreateError::NoNodeReached { .. }
         | CreateError::Behind { .. }

@@ -2,6 +2,7 @@
 //! only if the operator agrees.
 
 use chat::ids::{NodeId, ShardId};
+use chat::level;
 use cluster::ClusterStatus;
 use node_control::client::{AdminClient, AdminError};
 use node_control::nodes::LeavingNode;
@@ -101,15 +102,21 @@ pub(super) async fn run(args: NodeRemoveArgs) -> Result<(), CommandFailure> {
         ensure_consent(&args, &loss, &status.cluster)?;
     }
     let accepts_loss = loss != Loss::Nothing;
+    let logs_left = match status.cluster.level >= level::PROMISES {
+        true => (!member.connected).then_some("other nodes may lack its last audit records"),
+        false => Some("below feature level 7, no other node has its audit logs"),
+    };
     admin.remove_node(node, accepts_loss).await?;
     Removal { args: &args, accepts_loss, shards: None }.wait(&mut cluster).await?;
-    print_result(args.json, &json!({ "node": node, "removed": true }), || removed(node, &loss))
+    print_result(args.json, &json!({ "node": node, "removed": true }), || removed(node, &loss, logs_left))
 }
 
-fn removed(node: NodeId, loss: &Loss) -> String {
+/// `logs_left` says why the node could not hand over its audit logs.
+fn removed(node: NodeId, loss: &Loss, logs_left: Option<&str>) -> String {
     let removed = format!("node {node} is no member of the cluster any more");
-    match loss {
-        Loss::Nothing => format!("{removed}; its directory can be deleted"),
+    match (loss, logs_left) {
+        (Loss::Nothing, None) => format!("{removed}; its directory can be deleted"),
+        (Loss::Nothing, Some(why)) => format!("{removed}\nnext: keep its directory data/audit if you can: {why}"),
         _ => format!(
             "{removed}\nnext: if its disk can still be read, keep its directory: it may have files that no other node has \
              (docs/operate/files.md)"
@@ -238,6 +245,7 @@ impl Removal<'_> {
         let message = format!("no progress for {waited}; node {} continues to leave", self.args.id);
         CommandFailure::new(Code::Node, Exit::Unreachable, message)
             .detail(text)
+            .detail("its audit logs are handed over last; other nodes log audit_copy_failed if they cannot take them")
             .next(format!("{} continues to wait", removal_command(self.args)))
     }
 

@@ -5,6 +5,7 @@ use chat::ids::NodeId;
 use chat::privacy::Right;
 use chat::wire::privacy::RightItem;
 use storage::audit::Day;
+use storage::audit::copies::LogGap;
 
 use super::output::table;
 use super::privacy_args::{AnswerArgs, CorrectArgs, InstructionsArgs, ReadersArgs, RequestsArgs};
@@ -73,23 +74,35 @@ pub(super) async fn readers(ReadersArgs { at, app, user, since }: ReadersArgs) -
     };
     let since_ms = since.map(first).transpose()?.unwrap_or(0);
     let admin = at.client()?;
-    let mut all = DataReads { reads: Vec::new(), missing: Vec::new(), more_until_ms: Some(u64::MAX) };
+    let mut all = DataReads { reads: Vec::new(), missing: Vec::new(), gaps: Vec::new(), more_until_ms: Some(u64::MAX) };
     while let Some(until_ms) = all.more_until_ms {
         let page = admin.readers(&app, &user, &json!({ "since_ms": since_ms, "until_ms": until_ms })).await?;
         all.reads.extend(page.reads);
-        all.missing = page.missing;
+        all.missing.extend(page.missing);
+        all.gaps.extend(page.gaps);
         all.more_until_ms = page.more_until_ms;
     }
+    all.missing.sort_unstable();
+    all.missing.dedup();
+    all.gaps.sort_unstable();
+    all.gaps.dedup();
     at.print(&all, || {
-        let missing = match all.missing.is_empty() {
-            true => String::new(),
-            false => format!("\n\nno answer from {}", numbers(&all.missing)),
-        };
+        let lacking = lacking(&all.missing, &all.gaps);
         match all.reads.is_empty() {
-            true => format!("no staff member has looked at the data of {user}{missing}"),
-            false => read_table(&all.reads) + &missing,
+            true if lacking.is_empty() => format!("no staff member has looked at the data of {user}"),
+            true => format!("the records that could be read show no look at the data of {user}{lacking}"),
+            false => read_table(&all.reads) + &lacking,
         }
     })
+}
+
+/// Says what an answer lacks. A node of an earlier release names only the nodes that did not answer.
+fn lacking(missing: &[NodeId], gaps: &[LogGap]) -> String {
+    match (missing, gaps) {
+        ([], []) => String::new(),
+        (_, []) => format!("\n\nno answer from {}", numbers(missing)),
+        _ => gaps.iter().fold("\n".to_owned(), |text, gap| format!("{text}\nmay be missing: {gap}")),
+    }
 }
 
 fn read_table(reads: &[DataRead]) -> String {
@@ -103,14 +116,13 @@ fn read_table(reads: &[DataRead]) -> String {
 pub(super) async fn instructions(InstructionsArgs { at, app }: InstructionsArgs) -> Result<(), CommandFailure> {
     let response = at.client()?.instructions(&app).await?;
     at.print(&response, || {
-        let Instructions { instructions, missing } = &response;
-        let list = match instructions.is_empty() {
-            true => format!("there are no instructions for app {app}"),
-            false => instruction_table(instructions),
-        };
-        let missing =
-            if missing.is_empty() { String::new() } else { format!("\n\nno answer from {}", numbers(missing)) };
-        list + &missing
+        let Instructions { instructions, missing, gaps } = &response;
+        let lacking = lacking(missing, gaps);
+        match instructions.is_empty() {
+            true if lacking.is_empty() => format!("there are no instructions for app {app}"),
+            true => format!("the records that could be read show no instructions for app {app}{lacking}"),
+            false => instruction_table(instructions) + &lacking,
+        }
     })
 }
 

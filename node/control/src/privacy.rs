@@ -6,6 +6,7 @@ use chat::ids::{AppId, NodeId, UserId};
 use chat::privacy::RequestState;
 use chat::wire::privacy::RightItem;
 use serde::{Deserialize, Serialize};
+use storage::audit::copies::LogGap;
 use utoipa::ToSchema;
 
 /// A request that needs a response.
@@ -89,8 +90,11 @@ pub struct Instruction {
 pub struct Instructions {
     /// The newest first.
     pub instructions: Vec<Instruction>,
-    /// Nodes that did not respond: their instructions are missing.
+    /// The nodes of this cluster that have `gaps`.
     pub missing: Vec<NodeId>,
+    /// The periods of which records may be missing.
+    #[serde(default)]
+    pub gaps: Vec<LogGap>,
 }
 
 /// A read of a user's data.
@@ -145,8 +149,11 @@ pub fn read_phrase(verb: &str) -> &str {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DataReads {
     pub reads: Vec<DataRead>,
-    /// Nodes that did not respond.
+    /// The nodes of this cluster that have `gaps`.
     pub missing: Vec<NodeId>,
+    /// The periods of which records may be missing.
+    #[serde(default)]
+    pub gaps: Vec<LogGap>,
     /// There is more up to this time.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub more_until_ms: Option<u64>,

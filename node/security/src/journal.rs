@@ -202,6 +202,13 @@ pub enum SecurityOpenError {
 /// Opens the logs, verifies their newest part, starts the actor and records the start of the node. Needs a running
 /// actix system.
 pub fn open(options: SecurityOptions) -> Result<SecurityLog, SecurityOpenError> {
+    open_with_lengths(options).map(|(log, _)| log)
+}
+
+/// As [`open`]. Also returns how much of each file other nodes may copy.
+pub fn open_with_lengths(
+    options: SecurityOptions,
+) -> Result<(SecurityLog, audit::CommittedLengths), SecurityOpenError> {
     let SecurityOptions {
         dir,
         cluster,
@@ -228,10 +235,11 @@ pub fn open(options: SecurityOptions) -> Result<SecurityLog, SecurityOpenError> 
         core.add_to_tail(entry);
     }
     let parts = SecurityParts { node, index, networks, hook, consents, peers };
+    let lengths = logs.lengths();
     let log = start(parts, core, Box::new(AuditJournal { logs, retention, cluster }), limits::SECURITY_MAILBOX);
     let version = env!("CARGO_PKG_VERSION").to_owned();
     log.record_start(SecurityEvent::Opened { version, torn_bytes: opened.torn_bytes });
-    Ok(log)
+    Ok((log, lengths))
 }
 
 /// The newest records of all logs, in the order of their times.

@@ -8,6 +8,7 @@
 //! - [`message`]: the actor's messages, and [`SecurityLog`], the handle that sessions hold.
 //! - [`record`]: audit records in clear. `envelope`: their stored form. `graded`: the sensitivity of stored fields.
 //! - `witness`, `cosign`, `checkpoint_history`: nodes cosign each other's checkpoints and detect forked logs.
+//! - [`copies`]: every node keeps the logs of all others.
 //! - `core`: decides when to sync. `journal`: writes the logs.
 //! - `usage`: counts requests. `texts`: selects notable messages.
 
@@ -17,6 +18,7 @@ pub mod agent;
 mod bounded;
 mod checkpoint_history;
 pub mod consented;
+pub mod copies;
 mod core;
 mod cosign;
 pub mod data;

@@ -36,10 +36,12 @@ pub(crate) enum Topic {
     Acme,
     /// Only for clusters at feature level 6.
     MessageSearch,
+    /// Only for clusters at feature level 7.
+    AuditCopies,
 }
 
 impl Topic {
-    const COUNT: usize = Self::MessageSearch as usize + 1;
+    const COUNT: usize = Self::AuditCopies as usize + 1;
 
     /// Encodes a message for other nodes.
     pub(crate) fn encode(self, message: &impl Serialize) -> Bytes {
@@ -82,7 +84,8 @@ impl PeerMessages {
         self.lost_handlers.push(Box::new(handler));
     }
 
-    /// Registers a check that must pass before a node is removed from the cluster.
+    /// Registers a check that must pass before a node is removed from the cluster. It is asked only after the
+    /// earlier ones have passed.
     pub(crate) fn check_removal(&mut self, check: impl Fn(NodeId) -> bool + Send + Sync + 'static) {
         self.removal_checks.push(Box::new(check));
     }

@@ -17,6 +17,7 @@ use tokio::time::sleep;
 use uuid::Uuid;
 
 use super::Gaps;
+use super::audit_logs::back_up_logs;
 use node_control::client::{AdminClient, AdminError};
 use node_control::stream::FrameStream;
 
@@ -42,6 +43,8 @@ pub(crate) enum CreateError {
     Behind { node: NodeId, shard: ShardId, found: u64, expected: u64 },
     #[error("node {node} lacks the texts of {messages} messages of shard {shard}")]
     MissingTexts { node: NodeId, shard: ShardId, messages: usize },
+    #[error("cannot copy the audit logs: {0}")]
+    AuditLogs(String),
 }
 
 impl CreateError {
@@ -56,7 +59,7 @@ impl CreateError {
             }
             // Content that does not fit together came from the node. All other errors are from this machine.
             Self::Backup(error) => matches!(error, BackupError::Content { .. }),
-            Self::OtherCluster { .. } => false,
+            Self::OtherCluster { .. } | Self::AuditLogs(_) => false,
             Self::Failed { .. }
             | Self::NoNodeReached { .. }
             | Self::CutShort { .. }
@@ -119,6 +122,8 @@ pub(crate) async fn create(
         }
         progress(CreateProgress::Copied { shard, shards });
     }
+    let logs = back_up_logs(admin, status.cluster.level, cluster_key, backup, &mut writer);
+    Box::pin(logs).await.map_err(CreateError::AuditLogs)?;
     Ok(CreatedBackup { manifest: writer.finish()?, gaps, with_files })
 }
 

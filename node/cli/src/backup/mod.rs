@@ -2,6 +2,7 @@
 //! shards of running nodes, [`restore()`] creates the directory of a new cluster like `campanile cluster init`, and
 //! [`drill()`] tests that a backup can be restored. [`back_up()`] makes a backup with files, keys and settings every night.
 
+mod audit_logs;
 mod create;
 mod drill;
 mod files;

@@ -27,6 +27,7 @@ use node_control::init::{self, AppOrigin, ClusterLayout, Created, InitError, Ini
 use node_control::push_credentials::switched_off;
 use node_control::saved_settings::SavedSettings;
 
+use super::audit_logs::restore_logs;
 use super::settings::{RestoredSettings, restore_settings};
 
 #[derive(Debug, thiserror::Error)]
@@ -152,6 +153,9 @@ pub(crate) fn restore(
         on_node_done(node, options.init.nodes);
     }
     let configs: Vec<_> = (1..=NodeId::from(options.init.nodes)).map(|node| created.layout.config(node)).collect();
+    for config in &configs {
+        restore_logs(backup, &meta, &NodeConfig::load(config)?.audit_dir())?;
+    }
     let settings = options.settings.as_ref().map(|saved| restore_settings(saved, &configs, options.old_is_gone));
     let settings = settings.transpose().map_err(BackupRestoreError::Settings)?;
     staging.commit()?;

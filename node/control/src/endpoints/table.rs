@@ -112,6 +112,9 @@ endpoints! {
     /// a shard's data, encrypted with the cluster key; 429 during another backup. Command: `backup create`
     POST "/v1/backup/{backup}/{shard}" copy_shard(backup, shard) => Stream,
         [Operator], Change("backup.copy", "backup={backup} shard={shard}");
+    /// the audit logs of all nodes, encrypted with the cluster key; 429 during another backup. Command: `backup create`
+    POST "/v1/backups/{backup}/audit-logs" copy_audit_logs(backup) => Stream,
+        [Operator], Change("backup.copy_audit_logs", "backup={backup}");
     /// files whose ids end with these two digits. Command: `backup files`
     GET "/v1/files/{batch}" list_files(batch) => FileList, [Operator], None;
     /// one encrypted file. Command: `backup files`

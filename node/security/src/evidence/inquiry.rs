@@ -1,5 +1,6 @@
 //! Requests records of audit logs from other nodes, with messages between nodes.
 
+use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -12,6 +13,7 @@ use storage::audit::{Anchor, LogName, Proved};
 use tokio::sync::Semaphore;
 
 use super::archivist::{AuditReader, EvidenceQuery, RecordsRequest, RecordsResponse};
+use crate::copies::{LogKeeper, OtherLogs};
 
 const TIMEOUT: Duration = Duration::from_millis(limits::INQUIRY_DEADLINE_MS);
 
@@ -50,6 +52,7 @@ pub struct Inquiries(Arc<InquiriesShared>);
 
 struct InquiriesShared {
     reader: AuditReader,
+    keeper: Arc<LogKeeper>,
     send: SendInquiry,
     pending: Questions<Result<RecordsResponse, String>>,
     /// Limits how many requests of other nodes are handled at once. The others are refused, and their senders try
@@ -58,10 +61,10 @@ struct InquiriesShared {
 }
 
 impl Inquiries {
-    pub fn new(reader: AuditReader, send: SendInquiry) -> Self {
+    pub fn new(reader: AuditReader, keeper: Arc<LogKeeper>, send: SendInquiry) -> Self {
         let pending = Questions::default();
         let read_permits = Semaphore::new(limits::INQUIRIES);
-        Self(Arc::new(InquiriesShared { reader, send, pending, read_permits }))
+        Self(Arc::new(InquiriesShared { reader, keeper, send, pending, read_permits }))
     }
 
     /// Handles a message from another node. `respond` sends the response, if the node is still connected.
@@ -94,22 +97,29 @@ impl Inquiries {
         &self,
         cluster: &Cluster,
         node: NodeId,
+        copy: Option<&Path>,
         request: RecordsRequest,
     ) -> Result<RecordsResponse, String> {
-        if node == cluster.node() {
-            let shared = self.0.clone();
-            let read = tokio::task::spawn_blocking(move || shared.reader.read(&request)).await;
+        if node == cluster.node() || copy.is_some() {
+            let reader = copy.map_or_else(|| self.0.reader.clone(), |dir| AuditReader::new(dir.to_owned()));
+            let read = tokio::task::spawn_blocking(move || reader.read(&request)).await;
             return read.map_err(|error| error.to_string())?.map_err(|error| error.to_string());
         }
         let send = |number| (self.0.send)(cluster, node, InquiryMessage::Ask { number, question: request });
         self.0.pending.ask(node, TIMEOUT, send).await.map_err(|why| why.to_string())?
     }
 
-    /// All matching records of a node's log, up to `limit`.
+    /// Returns the copies to read besides the logs of the nodes that have `answered`, and what is lacking even then.
+    pub fn other_logs(&self, cluster: &Cluster, answered: &[NodeId], wanted: &EvidenceQuery) -> OtherLogs {
+        self.0.keeper.other_logs(cluster, answered, wanted.since_ms, wanted.until_ms)
+    }
+
+    /// All matching records of a node's log, up to `limit`. They come from the directory `copy`, or else from the node.
     pub async fn records(
         &self,
         cluster: &Cluster,
         node: NodeId,
+        copy: Option<&Path>,
         log: LogName,
         wanted: &EvidenceQuery,
         limit: usize,
@@ -120,7 +130,7 @@ impl Inquiries {
         let mut attempts = 0;
         loop {
             let request = RecordsRequest { log, wanted: wanted.clone(), from, size };
-            let response = match self.fetch_page(cluster, node, request).await {
+            let response = match self.fetch_page(cluster, node, copy, request).await {
                 Err(why) if why == BUSY && attempts < BUSY_RETRIES => {
                     attempts += 1;
                     tokio::time::sleep(Duration::from_millis(limits::NOTIFY_RETRY_MS)).await;

@@ -8,15 +8,18 @@ use bytes::Bytes;
 use chat::errors::ErrorCode;
 use chat::ids::ShardId;
 use chat::limits::{BACKUP_STALL_MS, BACKUPS};
+use cluster::Cluster;
 use node_base::clock::unix_ms;
 use node_base::operator_error::OperatorRefusal;
 use node_control::backups::BackupDone;
+use security::copies::LogKeeper;
 use storage::backup::{StreamFrame, StreamSealer};
 use storage::{ClusterKey, Engine, StorageError};
 use tokio::runtime::Handle;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc};
 use uuid::Uuid;
 
+use crate::operators::backup_logs::LogsStream;
 use crate::operators::backup_times::{BackupTimes, LastCopies};
 
 /// Limit of sealed frames that wait for the socket.
@@ -51,6 +54,22 @@ impl BackupService {
     /// Notes that parts of a backup are complete. Only the program that makes a backup knows that.
     pub(crate) fn note(&self, done: &BackupDone) {
         self.backup_times.add_parts(&done.parts, unix_ms());
+    }
+
+    /// Starts to copy the audit logs of all nodes, and sends frames while they are read.
+    pub(crate) async fn copy_logs(
+        &self,
+        keeper: Arc<LogKeeper>,
+        cluster: Cluster,
+        backup: Uuid,
+    ) -> Result<mpsc::Receiver<Bytes>, OperatorRefusal> {
+        keeper.refresh(&cluster).await;
+        let busy = || OperatorRefusal::new(ErrorCode::Overloaded, "another backup is being made of this node");
+        let permit = self.slots.clone().try_acquire_owned().map_err(|_| busy())?;
+        let (sender, frames) = mpsc::channel(FRAME_QUEUE);
+        let stream = LogsStream { keeper, cluster, sealer: self.sealer.clone(), backup, sender };
+        tokio::task::spawn_blocking(move || stream.run(permit));
+        Ok(frames)
     }
 
     /// Starts to copy the shard in its current state, and sends frames while it is read. The copy fails if the replica

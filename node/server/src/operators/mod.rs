@@ -9,6 +9,7 @@
 //! Start with `admin` for the admin API and the console, `nodes` for joining and leaving.
 
 pub mod admin;
+mod backup_logs;
 pub(crate) mod backup_source;
 pub(crate) mod backup_times;
 pub mod compaction;

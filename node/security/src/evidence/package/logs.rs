@@ -1,5 +1,6 @@
 //! The logs of all nodes in an evidence package.
 
+use std::collections::BTreeSet;
 use std::io;
 
 use chat::ids::NodeId;
@@ -32,41 +33,50 @@ pub(super) struct SignedCheckpoint {
 }
 
 impl Packer {
-    /// Adds the logs of all nodes that answer, one after the other, to save memory. `missing` has what the package lacks
-    /// anyway.
+    /// Adds the logs of all nodes, one after the other, to save memory. Copies stand in for nodes that are gone or do not
+    /// answer. `missing` has what the package lacks anyway.
     pub(super) async fn add_logs(
         &self,
         archive: &mut PackageArchive,
-        mut missing: Vec<String>,
+        missing: Vec<String>,
         query: impl Fn(LogName) -> EvidenceQuery,
     ) -> io::Result<AddedLogs> {
         let cluster = &self.parts.cluster;
-        let mut records = 0;
+        let inquiries = &self.parts.inquiries;
+        let mut added = AddedLogs { records: 0, missing, checkpoints: Vec::new() };
         let mut cut = Vec::new();
-        let mut checkpoints = Vec::new();
-        for node in self.nodes() {
-            for log in LogName::ALL {
-                let query = query(log);
-                match self.parts.inquiries.records(cluster, node, log, &query, limits::EVIDENCE_RECORDS).await {
+        let mut gaps = BTreeSet::new();
+        for log in LogName::ALL {
+            let query = query(log);
+            let mut answered = Vec::new();
+            for node in self.nodes() {
+                match inquiries.records(cluster, node, None, log, &query, limits::EVIDENCE_RECORDS).await {
                     Ok(found) => {
-                        cut.extend(found.cut.then(|| cut_log(node, log)));
-                        let anchor = found.anchor.clone();
-                        checkpoints.extend(anchor.map(|anchor| SignedCheckpoint { node, log, anchor }));
-                        match add_records(archive, found)? {
-                            Some(added) => records += added,
-                            None => missing.push(format!(
-                                "node {node}, log {}: the package is full; make further ones for shorter periods",
-                                log.as_str()
-                            )),
-                        }
+                        answered.push(node);
+                        added.add(archive, "", found, &mut cut)?;
                     }
-                    Err(why) => missing.push(format!("node {node}, log {}: {why}", log.as_str())),
+                    Err(why) => added.missing.push(format!("node {node}, log {}: {why}", log.as_str())),
+                }
+            }
+            let other = inquiries.other_logs(cluster, &answered, &query);
+            gaps.extend(other.gaps);
+            for (source, dir) in other.copies {
+                let node = source.node;
+                // The nodes before a restore had the same numbers as the present ones.
+                let prefix =
+                    if source.cluster == cluster.cluster() { String::new() } else { format!("{}.", source.cluster) };
+                match inquiries.records(cluster, node, Some(dir.as_path()), log, &query, limits::EVIDENCE_RECORDS).await
+                {
+                    Ok(found) => added.add(archive, &prefix, found, &mut cut)?,
+                    Err(why) => added.missing.push(format!("copy of node {node}, log {}: {why}", log.as_str())),
                 }
             }
         }
-        archive.add(MISSING, &lines(&missing))?;
-        missing.extend(cut);
-        Ok(AddedLogs { records, missing, checkpoints })
+        added.missing.extend(gaps.iter().map(ToString::to_string));
+        archive.add(MISSING, &lines(&added.missing))?;
+        added.missing.extend(cut);
+        added.checkpoints.sort_by_key(|signed| (signed.node, signed.log));
+        Ok(added)
     }
 
     fn nodes(&self) -> Vec<NodeId> {
@@ -79,8 +89,30 @@ impl Packer {
     }
 }
 
+impl AddedLogs {
+    fn add(
+        &mut self,
+        archive: &mut PackageArchive,
+        prefix: &str,
+        found: Records,
+        cut: &mut Vec<String>,
+    ) -> io::Result<()> {
+        let Records { node, log, .. } = found;
+        cut.extend(found.cut.then(|| cut_log(node, log)));
+        self.checkpoints.extend(found.anchor.clone().map(|anchor| SignedCheckpoint { node, log, anchor }));
+        match add_records(archive, prefix, found)? {
+            Some(added) => self.records += added,
+            None => self.missing.push(format!(
+                "node {node}, log {}: the package is full; make further ones for shorter periods",
+                log.as_str()
+            )),
+        }
+        Ok(())
+    }
+}
+
 /// Returns the number of records, or `None` if they do not fit.
-fn add_records(archive: &mut PackageArchive, records: Records) -> io::Result<Option<u64>> {
+fn add_records(archive: &mut PackageArchive, prefix: &str, records: Records) -> io::Result<Option<u64>> {
     let Records { node, log, anchor, records, cut } = records;
     let Some(anchor) = anchor.filter(|_| !records.is_empty()) else { return Ok(Some(0)) };
     let origin = anchor.origin().to_owned();
@@ -89,7 +121,7 @@ fn add_records(archive: &mut PackageArchive, records: Records) -> io::Result<Opt
     if !has_room(&archive.files, text.len() as u64) {
         return Ok(None);
     }
-    archive.add(&format!("logs/node-{node}.{}.ndjson", log.as_str()), &text)?;
+    archive.add(&format!("logs/{prefix}node-{node}.{}.ndjson", log.as_str()), &text)?;
     Ok(Some(records.len() as u64))
 }
 

@@ -18,6 +18,7 @@ use security::evidence::{PackageError, PackedEvidence, Period, PeriodRequest};
 use serde::Serialize;
 use serde_json::{Value, json};
 use storage::audit::LogName;
+use storage::audit::copies::LogGap;
 
 use super::apps;
 use super::case_files::{package_response, recipients};
@@ -216,7 +217,7 @@ impl StaffAction {
 /// The actions of staff in the period, newest first. `complete` is false if there were more.
 async fn staff_actions(privacy: &PrivacyService, period: Period) -> Result<Value, OperatorRefusal> {
     let mut actions = Vec::new();
-    let mut missing = BTreeSet::new();
+    let mut gaps: BTreeSet<LogGap> = BTreeSet::new();
     let mut complete = false;
     let mut until_ms = period.until_ms.saturating_sub(1);
     for _ in 0..PAGES {
@@ -231,16 +232,16 @@ async fn staff_actions(privacy: &PrivacyService, period: Period) -> Result<Value
             opened: true,
         };
         let found = privacy.records().find(&query).await;
-        let (mut found, silent) =
+        let (mut found, lacking) =
             found.map_err(|code| OperatorRefusal::new(code, "cannot read the audit logs yet: try again soon"))?;
         let next_ms = next_page(&mut found, RECORDS_FOUND);
-        missing.extend(silent);
+        gaps.extend(lacking);
         actions.extend(found.iter().filter_map(|record| StaffAction::read(&record.line)));
         complete = next_ms.is_none();
         let Some(next_ms) = next_ms else { break };
         until_ms = next_ms;
     }
-    Ok(json!({ "complete": complete, "missing_nodes": missing, "actions": actions }))
+    Ok(json!({ "complete": complete, "missing_nodes": LogGap::nodes(&gaps), "gaps": gaps, "actions": actions }))
 }
 
 /// The first page of the package.

@@ -12,6 +12,7 @@ use node_base::operator_error::OperatorRefusal;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use storage::audit::LogName;
+use storage::audit::copies::LogGap;
 
 use super::history::FigureHistory;
 use super::metrics::MetricsFormat;
@@ -74,8 +75,9 @@ pub(super) struct RecordsFilter {
 struct Records {
     /// The newest first.
     records: Vec<Value>,
-    /// Nodes that did not respond.
-    missing: BTreeSet<NodeId>,
+    /// The nodes of this cluster that have `gaps`.
+    missing: Vec<NodeId>,
+    gaps: BTreeSet<LogGap>,
 }
 
 pub(super) async fn records(
@@ -93,13 +95,13 @@ pub(super) async fn records(
             authors.extend(shared.root.recorded_names(&staff).into_iter().map(Some));
         }
         let mut found: Vec<FoundRecord> = Vec::new();
-        let mut missing: BTreeSet<NodeId> = BTreeSet::new();
+        let mut gaps: BTreeSet<LogGap> = BTreeSet::new();
         for by in authors {
             let answers = service.records().find(&RecordsQuery { by, ..query.clone() }).await;
-            let (records, silent) =
+            let (records, lacking) =
                 answers.map_err(|code| OperatorRefusal::new(code, "cannot read the audit logs yet"))?;
             found.extend(records);
-            missing.extend(silent);
+            gaps.extend(lacking);
         }
         found.sort_by_key(|found| Reverse(found.time_ms));
         found.truncate(query.limit);
@@ -110,7 +112,7 @@ pub(super) async fn records(
             record_opened(&request, &shared, caller.name(), (found.len(), people, &reason)).await?;
         }
         let records = found.iter().filter_map(|found| serde_json::from_str(&found.line).ok()).collect();
-        Ok(Records { records, missing })
+        Ok(Records { records, missing: LogGap::nodes(&gaps), gaps })
     };
     respond(found.await)
 }

@@ -49,6 +49,7 @@ fn route(endpoint: &Endpoint) -> Option<Route> {
         Name::rebalance => route.to(nodes::rebalance),
         Name::place_shard => route.to(nodes::place),
         Name::copy_shard => route.to(server::backup),
+        Name::copy_audit_logs => route.to(server::backup_logs),
         Name::list_files => route.to(server::list_files),
         Name::copy_file => route.to(server::copy_file),
         Name::backup_done => route.to(server::backup_done),

@@ -287,6 +287,17 @@ pub(super) async fn backup(node: web::Data<NodeParts>, asked: web::Path<(Uuid, u
     }
 }
 
+pub(super) async fn backup_logs(
+    node: web::Data<NodeParts>,
+    privacy: web::Data<PrivacyService>,
+    backup: web::Path<Uuid>,
+) -> HttpResponse {
+    match node.backups.copy_logs(privacy.records().keeper().clone(), node.cluster.clone(), *backup).await {
+        Ok(frames) => stream_response(frames),
+        Err(refused) => refusal_response(&refused),
+    }
+}
+
 /// Remembers the time for monitoring.
 pub(super) async fn backup_done(node: web::Data<NodeParts>, done: web::Json<BackupDone>) -> HttpResponse {
     node.backups.note(&done);

@@ -12,6 +12,7 @@ use node_base::clock::unix_ms;
 use security::data::Millis;
 use security::envelope::{Index, Personal, RecordSkeleton, RecordedEvent};
 use security::evidence::age::AgeRecipient;
+use security::evidence::inquiry::Records;
 use security::evidence::{Clue, EvidenceQuery, PackageRequest, Pivot};
 use security::incident::facts::StrangerLogin;
 use security::playbook::{Context, PlaybookEffect};
@@ -151,20 +152,34 @@ impl NotifierInner {
         missing: &mut Vec<String>,
     ) -> usize {
         let mut records_read = 0;
+        let mut observe = |found: Records| {
+            records_read += found.records.len();
+            let origin = found.anchor.as_ref().map(|anchor| anchor.origin().to_owned()).unwrap_or_default();
+            for (visit, accepted, time_ms) in found.records.iter().filter_map(|one| self.visit(&origin, one)) {
+                pivot.observe(&visit, accepted);
+                if let Some(user) = visit.user.as_ref().filter(|_| accepted && visit.new_device != Some(false)) {
+                    logins.entry(user.to_string()).or_insert_with(|| format!("{time_ms} {}", place(&visit)));
+                }
+            }
+        };
+        let limit = limits::PIVOT_RECORDS;
+        let mut answered = Vec::new();
         for node in self.nodes() {
-            match self.inquiries.records(&self.cluster, node, LogName::Login, query, limits::PIVOT_RECORDS).await {
+            match self.inquiries.records(&self.cluster, node, None, LogName::Login, query, limit).await {
                 Ok(found) => {
-                    records_read += found.records.len();
-                    let origin = found.anchor.as_ref().map(|anchor| anchor.origin().to_owned()).unwrap_or_default();
-                    for (visit, accepted, time_ms) in found.records.iter().filter_map(|one| self.visit(&origin, one)) {
-                        pivot.observe(&visit, accepted);
-                        if let Some(user) = visit.user.as_ref().filter(|_| accepted && visit.new_device != Some(false))
-                        {
-                            logins.entry(user.to_string()).or_insert_with(|| format!("{time_ms} {}", place(&visit)));
-                        }
-                    }
+                    answered.push(node);
+                    observe(found);
                 }
                 Err(why) => missing.push(format!("node {node}: {why}")),
+            }
+        }
+        let other = self.inquiries.other_logs(&self.cluster, &answered, query);
+        missing.extend(other.gaps.iter().map(ToString::to_string));
+        for (source, dir) in other.copies {
+            let copy = Some(dir.as_path());
+            match self.inquiries.records(&self.cluster, source.node, copy, LogName::Login, query, limit).await {
+                Ok(found) => observe(found),
+                Err(why) => missing.push(format!("copy of node {}: {why}", source.node)),
             }
         }
         records_read

@@ -11,6 +11,7 @@ use node_control::privacy::{DataRead, DataReads};
 use parking_lot::Mutex;
 use serde_json::Value;
 use storage::audit::LogName;
+use storage::audit::copies::LogGap;
 
 use super::record_search::{FoundRecord, RecordsQuery};
 use super::records::{RECORDS_FOUND, RecordsService};
@@ -114,9 +115,14 @@ impl RecordsService {
             limit: RECORDS_FOUND,
             opened: true,
         };
-        let (mut found, missing) = self.find(&query).await?;
+        let (mut found, gaps) = self.find(&query).await?;
         let more_until_ms = next_page(&mut found, RECORDS_FOUND);
-        Ok(DataReads { reads: found.iter().filter_map(parse_read).collect(), missing, more_until_ms })
+        Ok(DataReads {
+            reads: found.iter().filter_map(parse_read).collect(),
+            missing: LogGap::nodes(&gaps),
+            gaps,
+            more_until_ms,
+        })
     }
 }
 

@@ -1,6 +1,8 @@
 //! Reads the audit logs of all nodes for one user. Each node reads its own files for the node that asks.
+//! For nodes that are gone or do not answer, the node that asks reads its copies.
 
 use std::cmp::Reverse;
+use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
@@ -16,6 +18,7 @@ use node_auth::Identity;
 use node_base::started_cluster::StartedCluster;
 use node_control::privacy::{Instruction, Instructions};
 use security::consented::{Consented, load_consent};
+use security::copies::LogKeeper;
 use security::envelope::{Index, Indexed, RecordSkeleton};
 use security::features::group_of;
 use security::journal;
@@ -23,6 +26,7 @@ use security::record::{ACT_OBJECT, SecurityEvent};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use storage::ClusterKey;
+use storage::audit::copies::{LogGap, LogSource};
 use storage::audit::{self, ArchiveError, AuditRecord, BlindIndex, LogDirectory, LogName, RecordEntry, Segment};
 use storage::vault::Vault;
 use tokio::sync::Semaphore;
@@ -96,16 +100,73 @@ pub(crate) enum RecordsMessage {
     },
 }
 
-/// The logs of this node.
+/// The logs of one node on this node's disk.
+#[derive(Clone)]
 struct NodeLogs {
     dir: PathBuf,
+    /// `None` for this node's own logs.
+    copy_of: Option<LogSource>,
     vault: Vault,
-    index: BlindIndex,
+    index: Arc<BlindIndex>,
+}
+
+/// Reads a user's records page by page: first from the nodes, then from the copies of all others.
+pub(crate) struct UserRecords<'a> {
+    service: &'a RecordsService,
+    cluster: &'a Cluster,
+    identity: &'a Identity,
+    /// The nodes that are still to be asked, the next one last.
+    nodes: Vec<NodeId>,
+    answered: Vec<NodeId>,
+    /// `None` until all nodes were asked.
+    copies: Option<Vec<(LogSource, PathBuf)>>,
+    /// A copy goes on where its node stopped answering.
+    cursors: BTreeMap<LogSource, RecordCursor>,
+    /// What the pages lack. It is complete after the last one.
+    pub(crate) gaps: Vec<LogGap>,
+}
+
+impl UserRecords<'_> {
+    pub(crate) async fn next_page(&mut self) -> Option<RecordsPage> {
+        while let Some(node) = self.nodes.pop() {
+            let cursor =
+                self.cursors.entry(LogSource { cluster: self.cluster.cluster().to_owned(), node }).or_default();
+            let Ok(page) = self.service.page(node, self.identity, *cursor).await else { continue };
+            match page.next {
+                Some(next) => {
+                    *cursor = next;
+                    self.nodes.push(node);
+                }
+                None => self.answered.push(node),
+            }
+            return Some(page);
+        }
+        let copies = self.copies.get_or_insert_with(|| {
+            let other = self.service.keeper.other_logs(self.cluster, &self.answered, 0, u64::MAX);
+            self.gaps = other.gaps;
+            other.copies
+        });
+        while let Some((source, dir)) = copies.pop() {
+            let cursor = self.cursors.entry(source.clone()).or_default();
+            let logs = self.service.copy(&source, dir.clone());
+            let Some(page) = read_page(logs, self.cluster.clone(), self.identity.clone(), *cursor).await else {
+                self.gaps.push(source.gap(self.cluster.cluster(), 0, None));
+                continue;
+            };
+            if let Some(next) = page.next {
+                *cursor = next;
+                copies.push((source, dir));
+            }
+            return Some(page);
+        }
+        None
+    }
 }
 
 /// Requests records from other nodes, and answers their requests.
 pub struct RecordsService {
     logs: Arc<NodeLogs>,
+    keeper: Arc<LogKeeper>,
     cluster: StartedCluster,
     page_calls: Questions<Option<RecordsPage>>,
     instruction_calls: Questions<Option<Vec<Instruction>>>,
@@ -115,16 +176,68 @@ pub struct RecordsService {
 }
 
 impl RecordsService {
-    pub(crate) fn new(dir: PathBuf, key: &ClusterKey, vault: Vault, cluster: StartedCluster) -> Self {
-        let logs = NodeLogs { dir, vault, index: BlindIndex::new(key) };
+    pub(crate) fn new(
+        dir: PathBuf,
+        keeper: Arc<LogKeeper>,
+        key: &ClusterKey,
+        vault: Vault,
+        cluster: StartedCluster,
+    ) -> Self {
+        let logs = NodeLogs { dir, copy_of: None, vault, index: Arc::new(BlindIndex::new(key)) };
         Self {
             logs: Arc::new(logs),
+            keeper,
             cluster,
             page_calls: Questions::default(),
             instruction_calls: Questions::default(),
             search_calls: Questions::default(),
             read_permits: Arc::new(Semaphore::new(limits::ARCHIVES_AT_ONCE)),
         }
+    }
+
+    pub(crate) fn keeper(&self) -> &Arc<LogKeeper> {
+        &self.keeper
+    }
+
+    fn copy(&self, source: &LogSource, dir: PathBuf) -> Arc<NodeLogs> {
+        Arc::new(NodeLogs { dir, copy_of: Some(source.clone()), ..NodeLogs::clone(&self.logs) })
+    }
+
+    /// Begins to read all records about the user.
+    pub(crate) fn of_user<'a>(&'a self, cluster: &'a Cluster, identity: &'a Identity) -> UserRecords<'a> {
+        let nodes = cluster.reached().into_iter().rev().map(|(node, _)| node).collect();
+        UserRecords {
+            service: self,
+            cluster,
+            identity,
+            nodes,
+            answered: Vec::new(),
+            copies: None,
+            cursors: BTreeMap::new(),
+            gaps: Vec::new(),
+        }
+    }
+
+    /// Joins the answers of the nodes with what `read` finds in the copies of all others, and says what is still lacking.
+    async fn complete<T, F: Future<Output = Option<Vec<T>>>>(
+        &self,
+        cluster: &Cluster,
+        answers: Vec<(NodeId, Option<Vec<T>>)>,
+        since_ms: u64,
+        until_ms: u64,
+        read: impl Fn(Arc<NodeLogs>) -> F,
+    ) -> (Vec<T>, Vec<LogGap>) {
+        let answered: Vec<NodeId> =
+            answers.iter().filter(|(_, found)| found.is_some()).map(|(node, _)| *node).collect();
+        let mut all: Vec<T> = answers.into_iter().filter_map(|(_, found)| found).flatten().collect();
+        let mut other = self.keeper.other_logs(cluster, &answered, since_ms, until_ms);
+        for (source, dir) in other.copies {
+            match read(self.copy(&source, dir)).await {
+                Some(found) => all.extend(found),
+                None => other.gaps.push(source.gap(cluster.cluster(), 0, None)),
+            }
+        }
+        (all, other.gaps)
     }
 
     /// Returns a page of a node's records about the user.
@@ -160,20 +273,15 @@ impl RecordsService {
             let within = Duration::from_millis(limits::REQUEST_TIMEOUT_MS);
             (node, self.instruction_calls.ask(node, within, send).await.ok().flatten())
         };
-        let mut instructions = Vec::new();
-        let mut missing = Vec::new();
-        for (node, found) in join_all(cluster.reached().into_iter().map(|(node, _)| ask_node(node))).await {
-            match found {
-                Some(found) => instructions.extend(found),
-                None => missing.push(node),
-            }
-        }
+        let answers = join_all(cluster.reached().into_iter().map(|(node, _)| ask_node(node))).await;
+        let read = |logs| read_instructions(logs, cluster, app.clone());
+        let (mut instructions, gaps) = self.complete(cluster, answers, 0, u64::MAX, read).await;
         instructions.sort_by_key(|instruction| Reverse(instruction.time_ms));
-        Ok(Instructions { instructions, missing })
+        Ok(Instructions { instructions, missing: LogGap::nodes(&gaps), gaps })
     }
 
-    /// Returns the newest matching records of all nodes, newest first, and the nodes that did not respond.
-    pub(crate) async fn find(&self, query: &RecordsQuery) -> Result<(Vec<FoundRecord>, Vec<NodeId>), ErrorCode> {
+    /// Returns the newest matching records of all nodes, newest first, and what they lack.
+    pub(crate) async fn find(&self, query: &RecordsQuery) -> Result<(Vec<FoundRecord>, Vec<LogGap>), ErrorCode> {
         let Some(cluster) = self.cluster.get() else { return Err(ErrorCode::Unavailable) };
         let ask_node = async |node| {
             if node == cluster.node() {
@@ -186,17 +294,12 @@ impl RecordsService {
             let within = Duration::from_millis(limits::REQUEST_TIMEOUT_MS);
             (node, self.search_calls.ask(node, within, send).await.ok().flatten())
         };
-        let mut all = Vec::new();
-        let mut missing = Vec::new();
-        for (node, found) in join_all(cluster.reached().into_iter().map(|(node, _)| ask_node(node))).await {
-            match found {
-                Some(found) => all.extend(found),
-                None => missing.push(node),
-            }
-        }
+        let answers = join_all(cluster.reached().into_iter().map(|(node, _)| ask_node(node))).await;
+        let read = |logs| search_logs(logs, cluster, query.clone());
+        let (mut all, gaps) = self.complete(cluster, answers, query.since_ms, query.until_ms, read).await;
         all.sort_by_key(|found| Reverse(found.time_ms));
         all.truncate(query.limit);
-        Ok((all, missing))
+        Ok((all, gaps))
     }
 
     /// Handles a message from another node.
@@ -245,20 +348,18 @@ impl RecordsService {
 
 async fn search_logs(logs: Arc<NodeLogs>, cluster: &Cluster, mut query: RecordsQuery) -> Option<Vec<FoundRecord>> {
     query.limit = query.limit.min(RECORDS_FOUND);
-    let name = cluster.cluster().to_owned();
-    let node = cluster.node();
+    let LogSource { cluster: name, node } = logs.source(cluster);
     let read = move || {
         let dir = &logs.dir;
         let vault = &logs.vault;
-        let index = &logs.index;
+        let index = &*logs.index;
         NodeLogSearch { dir, vault, index, cluster: &name, node }.find(&query)
     };
     ok_or_log(tokio::task::spawn_blocking(read).await)
 }
 
 async fn read_instructions(logs: Arc<NodeLogs>, cluster: &Cluster, app: AppId) -> Option<Vec<Instruction>> {
-    let name = cluster.cluster().to_owned();
-    let node = cluster.node();
+    let LogSource { cluster: name, node } = logs.source(cluster);
     let read = move || instructions::read_instructions(&logs.dir, &logs.vault, &name, node, &app);
     ok_or_log(tokio::task::spawn_blocking(read).await)
 }
@@ -282,12 +383,18 @@ async fn read_page(
     after: RecordCursor,
 ) -> Option<RecordsPage> {
     let consented = load_consent(&cluster, &identity).await;
-    let read =
-        tokio::task::spawn_blocking(move || logs.page(cluster.cluster(), cluster.node(), &identity, &consented, after));
+    let LogSource { cluster: name, node } = logs.source(&cluster);
+    let read = tokio::task::spawn_blocking(move || logs.page(&name, node, &identity, &consented, after));
     ok_or_log(read.await)
 }
 
 impl NodeLogs {
+    fn source(&self, cluster: &Cluster) -> LogSource {
+        self.copy_of
+            .clone()
+            .unwrap_or_else(|| LogSource { cluster: cluster.cluster().to_owned(), node: cluster.node() })
+    }
+
     /// Blocks on the disk.
     fn page(
         &self,

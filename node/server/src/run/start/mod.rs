@@ -191,11 +191,14 @@ async fn run_until_end(node: RunningNode, mut signals: StopSignals, data_dir: &P
 /// first.
 async fn await_removal(node: &RunningNode) {
     let cluster = &node.replicas.cluster;
+    let open_logs = node.replicas.records.keeper().keep_open().await;
     tokio::select! {
         () = cluster.removal_requested() => node.parts.drain_control.drain(RECONNECT_SPREAD).await,
         // The node was down when it was asked to leave.
         () = cluster.expelled() => return,
     }
+    // The removal closes the audit logs, so that their copies are whole. What is to be recorded comes before this.
+    drop(open_logs);
     cluster.expelled().await;
 }
 
@@ -241,7 +244,7 @@ async fn stop(node: RunningNode) -> anyhow::Result<NodeEnd> {
     parts.drain_control.drain(RECONNECT_SPREAD).await;
     response::announce_stop(&replicas.cluster, &replicas.detector, |message| Topic::Detection.try_encode(&message));
     listeners.stop().await;
-    if replicas.security.close().await.is_err() {
+    if replicas.security.close().await.is_err() && !replicas.records.keeper().is_closed() {
         tracing::warn!(event = "security_log_failed", "the audit logs' last records may be missing");
     }
     replicas.health_check.abort();

@@ -69,10 +69,14 @@ impl PeerServices {
                 }
             });
         });
+        let log_keeper = records.keeper().clone();
         peers.on(Topic::Records, move |from, message| records.on_message(from, message));
         peers.on(Topic::Vault, move |from, message| key_sync.on_message(from, message));
         let stored_files = files.clone();
         peers.check_removal(move |node| stored_files.can_remove_node(node));
+        let kept_logs = log_keeper.clone();
+        peers.check_removal(move |node| kept_logs.can_remove_node(node));
+        peers.on(Topic::AuditCopies, move |from, message| log_keeper.on_message(from, message));
         peers.on(Topic::Files, move |from, message| files.on_message(from, message));
         peers.on(Topic::Push, move |from, message| connected_devices.on_message(from, message));
         peers.on(Topic::Reports, move |from, message| node_reports.on_message(from, message));

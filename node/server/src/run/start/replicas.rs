@@ -14,6 +14,7 @@ use node_control::status::DiskSpace;
 use parking_lot::Mutex;
 use security::SecurityLog;
 use security::addresses::Proxies;
+use security::copies::{LogKeeper, LogKeeperOptions};
 use security::evidence::{AuditReader, Inquiries};
 use security::network::Networks;
 use security::response::{self, DetectionReceiver, Tables};
@@ -102,7 +103,7 @@ pub(super) async fn start(config: &NodeConfig, stored: &Stored) -> anyhow::Resul
     let proxies = Proxies::of_this_machine(&config.client.proxies);
     let detector = Detector::new(tables.rules.clone(), networks.clone(), proxies.clone());
     let options = security_options(config, keys, vault, (&detector, networks), &started_cluster);
-    let security = security::open(options).context("cannot open the audit logs")?;
+    let (security, lengths) = security::journal::open_with_lengths(options).context("cannot open the audit logs")?;
     if let Some(syslog) = &config.security.syslog {
         let sender = Sender {
             cluster: config.cluster.id.clone(),
@@ -131,6 +132,15 @@ pub(super) async fn start(config: &NodeConfig, stored: &Stored) -> anyhow::Resul
         .context("[bucket] cannot be used")?;
     let disk = stored.disk_space.clone();
     let has_space = Box::new(move || disk.last_reading().space == DiskSpace::Ample);
+    let log_keeper = LogKeeper::open(LogKeeperOptions {
+        audit: config.audit_dir(),
+        log: security.clone(),
+        lengths,
+        retention: config.security.retention(),
+        has_space: has_space.clone(),
+        send: |cluster, node, message| cluster.send_message(node, Topic::AuditCopies.encode(&message)),
+    });
+    let log_keeper = log_keeper.context("cannot open the copies of audit logs")?;
     let files = FileService::new(store, &keys.cluster, (has_space, bucket), started_cluster.clone())
         .context("cannot start the thread for files")?;
     let sealer = BodySealer::new(vault.clone());
@@ -141,13 +151,20 @@ pub(super) async fn start(config: &NodeConfig, stored: &Stored) -> anyhow::Resul
     let sessions = SessionRegistry::new(descriptors::client_limit());
     let presence = PresenceHandle::default();
     let containments = Containments::new(sessions.clone(), rate_limits.clone(), security.clone());
-    let records = RecordsService::new(config.audit_dir(), &keys.cluster, vault.clone(), started_cluster.clone());
+    let records = RecordsService::new(
+        config.audit_dir(),
+        log_keeper.clone(),
+        &keys.cluster,
+        vault.clone(),
+        started_cluster.clone(),
+    );
     let records = Arc::new(records);
     let certificate_actions = renewing::certificate_actions(config);
     let remote_actions = RemoteActions::new(containments.clone(), certificate_actions, started_cluster.clone());
-    let inquiries = Inquiries::new(AuditReader::new(config.audit_dir()), |cluster, node, message| {
-        cluster.send_message(node, Topic::Inquiries.encode(&message))
-    });
+    let inquiries =
+        Inquiries::new(AuditReader::new(config.audit_dir()), log_keeper.clone(), |cluster, node, message| {
+            cluster.send_message(node, Topic::Inquiries.encode(&message))
+        });
     let (detection_sender, detection_receiver) = response::channel();
     let search_cache = config.storage.search_cache_bytes;
     let message_search = MessageSearch::new(started_cluster.clone(), vault.clone(), search_cache, threads());
@@ -198,6 +215,7 @@ pub(super) async fn start(config: &NodeConfig, stored: &Stored) -> anyhow::Resul
     let options = cluster_options(config, &stored.engine, stored.clock.clone(), certificates.of_peers());
     let cluster = Cluster::start(options, listener, Arc::new(peers)).await.context("cannot start the replicas")?;
     started_cluster.set(cluster.clone());
+    log_keeper.start(&cluster);
     presence.start(&presence_arbiter, cluster.clone(), delivery.clone());
     let checks = watching::watch_replicas(
         cluster.clone(),

@@ -224,6 +224,7 @@ export const english = {
   "level.raise": "switched features on",
   "shard.rebalance": "spread shards evenly",
   "backup.copy": "copied a shard for a backup",
+  "backup.copy_audit_logs": "copied the audit logs for a backup",
   "backup.copy_file": "copied a file for a backup",
   "evidence.search": "looked for what belongs to it",
   "incident.list": "read the list of incidents",

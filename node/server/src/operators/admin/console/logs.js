@@ -5,6 +5,7 @@ import { curve } from "./charts.js";
 import { make, section, tell, timeline } from "./dom.js";
 import { deed, field, fold, quoted, reason } from "./forms.js";
 import { mayRead, minutes } from "./history.js";
+import { gapWarnings } from "./logs/gaps.js";
 import { sentence } from "./logs/sentences.js";
 import { appField, apps, onePerson } from "./people/find.js";
 import { counted, number, t, time } from "./words.js";
@@ -61,8 +62,8 @@ function linked(text, all, search) {
   return [text.slice(0, at), button, ...linked(text.slice(at + target.length), others, search)];
 }
 
-/** @param {{ records: any[], missing: number[] }} found @param {(filter: Filter) => void} search */
-function list({ records, missing }, search) {
+/** @param {{ records: any[], gaps: any[] }} found @param {(filter: Filter) => void} search */
+function list({ records, gaps }, search) {
   // The service itself asks again and again whether logins are recorded.
   const real = records.filter(({ event }) => event.login?.visit.app !== "campanile");
   // A change has two records, from before and after it. The first one is news only if the second is missing.
@@ -87,13 +88,8 @@ function list({ records, missing }, search) {
       shown: [...linked(what, targets(event), search), more, badge ? " · " : "", badge],
     };
   });
-  const nodes = [];
-  if (missing.length)
-    nodes.push(
-      make("p", { className: "problem" }, t("Nodes that did not answer: {nodes}", { nodes: missing.join(", ") })),
-    );
-  nodes.push(lines.length ? timeline(lines) : make("p", { className: "faint" }, t("Nothing was found.")));
-  return nodes;
+  const found = lines.length ? timeline(lines) : make("p", { className: "faint" }, t("Nothing was found."));
+  return [...gapWarnings(gaps), found];
 }
 
 /** A person who has no account any more, or never had one, is searched for by the id. @param {string} app @param {string} text */

@@ -54,6 +54,7 @@ const FILES: Assets = texts![
     "incidents.js",
     "ldap.js",
     "logs.js",
+    "logs/gaps.js",
     "logs/sentences.js",
     "metrics.js",
     "overview.js",

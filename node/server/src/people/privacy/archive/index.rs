@@ -2,6 +2,7 @@
 
 use node_base::clock::{display_utc, unix_ms};
 use node_control::disclosures::ArchivePart;
+use storage::audit::copies::LogGap;
 
 use super::reading::Chapter;
 use super::tables::{TableEntry, facts};
@@ -90,6 +91,21 @@ pub(super) fn index(order: &CopyOrder, contents: &Contents<'_>) -> String {
         "<p class=\"note\">{}\n",
         language.text("Made on {time}.").replace("{time}", &display_utc(unix_ms()))
     )
+}
+
+/// Names the periods of which the audit logs are not whole, if there are any.
+pub(super) fn gaps_note(language: Language, gaps: &[LogGap]) -> String {
+    if gaps.is_empty() {
+        return String::new();
+    }
+    let note =
+        language.text("Some records of logins, of use and of who looked at the data may be missing from these times:");
+    let mut text = format!("<p>{note}\n<ul>\n");
+    for gap in gaps {
+        let since = if gap.since_ms == 0 { "…".to_owned() } else { display_utc(gap.since_ms) };
+        text += &format!("<li>{since} – {}\n", display_utc(gap.until_ms.unwrap_or_else(unix_ms)));
+    }
+    text + "</ul>\n"
 }
 
 fn list(title: &str, rows: impl Iterator<Item = String>) -> String {

@@ -39,6 +39,7 @@ use node_control::disclosures::ArchivePart;
 use serde::Serialize;
 use serde_json::json;
 use storage::Texts;
+use storage::audit::copies::LogGap;
 use tokio::sync::{Semaphore, mpsc, oneshot};
 use uuid::Uuid;
 
@@ -97,8 +98,10 @@ struct ArchiveManifest<'a> {
     request: String,
     made_ms: u64,
     files: &'a [ArchivedFile],
-    /// Nodes that did not respond: records of their audit logs are missing. The request stays open then.
+    /// Nodes of whose audit logs some records may be missing.
     missing_nodes: &'a [u64],
+    /// The periods, also of nodes before a restore. The request stays open while one of them has no end.
+    log_gaps: &'a [LogGap],
 }
 
 /// Who gets a copy. The first page says so.
@@ -279,11 +282,12 @@ async fn write_archive(
     for part in parts {
         parts::write_part(*part, archives, order, &mut archive, &mut summary).await?;
     }
-    let ArchiveSummary { mut missing, chapters, tables, profile } = summary;
-    missing.sort_unstable();
-    missing.dedup();
+    let ArchiveSummary { mut gaps, chapters, tables, profile } = summary;
+    gaps.sort_unstable();
+    gaps.dedup();
+    let missing = LogGap::nodes(&gaps);
     let contents = Contents { profile: &profile, chapters: &chapters, tables: &tables, files: archive.files() };
-    let first_page = index::index(order, &contents);
+    let first_page = index::index(order, &contents) + &index::gaps_note(order.language, &gaps);
     archive.add_file("index.html", first_page.into_bytes()).await?;
     let manifest = ArchiveManifest {
         format: "campanile.archive.v1",
@@ -293,6 +297,7 @@ async fn write_archive(
         made_ms: unix_ms(),
         files: archive.files(),
         missing_nodes: &missing,
+        log_gaps: &gaps,
     };
     let manifest = serde_json::to_vec_pretty(&manifest).expect("names and numbers serialize");
     let claims = json!({
@@ -305,7 +310,7 @@ async fn write_archive(
     let signature = archives.privacy.receipts().sign(&claims);
     archive.add_file(&archive.data_path("manifest.jwt"), signature.into_bytes()).await?;
     archive.end().await?;
-    Ok(missing.is_empty())
+    Ok(gaps.iter().all(|gap| gap.until_ms.is_some()))
 }
 
 const _: () = assert!(limits::ARCHIVE_PART_BYTES <= 1024 * 1024, "a few parts of each archive are in memory");

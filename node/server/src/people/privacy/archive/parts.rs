@@ -23,6 +23,7 @@ use serde::Serialize;
 use serde_json::{Value, json};
 use storage::TextKind;
 use storage::audit::LogName;
+use storage::audit::copies::LogGap;
 
 use super::names::FileNames;
 use super::reading::{self, Chapter, PageWriter};
@@ -30,13 +31,12 @@ use super::tables::{TableEntry, TablePages, record_facts};
 use super::writer::{ArchiveAborted, ArchiveWriter, NumberedFile};
 use super::{Archives, CopyOrder};
 use crate::messaging::history::{HistoryError, HistoryReader, ShownEvent, Viewer, nickname};
-use crate::people::privacy::records::RecordCursor;
 
 /// Data for the pages at the end of the archive.
 #[derive(Default)]
 pub(super) struct ArchiveSummary {
-    /// Nodes whose logs could not be read.
-    pub(super) missing: Vec<u64>,
+    /// What the archive lacks of the audit logs.
+    pub(super) gaps: Vec<LogGap>,
     pub(super) chapters: Vec<Chapter>,
     pub(super) tables: Vec<TableEntry>,
     /// The user's account and profile, for the first page.
@@ -421,7 +421,7 @@ fn own_messages(
     Ok(Some(OwnMessages { last, lines, files }))
 }
 
-/// Writes the records from all nodes' audit logs. Nodes that do not respond are added to `missing`.
+/// Writes the records from all nodes' audit logs. What they lack is added to `gaps`.
 async fn records(
     archives: &Arc<Archives>,
     order: &CopyOrder,
@@ -433,24 +433,17 @@ async fn records(
         (LogName::Login, NumberedFile::new("logins", "ndjson"), TablePages::new("logins", "Logins", language)),
         (LogName::Usage, NumberedFile::new("usage", "ndjson"), TablePages::new("usage", "Use", language)),
     ];
-    for (node, _) in archives.cluster.reached() {
-        let mut next = Some(RecordCursor::default());
-        while let Some(cursor) = next {
-            let Ok(page) = archives.records.page(node, &order.identity, cursor).await else {
-                summary.missing.push(node);
-                break;
-            };
-            next = page.next;
-            for (log, file, pages) in &mut files {
-                let lines: Vec<&str> =
-                    page.lines.iter().filter(|(of, _)| of == log).map(|(_, line)| line.as_str()).collect();
-                file.add(archive, lines.iter().map(|line| format!("{line}\n")).collect::<String>().into_bytes())
-                    .await?;
-                let records: Vec<Value> = lines.iter().filter_map(|line| serde_json::from_str(line).ok()).collect();
-                pages.add(archive, &records).await?;
-            }
+    let mut all = archives.records.of_user(&archives.cluster, &order.identity);
+    while let Some(page) = all.next_page().await {
+        for (log, file, pages) in &mut files {
+            let lines: Vec<&str> =
+                page.lines.iter().filter(|(of, _)| of == log).map(|(_, line)| line.as_str()).collect();
+            file.add(archive, lines.iter().map(|line| format!("{line}\n")).collect::<String>().into_bytes()).await?;
+            let records: Vec<Value> = lines.iter().filter_map(|line| serde_json::from_str(line).ok()).collect();
+            pages.add(archive, &records).await?;
         }
     }
+    summary.gaps.extend(all.gaps);
     for (_, file, pages) in files {
         file.finish(archive).await?;
         summary.tables.push(pages.finish(archive).await?);
@@ -471,9 +464,9 @@ async fn readers(
     let mut until_ms = Some(u64::MAX);
     while let Some(last_ms) = until_ms {
         let found = archives.records.data_reads(&order.identity, 0, last_ms).await;
-        let DataReads { reads, missing, more_until_ms } = found.map_err(|_| ArchiveAborted::AuditLogs)?;
+        let DataReads { reads, gaps, more_until_ms, .. } = found.map_err(|_| ArchiveAborted::AuditLogs)?;
         until_ms = more_until_ms;
-        summary.missing.extend(missing);
+        summary.gaps.extend(gaps);
         let told: Vec<Value> = reads.into_iter().filter_map(DataRead::for_the_user).map(|read| json!(read)).collect();
         file.add(archive, to_json_lines(&told)).await?;
         pages.add(archive, &told).await?;

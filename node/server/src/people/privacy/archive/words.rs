@@ -76,6 +76,10 @@ const CHINESE: &[(&str, &str)] = &[
         "相同数据的 JSON 格式，每行一条记录，可转移到其他服务：",
     ),
     ("Back", "返回"),
+    (
+        "Some records of logins, of use and of who looked at the data may be missing from these times:",
+        "以下时段的登录、使用及数据查看记录可能不完整：",
+    ),
     ("Earlier messages", "更早的消息"),
     ("Chat with {user}", "与 {user} 的聊天"),
     ("Notes to yourself", "给自己的笔记"),

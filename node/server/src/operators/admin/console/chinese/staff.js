@@ -85,6 +85,7 @@ export const ofStaff = {
   "level.raise": "启用新功能",
   "shard.rebalance": "均衡分片",
   "backup.copy": "为备份复制分片",
+  "backup.copy_audit_logs": "为备份复制审计日志",
   "backup.copy_file": "为备份复制文件",
   "incident.list": "查看事件列表",
   "incident.drill": "进行演练",

@@ -5,6 +5,7 @@ import { blocksOf } from "../blocks.js";
 import { badge, make, section, table } from "../dom.js";
 import { resetFactors } from "../factor.js";
 import { command, deed, field, fold, quoted } from "../forms.js";
+import { gapWarnings } from "../logs/gaps.js";
 import { ago, t, time } from "../words.js";
 import { erasure } from "./erasure.js";
 import { identities } from "./identities.js";
@@ -204,8 +205,8 @@ function groups({ app }, all) {
   );
 }
 
-/** @param {{ reads: any[], missing: number[] }} found */
-function readers({ reads, missing }) {
+/** @param {{ reads: any[], gaps: any[] }} found */
+function readers({ reads, gaps }) {
   const rows = reads
     .slice(0, READS_SHOWN)
     .map((one) => [
@@ -216,11 +217,10 @@ function readers({ reads, missing }) {
     ]);
   return section(
     t("Who has looked at this person's data"),
-    missing.length > 0 &&
-      make("p", { className: "problem" }, t("Nodes that did not answer: {nodes}", { nodes: missing.join(", ") })),
+    ...gapWarnings(gaps),
     rows.length
       ? table(t("Who has looked"), [t("When"), t("Who"), t("What"), t("Why")], rows)
-      : make("p", { className: "faint" }, t("No staff member has.")),
+      : make("p", { className: "faint" }, gaps.length ? t("Nothing was found.") : t("No staff member has.")),
     reads.length > READS_SHOWN && make("p", { className: "faint" }, t("There are more.")),
   );
 }

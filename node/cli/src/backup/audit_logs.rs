@@ -1,0 +1,77 @@
+//! The audit logs in a backup. A restored cluster keeps them as copies, like those of removed nodes.
+
+use std::path::Path;
+use std::time::Duration;
+
+use chat::level;
+use chat::state::memory::MemoryState;
+use chat::state::query;
+use node_base::clock::unix_ms;
+use node_control::client::AdminClient;
+use storage::ClusterKey;
+use storage::audit::copies::LogCopies;
+use storage::backup::{AUDIT_PART, Backup, BackupError, BackupWriter, StreamFrame, StreamSealer};
+use uuid::Uuid;
+
+/// A day may expire while it is read, and the node may still be busy with the last shard.
+const ATTEMPTS: usize = 8;
+const PAUSE: Duration = Duration::from_secs(1);
+
+/// Adds the logs of all nodes, or says why it cannot. Below level 7 a backup stays one that earlier releases read.
+pub(super) async fn back_up_logs(
+    admin: &AdminClient,
+    cluster_level: u16,
+    key: &ClusterKey,
+    backup: Uuid,
+    writer: &mut BackupWriter,
+) -> Result<(), String> {
+    if cluster_level < level::PROMISES {
+        return Ok(());
+    }
+    let sealer = StreamSealer::new(key);
+    for _ in 1..ATTEMPTS {
+        if copy(admin, &sealer, backup, writer).await.is_ok() {
+            return Ok(());
+        }
+        tokio::time::sleep(PAUSE).await;
+    }
+    copy(admin, &sealer, backup, writer).await.map_err(|error| format!("{error:#}"))
+}
+
+async fn copy(
+    admin: &AdminClient,
+    sealer: &StreamSealer,
+    backup: Uuid,
+    writer: &mut BackupWriter,
+) -> anyhow::Result<()> {
+    let mut frames = admin.copy_audit_logs(&backup).frames().await?;
+    let mut logs = writer.audit_logs()?;
+    let mut number = 0;
+    while let Some(frame) = frames.next().await? {
+        match sealer.open(backup, AUDIT_PART, number, &frame)? {
+            StreamFrame::Audit(piece) => logs.add(piece)?,
+            StreamFrame::End { chunks } if chunks == number => return Ok(logs.finish()?),
+            StreamFrame::Failed { reason } => anyhow::bail!(reason),
+            _ => break,
+        }
+        number += 1;
+    }
+    anyhow::bail!("they did not arrive completely")
+}
+
+/// Gives the logs to a new node, whose own will be in `audit`. It also notes the old nodes of which the backup has no
+/// logs, so that answers can name them.
+pub(super) fn restore_logs(backup: &Backup, meta: &MemoryState, audit: &Path) -> Result<(), BackupError> {
+    let failed = |source| BackupError::Io { what: "cannot restore the audit logs beside", path: audit.into(), source };
+    let empty = LogCopies::beside(audit).map_err(failed)?;
+    backup.read_audit_logs(|piece| empty.write(&piece).map_err(failed))?;
+    let copies = LogCopies::beside(audit).map_err(failed)?;
+    let now_ms = unix_ms();
+    let nodes = query::nodes(meta).unwrap_or_else(|never| match never {});
+    let settings = query::cluster_settings(meta).unwrap_or_else(|never| match never {});
+    let restored_ms = settings.is_some_and(|settings| settings.stream_epoch > 1).then_some(now_ms);
+    for (source, head) in copies.expected(&backup.manifest().cluster, &nodes, restored_ms) {
+        copies.end(&source, head.ended_ms.unwrap_or(now_ms)).map_err(failed)?;
+    }
+    Ok(())
+}

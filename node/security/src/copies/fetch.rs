@@ -1,0 +1,227 @@
+//! Brings this node's copies up to date, and removes what has expired.
+
+use std::collections::BTreeMap;
+use std::io;
+use std::ops::Range;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use chat::ids::NodeId;
+use chat::{level, limits};
+use cluster::Cluster;
+use cluster::process_clock::{sure_ms, unix_ms};
+use futures_util::future::join_all;
+use storage::audit::copies::{LogPiece, LogSource, caught_up, read_piece};
+use storage::audit::{LogCopyHead, LogCopyState};
+use tokio::task::JoinHandle;
+use tokio::time::{sleep, timeout};
+
+use super::message::{LogCopyAnswer, LogCopyMessage, LogCopyQuestion};
+use super::{LogKeeper, source_of};
+
+/// Logs are signed at the same pace.
+const INTERVAL: Duration = Duration::from_millis(limits::AUDIT_CHECKPOINT_MS);
+const EXPIRY_INTERVAL: Duration = Duration::from_millis(limits::AUDIT_EXPIRE_MS);
+const TIMEOUT: Duration = Duration::from_millis(limits::REQUEST_TIMEOUT_MS);
+/// The end of a file is fetched again, to see that the new bytes continue it. That covers a hash or a signature.
+const OVERLAP_BYTES: u64 = 64;
+
+fn unexpected() -> io::Error {
+    io::Error::other("the answer does not fit the question")
+}
+
+/// Returns the nodes that can be asked. Earlier releases do not know the questions.
+fn peers(cluster: &Cluster) -> Vec<NodeId> {
+    if cluster.level() < level::PROMISES {
+        return Vec::new();
+    }
+    let others = cluster.reached().into_iter().filter(|(node, is_reached)| *is_reached && *node != cluster.node());
+    others.map(|(node, _)| node).collect()
+}
+
+/// An original is compared by size, because its time goes on while nothing is recorded.
+fn is_behind(kept: &LogCopyHead, offered: &LogCopyHead, is_original: bool) -> bool {
+    match is_original {
+        true => kept.bytes != offered.bytes || kept.is_final != offered.is_final,
+        false => kept.as_of_ms < offered.as_of_ms,
+    }
+}
+
+impl LogKeeper {
+    /// Fetches what is new from all nodes that answer in time.
+    pub async fn refresh(self: &Arc<Self>, cluster: &Cluster) {
+        let rounds = peers(cluster).into_iter().map(|peer| tokio::spawn(self.clone().round(cluster.clone(), peer)));
+        // A copy that is late says how far it goes.
+        let _ = timeout(TIMEOUT, join_all(rounds)).await;
+    }
+
+    /// Each peer has a task of its own, so that a slow one delays no other.
+    pub(super) async fn keep_fetching(self: Arc<Self>, cluster: Cluster) {
+        let mut rounds: BTreeMap<NodeId, JoinHandle<()>> = BTreeMap::new();
+        loop {
+            sleep(INTERVAL).await;
+            rounds.retain(|_, round| !round.is_finished());
+            for peer in peers(&cluster) {
+                rounds.entry(peer).or_insert_with(|| tokio::spawn(self.clone().round(cluster.clone(), peer)));
+            }
+        }
+    }
+
+    async fn round(self: Arc<Self>, cluster: Cluster, peer: NodeId) {
+        let fetched = LogFetch { keeper: &self, cluster: &cluster, peer }.all().await;
+        if let Some(has_all) = self.leaving.lock().get_mut(&peer) {
+            *has_all = matches!(fetched, Ok(true));
+        }
+        let Err(error) = fetched else {
+            self.failing.lock().remove(&peer);
+            return;
+        };
+        if peers(&cluster).contains(&peer) && self.failing.lock().insert(peer) {
+            tracing::warn!(event = "audit_copy_failed", peer, %error, "cannot copy the audit logs of another node");
+        }
+    }
+
+    /// Removes expired days, and notes which nodes are gone, for commands that read only the files.
+    pub(super) async fn keep_tidy(self: Arc<Self>, cluster: Cluster) {
+        let started = Instant::now();
+        let mut next_expiry = started;
+        loop {
+            sleep(INTERVAL).await;
+            let is_due = sure_ms().is_some() && Instant::now() >= next_expiry;
+            if is_due {
+                next_expiry = Instant::now() + EXPIRY_INTERVAL;
+            }
+            let kept = self.copies.heads();
+            for (source, head) in self.expected(&cluster).unwrap_or_else(|| kept.clone()) {
+                let before = kept.get(&source);
+                // A node that has just joined a restored cluster still learns of the former nodes from its peers.
+                let is_early = source == LogSource::unknown() && started.elapsed() < EXPIRY_INTERVAL;
+                let is_sure = !is_early && source != source_of(&cluster, cluster.node());
+                let ended_ms = head.ended_ms.filter(|_| is_sure && before.is_none_or(|it| it.ended_ms.is_none()));
+                let first_days = (is_due && before.is_some()).then(|| self.first_days());
+                if ended_ms.is_none() && first_days.is_none() {
+                    continue;
+                }
+                let _lock = self.lock(&source).await;
+                let tidied = self.on_disk(&source, move |copies, source| {
+                    ended_ms.map_or(Ok(()), |ended_ms| copies.end(source, ended_ms))?;
+                    first_days.map_or(Ok(()), |first_days| copies.expire(source, first_days))
+                });
+                if let Err(error) = tidied.await
+                    && is_due
+                {
+                    tracing::warn!(event = "audit_copy_failed", peer = source.node, %error, "cannot remove expired records from a copy");
+                }
+            }
+        }
+    }
+}
+
+/// One round with one peer.
+struct LogFetch<'a> {
+    keeper: &'a Arc<LogKeeper>,
+    cluster: &'a Cluster,
+    peer: NodeId,
+}
+
+impl LogFetch<'_> {
+    async fn ask(&self, question: LogCopyQuestion) -> io::Result<LogCopyAnswer> {
+        let send =
+            |number| (self.keeper.options.send)(self.cluster, self.peer, LogCopyMessage::Ask { number, question });
+        self.keeper.calls.ask(self.peer, TIMEOUT, send).await.map_err(io::Error::other)?.map_err(io::Error::other)
+    }
+
+    /// Fetches the peer's logs, and its copies of nodes that cannot be asked. Returns true if its logs are closed.
+    async fn all(&self) -> io::Result<bool> {
+        let close = self.keeper.leaving.lock().contains_key(&self.peer);
+        let LogCopyAnswer::Heads(heads) = self.ask(LogCopyQuestion::Heads { close }).await? else {
+            return Err(unexpected());
+        };
+        let mut present = peers(self.cluster);
+        present.push(self.cluster.node());
+        let mut result = Ok(heads.first().is_some_and(|(_, head)| head.is_final));
+        for (source, head) in heads {
+            let is_original = source == source_of(self.cluster, self.peer);
+            let is_present = source.cluster == self.cluster.cluster() && present.contains(&source.node);
+            if (is_original || !is_present)
+                && let Err(error) = self.update(&source, head, is_original).await
+            {
+                result = Err(error);
+            }
+        }
+        result
+    }
+
+    async fn update(&self, source: &LogSource, offered: LogCopyHead, is_original: bool) -> io::Result<()> {
+        let is_wanted =
+            || self.keeper.copies.heads().get(source).is_none_or(|kept| is_behind(kept, &offered, is_original));
+        let _lock = self.keeper.lock(source).await;
+        if !is_wanted() {
+            return Ok(());
+        }
+        if !self.keeper.copies.heads().contains_key(source) {
+            // Answers name the node as lacking while its first copy is on the way.
+            let head = LogCopyHead { ended_ms: offered.ended_ms, ..LogCopyHead::default() };
+            let empty = LogCopyState { head, ..LogCopyState::default() };
+            self.keeper.on_disk(source, move |copies, source| copies.commit(source, &empty)).await?;
+        }
+        if !(self.keeper.options.has_space)() {
+            return Err(io::Error::other("this node's disk is nearly full"));
+        }
+        if self.catch_up(source).await? {
+            return Ok(());
+        }
+        if is_original {
+            self.keeper.on_disk(source, |copies, source| copies.set_aside(source, unix_ms())).await?;
+        }
+        Err(io::Error::other(format!("the logs of node {} do not continue this node's copy", source.node)))
+    }
+
+    /// Returns false, and leaves the copy as it is, if the peer's files do not continue it.
+    async fn catch_up(&self, source: &LogSource) -> io::Result<bool> {
+        let kept = self.keeper.on_disk(source, |copies, source| copies.state(source)).await?;
+        let LogCopyAnswer::State(offered) = self.ask(LogCopyQuestion::State(source.clone())).await? else {
+            return Err(unexpected());
+        };
+        let Some(files) = caught_up(&kept.files, offered.files, self.keeper.first_days()) else { return Ok(false) };
+        for (path, end) in &files {
+            let start = kept.files.get(path).copied().unwrap_or(0);
+            if start < *end && !self.extend(source, path, start..*end).await? {
+                return Ok(false);
+            }
+        }
+        let ended_ms = kept.head.ended_ms.or(offered.head.ended_ms);
+        let replaced_ms = kept.head.replaced_ms.max(offered.head.replaced_ms);
+        let state = LogCopyState { head: LogCopyHead { ended_ms, replaced_ms, ..offered.head }, files };
+        self.keeper.on_disk(source, move |copies, source| copies.commit(source, &state)).await?;
+        Ok(true)
+    }
+
+    /// Fetches the new bytes of a file. Returns false if the bytes before them differ.
+    async fn extend(&self, source: &LogSource, path: &str, new: Range<u64>) -> io::Result<bool> {
+        let Range { start, end } = new;
+        let mut offset = start.saturating_sub(OVERLAP_BYTES);
+        while offset < end {
+            let question = LogCopyQuestion::Piece { source: source.clone(), path: path.to_owned(), offset, end };
+            let bytes = match self.ask(question).await? {
+                LogCopyAnswer::Piece(bytes) if !bytes.is_empty() => bytes,
+                _ => return Err(unexpected()),
+            };
+            let next = offset + bytes.len() as u64;
+            let piece = LogPiece { source: source.clone(), path: path.to_owned(), offset, bytes, is_last: next >= end };
+            let written = self.keeper.on_disk(source, move |copies, source| {
+                if offset < start
+                    && !piece.bytes.starts_with(&read_piece(&copies.dir(source)?, &piece.path, offset, start)?)
+                {
+                    return Ok(false);
+                }
+                copies.write(&piece).map(|()| true)
+            });
+            if !written.await? {
+                return Ok(false);
+            }
+            offset = next;
+        }
+        Ok(true)
+    }
+}

@@ -1,0 +1,48 @@
+//! Streams the audit logs of all nodes to a backup, from this node's copies.
+
+use std::io;
+use std::sync::Arc;
+use std::time::Duration;
+
+use bytes::Bytes;
+use chat::limits::BACKUP_STALL_MS;
+use cluster::Cluster;
+use security::copies::LogKeeper;
+use storage::backup::{AUDIT_PART, StreamFrame, StreamSealer};
+use tokio::runtime::Handle;
+use tokio::sync::{OwnedSemaphorePermit, mpsc};
+use uuid::Uuid;
+
+pub(super) struct LogsStream {
+    pub(super) keeper: Arc<LogKeeper>,
+    pub(super) cluster: Cluster,
+    pub(super) sealer: StreamSealer,
+    pub(super) backup: Uuid,
+    pub(super) sender: mpsc::Sender<Bytes>,
+}
+
+impl LogsStream {
+    /// Blocks on the disk and on the reader.
+    pub(super) fn run(&self, permit: OwnedSemaphorePermit) {
+        let mut chunks = 0;
+        let sent = self.keeper.read_all(&self.cluster, |piece| {
+            self.send(chunks, &StreamFrame::Audit(piece))?;
+            chunks += 1;
+            Ok(())
+        });
+        drop(permit);
+        let last = match sent {
+            Ok(()) => StreamFrame::End { chunks },
+            Err(error) => StreamFrame::Failed { reason: error.to_string() },
+        };
+        // Without the last frame the reader knows that the stream was cut short.
+        let _ = self.send(chunks, &last);
+    }
+
+    fn send(&self, number: u64, frame: &StreamFrame) -> io::Result<()> {
+        let sealed = self.sealer.seal(self.backup, AUDIT_PART, number, frame);
+        let framed = [&(sealed.len() as u32).to_be_bytes()[..], &sealed[..]].concat();
+        let sent = self.sender.send_timeout(framed.into(), Duration::from_millis(BACKUP_STALL_MS));
+        Handle::current().block_on(sent).map_err(|_| io::Error::other("the reader stopped before the end"))
+    }
+}

@@ -1,0 +1,79 @@
+//! Audit logs outlive their node: a removal, a lost disk and a restore.
+
+use std::path::Path;
+
+use anyhow::{Result, ensure};
+use node_control::client::AdminClient;
+use node_control::local::LocalCluster;
+use node_control::privacy::DataReads;
+use serde_json::Value;
+use storage::audit::copies::{LogCopies, LogSource};
+use tests::cli::done;
+use tests::{DEADLINE, TestStage, until};
+
+async fn reads(admin: &AdminClient) -> Result<DataReads> {
+    Ok(admin.get("/v1/privacy/readers/main/alice").await?)
+}
+
+/// The nodes on which staff has looked at alice, the newest look first.
+fn nodes(found: &DataReads) -> Vec<u64> {
+    found.reads.iter().map(|read| read.node).collect()
+}
+
+async fn look_at_alice(stage: &TestStage, node: u64) -> Result<()> {
+    let _connected = stage.connect("alice", &[node]).await?;
+    stage.cluster.admin(node)?.get::<Value>("/v1/security/log?limit=100&reason=tests").await?;
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn who_looked_is_known_after_a_loss_a_removal_and_a_restore() -> Result<()> {
+    let mut stage = TestStage::start(3, 1).await?;
+    let admin = stage.cluster.admin(1)?;
+    let config = stage.config_file(1);
+    let audit = stage.cluster.config(1)?.audit_dir();
+    let third = LogSource { cluster: stage.cluster.config(1)?.cluster.id.clone(), node: 3 };
+
+    // A node is lost. Its copy answers, and says where it ends.
+    look_at_alice(&stage, 3).await?;
+    let search = ["audit", "search", "--config", &config, "--all-nodes", "--log", "admin"];
+    until("the look is copied", async || Ok(done(&search).await?.contains("log.read"))).await?;
+    stage.cluster.kill(3)?;
+    until("it is missed", async || Ok(admin.status().await?.cluster.peers.iter().any(|peer| !peer.connected))).await?;
+    let found = reads(&admin).await?;
+    ensure!(nodes(&found) == [3] && found.missing == [3] && found.gaps[0].since_ms > 0, "{found:?}");
+    let nobody = done(&["privacy", "readers", "bob", "--config", &config]).await?;
+    ensure!(nobody.contains("may be missing: records of node 3") && !nobody.contains("no staff member"), "{nobody}");
+
+    // It returns and is removed. Nothing is lacking then.
+    stage.cluster.start(3)?;
+    stage.cluster.wait_all_ready(DEADLINE).await?;
+    done(&["cluster", "status", "--config", &config, "--wait"]).await?;
+    look_at_alice(&stage, 3).await?;
+    done(&["node", "remove", "3", "--config", &config, "--yes"]).await?;
+    stage.cluster.forget(3);
+    until("the copy is whole", async || Ok(reads(&admin).await?.gaps.is_empty())).await?;
+    assert_eq!(nodes(&reads(&admin).await?), [3, 3]);
+    let copy = LogCopies::beside(&audit)?.dir(&third)?.display().to_string();
+    let verified: Value = serde_json::from_str(&done(&["audit", "verify", &copy, "--json"]).await?)?;
+    ensure!(verified["logs"]["admin"]["stopped"] == true, "{verified}");
+
+    // A restored cluster lacks only what the two others recorded after the backup.
+    look_at_alice(&stage, 2).await?;
+    let temp = tempfile::tempdir()?;
+    let [key, backup, people, to] = ["key", "backup", "people", "new"].map(|name| temp.path().join(name).display().to_string());
+    done(&["backup", "key", "new", &key]).await?;
+    done(&["backup", "create", "--config", &config, "--key", &key, "--to", &backup]).await?;
+    done(&["keys", "copy", "--config", &config, "--key", &key, &people]).await?;
+    let port = LocalCluster::free_port(1)?.to_string();
+    let restore = ["backup", "restore", &backup, "--key", &key, "--people", &people, "--to", &to];
+    done(&[&restore[..], &["--nodes", "1", "--port", &port]].concat()).await?;
+    std::fs::write(Path::new(&to).join("apps/main.key"), stage.cluster.app_key_pem())?;
+    let mut restored = LocalCluster::open(Path::new(&to))?;
+    restored.start_all()?;
+    restored.wait_all_ready(DEADLINE).await?;
+    let found = reads(&restored.admin(1)?).await?;
+    ensure!(nodes(&found) == [2, 3, 3] && found.gaps.len() == 2, "{found:?}");
+    ensure!(found.gaps.iter().all(|gap| gap.former_cluster.is_some() && gap.since_ms > 0), "{found:?}");
+    Ok(())
+}
