@@ -28,6 +28,7 @@ POST   /v1/backup/{backup}/{shard}     operator
 POST   /v1/cuts/{backup}               operator
 GET    /v1/cuts/{backup}               operator
 POST   /v1/backups                     operator
+POST   /v1/backups/{backup}/audit-logs operator
 GET    /v1/files                       operator security privacy auditor
 GET    /v1/files/{batch}               operator
 POST   /v1/files/{file}/copy           operator

@@ -17,7 +17,11 @@ use tokio::time::sleep;
 use uuid::Uuid;
 
 use super::Gaps;
+<<<<<<< HEAD
 use super::cut::{SourceNode, cut_at_one_moment, keep_renewing};
+=======
+use super::audit_logs::back_up_logs;
+>>>>>>> audit
 use node_control::client::{AdminClient, AdminError};
 use node_control::stream::FrameStream;
 
@@ -45,6 +49,8 @@ pub(crate) enum CreateError {
     CutLost { node: NodeId, shard: ShardId },
     #[error("node {node} lacks the texts of {messages} messages of shard {shard}")]
     MissingTexts { node: NodeId, shard: ShardId, messages: usize },
+    #[error("cannot copy the audit logs: {0}")]
+    AuditLogs(String),
 }
 
 impl CreateError {
@@ -59,7 +65,7 @@ impl CreateError {
             }
             // Content that does not fit together came from the node. All other errors are from this machine.
             Self::Backup(error) => matches!(error, BackupError::Content { .. }),
-            Self::OtherCluster { .. } => false,
+            Self::OtherCluster { .. } | Self::AuditLogs(_) => false,
             Self::Failed { .. }
             | Self::NoNodeReached { .. }
             | Self::CutShort { .. }
@@ -124,6 +130,12 @@ pub(crate) async fn create(
         source.choice.attempt += 1;
         sleep(PAUSE).await;
     }
+<<<<<<< HEAD
+=======
+    let logs = back_up_logs(admin, status.cluster.level, cluster_key, backup, &mut writer);
+    Box::pin(logs).await.map_err(CreateError::AuditLogs)?;
+    Ok(CreatedBackup { manifest: writer.finish()?, gaps, with_files })
+>>>>>>> audit
 }
 
 /// A node that has the shard or will have it.

@@ -89,6 +89,7 @@ export const ofStaff = {
   "shard.rebalance": "均衡分片",
   "backup.cut": "确定备份的时间点",
   "backup.copy": "为备份复制分片",
+  "backup.copy_audit_logs": "为备份复制审计日志",
   "backup.copy_file": "为备份复制文件",
   "incident.list": "查看事件列表",
   "incident.drill": "进行演练",
