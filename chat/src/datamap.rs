@@ -8,7 +8,7 @@ pub use crate::stored::{Grade, Impact, Mapped, StoredField, StoredType, Use, use
 
 /// Every type of the replicated state.
 pub fn state() -> impl Iterator<Item = &'static StoredType> {
-    record::maps().into_iter().flatten()
+    record::maps().iter().copied().flatten()
 }
 
 /// The type of the record that has this key in the state.

@@ -194,7 +194,11 @@ pub const LEVELS: [FeatureLevel; NEWEST as usize] = [
                  revoked staff stay out, and keep their second factor; \
                  token keys name their issuer; \
                  links by mail for forgotten passwords; \
-                 apps can require a second factor",
+                 apps can require a second factor; \
+                 legal holds preserve recalled and replaced texts; \
+                 nodes keep copies of each other's audit logs, and backups contain them; \
+                 backups of a busy cluster are of one moment; \
+                 overdue work waits after a restore, and a replaced API key can keep its work",
     },
 ];
 

@@ -370,6 +370,12 @@ pub mod uses {
             "reveals an investigation of a user",
             "texts sealed, visible only to privacy staff",
         );
+    pub const HOLD: Use = new_use("preserving what is removed under a legal hold", "until the hold ends", "author")
+        .with_impact(
+            "legal duty: evidence is preserved",
+            "reveals what a user took back",
+            "sealed with the user's key, read by staff only after a second approval",
+        );
     pub const INCIDENT: Use = new_use("responding to security incidents", "20,000 incidents", "sealed words")
         .with_impact(
             "legal duty: incidents are handled",

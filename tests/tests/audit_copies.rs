@@ -61,7 +61,8 @@ async fn who_looked_is_known_after_a_loss_a_removal_and_a_restore() -> Result<()
     // A restored cluster lacks only what the two others recorded after the backup.
     look_at_alice(&stage, 2).await?;
     let temp = tempfile::tempdir()?;
-    let [key, backup, people, to] = ["key", "backup", "people", "new"].map(|name| temp.path().join(name).display().to_string());
+    let [key, backup, people, to] =
+        ["key", "backup", "people", "new"].map(|name| temp.path().join(name).display().to_string());
     done(&["backup", "key", "new", &key]).await?;
     done(&["backup", "create", "--config", &config, "--key", &key, "--to", &backup]).await?;
     done(&["keys", "copy", "--config", &config, "--key", &key, &people]).await?;

@@ -19,6 +19,7 @@ impl Command {
             Self::Cluster(_)
             | Self::Retention(_)
             | Self::Security(_)
+            | Self::LegalHold { .. }
             | Self::OutboxDelivered { .. }
             | Self::ListChanges { .. }
             | Self::Compare

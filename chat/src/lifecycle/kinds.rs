@@ -46,6 +46,7 @@ pub const CASES: Lifecycle = Lifecycle {
     export: Lacks("incidents, restrictions, legal holds and disclosures"),
     ..BOOKKEEPING
 };
+pub const PRESERVED: Lifecycle = Lifecycle { erasure: Unreadable, remains: Nothing, hold: Kept, ..CASES };
 pub const CONTAINMENTS: Lifecycle = Lifecycle {
     restore: Repeat(
         "place again the legal holds and blocks that were placed since the backup: campanile security blocks",
@@ -109,10 +110,11 @@ pub const LATER: Lifecycle = Lifecycle {
 pub const BROADCASTS: Lifecycle = Lifecycle { erasure: Stays, remains: UserId, copy: Impersonal, ..LATER };
 
 pub const GROUPS: Lifecycle =
-    Lifecycle { remains: Content(GROUP_TEXTS), copy: Part("groups"), export: Carried, ..BOOKKEEPING };
+    Lifecycle { remains: Content(GROUP_TEXTS), hold: Kept, copy: Part("groups"), export: Carried, ..BOOKKEEPING };
 pub const MEMBERS: Lifecycle = Lifecycle {
     erasure: ByOwnRule,
     remains: UserId,
+    hold: Changes,
     export: Lacks("read positions, followed threads, and deletions for oneself"),
     ..GROUPS
 };

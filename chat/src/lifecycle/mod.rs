@@ -48,6 +48,8 @@ pub enum Remainder {
 pub enum UnderHold {
     /// The content stays until the hold ends, whoever acts.
     Kept,
+    /// Users can replace or remove it, and the earlier content is set aside for staff.
+    Preserved,
     /// No erasure removes it, but ordinary use changes it.
     Changes,
 }
@@ -100,6 +102,11 @@ impl Lifecycle {
     /// The same kind of data under another form of key.
     pub const fn erased(self, erasure: OnErasure) -> Self {
         Self { erasure, ..self }
+    }
+
+    /// The same kind of data, in a type that has texts of the user.
+    pub const fn preserved(self) -> Self {
+        Self { hold: UnderHold::Preserved, ..self }
     }
 }
 

@@ -182,11 +182,8 @@ impl<'v, V: View> Overlay<'v, V> {
     }
 
     pub(crate) fn store<T: Record>(&mut self, key: impl StateKey, record: &T) {
-<<<<<<< HEAD
         debug_assert!(T::MAP.has_key(&key[..]), "{} has not declared this key space", T::MAP.name);
-=======
         self.note_write(&key);
->>>>>>> hold
         match self.writes.get_mut(&key[..]) {
             Some(Some(stored)) => stored.replace(record),
             _ => drop(self.writes.insert(key.into(), Some(StoredRecord::new(record)))),

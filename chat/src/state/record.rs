@@ -502,8 +502,8 @@ impl Default for OutboxHead {
 }
 
 /// The data maps of all files with records.
-pub(crate) fn maps() -> [&'static [StoredType]; 26] {
-    [
+pub(crate) const fn maps() -> &'static [&'static [StoredType]] {
+    &[
         MAPS,
         app::MAPS,
         deferred::MAPS,
@@ -538,7 +538,7 @@ stored! {
     Account in Account: ACCOUNT { created_ms: G2, password: G4, revoked_ms: G1 } => CREDENTIALS;
     Device in Device: DEVICE {
         platform: G2, name: G3, first_seen_ms: G2, last_login_ms: G3, revoked_ms: G1,
-    } => DEVICES;
+    } => DEVICES.preserved();
     LastSeen in LastSeen: PRESENCE { at_ms: G3 } => PREFERENCES;
     Privacy in Privacy: PRESENCE { last_seen: G1, online: G1 } => PREFERENCES;
     ListHead in ListHead: LIST { listed: G1, next_order: G1 } => LISTS.erased(ByUserKey);
@@ -550,10 +550,10 @@ stored! {
     Member in Member: MEMBERSHIP {
         role: G2, joined: G2, read: G2, delivered: G2, muted_until_ms: G2, spoke_ms: G2,
     } => MEMBERS;
-    Nickname in Nickname: MEMBERSHIP { nickname: G3 } => MEMBERS;
+    Nickname in Nickname: MEMBERSHIP { nickname: G3 } => MEMBERS.preserved();
     MutedLeaver in MutedLeaver: MODERATION { until_ms: G2 } => MODERATION;
     Ban in Ban: MODERATION { until_ms: G2, by: G3 } => BANS;
-    JoinRequest in JoinRequest: MODERATION { time_ms: G2, text: G4 } => MODERATION;
+    JoinRequest in JoinRequest: MODERATION { time_ms: G2, text: G4 } => MODERATION.preserved();
     Invite in Invite: MODERATION { by: G3, expires_ms: G1, uses: G1 } => MODERATION.erased(Stays);
     IndexPage in IndexPage: OPERATION { slots: G1 } => MESSAGE_INDEX;
     InlineEvent in Inline: MESSAGE { time_ms: G2, event: G3 } => EVENTS;

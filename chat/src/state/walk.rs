@@ -6,13 +6,9 @@ use bytes::Bytes;
 use crate::ids::{AppId, ClientMsgId, ConversationId, UserId};
 use crate::limits;
 use crate::state::key::{self, PAGE_SLOTS, Walk};
-<<<<<<< HEAD
 use crate::state::record::{
-    Conversation, Dedupe, DedupePage, Floor, IndexPage, Preserved, PreservedContent, Record, Slot,
+    Conversation, Dedupe, DedupePage, Floor, IndexPage, Preserved, PreservedContent, Record, Slot, StoredLater,
 };
-=======
-use crate::state::record::{Conversation, Dedupe, DedupePage, Floor, IndexPage, Record, Slot, StoredLater};
->>>>>>> backup
 use crate::state::view::View;
 
 /// One step of a walk.

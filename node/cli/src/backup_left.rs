@@ -59,7 +59,7 @@ fn undone_acts(restored: &RestoredCluster, needs_sudo: bool) -> Vec<String> {
         format!("the restore has undone what was done after the backup. Before people use this cluster:\n{acts}"),
         format!(
             "look at the overdue scheduled messages, reminders and open broadcasts: they may have been sent or withdrawn since. \
-             End those with campanile deferred stop, and let the others go on:\n\
+             They wait if the backup has feature level 7. End those with campanile deferred stop, and let the others go on:\n\
              {sudo}campanile deferred list --waiting --config {config}\n{sudo}campanile deferred resume --config {config}"
         ),
     ];

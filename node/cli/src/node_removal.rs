@@ -115,7 +115,9 @@ pub(super) async fn run(args: NodeRemoveArgs) -> Result<(), CommandFailure> {
 fn removed(node: NodeId, loss: &Loss, logs_left: Option<&str>) -> String {
     let removed = format!("node {node} is no member of the cluster any more");
     match (loss, logs_left) {
-        (Loss::Nothing, None) => format!("{removed}; its directory can be deleted"),
+        (Loss::Nothing, None) => {
+            format!("{removed}; its directory can be deleted, once you have saved any packages in data/evidence")
+        }
         (Loss::Nothing, Some(why)) => format!("{removed}\nnext: keep its directory data/audit if you can: {why}"),
         _ => format!(
             "{removed}\nnext: if its disk can still be read, keep its directory: it may have files that no other node has \

@@ -34,37 +34,26 @@ pub(super) async fn run(command: SecuritySubcommand) -> Result<(), CommandFailur
             };
             let new = NewContainment { what, for_ms, reason };
             let done = admin.call(&new).await?;
-<<<<<<< HEAD
             let is_partial = new.what.is_legal_hold()
                 && admin.status().await.is_ok_and(|status| status.cluster.level < level::PROMISES);
-            let warning = if is_partial { PARTIAL_HOLD } else { "" };
-            at.print(&done, || {
-                let what = describe(&new.what);
-                if !done.changed {
-                    return format!("{what} already, for at least as long{warning}");
-=======
-            let work = match &new.what {
+            let remark = match &new.what {
                 Contained::ApiKeyDisabled { app, key } => format!(
                     "\nstopped until the block ends, or for good if you revoke the key: {}",
                     work_of_key(&admin, app, key).await
                 ),
+                _ if is_partial => PARTIAL_HOLD.to_owned(),
                 _ => String::new(),
             };
             at.print(&done, || {
                 let what = describe(&new.what);
                 if !done.changed {
-                    return format!("{what} already, for at least as long{work}");
->>>>>>> deferred
+                    return format!("{what} already, for at least as long{remark}");
                 }
                 let end = match new.what.ends_by_itself() {
                     true => format!(" for {} s", new.what.duration_ms(for_ms) / 1_000),
                     false => ", until an operator ends it".to_owned(),
                 };
-<<<<<<< HEAD
-                format!("{what}{end}{warning}\nnext: campanile security unblock --help")
-=======
-                format!("{what}{end}{work}\nnext: campanile security unblock --help")
->>>>>>> deferred
+                format!("{what}{end}{remark}\nnext: campanile security unblock --help")
             })
         }
         SecuritySubcommand::Unblock { at, target } => {

@@ -10,17 +10,34 @@ use bytes::Bytes;
 use crate::command::Outcome;
 use crate::hold::{HoldCommand, Holdable, LegalHolds};
 use crate::ids::{AppId, ConversationId, UserId};
+use crate::lifecycle::UnderHold;
+use crate::limits;
 use crate::state::incidents::containment;
 use crate::state::key::{self, Walk};
 use crate::state::overlay::{ApplyError, ApplyResult, CommandScope, Overlay, Overwritten, done};
 use crate::state::record::{HoldEnded, Preserved, PreservedContent, Record, Slot};
 use crate::state::view::View;
 use crate::state::walk::Piece;
-use crate::state::{query, walk};
+use crate::state::{query, record, walk};
 use crate::user::ItemKey;
 
 /// Preserved records that are read or discarded at once.
 const PAGE: usize = 64;
+
+/// The compiler compares the declarations with the code that preserves.
+const _: () = {
+    let mut files = record::maps();
+    while let [file, other_files @ ..] = files {
+        let mut types = *file;
+        while let [stored, other_types @ ..] = types {
+            let has_code = matches!(stored.spaces, [space] if key::hold::PreservedKind::in_space(*space).is_some());
+            let is_declared = matches!(stored.lifecycle.hold, UnderHold::Preserved);
+            assert!(has_code == is_declared, "a type that a hold preserves needs a `PreservedKind`, and no other");
+            types = other_types;
+        }
+        files = other_files;
+    }
+};
 
 pub(crate) fn apply<V: View>(overlay: &mut Overlay<'_, V>, command: &HoldCommand) -> ApplyResult<Outcome, V> {
     match command {
@@ -104,6 +121,21 @@ pub fn preserved<V: View>(
     let records = view.scan(&key::hold::preserved(app, author, b""), after, PAGE)?;
     let next = records.last().filter(|_| records.len() == PAGE).map(|(key, _)| key.clone());
     Ok(Piece { items: records.iter().map(|(_, value)| Preserved::from_bytes(value)).collect(), next })
+}
+
+/// The author's reports and messages that still wait for a moderator, in the form in which they would be preserved.
+pub fn open_reviews<V: View>(
+    view: &V,
+    app: &AppId,
+    conversation: &ConversationId,
+    author: &UserId,
+) -> Result<Vec<Preserved>, V::Error> {
+    let mut all = Vec::new();
+    for prefix in [key::held_of(app, conversation, author), key::reports_of(app, conversation, author)] {
+        let records = view.scan(&prefix, None, limits::REVIEWS_OF_USER)?;
+        all.extend(records.iter().filter_map(|(key, value)| content::of(key, value)));
+    }
+    Ok(all)
 }
 
 /// A page of the keys for [`HoldCommand::Discard`].

@@ -55,6 +55,10 @@ static KINDS: [Option<PreservedKind>; 256] = {
 impl PreservedKind {
     pub(crate) fn of(key: &[u8]) -> Option<Self> {
         let space = key.get(1 + usize::from(*key.first()?))?;
-        KINDS[usize::from(*space)]
+        Self::in_space(*space)
+    }
+
+    pub(crate) const fn in_space(space: u8) -> Option<Self> {
+        KINDS[space as usize]
     }
 }

@@ -27,7 +27,7 @@ const RELEASED_ORDER: [Space; 14] = [
 ];
 
 fn keys(rule: OnErasure, app: &AppId, parts: &[&[u8]], last: &str) -> Vec<Bytes> {
-    let types = record::maps().into_iter().flatten().filter(|stored| stored.lifecycle.erasure == rule);
+    let types = record::maps().iter().copied().flatten().filter(|stored| stored.lifecycle.erasure == rule);
     // The rule is about a type's first space.
     let mut spaces: Vec<u8> = types.filter_map(|stored| stored.spaces.first().copied()).collect();
     let rank = |space: u8| RELEASED_ORDER.iter().position(|known| *known as u8 == space).unwrap_or(usize::MAX);

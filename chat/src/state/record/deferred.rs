@@ -2,6 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
+use crate::state::key::Space;
 use crate::stored;
 
 /// The last restore. Work that was due by then may have been done or withdrawn since the backup, so it waits.
@@ -19,6 +20,6 @@ pub struct RetiredApiKey {
 }
 
 stored! {
-    RestorePause: OPERATION { restored_ms: G1, resumed_ms: G1 }
-    RetiredApiKey: APP { since_ms: G1 }
+    RestorePause in RestorePause: OPERATION { restored_ms: G1, resumed_ms: G1 } => CLUSTER;
+    RetiredApiKey in RetiredApiKey: APP { since_ms: G1 } => APP_KEYS;
 }

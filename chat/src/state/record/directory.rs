@@ -60,7 +60,7 @@ stored! {
     DirectoryPerson in DirectoryPerson: DIRECTORY {
         version: G1, status: G2, is_provisioned: G1, subject: G3, login: G3, external_id: G3, details: G3, groups: G3,
         are_groups_changing: G1, created_ms: G2, modified_ms: G2,
-    } => DIRECTORY_PEOPLE;
+    } => DIRECTORY_PEOPLE.preserved();
     PersonOfName in PersonOfName, AccountOfName: DIRECTORY { user: G3 } => USER_INDEX.erased(ByOwnRule);
     IndexedAccount in IndexedAccount: DIRECTORY { address: G3, logins: G2, doubts: G3 } => DIRECTORY_PEOPLE;
     DirectoryDomains in DirectoryDomains: APP { domains: G1 } => APP_SETTINGS;

@@ -25,7 +25,7 @@ stored! {
     StoredFactors in Factors: ACCOUNT {
         changed_ms: G2, code: G4, last_step: G2, passkeys: G3, recovery: G1, proofs: G2, proved_by: G3, proved_ms: G3,
         failures: G2, locked_until_ms: G2, last_command: G1,
-    } => CREDENTIALS;
+    } => CREDENTIALS.preserved();
     StaffFactors in StaffFactors: STAFF { factors: G4 } => STAFF;
     FactorRoles in FactorRoles: OPERATION { roles: G1 } => STAFF;
 }

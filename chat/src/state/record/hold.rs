@@ -6,6 +6,7 @@ use uuid::Uuid;
 use crate::event::SealedBody;
 use crate::ids::{ClientMsgId, ConversationId, DeviceId, UserId};
 use crate::sealed::SealedText;
+use crate::state::key::Space;
 use crate::stored;
 use crate::user::{ItemKey, ItemValue};
 
@@ -76,6 +77,6 @@ pub struct HoldEnded {
 }
 
 stored! {
-    Preserved: INCIDENT { author: G3, conversation: G3, content: G4, removed_ms: G2 }
-    HoldEnded: OPERATION { at_ms: G1 }
+    Preserved in Preserved: HOLD { author: G3, conversation: G3, content: G4, removed_ms: G2 } => PRESERVED;
+    HoldEnded in HoldEnded: OPERATION { at_ms: G1 } => BOOKKEEPING;
 }

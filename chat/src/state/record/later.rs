@@ -82,7 +82,7 @@ pub struct BroadcastQuota {
 stored! {
     StoredLater in Later: LATER {
         version: G1, at_ms: G2, due_ms: G2, stage: G2, from_backend: G1, content: G4,
-    } => LATER;
+    } => LATER.preserved();
     LaterCount in LaterCount: LATER { items: G2 } => USER_INDEX;
     LaterDue in LaterDue: LATER { due_ms: G2, app: G1, user: G2, id: G1 } => USER_INDEX.erased(ByOwnRule);
     Broadcast in Broadcast: BROADCAST {

@@ -71,7 +71,7 @@ stored! {
     ResetLinks in ResetLinks: ACCOUNT { links: G2 } => SECRETS;
     KeptLogin in KeptLogin: DEVICE { hash: G1, until_ms: G2 } => SECRETS.erased(ByUserPrefix);
     LoggedOutDevice in LoggedOutDevice: DEVICE { since_ms: G2 } => DEVICES;
-    DevicePlace in DevicePlace: DEVICE { place: G3 } => DEVICES;
+    DevicePlace in DevicePlace: DEVICE { place: G3 } => DEVICES.preserved();
     AskedLogin in AskedLogin: DEVICE { kind: G2, time_ms: G2, device: G3, place: G3, mine: G2 } => LOGIN_QUESTIONS;
     Spelling in Spelling: ACCOUNT { user: G3 } => USER_INDEX.erased(ByOwnRule);
     ReadPrivacy in ReadPrivacy: PRESENCE { read: G1 } => PREFERENCES;

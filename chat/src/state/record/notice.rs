@@ -42,5 +42,5 @@ stored! {
     Notice in Notice: INCIDENT { by: G1, begun_ms: G1, left_ms: G1 } => CASES;
     NoticeCount in NoticeCount: OPERATION { notices: G1, drafts: G1 } => BOOKKEEPING;
     DraftPart in Draft: INCIDENT { parts: G1, made_ms: G1, text: G3 } => CASES;
-    MailAddress in MailAddress: ADDRESS { address: G3 } => ACCOUNT;
+    MailAddress in MailAddress: ADDRESS { address: G3 } => ACCOUNT.preserved();
 }

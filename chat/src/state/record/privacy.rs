@@ -161,6 +161,6 @@ stored! {
     ConsentLine in ConsentLine: CONSENT {
         time_ms: G2, version: G1, sha256: G1, groups: G2, language: G2, child: G4,
     } => CONSENTS;
-    RightRequest in RightRequest: REQUESTS { right: G4, due_ms: G1, steps: G3, link: G1 } => REQUESTS;
+    RightRequest in RightRequest: REQUESTS { right: G4, due_ms: G1, steps: G3, link: G1 } => REQUESTS.preserved();
     RequestDue in RequestDue: REQUESTS { user: G3, id: G1 } => USER_INDEX.erased(ByOwnRule);
 }

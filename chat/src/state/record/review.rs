@@ -63,9 +63,11 @@ pub enum ReviewIndexing {
 
 stored! {
     AppFilter in Filter: APP { rule: G1, action: G1 } => APP_SETTINGS;
-    HeldMessage in HeldMessage: REVIEW { time_ms: G2, digest: G1, body: G4, relations: G3, filter: G1 } => REVIEWS;
+    HeldMessage in HeldMessage: REVIEW {
+        time_ms: G2, digest: G1, body: G4, relations: G3, filter: G1,
+    } => REVIEWS.preserved();
     HeldFromBackend in HeldFromBackend: REVIEW { time_ms: G2 } => REVIEWS;
-    MessageReport in MessageReport: REVIEW { time_ms: G2, text: G4 } => REVIEWS;
+    MessageReport in MessageReport: REVIEW { time_ms: G2, text: G4 } => REVIEWS.preserved();
     OpenReport in OpenReport: REVIEW { time_ms: G2 } => REVIEWS;
     ReviewOrder in ReviewOrder: REVIEW { time_ms: G2 } => REVIEWS;
     ReviewIndexing in ReviewIndexing: REVIEW [ Through: G3, Complete: G1 ] => IN_TRANSIT;

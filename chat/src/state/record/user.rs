@@ -116,14 +116,14 @@ pub struct MailedUser {
 }
 
 stored! {
-    PushRegistration in Push: DEVICE { target: G3, since_ms: G2 } => PUSH;
+    PushRegistration in Push: DEVICE { target: G3, since_ms: G2 } => PUSH.preserved();
     MailedUser in MailedUser: PRESENCE { at_ms: G2 } => PREFERENCES;
     AppPush in AppPush: APP { carriers: G1, web_key: G1, texts: G1, mail: G1 } => APP_SETTINGS;
     Expiring in Expiring: MESSAGE { original: G3 } => MESSAGE_TRACES;
     Burning in Burning: MESSAGE { originals: G3 } => MESSAGE_TRACES;
     Deleted in Deleted: MEMBERSHIP { ranges: G2 } => READING;
     ItemsHead in UserItemsHead: KEPT { version: G1, items: G1, forgotten: G1 } => USER_INDEX;
-    StoredItem in UserItem: KEPT { version: G1, stamp: G1, value: G4 } => USER_ITEMS;
+    StoredItem in UserItem: KEPT { version: G1, stamp: G1, value: G4 } => USER_ITEMS.preserved();
     ItemPlace in UserChange: KEPT { key: G3 } => USER_INDEX.erased(ByUserPrefix);
     Pair in Pair: PAIR { stamp: G1, asked_by: G3, asked_ms: G2, text: G4, since_ms: G2, blocked_by: G3 } => PAIRS;
     Mentioned in Mentioned, AllMentioned: MEMBERSHIP { seqs: G2 } => READING;

@@ -21,21 +21,20 @@ const PAUSE: Duration = Duration::from_secs(1);
 pub(super) async fn back_up_logs(
     admin: &AdminClient,
     cluster_level: u16,
-    key: &ClusterKey,
+    sealer: &StreamSealer,
     backup: Uuid,
     writer: &mut BackupWriter,
 ) -> Result<(), String> {
     if cluster_level < level::PROMISES {
         return Ok(());
     }
-    let sealer = StreamSealer::new(key);
     for _ in 1..ATTEMPTS {
-        if copy(admin, &sealer, backup, writer).await.is_ok() {
+        if copy(admin, sealer, backup, writer).await.is_ok() {
             return Ok(());
         }
         tokio::time::sleep(PAUSE).await;
     }
-    copy(admin, &sealer, backup, writer).await.map_err(|error| format!("{error:#}"))
+    copy(admin, sealer, backup, writer).await.map_err(|error| format!("{error:#}"))
 }
 
 async fn copy(

@@ -17,11 +17,8 @@ use tokio::time::sleep;
 use uuid::Uuid;
 
 use super::Gaps;
-<<<<<<< HEAD
-use super::cut::{SourceNode, cut_at_one_moment, keep_renewing};
-=======
 use super::audit_logs::back_up_logs;
->>>>>>> audit
+use super::cut::{SourceNode, cut_at_one_moment, keep_renewing};
 use node_control::client::{AdminClient, AdminError};
 use node_control::stream::FrameStream;
 
@@ -130,12 +127,6 @@ pub(crate) async fn create(
         source.choice.attempt += 1;
         sleep(PAUSE).await;
     }
-<<<<<<< HEAD
-=======
-    let logs = back_up_logs(admin, status.cluster.level, cluster_key, backup, &mut writer);
-    Box::pin(logs).await.map_err(CreateError::AuditLogs)?;
-    Ok(CreatedBackup { manifest: writer.finish()?, gaps, with_files })
->>>>>>> audit
 }
 
 /// A node that has the shard or will have it.
@@ -248,6 +239,8 @@ impl BackupSource<'_> {
             }
             progress(CreateProgress::Copied { shard, shards });
         }
+        let logs = back_up_logs(self.admin, status.level, &self.sealer, self.backup, &mut writer);
+        Box::pin(logs).await.map_err(CreateError::AuditLogs)?;
         Ok(CreatedBackup { manifest: writer.finish()?, gaps, with_files })
     }
 

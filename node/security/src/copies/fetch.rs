@@ -87,7 +87,7 @@ impl LogKeeper {
         let mut next_expiry = started;
         loop {
             sleep(INTERVAL).await;
-            let is_due = sure_ms().is_some() && Instant::now() >= next_expiry;
+            let is_due = sure_ms().is_some() && cluster.has_legal_holds().is_some() && Instant::now() >= next_expiry;
             if is_due {
                 next_expiry = Instant::now() + EXPIRY_INTERVAL;
             }

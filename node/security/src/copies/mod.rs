@@ -144,9 +144,10 @@ impl LogKeeper {
         Some(self.copies.expected(cluster.cluster(), &query::nodes(&meta).ok()?, restored_ms))
     }
 
-    /// Nothing expires while the clock is in doubt.
+    /// Nothing expires while the clock is in doubt, or while there may be a legal hold.
     fn first_days(&self) -> FirstDays {
-        let today = Day::of(sure_ms().unwrap_or(0).min(unix_ms()));
+        let is_free = self.started.get().is_some_and(|(cluster, _)| cluster.has_legal_holds() == Some(false));
+        let today = Day::of(sure_ms().filter(|_| is_free).unwrap_or(0).min(unix_ms()));
         LogName::ALL.map(|log| Day(today.0.saturating_sub(self.options.retention.days(log))))
     }
 

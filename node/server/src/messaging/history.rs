@@ -18,11 +18,8 @@ use cluster::{Cluster, ReplicaReadError, ShardView};
 use node_base::net::frames::{encode, encode_text};
 use storage::{BodyContext, BodySealer, SealError, StorageError, TextKind, Texts};
 
-<<<<<<< HEAD
-mod held;
-=======
 mod erased;
->>>>>>> gone
+mod held;
 mod imported;
 mod kept;
 mod nickname;

@@ -18,11 +18,8 @@ use tokio::runtime::Handle;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc};
 use uuid::Uuid;
 
-<<<<<<< HEAD
 use crate::operators::backup_cut::{CutKeeper, KeptShard, busy};
-=======
 use crate::operators::backup_logs::LogsStream;
->>>>>>> audit
 use crate::operators::backup_times::{BackupTimes, LastCopies};
 
 /// Limit of sealed frames that wait for the socket.
@@ -65,10 +62,6 @@ impl BackupService {
         self.backup_times.add_parts(&done.parts, unix_ms());
     }
 
-<<<<<<< HEAD
-    /// Starts to copy the shard as it was cut, and sends frames while it is read. Without a cut it copies the current
-    /// state, and fails if the replica lacks entry `committed`: it is still being filled, or has been removed.
-=======
     /// Starts to copy the audit logs of all nodes, and sends frames while they are read.
     pub(crate) async fn copy_logs(
         &self,
@@ -77,7 +70,6 @@ impl BackupService {
         backup: Uuid,
     ) -> Result<mpsc::Receiver<Bytes>, OperatorRefusal> {
         keeper.refresh(&cluster).await;
-        let busy = || OperatorRefusal::new(ErrorCode::Overloaded, "another backup is being made of this node");
         let permit = self.slots.clone().try_acquire_owned().map_err(|_| busy())?;
         let (sender, frames) = mpsc::channel(FRAME_QUEUE);
         let stream = LogsStream { keeper, cluster, sealer: self.sealer.clone(), backup, sender };
@@ -85,9 +77,8 @@ impl BackupService {
         Ok(frames)
     }
 
-    /// Starts to copy the shard in its current state, and sends frames while it is read. The copy fails if the replica
-    /// lacks entry `committed`: it is still being filled, or has been removed.
->>>>>>> audit
+    /// Starts to copy the shard as it was cut, and sends frames while it is read. Without a cut it copies the current
+    /// state, and fails if the replica lacks entry `committed`: it is still being filled, or has been removed.
     pub(crate) fn copy(
         &self,
         engine: Engine,

@@ -9,11 +9,8 @@
 //! Start with `admin` for the admin API and the console, `nodes` for joining and leaving.
 
 pub mod admin;
-<<<<<<< HEAD
 pub(crate) mod backup_cut;
-=======
 mod backup_logs;
->>>>>>> audit
 pub(crate) mod backup_source;
 pub(crate) mod backup_times;
 pub mod compaction;

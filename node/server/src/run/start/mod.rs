@@ -128,11 +128,8 @@ fn start_background_tasks(config: &NodeConfig, RunningNode { replicas, parts, ..
     tokio::spawn(nodes::publish_build(cluster.clone(), node));
     tokio::spawn(nodes::publish_facts(cluster.clone(), node, nodes::node_facts(config)));
     tokio::spawn(shard_level::propose_upgrades(cluster.clone()));
-<<<<<<< HEAD
     tokio::spawn(cluster.clone().follow_legal_holds());
-=======
     tokio::spawn(spellings::reserve_existing(cluster.clone()));
->>>>>>> gone
     tokio::spawn(lists::shorten_full_lists(cluster.clone()));
     tokio::spawn(parts.people.claims.clone().run());
     tokio::spawn(notify::remind(cluster.clone(), parts.people.privacy.clone(), parts.notifier.clone()));
@@ -218,7 +215,7 @@ async fn removed(node: RunningNode, data_dir: &Path) -> anyhow::Result<NodeEnd> 
     if let Err(error) = std::fs::write(removal_mark(data_dir), "") {
         tracing::warn!(%error, "cannot mark the data directory: the next start finds out again");
     }
-    stop(node).await?;
+    Box::pin(stop(node)).await?;
     Err(StartError::Removed { node: id }.into())
 }
 
@@ -227,7 +224,7 @@ async fn outgrown(node: RunningNode, level: u16) -> anyhow::Result<NodeEnd> {
     let id = node.replicas.cluster.node();
     let supports = chat::level::NEWEST;
     tracing::error!(event = "node_outgrown", node = id, supports, level, "this release is too old for the cluster");
-    stop(node).await?;
+    Box::pin(stop(node)).await?;
     Err(StartError::Outgrown { node: id, supports, level }.into())
 }
 
@@ -255,13 +252,10 @@ async fn stop(node: RunningNode) -> anyhow::Result<NodeEnd> {
     parts.drain_control.drain(RECONNECT_SPREAD).await;
     response::announce_stop(&replicas.cluster, &replicas.detector, |message| Topic::Detection.try_encode(&message));
     listeners.stop().await;
-<<<<<<< HEAD
     // The threads of a listener end their remaining sessions only after it has stopped.
     let sessions_ended = tokio::time::timeout(SESSIONS_END_TIMEOUT, replicas.sessions.wait_until_empty()).await;
-    if replicas.security.close().await.is_err() || sessions_ended.is_err() {
-=======
-    if replicas.security.close().await.is_err() && !replicas.records.keeper().is_closed() {
->>>>>>> audit
+    let has_failed = replicas.security.close().await.is_err() && !replicas.records.keeper().is_closed();
+    if has_failed || sessions_ended.is_err() {
         tracing::warn!(event = "security_log_failed", "the audit logs' last records may be missing");
     }
     replicas.health_check.abort();

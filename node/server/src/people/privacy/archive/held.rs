@@ -53,6 +53,7 @@ impl HeldLine {
 enum HeldSource {
     Preserved { shard: ShardId, after: Option<Bytes> },
     History { conversation: ConversationId, after: u64 },
+    OpenReviews(ConversationId),
 }
 
 /// Writes the folder `held`, if there is anything for it.
@@ -106,6 +107,7 @@ async fn sources(archives: &Arc<Archives>, identity: &Identity) -> Result<Vec<He
     }
     if cluster.legal_hold_on(&identity.app, &identity.user).await.map_err(|_| ArchiveAborted::Data)?.is_some() {
         let known = blocking(archives, identity, conversations).await?;
+        sources.extend(known.iter().cloned().map(HeldSource::OpenReviews));
         sources.extend(known.into_iter().map(|conversation| HeldSource::History { conversation, after: 0 }));
     }
     Ok(sources)
@@ -138,6 +140,12 @@ fn page(
             let lines = page.items.into_iter().map(|record| preserved_line(archives, identity, record));
             let next = page.next.map(|last| HeldSource::Preserved { shard, after: Some(last) });
             Ok((lines.collect::<Result<_, _>>()?, next))
+        }
+        HeldSource::OpenReviews(conversation) => {
+            let view = archives.cluster.view(archives.cluster.conversation_shard(app, &conversation));
+            let open = hold::open_reviews(&view.ok_or(HistoryError::NoShard)?, app, &conversation, user)?;
+            let lines = open.into_iter().map(|record| preserved_line(archives, identity, record));
+            Ok((lines.collect::<Result<_, _>>()?, None))
         }
         HeldSource::History { conversation, after } => {
             let max_bytes = limits::ARCHIVE_PART_BYTES;
@@ -257,7 +265,7 @@ fn preserved_line(archives: &Archives, identity: &Identity, record: Preserved) -
         }
     };
     line.json["conversation"] = json!(place);
-    line.json["removed_ms"] = removed_ms.into();
+    line.json["removed_ms"] = json!((removed_ms > 0).then_some(removed_ms));
     Ok(line)
 }
 

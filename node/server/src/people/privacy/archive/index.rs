@@ -2,11 +2,8 @@
 
 use node_base::clock::{display_utc, unix_ms};
 use node_control::disclosures::ArchivePart;
-<<<<<<< HEAD
 use node_control::register;
-=======
 use storage::audit::copies::LogGap;
->>>>>>> audit
 
 use super::reading::Chapter;
 use super::tables::{TableEntry, facts};

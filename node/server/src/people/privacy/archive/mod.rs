@@ -5,11 +5,8 @@
 //! - `parts`: the contents. `index`, `reading`, `tables`: the pages. `words`: their languages. `names`: names of files.
 //! - `writer`: writes the formats. `zip`: the zip format. `kept`: interrupted downloads.
 
-<<<<<<< HEAD
 mod acts;
-=======
 mod held;
->>>>>>> hold
 mod index;
 mod kept;
 mod later;
@@ -288,19 +285,13 @@ async fn write_archive(
     for part in parts {
         parts::write_part(*part, archives, order, &mut archive, &mut summary).await?;
     }
-<<<<<<< HEAD
     Box::pin(held::write(archives, order, &mut archive)).await?;
-    let ArchiveSummary { mut missing, chapters, tables, profile } = summary;
-    missing.sort_unstable();
-    missing.dedup();
-    let left_out = serde_json::to_vec_pretty(&register::left_out_of_copies()).expect("texts serialize");
-    archive.add_file(&archive.data_path("left-out.json"), left_out).await?;
-=======
     let ArchiveSummary { mut gaps, chapters, tables, profile } = summary;
     gaps.sort_unstable();
     gaps.dedup();
     let missing = LogGap::nodes(&gaps);
->>>>>>> audit
+    let left_out = serde_json::to_vec_pretty(&register::left_out_of_copies()).expect("texts serialize");
+    archive.add_file(&archive.data_path("left-out.json"), left_out).await?;
     let contents = Contents { profile: &profile, chapters: &chapters, tables: &tables, files: archive.files() };
     let first_page = index::index(order, &contents) + &index::gaps_note(order.language, &gaps);
     archive.add_file("index.html", first_page.into_bytes()).await?;
