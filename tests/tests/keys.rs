@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 
 use anyhow::{Context, Result, ensure};
-use campanile_client::{Client, Range};
+use campanile_client::{Client, Range, SendError};
 use chat::errors::CloseCode;
 use chat::ids::{AppId, ConversationId, NodeId};
 use chat::wire::{Body, EventContent, Target};

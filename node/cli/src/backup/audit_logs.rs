@@ -8,7 +8,6 @@ use chat::state::memory::MemoryState;
 use chat::state::query;
 use node_base::clock::unix_ms;
 use node_control::client::AdminClient;
-use storage::ClusterKey;
 use storage::audit::copies::LogCopies;
 use storage::backup::{AUDIT_PART, Backup, BackupError, BackupWriter, StreamFrame, StreamSealer};
 use uuid::Uuid;

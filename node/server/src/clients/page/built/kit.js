@@ -1,5 +1,5 @@
-import "./page/kit-OT6XSIDG.js";
-import "./page/chunk-US2YJLE3.js";
-import "./page/chunk-UOF2DNUI.js";
-import "./page/chunk-ZTX3OWYU.js";
-import "./page/chunk-NQ6I2QJM.js";
+import "./page/kit-KGSMWPRB.js";
+import "./page/chunk-RTGMUO5D.js";
+import "./page/chunk-3FPUVNQL.js";
+import "./page/chunk-X4E7SAVP.js";
+import "./page/chunk-7C3VJCZN.js";
