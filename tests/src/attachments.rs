@@ -149,7 +149,8 @@ pub fn with_pieces(dir: &Path, pieces: &[Vec<u8>]) -> Result<Vec<PathBuf>> {
     Ok(all_files(dir)?.into_iter().filter(has).collect())
 }
 
-fn all_files(dir: &Path) -> Result<Vec<PathBuf>> {
+/// The files below a directory.
+pub fn all_files(dir: &Path) -> Result<Vec<PathBuf>> {
     let mut all = Vec::new();
     for entry in std::fs::read_dir(dir)?.flatten() {
         let path = entry.path();

@@ -152,6 +152,17 @@ impl HttpBackend {
         }
     }
 
+    /// The answers for all paths, on one connection.
+    pub async fn get_each(&self, paths: &[String]) -> Result<Vec<HttpAnswer>> {
+        let (mut sender, driven) = self.connect().await?;
+        let mut answers = Vec::new();
+        for path in paths {
+            answers.push(self.on(&mut sender, "GET", path, String::new()).await?);
+        }
+        driven.abort();
+        Ok(answers)
+    }
+
     async fn connect(&self) -> Result<(SendRequest<Full<Bytes>>, JoinHandle<hyper::Result<()>>)> {
         let host = self.authority.split(':').next().context("a host")?.to_owned();
         let tls = self.tls.connect(ServerName::try_from(host)?, self.reach().await?).await?;

@@ -35,6 +35,7 @@ mod doctor;
 mod elsewhere;
 mod erasure;
 mod event_polling;
+mod every_feature;
 mod evidence;
 mod expiry;
 mod file_copies;

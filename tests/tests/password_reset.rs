@@ -108,7 +108,7 @@ async fn the_password_is_forgotten(
     Ok(())
 }
 
-async fn proved_wish(visitor: &HttpBackend, user: &str) -> Result<Value> {
+pub(crate) async fn proved_wish(visitor: &HttpBackend, user: &str) -> Result<Value> {
     let mut wish = json!({"app": "main", "user": user});
     let answer = visitor.ask("POST", FORGOT, Some(wish.clone())).await?;
     let challenge: Challenge = serde_json::from_value(answer.body["challenge"].clone())?;

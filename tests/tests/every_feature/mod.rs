@@ -1,0 +1,80 @@
+//! One fixture with every feature goes through every operation. A stored type that the fixture lacks fails the test.
+//!
+//! `talk`, `accounts` and `office` make the fixture. `operations` must change nothing of what `shown` reads, and
+//! `promises` follows the marked `words`. The story goes on after a failed expectation, so that one run reports all.
+
+mod accounts;
+mod census;
+mod copies;
+mod office;
+mod operations;
+mod promises;
+mod provider;
+mod scene;
+mod shown;
+mod talk;
+mod type_of;
+mod words;
+
+use std::time::Instant;
+
+use anyhow::{Context, Result, ensure};
+use tests::skip;
+use tests::slapd::Slapd;
+
+use self::scene::Scene;
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn one_fixture_goes_through_every_operation() -> Result<()> {
+    if skip::without(&["age"])? {
+        return Ok(());
+    }
+    let Some(ldap) = Slapd::start().await? else { return skip::tool("slapd") };
+    let mut scene = Box::pin(Scene::found(ldap)).await?;
+    let ended = Box::pin(story(&mut scene)).await;
+    scene.note(ended.context("the story ends early"));
+    let failures = scene.failures.take();
+    ensure!(failures.is_empty(), "{} expectations have failed:\n{}", failures.len(), failures.join("\n"));
+    Ok(())
+}
+
+async fn story(scene: &mut Scene) -> Result<()> {
+    macro_rules! steps {
+        ($($step:path),* $(,)?) => {$(
+            let started = Instant::now();
+            scene.step = stringify!($step);
+            Box::pin($step(scene)).await?;
+            println!("{}: {:.1?}", scene.step, started.elapsed());
+        )*};
+    }
+    steps![
+        office::set_up_app,
+        accounts::local,
+        accounts::of_directories,
+        office::staff,
+        office::incident,
+        office::import_history,
+        talk::groups,
+        talk::parties,
+        talk::crowd,
+        shown::remember,
+        census::take,
+        operations::upgrade,
+        accounts::forgotten_password,
+        talk::deferred_by_backend,
+        office::level_7,
+        shown::remember,
+        operations::kill_leader,
+        operations::replace_node,
+        operations::back_up_drill_and_restore,
+        operations::compact,
+        operations::retention,
+        promises::copy,
+        promises::export_and_import,
+        promises::hold,
+        promises::erase_each_party,
+        census::lacks_nothing,
+        operations::verify_policy,
+    ];
+    Ok(())
+}
