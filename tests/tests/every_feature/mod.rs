@@ -16,8 +16,6 @@ mod talk;
 mod type_of;
 mod words;
 
-use std::time::Instant;
-
 use anyhow::{Context, Result, ensure};
 use tests::skip;
 use tests::slapd::Slapd;
@@ -41,10 +39,8 @@ async fn one_fixture_goes_through_every_operation() -> Result<()> {
 async fn story(scene: &mut Scene) -> Result<()> {
     macro_rules! steps {
         ($($step:path),* $(,)?) => {$(
-            let started = Instant::now();
             scene.step = stringify!($step);
             Box::pin($step(scene)).await?;
-            println!("{}: {:.1?}", scene.step, started.elapsed());
         )*};
     }
     steps![
