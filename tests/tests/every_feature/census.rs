@@ -1,13 +1,16 @@
 //! Which stored types the fixture has, by the keys in backups that are made along the way.
 
+use std::collections::BTreeSet;
+
 use anyhow::{Context, Result};
-use chat::datamap;
+use chat::datamap::{self, type_of};
 use chat::ids::ShardId;
+use chat::lifecycle::Remainder;
 use storage::SnapshotChunk;
 use storage::backup::{Backup, BackupKey};
 
 use super::scene::{SHARDS, Scene};
-use super::type_of::type_of;
+use super::talk::{HELD, MEMBER, OWNER};
 
 /// The types that no backup of the fixture can be relied on to have, each with the reason.
 const OUT_OF_REACH: &[(&str, &str)] = &[
@@ -19,7 +22,9 @@ const OUT_OF_REACH: &[(&str, &str)] = &[
     ("NamedBy", "it is a part of FileFacts"),
 ];
 
-pub(super) async fn take(scene: &mut Scene) -> Result<()> {
+/// The keys and values of all shards.
+async fn records(scene: &Scene) -> Result<Vec<(Vec<u8>, Vec<u8>)>> {
+    let mut all = Vec::new();
     scene.run("backup create --key @backup.key --to @census").await;
     let key = BackupKey::load(&scene.path("backup.key"))?;
     let backup = Backup::open(&scene.path("census"), &key)?;
@@ -27,12 +32,39 @@ pub(super) async fn take(scene: &mut Scene) -> Result<()> {
         let mut reader = backup.shard(ShardId(shard)).context("a shard")?;
         while let Some(chunk) = reader.next_chunk()? {
             let SnapshotChunk::State(pairs) = chunk else { continue };
-            let unknown = pairs.iter().filter(|(key, _)| type_of(key).is_none());
-            scene.check_none("keys have no stored type", unknown.map(|(key, _)| key.escape_ascii()).take(3));
-            scene.types.extend(pairs.iter().filter_map(|(key, _)| type_of(key)).map(|stored| stored.name));
+            all.extend(pairs.iter().map(|(key, value)| (key.to_vec(), value.to_vec())));
         }
     }
-    Ok(std::fs::remove_dir_all(scene.path("census"))?)
+    std::fs::remove_dir_all(scene.path("census"))?;
+    Ok(all)
+}
+
+pub(super) async fn take(scene: &mut Scene) -> Result<()> {
+    let pairs = records(scene).await?;
+    let unknown = pairs.iter().filter(|(key, _)| type_of(key).is_none());
+    scene.check_none("keys have no stored type", unknown.map(|(key, _)| key.escape_ascii()).take(3));
+    scene.types.extend(pairs.iter().filter_map(|(key, _)| type_of(key)).map(|stored| stored.name));
+    Ok(())
+}
+
+/// Compares the stored bytes with what their types declare to remain of erased users.
+pub(super) async fn keeps_only_what_is_declared(scene: &Scene) -> Result<()> {
+    let names = [HELD.name, MEMBER.name, OWNER.name];
+    let words: Vec<_> = names.iter().flat_map(|name| scene.words_of(name)).filter(|word| word.is_own).collect();
+    let mut wrong = BTreeSet::new();
+    for (key, value) in records(scene).await? {
+        let stored = type_of(&key).context("a stored type")?;
+        let text = String::from_utf8_lossy(&[key, value].concat()).into_owned();
+        let has_word = words.iter().any(|word| word.is_in(&text));
+        let is_wrong = match stored.lifecycle.remains {
+            Remainder::Nothing => has_word || names.iter().any(|name| text.contains(name)),
+            Remainder::UserId => has_word,
+            Remainder::Content(_) => false,
+        };
+        wrong.extend(is_wrong.then_some(stored.name));
+    }
+    scene.check_none("more remains of an erased user than is declared, in", wrong);
+    Ok(())
 }
 
 pub(super) async fn lacks_nothing(scene: &mut Scene) -> Result<()> {

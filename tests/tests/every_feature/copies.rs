@@ -39,8 +39,8 @@ impl Unpacked {
         self.0.iter().flat_map(|(path, content)| [path.as_str(), content]).collect()
     }
 
-    pub(super) fn left_out(&self) -> Result<Value> {
-        let (_, list) = self.0.iter().find(|(path, _)| path.ends_with("left-out.json")).context("no left-out.json")?;
+    pub(super) fn json(&self, name: &str) -> Result<Value> {
+        let (_, list) = self.0.iter().find(|(path, _)| path.ends_with(name)).with_context(|| format!("no {name}"))?;
         Ok(serde_json::from_str(list)?)
     }
 }

@@ -13,7 +13,6 @@ mod provider;
 mod scene;
 mod shown;
 mod talk;
-mod type_of;
 mod words;
 
 use anyhow::{Context, Result, ensure};
@@ -69,6 +68,7 @@ async fn story(scene: &mut Scene) -> Result<()> {
         promises::export_and_import,
         promises::hold,
         promises::erase_each_party,
+        census::keeps_only_what_is_declared,
         census::lacks_nothing,
         operations::verify_policy,
     ];

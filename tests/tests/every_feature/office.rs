@@ -48,7 +48,7 @@ pub(super) async fn set_up_app(scene: &mut Scene) -> Result<()> {
 
 pub(super) async fn import_history(scene: &Scene) -> Result<()> {
     let message = json!({
-        "type": "message", "id": 1, "group": "G", "from": "W", "time": unix_ms() - 86_400_000, "text": "<Message>",
+        "type": "message", "id": 1, "group": "G", "from": "W", "time": unix_ms() - 86_400_000, "text": "<Messages>",
     });
     let lines = [
         json!({"type": "user", "id": "W", "user": "wren"}),
@@ -129,6 +129,9 @@ pub(super) async fn level_7(scene: &mut Scene) -> Result<()> {
         .await;
     logs_in_by_provider(scene, "orla").await?;
     scene.run("staff revoke omar").await;
+    let replaced = scene.run_json("app api-key create main --name replaced --all-scopes").await?;
+    let id = replaced["id"].as_str().unwrap_or_default();
+    scene.run(&format!("app api-key revoke main {id} --keep-deferred")).await;
     let logout = json!({"sid": "opal", "events": {"http://schemas.openid.net/event/backchannel-logout": {}}});
     let form = format!("logout_token={}", scene.provider.token("opal", logout));
     let kind = [("content-type", "application/x-www-form-urlencoded")];

@@ -1,6 +1,7 @@
 //! Where the marked words must be, and where they must not: copy, export, hold and erasure.
 
 use anyhow::{Context, Result};
+use chat::lifecycle::Remainder;
 use serde_json::{Value, json};
 use tests::TestStage;
 use tests::attachments::with_pieces;
@@ -20,10 +21,11 @@ pub(super) async fn copy(scene: &Scene) -> Result<()> {
     let shown = json!(scene.shown).to_string();
     for name in [MEMBER.name, "dana"] {
         let copy = own_copy(scene, name).await?;
-        let left_out = scene.note(copy.left_out());
+        let left_out = scene.note(copy.json("left-out.json"));
         let copy = copy.text();
-        let is_excused =
-            |word: &MarkedWord| word.is_listed(&left_out) && !(word.is_own_content() && word.is_in(&shown));
+        let is_excused = |word: &MarkedWord| {
+            word.is_listed(&left_out) && (word.is_preview() || !(word.is_own_content() && word.is_in(&shown)))
+        };
         let missing =
             scene.words_of(name).into_iter().filter(|word| word.is_own && !word.is_in(&copy) && !is_excused(word));
         scene.check_none(format_args!("the copy of {name} neither has nor lists"), missing);
@@ -35,12 +37,11 @@ pub(super) async fn copy(scene: &Scene) -> Result<()> {
 
 pub(super) async fn export_and_import(scene: &mut Scene) -> Result<()> {
     let exported = export(scene, "moving").await?;
-    let left_out = exported.left_out()?;
+    let left_out = exported.json("left-out-kinds.json")?;
     let exported = exported.text();
     let (moved, left): (Vec<_>, Vec<_>) =
         scene.words_of(MEMBER.name).into_iter().partition(|word| word.is_in(&exported));
-    scene
-        .check_none("the export neither has nor lists", left.iter().filter(|word| !word.is_listed(&left_out["kinds"])));
+    scene.check_none("the export neither has nor lists", left.iter().filter(|word| !word.is_listed(&left_out)));
 
     let home = std::mem::replace(&mut scene.stage, TestStage::start(1, 1).await?);
     scene.run("import run @moving/export").await;
@@ -206,7 +207,10 @@ async fn is_erased(scene: &Scene, name: &str, remaining: &[&str]) -> Result<()> 
     let certificate = certificate(scene, name).await?;
     scene.check(certificate["kept"].is_array(), format_args!("the certificate of {name} has no list `kept`"));
     let mut gone = scene.words_of(name);
-    gone.retain(|word| word.is_own_content() || !word.is_listed(&certificate["kept"]));
+    // A type that keeps the user's id is no excuse for a text.
+    let texts = items(&certificate["kept"]).filter(|kind| kind["what"].as_str() != Remainder::UserId.description());
+    let texts: Value = texts.cloned().collect();
+    gone.retain(|word| word.is_own_content() || !word.is_listed(&texts));
 
     let answers = shown::read(scene, remaining).await?;
     let has_author = |answer: &Value| items(&answer["events"]).any(|event| event["from"] == name);

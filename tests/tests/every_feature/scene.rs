@@ -243,7 +243,7 @@ impl SceneUser<'_> {
 
     /// Uploads a marked word, and returns the file's address.
     pub(super) async fn uploads(&mut self, field: &str) -> Result<String> {
-        let content = self.scene.mark(&self.name, true, field, "<FileContent>".into());
+        let content = self.scene.mark(&self.name, true, field, "<FileFacts>".into());
         let files = client(&self.scene.stage, self.scene.node)?;
         Box::pin(brought(&files, &mut self.raw, text(&content)?.as_bytes())).await
     }

@@ -56,7 +56,7 @@ pub(super) async fn groups(scene: &Scene) -> Result<()> {
     scene.api(&format!("PUT /v1/groups/{CHOIR}/mutes/eve"), json!({})).await?;
     scene.user("eve").await?.does(json!({"type": "leave", "group": CHOIR})).await?;
     scene.api(&format!("PUT /v1/groups/{CHOIR}/bans/tina"), json!({})).await?;
-    scene.user("dana").await?.sends(json!({"to": {"group": CHOIR}, "body": plain("<Message>")})).await.map(drop)
+    scene.user("dana").await?.sends(json!({"to": {"group": CHOIR}, "body": plain("<Messages>")})).await.map(drop)
 }
 
 pub(super) async fn parties(scene: &Scene) -> Result<()> {
@@ -73,7 +73,7 @@ pub(super) async fn parties(scene: &Scene) -> Result<()> {
         in_group(scene, &mut user, party).await?;
         in_private(scene, &mut user, party).await?;
         let message = json!({
-            "from": "system", "to": {"user": party.name}, "client_msg_id": Uuid::now_v7(), "body": plain("<Message>"),
+            "from": "system", "to": {"user": party.name}, "client_msg_id": Uuid::now_v7(), "body": plain("<Messages>"),
         });
         scene.api("POST /v1/messages", scene.mark(party.name, false, "from the app", message)).await?;
     }
@@ -124,7 +124,7 @@ async fn own_group(user: &mut SceneUser<'_>, party: &Party) -> Result<()> {
 async fn bodies(user: &mut SceneUser<'_>, party: &Party) -> Result<()> {
     let file = user.uploads("file").await?;
     let thumbnail = user.uploads("thumbnail").await?;
-    let word = "<Message>";
+    let word = "<Messages>";
     for body in [
         json!({"kind": "action", "text": word}),
         json!({"kind": "custom", "data": {"order": word}}),
@@ -134,7 +134,7 @@ async fn bodies(user: &mut SceneUser<'_>, party: &Party) -> Result<()> {
         json!({"kind": "buttons", "text": word, "buttons": [{"id": word, "text": word}]}),
         json!({"kind": "pressed", "button": word, "text": word}),
         json!({
-            "kind": "image", "file": file, "thumbnail": thumbnail, "name": "<Message>.png", "type": "image/<Message>",
+            "kind": "image", "file": file, "thumbnail": thumbnail, "name": "<Messages>.png", "type": "image/<Messages>",
             "preview": word, "text": word,
         }),
     ] {
@@ -146,7 +146,7 @@ async fn bodies(user: &mut SceneUser<'_>, party: &Party) -> Result<()> {
 async fn in_group(scene: &Scene, user: &mut SceneUser<'_>, party: &Party) -> Result<()> {
     let to = json!({"group": party.group});
     let at = format!("g:{}", party.group);
-    let body = plain("<Message>");
+    let body = plain("<Messages>");
     let mut witness = scene.user(WITNESS).await?;
     let hers = witness.sends(json!({"to": to, "body": plain("Who rings on Sunday?")})).await?;
     let mentions = json!({"users": [WITNESS], "all": true});
@@ -156,7 +156,7 @@ async fn in_group(scene: &Scene, user: &mut SceneUser<'_>, party: &Party) -> Res
     user.sends(json!({"to": to, "body": body, "expires_in_ms": 86_400_000})).await?;
     for is_secret in [false, true] {
         let poll = json!({
-            "kind": "poll", "question": "<Message>", "options": ["<Message>", "No"], "ends_in_ms": 86_400_000,
+            "kind": "poll", "question": "<Messages>", "options": ["<Messages>", "No"], "ends_in_ms": 86_400_000,
             "secret": is_secret, "vote_once": is_secret,
         });
         let poll = user.sends(json!({"to": to, "body": poll})).await?;
@@ -173,7 +173,7 @@ async fn in_group(scene: &Scene, user: &mut SceneUser<'_>, party: &Party) -> Res
         {"type": "edit", "conversation": at, "seq": own, "client_msg_id": id(), "body": body},
         {"type": "react", "conversation": at, "seq": hers, "reaction": "<Annotation>", "on": true},
         {"type": "report", "conversation": at, "seq": hers, "text": "<MessageReport>"},
-        {"type": "save", "client_msg_id": id(), "conversation": at, "seq": hers, "note": "<Message>"},
+        {"type": "save", "client_msg_id": id(), "conversation": at, "seq": hers, "note": "<Messages>"},
         {"type": "remind", "later_id": id(), "when": tomorrow(), "conversation": at, "seq": hers,
          "note": "<StoredLater>"},
         {"type": "read", "conversation": at, "seq": last},
@@ -194,8 +194,8 @@ async fn in_private(scene: &Scene, user: &mut SceneUser<'_>, party: &Party) -> R
     scene.eventually("they are contacts", async || Ok(user.tries(describe.clone()).await?["type"] == "done")).await;
 
     let regretted = user.sends(json!({"to": to, "body": plain("Sent by mistake")})).await?;
-    let kept = user.sends(json!({"to": to, "body": plain("<Message>")})).await?;
-    user.sends(json!({"to": to, "body": plain("<Message>"), "expires_in_ms": 1_000, "burn": true})).await?;
+    let kept = user.sends(json!({"to": to, "body": plain("<Messages>")})).await?;
+    user.sends(json!({"to": to, "body": plain("<Messages>"), "expires_in_ms": 1_000, "burn": true})).await?;
     let file = user.uploads("scheduled file").await?;
     let body =
         json!({"kind": "file", "file": file, "name": "<StoredLater>", "type": "text/plain", "text": "<StoredLater>"});

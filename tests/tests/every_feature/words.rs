@@ -7,7 +7,7 @@ use serde_json::Value;
 /// A search for this finds all marked words.
 pub(super) const PREFIX: &str = "zqw";
 /// What is kept outside the state: bodies in the log, and the bytes of files.
-const CONTENT: [&str; 2] = ["Message", "FileContent"];
+const CONTENT: [&str; 2] = ["Messages", "FileFacts"];
 
 #[derive(Clone)]
 pub(super) struct MarkedWord {
@@ -28,6 +28,10 @@ impl MarkedWord {
     pub(super) fn is_listed(&self, list: &Value) -> bool {
         let mut types = list.as_array().into_iter().flatten().filter_map(|kind| kind["types"].as_array()).flatten();
         types.any(|name| *name == self.kept_by)
+    }
+
+    pub(super) fn is_preview(&self) -> bool {
+        self.field == "thumbnail"
     }
 
     /// Lists name these types for what others wrote, which is no excuse for a user's own messages.
