@@ -186,9 +186,11 @@ impl HttpBackend {
         let answer = sender.send_request(request.body(Full::new(Bytes::from(body)))?).await?;
         let status = answer.status().as_u16();
         let retry_after = answer.headers().get(RETRY_AFTER).and_then(|value| value.to_str().ok()?.parse().ok());
-        let is_text = answer.headers().get(CONTENT_TYPE).is_some_and(|kind| kind.as_bytes().starts_with(b"text/"));
+        let kind = answer.headers().get(CONTENT_TYPE);
+        let is_raw =
+            kind.is_some_and(|kind| kind.as_bytes().starts_with(b"text/") || kind == "application/octet-stream");
         let bytes = answer.into_body().collect().await?.to_bytes();
-        if is_text && status == 200 {
+        if is_raw && status == 200 {
             let body = Value::String(String::from_utf8_lossy(&bytes).into_owned());
             return Ok(HttpAnswer { status, body, retry_after });
         }

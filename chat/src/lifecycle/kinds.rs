@@ -36,6 +36,7 @@ pub const APP_SETTINGS: Lifecycle = Lifecycle {
     restore: Repeat("repeat the changes of apps' settings, token keys, filters and retention since the backup"),
     ..BOOKKEEPING
 };
+pub const RETENTION: Lifecycle = Lifecycle { remains: UserId, ..APP_SETTINGS };
 pub const APP_KEYS: Lifecycle = Lifecycle { restore: Repeat(REVOKE), ..APP_SETTINGS };
 pub const STAFF: Lifecycle = Lifecycle { export: Lacks("staff accounts"), restore: Repeat(REVOKE), ..BOOKKEEPING };
 pub const STAFF_LINKS: Lifecycle =
@@ -79,7 +80,8 @@ pub const DEVICES: Lifecycle =
     Lifecycle { erasure: ByUserPrefix, copy: Part("devices"), export: Lacks("devices and their logins"), ..ACCOUNT };
 pub const PUSH: Lifecycle = Lifecycle { copy: Partly { part: "devices", left_out: SECRET_VALUES }, ..DEVICES };
 pub const LOGIN_QUESTIONS: Lifecycle = Lifecycle { copy: LeftOut("Questions about unusual logins."), ..DEVICES };
-pub const LISTS: Lifecycle = Lifecycle { erasure: ByUserPrefix, copy: Part("groups"), restore: Renewed, ..BOOKKEEPING };
+pub const LISTS: Lifecycle =
+    Lifecycle { erasure: ByUserPrefix, remains: UserId, copy: Part("groups"), restore: Renewed, ..BOOKKEEPING };
 /// The profile is one of these items. Others have items about the user.
 pub const USER_ITEMS: Lifecycle = Lifecycle {
     erasure: ByUserPrefix,
@@ -120,7 +122,7 @@ pub const MEMBERS: Lifecycle = Lifecycle {
 };
 pub const READING: Lifecycle = Lifecycle {
     erasure: ByMemberKey,
-    copy: LeftOut("Positions of mentions, hidden read receipts, and messages deleted only for oneself."),
+    copy: LeftOut("Marks for mentions, for hidden read receipts, and for deletions on one side."),
     ..MEMBERS
 };
 /// An erasure does not find the groups that the user never was a member of.
@@ -163,6 +165,7 @@ pub const VOTES: Lifecycle = Lifecycle {
 /// The bodies in the log.
 pub const MESSAGES: Lifecycle = Lifecycle {
     erasure: Unreadable,
+    remains: Content("messages that others or the app wrote to the user, with their quotations"),
     copy: Part("messages"),
     export: Lacks(
         "earlier versions of messages, messages that expire after reading, and the targets of saved messages",
@@ -170,5 +173,11 @@ pub const MESSAGES: Lifecycle = Lifecycle {
     restore: Repeat("recall again the messages that moderators recalled since the backup"),
     ..MESSAGE_INDEX
 };
-pub const FILES: Lifecycle =
-    Lifecycle { erasure: ByOwnRule, export: Carried, backup: WithFiles, restore: AsItWas, ..MESSAGES };
+pub const FILES: Lifecycle = Lifecycle {
+    erasure: ByOwnRule,
+    copy: Partly { part: "messages", left_out: "Previews of pictures, and files that no message shows now." },
+    export: Lacks("files of scheduled messages and of earlier versions"),
+    backup: WithFiles,
+    restore: AsItWas,
+    ..MESSAGES
+};

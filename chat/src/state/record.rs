@@ -578,7 +578,7 @@ stored! {
     NodeCertificate in NodeCertificate: OPERATION { since_s: G1 } => CLUSTER;
     OutboxHead in OutboxHead: OPERATION { first: G1, next: G1 } => BOOKKEEPING;
     Owed in OutboxItem: DELIVERY [ List: G3, Pair: G3 ] => IN_TRANSIT;
-    Retention in Retention, AppRetention: OPERATION { max_age_ms: G1, max_count: G1 } => APP_SETTINGS;
+    Retention in Retention, AppRetention: OPERATION { max_age_ms: G1, max_count: G1 } => RETENTION;
     GroupSettings in GroupSettings: CONVERSATION {
         kind: G1, join: G1, history: G1, rights: G1, mute_all: G1, slow_mode_ms: G1, announcement: G2,
         attributes: G2, admins: G3, dissolved: G1, mute_all_until_ms: G1,

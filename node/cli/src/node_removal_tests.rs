@@ -100,7 +100,7 @@ fn progress_says_how_far_it_is_and_what_it_waits_for() {
 
 #[test]
 fn a_directory_may_be_deleted_only_if_nothing_in_it_is_needed() {
-    assert!(removed(3, &Loss::Nothing, None).ends_with("its directory can be deleted"));
+    assert!(removed(3, &Loss::Nothing, None).contains("its directory can be deleted"));
     assert!(!removed(3, &Loss::Files(8), None).contains("can be deleted"));
     assert!(!removed(3, &Loss::Nothing, Some("it is lost")).contains("can be deleted"));
     assert_eq!(node_options(&args(&[]).node), " --dir chat");

@@ -161,12 +161,7 @@ pub fn left_out_of_exports() -> Vec<DataKind> {
 
 pub fn kept_after_erasure() -> Vec<DataKind> {
     let mut all = kinds_with(|lifecycle| lifecycle.remains.description());
-    // Neither is stored as data of the user.
-    let of_others = [
-        "messages and notes that others or the app wrote to or about the user",
-        "copies that were handed out, if there are any",
-    ];
-    all.extend(of_others.map(|what| DataKind { what: what.to_owned(), types: Vec::new() }));
+    all.push(DataKind { what: "copies that were handed out, if there are any".to_owned(), types: Vec::new() });
     all
 }
 

@@ -195,7 +195,7 @@ async fn in_private(scene: &Scene, user: &mut SceneUser<'_>, party: &Party) -> R
 
     let regretted = user.sends(json!({"to": to, "body": plain("Sent by mistake")})).await?;
     let kept = user.sends(json!({"to": to, "body": plain("<Messages>")})).await?;
-    user.sends(json!({"to": to, "body": plain("<Messages>"), "expires_in_ms": 1_000, "burn": true})).await?;
+    user.sends(json!({"to": to, "body": plain("<Messages>"), "expires_in_ms": 86_400_000, "burn": true})).await?;
     let file = user.uploads("scheduled file").await?;
     let body =
         json!({"kind": "file", "file": file, "name": "<StoredLater>", "type": "text/plain", "text": "<StoredLater>"});

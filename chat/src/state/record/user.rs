@@ -124,7 +124,7 @@ stored! {
     Deleted in Deleted: MEMBERSHIP { ranges: G2 } => READING;
     ItemsHead in UserItemsHead: KEPT { version: G1, items: G1, forgotten: G1 } => USER_INDEX;
     StoredItem in UserItem: KEPT { version: G1, stamp: G1, value: G4 } => USER_ITEMS.preserved();
-    ItemPlace in UserChange: KEPT { key: G3 } => USER_INDEX.erased(ByUserPrefix);
+    ItemPlace in UserChange: KEPT { key: G3 } => USER_ITEMS;
     Pair in Pair: PAIR { stamp: G1, asked_by: G3, asked_ms: G2, text: G4, since_ms: G2, blocked_by: G3 } => PAIRS;
     Mentioned in Mentioned, AllMentioned: MEMBERSHIP { seqs: G2 } => READING;
 }
