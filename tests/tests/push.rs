@@ -144,7 +144,7 @@ async fn the_apps_backend_writes_notifications_itself() -> Result<()> {
     ensure!(watch["data"].get("content").is_none(), "texts are not wanted: {watch}");
 
     done(&["push", "texts", "--config", &config, "main", "on"]).await?;
-    let seq = say(&alice, "bob", "hello").await?;
+    let seq = say(&alice, "bob", "**hello**").await?;
     until("both devices are told", async || Ok(receiver.calls().len() == 4)).await?;
     let calls = receiver.calls();
     let watch = sent_to(&calls, "watch")?.pop().context("a notification")?;

@@ -15,6 +15,7 @@ pub mod fold;
 pub mod fresh_read;
 pub mod log_level;
 pub mod mail_address;
+pub mod markup;
 pub mod metadata;
 pub mod names;
 pub mod net;

@@ -12,6 +12,7 @@ use chat::user::{ItemKey, ItemValue};
 use chat::wire::{Body, EventContent, PushTarget};
 use cluster::{Cluster, ShardView};
 use node_base::clock::unix_ms;
+use node_base::markup::shown_text;
 use storage::{StorageError, TextKind, Texts};
 
 use crate::backends::app_events::{AppEvent, read_each};
@@ -152,7 +153,7 @@ fn text_of(body: &Body) -> Option<String> {
         Body::Text { text } | Body::Action { text } | Body::Buttons { text, .. } | Body::Pressed { text, .. } => text,
         body => &body.attachment()?.text,
     };
-    Some(text.chars().take(TEXT_CHARS).collect::<String>()).filter(|text| !text.is_empty())
+    Some(shown_text(text).chars().take(TEXT_CHARS).collect::<String>()).filter(|text| !text.is_empty())
 }
 
 /// Conversations with unread messages.

@@ -42,7 +42,7 @@ use tokio::time::{MissedTickBehavior, interval};
 
 use hook::{HookCalls, HookFailure, HookVerdict, MessageHook};
 use links::AllowedHosts;
-use texts::{MASK, TextUse, mask};
+use texts::{MASK, TextUse, find_as_read, mask};
 use words::WordSearch;
 
 /// Interval at which filters are reloaded.
@@ -294,14 +294,14 @@ impl AppFilters {
         let mut masked = Vec::new();
         for (_, action, rule) in &self.ready {
             let mut found = match rule {
-                ReadyRule::Words(search) => search.find(text),
+                ReadyRule::Words(search) => find_as_read(text, |text| search.find(text)),
                 ReadyRule::Links(allowed) if used == TextUse::Data => {
                     if *action != FilterAction::Allow && !links::find_in_data(text, allowed).is_empty() {
                         return Err(TextRefused);
                     }
                     continue;
                 }
-                ReadyRule::Links(allowed) => links::find(text, allowed),
+                ReadyRule::Links(allowed) => find_as_read(text, |text| links::find(text, allowed)),
                 ReadyRule::Hook(_) | ReadyRule::Unusable(_) => continue,
             };
             found.retain(|range| range.end > checked_bytes);
@@ -365,7 +365,7 @@ impl AppFilters {
 fn apply_action(body: &mut Body, action: FilterAction, find: impl Fn(&str) -> Vec<Range<usize>>) -> FilterAction {
     let mut is_found = false;
     texts::in_body(body, &mut |text: &mut String, _: TextUse| {
-        let ranges = find(text);
+        let ranges = find_as_read(text, &find);
         is_found |= !ranges.is_empty();
         if action == FilterAction::Mask && !ranges.is_empty() {
             *text = mask(text, &ranges);
@@ -383,7 +383,7 @@ fn apply_link_action(body: &mut Body, action: FilterAction, allowed: &AllowedHos
             is_in_data |= !links::find_in_data(text, allowed).is_empty();
             return;
         }
-        let ranges = links::find(text, allowed);
+        let ranges = find_as_read(text, |text| links::find(text, allowed));
         is_in_prose |= !ranges.is_empty();
         if action == FilterAction::Mask && !ranges.is_empty() {
             *text = mask(text, &ranges);
@@ -479,6 +479,20 @@ mod tests {
             let mut silent = Vec::new();
             assert_eq!(filters(hook, action).decide(&calls, &draft, &mut silent).await, verdict);
             assert_eq!(silent.iter().map(|hook| hook.reason.as_str()).collect::<Vec<_>>(), [NO_SECRET]);
+        }
+    }
+
+    #[test]
+    fn marks_hide_no_word_and_masks_are_no_marks() {
+        let search = WordSearch::new(&["buy now".to_owned(), "赌博".to_owned()]).unwrap();
+        for (text, shown) in [
+            ("buy `now`!", "*******!"),
+            ("来赌**博**吧", "来******吧"),
+            ("来赌博和赌博吧", "来****和****吧"),
+            ("*Do* 赌博", "Do **"),
+        ] {
+            let masked = mask(text, &find_as_read(text, |text| search.find(text)));
+            assert_eq!(node_base::markup::shown_text(&masked), shown);
         }
     }
 

@@ -3,10 +3,13 @@
 use std::ops::Range;
 
 use chat::wire::Body;
+use node_base::markup::ShownText;
 use serde_json::Value;
 
 /// Replaces each character of a match.
 pub(super) const MASK: char = '*';
+/// A run of this many is never the mark of a format.
+const PLAIN_MASK_CHARS: usize = 4;
 
 /// The purpose of a text.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -16,17 +19,43 @@ pub(super) enum TextUse {
     Data,
 }
 
+/// Searches a text as it is written and as it is shown, so that no mark hides a match. The matches are in order.
+pub(super) fn find_as_read(text: &str, find: impl Fn(&str) -> Vec<Range<usize>>) -> Vec<Range<usize>> {
+    let mut found = find(text);
+    if let Some(shown) = ShownText::of(text) {
+        found.extend(find(&shown.text).into_iter().flat_map(|range| shown.written(range)));
+        found.sort_by_key(|range| range.start);
+    }
+    found
+}
+
 /// `ranges` are in the order of their starts, and may overlap.
 pub(super) fn mask(text: &str, ranges: &[Range<usize>]) -> String {
-    let mut ranges = ranges.iter().peekable();
-    let mut masked_until = 0;
-    let shown = |(at, c): (usize, char)| {
-        while let Some(range) = ranges.next_if(|range| range.start <= at) {
-            masked_until = masked_until.max(range.end);
+    let (masked, masks) = mask_with(text, ranges, 0);
+    let Some(shown) = ShownText::of(&masked) else { return masked };
+    // Two short masks could be the marks around a bold text, and vanish.
+    let parts: Vec<_> = shown.written(0..shown.text.len()).collect();
+    let is_shown = |at: &usize| parts.get(parts.partition_point(|it| it.end <= *at)).is_some_and(|it| it.contains(at));
+    if masks.iter().all(is_shown) { masked } else { mask_with(text, ranges, PLAIN_MASK_CHARS).0 }
+}
+
+/// Also returns where the masks begin.
+fn mask_with(text: &str, ranges: &[Range<usize>], min_chars: usize) -> (String, Vec<usize>) {
+    let mut masked = String::with_capacity(text.len());
+    let mut masks = Vec::new();
+    let mut from = 0;
+    for range in ranges {
+        if range.end <= from {
+            continue;
         }
-        if at < masked_until { MASK } else { c }
-    };
-    text.char_indices().map(shown).collect()
+        let start = range.start.max(from);
+        masked.push_str(&text[from..start]);
+        masks.push(masked.len());
+        masked.extend(std::iter::repeat_n(MASK, text[start..range.end].chars().count().max(min_chars)));
+        from = range.end;
+    }
+    masked.push_str(&text[from..]);
+    (masked, masks)
 }
 
 /// Calls `each` for all texts of a message that users see.

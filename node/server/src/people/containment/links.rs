@@ -7,6 +7,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use chat::event::BodyKind;
+use node_base::markup::ShownText;
 use serde_json::Value;
 
 use chat::command::ConversationAction;
@@ -66,8 +67,11 @@ impl BlockedHosts {
     }
 
     pub(crate) fn in_text(&self, text: &str) -> bool {
-        !self.is_empty()
-            && text.split(|c: char| !(c.is_alphanumeric() || c == '-' || is_dot(c))).any(|word| self.matches(word))
+        !self.is_empty() && (self.in_words(text) || ShownText::of(text).is_some_and(|shown| self.in_words(&shown.text)))
+    }
+
+    fn in_words(&self, text: &str) -> bool {
+        text.split(|c: char| !(c.is_alphanumeric() || c == '-' || is_dot(c))).any(|word| self.matches(word))
     }
 
     /// True if the word is one of the hosts, or a subdomain.
