@@ -28,13 +28,13 @@ export function findLinks(text) {
   });
 }
 
-/** An address without the sentence's own full stop, bracket or mark after it. @param {string} address */
+/** An address without the sentence's own full stop or bracket after it. @param {string} address */
 function withoutStop(address) {
   /** How many more of each bracket are closed than opened. @type {Record<string, number>} */
   const surplus = {};
   for (const [closing, opening] of Object.entries(OPENING))
     surplus[closing] = address.split(closing).length - address.split(opening).length;
   let end = address.length;
-  while (".,;:!?'*_~".includes(address[end - 1]) || surplus[address[end - 1]]-- > 0) end--;
+  while (".,;:!?'".includes(address[end - 1]) || surplus[address[end - 1]]-- > 0) end--;
   return address.slice(0, end);
 }

@@ -1,107 +1,103 @@
 // @ts-check
-// The marks of a text, as Markdown has them: bold, italic, struck out, code, lists and quotations. The result is a tree, never HTML.
+// The formats of a text, by the rules of docs/build/formatting.md. The result is a tree, never HTML.
+// The service reads texts in the same way (node/base/src/markup.rs): both pass ../test/markup-cases.json.
 
-import { findLinks } from "./links.js";
-import { findMentions } from "./mentions.js";
+import { codeEnd, inline, isBlank } from "./inline.js";
 
 /** @import { Person } from "./mentions.js" */
-/** @typedef {string | { tag: string, children: Piece[], href?: string, start?: number }} Piece */
+/**
+ * A named link has a `host`. A `gap` is not drawn: it is what a plain text has in place of the layout.
+ * @typedef {string | { tag: string, children: Piece[], href?: string, host?: string, start?: number, gap?: string }} Piece
+ */
 
-const FENCE = /```(?:[\w+-]*\n)?([\s\S]+?)```/g;
-const CODE = /`([^`\n]+)`/g;
-/** A lone `*` or `_` inside a word is none: 2*3*4, snake_case. The length is limited, so no text takes long. */
-const MARK =
-  /(\*{2,3}|~~)(?![\s*~])(.{0,600}?[^\s~])\1(?!\*)|(?<![\p{L}\p{N}*_\\])([*_])(?![\s*_])(.{0,600}?[^\s*_])\3(?![\p{L}\p{N}*_])/gu;
-/** @type {Record<string, string[]>} */
-const TAGS = { "***": ["strong", "em"], "**": ["strong"], "*": ["em"], _: ["em"], "~~": ["s"] };
-const BLOCK = /^(?:[-*•]|(\d{1,3})[.)]|(>)) (?=\S)/;
+/** A line of a crontab, `* 23 * * *`, is no item of a list. */
+const BLOCK = /^(?:[-•]|\*(?!.* \* )|([1-9]\d{0,2})\.|(>)|(#{1,6})) (?=\P{White_Space})/u;
+const ESCAPED_BLOCK = /^(?:\\+(?:[->•]|#{1,6})|\d+\\+[.)]) \P{White_Space}/u;
+
+/** @param {string} gap @returns {Piece} */
+const gap = (gap) => ({ tag: "", gap, children: [] });
+/** @param {Piece[][]} groups @param {Piece} between */
+const join = (groups, between) => groups.flatMap((group, place) => (place ? [between, ...group] : group));
 
 /** @param {string} text @param {Person[]} [people] who is mentioned @returns {Piece[]} */
 export function parse(text, people = []) {
-  /** @type {Piece[]} */
-  const pieces = [];
+  /** @type {Piece[][]} */
+  const groups = [];
   let from = 0;
-  for (const found of text.matchAll(FENCE)) {
-    pieces.push(...blocks(text.slice(from, found.index).replace(/\n$/, ""), people));
-    pieces.push({ tag: "pre", children: [{ tag: "code", children: [found[1].replace(/\n$/, "")] }] });
-    from = found.index + found[0].length;
+  for (const { 0: run, index } of text.matchAll(/`{3,}/g)) {
+    const start = index + run.length;
+    const end = index >= from && run.length <= 4 && text[index - 1] !== "\\" && codeEnd(text, start, run.length);
+    if (!end) continue;
+    if (index > from) groups.push(blocks(text.slice(from, index).replace(/\n$/, ""), people));
+    groups.push([codeBlock(text.slice(start, end))]);
+    from = end + run.length;
     if (text[from] === "\n") from++;
   }
-  return [...pieces, ...blocks(text.slice(from), people)];
+  if (from < text.length || text.endsWith("\n")) groups.push(blocks(text.slice(from), people));
+  return join(groups, gap("\n"));
+}
+
+/** A word behind the fence may name a language, or be the first line of the code. So it is shown. @param {string} text @returns {Piece} */
+function codeBlock(text) {
+  const [, name, code] = /^(?:([\w+-]+\n)|\n)?(.*)/s.exec(text.replace(/\n$/, "")) ?? [];
+  const label = name ? [{ tag: "small", children: [name] }] : [];
+  return { tag: "pre", children: [...label, { tag: "code", children: [code] }] };
 }
 
 /** @param {string} text @param {Person[]} people @returns {Piece[]} */
 function blocks(text, people) {
-  /** @type {{ tag: string, start?: number, lines: string[] }[]} */
+  /** @type {{ tag: string, start?: number, lines: Piece[][] }[]} */
   const runs = [];
-  for (const line of text.split("\n")) {
-    const [mark = "", digits, quote] = BLOCK.exec(line) ?? [];
-    const tag = mark && (quote ? "blockquote" : digits ? "ol" : "ul");
+  const lines = text.split("\n");
+  for (let at = 0; at < lines.length; at++) {
+    const line = lines[at];
     const last = runs.at(-1);
-    // A list shows the numbers that were written.
-    const goesOn = last?.tag === tag && (!digits || Number(digits) === (last.start ?? 0) + last.lines.length);
-    if (goesOn) last.lines.push(line.slice(mark.length));
-    else runs.push({ tag, start: digits ? Number(digits) : undefined, lines: [line.slice(mark.length)] });
+    if (isTableRule(lines[at + 1]) && cells(lines[at + 1]).length === cells(line).length) {
+      const rows = [row("th", lines[at++], people)];
+      while (cells(lines[at + 1]).length) rows.push(row("td", lines[++at], people));
+      runs.push({ tag: "table", lines: rows });
+    } else if (last?.tag === "blockquote" && /^> ?$/.test(line)) last.lines.push([]);
+    else {
+      const [mark = "", digits, quote, heading] = BLOCK.exec(line) ?? [];
+      const tag = mark && (quote ? "blockquote" : heading ? "b" : digits ? "ol" : "ul");
+      const isEscaped = ESCAPED_BLOCK.test(line) || isTableRule(line.replace(/^\\+/, ""));
+      const inList = /^[ou]l$/.test(tag);
+      const children = inline(isEscaped ? line.replace("\\", "") : line.slice(mark.length), people, { inList });
+      const pieces = inList ? [gap(mark), { tag: "li", children }] : children;
+      // A list shows the numbers that were written.
+      const goesOn = last?.tag === tag && (!digits || Number(digits) === (last.start ?? 0) + last.lines.length);
+      if (goesOn) last.lines.push(pieces);
+      else runs.push({ tag, start: digits ? Number(digits) : undefined, lines: [pieces] });
+    }
   }
-  return runs.flatMap(
-    /** @returns {Piece[]} */ ({ tag, start, lines }) => {
-      if (!tag) return inline(lines.join("\n"), people);
-      if (tag === "blockquote") return [{ tag, children: inline(lines.join("\n"), people) }];
-      return [{ tag, start, children: lines.map((line) => ({ tag: "li", children: inline(line, people) })) }];
-    },
-  );
+  const groups = runs.map(({ tag, start, lines }) => {
+    const children = join(lines, /^(ol|ul|table)$/.test(tag) ? gap("\n") : "\n");
+    return tag ? [{ tag, start, children }] : children;
+  });
+  return join(groups, gap("\n"));
 }
 
-/** Code, links and names are taken as they are: marks count only around them. @param {string} text @param {Person[]} people */
-function inline(text, people) {
-  /** @type {{ start: number, end: number, piece: Piece }[]} */
-  const wholes = [];
-  let masked = text;
-  const take = (/** @type {number} */ start, /** @type {number} */ end, /** @type {Piece} */ piece) => {
-    if (masked.slice(start, end) !== text.slice(start, end)) return;
-    wholes.push({ start, end, piece });
-    masked = masked.slice(0, start) + "\uFFFC".repeat(end - start) + masked.slice(end);
-  };
-  for (const found of text.matchAll(CODE))
-    take(found.index, found.index + found[0].length, { tag: "code", children: [found[1]] });
-  for (const { start, end, href } of findLinks(text))
-    take(start, end, { tag: "a", href, children: [text.slice(start, end)] });
-  for (const { start, end, person } of findMentions(text, people))
-    take(start, end, { tag: "mention", children: [`@${person.name}`] });
-  wholes.sort((a, b) => a.start - b.start);
-
-  const unmarked = (/** @type {number} */ first, /** @type {number} */ last) => {
-    /** @type {Piece[]} */
-    const pieces = [];
-    let from = first;
-    for (const { start, end, piece } of wholes.filter(({ start }) => start >= first && start < last)) {
-      pieces.push(text.slice(from, start), piece);
-      from = end;
-    }
-    return [...pieces, text.slice(from, last)].filter(Boolean);
-  };
-  /** @returns {Piece[]} */
-  const marked = (/** @type {number} */ first, /** @type {number} */ last) => {
-    const pieces = [];
-    let from = first;
-    for (const found of masked.slice(first, last).matchAll(MARK)) {
-      const mark = found[1] ?? found[3];
-      const start = first + found.index;
-      const end = start + found[0].length;
-      const inner = marked(start + mark.length, end - mark.length);
-      pieces.push(...unmarked(from, start), ...TAGS[mark].reduceRight((children, tag) => [{ tag, children }], inner));
-      from = end;
-    }
-    return [...pieces, ...unmarked(from, last)];
-  };
-  return marked(0, text.length);
+/** @param {string} tag @param {string} line @param {Person[]} people @returns {Piece[]} */
+function row(tag, line, people) {
+  const groups = cells(line).map((cell) => [{ tag, children: inline(cell, people, { inTable: true }) }]);
+  return [{ tag: "tr", children: join(groups, gap(" | ")) }];
 }
 
-/** Without the marks, for one line in a list. @param {Piece[]} pieces @returns {string} */
+/** The cells of `| a | b |`. Other lines have none. */
+function cells(line = "") {
+  if (line[0] !== "|") return [];
+  const parts = line.split(/(?<!\\)\|/).slice(1);
+  if (!isBlank(parts.pop() ?? "")) return [];
+  return parts.map((cell) => /\P{White_Space}(.*\P{White_Space})?/su.exec(cell)?.[0] ?? "");
+}
+
+const isTableRule = (line = "") => cells(line).length > 0 && cells(line).every((cell) => /^:*-+:*$/.test(cell));
+
+/** What a reader sees, as a plain text. @param {Piece[]} pieces @returns {string} */
 export const plain = (pieces) =>
   pieces
     .map((piece) => {
       if (typeof piece === "string") return piece;
-      return /^(li|pre|blockquote)$/.test(piece.tag) ? ` ${plain(piece.children)} ` : plain(piece.children);
+      return piece.gap ?? plain(piece.children) + (piece.host ? ` (${piece.host})` : "");
     })
     .join("");

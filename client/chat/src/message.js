@@ -16,7 +16,11 @@ export function inShort(client, message) {
 }
 
 /** A long text costs a long time to lay out, and one line shows its beginning alone. */
-const withoutMarks = (client, message) => plain(parse(saidIn(message).slice(0, 400), mentioned(client, message)));
+function withoutMarks(client, message) {
+  const said = saidIn(message).slice(0, 400);
+  // The name of a file or of a place has no formats.
+  return message.body.text || message.poll ? plain(parse(said, mentioned(client, message))) : said;
+}
 
 /** Of a file that is its caption, else "Photo" and the like. */
 export const saidIn = ({ body, text, poll }) =>

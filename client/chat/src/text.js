@@ -10,11 +10,21 @@ export const isBigEmoji = (text) => text.length < 60 && EMOJI.test(text);
 
 /** The elements of what `parse` of markup.js found. */
 export function textNodes(pieces) {
-  return pieces.map((piece) => {
+  return pieces.flatMap((piece) => {
     if (typeof piece === "string") return piece;
-    const { tag, children, href, start } = piece;
+    const { tag, children, href, host, start } = piece;
+    if (!tag) return [];
     if (tag === "mention") return make("bdi", { className: "mention" }, children);
     const link = href && { href, target: "_blank", rel: "noopener noreferrer" };
+    // The host stands outside the name, so that nothing in the name turns it around.
+    if (host)
+      return [
+        make("a", { ...link, dir: "auto", title: href }, textNodes(children)),
+        " ",
+        make("small", { className: "host", dir: "ltr" }, `(${host})`),
+      ];
+    // A wide table scrolls, also by the keyboard.
+    if (tag === "table") return make("div", { className: "table", tabIndex: 0 }, make(tag, {}, textNodes(children)));
     const dir = /^(a|pre|code)$/.test(tag) ? "ltr" : undefined;
     return make(tag, { ...link, dir, start }, textNodes(children));
   });

@@ -171,6 +171,10 @@ test("texts are never markup", { skip }, async () => {
   const message = page.locator(".message .text", { hasText: "bold" });
   assert.equal(await message.textContent(), text.replaceAll("`", ""));
   assert.equal(await message.locator("img, b, a, i").count(), 0);
+  await page.getByRole("textbox", { name: "Message" }).fill("| Item |\n|-|\n| [Rope](https://example.org/a_) 2**8 |");
+  await page.keyboard.press("Enter");
+  const cell = page.getByRole("cell", { name: "Rope (example.org) 2**8" });
+  assert.equal(await cell.getByRole("link").getAttribute("href"), "https://example.org/a_");
   assert.deepEqual(problems, []);
 });
 

@@ -33,7 +33,9 @@ test("links are those that the service's filter finds", () => {
 
 test("marks are the usual ones, and what only looks like one stays", () => {
   const written = (pieces) =>
-    pieces.map((one) => (one.tag ? `${one.tag}${one.start ?? ""}(${written(one.children)})` : one)).join("");
+    pieces
+      .map((one) => (one.tag ? `${one.tag}${one.start ?? ""}(${written(one.children)})` : one.gap ? "" : one))
+      .join("");
   const expected = {
     "**bold** *it* _it_ ~~out~~ ***both***": "strong(bold) em(it) em(it) s(out) strong(em(both))",
     "**a *b* c**, *a **b** c*": "strong(a em(b) c), em(a strong(b) c)",
@@ -43,7 +45,7 @@ test("marks are the usual ones, and what only looks like one stays", () => {
       "code(**code** example.com) strong(a(example.com/a_b_c)) em(a(example.com))",
     "Bring:\n- a *lamp*\n- socks\nThanks": "Bring:ul(li(a em(lamp))li(socks))Thanks",
     "3. c\n4. d\n9. i\n> so\n> be it": "ol3(li(c)li(d))ol9(li(i))blockquote(so\nbe it)",
-    "a\n```js\n- *x*\n```\nb": "apre(code(- *x*))b",
+    "a\n```js\n- *x*\n```\nb": "apre(small(js\n)code(- *x*))b",
     "@bob, **@Bob Okafor** @bobby a@bob @张伟你好":
       "mention(@Bob Okafor), strong(mention(@Bob Okafor)) @bobby a@bob mention(@张伟)你好",
   };
@@ -55,7 +57,25 @@ test("marks are the usual ones, and what only looks like one stays", () => {
 });
 
 test("no text takes long to draw", () => {
-  for (const piece of ["*a ", "**a ", "_", "a.", "a", "@", "https://a.", "`", "a.com/)", "```", "例."]) {
+  for (const piece of [
+    "*a ",
+    "**a ",
+    "_",
+    "a.",
+    "a",
+    "@",
+    "https://a.",
+    "`",
+    "a.com/)",
+    "```",
+    "例.",
+    "[",
+    "[a](",
+    "***a* ",
+    "\\",
+    "|-|\n",
+    " `a",
+  ]) {
     const before = process.cpuUsage();
     parse(piece.repeat(16_384 / piece.length), [{ user: "bob", name: "Bob" }]);
     assert.ok(process.cpuUsage(before).user < 1_000_000, piece);
