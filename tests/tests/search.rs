@@ -166,6 +166,7 @@ async fn a_support_desk_finds_an_order_until_the_customer_is_erased() -> Result<
     let query = MessageQuery { from: Some(customer), since_ms: Some(sent_ms), ..MessageQuery::of_text("88412 GRUSSE") };
     let hit = desk.search(&query, None, None).await?.hits.pop().context("the order")?;
     assert_eq!(json!(hit.marks), json!({ "text": [[0, 5], [22, 27]] }));
+    assert_eq!(finds(&desk, "ord88412 gruesse").await?, [order]);
     let place = desk.history(hit.message.conversation.clone(), Range::Before(hit.message.seq + 1)).await?;
     assert_eq!((place.events.last(), hit.message.seq), (Some(&hit.message), order));
     let earlier = MessageQuery { since_ms: None, before_ms: Some(sent_ms), ..query.clone() };

@@ -124,7 +124,8 @@ impl Office {
         }
         let mut common: Vec<String> = uses.keys().filter(|word| word.len() > 2).cloned().collect();
         common.sort_by_key(|word| std::cmp::Reverse(uses[word]));
-        let is_absent = |wrong: &String| !uses.keys().any(|word| word.starts_with(wrong.as_str()));
+        let letters = self.sentences.concat().to_lowercase().replace(['-', '\'', '`', '.', '_'], "");
+        let is_absent = |wrong: &String| !letters.contains(wrong.as_str());
         let absent = common.iter().map(|word| format!("{word}q")).filter(is_absent).take(count).collect();
         common.truncate(count);
         (common, absent)

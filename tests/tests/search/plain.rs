@@ -1,28 +1,11 @@
-//! The search as the manual describes it, written without the service's code: it compares every message.
+//! The search as the manual describes it, which compares every message. Of the service's code, it uses only the folding
+//! and the formatting of a text.
 
 use chat::text::is_emoji;
 use chat::wire::{Body, EventContent, MessageQuery, WireEvent};
-use unicode_normalization::UnicodeNormalization;
+use node_base::fold::{FoldedLetter, LetterGap, LetterKind, MatchStart, spellings};
+use node_base::markup::shown_text;
 use unicode_normalization::char::is_combining_mark;
-
-/// Letters that are typed as others.
-const ALIKE: [(char, &str); 14] = [
-    ('ß', "ss"),
-    ('æ', "ae"),
-    ('œ', "oe"),
-    ('ø', "o"),
-    ('ł', "l"),
-    ('đ', "d"),
-    ('ð', "d"),
-    ('ı', "i"),
-    ('ς', "σ"),
-    ('ٱ', "ا"),
-    ('ة', "ه"),
-    ('ى', "ي"),
-    ('ی', "ي"),
-    ('ک', "ك"),
-];
-const ARTICLES: [&str; 6] = ["ال", "وال", "بال", "فال", "كال", "لل"];
 
 /// A query, with its terms as the test has made them.
 pub(super) struct Question {
@@ -32,14 +15,14 @@ pub(super) struct Question {
 }
 
 /// The readable messages of one user, the newest first, with their plain texts.
-pub(super) struct Transcript(Vec<(WireEvent, String)>);
+pub(super) struct Transcript(Vec<(WireEvent, Vec<Vec<FoldedLetter>>)>);
 
 impl Transcript {
     pub(super) fn of(mut history: Vec<WireEvent>) -> Self {
         history.sort_by_key(|event| std::cmp::Reverse((event.time_ms, event.conversation.clone(), event.seq)));
         let with_text = |event: WireEvent| match &event.content {
             EventContent::Message { body: Some(Body::Text { text }), burn: false, .. } => {
-                let text = plain(text);
+                let text = [spellings(text), spellings(&shown_text(text))].concat();
                 Some((event, text))
             }
             _ => None,
@@ -48,16 +31,21 @@ impl Transcript {
     }
 
     pub(super) fn answer(&self, Question { query, terms }: &Question, limit: usize) -> Vec<&WireEvent> {
-        let terms = terms.iter().map(|(term, is_whole)| (plain(term), *is_whole));
-        let terms: Vec<_> = terms.filter(|(term, _)| !term.is_empty()).collect();
-        let is_hit = |(event, text): &&(WireEvent, String)| {
+        let is_number = terms.len() > 1 && terms.iter().all(|(term, _)| term.contains(char::is_numeric));
+        let mut number = forms(&query.text.replace(' ', "-"), false);
+        number.retain(|form| is_number && form.is_joined);
+        let terms = terms.iter().map(|(term, is_whole)| forms(term, *is_whole));
+        let terms: Vec<_> = terms.filter(|forms| !forms.is_empty()).collect();
+        let is_hit = |(event, text): &&(WireEvent, Vec<Vec<FoldedLetter>>)| {
             let EventContent::Message { from, .. } = &event.content else { return false };
             !terms.is_empty()
                 && query.conversation.as_ref().is_none_or(|only| *only == event.conversation)
                 && query.from.as_ref().is_none_or(|only| only == from)
                 && query.since_ms.is_none_or(|since_ms| event.time_ms >= since_ms)
                 && query.before_ms.is_none_or(|before_ms| event.time_ms < before_ms)
-                && terms.iter().all(|(term, is_whole)| has(text, term, *is_whole))
+                && terms
+                    .iter()
+                    .all(|forms| forms.iter().chain(&number).any(|form| text.iter().any(|text| has(text, form))))
         };
         self.0.iter().filter(is_hit).map(|(event, _)| event).take(limit).collect()
     }
@@ -68,43 +56,67 @@ pub(super) fn is_written_without_blanks(c: char) -> bool {
     is_emoji(c) || is_letter && matches!(u32::from(c), 0xe00..=0xe7f | 0x3005..=0x30ff | 0x3400..=0x9fff)
 }
 
-/// Small letters without accents, with one blank between words.
-fn plain(text: &str) -> String {
-    let is_optional = |c: char| match u32::from(c) {
-        0x300..=0x36f | 0x640 | 0xad | 0x200b..=0x200f | 0x202a..=0x202e | 0x2060..=0x2069 | 0xfe0f | 0xfeff => true,
-        0x591..=0x6ff => is_combining_mark(c),
-        _ => false,
-    };
-    let bare: String = text.nfkd().flat_map(char::to_lowercase).filter(|c| !is_optional(*c)).nfc().collect();
-    let mut bare = ALIKE.iter().fold(bare, |text, (letter, typed)| text.replace(*letter, typed));
-    for (arabic, digit) in ('٠'..='٩').zip(0..).chain(('۰'..='۹').zip(0..)) {
-        bare = bare.replace(arabic, &u8::to_string(&digit));
-    }
-    let mut spaced = String::new();
-    for c in bare.chars() {
-        if spaced.ends_with(|last| is_written_without_blanks(last) != is_written_without_blanks(c)) {
-            spaced.push(' ');
-        }
-        spaced.push(if c.is_alphanumeric() || is_combining_mark(c) || is_emoji(c) { c } else { ' ' });
-    }
-    spaced.split_whitespace().collect::<Vec<_>>().join(" ")
+/// One way to write a term.
+struct TermForm {
+    letters: Vec<FoldedLetter>,
+    is_whole: bool,
+    is_complete: bool,
+    is_joined: bool,
 }
 
-fn has(text: &str, term: &str, is_whole: bool) -> bool {
-    let is_at = |at: usize| {
-        let Some(behind) = text[at..].strip_prefix(term) else { return false };
-        // The letters of the same word before the term.
-        let before = text[..at].rsplit(' ').next().unwrap_or_default();
-        let begins_word = before.is_empty() || term.starts_with(is_written_without_blanks);
-        if is_whole {
-            return begins_word
-                && (behind.is_empty() || behind.starts_with(' ') || term.ends_with(is_written_without_blanks));
+fn is_sign(letter: &FoldedLetter) -> bool {
+    letter.kind == LetterKind::Sign
+}
+
+fn is_optional(gap: LetterGap, letters: usize) -> bool {
+    gap <= LetterGap::InWord || gap == LetterGap::InNumber && letters >= 5
+}
+
+fn forms(term: &str, is_whole: bool) -> Vec<TermForm> {
+    let mut forms = Vec::new();
+    for mut letters in spellings(term) {
+        let Some(last) = letters.last().copied() else { continue };
+        let is_complete = (last.range[1] as usize) < term.encode_utf16().count();
+        let bare: Vec<_> = letters.iter().copied().filter(|letter| !is_sign(letter)).collect();
+        while !bare.is_empty() && is_sign(&letters[0]) {
+            letters.remove(0);
         }
-        let is_digit = |c: char| c.is_ascii_digit();
-        let rest_of_word = text[at..].split(' ').next().unwrap_or_default();
-        begins_word
-            || term.starts_with(is_digit) && !before.ends_with(is_digit)
-            || ARTICLES.contains(&before) && rest_of_word.chars().count() >= 2
+        forms.push(TermForm { letters, is_whole, is_complete, is_joined: false });
+        if !is_whole && !is_sign(&last) && bare[1..].iter().all(|letter| is_optional(letter.gap, bare.len())) {
+            let letters = bare.iter().map(|letter| FoldedLetter { gap: LetterGap::None, ..*letter }).collect();
+            forms.push(TermForm { letters, is_whole, is_complete: is_complete || bare.len() < 5, is_joined: true });
+        }
+    }
+    forms
+}
+
+fn has(text: &[FoldedLetter], form: &TermForm) -> bool {
+    let term = &form.letters;
+    let goes_on = |letter: &FoldedLetter| letter.kind == LetterKind::Spaced && letter.gap == LetterGap::None;
+    let is_long = term.len() >= 6 && term[1..6].iter().all(goes_on);
+    let is_edge = |at: usize, is_free: bool| match text.get(at).map(|letter| letter.start) {
+        None | Some(MatchStart::Word) => true,
+        Some(MatchStart::Part) => !form.is_whole,
+        Some(MatchStart::No) => !form.is_whole && is_free,
     };
-    text.contains(term) && text.char_indices().any(|(at, _)| is_at(at))
+    let is_at = |mut at: usize| {
+        for wanted in &term[1..] {
+            at += 1;
+            while !is_sign(wanted) && text.get(at).is_some_and(is_sign) {
+                at += 1;
+            }
+            let Some(found) = text.get(at).filter(|found| found.c == wanted.c) else { return false };
+            let fits = match (wanted.gap != LetterGap::None, found.gap != LetterGap::None) {
+                (true, false) => is_sign(wanted),
+                (false, true) if is_sign(wanted) => text[at - 1].c.is_ascii_digit(),
+                (false, true) => !form.is_whole && is_optional(found.gap, term.len()),
+                _ => true,
+            };
+            if !fits {
+                return false;
+            }
+        }
+        is_edge(at + 1, !form.is_complete)
+    };
+    (0..text.len()).any(|at| text[at].c == term[0].c && is_edge(at, is_long) && is_at(at))
 }

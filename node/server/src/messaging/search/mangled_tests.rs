@@ -11,7 +11,8 @@ use super::tests::message;
 use crate::growth::assert_linear;
 use crate::mangled;
 
-const EXAMPLES: [&str; 4] = [
+const EXAMPLES: [&str; 5] = [
+    "C++ 50 € +49 30 5550-1234 e-mail Schlussrechnung 🇩🇪🇸🇪 请看**价格**表 [a](https://example.org/b)",
     "The \"price list\" for März: ORD4711, a-17 \u{fdfa}",
     "„Cafe\u{301}“ STRAßE İ ﬁn so\u{ad}ft 👍\u{fe0f}",
     "请看「三月」的价格表，订单A17 ｶﾞｲﾄﾞ ขอดูราคา 한국어",
@@ -63,7 +64,7 @@ fn a_mangled_cursor_is_refused_or_written_again() {
 fn the_time_to_fold_and_compare_grows_in_a_line_up_to_the_limit_of_a_text() {
     let key = SignatureKey::default();
     // The last one is a single character for eighteen.
-    for piece in ["a", "a ", "a1", "\"", "\u{301}", "价", "\u{e39}", "\u{627}\u{644}", "\u{fdfa}"] {
+    for piece in ["a", "a ", "a1", "1 ", "+", "ü-", "\"", "\u{301}", "价", "\u{e39}", "\u{627}\u{644}", "\u{fdfa}"] {
         let text = |bytes: usize| piece.repeat(bytes / piece.len());
         let terms = SearchTerms::parse(&text(16));
         assert_linear(piece, limits::TEXT_BYTES, text, |text| {

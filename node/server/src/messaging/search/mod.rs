@@ -1,7 +1,7 @@
 //! Finds messages by their words, without a stored index (ADR 112). The nodes that hold the conversations read them from
 //! the newest message on. Signatures in memory rule out the messages that need not be read.
 //!
-//! - `fold`, `terms`, `texts`: what matches. `signature`, `cache`: what cannot match.
+//! - `pattern`, `terms`, `texts`: what matches. `signature`, `cache`: what cannot match.
 //! - `core`: the search in many conversations at once. `replica`: its reads. `page`: its result.
 //!
 //! **Invariant:** every hit is read as the history reads it, after a read barrier. A signature that is outdated can
@@ -9,13 +9,15 @@
 
 mod cache;
 mod core;
-mod fold;
 #[cfg(test)]
 mod mangled_tests;
 mod page;
+mod pattern;
 mod replica;
 mod signature;
 mod terms;
+#[cfg(test)]
+mod terms_tests;
 #[cfg(test)]
 mod tests;
 mod texts;

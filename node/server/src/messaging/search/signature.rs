@@ -1,4 +1,4 @@
-//! Signatures of messages: Bloom filters of the beginnings of their words. They only rule messages out. A message that
+//! Signatures of messages: Bloom filters of short pieces of their words. They only rule messages out. A message that
 //! passes them is read and compared.
 //!
 //! A block of events has one filter for all its messages, and a smaller one for each.
@@ -6,29 +6,35 @@
 //! **Invariant:** words that a user may not read have no influence on which messages pass for that user. Otherwise the
 //! place where a search pauses could betray them.
 
-use std::hash::{BuildHasher, Hasher, RandomState};
+use std::hash::{BuildHasher, RandomState};
 use std::ops::RangeInclusive;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use chat::ids::UserId;
 use chat::wire::WireEvent;
+use node_base::fold::{FoldedLetter, LetterGap, LetterKind, MatchStart};
 use zeroize::Zeroizing;
 
-use super::fold::{FoldedLetter, LetterKind, MatchStart, fold};
+use super::pattern::{INNER_LETTERS, TermPattern};
 use super::terms::SearchTerms;
-use super::texts::searchable;
+use super::texts::{readings, searchable};
 
 /// Events of one block at most. A `u64` has a bit for each.
 pub(super) const BLOCK_EVENTS: u64 = 64;
-/// Beginnings of a word have tokens up to this many letters. Scripts without blanks have single letters and pairs.
-const SPACED_LETTERS: usize = 24;
+/// Pieces of these lengths are tokens anywhere in a word, and shorter ones at its beginning. With two lengths, a term
+/// that may be inside a word has at least three tokens.
+const PIECE_LETTERS: RangeInclusive<usize> = INNER_LETTERS - 1..=INNER_LETTERS;
+/// Scripts without blanks have single letters and pairs.
 const UNSPACED_LETTERS: usize = 2;
+/// A piece is hashed as one number, with this many bits for each letter.
+const LETTER_BITS: usize = 21;
+const _: () = assert!(INNER_LETTERS * LETTER_BITS <= u128::BITS as usize);
 /// Memory that a block takes in the allocator and in the cache's tree, in bytes.
 const OVERHEAD_BYTES: usize = 96;
 
 /// One of 300 tokens passes a block by chance.
 const OF_BLOCK: BloomShape = BloomShape { bits_per_token: 12, hashes: 8 };
-/// One of 16 tokens passes a message by chance. That is enough, because a word has a token for each of its letters.
+/// One of 16 tokens passes a message by chance. That is enough, because a word has several tokens.
 const OF_MESSAGE: BloomShape = BloomShape { bits_per_token: 6, hashes: 3 };
 
 #[derive(Clone, Copy)]
@@ -40,8 +46,7 @@ struct BloomShape {
 impl BloomShape {
     /// Appends the filter of these tokens to `bytes`.
     fn append(self, mut tokens: Vec<u64>, bytes: &mut Vec<u8>) {
-        tokens.sort_unstable();
-        tokens.dedup();
+        drop_repeated(&mut tokens);
         let start = bytes.len();
         bytes.resize(start + (tokens.len() * self.bits_per_token).div_ceil(8).max(4), 0);
         let filter = &mut bytes[start..];
@@ -53,45 +58,95 @@ impl BloomShape {
         }
     }
 
-    fn has_all(self, filter: &[u8], tokens: &[u64]) -> bool {
-        let is_set = |bit: usize| filter[bit / 8] & (1 << (bit % 8)) != 0;
-        tokens.iter().all(|token| (0..self.hashes).all(|number| is_set(bit_of(*token, number, filter))))
+    fn has_all(self, filter: &[u8], terms: &[TermTokens]) -> bool {
+        terms.iter().all(|term| term.0.iter().any(|tokens| self.has_tokens(filter, tokens)))
+    }
+
+    fn has_tokens(self, filter: &[u8], tokens: &[u64]) -> bool {
+        for token in tokens {
+            // Half of the bits are set, so a branch for each one would cost more than reading them all.
+            let mut all_set = 1;
+            for number in 0..self.hashes {
+                let bit = bit_of(*token, number, filter);
+                all_set &= filter[bit / 8] >> (bit % 8);
+            }
+            if all_set == 0 {
+                return false;
+            }
+        }
+        true
     }
 }
 
-/// Double hashing: the two halves of the token give all its bits.
-fn bit_of(token: u64, number: u32, filter: &[u8]) -> usize {
-    let step = (token >> 32) as u32 | 1;
-    ((token as u32).wrapping_add(number.wrapping_mul(step)) % (filter.len() as u32 * 8)) as usize
+/// Tokens are keyed hashes already, so a plain table finds the repeated ones faster than sorting.
+/// The token 0 marks a free place, and is always kept.
+fn drop_repeated(tokens: &mut Vec<u64>) {
+    let mut seen = vec![0_u64; (2 * tokens.len()).next_power_of_two()];
+    let mask = seen.len() - 1;
+    tokens.retain(|token| {
+        let mut at = *token as usize & mask;
+        while seen[at] != 0 && seen[at] != *token {
+            at = (at + 1) & mask;
+        }
+        std::mem::replace(&mut seen[at], *token) == 0
+    });
 }
+
+/// Each number turns other bits of the token to the top, and these are scaled to the filter without a division.
+fn bit_of(token: u64, number: u32, filter: &[u8]) -> usize {
+    (((token.rotate_left(number * 23) >> 32) * (filter.len() as u64 * 8)) >> 32) as usize
+}
+
+/// The tokens of each pattern of a term. A matching message has all those of one pattern.
+pub(super) struct TermTokens(Vec<Vec<u64>>);
 
 /// The random key with which words are hashed to tokens. It never leaves the memory of the process.
 #[derive(Default)]
 pub(super) struct SignatureKey(RandomState);
 
 impl SignatureKey {
-    /// The tokens that every matching message has. Those of whole words come first, because they are the rarest.
-    pub(super) fn tokens_of_terms(&self, terms: &SearchTerms) -> Vec<u64> {
-        let mut tokens = Vec::new();
-        // The parts of a term's words are left out: the message may have other ones at that place.
-        terms.letters().for_each(|letters| self.add_tokens(letters, |start| start == MatchStart::Word, &mut tokens));
-        tokens.reverse();
-        tokens
+    /// The tokens of the ends of words come first, because they are the rarest.
+    pub(super) fn tokens_of_terms(&self, terms: &SearchTerms) -> Vec<TermTokens> {
+        let of_pattern = |pattern: &TermPattern| {
+            let mut tokens = Vec::new();
+            self.add_tokens(pattern.certain_letters(), &mut tokens);
+            tokens.reverse();
+            tokens
+        };
+        terms.choices().map(|patterns| TermTokens(patterns.into_iter().map(of_pattern).collect())).collect()
     }
 
     fn tokens_of_texts(&self, texts: &[(String, &str)]) -> Vec<u64> {
         let mut tokens = Vec::new();
-        texts.iter().for_each(|(_, text)| self.add_tokens(&fold(text), |start| start != MatchStart::No, &mut tokens));
+        texts.iter().flat_map(|(_, text)| readings(text)).for_each(|letters| self.add_tokens(letters, &mut tokens));
         tokens
     }
 
-    fn add_tokens(&self, letters: &[FoldedLetter], is_start: fn(MatchStart) -> bool, tokens: &mut Vec<u64>) {
-        for (at, first) in letters.iter().enumerate().filter(|(_, letter)| is_start(letter.start)) {
-            let most = if first.kind == LetterKind::Unspaced { UNSPACED_LETTERS } else { SPACED_LETTERS };
-            let mut hasher = self.0.build_hasher();
-            for letter in letters[at..].iter().take(most).take_while(|letter| letter.kind != LetterKind::Gap) {
-                hasher.write_u32(u32::from(letter.c));
-                tokens.push(hasher.finish());
+    /// Pieces go on across the gaps that a search may leave out.
+    fn add_tokens(&self, mut letters: Vec<FoldedLetter>, tokens: &mut Vec<u64>) {
+        tokens.reserve(2 * letters.len());
+        letters.retain(|letter| {
+            let is_sign = letter.kind == LetterKind::Sign;
+            if is_sign {
+                // A sign may be all that a search has, and one token would rule out too little.
+                tokens.extend([0_u8, 1, 2].map(|number| self.0.hash_one((letter.c, number))));
+            }
+            !is_sign
+        });
+        for word in letters.chunk_by(|_, next| next.gap != LetterGap::Wide) {
+            let most = if word[0].kind == LetterKind::Unspaced { UNSPACED_LETTERS } else { *PIECE_LETTERS.end() };
+            for (at, first) in word.iter().enumerate() {
+                let least = if first.start == MatchStart::No { *PIECE_LETTERS.start() } else { 1 };
+                if at + least > word.len() {
+                    continue;
+                }
+                let mut piece = 0_u128;
+                for (before, letter) in word[at..].iter().take(most).enumerate() {
+                    piece = (piece << LETTER_BITS) | u128::from(letter.c);
+                    if before + 1 >= least {
+                        tokens.push(self.0.hash_one(piece));
+                    }
+                }
             }
         }
     }
@@ -100,7 +155,7 @@ impl SignatureKey {
 /// What a search asks of signatures. Users are the numbers by which the vault knows them.
 #[derive(Default)]
 pub(super) struct SignatureProbe {
-    pub(super) tokens: Vec<u64>,
+    pub(super) tokens: Vec<TermTokens>,
     /// `None` for the app's backend, which reads all messages.
     pub(super) reader: Option<u64>,
     pub(super) from: Option<u64>,

@@ -3,6 +3,8 @@
 use chat::body::{BodyKind, kind_of};
 use chat::ids::UserId;
 use chat::wire::{Body, EventContent, WireEvent};
+use node_base::fold::{FoldedLetter, MatchStart, spellings};
+use node_base::markup::shown_text;
 
 pub(super) struct SearchableMessage<'a> {
     pub(super) from: &'a UserId,
@@ -55,6 +57,36 @@ fn searchable_texts(body: &Body) -> Vec<(String, &str)> {
         Body::Poll(_) => {}
     }
     texts
+}
+
+/// The spellings of a text as it was written and as it is shown, because not every client formats it. All ranges are
+/// those of the written text, which is the one that a hit has.
+pub(super) fn readings(text: &str) -> Vec<Vec<FoldedLetter>> {
+    let mut readings = spellings(text);
+    let shown = shown_text(text);
+    if shown != text {
+        let other = |(written, shown): (&Vec<FoldedLetter>, Vec<FoldedLetter>)| {
+            Some(placed_in(written, shown)).filter(|shown| shown != written)
+        };
+        let others: Vec<_> = readings.iter().zip(spellings(&shown)).filter_map(other).collect();
+        readings.extend(others);
+    }
+    readings
+}
+
+/// Gives the shown letters the ranges of the written ones. Formatting joins words or hides them, but splits none.
+fn placed_in(written: &[FoldedLetter], mut shown: Vec<FoldedLetter>) -> Vec<FoldedLetter> {
+    let mut placed = 0;
+    for word in written.chunk_by(|_, next| next.start != MatchStart::Word) {
+        if let Some(next) = shown.get_mut(placed..placed + word.len())
+            && next.iter().zip(word).all(|(shown, written)| shown.c == written.c)
+        {
+            next.iter_mut().zip(word).for_each(|(shown, written)| shown.range = written.range);
+            placed += word.len();
+        }
+    }
+    shown.truncate(placed);
+    shown
 }
 
 #[cfg(test)]

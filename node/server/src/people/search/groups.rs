@@ -49,9 +49,9 @@ impl GroupNames {
     ) -> Result<Vec<GroupMatch>, V::Error> {
         let names = self.names(view, app, shard)?;
         let text = text.trim().to_lowercase();
-        let words = fold::words(&text);
+        let spellings = fold::words(&text);
         let fitting =
-            names.groups.iter().filter_map(|known| Some((known.fit(&text, &words)?, &known.name, known.group)));
+            names.groups.iter().filter_map(|known| Some((known.fit(&text, &spellings)?, &known.name, known.group)));
         let mut found: Vec<_> = fitting.filter(|(.., group)| is_shown(*group)).collect();
         found.sort_unstable();
         Ok(found
@@ -84,11 +84,11 @@ impl SearchedGroup {
         Self { group, name: name.trim().to_lowercase().into(), words: fold::indexed(&name, "").into() }
     }
 
-    fn fit(&self, text: &str, words: &[String]) -> Option<Match> {
+    fn fit(&self, text: &str, spellings: &[Vec<String>]) -> Option<Match> {
         if *self.name == *text {
             return Some(Match::Whole);
         }
-        let first = words.first().filter(|_| words.iter().all(|word| begins_word(&self.words, word)))?;
+        let first = spellings.iter().find(|words| words.iter().all(|word| begins_word(&self.words, word)))?.first()?;
         Some(if self.words.trim_start().starts_with(first.as_str()) { Match::Beginning } else { Match::Words })
     }
 }

@@ -93,12 +93,12 @@ impl ShardNames {
     /// The best matches, at most one more than the limit.
     pub(super) fn find(&self, query: &SearchQuery) -> Vec<FoundUser> {
         let text = query.text.trim().to_lowercase();
-        let words = fold::words(&text);
+        let spellings = fold::words(&text);
         if text.is_empty() {
             return Vec::new();
         }
         let matches = self.0.iter().filter_map(|(user, entry)| {
-            let fit = fit(&text, &words, &query.scope, user, entry)?;
+            let fit = fit(&text, &spellings, &query.scope, user, entry)?;
             Some((fit, &*entry.name, user))
         });
         let mut found: Vec<_> = matches.collect();
@@ -115,7 +115,13 @@ impl ShardNames {
     }
 }
 
-fn fit(text: &str, words: &[String], scope: &SearchScope, user: &UserId, entry: &SearchedUser) -> Option<Match> {
+fn fit(
+    text: &str,
+    spellings: &[Vec<String>],
+    scope: &SearchScope,
+    user: &UserId,
+    entry: &SearchedUser,
+) -> Option<Match> {
     let is_staff = *scope == SearchScope::Staff;
     if !entry.is_active && !is_staff {
         return None;
@@ -131,9 +137,7 @@ fn fit(text: &str, words: &[String], scope: &SearchScope, user: &UserId, entry: 
     }
     let is_found =
         |word: &String| begins_word(&entry.words, word) || is_staff && begins_word(&entry.mail_address, word);
-    if words.is_empty() || !words.iter().all(is_found) {
-        return None;
-    }
+    let words = spellings.iter().find(|words| words.iter().all(is_found))?;
     let first = entry.words.strip_prefix(' ').is_some_and(|known| known.starts_with(&words[0]));
     Some(if first { Match::Beginning } else { Match::Words })
 }
@@ -180,6 +184,8 @@ mod tests {
         }
         assert_eq!(found("jurgen", SearchScope::Directory), ["u-7f3a91", "u-2"], "first names first");
         assert_eq!(found("muller", SearchScope::Staff), ["muller", "u-7f3a91", "u-4"]);
+        let schroeder = SearchedUser::new(&user("u-5"), "Schroeder", "", true);
+        assert!(fit("schröder", &fold::words("schröder"), &SearchScope::Directory, &user("u-5"), &schroeder).is_some());
         for text in ["urgen", "jurgen x", "  ", "?"] {
             assert_eq!(found(text, SearchScope::Staff), [""; 0], "{text}");
         }

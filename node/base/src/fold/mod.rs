@@ -1,8 +1,13 @@
-//! Names in a form in which a search finds them, however people write them: without accents and capitals, in Latin
-//! letters, and with both spellings of German umlauts.
+//! One way to fold text, so that the searches for messages, people and groups find it however people write it. Names are
+//! then also brought into Latin letters.
+
+mod letters;
 
 use deunicode::deunicode_with_tofu;
 use unicode_normalization::UnicodeNormalization;
+
+use self::letters::{APOSTROPHES, written};
+pub use self::letters::{FoldedLetter, LetterGap, LetterKind, MatchStart, spellings};
 
 /// Lower-case ASCII: "Jörg Müller" becomes "joerg mueller", "李伟" becomes "li wei".
 pub fn ascii(text: &str) -> String {
@@ -18,16 +23,22 @@ pub fn ascii(text: &str) -> String {
     deunicode_with_tofu(&german, "").trim().to_lowercase()
 }
 
-/// The words of a text without accents, each once: "Jörg Müller-Weiß" becomes `jorg`, `muller`, `weiss`.
-pub fn words(text: &str) -> Vec<String> {
-    let composed: String = text.nfc().collect();
-    split(&deunicode_with_tofu(&composed, "").to_lowercase())
+/// The words of each of the [`spellings`], each once: "Jörg Weiß" becomes `jorg`, `weiss` and `joerg`, `weiss`.
+pub fn words(text: &str) -> Vec<Vec<String>> {
+    let latin = |letters: &Vec<FoldedLetter>| split(&deunicode_with_tofu(&written(letters), "").to_lowercase());
+    spellings(&text.replace(APOSTROPHES, "")).iter().map(latin).filter(|words| !words.is_empty()).collect()
 }
 
 /// All words by which a name is found, with a blank before each.
 pub fn indexed(name: &str, id: &str) -> String {
-    let mut all = words(name);
-    for word in split(&ascii(name)).into_iter().chain(split(&id.to_ascii_lowercase())) {
+    let mut found_by = words(name);
+    if name.contains('-') {
+        found_by.extend(words(&name.replace('-', "")));
+    }
+    // Accents can change how a letter is written in Latin, as in "Пётр".
+    found_by.extend([split(&ascii(name)), split(&id.to_ascii_lowercase())]);
+    let mut all = Vec::new();
+    for word in found_by.into_iter().flatten() {
         if !all.contains(&word) {
             all.push(word);
         }
@@ -56,14 +67,15 @@ mod tests {
         for (name, indexed_words) in [
             ("Jürgen Müller", " jurgen muller juergen mueller u 7f3a91"),
             ("Ju\u{308}rgen", " jurgen juergen u 7f3a91"),
-            ("Anne-Marie O’Brien", " anne marie obrien u 7f3a91"),
+            ("Anne-Marie O’Brien", " anne marie obrien annemarie u 7f3a91"),
             ("Łukasz Groß", " lukasz gross u 7f3a91"),
             ("张伟", " zhang wei u 7f3a91"),
             ("", " u 7f3a91"),
         ] {
             assert_eq!(indexed(name, "u-7F3a91"), indexed_words, "{name}");
         }
-        assert_eq!(words(" JÜRGEN  mü"), ["jurgen", "mu"]);
+        assert_eq!(words(" JÜRGEN  mü"), [["jurgen", "mu"], ["juergen", "mue"]]);
+        assert_eq!(words("Пётр ज\u{93c}ोया"), words("Петр जोया"));
         assert_eq!(ascii("Jörg Müller-Weiß"), "joerg mueller-weiss");
     }
 }
