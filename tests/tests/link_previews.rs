@@ -10,7 +10,8 @@ use tokio::net::{TcpListener, TcpStream};
 /// The beginning of a PNG picture of one pixel.
 const PICTURE: &[u8] = b"\x89PNG\r\n\x1a\n\0\0\0\rIHDR\0\0\0\x01\0\0\0\x01";
 /// In Latin-1.
-const PAGE: &[u8] = b"<meta charset=iso-8859-1><title>St\xfchle</title><meta property=og:image content=seat.png>";
+const PAGE: &[u8] = b"<meta charset=iso-8859-1><title>St\xfchle</title>\
+    <meta property=og:image content=large.png><meta name=twitter:image content=seat.png>";
 
 /// Answers one request, and notes its path.
 async fn answer(stream: TcpStream, other_port: u16, paths: &Mutex<Vec<String>>) -> Result<()> {
@@ -22,8 +23,11 @@ async fn answer(stream: TcpStream, other_port: u16, paths: &Mutex<Vec<String>>) 
     let path = head.split(' ').nth(1).context("a path")?;
     paths.lock().map_err(|_| anyhow::anyhow!("the test failed"))?.push(path.to_owned());
     let other_page = format!("<title>Other</title><meta property=og:image content=http://127.0.0.1:{other_port}/>");
+    let large = [PICTURE, vec![0; 200_000].as_slice()].concat();
     let (status, header, body): (_, _, &[u8]) = match path {
         "/short" => (302, "location: /chairs/oak".to_owned(), b""),
+        "/chairs/oak" if !head.contains("seen=1") => (302, "location: oak\r\nset-cookie: seen=1".to_owned(), b""),
+        "/chairs/large.png" => (200, "content-type: image/png".to_owned(), large.as_slice()),
         "/chairs/oak" => (200, "content-type: text/html".to_owned(), PAGE),
         "/chairs/seat.png" => (200, "content-type: text/plain".to_owned(), PICTURE),
         "/other-picture" => (200, "content-type: text/html".to_owned(), other_page.as_bytes()),
@@ -63,7 +67,7 @@ async fn a_page_is_fetched_once_for_all_and_leads_to_no_other_private_server() -
     let preview = first.context("a preview")?;
     assert_eq!((preview.url, preview.title.as_str()), (link("/short"), "Stühle"));
     ensure!(preview.image.is_some_and(|image| image.starts_with("data:image/png;base64,iVBOR")));
-    assert_eq!(requested(), ["/short", "/chairs/oak", "/chairs/seat.png"]);
+    assert_eq!(requested(), ["/short", "/chairs/oak", "/chairs/oak", "/chairs/large.png", "/chairs/seat.png"]);
 
     // Neither a user, nor a redirect, nor a picture leads to a server that the operator has not named.
     for url in [format!("http://127.0.0.1:{other_port}/"), link("/other-port"), link("/circle"), link("/missing")] {

@@ -2,16 +2,20 @@
 //!
 //! The page is read once, tag by tag, without building a tree. It may end anywhere.
 
+use chardetng::{EncodingDetector, Iso2022JpDetection, Utf8Detection};
 use chat::limits;
 use encoding_rs::{Encoding, UTF_8};
-
-use super::entities;
+use htmlize::{unescape, unescape_attribute};
 
 /// Names of `<meta>` tags for each part of a preview, the best first.
 const TITLES: [&str; 2] = ["og:title", "twitter:title"];
 const DESCRIPTIONS: [&str; 3] = ["og:description", "twitter:description", "description"];
 const SITES: [&str; 2] = ["og:site_name", "application-name"];
-const IMAGES: [&str; 4] = ["og:image:secure_url", "og:image", "og:image:url", "twitter:image"];
+const IMAGES: [&str; 5] = ["og:image:secure_url", "og:image", "og:image:url", "twitter:image", "twitter:image:src"];
+/// A page may offer its picture in several sizes.
+const TAGS_PER_NAME: usize = 2;
+/// An encoding is guessed from this much of a page, counted from the first byte that is not ASCII.
+const GUESSED_BYTES: usize = 16 * 1024;
 
 /// Elements whose content has no tags of the page. A drawing has a title of its own.
 const OPAQUE_ELEMENTS: [&str; 6] = ["title", "script", "style", "textarea", "template", "svg"];
@@ -22,20 +26,39 @@ pub(super) struct PageSummary {
     pub(super) title: Option<String>,
     pub(super) description: Option<String>,
     pub(super) site: Option<String>,
-    /// The picture's address, which may be relative.
-    pub(super) image: Option<String>,
+    /// The addresses of pictures, the best first. They may be relative.
+    pub(super) images: Vec<String>,
 }
 
-/// The encoding is that of a byte order mark, of the header `content_type`, or of a `<meta>` tag, as in browsers.
+impl PageSummary {
+    fn is_garbled(&self) -> bool {
+        let texts = [&self.title, &self.description, &self.site];
+        texts.into_iter().flatten().any(|text| text.contains(char::REPLACEMENT_CHARACTER))
+    }
+}
+
+/// The encoding is that of a byte order mark, of the header `content_type`, or of a `<meta>` tag, and else it is
+/// guessed, as in browsers.
 pub(super) fn summarize(page: &[u8], content_type: &str) -> PageSummary {
     let page = &page[..page.len().min(limits::PREVIEW_PAGE_BYTES)];
     let named = charset(content_type);
     let (text, ..) = named.unwrap_or(UTF_8).decode(page);
     let tags = PageTags::read(&text);
-    match tags.encoding.filter(|own| named.is_none() && *own != UTF_8) {
-        Some(own) => PageTags::read(&own.decode(page).0).summary(),
-        None => tags.summary(),
+    let summary = tags.summary();
+    if named.is_some() {
+        return summary;
     }
+    match tags.encoding.or_else(|| summary.is_garbled().then(|| guess_encoding(page))) {
+        Some(own) if own != UTF_8 => PageTags::read(&own.decode(page).0).summary(),
+        _ => summary,
+    }
+}
+
+fn guess_encoding(page: &[u8]) -> &'static Encoding {
+    let end = page.len().min(Encoding::ascii_valid_up_to(page) + GUESSED_BYTES);
+    let mut detector = EncodingDetector::new(Iso2022JpDetection::Deny);
+    detector.feed(&page[..end], false);
+    detector.guess(None, Utf8Detection::Allow)
 }
 
 fn charset(content_type: &str) -> Option<&'static Encoding> {
@@ -44,7 +67,7 @@ fn charset(content_type: &str) -> Option<&'static Encoding> {
     Encoding::for_label_no_replacement(label.trim_matches(['"', '\'', ' ']).as_bytes())
 }
 
-/// The first tag of each kind that matters.
+/// The first tags of each kind that matters.
 #[derive(Default)]
 struct PageTags<'a> {
     title: Option<&'a str>,
@@ -96,7 +119,7 @@ impl<'a> PageTags<'a> {
         self.encoding = self.encoding.or(declared.map(Encoding::output_encoding));
         for name in TITLES.into_iter().chain(DESCRIPTIONS).chain(SITES).chain(IMAGES) {
             let is_named = name.eq_ignore_ascii_case(attributes.property) || name.eq_ignore_ascii_case(attributes.name);
-            if is_named && self.meta.iter().all(|(known, _)| *known != name) {
+            if is_named && self.meta.iter().filter(|(known, _)| *known == name).count() < TAGS_PER_NAME {
                 self.meta.push((name, attributes.content));
             }
         }
@@ -105,19 +128,28 @@ impl<'a> PageTags<'a> {
     fn summary(&self) -> PageSummary {
         let title = self.best(&TITLES, limits::PREVIEW_TITLE_CHARS);
         PageSummary {
-            title: title.or_else(|| plain_line(self.title?, limits::PREVIEW_TITLE_CHARS)),
+            title: title.or_else(|| plain_line(&unescape(self.title?), limits::PREVIEW_TITLE_CHARS)),
             description: self.best(&DESCRIPTIONS, limits::PREVIEW_DESCRIPTION_CHARS),
             site: self.best(&SITES, limits::PREVIEW_TITLE_CHARS),
             // An address that is cut here is too long to be called.
-            image: self.best(&IMAGES, limits::PREVIEW_URL_BYTES),
+            images: self.all(&IMAGES, limits::PREVIEW_URL_BYTES),
         }
     }
 
     fn best(&self, names: &[&str], max_chars: usize) -> Option<String> {
-        names.iter().find_map(|name| {
-            let (_, content) = self.meta.iter().find(|(known, _)| known == name)?;
-            plain_line(content, max_chars)
-        })
+        self.all(names, max_chars).into_iter().next()
+    }
+
+    /// The different contents of the tags with these names, in the order of the names.
+    fn all(&self, names: &[&str], max_chars: usize) -> Vec<String> {
+        let mut lines = Vec::new();
+        for name in names {
+            for (_, content) in self.meta.iter().filter(|(known, _)| known == name) {
+                let line = plain_line(&unescape_attribute(*content), max_chars).filter(|line| !lines.contains(line));
+                lines.extend(line);
+            }
+        }
+        lines
     }
 }
 
@@ -185,8 +217,8 @@ fn find_end_tag(text: &str, name: &str) -> Option<usize> {
 }
 
 /// Removes line ends, control characters, and the marks that reverse the direction of the text around them.
-fn plain_line(html: &str, max_chars: usize) -> Option<String> {
-    let mut text = entities::decode(html);
+fn plain_line(text: &str, max_chars: usize) -> Option<String> {
+    let mut text = text.to_owned();
     let is_direction_mark = |c: char| matches!(c, '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}');
     text.retain(|c| c.is_whitespace() || !(c.is_control() || is_direction_mark(c)));
     let words = text.split_whitespace().flat_map(|word| [' '].into_iter().chain(word.chars()));
@@ -216,7 +248,7 @@ mod tests {
             title: Some(r#"Oak & "ash" > pine"#.to_owned()),
             description: Some("Chairs".to_owned()),
             site: Some("Möbel".to_owned()),
-            image: Some("/a.png?w=1&h=2&copy=3".to_owned()),
+            images: vec!["/a.png?w=1&h=2&copy=3".to_owned()],
         };
         assert_eq!(summarize(page.as_bytes(), "text/html"), expected);
     }
@@ -231,6 +263,26 @@ mod tests {
         }
         let long = title(format!("<title>{}</title>", "椅".repeat(999)).as_bytes(), "text/html").unwrap();
         assert!(long.chars().count() == limits::PREVIEW_TITLE_CHARS && long.ends_with("椅…"));
+    }
+
+    #[test]
+    fn references_are_read_as_in_a_browser() {
+        let page = b"<title>&Scaron;koda &minus;5&deg; &copy 2027 &#x6905;&#150; &amp;lt; R&D;</title>";
+        assert_eq!(title(page, "text/html").as_deref(), Some("Škoda −5° © 2027 椅– &lt; R&D;"));
+    }
+
+    #[test]
+    fn an_encoding_that_is_not_named_is_guessed() {
+        for (encoding, text) in [
+            (encoding_rs::WINDOWS_1252, "Möbel"),
+            (encoding_rs::WINDOWS_1251, "Мебель для дома"),
+            (encoding_rs::GBK, "我们的椅子和桌子"),
+            (UTF_8, "Möbel"),
+        ] {
+            let page = format!("<title>{text}</title>");
+            assert_eq!(title(&encoding.encode(&page).0, "text/html").as_deref(), Some(text));
+        }
+        assert_eq!(title(b"<title>M\xc3\xb6bel</title>\xff", "text/html").as_deref(), Some("Möbel"));
     }
 
     #[test]

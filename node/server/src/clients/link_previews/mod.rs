@@ -5,7 +5,6 @@
 //! - [`fetch`]: the calls. [`html`] and [`image`]: what is taken from their responses. [`cache`]: recent results.
 
 mod cache;
-mod entities;
 mod fetch;
 mod html;
 mod image;
