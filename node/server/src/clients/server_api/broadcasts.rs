@@ -52,7 +52,7 @@ pub(crate) struct BroadcastProgress {
     checked: u64,
     /// Users who have the message.
     sent: u64,
-    /// Users who did not accept it, because they have blocked the app.
+    /// Users for whom the service rejected the message.
     refused: u64,
     /// The request changed nothing, because it was made before.
     #[serde(skip_serializing_if = "Option::is_none")]
