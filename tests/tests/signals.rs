@@ -195,3 +195,32 @@ async fn a_token_of_two_devices_and_knocks_at_the_port_of_the_nodes_are_found() 
     }
     finds(&stage, "N01.probe").await
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_desk_greets_all_who_wrote_while_it_was_away_and_a_stranger_may_not() -> Result<()> {
+    let stage = stage(1).await?;
+    let private = |to: &str, text: &str| {
+        let body = json!({ "kind": "text", "text": text });
+        json!({ "type": "send", "to": { "user": to }, "client_msg_id": Uuid::now_v7(), "body": body })
+    };
+    drop(stage.logged_in("desk", "yesterday", 1).await?);
+    let customers: Vec<String> = (0..40).map(|n| format!("customer{n}")).collect();
+    for name in &customers {
+        let sent = ask(&mut stage.logged_in(name, name, 1).await?, 10, private("desk", "Help")).await?;
+        ensure!(sent["type"] == "ack", "{sent}");
+    }
+    let mut desk = stage.logged_in("desk", "today", 1).await?;
+    for (id, name) in (10..).zip(&customers) {
+        let sent = ask(&mut desk, id, private(name, "Good morning, how can I help you today?")).await?;
+        ensure!(sent["type"] == "ack", "{sent}");
+    }
+    let mut eve = stage.logged_in("eve", "machine", 1).await?;
+    for (id, name) in (10..).zip(&customers) {
+        ask(&mut eve, id, private(name, SPAM)).await?;
+    }
+    finds(&stage, "B02").await?;
+    assert_eq!(standings(&stage, "B02").await?.len(), 1);
+    let sent = ask(&mut desk, 99, private("customer0", "Anything else?")).await?;
+    ensure!(sent["type"] == "ack", "{sent}");
+    Ok(())
+}

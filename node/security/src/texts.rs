@@ -75,6 +75,10 @@ impl RecentTexts {
             self.heard.pop_front();
         }
         self.heard.push_back(user);
+        // Answers must not use up the reports of a text, or it could go to strangers unseen.
+        for text in &mut self.recent {
+            text.conversations.retain(|conversation| *conversation != user);
+        }
     }
 
     fn is_answer(&self, to: &Target) -> bool {
@@ -250,6 +254,17 @@ mod tests {
         assert_eq!(texts.heard.len(), HEARD_USERS);
         assert_eq!(send(&mut texts, &user("ben"), greeting), []);
         assert_eq!(send(&mut texts, &user("carl"), greeting).len(), 2, "they did not ask");
+    }
+
+    #[test]
+    fn messages_that_turn_out_to_be_answers_hide_no_spam() {
+        let mut texts = RecentTexts::default();
+        for number in 0..2 * REPORTED_CONVERSATIONS {
+            let friend = UserId::new(format!("friend-{number}")).unwrap();
+            send(&mut texts, &Target::User(friend.clone()), SPAM);
+            texts.record_sender(&friend);
+        }
+        assert_eq!(send(&mut texts, &user("stranger"), SPAM).len(), 1);
     }
 
     #[test]

@@ -41,6 +41,7 @@ use crate::messaging::router::ConversationRequest;
 use crate::poll_eagerly::poll_eagerly;
 
 mod arrival;
+mod notable;
 
 /// Time that the client of a revoked session has to close its socket.
 const REVOKED_GRACE: Duration = Duration::from_millis(500);
@@ -396,7 +397,7 @@ impl SessionContext {
     }
 
     /// Reports sent messages to detection: their number, and the texts that matter by themselves.
-    fn report_sent(&self, (count, texts): (Option<u64>, Vec<NotableMessage>)) {
+    fn report_sent(self: &Rc<Self>, (count, texts): (Option<u64>, Vec<NotableMessage>)) {
         if count.is_none() && texts.is_empty() {
             return;
         }
@@ -408,7 +409,7 @@ impl SessionContext {
                 Signal { count, facts: SignalFacts { flags: *flags, ..sent.facts }, ..sent }
             };
             count.map(signal).into_iter().for_each(|signal| watch.observe(signal));
-            texts.into_iter().for_each(|text| watch.observe_message(identity, ip, text, *flags));
+            texts.into_iter().for_each(|text| self.report_notable(identity, text, *flags));
         }
     }
 

@@ -1,11 +1,17 @@
 //! Session activity for the audit log and for detection.
 
+use chat::ids::UserId;
 use security::texts::NotableMessage;
 use security::usage::{OperationRecord, UsageWindow};
 
 use super::SessionCore;
 
 impl SessionCore {
+    /// Messages to this user are answers from now on.
+    pub(in crate::clients::session) fn record_sender(&mut self, user: &UserId) {
+        self.usage.record_sender(user);
+    }
+
     /// Operations that are recorded one by one, and the counts of time windows that have ended.
     pub(in crate::clients::session) fn usage(
         &mut self,
