@@ -23,7 +23,6 @@ pub(crate) fn all_due() -> Bytes {
     of_cluster(Space::LaterDue, b"")
 }
 
-/// The id comes before the owner: messages for the same time are sent in the order in which they were written.
 pub(crate) fn due(due_ms: u64, app: &AppId, user: &UserId, id: ClientMsgId) -> Bytes {
     // Ids have no colon.
     let parts = [&due_ms.to_be_bytes()[..], id.0.as_bytes(), app.as_str().as_bytes(), b":", user.as_str().as_bytes()];

@@ -36,7 +36,7 @@ pub(crate) struct NewScheduled {
     #[serde(default, deserialize_with = "null_as_default")]
     #[schema(value_type = Mentioned, required = false)]
     mentions: Mentions,
-    /// Changes the message with this id, if it still waits. Otherwise a known id changes nothing.
+    /// Changes the message with this id, if it still waits. Otherwise a known id with another message or time is an `id_conflict`.
     replace: Option<bool>,
 }
 

@@ -2,12 +2,11 @@
 
 use std::collections::HashMap;
 
-use chat::app::is_system;
 use chat::errors::ErrorCode;
-use chat::ids::{AppId, ClientMsgId, UserId};
+use chat::ids::ConversationId;
 use chat::later::LaterStage;
 use chat::limits;
-use chat::state::record::LaterDue;
+use chat::state::record::{LaterDue, StoredLater};
 
 /// The shortest pause between attempts is longer than an attempt, so that a new leader does not overtake the old one.
 const PAUSE_MS_MIN: u64 = limits::REQUEST_TIMEOUT_MS + 5_000;
@@ -59,29 +58,44 @@ pub(super) fn notice(has_failed: bool, is_chinese: bool) -> &'static str {
     }
 }
 
-/// Items that are worked on one after the other: those of one user, so that they keep their order. The app itself has
-/// too many for that.
-#[derive(Debug, Clone, PartialEq, Eq, Hash)]
-pub(super) struct LaterLane(AppId, UserId, Option<ClientMsgId>);
+/// Returns true if the item is due, or is a message that others must not overtake before its next attempt.
+pub(super) fn is_queued(stored: &StoredLater, now_ms: u64) -> bool {
+    let ahead_ms = if matches!(stored.stage, LaterStage::Sending { .. }) { PAUSE_MS_MAX } else { 0 };
+    stored.due_ms <= now_ms + ahead_ms
+}
 
-/// Sorts due items into lanes. The lane with the oldest item comes first.
-pub(super) fn lanes(mut due: Vec<LaterDue>) -> Vec<(LaterLane, Vec<LaterDue>)> {
-    due.sort_by_key(|due| (due.due_ms, due.id));
-    let mut lanes: Vec<(LaterLane, Vec<LaterDue>)> = Vec::new();
+/// An item, and what decides its turn among those of its owner.
+pub(super) struct QueuedLater {
+    pub(super) due: LaterDue,
+    pub(super) stage: LaterStage,
+    /// The log index at which it was scheduled.
+    pub(super) place: u64,
+    /// None unless it is a message.
+    pub(super) conversation: Option<ConversationId>,
+}
+
+/// Sorts the items of one owner into queues that do not wait for each other. The unsent messages to a conversation
+/// share a queue: first one that is on its way, then by time, and then as they were scheduled.
+pub(super) fn queues(mut items: Vec<QueuedLater>) -> Vec<Vec<LaterDue>> {
+    items.sort_by_key(|item| (item.stage == LaterStage::Waiting, item.due.due_ms, item.place));
+    let mut queues: Vec<Vec<LaterDue>> = Vec::new();
     let mut indexes = HashMap::new();
-    for due in due {
-        let lane = LaterLane(due.app.clone(), due.user.clone(), is_system(&due.user).then_some(due.id));
-        let index = *indexes.entry(lane.clone()).or_insert(lanes.len());
-        if index == lanes.len() {
-            lanes.push((lane, Vec::new()));
+    for QueuedLater { due, stage, conversation, .. } in items {
+        let index = match (conversation, stage) {
+            (Some(to), LaterStage::Waiting | LaterStage::Sending { .. }) => *indexes.entry(to).or_insert(queues.len()),
+            _ => queues.len(),
+        };
+        if index == queues.len() {
+            queues.push(Vec::new());
         }
-        lanes[index].1.push(due);
+        queues[index].push(due);
     }
-    lanes
+    queues
 }
 
 #[cfg(test)]
 mod tests {
+    use chat::ids::{AppId, ClientMsgId, UserId};
     use uuid::Uuid;
 
     use super::*;
@@ -120,16 +134,23 @@ mod tests {
     }
 
     #[test]
-    fn a_users_items_keep_their_order_and_those_of_the_app_do_not_wait() {
-        let due = |(name, due_ms, id): (&str, u64, u128)| LaterDue {
-            due_ms,
-            app: AppId::new("main").unwrap(),
-            user: UserId::new(name).unwrap(),
-            id: ClientMsgId(Uuid::from_u128(id)),
+    fn messages_to_one_conversation_keep_their_order_whatever_their_ids() {
+        let user = |name: &str| UserId::new(name).unwrap();
+        let item = |id: u128, to: &str, stage: LaterStage, due_ms: u64, place: u64| {
+            let id = ClientMsgId(Uuid::from_u128(id));
+            let due = LaterDue { due_ms, app: AppId::new("main").unwrap(), user: user("system"), id };
+            QueuedLater { due, stage, place, conversation: Some(ConversationId::private(user("system"), user(to))) }
         };
-        let all = [("alice", 9, 2), ("system", 9, 3), ("alice", 9, 1), ("system", 9, 4), ("bob", 5, 5)];
-        let ids = |(_, items): (LaterLane, Vec<LaterDue>)| items.iter().map(|due| due.id.0.as_u128()).collect();
-        let lanes: Vec<Vec<u128>> = lanes(all.map(due).to_vec()).into_iter().map(ids).collect();
-        assert_eq!(lanes, [vec![5], vec![1, 2], vec![3], vec![4]]);
+        let all = vec![
+            item(1, "bob", LaterStage::Waiting, 9, 21),
+            item(2, "bob", LaterStage::Waiting, 9, 20),
+            item(3, "bob", LaterStage::Waiting, 8, 22),
+            item(4, "bob", LaterStage::Sending { since_ms: 7 }, 99, 30),
+            item(5, "carol", LaterStage::Waiting, 9, 10),
+            item(6, "bob", LaterStage::Ended { error: None }, 5, 1),
+        ];
+        let ids = |queue: Vec<LaterDue>| queue.iter().map(|due| due.id.0.as_u128()).collect();
+        let sorted: Vec<Vec<u128>> = queues(all).into_iter().map(ids).collect();
+        assert_eq!(sorted, [vec![6], vec![4, 3, 2, 1], vec![5]]);
     }
 }

@@ -9,15 +9,17 @@ mod oversight;
 mod runner;
 mod time;
 
+use std::convert::Infallible;
+
 use chat::app::is_system;
-use chat::body::FileKey;
+use chat::body::{FileKey, for_each_file};
 use chat::command::UserCommand;
 use chat::errors::ErrorCode;
 use chat::ids::{ClientMsgId, ConversationId, ShardId};
 use chat::later::{LaterCommand, LaterStage};
 use chat::state::query::{self, Page};
 use chat::state::record::StoredLater;
-use chat::wire::{DueTime, LaterItem, Reminder, ScheduledMessage, Target};
+use chat::wire::{Attachment, DueTime, LaterItem, Reminder, ScheduledMessage, Target};
 use chat::{level, limits};
 use cluster::outcome::propose_for;
 use cluster::{Cluster, ShardView};
@@ -44,6 +46,24 @@ pub(crate) enum LaterTask {
     Reminder(Reminder),
 }
 
+impl LaterTask {
+    /// Tells a repeated request from another one. Files count by their descriptions, because a caller that repeats may
+    /// have uploaded them again.
+    fn digest(&self, when: &DueTime) -> String {
+        let mut task = self.clone();
+        if let Self::Message(message) = &mut task {
+            let Ok(()) = for_each_file(&mut message.body, &mut |attachment: &mut Attachment| {
+                attachment.file.clear();
+                attachment.thumbnail = None;
+                attachment.size = 0;
+                Ok::<(), Infallible>(())
+            });
+        }
+        let json = serde_json::to_vec(&(when.at_ms, task)).expect("plain fields serialize");
+        blake3::hash(&json).to_string()
+    }
+}
+
 /// The sealed part of an item. It is stored as JSON: new fields must be optional.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct LaterContent {
@@ -55,6 +75,12 @@ pub(crate) struct LaterContent {
     /// None if an older release has stored it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     order: Option<WorkOrder>,
+    /// The digest of the request that made the item, which may be repeated after a change.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    first_digest: Option<String>,
+    /// The version before the first change, so that a corrected message keeps its turn.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    place: Option<u64>,
 }
 
 impl LaterContent {
@@ -70,6 +96,16 @@ impl LaterContent {
 
     fn unseal(texts: &Texts, owner: &Identity, id: ClientMsgId, stored: &StoredLater) -> Option<Self> {
         serde_json::from_str(&texts.open(&owner.app, &owner.user, TextKind::Later(id.0), &stored.content)).ok()
+    }
+
+    fn is_repeated_by(&self, digest: &str) -> bool {
+        self.first_digest.as_deref() == Some(digest) || self.task.digest(&self.when) == digest
+    }
+
+    /// None unless it is a reminder with a note.
+    pub(crate) fn into_note(self) -> Option<String> {
+        let LaterTask::Reminder(reminder) = self.task else { return None };
+        (!reminder.note.is_empty()).then_some(reminder.note)
     }
 
     /// The item as its owner sees it.
@@ -105,7 +141,8 @@ pub(crate) struct LaterService {
 }
 
 impl LaterService {
-    /// Stores an item, and returns it. A repetition returns the stored one, even if its time has passed.
+    /// Stores an item, and returns it. A repetition returns the stored one, even if its time has passed. Another
+    /// request with a known id is a conflict.
     pub(crate) async fn set(
         &self,
         owner: &Identity,
@@ -117,17 +154,17 @@ impl LaterService {
         let order = Some(WorkOrder { by, at_ms: unix_ms() });
         self.require_level()?;
         let stored = self.read_home(owner, |home| query::later_item(home, &owner.app, &owner.user, id)).await?;
-        let known_files = match stored {
+        let digest = task.digest(&when);
+        let (known_files, first_digest, place) = match stored {
             Some(stored) if from_backend && !stored.from_backend => return Err(ErrorCode::IdConflict),
+            Some(stored) if !replace => return self.repeated(owner, id, &stored, &digest),
             Some(stored) => {
                 let content = LaterContent::open(&self.texts, owner, id, &stored).ok_or(ErrorCode::UserErased)?;
-                if !replace {
-                    return Ok(content.into_item(id, stored.stage, stored.from_backend));
-                }
-                content.files
+                let first_digest = content.first_digest.unwrap_or_else(|| content.task.digest(&content.when));
+                (content.files, first_digest, content.place.or(Some(stored.version)))
             }
             None if replace => return Err(ErrorCode::TooLate),
-            None => Vec::new(),
+            None => (Vec::new(), digest.clone(), None),
         };
         let at_ms = when.at_ms.ok_or(ErrorCode::InvalidField)?;
         self::core::check_time(at_ms, unix_ms())?;
@@ -135,7 +172,7 @@ impl LaterService {
             LaterTask::Message(message) => Box::pin(self.prepare(owner, id, message, &known_files)).await?,
             LaterTask::Reminder(_) => Vec::new(),
         };
-        let content = LaterContent { when, task, files, order };
+        let content = LaterContent { when, task, files, order, first_digest: Some(first_digest), place };
         let json = serde_json::to_string(&content).expect("plain fields serialize");
         if json.len() > limits::LATER_BYTES {
             return Err(ErrorCode::LimitReached);
@@ -143,7 +180,29 @@ impl LaterService {
         let sealed = self.texts.seal(&owner.app, &owner.user, TextKind::Later(id.0), &json);
         let sealed = sealed.map_err(|_| ErrorCode::UserErased)?;
         self.submit(owner, LaterCommand::Set { id, at_ms, content: sealed, from_backend, replace }).await?;
+        // Of two requests with the same new id, the log keeps the first one.
+        if !replace
+            && let Ok(Some(stored)) =
+                self.read_home(owner, |home| query::later_item(home, &owner.app, &owner.user, id)).await
+        {
+            self.repeated(owner, id, &stored, &digest)?;
+        }
         Ok(content.into_item(id, LaterStage::Waiting, from_backend))
+    }
+
+    /// The answer to a request whose id is known.
+    fn repeated(
+        &self,
+        owner: &Identity,
+        id: ClientMsgId,
+        stored: &StoredLater,
+        digest: &str,
+    ) -> Result<LaterItem, ErrorCode> {
+        let content = LaterContent::open(&self.texts, owner, id, stored).ok_or(ErrorCode::UserErased)?;
+        if !content.is_repeated_by(digest) {
+            return Err(ErrorCode::IdConflict);
+        }
+        Ok(content.into_item(id, stored.stage, stored.from_backend))
     }
 
     pub(crate) async fn withdraw(
@@ -247,7 +306,7 @@ pub(crate) fn explain(code: ErrorCode) -> Option<&'static str> {
         ErrorCode::TooLate => "the time has passed, or the item is being sent, is gone or no longer waits",
         ErrorCode::InvalidField => "when: at most two years ahead",
         ErrorCode::LimitReached => "too many scheduled messages and reminders, or this one is too large",
-        ErrorCode::IdConflict => "the user has an item of their own with this id",
+        ErrorCode::IdConflict => "another item has this id: use a new id, or `replace` to change an item of your own",
         ErrorCode::UserNotFound => "no such user",
         ErrorCode::EventNotFound => "no such message, or it is deleted",
         ErrorCode::FileNotFound => "file not found, incomplete or expired: upload it again",

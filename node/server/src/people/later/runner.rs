@@ -10,15 +10,16 @@ use std::time::Duration;
 use chat::app::is_system;
 use chat::command::{Command, ConversationAction, Outcome, UserCommand};
 use chat::errors::ErrorCode;
+use chat::event::{Mentions, Relations};
 use chat::ids::{ConversationId, KeyId, ShardId};
 use chat::later::{LaterCommand, LaterStage};
 use chat::limits;
 use chat::state::query;
-use chat::state::record::LaterDue;
+use chat::state::record::{LaterDue, StoredLater};
 use chat::wire::Body;
 use cluster::outcome::code_of;
 use futures_util::StreamExt;
-use futures_util::stream::FuturesUnordered;
+use futures_util::stream::{self, FuturesUnordered};
 use node_auth::{AccountStatus, Caller, Identity, account_status};
 use node_base::apps;
 use node_base::clock::unix_ms;
@@ -28,7 +29,7 @@ use storage::StorageError;
 use tokio::time::{Instant, MissedTickBehavior, interval, sleep};
 use uuid::Uuid;
 
-use super::core::{LaterLane, due_again_ms, is_tried_again, lanes, notice, working_stage};
+use super::core::{QueuedLater, due_again_ms, is_queued, is_tried_again, notice, queues, working_stage};
 use super::oversight::JudgedItem;
 use super::{LaterContent, LaterService, LaterTask};
 use crate::messaging::conversation::{RequestOrder, new_backend_session};
@@ -38,7 +39,7 @@ use crate::people::privacy::archive::Language;
 
 /// Interval of the search for due items, and the pause after a failure.
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
-/// Lanes that a node works on at once.
+/// Owners whose items a node works on at once, and conversations to which an app itself sends at once.
 const LANES: usize = 128;
 /// Due items of one shard in one read: several times as many as one user can have.
 const DUE_AT_ONCE: usize = 1_024;
@@ -48,13 +49,38 @@ type QuietShards = HashMap<ShardId, (Option<u64>, u64)>;
 
 /// An overdue item that has to wait. The search passes over it, so that it holds up no other.
 struct ParkedItem {
-    wait: DeferredWait,
+    /// None if it waits for an earlier message to its conversation.
+    wait: Option<DeferredWait>,
     api_key: Option<KeyId>,
-    /// Until then its owner may replace it by an item with the same time, which the search cannot tell from it.
+    /// The next attempt of that message. Or else, until then its owner may replace it by an item with the same time,
+    /// which the search cannot tell from it.
     recheck_ms: Option<u64>,
 }
 
 type ParkedItems = HashMap<LaterDue, ParkedItem>;
+
+/// The owners of the oldest due items, for the free lanes. Each comes with its parked items that hold up no other.
+fn next_owners(
+    mut found: Vec<LaterDue>,
+    busy: &HashSet<Identity>,
+    parked: &ParkedItems,
+) -> HashMap<Identity, HashSet<LaterDue>> {
+    let owner_of = |due: &LaterDue| Identity { app: due.app.clone(), user: due.user.clone() };
+    found.sort_by_key(|due| due.due_ms);
+    let mut owners: HashMap<Identity, HashSet<LaterDue>> = HashMap::new();
+    for owner in found.iter().map(owner_of).filter(|owner| !busy.contains(owner)) {
+        if busy.len() + owners.len() >= LANES {
+            break;
+        }
+        owners.entry(owner).or_default();
+    }
+    for (due, _) in parked.iter().filter(|(_, item)| item.wait.is_some()) {
+        if let Some(skipped) = owners.get_mut(&owner_of(due)) {
+            skipped.insert(due.clone());
+        }
+    }
+    owners
+}
 
 impl LaterService {
     /// Runs on every node until the node stops.
@@ -62,7 +88,7 @@ impl LaterService {
         let mut clock = interval(CHECK_INTERVAL);
         clock.set_missed_tick_behavior(MissedTickBehavior::Delay);
         let mut working = FuturesUnordered::new();
-        let mut busy: HashSet<LaterLane> = HashSet::new();
+        let mut busy: HashSet<Identity> = HashSet::new();
         let mut quiet = QuietShards::new();
         let mut parked = ParkedItems::new();
         loop {
@@ -72,18 +98,17 @@ impl LaterService {
                         quiet.clear();
                     }
                 }
-                Some((lane, waiting)) = working.next() => {
+                Some((owner, waiting)) = working.next() => {
                     parked.extend::<ParkedItems>(waiting);
-                    busy.remove(&lane);
+                    busy.remove(&owner);
                     if !busy.is_empty() && busy.len() != LANES / 2 {
                         continue;
                     }
                 }
             }
-            for (lane, items) in lanes(self.find_due(&mut quiet, &parked)) {
-                if busy.len() < LANES && busy.insert(lane.clone()) {
-                    working.push(self.work_on(lane, items));
-                }
+            for (owner, skipped) in next_owners(self.find_due(&mut quiet, &parked), &busy, &parked) {
+                busy.insert(owner.clone());
+                working.push(self.work_for(owner, skipped));
             }
         }
     }
@@ -95,11 +120,12 @@ impl LaterService {
         let Ok(pause) = self.meta().and_then(|meta| query::restore_pause(&meta)) else { return false };
         parked.retain(|due, item| {
             let waits = match item.wait {
-                DeferredWait::Restore => pause.is_some_and(|pause| pause.resumed_ms.is_none()),
-                DeferredWait::BlockedKey => {
+                Some(DeferredWait::Restore) => pause.is_some_and(|pause| pause.resumed_ms.is_none()),
+                Some(DeferredWait::BlockedKey) => {
                     item.api_key.as_ref().is_some_and(|key| self.containments.disables(&due.app, key))
                 }
-                DeferredWait::Clock => due.due_ms > clock.sure_ms,
+                Some(DeferredWait::Clock) => due.due_ms > clock.sure_ms,
+                None => true,
             };
             waits && item.recheck_ms.is_none_or(|at_ms| clock.now_ms < at_ms)
         });
@@ -138,22 +164,91 @@ impl LaterService {
         Ok(items.into_iter().filter(|item| !parked.contains_key(item)).take(DUE_AT_ONCE).collect())
     }
 
-    async fn work_on(&self, lane: LaterLane, items: Vec<LaterDue>) -> (LaterLane, ParkedItems) {
+    async fn work_for(&self, owner: Identity, skipped: HashSet<LaterDue>) -> (Identity, ParkedItems) {
         let mut parked = ParkedItems::new();
-        for due in items {
-            match Box::pin(self.step(due.clone())).await {
-                Ok(waiting) => parked.extend(waiting.map(|item| (due, item))),
-                Err(code) => {
-                    tracing::debug!(
-                        code = code.name(),
-                        "a scheduled message or a reminder has not moved on, will retry"
-                    );
-                    sleep(CHECK_INTERVAL).await;
-                    break;
-                }
+        if let Err(code) = Box::pin(self.work_on_queues(&owner, &skipped, &mut parked)).await {
+            tracing::debug!(code = code.name(), "a scheduled message or a reminder has not moved on, will retry");
+            sleep(CHECK_INTERVAL).await;
+        }
+        (owner, parked)
+    }
+
+    /// A failure ends only its own queue.
+    async fn work_on_queues(
+        &self,
+        owner: &Identity,
+        skipped: &HashSet<LaterDue>,
+        parked: &mut ParkedItems,
+    ) -> Result<(), ErrorCode> {
+        let now_ms = work_clock()?.now_ms;
+        let items = self.read_queued(owner, skipped, now_ms).await?;
+        let at_once = if is_system(&owner.user) { LANES } else { 1 };
+        let work: Vec<_> = queues(items).into_iter().map(|queue| self.work_on(queue, now_ms)).collect();
+        let mut working = stream::iter(work).buffer_unordered(at_once);
+        let mut result = Ok(());
+        while let Some(done) = working.next().await {
+            match done {
+                Ok(waiting) => parked.extend(waiting),
+                Err(code) => result = Err(code),
             }
         }
-        (lane, parked)
+        result
+    }
+
+    /// Reads all of the owner's items, because the search sees only some of those that are due, and none that pauses.
+    async fn read_queued(
+        &self,
+        owner: &Identity,
+        skipped: &HashSet<LaterDue>,
+        now_ms: u64,
+    ) -> Result<Vec<QueuedLater>, ErrorCode> {
+        let Identity { app, user } = owner;
+        await_commits(&self.cluster, self.home(owner)).await?;
+        let mut items = Vec::new();
+        let mut after = None;
+        loop {
+            let page = {
+                let home = self.cluster.view_here(self.home(owner)).ok_or(ErrorCode::Unavailable)?;
+                query::later_items(&home, app, user, after, limits::LATER_PAGE).map_err(read_failure)?
+            };
+            for (id, stored) in page.items {
+                after = Some(id);
+                let due = LaterDue { due_ms: stored.due_ms, app: app.clone(), user: user.clone(), id };
+                if is_queued(&stored, now_ms) && !skipped.contains(&due) {
+                    items.push(self.queued(owner, due, &stored));
+                }
+            }
+            if !page.more {
+                return Ok(items);
+            }
+            tokio::task::yield_now().await;
+        }
+    }
+
+    fn queued(&self, owner: &Identity, due: LaterDue, stored: &StoredLater) -> QueuedLater {
+        let content = LaterContent::unseal(&self.texts, owner, due.id, stored);
+        let place = content.as_ref().and_then(|content| content.place).unwrap_or(stored.version);
+        let conversation = content.and_then(|content| match content.task {
+            LaterTask::Message(message) => Some(message.to.conversation(&owner.user)),
+            LaterTask::Reminder(_) => None,
+        });
+        QueuedLater { due, stage: stored.stage, place, conversation }
+    }
+
+    /// Returns the items that have to wait.
+    async fn work_on(&self, queue: Vec<LaterDue>, now_ms: u64) -> Result<ParkedItems, ErrorCode> {
+        let mut parked = ParkedItems::new();
+        let mut recheck_ms = None;
+        for due in queue {
+            if recheck_ms.is_some() {
+                parked.insert(due, ParkedItem { wait: None, api_key: None, recheck_ms });
+            } else if due.due_ms > now_ms {
+                recheck_ms = Some(due.due_ms);
+            } else if let Some(waiting) = Box::pin(self.step(due.clone())).await? {
+                parked.insert(due, waiting);
+            }
+        }
+        Ok(parked)
     }
 
     async fn step(&self, due: LaterDue) -> Result<Option<ParkedItem>, ErrorCode> {
@@ -183,21 +278,24 @@ impl LaterService {
             WorkVerdict::Run => return Box::pin(self.carry_out(&mut item)).await.map(|()| None),
         };
         let recheck_ms = Some(item.due.due_ms + 2 * limits::CLOCK_APART_MS).filter(|at_ms| *at_ms > unix_ms());
-        Ok(Some(ParkedItem { wait, api_key: item.api_key(), recheck_ms }))
+        Ok(Some(ParkedItem { wait: Some(wait), api_key: item.api_key(), recheck_ms }))
     }
 
+    /// Fails if the message needs another attempt.
     async fn carry_out(&self, item: &mut JudgedItem) -> Result<(), ErrorCode> {
         let Some(stage) = working_stage(item.stored.stage, item.is_reminder(), item.now_ms()?) else {
             return self.remove(item).await;
         };
+        let is_first_attempt = item.stored.stage == LaterStage::Waiting;
         self.advance(item, stage).await?;
         if let LaterStage::Sending { since_ms } = stage {
             let Err(error) = self.send(item).await else { return self.remove(item).await };
             let now_ms = item.now_ms()?;
             if is_tried_again(error, item.after_pause(since_ms), now_ms) {
-                return Ok(());
+                return Err(error);
             }
-            if self.was_sent(item).await? {
+            let is_id_of_another = is_first_attempt && error == ErrorCode::IdConflict;
+            if !is_id_of_another && self.was_sent(item).await? {
                 return self.remove(item).await;
             }
             self.advance(item, LaterStage::Notifying { since_ms: now_ms, error: Some(error) }).await?;
@@ -206,7 +304,7 @@ impl LaterService {
         let notified = self.notify(item).await;
         match notified {
             Err(failure) if is_tried_again(failure, since_ms, item.now_ms()?) => Ok(()),
-            // A user who has blocked the app finds the item in the list.
+            // A user who cannot be told finds the item in the list.
             _ => self.advance(item, LaterStage::Ended { error }).await,
         }
     }
@@ -284,7 +382,8 @@ impl LaterService {
         read_fresh(&self.cluster, shard, |view| query::was_sent(view, app, &conversation, user, item.due.id)).await
     }
 
-    /// Tells the owner in a message of the app itself, which every client shows and which wakes a phone.
+    /// Tells the owner in a message of the app itself, which every client shows and which wakes a phone. It mentions
+    /// the owner, so that neither a mute nor quiet hours keep it back.
     async fn notify(&self, JudgedItem { owner, due, stored, .. }: &JudgedItem) -> Result<(), ErrorCode> {
         let Identity { app, user } = owner;
         if is_system(user) {
@@ -296,7 +395,9 @@ impl LaterService {
         let text = notice(stored.stage.error().is_some(), language == Some(Language::Chinese)).to_owned();
         let caller = Caller::service(app.clone());
         let conversation = ConversationId::private(caller.user.clone(), user.clone());
-        let action = ConversationAction::send(due.id, Body::Text { text }, None);
+        let mentions = Mentions { users: vec![user.clone()], ..Mentions::default() };
+        let relations = Box::new(Relations { mentions, ..Relations::default() });
+        let action = ConversationAction::send(due.id, Body::Text { text }, Some(relations));
         self.request(caller, Uuid::now_v7(), conversation, action).await
     }
 
