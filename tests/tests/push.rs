@@ -7,7 +7,9 @@ use aws_lc_rs::signature::{ECDSA_P256_SHA256_FIXED_SIGNING, EcdsaKeyPair};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use campanile_client::Client;
-use chat::wire::{Body, Target};
+use chat::ids::ClientMsgId;
+use chat::wire::{Body, DueTime, Target};
+use node_base::clock::unix_ms;
 use node_control::push_credentials::PushCredentials;
 use serde_json::{Value, json};
 use standardwebhooks::Webhook;
@@ -16,6 +18,7 @@ use tests::http::HttpBackend;
 use tests::outside::{HookCall, HookReceiver, only};
 use tests::raw::Raw;
 use tests::{TestStage, app, until, user};
+use uuid::Uuid;
 
 /// Carriers on this machine may be called.
 const LOOPBACK: &str = "\n[notify]\nprivate = [\"127.0.0.0/8\"]\n";
@@ -164,6 +167,41 @@ async fn the_apps_backend_writes_notifications_itself() -> Result<()> {
     let verifier = Webhook::new(made["secret"].as_str().unwrap_or_default())?;
     for call in receiver.calls() {
         verifier.verify(&call.text, &call.signed_headers()?)?;
+    }
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn each_reminder_notifies_with_its_note_although_the_app_is_muted() -> Result<()> {
+    let stage = TestStage::configured(1, 1, LOOPBACK).await?;
+    let receiver = HookReceiver::plain(0).await?;
+    let config = stage.config_file(1);
+    let url = format!("http://127.0.0.1:{}/push", receiver.port);
+    done(&["push", "backend", "--config", &config, "main", &url]).await?;
+    done(&["push", "texts", "--config", &config, "main", "on"]).await?;
+    register(&stage, "bob", "watch", json!({ "carrier": "backend", "token": "watch" })).await?;
+    let body = json!({ "kind": "text", "text": "Sale!" });
+    let sale = json!({ "to": { "user": "bob" }, "body": body, "when": { "at_ms": unix_ms() } });
+    let path = format!("/v1/users/system/scheduled/{}", Uuid::now_v7());
+    HttpBackend::of(&stage, 1).await?.done("PUT", &path, Some(sale)).await?;
+    until("the sale is told", async || Ok(receiver.calls().len() == 1)).await?;
+
+    let mut laptop = stage.logged_in("bob", "laptop", 1).await?;
+    let mute =
+        json!({ "id": 2, "type": "mark", "conversation": "p:bob:system", "muted_until_ms": unix_ms() + 3_600_000 });
+    ensure!(ask(&mut laptop, mute).await?["type"] == "done");
+    let (bob, _events) = stage.connect("bob", &[1]).await?;
+    let list = bob.send_text(Target::User(user("bob")), "Eggs").await?;
+    for note in ["bake", "buy"] {
+        let id = ClientMsgId(Uuid::now_v7());
+        bob.remind(id, DueTime::at(unix_ms()), list.conversation.clone(), list.seq, note).await?;
+    }
+    until("both reminders are told", async || Ok(receiver.calls().len() == 3)).await?;
+    let told = sent_to(&receiver.calls(), "watch")?;
+    for text in ["⏰ Reminder: bake", "⏰ Reminder: buy"] {
+        let reminder = told.iter().find(|call| call["data"]["content"]["text"] == text).context(text)?;
+        let same_topic = told.iter().filter(|call| call["data"]["topic"] == reminder["data"]["topic"]);
+        ensure!(same_topic.count() == 1, "{told:?}");
     }
     Ok(())
 }

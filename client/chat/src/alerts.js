@@ -48,9 +48,9 @@ export function makeAlerts(client, { said, isOpen, open, reminderIn, signal }) {
       .catch(() => {});
   }
 
-  function notify(id, title, body) {
+  function notify(id, title, body, tag = id) {
     try {
-      const note = new Notification(title, { body, tag: id });
+      const note = new Notification(title, { body, tag });
       note.onclick = () => {
         window.focus();
         open(id);
@@ -75,8 +75,10 @@ export function makeAlerts(client, { said, isOpen, open, reminderIn, signal }) {
     if (sound && navigator.userActivation?.hasBeenActive !== false) ringOnce(`${id} ${message.seq}`);
     if (looking || !notifications || Notification.permission !== "granted") return;
     const reminder = reminderIn(message);
-    if (reminder) return notify(id, t("Reminder"), reminder);
-    notify(id, kind === "group" ? t("{name} in {title}", { name, title }) : name, inShort(client, message));
+    // The app's next message must not replace a reminder, or the notice that a scheduled message has failed.
+    const tag = named && message.from === "system" ? `${id} ${message.seq}` : id;
+    if (reminder) return notify(id, t("Reminder"), reminder, tag);
+    notify(id, kind === "group" ? t("{name} in {title}", { name, title }) : name, inShort(client, message), tag);
   });
 
   signal.addEventListener("abort", () => {

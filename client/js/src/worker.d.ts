@@ -6,6 +6,8 @@ export interface PushContent {
   seq?: number;
   /** Of an answer in a thread: the seq of its first message. */
   thread?: number;
+  /** Of a reminder, or of a scheduled message that failed: its id. It has a notification of its own. */
+  later_id?: string;
   from?: string;
   /** The author's, if there is one. */
   name?: string;

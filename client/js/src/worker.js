@@ -46,12 +46,12 @@ async function receive(content, wanted) {
 }
 
 /** @param {PushContent} content @param {NotificationOptions & { title?: string }} wanted */
-async function show({ type, conversation, from, name, text, badge, quiet }, { title, ...options }) {
+async function show({ type, conversation, from, name, text, badge, quiet, later_id }, { title, ...options }) {
   const body = text ?? (type === "test" ? "Notifications work." : "New message");
   const silent = quiet === true || (type !== "message" && type !== "test");
-  // One for each conversation: the next takes its place, and makes a sound again.
+  // One for each conversation or reminder: the next takes its place, and makes a sound again.
   const renotify = conversation !== undefined && !silent;
-  const shown = { body, tag: conversation, renotify, silent, data: conversation, ...options };
+  const shown = { body, tag: later_id ?? conversation, renotify, silent, data: conversation, ...options };
   await worker.registration.showNotification(title ?? name ?? from ?? "Chat", shown);
   if (badge !== undefined) await worker.navigator.setAppBadge?.(badge);
 }

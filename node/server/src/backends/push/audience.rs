@@ -3,7 +3,7 @@
 use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
 
-use chat::ids::{AppId, ConversationId, DeviceId, ShardId, UserId};
+use chat::ids::{AppId, ClientMsgId, ConversationId, DeviceId, ShardId, UserId};
 use chat::limits;
 use chat::sealed::SealedText;
 use chat::state::record::{FollowedThreads, Member};
@@ -37,6 +37,8 @@ pub(super) struct UnreadMessage {
     mentions_all: bool,
     /// The thread, if the message is an answer.
     pub(super) thread: Option<u64>,
+    /// The item, if the message is an alarm.
+    pub(super) later_id: Option<ClientMsgId>,
 }
 
 /// A user who has not read the message.
@@ -88,6 +90,7 @@ impl UnreadMessage {
             mentioned: mentions.users.iter().cloned().collect(),
             mentions_all: mentions.all,
             thread: event.thread(),
+            later_id: None,
         })
     }
 
@@ -103,6 +106,7 @@ impl UnreadMessage {
             mentioned: BTreeSet::new(),
             mentions_all: false,
             thread: None,
+            later_id: None,
         }
     }
 

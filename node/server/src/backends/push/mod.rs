@@ -3,12 +3,14 @@
 //!
 //! - `sink`: notifies users of new messages. `audience`: the recipients of a message.
 //! - `changes`: updates notifications whose message was edited or removed. `notified`: what devices show.
+//! - `alarms`: reminders, which have notifications of their own.
 //! - `connected`: users who are connected on another device, and may read it there.
 //! - `carriers`: sends notifications. `queue`: limits for each carrier. `encryption`: encrypts them for a device.
 //!   `apple`: connections to Apple. `notification`: the formats. `retries`: pauses after a failure.
 //! - `credentials`: an app's credentials for carriers.
 //! - `away`: mail to users who have been away for long. `away_limits`: how many, and what for. `service`: administration.
 
+mod alarms;
 mod apple;
 mod audience;
 mod away;

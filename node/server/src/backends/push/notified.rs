@@ -63,6 +63,11 @@ struct NoticeDelivery {
 }
 
 impl Notice {
+    /// A notice that replaces no other, and that no other replaces.
+    pub(super) fn apart(seq: u64) -> Self {
+        Self { seq, turn: u64::MAX, delivery: Arc::default() }
+    }
+
     pub(super) fn seq(&self) -> u64 {
         self.seq
     }

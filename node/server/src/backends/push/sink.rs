@@ -11,16 +11,18 @@ use serde_json::json;
 use tokio::sync::OnceCell;
 use tokio::time::{sleep, timeout};
 
+use super::alarms::{alarm_topic, may_have_alarms};
 use super::audience::{MessageOrigin, PushRecipient, UnreadConversations, UnreadMessage};
 use super::changes::changed_messages;
 use super::notification::{Notification, NotificationKind};
+use super::notified::Notice;
 use super::{PushNotifier, push_consumer, topic};
 use crate::backends::app_events::AppEvent;
 use crate::backends::consumers::{Consumer, EventSink, JobFailure, JobResult};
 
 /// Number of events at the end of a feed item that are searched for a message.
 const MAX_EVENTS_READ: u64 = 16;
-/// The same if there are answers among them. Those have other recipients than the messages before them.
+/// The same with answers, which have other recipients than the messages before them, or with alarms.
 const MAX_EVENTS_WITH_ANSWERS: u64 = 256;
 /// Maximum time that the next message of a conversation waits until notifications are in the queues of their carriers.
 pub(super) const START_TIMEOUT: Duration = Duration::from_secs(2);
@@ -62,6 +64,9 @@ impl PushSink {
         if let Some(thread) = message.thread {
             content["thread"] = json!(thread);
         }
+        if let Some(id) = message.later_id {
+            content["later_id"] = json!(id);
+        }
         if let Some(name) = &origin.name {
             content["name"] = json!(name);
         }
@@ -75,7 +80,10 @@ impl PushSink {
         if let Some(text) = &message.text {
             content["text"] = json!(truncate_for_json(text, CONTENT_BYTES.saturating_sub(content.to_string().len())));
         }
-        let topic = topic(&self.app, to, &message.conversation);
+        let topic = match message.later_id {
+            Some(id) => alarm_topic(&self.app, to, id),
+            None => topic(&self.app, to, &message.conversation),
+        };
         let unread = unread.and_then(|unread| unread.names);
         Notification { topic, content, title: origin.title.clone(), badge, unread, kind }
     }
@@ -129,6 +137,9 @@ impl PushSink {
         if audience.has_read(&self.app, user, &message.conversation, message.seq).await {
             return None;
         }
+        if message.later_id.is_some() {
+            return Some(message.clone());
+        }
         later.get_or_init(|| self.read_again(message)).await.clone()
     }
 
@@ -150,7 +161,8 @@ impl PushSink {
     ) {
         let notifier = &self.notifier;
         let to = (self.app.clone(), user, message.conversation.clone());
-        let Some(notice) = notifier.0.notified.begin(&to, message.seq, false) else { return };
+        let apart = message.later_id.map(|_| Notice::apart(message.seq));
+        let Some(notice) = apart.or_else(|| notifier.0.notified.begin(&to, message.seq, false)) else { return };
         let unread = if with_badge { notifier.unread(&self.app, &to.1, Some(&to.2)).await } else { None };
         let notification = self.notification(message, origin, &to.1, unread, NotificationKind::Message);
         notifier.send_to_devices(&to, Some(&message.from), notice, devices, notification).await;
@@ -178,10 +190,13 @@ impl PushSink {
         let newest =
             |count: u64| FeedItem { first: item.first.max(item.last.saturating_sub(count - 1)), ..item.clone() };
         let mut events = self.read_events(&newest(MAX_EVENTS_READ)).await?;
-        if item.last - item.first >= MAX_EVENTS_READ && events.iter().any(|event| event.thread().is_some()) {
+        if item.last - item.first >= MAX_EVENTS_READ
+            && (may_have_alarms(&item.conversation) || events.iter().any(|event| event.thread().is_some()))
+        {
             events = self.read_events(&newest(MAX_EVENTS_WITH_ANSWERS)).await?;
         }
-        for message in UnreadMessage::by_thread(&events) {
+        let alarms = self.notifier.0.audience.take_alarms(&self.app, &mut events).await?;
+        for message in alarms.into_iter().chain(UnreadMessage::by_thread(&events)) {
             let message = Arc::new(message);
             let recipients = self.notifier.0.audience.recipients(&self.app, &message).await;
             let recipients = recipients.map_err(|error| error.to_string())?;
