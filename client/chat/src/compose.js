@@ -161,8 +161,9 @@ export function makeCompose(client, { form, about, memory, members, wrote, withE
 
   /** Members who are named with an @ are told. Of two with one name it is the one that was picked from the suggestions. */
   function mentions(text) {
-    const { picked = [] } = desk();
-    const people = [...picked, ...members()].map((user) => ({ user, name: nameOf(client, user) }));
+    const { picked = [], edits } = desk();
+    const known = [...picked, ...(edits?.mentions?.users ?? []), ...members()];
+    const people = known.map((user) => ({ user, name: nameOf(client, user) }));
     const found = findMentions(text, [ALL, ...people]).map(({ person }) => person);
     const namesakes = people.slice(0, picked.length).filter(({ name }) => found.some((one) => one.name === name));
     const users = new Set([...found, ...namesakes].filter((person) => person !== ALL).map(({ user }) => user));
@@ -193,8 +194,9 @@ export function makeCompose(client, { form, about, memory, members, wrote, withE
       sendAll(here, text, { replyTo: answers?.seq, mentions: named });
       wrote();
     } else if (text !== (edits.body.text ?? "")) {
+      const renamed = { ...edits.mentions, users: [], all: false, ...named };
       await client
-        .edit(here, edits.seq, isFile(edits.body) ? text : { ...edits.body, text })
+        .edit(here, edits.seq, isFile(edits.body) ? text : { ...edits.body, text }, { mentions: renamed })
         .catch((error) => tell(`${t("The message stays as it was.")} ${refusal(error)}`));
     }
   }

@@ -76,11 +76,11 @@ export function createClient(options) {
     continueUpload: (id) => engine.act(() => store().continueUpload(id)),
     getFileLimit: () => store().limits.file_bytes,
     getFileUrl: async (message, which) => (await engine.files()).url(message, which),
-    async edit(target, seq, content) {
+    async edit(target, seq, content, options) {
       const old = store().getMessage(target, seq);
       const isCaption = typeof content === "string" && old?.attachment;
       const body = isCaption ? await (await engine.files()).caption(old, content) : plain(content);
-      return engine.settled(() => writing.edit(store(), target, seq, body));
+      return engine.settled(() => writing.edit(store(), target, seq, body, plain(options)?.mentions));
     },
     recall: (target, seq) => engine.settled(() => writing.recall(store(), target, seq)),
     react: (target, seq, reaction, on) => engine.settled(() => writing.react(store(), target, seq, reaction, on)),

@@ -439,7 +439,7 @@ export interface ChatClient {
   getFileUrl(message: Message, which?: { thumbnail?: boolean; download?: boolean }): Promise<string>;
 
   /** These reject with a `ServiceError`. A text for a message with a file is its new caption. */
-  edit(target: Target, seq: number, content: string | Body): Promise<void>;
+  edit(target: Target, seq: number, content: string | Body, options?: Pick<SendOptions, "mentions">): Promise<void>;
   recall(target: Target, seq: number): Promise<void>;
   react(target: Target, seq: number, reaction: string, on?: boolean): Promise<void>;
   pin(target: Target, seq: number, on?: boolean): Promise<void>;

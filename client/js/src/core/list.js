@@ -6,6 +6,10 @@ import { changed, shown } from "./message.js";
 
 const PAGE = 50;
 const MOST = 500;
+/** The service's list keeps this many, and its total counts no others. */
+const KEPT = 2_000;
+/** These events may change whether their message is unread, or whom it mentions. Only the service knows. */
+export const RECOUNTED = /^(recalled|expired|edited)$/;
 /** Between two looks at the newest conversations. */
 const LOOK_MS = 1_000;
 
@@ -106,6 +110,8 @@ export class List {
   /** Unread in conversations that are not loaded, and in all. */
   #elsewhere = { messages: 0, mentions: 0, conversations: 0 };
   #sum = this.#elsewhere;
+  /** The next look is for a line behind the first page. */
+  #isDeep = false;
 
   /** @param {import("./store.js").Store} store */
   constructor(store) {
@@ -146,6 +152,7 @@ export class List {
     conversation.view = after;
     conversation.listed = listed;
     if (listed) this.order.splice(this.#at(conversation), 0, conversation);
+    if (this.order.length > KEPT) this.update(this.order[KEPT], {}, false);
     this.#store.threads.inherit(conversation, before);
     this.changed();
   }
@@ -189,8 +196,9 @@ export class List {
       if (answer && isEnd) {
         this.cursor = answer.cursor;
         this.hasMore = Boolean(answer.cursor);
-        this.total();
       }
+      // What has changed may have been counted with the lines that are not loaded.
+      if (answer && (isEnd || this.#elsewhere.messages)) this.total();
       done();
     });
   }
@@ -207,20 +215,25 @@ export class List {
     if (this.hasMore) this.load(MOST, this.cursor, () => this.whole());
   }
 
-  /** Some line of the list may be out of date: such a one is among the newest. @param {Entry} [place] or this thread is */
+  /** Some line of the list may be out of date: one of the newest. @param {Entry} [place] or this line or thread */
   look(place) {
     if (place?.view.thread) return this.#store.threads.views?.refresh(place);
-    this.#store.sparingly("look", LOOK_MS, () => this.load(PAGE));
+    if (place?.listed && this.#at(place) >= PAGE) this.#isDeep = true;
+    this.#store.sparingly("look", LOOK_MS, () => {
+      this.load(this.#isDeep ? this.order.length : PAGE);
+      this.#isDeep = false;
+    });
   }
 
   /** Counts what is unread in the conversations that are not here. */
   total() {
     const none = { messages: 0, mentions: 0, conversations: 0 };
-    this.#elsewhere = none;
-    if (!this.hasMore) return;
+    if (!this.hasMore) {
+      this.#elsewhere = none;
+      return;
+    }
     this.#store.requests.ask({ type: "unread_total" }, (answer) => {
-      if (!answer) return;
-      // An earlier request may have been answered meanwhile.
+      if (!answer || !this.hasMore) return;
       this.#elsewhere = none;
       const here = this.unread();
       this.#elsewhere = {
@@ -251,12 +264,15 @@ export class List {
     // The line of the list knows of it.
     if (seq <= view.head) return;
     const isAside = this.#store.threads.isAside(conversation, event);
-    if (isAside && !conversation.listed) return;
+    if (isAside && !conversation.listed) return RECOUNTED.test(event.event) ? this.look() : undefined;
     // What was said in a hole is not counted.
     let isKnown = seq === view.head + 1;
     if (last && last.seq === target) conversation.last = changed(last, event, user);
     // It may have been unread, or the last one.
     if (/^(recalled|expired)$/.test(event.event)) isKnown &&= target <= view.read && target !== last?.seq;
+    // An edit does not say whom its message mentions now, nor a role who has it.
+    if (event.event === "edited" && event.by !== user) isKnown &&= target <= view.read;
+    if (event.mentions?.roles?.length) isKnown = false;
     // A ban does not say whether the user was a member.
     if (!isKnown || event.event === "banned") this.look();
     if (isAside) return this.update(conversation, { head: seq });
@@ -299,6 +315,8 @@ export class List {
     const left = Math.max(0, head - seq);
     // Not all of what is left need be messages of others: the service knows.
     if (left && conversation.unread) this.look(conversation);
+    // It has been counted with those that are not loaded.
+    else if (!conversation.listed && !conversation.view.thread && this.#elsewhere.messages) this.look();
     conversation.unread = Math.min(conversation.unread, left);
     this.update(conversation, { read: seq, mentions: Math.min(mentions, left) });
   }

@@ -15,10 +15,12 @@ export const PUSHED = {
   },
   conversation_added(store, { live_after, item }, conversation) {
     if (item) store.list.take(item);
-    else store.list.look();
+    // It may push a conversation that is not loaded out of a full list, and so out of the total.
+    if (!item || store.list.hasMore) store.list.look();
     store.delivery.startAt(conversation, live_after);
   },
   conversation_removed(store, _, conversation) {
+    if (!conversation.listed && store.list.hasMore) store.list.look();
     store.removed(conversation);
   },
   must_resync(store, { reason, oldest_seq }, conversation) {
@@ -43,7 +45,8 @@ export const PUSHED = {
     const { seq = 0 } = conversation.last ?? {};
     if (seq >= first && seq <= last) conversation.last = undefined;
     store.list.update(conversation);
-    store.list.look();
+    store.list.look(conversation);
+    store.threads.views?.recount();
   },
   items_changed(store, { items }) {
     if (items.length) keep(store, items);

@@ -1,6 +1,7 @@
 // What the service says of threads: their answers, how far the user has read, and the list of those that the user follows.
 // This is loaded when it is first needed. Nothing is known of any thread before, so no event is missed.
 import { serviceError } from "./link-error.js";
+import { RECOUNTED } from "./list.js";
 import { changed, shown } from "./message.js";
 import { addressOf } from "./threads.js";
 
@@ -38,6 +39,12 @@ export class ThreadViews {
   /** The user is no member any more. @param {Conversation} parent */
   left(parent) {
     for (const thread of parent.threads.values()) this.#unfollowed(thread);
+    this.recount();
+  }
+
+  /** A thread on a page that is not loaded may have nothing unread any more. */
+  recount() {
+    if (this.#unreadElsewhere) this.#store.sparingly("threads", REFRESH_MS, () => this.#list({ limit: 1 }));
   }
 
   /** @param {Conversation} thread @param {Partial<View>} [changes] */
@@ -127,6 +134,7 @@ export class ThreadViews {
   /** @param {Conversation} thread @param {boolean} following @param {number} read */
   moved(thread, following, read) {
     const { list } = this.#store;
+    if (!following && !this.#exact.has(thread)) this.recount();
     if (!following) return this.#unfollowed(thread);
     const isNew = !thread.view.following || !this.#exact.has(thread);
     list.update(thread, { following });
@@ -140,6 +148,7 @@ export class ThreadViews {
     if (untold?.conversation === parent.id && untold.seq === event.target)
       this.#untold = changed(untold, event, this.#store.user);
     if (event.thread) this.#answer(parent, event);
+    if (RECOUNTED.test(event.event)) this.recount();
     if (event.target) for (const thread of parent.threads.values()) this.#change(thread, event);
   }
 
@@ -179,8 +188,7 @@ export class ThreadViews {
     const { target, seq } = change;
     const { first, read, head } = thread.view;
     // It may have been one of the unread answers.
-    const isGone = /^(recalled|expired)$/.test(change.event);
-    if (isGone && thread.unread && target > read && target <= head) this.refresh(thread);
+    if (RECOUNTED.test(change.event) && thread.unread && target > read && target <= head) this.refresh(thread);
     if (first && first.seq === target) list.update(thread, { first: changed(first, change, user) });
     else if (thread.last && thread.last.seq === target) {
       thread.last = changed(thread.last, change, user);

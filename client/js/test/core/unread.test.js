@@ -1,0 +1,37 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { edit } from "../../src/core/writing.js";
+import { BOB, change, line, Talk } from "./talk.js";
+
+const unread = (id, head) => line(id, head, { read: head - 1, unread: 1 });
+const total = (count) => ({ unread: count, mentions: 0, conversations: count });
+
+test("an edit passes its mentions, and the count follows an edit of an unread message", () => {
+  const talk = new Talk();
+  talk.up([unread(BOB, 5)]);
+  edit(talk.store, BOB, 3, "@bob", { users: ["bob"] });
+  assert.deepEqual(talk.asked("edit")[0].mentions, { users: ["bob"] });
+  talk.say(change(6, "edited", 5, { body: { kind: "text", text: "@alice" } }));
+  const { item } = line(BOB, 6, { read: 4, unread: 1, mentions: 1 });
+  talk.answer(talk.asked("recent_conversations")[0], { items: [item] });
+  assert.equal(talk.store.getUnread().mentions, 1);
+});
+
+test("the list and its total keep 2,000 conversations, as those of the service do", () => {
+  const talk = new Talk();
+  talk.up([]);
+  for (let n = 1; n <= 2_011; n++) talk.say({ type: "conversation_added", ...unread(`g:${n}`, n) });
+  const { items } = talk.store.getConversations();
+  assert.deepEqual([items.length, items.at(-1).id, talk.store.getUnread().messages], [2_000, "g:12", 2_000]);
+});
+
+test("the total falls when another device reads a conversation that is not loaded", () => {
+  const talk = new Talk();
+  const loaded = Array.from({ length: 60 }, (_, n) => line(`g:${n}`, 100 - n));
+  talk.up([...loaded, { conversation: BOB, live_after: 2, head: 2 }]);
+  talk.answer(talk.asked("unread_total")[0], total(1));
+  talk.say({ type: "read_moved", conversation: BOB, user: "alice", seq: 2 });
+  talk.answer(talk.asked("recent_conversations")[0], { items: [], cursor: "next" });
+  talk.answer(talk.asked("unread_total")[0], total(0));
+  assert.equal(talk.store.getUnread().messages, 0);
+});
