@@ -453,6 +453,10 @@ impl Command {
                     body.bytes.len() + rules + relations.as_deref().map_or(0, named)
                 }
                 ConversationCommand::Edit { body, .. } => body.bytes.len() + IDS,
+                ConversationCommand::EditWithMentions { body, mentions, .. } => {
+                    let roles = mentions.roles.iter().map(|role| role.len() + 4).sum::<usize>();
+                    body.bytes.len() + 2 * IDS + users(&mentions.users) + roles
+                }
                 ConversationCommand::Recall { .. } => IDS,
                 ConversationCommand::Poll { .. } => limits::POLL_OPTIONS,
                 ConversationCommand::React { reaction, .. } => reaction.len(),

@@ -80,6 +80,9 @@ pub const LASTING_LINKS: u16 = 6;
 /// From this level on, messages have threads.
 pub const THREADS: u16 = 6;
 
+/// From this level on, an edit can replace mentions, and all whom an answer is meant for follow its thread.
+pub const ADDRESSEES: u16 = 7;
+
 /// From this level on, users schedule messages and set reminders, and apps send broadcasts.
 pub const LATER: u16 = 6;
 
@@ -245,6 +248,7 @@ pub fn required_to_forward(action: &ConversationAction) -> u16 {
     match action {
         ConversationAction::Send { body, .. } | ConversationAction::Edit { body, .. } if body.kind.is_poll() => POLLS,
         ConversationAction::Poll { .. } => POLLS,
+        ConversationAction::EditWithMentions { .. } => ADDRESSEES,
         ConversationAction::ChangeGroup { change: GroupChange::Findable(_) } => FINDABLE_GROUPS,
         _ if action.is_about_thread() => THREADS,
         _ => OLDEST,
@@ -389,6 +393,7 @@ fn required_level_in_conversation(command: &ConversationCommand) -> u16 {
         ConversationCommand::ChangeGroup { change: GroupChange::MuteAllForMs(_) | GroupChange::Permissions { .. } }
         | ConversationCommand::ForgetMember => 4,
         ConversationCommand::Thread { .. } => THREADS,
+        ConversationCommand::EditWithMentions { .. } => ADDRESSEES,
         ConversationCommand::Send { .. } | ConversationCommand::Hold { .. } if command.is_about_thread() => THREADS,
         ConversationCommand::ChangeGroup { change: GroupChange::Findable(_) } => FINDABLE_GROUPS,
         ConversationCommand::Poll { .. } => POLLS,

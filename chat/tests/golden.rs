@@ -1193,6 +1193,21 @@ fn threads() {
 }
 
 #[test]
+fn edited_mentions() {
+    let mentions = Mentions { users: vec![user("bob")], all: true, roles: vec!["admin".to_owned()] };
+    state("message_mentions", chat::state::record::MessageMentions { mentions: mentions.clone() });
+    let command = ConversationCommand::EditWithMentions {
+        original: Box::new(original()),
+        client_msg_id: client_msg_id(),
+        digest: [9; 16],
+        body: body(),
+        mentions: Box::new(mentions),
+    };
+    let command = Command::Conversation { app: app(), conversation: group(), actor: user("alice"), command };
+    golden(Kind::Entry, "entry_edited_mentions", &EntryBatch { time_ms: TIME_MS, commands: vec![command] });
+}
+
+#[test]
 fn further_reactions() {
     use chat::state::record::{FurtherReactions, ReactorPage};
 

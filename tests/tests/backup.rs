@@ -335,7 +335,12 @@ fn without(lost: &[u64], talk: &ConversationId, (from, to): (&str, &str), key: &
         let batch: EntryBatch = codec::decode(Kind::Entry, bytes).expect("an entry");
         let of_talk = |command: &Command| match command {
             Command::Conversation { conversation, command, .. } if conversation == talk => {
-                matches!(command, ConversationCommand::Send { .. } | ConversationCommand::Edit { .. })
+                matches!(
+                    command,
+                    ConversationCommand::Send { .. }
+                        | ConversationCommand::Edit { .. }
+                        | ConversationCommand::EditWithMentions { .. }
+                )
             }
             _ => false,
         };

@@ -75,7 +75,13 @@ async fn a_full_list_forgets_no_user_who_says_something() -> Result<()> {
     let full_without = async |quiet| {
         let is_full = async || {
             let listed = listed(&desk).await?;
-            Ok(listed.len() == USER_CONVERSATIONS && !listed.contains(quiet))
+            if listed.len() != USER_CONVERSATIONS || listed.contains(quiet) {
+                return Ok(false);
+            }
+            let total = desk.unread_total().await?;
+            ensure!((total.conversations, total.unread) == (1, 2), "also before the list is shortened");
+            // Its events are delivered until it has left.
+            Ok(resume(&stage, "counts", json!([])).await?.1.len() == USER_CONVERSATIONS)
         };
         until("the quietest one has left the list", is_full).await
     };

@@ -118,6 +118,7 @@ mod staff_list;
 mod stolen_machine;
 mod threads;
 mod to_everyone;
+mod unread;
 mod upgrade;
 mod web_views;
 mod webhooks;

@@ -9,7 +9,7 @@ use crate::group::GroupChange;
 use crate::ids::ClientMsgId;
 use crate::limits;
 use crate::text::{self, TextError};
-use crate::wire::{ClientFrame, Credentials, FieldReader, Request};
+use crate::wire::{ClientFrame, Credentials, FieldReader, Mentions, Request};
 
 mod arrangement;
 mod checks;
@@ -55,6 +55,16 @@ pub fn frame_id(text: &str) -> Option<u64> {
 /// Reads the `client_msg_id` of a refused `send` frame.
 pub fn frame_message(text: &str) -> Option<ClientMsgId> {
     mend::read_mended(text, |json| strict::read_message_id(json).ok_or(())).ok()
+}
+
+/// Reads the `mentions` of an `edit` frame. [`Request::Edit`] has no field for them, because programs write literals of it.
+pub fn edit_mentions(text: &str) -> Result<Option<Mentions>, Problem> {
+    let mentions: Option<Mentions> = Fields(mend::read_mended(text, strict::parse_object)?).optional("mentions")?;
+    if let Some(mentions) = &mentions {
+        check_count("mentions", &mentions.users, limits::MENTION_USERS)?;
+        check_count("mentions", &mentions.roles, limits::MENTION_ROLES)?;
+    }
+    Ok(mentions)
 }
 
 fn parse_request(fields: &mut Fields) -> Result<Request, Problem> {

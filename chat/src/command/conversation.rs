@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::body::plain_body;
 use crate::codec::{self, Kind};
-use crate::event::{BodyKind, InThread, Relations, Role, SealedBody};
+use crate::event::{BodyKind, InThread, Mentions, Relations, Role, SealedBody};
 use crate::group::{GroupChange, GroupKind};
 use crate::ids::{ClientMsgId, UserId};
 use crate::original::Original;
@@ -227,6 +227,14 @@ pub enum ConversationCommand<F: Form = SealedForm> {
     Poll {
         command: PollCommand,
     },
+    /// Feature level 7: like `Edit`, and replaces the message's mentions.
+    EditWithMentions {
+        original: F::Original,
+        client_msg_id: ClientMsgId,
+        digest: F::Digest,
+        body: F::Body,
+        mentions: Box<Mentions>,
+    },
 }
 
 /// A change of a member's part in a thread.
@@ -255,6 +263,7 @@ impl<F: Form> ConversationCommand<F> {
                 | Self::SetNickname { .. }
                 | Self::RevokeInvite { .. }
                 | Self::Edit { .. }
+                | Self::EditWithMentions { .. }
                 | Self::Recall { .. }
                 | Self::AskContact { .. }
                 | Self::RemoveContact
@@ -333,9 +342,10 @@ impl<F: Form> ConversationCommand<F> {
     /// The id by which a repeated message or edit is recognized.
     pub fn client_msg_id(&self) -> Option<ClientMsgId> {
         match self {
-            Self::Send { client_msg_id, .. } | Self::Edit { client_msg_id, .. } | Self::Hold { client_msg_id, .. } => {
-                Some(*client_msg_id)
-            }
+            Self::Send { client_msg_id, .. }
+            | Self::Edit { client_msg_id, .. }
+            | Self::EditWithMentions { client_msg_id, .. }
+            | Self::Hold { client_msg_id, .. } => Some(*client_msg_id),
             _ => None,
         }
     }
@@ -364,10 +374,24 @@ impl ConversationAction {
         Self::Send { client_msg_id, digest: (), body: body.into(), relations }
     }
 
+    /// Makes an edit replace the message's mentions, or keep them if there are none. Other actions stay as they are.
+    pub fn replacing_mentions(self, mentions: Option<Mentions>) -> Self {
+        match self {
+            Self::Edit { original, client_msg_id, body, .. }
+            | Self::EditWithMentions { original, client_msg_id, body, .. } => match mentions.map(Box::new) {
+                Some(mentions) => Self::EditWithMentions { original, client_msg_id, digest: (), body, mentions },
+                None => Self::Edit { original, client_msg_id, digest: (), body },
+            },
+            other => other,
+        }
+    }
+
     /// The seq of the message that must be read from the log before this command can be proposed.
     pub fn original(&self) -> Option<u64> {
         match self {
-            Self::Edit { original, .. } | Self::Recall { original } => Some(*original),
+            Self::Edit { original, .. } | Self::EditWithMentions { original, .. } | Self::Recall { original } => {
+                Some(*original)
+            }
             _ => None,
         }
     }
@@ -386,7 +410,9 @@ impl ConversationAction {
                 };
                 encoded.expect("relations are smaller than the entry they go into")
             }
-            Self::Edit { original, .. } => Bytes::copy_from_slice(&original.to_be_bytes()),
+            Self::Edit { original, .. } | Self::EditWithMentions { original, .. } => {
+                Bytes::copy_from_slice(&original.to_be_bytes())
+            }
             _ => Bytes::new(),
         }
     }
@@ -403,6 +429,10 @@ impl ConversationAction {
             Self::Edit { original: _, client_msg_id, digest: (), body } => {
                 let (digest, body) = sealer.seal_body(client_msg_id, &body)?;
                 C::Edit { original: Box::new(original?), client_msg_id, digest, body }
+            }
+            Self::EditWithMentions { original: _, client_msg_id, digest: (), body, mentions } => {
+                let (digest, body) = sealer.seal_body(client_msg_id, &body)?;
+                C::EditWithMentions { original: Box::new(original?), client_msg_id, digest, body, mentions }
             }
             Self::Recall { original: _ } => C::Recall { original: Box::new(original?) },
             Self::Join { invite, text } => C::Join { invite, text: sealer.seal_request(&text)? },

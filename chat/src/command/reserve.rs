@@ -131,6 +131,7 @@ fn of_conversation(command: &ConversationCommand) -> bool {
         | ConversationCommand::AnswerJoin { .. }
         | ConversationCommand::AddInvite { .. }
         | ConversationCommand::Edit { .. }
+        | ConversationCommand::EditWithMentions { .. }
         | ConversationCommand::Recall { .. }
         | ConversationCommand::React { .. }
         | ConversationCommand::Pin { .. }

@@ -116,7 +116,10 @@ fn apply_to_conversation<V: View>(
         ConversationCommand::RevokeInvite { code } => joining::revoke_invite(overlay, scope, code),
         ConversationCommand::Dissolve => group::dissolve(overlay, scope),
         ConversationCommand::Edit { original, client_msg_id, digest, body } => {
-            annotate::edit(overlay, scope, original, *client_msg_id, *digest, body)
+            annotate::edit(overlay, scope, original, *client_msg_id, *digest, body, None)
+        }
+        ConversationCommand::EditWithMentions { original, client_msg_id, digest, body, mentions } => {
+            annotate::edit(overlay, scope, original, *client_msg_id, *digest, body, Some(mentions.as_ref()))
         }
         ConversationCommand::Recall { original } => annotate::recall(overlay, scope, original),
         ConversationCommand::React { seq, reaction, on } => annotate::react(overlay, scope, *seq, reaction, *on),

@@ -79,8 +79,9 @@ pub(crate) use thread::{
     thread_order, thread_run, thread_runs, threads,
 };
 pub(crate) use user::{
-    all_expiring, all_mentioned, app_push, burning, deleted, expiring, hidden_read, hidden_reads, mentioned, pair,
-    parse_expiring, push, pushes, user_change, user_changes, user_item, user_items_head,
+    all_expiring, all_mentioned, app_push, burning, deleted, expiring, hidden_read, hidden_reads, mentioned,
+    mentions_by_message, message_mentions, pair, parse_expiring, push, pushes, user_change, user_changes, user_item,
+    user_items_head,
 };
 pub(crate) use user::{arrangements, folders, parse_user_item};
 

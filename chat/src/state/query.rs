@@ -58,8 +58,8 @@ pub use later::{
 };
 pub use ledger::{ledger, ledger_head, vaults};
 pub use list::{
-    conversations, crowded_lists, has_left_list, joined_conversations, joining_conversations, listed, shown_list,
-    unlisted,
+    conversations, crowded_lists, has_left_list, joined_conversations, joining_conversations, listed, page_of_list,
+    shown_list, unlisted,
 };
 pub use load::Page;
 pub use login::{
@@ -79,13 +79,12 @@ pub use review::{
 };
 pub use standing::{member_since_ms, refused_until_ms};
 pub use thread::{
-    SeqWindow, answer_seqs, followed_threads, last_main_message, last_main_seq, last_thread_run, last_unread_answer,
-    last_unread_message, main_mentions, main_seqs, messages_among, news_among, thread, thread_followers, thread_of,
-    threads,
+    SeqWindow, answer_seqs, followed_threads, last_main_message, last_main_seq, last_thread_run, main_seqs,
+    messages_among, news_among, thread, thread_followers, thread_of, threads,
 };
 pub use user::{
     Items, account_kind, deleted, expired, hidden_read, hidden_reads, item, items, mail_address, mail_addresses,
-    mailed_ms, mentions, mentions_after, pair, pushes,
+    mailed_ms, mentions_after, message_mentions, pair, pushes,
 };
 
 pub fn account<V: View>(view: &V, app: &AppId, user: &UserId) -> Result<Option<Account>, V::Error> {

@@ -71,7 +71,9 @@ pub(crate) fn require_allowed_for_app<E>(
         | ConversationCommand::Mute { .. }
         | ConversationCommand::Unmute { .. }
         | ConversationCommand::Dissolve => is_group,
-        ConversationCommand::Edit { .. } => is_group && level >= APP_EDITS_IN_GROUPS,
+        ConversationCommand::Edit { .. } | ConversationCommand::EditWithMentions { .. } => {
+            is_group && level >= APP_EDITS_IN_GROUPS
+        }
         _ => false,
     };
     require(is_allowed || !is_app_outside(scope, scope.actor), ErrorCode::Forbidden)

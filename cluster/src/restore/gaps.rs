@@ -140,7 +140,11 @@ impl GapFiller {
     fn find_by_edit(&self, gap: &BackupGap) -> Result<Option<(UserId, ClientMsgId)>, StorageError> {
         let annotation = query::annotation(&self.view, &gap.app, &gap.conversation, gap.seq)?;
         for edit in annotation.into_iter().flat_map(|annotation| annotation.edits) {
-            if let Some((_, ConversationCommand::Edit { original, .. })) = self.command_at(gap, edit.seq)? {
+            if let Some((
+                _,
+                ConversationCommand::Edit { original, .. } | ConversationCommand::EditWithMentions { original, .. },
+            )) = self.command_at(gap, edit.seq)?
+            {
                 return Ok(Some((original.author, original.client_msg_id)));
             }
         }

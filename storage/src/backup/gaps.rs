@@ -333,7 +333,12 @@ fn message<'a>(
     };
     let (client_msg_id, body) = match command {
         ConversationCommand::Send { client_msg_id, body, .. } if !expected.is_edit => (client_msg_id, body),
-        ConversationCommand::Edit { client_msg_id, body, .. } if expected.is_edit => (client_msg_id, body),
+        ConversationCommand::Edit { client_msg_id, body, .. }
+        | ConversationCommand::EditWithMentions { client_msg_id, body, .. }
+            if expected.is_edit =>
+        {
+            (client_msg_id, body)
+        }
         _ => return None,
     };
     let seq = expected.seq;

@@ -220,7 +220,8 @@ requests! {
     Typing = "typing" -> "done", Presence { conversation: ConversationId },
     /// Sends data to the members of a conversation that are online now. It is not stored.
     Signal = "signal" -> "done", Presence { to: Target, body: SignalBody },
-    /// Replaces the body of one of the user's own messages. The new body has the same kind.
+    /// Replaces the body of one of the user's own messages. The new body has the same kind. If the frame has `mentions`
+    /// like those of `send`, they replace the message's mentions.
     Edit = "edit" -> "ack", Messages { conversation: ConversationId, seq: u64, client_msg_id: ClientMsgId, body: Body },
     /// Removes the content of a message for all members.
     Recall = "recall" -> "ack", Messages { conversation: ConversationId, seq: u64 },

@@ -198,7 +198,7 @@ fn history_follows_what_was_sent_and_is_in_no_feed() {
     assert_eq!(query::count_messages_from(&shard.state, &app(), &talk, 1).unwrap(), 2);
     let read = |name| query::member(&shard.state, &app(), &talk, &user(name)).unwrap().unwrap().read;
     assert_eq!((read("alice"), read("bob")), (5, 0));
-    assert_eq!(query::last_unread_message(&shard.state, &app(), &talk, &user("bob"), (1, 4)).unwrap(), Some(1));
+    assert_eq!(query::news_among(&shard.state, &app(), &talk, &[1, 2, 3, 4]).unwrap(), [1]);
     let runs = query::imported_history(&shard.state, &app(), &talk).unwrap().unwrap().runs;
     assert_eq!(
         runs,

@@ -57,6 +57,7 @@ pub(crate) enum Space {
     Expiring = 52,
     Burning = 53,
     Deleted = 54,
+    MessageMentions = 55,
     Thread = 230,
     ThreadAnswer = 231,
     ThreadOrder = 232,

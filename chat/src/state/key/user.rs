@@ -18,6 +18,14 @@ pub(crate) fn all_mentioned(app: &AppId, conversation: &ConversationId) -> Bytes
     of_app(app, Space::AllMentioned, &[], ConversationPart::new(conversation).get())
 }
 
+pub(crate) fn mentions_by_message(app: &AppId, conversation: &ConversationId) -> Bytes {
+    of_app(app, Space::MessageMentions, &[ConversationPart::new(conversation).get()], b"")
+}
+
+pub(crate) fn message_mentions(app: &AppId, conversation: &ConversationId, seq: u64) -> Bytes {
+    of_app(app, Space::MessageMentions, &[ConversationPart::new(conversation).get()], &seq.to_be_bytes())
+}
+
 /// Expiring messages of an app, ordered by time.
 pub(crate) fn all_expiring(app: &AppId) -> Bytes {
     of_app(app, Space::Expiring, &[], b"")

@@ -5,18 +5,18 @@
 //! body any more, and the log record that contains it can be deleted, unless a legal hold preserves it.
 
 use super::ids::first_use;
-use super::{poll, reactions};
+use super::{mention, poll, reactions};
 use crate::app::is_system;
 use crate::command::{Original, Outcome};
 use crate::errors::ErrorCode;
-use crate::event::{BodyKind, Event, Relations, Role, SealedBody};
+use crate::event::{BodyKind, Event, Mentions, Relations, Role, SealedBody};
 use crate::ids::{AppId, ClientMsgId, ConversationId, UserId};
 use crate::level::since;
 use crate::permission::Permission;
 use crate::state::groups::{group, moderation};
 use crate::state::overlay::{ApplyError, ApplyResult, CommandScope, Overlay, done, made, require};
 use crate::state::record::{Annotation, Conversation, Edit, InlineEvent, Member, Pins, Recall, Record, Slot};
-use crate::state::threads::runs;
+use crate::state::threads::{answers, runs};
 use crate::state::view::View;
 use crate::state::{hold, key, sequence};
 use crate::{limits, text};
@@ -31,6 +31,7 @@ pub(crate) fn edit<V: View>(
     client_msg_id: ClientMsgId,
     digest: [u8; 16],
     body: &SealedBody,
+    mentions: Option<&Mentions>,
 ) -> ApplyResult<Outcome, V> {
     let id = match first_use(overlay, scope, client_msg_id, digest)? {
         Ok(id) => id,
@@ -45,6 +46,15 @@ pub(crate) fn edit<V: View>(
     require(same_kind && !original.fixed, ErrorCode::InvalidField)?;
     require(age(overlay, original) <= limits::EDIT_WINDOW_MS.min(original.window_ms), ErrorCode::TooLate)?;
     require(annotation.edits.len() < limits::EDITS, ErrorCode::LimitReached)?;
+    if let Some(mentions) = mentions {
+        mention::require_within_limits::<V>(mentions)?;
+        require(mention::is_allowed(mentions, &conversation, &member), ErrorCode::Forbidden)?;
+        let added = mention::replace(overlay, scope, mentions, original.seq)?;
+        if let Some(thread) = runs::thread_of(overlay, scope, original.seq)? {
+            let addressees = mention::addressees(overlay, scope, &added)?;
+            answers::address(overlay, scope, thread, &addressees, original.seq)?;
+        }
+    }
     annotation.edits.push(Edit { seq: conversation.head + 1, time_ms: overlay.time_ms, client_msg_id });
     store(overlay, scope, original.seq, &annotation);
     let target = original.seq;
@@ -117,6 +127,7 @@ fn remove_content<V: View>(
     recall: Recall,
 ) -> ApplyResult<(), V> {
     remove_bodies(overlay, scope, original, &annotation.edits)?;
+    mention::forget(overlay, scope, original.seq)?;
     poll::recall(overlay, scope, original.seq, original.kind)?;
     if annotation.pinned {
         let mut pins = pins(overlay, scope)?;
@@ -192,13 +203,14 @@ pub(crate) fn pin<V: View>(
     append_event(overlay, scope, conversation, member, event).map(made)
 }
 
-/// Removes annotations and pins of events below `oldest_seq`, which are deleted.
+/// Removes annotations, mentions and pins of events below `oldest_seq`, which are deleted.
 pub(crate) fn trim<V: View>(
     overlay: &mut Overlay<'_, V>,
     app: &AppId,
     conversation: &ConversationId,
     oldest_seq: u64,
 ) -> ApplyResult<(), V> {
+    mention::trim(overlay, app, conversation, oldest_seq)?;
     let prefix = key::annotations(app, conversation);
     loop {
         let records = overlay.scan(&prefix, TRIM_STEP)?;

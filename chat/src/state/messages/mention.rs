@@ -2,26 +2,154 @@
 
 use std::collections::BTreeSet;
 
-use crate::event::Mentions;
-use crate::ids::UserId;
-use crate::limits;
+use bytes::Bytes;
+
+use crate::app::is_system;
+use crate::errors::ErrorCode;
+use crate::event::{Mentions, Role};
+use crate::ids::{AppId, ConversationId, UserId};
 use crate::state::groups::group;
-use crate::state::overlay::{ApplyResult, CommandScope, Overlay};
-use crate::state::record::Mentioned;
+use crate::state::key::{self, SeqOrder};
+use crate::state::overlay::{ApplyError, ApplyResult, CommandScope, Overlay, require};
+use crate::state::record::{Conversation, Member, Mentioned, MessageMentions};
 use crate::state::view::View;
-use crate::state::{key, sequence};
+use crate::state::{query, sequence};
+use crate::{level, limits};
+
+/// The number of messages' mentions that retention reads at once.
+const TRIM_STEP: usize = 64;
+
+pub(super) fn require_within_limits<V: View>(mentions: &Mentions) -> ApplyResult<(), V> {
+    let fits = mentions.users.len() <= limits::MENTION_USERS && mentions.roles.len() <= limits::MENTION_ROLES;
+    require(fits, ErrorCode::LimitReached)
+}
+
+/// In a large group only admins mention all members.
+pub(super) fn is_allowed(mentions: &Mentions, conversation: &Conversation, author: &Member) -> bool {
+    !mentions.all || conversation.members <= limits::MENTION_ALL_MEMBERS || author.role >= Role::Admin
+}
 
 /// Records the users whom the message at `seq` mentions. This needs one write for each, independent of the number of
-/// members. Returns the other members whom it mentions by name or role.
-pub(crate) fn record_mentions<V: View>(
+/// members.
+pub(super) fn record_mentions<V: View>(
     overlay: &mut Overlay<'_, V>,
     scope: &CommandScope<'_>,
     mentions: &Mentions,
     seq: u64,
-) -> ApplyResult<Vec<UserId>, V> {
-    if mentions.all {
-        push(overlay, key::all_mentioned(scope.app, scope.conversation), seq)?;
+) -> ApplyResult<(), V> {
+    for key in index_keys(overlay, scope, mentions)? {
+        let mut mentioned: Mentioned = overlay.load(&key)?.unwrap_or_default();
+        let Err(place) = mentioned.seqs.binary_search(&seq) else { continue };
+        mentioned.seqs.insert(place, seq);
+        if mentioned.seqs.len() > limits::MENTIONS_KEPT {
+            mentioned.seqs.remove(0);
+        }
+        overlay.store(key, &mentioned);
     }
+    if overlay.level >= level::ADDRESSEES && !mentions.is_empty() {
+        let mut mentions = mentions.clone();
+        // No role has such a name, and a record has a limited size.
+        mentions.roles.retain(|role| role.len() <= limits::ID_BYTES);
+        overlay.store(key::message_mentions(scope.app, scope.conversation, seq), &MessageMentions { mentions });
+    }
+    Ok(())
+}
+
+/// Replaces the mentions of the message at `seq`. Returns those that are new.
+pub(super) fn replace<V: View>(
+    overlay: &mut Overlay<'_, V>,
+    scope: &CommandScope<'_>,
+    mentions: &Mentions,
+    seq: u64,
+) -> ApplyResult<Mentions, V> {
+    let before = of_message(overlay, scope, seq)?;
+    for key in index_keys(overlay, scope, &before)? {
+        let Some(mut mentioned) = overlay.load::<Mentioned>(&key)? else { continue };
+        mentioned.seqs.retain(|other| *other != seq);
+        overlay.store(key, &mentioned);
+    }
+    if !before.is_empty() {
+        // Without a record, readers would show the mentions in the log.
+        overlay.store(key::message_mentions(scope.app, scope.conversation, seq), &MessageMentions::default());
+    }
+    record_mentions(overlay, scope, mentions, seq)?;
+    Ok(Mentions {
+        users: mentions.users.iter().filter(|user| !before.users.contains(user)).cloned().collect(),
+        all: mentions.all && !before.all,
+        roles: mentions.roles.iter().filter(|role| !before.roles.contains(role)).cloned().collect(),
+    })
+}
+
+/// Forgets whom a removed message has mentioned.
+pub(super) fn forget<V: View>(overlay: &mut Overlay<'_, V>, scope: &CommandScope<'_>, seq: u64) -> ApplyResult<(), V> {
+    let key = key::message_mentions(scope.app, scope.conversation, seq);
+    if overlay.load::<MessageMentions>(&key)?.is_some() {
+        overlay.remove(key);
+    }
+    Ok(())
+}
+
+/// Does the same for the messages below `oldest_seq`, which are deleted.
+pub(super) fn trim<V: View>(
+    overlay: &mut Overlay<'_, V>,
+    app: &AppId,
+    conversation: &ConversationId,
+    oldest_seq: u64,
+) -> ApplyResult<(), V> {
+    let prefix = key::mentions_by_message(app, conversation);
+    loop {
+        let mut records = overlay.scan(&prefix, TRIM_STEP)?;
+        records.retain(|(key, _)| SeqOrder::Oldest.seq(key).is_some_and(|seq| seq < oldest_seq));
+        let is_last = records.len() < TRIM_STEP;
+        for (key, _) in records {
+            overlay.remove(key);
+        }
+        if is_last {
+            return Ok(());
+        }
+    }
+}
+
+/// The other members who follow a thread because an answer has these mentions. They are those who are notified of it.
+pub(super) fn addressees<V: View>(
+    overlay: &Overlay<'_, V>,
+    scope: &CommandScope<'_>,
+    mentions: &Mentions,
+) -> ApplyResult<Vec<UserId>, V> {
+    let reaches_all = mentions.all
+        && overlay.level >= level::ADDRESSEES
+        && sequence::conversation(overlay, scope)?.is_some_and(|known| known.members <= limits::PUSH_MEMBERS);
+    if !reaches_all {
+        return named_members(overlay, scope, mentions);
+    }
+    let members = query::members(overlay, scope.app, scope.conversation, None, limits::PUSH_MEMBERS as usize);
+    let members = members.map_err(ApplyError::View)?.items;
+    Ok(members.into_iter().map(|(user, _)| user).filter(|user| user != scope.actor).collect())
+}
+
+/// The other members whom the message at `seq` is meant for: the peer of a private conversation, or those whom it
+/// mentions by name or role.
+pub(super) fn meant_by<V: View>(
+    overlay: &Overlay<'_, V>,
+    scope: &CommandScope<'_>,
+    seq: u64,
+) -> ApplyResult<Vec<UserId>, V> {
+    let mut mentions = of_message(overlay, scope, seq)?;
+    mentions.users.extend(scope.conversation.peer_of(scope.actor).filter(|peer| !is_system(peer)).cloned());
+    named_members(overlay, scope, &mentions)
+}
+
+fn of_message<V: View>(overlay: &Overlay<'_, V>, scope: &CommandScope<'_>, seq: u64) -> ApplyResult<Mentions, V> {
+    let record: Option<MessageMentions> = overlay.load(&key::message_mentions(scope.app, scope.conversation, seq))?;
+    Ok(record.unwrap_or_default().mentions)
+}
+
+/// The other members who are mentioned by name or role.
+fn named_members<V: View>(
+    overlay: &Overlay<'_, V>,
+    scope: &CommandScope<'_>,
+    mentions: &Mentions,
+) -> ApplyResult<Vec<UserId>, V> {
     let mut mentioned_users: BTreeSet<UserId> = mentions.users.iter().cloned().collect();
     if !mentions.roles.is_empty() {
         let settings = group::settings(overlay, scope)?;
@@ -31,24 +159,21 @@ pub(crate) fn record_mentions<V: View>(
     let mut members = Vec::new();
     for user in mentioned_users.into_iter().filter(|user| user != scope.actor) {
         if sequence::member(overlay, scope, &user)?.is_some() {
-            push(overlay, key::mentioned(scope.app, scope.conversation, &user), seq)?;
             members.push(user);
         }
     }
     Ok(members)
 }
 
-fn push<V: View>(overlay: &mut Overlay<'_, V>, key: bytes::Bytes, seq: u64) -> ApplyResult<(), V> {
-    let mut mentioned: Mentioned = overlay.load(&key)?.unwrap_or_default();
-    if mentioned.seqs.last() == Some(&seq) {
-        return Ok(());
-    }
-    mentioned.seqs.push(seq);
-    if mentioned.seqs.len() > limits::MENTIONS_KEPT {
-        mentioned.seqs.remove(0);
-    }
-    overlay.store(key, &mentioned);
-    Ok(())
+/// The indexes that list a message with these mentions.
+fn index_keys<V: View>(
+    overlay: &Overlay<'_, V>,
+    scope: &CommandScope<'_>,
+    mentions: &Mentions,
+) -> ApplyResult<Vec<Bytes>, V> {
+    let of_all = mentions.all.then(|| key::all_mentioned(scope.app, scope.conversation));
+    let named = named_members(overlay, scope, mentions)?;
+    Ok(of_all.into_iter().chain(named.iter().map(|user| key::mentioned(scope.app, scope.conversation, user))).collect())
 }
 
 #[cfg(test)]
@@ -97,7 +222,7 @@ mod tests {
 
     fn count(shard: &Shard, name: &str) -> u64 {
         let member = query::member(&shard.state, &app(), &group(1), &user(name)).unwrap().unwrap();
-        query::mentions(&shard.state, &app(), &group(1), &user(name), &member, 1).unwrap()
+        query::mentions_after(&shard.state, &app(), &group(1), &user(name), member.seen(1)).unwrap().len() as u64
     }
 
     #[test]

@@ -6,8 +6,7 @@ use crate::command::{Original, Outcome};
 use crate::errors::ErrorCode;
 use crate::event::{Event, Relations, Role, SealedBody};
 use crate::ids::{ClientMsgId, ConversationId};
-use crate::level::since;
-use crate::limits;
+use crate::level::{ADDRESSEES, since};
 use crate::state::groups::{moderation, pair};
 use crate::state::overlay::{ApplyError, ApplyResult, CommandScope, Overlay, made, require};
 use crate::state::record::{Conversation, Member};
@@ -52,9 +51,13 @@ pub(crate) fn send<V: View>(
     let seq = sequence::append(overlay, scope, conversation, event)?;
     poll::begin(overlay, scope, seq, body.kind, relations);
     if let Some(relations) = relations {
-        let mentioned = mention::record_mentions(overlay, scope, &relations.mentions, seq)?;
+        mention::record_mentions(overlay, scope, &relations.mentions, seq)?;
         if let Some(thread) = &relations.thread {
-            answers::add(overlay, scope, thread, &mentioned, seq)?;
+            let mut addressees = mention::addressees(overlay, scope, &relations.mentions)?;
+            if overlay.level >= ADDRESSEES && answers::is_new(overlay, scope, thread.first)? {
+                addressees.extend(mention::meant_by(overlay, scope, thread.first)?);
+            }
+            answers::add(overlay, scope, thread, &addressees, seq)?;
         }
         let author = scope.actor.clone();
         let time_ms = overlay.time_ms;
@@ -87,8 +90,7 @@ fn require_valid_relations<V: View>(
     relations: &Relations,
 ) -> ApplyResult<(), V> {
     let Relations { reply_to, mentions, .. } = relations;
-    require(mentions.users.len() <= limits::MENTION_USERS, ErrorCode::LimitReached)?;
-    require(mentions.roles.len() <= limits::MENTION_ROLES, ErrorCode::LimitReached)?;
+    mention::require_within_limits::<V>(mentions)?;
     if reply_to.is_none() && !mentions.all {
         return Ok(());
     }
@@ -96,9 +98,7 @@ fn require_valid_relations<V: View>(
         Some(_) => sequence::require_member(overlay, scope)?,
         None => return require(reply_to.is_none(), ErrorCode::EventNotFound),
     };
-    if mentions.all && conversation.members > limits::MENTION_ALL_MEMBERS {
-        require(author.role >= Role::Admin, ErrorCode::Forbidden)?;
-    }
+    require(mention::is_allowed(mentions, &conversation, &author), ErrorCode::Forbidden)?;
     let Some(seq) = *reply_to else { return Ok(()) };
     sequence::require_visible(overlay, scope, &author, seq)?;
     sequence::find_event(overlay, scope, seq).map(drop)

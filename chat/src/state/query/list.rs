@@ -32,14 +32,24 @@ pub fn conversations<V: View>(
     after: Option<&ConversationId>,
     limit: usize,
 ) -> Result<Page<ConversationId>, V::Error> {
+    Ok(page_of_list(shown_list(view, app, user)?, app, user, after, limit))
+}
+
+/// The same of a list that was read before.
+pub fn page_of_list(
+    mut items: Vec<ConversationId>,
+    app: &AppId,
+    user: &UserId,
+    after: Option<&ConversationId>,
+    limit: usize,
+) -> Page<ConversationId> {
     let place = |conversation: &ConversationId| key::list_entry(app, user, conversation);
     let after = after.map(place);
-    let mut items = shown_list(view, app, user)?;
     items.retain(|conversation| after.as_ref().is_none_or(|after| place(conversation) > *after));
     items.sort_by_cached_key(place);
     let more = items.len() > limit;
     items.truncate(limit);
-    Ok(Page { items, more })
+    Page { items, more }
 }
 
 /// Conversations after `after` that the user is or was a member of, in the order of their text form. Unlike

@@ -2,14 +2,12 @@
 
 use std::collections::BTreeMap;
 
-use super::import::imported_history;
 use super::load::{Page, load, page_by_user};
 use super::messages::{is_message, is_news, last_message, oldest_seq};
-use super::user::mentions_after;
 use crate::ids::{AppId, ConversationId, UserId};
 use crate::state::key::{self, SeqOrder, page_of};
 use crate::state::record::{
-    FollowedThread, FollowedThreads, IndexPage, Record, Slot, ThreadAnswer, ThreadFollower, ThreadHead, ThreadRun,
+    FollowedThreads, IndexPage, Record, Slot, ThreadAnswer, ThreadFollower, ThreadHead, ThreadRun,
 };
 use crate::state::view::View;
 
@@ -233,19 +231,6 @@ pub fn last_main_message<V: View>(
     Ok(None)
 }
 
-/// Counts the messages outside of threads after `seen` that mention the user or all members.
-pub fn main_mentions<V: View>(
-    view: &V,
-    app: &AppId,
-    conversation: &ConversationId,
-    user: &UserId,
-    seen: u64,
-) -> Result<u64, V::Error> {
-    let seqs = mentions_after(view, app, conversation, user, seen)?;
-    let threads: Vec<_> = seqs.into_iter().map(|seq| thread_of(view, app, conversation, seq)).collect();
-    threads.into_iter().map(|thread| thread.map(|thread| u64::from(thread.is_none()))).sum()
-}
-
 pub fn followed_threads<V: View>(
     view: &V,
     app: &AppId,
@@ -266,56 +251,4 @@ pub fn thread_followers<V: View>(
 ) -> Result<Page<(UserId, ThreadFollower)>, V::Error> {
     let after = after.map(|user| key::thread_follower(app, conversation, thread, user));
     page_by_user(view, &key::thread_followers(app, conversation, thread), after, limit)
-}
-
-/// The last answer after `seen` that was not recalled. Searches a limited number of answers.
-pub fn last_unread_answer<V: View>(
-    view: &V,
-    app: &AppId,
-    conversation: &ConversationId,
-    (thread, head): (u64, ThreadHead),
-    seen: u64,
-) -> Result<Option<u64>, V::Error> {
-    if head.last <= seen {
-        return Ok(None);
-    }
-    if let Some(last) = news_among(view, app, conversation, &[head.last])?.pop() {
-        return Ok(Some(last));
-    }
-    let window = SeqWindow { first: seen + 1, last: head.last, limit: SEARCH_STEP, newest: true };
-    let seqs = answer_seqs(view, app, conversation, thread, window)?.items;
-    Ok(news_among(view, app, conversation, &seqs)?.pop())
-}
-
-/// The last message from `next` to `head` that is news to the user: one outside of threads, or an unread answer in a
-/// thread that the user follows.
-pub fn last_unread_message<V: View>(
-    view: &V,
-    app: &AppId,
-    conversation: &ConversationId,
-    user: &UserId,
-    (next, head): (u64, u64),
-) -> Result<Option<u64>, V::Error> {
-    let mut newest = last_main_message(view, app, conversation, head + 1)?.filter(|seq| *seq >= next);
-    // Imported messages are no news, but those before their run may be.
-    while let Some(seq) = newest
-        && news_among(view, app, conversation, &[seq])?.is_empty()
-    {
-        let runs = imported_history(view, app, conversation)?.unwrap_or_default().runs;
-        let first = runs.iter().map(|run| run.first).rfind(|first| *first <= seq).unwrap_or(seq);
-        newest = last_main_message(view, app, conversation, first)?.filter(|seq| *seq >= next);
-    }
-    if last_thread_run(view, app, conversation)?.is_none_or(|run| run.last < next) {
-        return Ok(newest);
-    }
-    let last_unread = |followed: FollowedThread| -> Result<Option<u64>, V::Error> {
-        let Some(known) = thread(view, app, conversation, followed.thread)? else { return Ok(None) };
-        last_unread_answer(view, app, conversation, (followed.thread, known), followed.read.max(next - 1))
-    };
-    let answers: Vec<_> =
-        followed_threads(view, app, conversation, user)?.threads.into_iter().map(last_unread).collect();
-    for answer in answers {
-        newest = newest.max(answer?);
-    }
-    Ok(newest)
 }

@@ -8,23 +8,20 @@ use crate::ids::{AppId, ConversationId, DeviceId, UserId};
 use crate::sealed::SealedText;
 use crate::state::key;
 use crate::state::record::{
-    Deleted, HiddenRead, ItemPlace, ItemsHead, KindOfAccount, MailAddress, MailedUser, Member, Mentioned, Pair,
-    PushRegistration, Record, StoredItem,
+    Deleted, HiddenRead, ItemPlace, ItemsHead, KindOfAccount, MailAddress, MailedUser, Mentioned, MessageMentions,
+    Pair, PushRegistration, Record, StoredItem,
 };
 use crate::state::view::View;
 use crate::user::{AccountKind, Item, ItemKey, ItemValue};
 
-/// Counts unread messages that mention the member or everybody. Events below `oldest_seq` are deleted or hidden from
-/// this member.
-pub fn mentions<V: View>(
+/// Whom the message at `seq` mentions now. Without a record, the mentions that it was sent with hold.
+pub fn message_mentions<V: View>(
     view: &V,
     app: &AppId,
     conversation: &ConversationId,
-    user: &UserId,
-    member: &Member,
-    oldest_seq: u64,
-) -> Result<u64, V::Error> {
-    Ok(mentions_after(view, app, conversation, user, member.seen(oldest_seq))?.len() as u64)
+    seq: u64,
+) -> Result<Option<MessageMentions>, V::Error> {
+    load(view, &key::message_mentions(app, conversation, seq))
 }
 
 /// The messages after `seen` that mention the user or all members, without recalled ones.

@@ -3,6 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use crate::command::Original;
+use crate::event::Mentions;
 use crate::ids::UserId;
 use crate::push::AppPush;
 use crate::sealed::SealedText;
@@ -102,6 +103,12 @@ pub struct Mentioned {
     pub seqs: Vec<u64>,
 }
 
+/// Whom a message mentions now. Its seq is in the key. The log has only the mentions that it was sent with.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct MessageMentions {
+    pub mentions: Mentions,
+}
+
 /// The push target of a device, for notifications while its app is closed. The device is in the key.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PushRegistration {
@@ -127,4 +134,5 @@ stored! {
     ItemPlace in UserChange: KEPT { key: G3 } => USER_INDEX.erased(ByUserPrefix);
     Pair in Pair: PAIR { stamp: G1, asked_by: G3, asked_ms: G2, text: G4, since_ms: G2, blocked_by: G3 } => PAIRS;
     Mentioned in Mentioned, AllMentioned: MEMBERSHIP { seqs: G2 } => READING;
+    MessageMentions in MessageMentions: MESSAGE { mentions: G3 } => MESSAGE_TRACES;
 }

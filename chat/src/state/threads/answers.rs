@@ -6,9 +6,10 @@ use super::{following, runs};
 use crate::errors::ErrorCode;
 use crate::event::{InThread, Relations};
 use crate::ids::{AppId, ConversationId, UserId};
+use crate::import::is_imported;
 use crate::state::key::{self, SeqOrder};
 use crate::state::overlay::{ApplyResult, CommandScope, Overlay, require};
-use crate::state::record::{ThreadAnswer, ThreadHead, ThreadRun};
+use crate::state::record::{Slot, ThreadAnswer, ThreadHead, ThreadRun};
 use crate::state::sequence;
 use crate::state::view::View;
 
@@ -27,12 +28,12 @@ pub(crate) fn require_valid<V: View>(
     require(head.is_some() || thread.first_author.is_some(), ErrorCode::EventNotFound)
 }
 
-/// Adds the new message at `seq` to its thread. `mentioned` are the members whom it mentions by name or role.
+/// Adds the new message at `seq` to its thread. `addressees` are the other members whom it is meant for.
 pub(crate) fn add<V: View>(
     overlay: &mut Overlay<'_, V>,
     scope: &CommandScope<'_>,
     InThread { first, first_author }: &InThread,
-    mentioned: &[UserId],
+    addressees: &[UserId],
     seq: u64,
 ) -> ApplyResult<(), V> {
     let CommandScope { actor, .. } = scope;
@@ -44,15 +45,35 @@ pub(crate) fn add<V: View>(
     {
         following::follow(overlay, scope, author, thread, |read| read.unwrap_or(thread))?;
     }
-    for user in mentioned {
-        following::follow(overlay, scope, user, thread, |read| read.unwrap_or(seq - 1))?;
-    }
+    address(overlay, scope, thread, addressees, seq)?;
     if !sequence::is_app_outside(scope, actor) {
         // Answers that a follower has not read stay unread: they may have arrived while this one was written.
         let previous = before.map_or(thread, |head| head.last);
         following::follow(overlay, scope, actor, thread, |read| read.filter(|read| *read < previous).unwrap_or(seq))?;
     }
     Ok(())
+}
+
+/// Makes members follow the thread from the answer at `seq` on, unless they follow it already.
+pub(crate) fn address<V: View>(
+    overlay: &mut Overlay<'_, V>,
+    scope: &CommandScope<'_>,
+    thread: u64,
+    addressees: &[UserId],
+    seq: u64,
+) -> ApplyResult<(), V> {
+    for user in addressees {
+        following::follow(overlay, scope, user, thread, |read| read.unwrap_or(seq - 1))?;
+    }
+    Ok(())
+}
+
+/// Returns true if the thread has no answer yet, or ends with an imported one, which has made no followers.
+pub(crate) fn is_new<V: View>(overlay: &Overlay<'_, V>, scope: &CommandScope<'_>, thread: u64) -> ApplyResult<bool, V> {
+    let head: Option<ThreadHead> = overlay.load(&key::thread(scope.app, scope.conversation, thread))?;
+    let Some(head) = head else { return Ok(true) };
+    let slot = sequence::find_event(overlay, scope, head.last)?;
+    Ok(matches!(slot, Slot::Message { position, .. } if is_imported(position)))
 }
 
 /// Stores the message at `seq` as the last answer of its thread. Returns the thread as it was before.

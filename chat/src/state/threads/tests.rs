@@ -89,10 +89,9 @@ impl Shard {
         self.followers(&group(1), FIRST)
     }
 
-    fn news_for(&self, name: &str) -> Option<u64> {
-        let member = query::member(&self.state, &app(), &group(1), &user(name)).unwrap().unwrap();
-        let unread = (member.seen(1) + 1, self.head(&group(1)));
-        query::last_unread_message(&self.state, &app(), &group(1), &user(name), unread).unwrap()
+    /// The answers that can be unread.
+    fn news(&self) -> Vec<u64> {
+        query::news_among(&self.state, &app(), &group(1), &self.answers()).unwrap()
     }
 }
 
@@ -108,8 +107,6 @@ fn answers_take_seqs_of_the_group_and_are_no_part_of_its_main_stream() {
     assert_eq!(query::last_main_message(&shard.state, &app(), &group(1), 605).unwrap(), Some(4));
     assert_eq!(query::last_main_seq(&shard.state, &app(), &group(1), 604).unwrap(), 4);
     assert_eq!(shard.readers(), ["alice 2", "bob 3", "carol 604"]);
-    shard.does("dave", MarkRead { seq: 4 });
-    assert_eq!((shard.news_for("dave"), shard.news_for("bob")), (None, Some(604)));
 }
 
 #[test]
@@ -165,7 +162,7 @@ fn changes_of_answers_stay_in_the_thread_and_removed_answers_keep_their_place() 
     assert_eq!(shard.does("bob", answer_with(3, FIRST, Relations { life, ..Relations::default() })), ok(4));
     let at_ms = shard.index * 1_000 + 1_000;
     shard.one(Command::Retention(RetentionCommand::Expire { app: app(), conversation: group(1), seq: 4, at_ms }));
-    assert_eq!(shard.news_for("alice"), Some(3));
+    assert_eq!(shard.news(), [3]);
     let ConversationCommand::Send { client_msg_id, digest, body, .. } = send(4, "y") else { unreachable!() };
     shard.does("bob", ConversationCommand::Edit { original: original(3, "bob"), client_msg_id, digest, body });
     shard.does("carol", React { seq: 3, reaction: "+1".to_owned(), on: true });
@@ -176,7 +173,7 @@ fn changes_of_answers_stay_in_the_thread_and_removed_answers_keep_their_place() 
         let Event::Message { body: None, relations, .. } = shard.inline(&group(1), seq) else { panic!("{seq}") };
         assert_eq!(relations, Some(Box::new(Relations::in_thread(FIRST))));
     }
-    assert_eq!(shard.news_for("alice"), None);
+    assert!(shard.news().is_empty());
 }
 
 #[test]
@@ -241,17 +238,63 @@ fn a_muted_member_does_not_answer_and_a_held_answer_counts_once_it_is_approved()
 }
 
 #[test]
-fn a_mention_by_name_brings_a_member_back_and_one_of_all_members_makes_no_follower() {
+fn a_mention_makes_a_follower_also_of_a_member_who_has_left_the_thread() {
     let mut shard = team();
     shard.does("bob", mentioning(2, &[], true));
     assert_eq!(shard.does("alice", change(ThreadChange::Leave)), ok(0));
     assert_eq!(shard.does("alice", change(ThreadChange::Leave)), duplicate(0));
     shard.does("bob", answer(3));
-    assert_eq!(shard.readers(), ["bob 4"]);
+    assert_eq!(shard.readers(), ["bob 4", "carol 2", "dave 2"]);
     shard.does("bob", mentioning(4, &["alice", "eve"], false));
-    assert_eq!(shard.readers(), ["alice 4", "bob 5"]);
+    assert_eq!(shard.readers(), ["alice 4", "bob 5", "carol 2", "dave 2"]);
     assert_eq!(query::mentions_after(&shard.state, &app(), &group(1), &user("alice"), 2).unwrap(), [3, 5]);
-    assert_eq!(query::main_mentions(&shard.state, &app(), &group(1), &user("alice"), 2).unwrap(), 0);
+}
+
+#[test]
+fn from_level_7_on_both_users_of_a_private_chat_follow_its_threads_until_they_leave() {
+    for (level, author, count) in [(6, "alice", 1), (7, "alice", 2), (7, "system", 2)] {
+        let mut shard = Shard::default();
+        shard.one(Command::Upgrade { level });
+        let talk = private(author, "bob");
+        shard.act(author, &talk, send(1, "Hello"));
+        shard.act(author, &talk, send(2, "The offer"));
+        assert_eq!(shard.act(author, &talk, answer(3)), ok(3));
+        assert_eq!(shard.followers(&talk, FIRST).len(), count, "{author} at level {level}");
+        shard.act("bob", &talk, change(ThreadChange::Leave));
+        shard.act(author, &talk, answer(4));
+        assert_eq!(shard.followers(&talk, FIRST), [format!("{author} 4")]);
+    }
+}
+
+#[test]
+fn edited_mentions_decide_who_follows_and_end_with_their_message() {
+    let edit = |id, seq, name: &str| {
+        let ConversationCommand::Send { client_msg_id, digest, body, .. } = send(id, "y") else { unreachable!() };
+        let mentions = Box::new(Mentions { users: users(&[name]), ..Mentions::default() });
+        ConversationCommand::EditWithMentions {
+            original: original(seq, "alice"),
+            client_msg_id,
+            digest,
+            body,
+            mentions,
+        }
+    };
+    let mut shard = team();
+    shard.does("alice", edit(2, FIRST, "carol"));
+    shard.does("alice", edit(3, FIRST, "bob"));
+    assert_eq!(shard.does("alice", answer(4)), ok(5));
+    shard.does("alice", edit(5, 5, "dave"));
+    assert_eq!(shard.readers(), ["alice 5", "bob 4", "dave 4"]);
+    let mentions = |name| query::mentions_after(&shard.state, &app(), &group(1), &user(name), 0).unwrap();
+    assert_eq!(["bob", "carol", "dave"].map(mentions), [vec![FIRST], vec![], vec![5]]);
+    shard.does("dave", change(ThreadChange::Leave));
+    shard.does("alice", edit(6, 5, "dave"));
+    assert_eq!(shard.readers(), ["alice 5", "bob 4"], "the same mention brings no member back");
+    shard.does("alice", ConversationCommand::Recall { original: original(5, "alice") });
+    shard.one(trim(3));
+    for seq in [FIRST, 5] {
+        assert_eq!(query::message_mentions(&shard.state, &app(), &group(1), seq).unwrap(), None);
+    }
 }
 
 #[test]

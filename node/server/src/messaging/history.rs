@@ -33,6 +33,7 @@ pub(crate) use nickname::nickname;
 pub(crate) use now::{ShownEvent, Viewer};
 pub(crate) use polls::{PollPage, PollQuery};
 pub(crate) use threads::{AnswerPage, PageBounds};
+pub(crate) use unread::UnseenEvents;
 
 /// Reason why events cannot be shown. Wrong data is never shown instead.
 #[derive(Debug, thiserror::Error)]
@@ -401,7 +402,8 @@ fn message(batch: &EntryBatch, position: u32, expected: &ConversationId) -> Opti
             let body = Some(body.clone());
             Event::Message { author, client_msg_id: *client_msg_id, body, relations: relations.clone() }
         }
-        ConversationCommand::Edit { original, client_msg_id, body, .. } => {
+        ConversationCommand::Edit { original, client_msg_id, body, .. }
+        | ConversationCommand::EditWithMentions { original, client_msg_id, body, .. } => {
             let by = actor.clone();
             let body = Some(body.clone());
             Event::Edited { target: original.seq, by, client_msg_id: *client_msg_id, body }

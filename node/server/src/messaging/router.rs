@@ -111,9 +111,14 @@ impl Router {
 
     /// Sends a request to the conversation's actor once, wherever that is. This does not wait: `reply` receives the
     /// answer. If the other node hangs, no answer comes, so the caller needs a timeout.
-    pub(crate) fn post_to_leader(&self, request: ConversationRequest, reply: AnswerSender) {
+    pub(crate) fn post_to_leader(&self, mut request: ConversationRequest, reply: AnswerSender) {
+        let current_level = self.cluster.level().max(level::OLDEST);
+        if current_level < level::ADDRESSEES {
+            // Nodes of earlier releases accept such an edit, and ignore its mentions.
+            request.action = request.action.replacing_mentions(None);
+        }
         // A leader of an earlier release could not decode the request.
-        if level::required_to_forward(&request.action) > self.cluster.level().max(level::OLDEST) {
+        if level::required_to_forward(&request.action) > current_level {
             return reply.send(Err(ActionFailure::Rejected(ErrorCode::NotSwitchedOn)));
         }
         let leader = self.cluster.leader(self.cluster.conversation_shard(&request.caller.app, &request.conversation));

@@ -136,6 +136,10 @@ impl AppEvents {
         Self(history)
     }
 
+    pub(crate) fn history(&self) -> &HistoryReader {
+        &self.0
+    }
+
     pub(crate) fn cluster(&self) -> &Cluster {
         self.0.cluster()
     }

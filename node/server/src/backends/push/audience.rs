@@ -14,7 +14,8 @@ use cluster::{Cluster, ShardView};
 use node_base::clock::unix_ms;
 use storage::{StorageError, TextKind, Texts};
 
-use crate::backends::app_events::{AppEvent, read_each};
+use crate::backends::app_events::{AppEvent, AppEvents, read_each};
+use crate::messaging::history::HistoryError;
 
 /// Maximum length of the names of unread conversations in a notification.
 const UNREAD_BYTES: usize = 1_000;
@@ -184,11 +185,6 @@ pub(super) struct MessageOrigin {
 pub(super) struct Audience {
     pub(super) cluster: Cluster,
     pub(super) texts: Texts,
-}
-
-/// The first event that the member has not read.
-pub(super) fn next_unread(member: &Member) -> u64 {
-    member.read.max(member.joined.saturating_sub(1)) + 1
 }
 
 impl Audience {
@@ -377,52 +373,33 @@ impl Audience {
     /// conversation of a new message: a first message can arrive before its conversation is in the user's list.
     pub(super) async fn unread(
         &self,
+        events: &AppEvents,
         app: &AppId,
         user: &UserId,
         just_written: Option<&ConversationId>,
-    ) -> Result<Option<UnreadConversations>, StorageError> {
+    ) -> Result<Option<UnreadConversations>, HistoryError> {
         let just_written = just_written.cloned();
         let app = app.clone();
         let user = user.clone();
-        self.gather(move |audience| {
-            let Some(home) = audience.home_view(&app, &user) else { return Ok(None) };
-            let listed = query::listed(&home, &app, &user)?;
+        let texts = self.texts.clone();
+        let count = events.gather(move |events| {
+            let cluster = events.cluster();
+            let home = cluster.view(cluster.home_shard(&app, &user)).ok_or(HistoryError::NoShard)?;
+            let knows_threads = devices_know_threads(&home, &texts, &app, &user);
+            let mut listed = query::listed(&home, &app, &user)?;
+            let knows_threads = knows_threads?;
             if listed.len() > COUNTED_CONVERSATIONS {
                 return Ok(None);
             }
-            let unread = read_each(&listed, |conversation| audience.has_unread(&app, &user, conversation))?;
-            let unread = listed.into_iter().zip(unread).filter(|(_, is_unread)| *is_unread);
-            let mut unread: Vec<_> = unread.map(|(conversation, _)| conversation).collect();
-            let missing = just_written.clone().filter(|conversation| !unread.contains(conversation));
-            unread.extend(missing);
-            Ok(Some(UnreadConversations::new(unread)))
-        })
-        .await
-    }
-
-    fn has_unread(&self, app: &AppId, user: &UserId, conversation: &ConversationId) -> Result<bool, StorageError> {
-        let Some(view) = self.cluster.view(self.cluster.conversation_shard(app, conversation)) else {
-            return Ok(false);
-        };
-        let member = query::member(&view, app, conversation, user);
-        let record = query::conversation(&view, app, conversation);
-        if view.is_elsewhere() {
-            // Read below, too: this way all missing data is requested together.
-            let _ = (query::oldest_seq(&view, app, conversation), query::last_thread_run(&view, app, conversation));
-        }
-        let Some((member, record)) = member?.zip(record?) else { return Ok(false) };
-        let next = next_unread(&member);
-        if next > record.head {
-            return Ok(false);
-        }
-        if query::last_thread_run(&view, app, conversation)?.is_some_and(|run| run.last >= next) {
-            return Ok(query::last_unread_message(&view, app, conversation, user, (next, record.head))?.is_some());
-        }
-        // The last message is nearly always in the last page.
-        match query::last_message(&view, app, conversation, record.head + 1)? {
-            Some(last) => Ok(last >= next),
-            None => Ok(query::count_messages_from(&view, app, conversation, next)? > 0),
-        }
+            let missing = just_written.clone().filter(|conversation| !listed.contains(conversation));
+            listed.extend(missing);
+            let unread = read_each(listed, |conversation| {
+                let missed_ms = events.history().last_missed_ms(&app, &conversation, &user, knows_threads)?;
+                Ok::<_, HistoryError>(missed_ms.is_some().then_some(conversation))
+            })?;
+            Ok(Some(UnreadConversations::new(unread.into_iter().flatten().collect())))
+        });
+        count.await
     }
 
     pub(super) async fn origin(&self, app: &AppId, author: &UserId) -> MessageOrigin {
@@ -453,6 +430,22 @@ fn has_read_in(
         None => None,
     };
     Ok(member?.is_none_or(|member| member.read.max(thread_read.unwrap_or(0)) >= seq))
+}
+
+/// Returns true if the user has devices with notifications, and all of them show threads. They share one badge, which
+/// each of them must be able to clear.
+pub(super) fn devices_know_threads(
+    home: &ShardView,
+    texts: &Texts,
+    app: &AppId,
+    user: &UserId,
+) -> Result<bool, StorageError> {
+    let knows = |device: &DeviceId, sealed: &SealedText| {
+        let target = serde_json::from_str::<serde_json::Value>(&texts.open(app, user, TextKind::Push(device), sealed));
+        target.is_ok_and(|target| target.get("threads").is_some())
+    };
+    let all = query::pushes(home, app, user)?;
+    Ok(!all.is_empty() && all.iter().all(|(device, known)| knows(device, &known.target)))
 }
 
 fn devices(

@@ -5,8 +5,7 @@ use std::collections::HashMap;
 use std::time::{Duration, Instant};
 
 use chat::command::{Command, UserCommand};
-use chat::feed::FeedItem;
-use chat::ids::{AppId, ConversationId, ShardId, UserId};
+use chat::ids::{AppId, ShardId, UserId};
 use chat::limits;
 use chat::push::AwayMail;
 use chat::state::{apps, query};
@@ -17,7 +16,7 @@ use node_base::clock::{sure_ms, unix_ms};
 use storage::StorageError;
 use tokio::time::sleep;
 
-use super::audience::next_unread;
+use super::audience::devices_know_threads;
 use super::{CHECK_INTERVAL, PushNotifier};
 use crate::backends::app_events::{AppEvents, read_each};
 use crate::messaging::history::HistoryError;
@@ -105,40 +104,23 @@ impl PushNotifier {
     async fn count_missed(&self, app: &AppId, user: &UserId, since_ms: u64) -> Result<usize, HistoryError> {
         let app = app.clone();
         let user = user.clone();
+        let texts = self.0.audience.texts.clone();
         let has_news = move |events: &AppEvents| {
             let cluster = events.cluster();
             let home = cluster.view(cluster.home_shard(&app, &user)).ok_or(HistoryError::NoShard)?;
+            let knows_threads = devices_know_threads(&home, &texts, &app, &user)?;
             read_each(query::listed(&home, &app, &user)?, |conversation| {
                 let marks = query::item(&home, &app, &user, &ItemKey::Marks(conversation.clone()));
-                let has_news = has_news(events, &app, &user, &conversation, since_ms);
+                let missed_ms = events.history().last_missed_ms(&app, &conversation, &user, knows_threads)?;
+                // A lost connection may have been noticed this much later.
+                let has_news = missed_ms.is_some_and(|time_ms| time_ms + limits::HEARTBEAT_TIMEOUT_MS > since_ms);
                 let is_muted = matches!(marks?, Some(ItemValue::Marks(marks)) if marks.muted_until_ms > unix_ms());
-                Ok::<_, HistoryError>(has_news? && !is_muted)
+                Ok::<_, HistoryError>(has_news && !is_muted)
             })
         };
         let with_news = self.0.events.gather(has_news).await?;
         Ok(with_news.into_iter().filter(|has_news| *has_news).count())
     }
-}
-
-fn has_news(
-    events: &AppEvents,
-    app: &AppId,
-    user: &UserId,
-    conversation: &ConversationId,
-    since_ms: u64,
-) -> Result<bool, HistoryError> {
-    let cluster = events.cluster();
-    let Some(view) = cluster.view(cluster.conversation_shard(app, conversation)) else { return Ok(false) };
-    let member = query::member(&view, app, conversation, user);
-    let record = query::conversation(&view, app, conversation);
-    let Some((member, record)) = member?.zip(record?) else { return Ok(false) };
-    // Recalled and expired messages are no news, nor are answers in threads that the user does not follow.
-    let unread = (next_unread(&member), record.head);
-    let Some(last) = query::last_unread_message(&view, app, conversation, user, unread)? else { return Ok(false) };
-    let newest = FeedItem { conversation: conversation.clone(), first: last, last };
-    let newest = events.read(app, &newest, 1, false)?.events;
-    // A lost connection may have been noticed this much later.
-    Ok(newest.iter().any(|event| event.time_ms() + limits::HEARTBEAT_TIMEOUT_MS > since_ms))
 }
 
 /// Returns the start of the absence if the user has been away for that long and has got no mail for it.

@@ -354,7 +354,7 @@ impl PushNotifier {
     ) -> Option<UnreadConversations> {
         let count = async {
             let _turn = self.0.count_permits.acquire().await.ok()?;
-            self.0.audience.unread(app, user, just_written).await.ok()?
+            self.0.audience.unread(&self.0.events, app, user, just_written).await.ok()?
         };
         timeout(COUNT_TIMEOUT, count).await.ok()?
     }

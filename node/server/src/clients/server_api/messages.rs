@@ -240,6 +240,9 @@ pub(crate) struct Edit {
     /// The new content, of the same kind as before.
     #[schema(value_type = Content, example = json!({"kind": "text", "text": "hi all"}))]
     body: Body,
+    /// Replaces the message's mentions. They stay if this is missing. Needs feature level 7.
+    #[schema(value_type = Option<Mentioned>)]
+    mentions: Option<Mentions>,
 }
 
 /// Changes the content of a message, on behalf of its author. This is possible for a day, or for the time that the app allows.
@@ -251,7 +254,7 @@ pub(super) async fn edit_message(
     body: JsonBody<Edit>,
 ) -> Result<web::Json<Done>, ApiProblem> {
     let (ConversationParameter(conversation), original) = at.into_inner();
-    let Edit { by, client_msg_id, body } = body.into_inner();
+    let Edit { by, client_msg_id, body, mentions } = body.into_inner();
     let body = tidied(body)?;
     let by = by.unwrap_or_else(super::system);
     call.check_actor(&by).await?;
@@ -261,7 +264,14 @@ pub(super) async fn edit_message(
     {
         return Err(ErrorCode::NotSwitchedOn.into());
     }
+    if mentions.is_some() && call.services().cluster.level() < level::ADDRESSEES {
+        return Err(ErrorCode::NotSwitchedOn.into());
+    }
+    if mentions.as_ref().is_some_and(|mentions| mentions.users.len() > limits::MENTION_USERS) {
+        return Err(invalid(&format!("mentions: at most {} users", limits::MENTION_USERS)));
+    }
     let action = ConversationAction::Edit { original, client_msg_id, digest: (), body: body.clone().into() };
+    let action = action.replacing_mentions(mentions);
     match call.run_action(conversation.clone(), by.clone(), action).await {
         Ok(done) => Ok(web::Json(done.into())),
         Err(problem) if problem.is(ErrorCode::IdConflict) && body.attachment().is_some() => {

@@ -24,6 +24,7 @@ use crate::clients::services::Services;
 use crate::messaging::delivery::live::LiveEvent;
 use crate::messaging::files::HolderToken;
 use crate::messaging::history::{EventSpan, HistoryError, HistoryReader, ShownEvent, Viewer};
+use crate::messaging::lists;
 
 /// Pause before data that is being repaired is read again.
 const REPAIR_PAUSE: Duration = Duration::from_millis(200);
@@ -172,16 +173,22 @@ impl SessionReader {
         limit: usize,
         read: ReadMode,
     ) -> Result<(Vec<ConversationId>, bool), ErrorCode> {
-        let home = self.cluster.home_shard(&self.caller.app, &self.caller.user);
-        if read == ReadMode::Linearizable {
-            await_barriers(&self.cluster, [home].into()).await?;
+        let listed = self.kept_list(read).await?;
+        let page = query::page_of_list(listed, &self.caller.app, &self.caller.user, after.as_ref(), limit);
+        Ok((page.items, page.more))
+    }
+
+    /// The user's list without the conversations that are about to leave it. So pages and totals agree, whether they are
+    /// read before or after a full list is shortened.
+    pub(super) async fn kept_list(&self, read: ReadMode) -> Result<Vec<ConversationId>, ErrorCode> {
+        let listed = self.listed_as(read).await?;
+        if listed.len() <= limits::USER_CONVERSATIONS {
+            return Ok(listed);
         }
-        self.gather(move |reader| {
-            let Identity { app, user } = &*reader.caller;
-            let page = query::conversations(&reader.view(home)?, app, user, after.as_ref(), limit).map_err(internal)?;
-            Ok((page.items, page.more))
-        })
-        .await
+        self.await_shards(&listed, read).await?;
+        let Identity { app, user } = &*self.caller;
+        let owner = record::CrowdedList { app: app.clone(), user: user.clone() };
+        lists::shortened(self.cluster.clone(), owner, listed).await.ok_or(ErrorCode::Unavailable)
     }
 
     /// The user's list. From a list that is too long, the conversations that entered it last.
@@ -189,7 +196,7 @@ impl SessionReader {
         self.listed_as(ReadMode::Linearizable).await
     }
 
-    pub(super) async fn listed_as(&self, read: ReadMode) -> Result<Vec<ConversationId>, ErrorCode> {
+    async fn listed_as(&self, read: ReadMode) -> Result<Vec<ConversationId>, ErrorCode> {
         let home = self.cluster.home_shard(&self.caller.app, &self.caller.user);
         if read == ReadMode::Linearizable {
             await_barriers(&self.cluster, [home].into()).await?;
@@ -348,15 +355,14 @@ impl SessionReader {
 
     pub(super) fn item(&self, conversation: ConversationId) -> Result<Option<ConversationItem>, ErrorCode> {
         let view = self.view(self.shard(&conversation))?;
-        let Identity { app, user } = &*self.caller;
+        let app = &self.caller.app;
         let Some((member, record)) = self.membership(&view, &conversation)? else { return Ok(None) };
         let oldest_seq = query::visible_from(&view, app, &conversation, &member).map_err(internal)?;
-        let mentions = match self.knows_threads {
-            true => query::main_mentions(&view, app, &conversation, user, member.seen(oldest_seq)),
-            false => query::mentions(&view, app, &conversation, user, &member, oldest_seq),
-        };
+        let viewer = self.viewer(&conversation)?;
+        let seen = member.seen(oldest_seq);
+        let mentions = self.history.unread_mentions(app, &conversation, &viewer, None, seen);
+        let unread = self.history.unread(app, &conversation, &viewer, seen + 1).map_err(internal)?;
         let mentions = mentions.map_err(internal)?;
-        let unread = self.unread(&conversation, &member, oldest_seq)?;
         Ok(Some(ConversationItem {
             mentions,
             conversation,
@@ -368,18 +374,6 @@ impl SessionReader {
             role: member.role,
             members: record.members,
         }))
-    }
-
-    /// `oldest_seq`: earlier events are deleted, or hidden from this member.
-    pub(super) fn unread(
-        &self,
-        conversation: &ConversationId,
-        member: &record::Member,
-        oldest_seq: u64,
-    ) -> Result<u64, ErrorCode> {
-        let viewer = self.viewer(conversation)?;
-        let from = oldest_seq.max(member.joined).max(member.read + 1);
-        self.history.unread(&self.caller.app, conversation, &viewer, from).map_err(internal)
     }
 
     /// The next events of a lagging conversation. This needs no barrier, because the replica has applied the events

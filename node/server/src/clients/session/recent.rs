@@ -46,7 +46,7 @@ pub(super) fn list(
     let after = page_start(cursor, parse_cursor)?;
     let limit = page_limit(limit, limits::LIST_PAGE)?;
     Ok(PageRead::new(async move |reader, re| {
-        let listed = reader.listed_as(read).await?;
+        let listed = reader.kept_list(read).await?;
         reader.await_shards(&listed, read).await?;
         let page = reader.gather(move |reader| {
             let listed = reader.filter_list(&listed, ListFilter { shelf, folder })?;

@@ -15,7 +15,7 @@ use node_base::net::frames::encode;
 
 use super::reads::{SessionReader, internal, read_all};
 use super::work::{Checked, PageRead, page_limit, page_start};
-use crate::messaging::history::{AnswerPage, PageBounds};
+use crate::messaging::history::{AnswerPage, PageBounds, UnseenEvents};
 
 /// The place of a thread in the list, by its last answer. The newest comes first.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -87,7 +87,7 @@ pub(super) fn followed(
     Ok(PageRead::new(async move |reader, re| {
         let conversations = match conversation {
             Some(conversation) => vec![conversation],
-            None => reader.listed().await?,
+            None => reader.kept_list(ReadMode::Linearizable).await?,
         };
         reader.await_shards(&conversations, ReadMode::Linearizable).await?;
         let (frame, events) =
@@ -180,8 +180,8 @@ impl SessionReader {
             let window = SeqWindow { first: seen + 1, last, limit: limits::THREAD_UNREAD_EVENTS, newest: true };
             let unread = query::answer_seqs(&view, app, conversation, thread, window).map_err(internal)?.items;
             item.unread = self.history.unread_among(app, conversation, &viewer, &unread).map_err(internal)?;
-            let mentions = query::mentions_after(&view, app, conversation, user, seen).map_err(internal)?;
-            item.mentions = mentions.iter().filter(|seq| unread.binary_search(seq).is_ok()).count() as u64;
+            item.mentions =
+                self.history.unread_mentions(app, conversation, &viewer, Some(thread), seen).map_err(internal)?;
         }
         Ok(item)
     }
@@ -254,7 +254,8 @@ impl SessionReader {
         let view = self.view(self.shard(conversation))?;
         let head = query::thread(&view, app, conversation, thread).map_err(internal)?;
         let Some(head) = head.filter(|head| head.last >= visible) else { return Ok(None) };
-        let unread = query::last_unread_answer(&view, app, conversation, (thread, head), read.max(visible - 1));
+        let unseen = UnseenEvents { thread: Some(thread), seen: read.max(visible - 1), last: head.last };
+        let unread = self.history.last_unread_ms(app, conversation, &self.viewer(conversation)?, unseen);
         let conversation = conversation.clone();
         let place = ThreadPlace { last_ms: Reverse(head.last_ms), last_seq: Reverse(head.last), conversation };
         Ok(Some(ListedThread { place, thread, head, visible, has_unread: unread.map_err(internal)?.is_some() }))

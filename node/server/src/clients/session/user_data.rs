@@ -70,7 +70,14 @@ pub(super) fn describe_contact(contact: UserId, remark: String, tags: Vec<String
 pub(super) fn set_push(target: Option<PushTarget>) -> SessionTask {
     store(None, move |reader, Identity { app, user }| {
         let device = &*reader.device;
-        let to_json = |target| serde_json::to_string(&target).expect("plain fields serialize");
+        let to_json = |target: PushTarget| {
+            let mut json = serde_json::json!(target);
+            // The badge counts answers as the device's app does.
+            if reader.knows_threads {
+                json["threads"] = true.into();
+            }
+            json.to_string()
+        };
         let seal = |target| reader.services.texts.seal(app, user, TextKind::Push(device), &to_json(target));
         Ok(UserCommand::SetPush { device: device.clone(), target: target.map(seal).transpose()? })
     })

@@ -203,7 +203,7 @@ impl SessionReader {
 
     /// Sums up all conversations in the list.
     pub(super) async fn unread_total(self, re: u64) -> Result<ByteString, ErrorCode> {
-        let listed = self.listed().await?;
+        let listed = self.kept_list(ReadMode::Linearizable).await?;
         self.await_shards(&listed, ReadMode::Linearizable).await?;
         self.gather(move |reader| {
             let items = read_all(&listed, |conversation| reader.item(conversation.clone()))?;

@@ -22,6 +22,7 @@ pub(super) fn has_files(action: &ConversationAction) -> bool {
     match action {
         ConversationAction::Send { body, .. }
         | ConversationAction::Edit { body, .. }
+        | ConversationAction::EditWithMentions { body, .. }
         | ConversationAction::Hold { body, .. } => body.kind == BodyKind::File,
         _ => false,
     }
@@ -40,6 +41,7 @@ impl FileResolver {
     pub(super) async fn attach(&self, mut action: ConversationAction) -> Result<ConversationAction, ActionFailure> {
         if let ConversationAction::Send { client_msg_id, body, .. }
         | ConversationAction::Edit { client_msg_id, body, .. }
+        | ConversationAction::EditWithMentions { client_msg_id, body, .. }
         | ConversationAction::Hold { client_msg_id, body, .. } = &mut action
         {
             *body = self.resolve_files(*client_msg_id, body.clone()).await?;

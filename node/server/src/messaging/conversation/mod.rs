@@ -263,6 +263,7 @@ impl ConversationActor {
         match action {
             ConversationAction::Send { client_msg_id, body, .. }
             | ConversationAction::Edit { client_msg_id, body, .. }
+            | ConversationAction::EditWithMentions { client_msg_id, body, .. }
             | ConversationAction::Hold { client_msg_id, body, .. } => {
                 let context = self.body_context(author, *client_msg_id);
                 self.sealer.digest(&context, body.kind, &action.digested_context(), &body.bytes).map(Some)
@@ -364,6 +365,7 @@ impl ConversationActor {
         if let (
             ConversationAction::Send { .. }
             | ConversationAction::Edit { .. }
+            | ConversationAction::EditWithMentions { .. }
             | ConversationAction::Hold { .. }
             | ConversationAction::Poll { .. }
             | ConversationAction::React { .. },

@@ -196,7 +196,7 @@ impl MessagePreparer {
         action: &ConversationAction,
         order: RequestOrder,
     ) -> Result<(), ActionFailure> {
-        let is_edit = matches!(action, ConversationAction::Edit { .. });
+        let is_edit = matches!(action, ConversationAction::Edit { .. } | ConversationAction::EditWithMentions { .. });
         match checks::check_may_write(&self.cluster, &self.key, author, is_edit).await {
             // The request before this one may give the right, as `join` does. The session repeats this one after it.
             Err(ActionFailure::Rejected(_)) if order.after.is_some() => Err(ActionFailure::OutOfTurn),
@@ -221,7 +221,10 @@ impl MessagePreparer {
         let ConversationKey { app, conversation } = &self.key;
         let (id, body, edits) = match &action {
             ConversationAction::Send { client_msg_id, body, .. } => (*client_msg_id, body, None),
-            ConversationAction::Edit { client_msg_id, body, original, .. } => (*client_msg_id, body, Some(*original)),
+            ConversationAction::Edit { client_msg_id, body, original, .. }
+            | ConversationAction::EditWithMentions { client_msg_id, body, original, .. } => {
+                (*client_msg_id, body, Some(*original))
+            }
             _ => return Ok(action),
         };
         let body = open_body(body.kind, &body.bytes).map_err(|_| ActionFailure::Internal)?;
@@ -247,7 +250,10 @@ impl MessagePreparer {
 }
 
 fn is_message(action: &ConversationAction) -> bool {
-    matches!(action, ConversationAction::Send { .. } | ConversationAction::Edit { .. })
+    matches!(
+        action,
+        ConversationAction::Send { .. } | ConversationAction::Edit { .. } | ConversationAction::EditWithMentions { .. }
+    )
 }
 
 /// Returns true for the actions that [`filter_other_text`] may change or refuse.
@@ -285,7 +291,10 @@ fn filter_other_text(filters: &AppFilters, action: &mut ConversationAction) -> R
 }
 
 fn with_body(mut action: ConversationAction, changed: PlainBody) -> ConversationAction {
-    if let ConversationAction::Send { body, .. } | ConversationAction::Edit { body, .. } = &mut action {
+    if let ConversationAction::Send { body, .. }
+    | ConversationAction::Edit { body, .. }
+    | ConversationAction::EditWithMentions { body, .. } = &mut action
+    {
         *body = changed;
     }
     action

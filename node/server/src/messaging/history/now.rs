@@ -127,7 +127,11 @@ impl HistoryReader {
                 None => return Ok(ShownEvent::new(without_body(event), from_backend, is_imported)),
             },
         };
-        let event = if annotation.recalled.is_some() { without_body(event) } else { event };
+        let current = if edit.is_some() { query::message_mentions(view, app, conversation, event.seq)? } else { None };
+        let mut event = if annotation.recalled.is_some() { without_body(event) } else { event };
+        if let (Some(current), Event::Message { relations, .. }) = (current, &mut event.event) {
+            relations.get_or_insert_default().mentions = current.mentions;
+        }
         let state = Some(Box::new(MessageState { annotation, view: view.clone(), edit }));
         Ok(ShownEvent { state, ..ShownEvent::new(event, from_backend, is_imported) })
     }

@@ -191,7 +191,7 @@ impl HistoryReader {
 
 /// Reads something for each seq that has it. All are read before the first failure is returned, so that missing data is
 /// requested at once.
-fn read_present<T>(
+pub(super) fn read_present<T>(
     seqs: &[u64],
     read: impl FnMut(u64) -> Result<Option<T>, StorageError>,
 ) -> Result<Vec<T>, StorageError> {

@@ -1,11 +1,17 @@
 //! Counts a member's unread messages: those of other users that the member can read.
+//!
+//! **Invariant:** the numbers of conversations and threads, their totals, badges and mail all come from here, and so from
+//! `Viewer::is_news` (ADR 138).
 
 use chat::event::Event;
-use chat::ids::{AppId, ConversationId};
+use chat::ids::{AppId, ConversationId, UserId};
 use chat::limits;
 use chat::state::query::{self, SeqWindow};
+use chat::state::record::FollowedThread;
+use node_base::clock::unix_ms;
 
 use super::now::{ShownEvent, Viewer};
+use super::threads::read_present;
 use super::{HistoryError, HistoryReader};
 
 /// Events that are checked one by one. Behind them all messages count, even the member's own, because such a large
@@ -13,6 +19,14 @@ use super::{HistoryError, HistoryReader};
 const EXACT_EVENTS: usize = 100;
 /// Messages that are checked to find the last readable one.
 const LAST_MESSAGE_ATTEMPTS: usize = 8;
+
+/// The events after `seen` and up to `last`, of a thread or of the main stream.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct UnseenEvents {
+    pub(crate) thread: Option<u64>,
+    pub(crate) seen: u64,
+    pub(crate) last: u64,
+}
 
 impl HistoryReader {
     /// Number of messages of other users from `from_seq` on that the viewer can read.
@@ -55,6 +69,93 @@ impl HistoryReader {
         let events = self.events_at(app, conversation, checked)?;
         let others = events.iter().filter(|shown| viewer.is_news(shown));
         Ok((others.count() + rest.len()) as u64)
+    }
+
+    /// Number of unread messages after `seen` that mention the viewer: in this thread, or else in the conversation.
+    pub(crate) fn unread_mentions(
+        &self,
+        app: &AppId,
+        conversation: &ConversationId,
+        viewer: &Viewer<'_>,
+        thread: Option<u64>,
+        seen: u64,
+    ) -> Result<u64, HistoryError> {
+        let view = self.view_of(app, conversation)?;
+        let mut seqs = query::mentions_after(&view, app, conversation, viewer.user, seen)?;
+        if viewer.knows_threads || thread.is_some() {
+            seqs = read_present(&seqs, |seq| {
+                Ok((query::thread_of(&view, app, conversation, seq)? == thread).then_some(seq))
+            })?;
+        }
+        self.unread_among(app, conversation, viewer, &seqs)
+    }
+
+    /// The time of the last unread message. There is one exactly if [`Self::unread_among`] counts any of these events.
+    pub(crate) fn last_unread_ms(
+        &self,
+        app: &AppId,
+        conversation: &ConversationId,
+        viewer: &Viewer<'_>,
+        UnseenEvents { thread, seen, last }: UnseenEvents,
+    ) -> Result<Option<u64>, HistoryError> {
+        if last <= seen {
+            return Ok(None);
+        }
+        let view = self.view_of(app, conversation)?;
+        // Most followed threads are read, which one record shows.
+        if let Some(thread) = thread
+            && query::thread(&view, app, conversation, thread)?.is_none_or(|head| head.last <= seen)
+        {
+            return Ok(None);
+        }
+        // Nearly always the last event decides.
+        for limit in [1, limits::THREAD_UNREAD_EVENTS] {
+            let window = SeqWindow { first: seen + 1, last, limit, newest: true };
+            let page = match thread {
+                Some(thread) => query::answer_seqs(&view, app, conversation, thread, window)?,
+                None => query::main_seqs(&view, app, conversation, window)?,
+            };
+            let messages = query::news_among(&view, app, conversation, &page.items)?;
+            let are_many = messages.len() > EXACT_EVENTS;
+            let first_checked = if are_many { messages.len() - 1 } else { 0 };
+            let events = self.events_at(app, conversation, &messages[first_checked..])?;
+            let found = events.iter().rfind(|shown| are_many || viewer.is_news(shown));
+            if found.is_some() || !page.more {
+                return Ok(found.map(|shown| shown.event.time_ms));
+            }
+        }
+        Ok(None)
+    }
+
+    /// The same for a whole conversation: its main stream, and the threads that the user follows. A client without
+    /// threads reads answers in the conversation, so unless `knows_threads`, that position counts for them, too.
+    pub(crate) fn last_missed_ms(
+        &self,
+        app: &AppId,
+        conversation: &ConversationId,
+        user: &UserId,
+        knows_threads: bool,
+    ) -> Result<Option<u64>, HistoryError> {
+        let view = self.view_of(app, conversation)?;
+        // All are read before the first failure is returned, so that missing data is requested at once.
+        let member = query::member(&view, app, conversation, user);
+        let record = query::conversation(&view, app, conversation);
+        let oldest_seq = query::oldest_seq(&view, app, conversation);
+        let deleted = query::deleted(&view, app, conversation, user);
+        let run = query::last_thread_run(&view, app, conversation);
+        let Some((member, record)) = member?.zip(record?) else { return Ok(None) };
+        let viewer = Viewer::member(user, deleted?, unix_ms());
+        let seen = member.seen(oldest_seq?);
+        let mut parts = vec![UnseenEvents { thread: None, seen, last: record.head }];
+        if let Some(run) = run? {
+            let floor = if knows_threads { query::visible_from(&view, app, conversation, &member)? - 1 } else { seen };
+            for FollowedThread { thread, read } in query::followed_threads(&view, app, conversation, user)?.threads {
+                parts.push(UnseenEvents { thread: Some(thread), seen: read.max(floor), last: run.last });
+            }
+        }
+        let times: Vec<_> =
+            parts.into_iter().map(|part| self.last_unread_ms(app, conversation, &viewer, part)).collect();
+        times.into_iter().try_fold(None, |newest: Option<u64>, time| time.map(|time| newest.max(time)))
     }
 
     /// The last message that the viewer can read. `None` if too many unreadable ones follow it.

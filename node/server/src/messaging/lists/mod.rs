@@ -6,7 +6,7 @@
 
 mod core;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use chat::command::{Command, ConversationCommand};
@@ -81,7 +81,12 @@ async fn shorten_lists(cluster: &Cluster, shard: ShardId) -> Result<bool, ListEr
 async fn shorten(cluster: &Cluster, list: &CrowdedList) -> Result<(), ListError> {
     let node = cluster.clone();
     let full_list = list.clone();
-    let quietest = blocking(move || find_quietest(&node, &full_list)).await?;
+    let quietest = blocking(move || {
+        let CrowdedList { app, user } = &full_list;
+        let home = node.view(node.home_shard(app, user)).ok_or(ListError::Ending)?;
+        find_quietest(&node, &full_list, &query::listed(&home, app, user)?)
+    })
+    .await?;
     tracing::debug!(leaving = quietest.len(), "shortening a full list of conversations");
     let unlist = async |ListedConversation { conversation, shard, head, .. }| {
         let app = list.app.clone();
@@ -94,23 +99,35 @@ async fn shorten(cluster: &Cluster, list: &CrowdedList) -> Result<(), ListError>
     Ok(())
 }
 
+/// A full list as it will be once it is shortened. `None` if that cannot be read now.
+pub(crate) async fn shortened(
+    cluster: Cluster,
+    owner: CrowdedList,
+    listed: Vec<ConversationId>,
+) -> Option<Vec<ConversationId>> {
+    let kept = cluster.reading_all(move |cluster| -> Option<Vec<ConversationId>> {
+        let leaving = find_quietest(cluster, &owner, &listed).ok()?;
+        let leaving: BTreeSet<ConversationId> = leaving.into_iter().map(|quiet| quiet.conversation).collect();
+        Some(listed.iter().filter(|conversation| !leaving.contains(*conversation)).cloned().collect())
+    });
+    kept.await.flatten()
+}
+
 fn find_quietest(
     cluster: &Cluster,
     CrowdedList { app, user }: &CrowdedList,
+    listed: &[ConversationId],
 ) -> Result<Vec<ListedConversation>, ListError> {
-    let home = cluster.view(cluster.home_shard(app, user)).ok_or(ListError::Ending)?;
-    let listed = query::listed(&home, app, user)?;
     let count = listed.len().saturating_sub(limits::USER_CONVERSATIONS);
-    let mut all = Vec::with_capacity(listed.len());
-    for conversation in listed {
-        let shard = cluster.conversation_shard(app, &conversation);
+    let candidate = |conversation: &ConversationId| -> Result<Option<ListedConversation>, ListError> {
+        let shard = cluster.conversation_shard(app, conversation);
         let view = cluster.view(shard).ok_or(ListError::Ending)?;
-        if let Some(candidate) = read_listed(&view, shard, app, conversation)?
-            && may_leave(&view, (app, &candidate.conversation, user))?
-        {
-            all.push(candidate);
-        }
-    }
+        let found = read_listed(&view, shard, app, conversation.clone());
+        Ok(if may_leave(&view, (app, conversation, user))? { found? } else { None })
+    };
+    // All are read before the first failure is returned, so that missing data is requested at once.
+    let all: Vec<_> = listed.iter().map(candidate).collect();
+    let all = all.into_iter().filter_map(Result::transpose).collect::<Result<Vec<_>, _>>()?;
     // An entry that cannot be read is old.
     quietest(all, count, |shard, index| Ok(cluster.entry(shard, index)?.map_or(0, |entry| entry.time_ms)))
 }

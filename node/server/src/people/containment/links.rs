@@ -34,9 +34,9 @@ impl BlockedHosts {
             return false;
         }
         match action {
-            ConversationAction::Send { body, .. } | ConversationAction::Edit { body, .. } => {
-                self.in_body(body.kind, &body.bytes)
-            }
+            ConversationAction::Send { body, .. }
+            | ConversationAction::Edit { body, .. }
+            | ConversationAction::EditWithMentions { body, .. } => self.in_body(body.kind, &body.bytes),
             ConversationAction::AskContact { text }
             | ConversationAction::Join { text, .. }
             | ConversationAction::CreateGroup { name: text, .. } => self.in_text(text),

@@ -17,9 +17,10 @@ use std::collections::{BTreeMap, VecDeque};
 use bytestring::ByteString;
 use chat::command::{ConversationAction, UserCommand};
 use chat::errors::{CloseCode, ErrorCode};
-use chat::event::Receipt;
+use chat::event::{Mentions, Receipt};
 use chat::ids::{AppId, ClientMsgId, ConversationId, NodeId, UserId};
 use chat::limits;
+use chat::parse::edit_mentions;
 use chat::render::parse_frame;
 use chat::wire::{
     Appearance, ClientFrame, Credentials, Device, FactorProof, Limits, Position, RecentConversation, Request,
@@ -339,7 +340,7 @@ impl SessionCore {
         }
         self.counters.requests += 1;
         match parse_frame(text) {
-            Ok(ClientFrame { id, request }) => self.on_request(now_ms, id, request),
+            Ok(ClientFrame { id, request }) => self.on_request(now_ms, id, request, text),
             Err(bad) if bad.is_broken() => {
                 self.bad_frame(now_ms, bad.re, bad.code(), &bad.problem.to_string());
             }
@@ -347,7 +348,7 @@ impl SessionCore {
         }
     }
 
-    fn on_request(&mut self, now_ms: u64, re: u64, request: Request) {
+    fn on_request(&mut self, now_ms: u64, re: u64, request: Request, text: &str) {
         self.usage.count(now_ms, &request);
         match (&self.phase, request) {
             (SessionPhase::Connected, Request::Login { auth, device, proof, stay, threads, factor }) => {
@@ -362,7 +363,11 @@ impl SessionCore {
             (SessionPhase::LoggingIn, _) => self.out_of_order(re, "wait for the answer to the login"),
             (SessionPhase::Ready, Request::Resume { have, items, since_ms }) => self.resume(re, have, items, since_ms),
             (_, Request::Resume { .. }) => self.out_of_order(re, "resume once per connection"),
-            (_, request) => self.dispatch(now_ms, re, request),
+            (_, request @ Request::Edit { .. }) => match edit_mentions(text) {
+                Ok(mentions) => self.dispatch(now_ms, re, request, mentions),
+                Err(problem) => self.send_error(Some(re), ErrorCode::InvalidField, &problem.to_string(), None),
+            },
+            (_, request) => self.dispatch(now_ms, re, request, None),
         }
     }
 
@@ -376,7 +381,7 @@ impl SessionCore {
         self.effects.push(SessionEffect::Resume { client_conversations, with_items, since_ms });
     }
 
-    fn dispatch(&mut self, now_ms: u64, re: u64, request: Request) {
+    fn dispatch(&mut self, now_ms: u64, re: u64, request: Request, edited_mentions: Option<Mentions>) {
         let Some(user) = &self.user else { return };
         let predecessor = if let Request::Send { after, .. } = &request { *after } else { None };
         let route = requests::route(user, request);
@@ -398,7 +403,10 @@ impl SessionCore {
                 self.pending.mark_missing(route.message());
                 self.send_error(Some(re), ErrorCode::TooManyInFlight, ErrorCode::TooManyInFlight.message(), None);
             }
-            Ok(Route::Conversation(conversation, action)) => {
+            Ok(Route::Conversation(conversation, mut action)) => {
+                if edited_mentions.is_some() {
+                    action = action.replacing_mentions(edited_mentions);
+                }
                 if let Some(code) = self.restraint.forbids(&conversation, &action) {
                     return self.refuse_contained(now_ms, re, code, Some(&conversation));
                 }
