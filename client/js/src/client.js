@@ -76,6 +76,8 @@ export function createClient(options) {
     continueUpload: (id) => engine.act(() => store().continueUpload(id)),
     getFileLimit: () => store().limits.file_bytes,
     getFileUrl: async (message, which) => (await engine.files()).url(message, which),
+    getEditWindow: () => store().limits.edit_window_ms,
+    getPendingChanges: () => store().acts.shown,
     async edit(target, seq, content) {
       const old = store().getMessage(target, seq);
       const isCaption = typeof content === "string" && old?.attachment;
@@ -89,7 +91,7 @@ export function createClient(options) {
     pin: (target, seq, on) => engine.settled(() => writing.pin(store(), target, seq, on)),
 
     vote: (target, seq, choices) => engine.settled(() => polls.vote(store(), target, seq, choices)),
-    closePoll: (target, seq) => engine.settled(() => store().change("close_poll", target, { seq })),
+    closePoll: (target, seq) => engine.settled(() => store().acts.change("close_poll", target, { seq })),
     loadPoll: (target, seq, page) => engine.settled(() => polls.loadPoll(store(), target, seq, page)),
 
     // The service announces them together with threads.

@@ -1,4 +1,5 @@
 /** @import { News } from "./connector.js" */
+/** @import { Act } from "./core/acts.js" */
 /** @import { Refused, State } from "./core/link-types.js" */
 /** @import { ClientOptions, Connection } from "./types.js" */
 
@@ -128,7 +129,26 @@ export class Engine {
     // Only pages have tabs, and browsers before 2022 and pages without TLS have no locks.
     const locks = shareTabs && globalThis.document ? navigator.locks : undefined;
     const inherit = (/** @type {string} */ from) => this.#inherit(from);
-    return new Line({ name, tab, locks, link, inherit, heirless: () => kept.tabs() }, (news) => this.#news(news));
+    const take = (/** @type {Act} */ act) => this.act(() => this.store.acts.take([act]));
+    const catchUp = () => this.#catchUp();
+    const heirless = () => kept.tabs();
+    return new Line({ name, tab, locks, link, inherit, heirless, take, catchUp }, (news) => this.#news(news));
+  }
+
+  async #catchUp() {
+    const { store } = this;
+    const acts = await this.kept.allActs();
+    if (store !== this.store || !this.#line) return;
+    this.act(() => store.acts.take(acts ?? []));
+    // Some were made before the other tabs could be told.
+    for (const act of store.acts.all) this.#line?.share(act);
+  }
+
+  /** Other tabs hear of it once it is stored, so that none deletes it before that. @param {Act} act */
+  async #keep(act) {
+    const { store } = this;
+    await this.kept.keepAct(act);
+    if (store === this.store) this.#line?.share(act);
   }
 
   close() {
@@ -218,6 +238,7 @@ export class Engine {
         this.url = news.url;
         this.pushKey = news.up.push_key ?? undefined;
         this.login.online();
+        this.store.acts.isSender = Boolean(this.#line?.sendsActs);
         this.store.up(news.up, news.resumed);
         this.#tellFiles("wake");
       } else if ("down" in news) this.store.down(news.down && serviceError(news.down));
@@ -280,6 +301,7 @@ export class Engine {
   #do(effect) {
     if ("ask" in effect) this.#line?.ask(effect.ask);
     else if ("save" in effect) this.kept.save(effect.save);
+    else if ("act" in effect) this.#keep(effect.act);
     else if ("drop" in effect) {
       this.kept.drop(effect.drop);
       this.#tellFiles("dropped", effect.drop);

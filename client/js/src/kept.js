@@ -1,9 +1,10 @@
+/** @import { Act } from "./core/acts.js" */
 /** @import { Stored } from "./core/outbox.js" */
 /** @import { KeyValueStorage } from "./types.js" */
 
 const DEVICE = "campanile/device";
 
-/** What outlives the page: the device's id, and messages on their way, each under the tab that sends it. */
+/** What outlives the page: the device's id, waiting changes, and messages on their way, each under the tab that sends it. */
 export class Kept {
   /** Writes are done one after the other: some storages would mix them up. @type {Promise<unknown>} */
   #written = Promise.resolve();
@@ -18,6 +19,8 @@ export class Kept {
   constructor(storage, account, tab) {
     this.storage = storage;
     this.outbox = `${account}/outbox/`;
+    // Older clients would take them for messages if they were in the outbox.
+    this.acts = `${account}/acts/`;
     this.secrets = `${account}/stay/`;
     this.files = `${account}/files/`;
     this.consent = `${account}/consent/agreed`;
@@ -78,6 +81,20 @@ export class Kept {
     this.#then(() => this.storage.delete(`${this.outbox}${this.tab}/${id}`));
   }
 
+  /** @param {Act} act */
+  keepAct(act) {
+    const key = this.acts + act.id;
+    return this.#then(() => (act.over ? this.storage.delete(key) : this.storage.set(key, act)));
+  }
+
+  /** Of all tabs. */
+  allActs() {
+    return this.#then(async () => {
+      const acts = await Promise.all((await this.storage.keys(this.acts)).map((key) => this.storage.get(key)));
+      return /** @type {Act[]} */ (acts.filter(Boolean));
+    });
+  }
+
   /** Tabs that have messages on their way, without this one. */
   async tabs() {
     const keys = (await this.#then(() => this.storage.keys(this.outbox))) ?? [];
@@ -108,7 +125,7 @@ export class Kept {
   /** Nothing of this user stays. */
   forget() {
     return this.#then(async () => {
-      for (const prefix of [this.outbox, this.files, this.secrets, this.consent]) {
+      for (const prefix of [this.outbox, this.acts, this.files, this.secrets, this.consent]) {
         for (const key of await this.storage.keys(prefix)) await this.storage.delete(key);
       }
     });

@@ -1,4 +1,5 @@
 /** @import { News } from "./connector.js" */
+/** @import { Act } from "./core/acts.js" */
 /** @import { Refused } from "./core/link-types.js" */
 /** @import { AskFrame } from "./types.js" */
 import { Connector } from "./connector.js";
@@ -12,7 +13,7 @@ const LAST_WORD_MS = 1_000;
 /**
  * What tabs tell each other. The tab with the connection leads.
  * @typedef {{ lead: string } | { join: string } | { leave: string } | { check: true } | { wake: true } | { end: Refused }
- *   | { ask: AskFrame, tab: string } | { news: News, to?: string, leader?: string }} Note
+ *   | { ask: AskFrame, tab: string } | { news: News, to?: string, leader?: string, sendsActs?: true } | { act: Act }} Note
  */
 
 /**
@@ -22,6 +23,8 @@ const LAST_WORD_MS = 1_000;
  * @property {LockManager | undefined} locks Without them the tab has a connection of its own.
  * @property {ConstructorParameters<typeof Connector>[0]} link
  * @property {(tab: string) => Promise<void>} inherit Takes over what a tab that is gone had not sent.
+ * @property {(act: Act) => void} take Another tab has made or ended an act.
+ * @property {() => void} catchUp The storage may have acts that this tab has not heard of.
  * @property {() => Promise<string[]>} heirless Tabs that left something behind, and perhaps live.
  */
 
@@ -49,6 +52,8 @@ export class Line {
   #watched = new Set();
   #up = false;
   #heardAt = 0;
+  /** The tab that leads sends the acts of all, unless it is of an older release. */
+  sendsActs = true;
 
   /** @param {LineOptions} options @param {(news: News) => void} tell */
   constructor(options, tell) {
@@ -65,6 +70,7 @@ export class Line {
     this.#lock(` ${tab}`, () => {
       this.#channel = new BroadcastChannel(name);
       this.#channel.onmessage = ({ data }) => this.#note(data);
+      this.#options.catchUp();
       this.#timer = setInterval(() => this.#check(), CHECK_MS);
       this.#stand();
       this.#post({ join: tab });
@@ -82,6 +88,11 @@ export class Line {
     const { tab } = this.#options;
     if (this.#connector) this.#connector.ask(tab, frame);
     else this.#post({ ask: frame, tab });
+  }
+
+  /** Tells the other tabs. @param {Act} act */
+  share(act) {
+    this.#post({ act });
   }
 
   /** The connection may be gone without a word. */
@@ -148,6 +159,9 @@ export class Line {
     const { tab, link, heirless } = this.#options;
     if (this.#end.signal.aborted) return;
     this.#fell();
+    this.sendsActs = true;
+    // The login reads the storage after this, so older acts are here before any leaves.
+    this.#options.catchUp();
     this.#post({ lead: tab });
     this.#connector = new Connector(link, (news) => this.#spread(news));
     this.#connector.start();
@@ -179,10 +193,12 @@ export class Line {
   /** @param {Note} note */
   #note(note) {
     if ("end" in note) this.#endAll(note.end);
+    else if ("act" in note) this.#options.take(note.act);
     else if (this.#connector) this.#serve(this.#connector, note);
     else if ("lead" in note) this.#led(note.lead);
     else if ("news" in note && (!note.to || note.to === this.#options.tab)) {
       this.#leader = note.leader ?? this.#leader;
+      if (note.leader) this.sendsActs = !note.sendsActs;
       this.#heard(note.news);
     }
   }
@@ -201,7 +217,7 @@ export class Line {
       const to = note.join;
       this.#followers.add(to);
       this.#watch(to);
-      this.#post({ news: { state: connector.state }, to, leader });
+      this.#post({ news: { state: connector.state }, to, leader, sendsActs: true });
       const present = connector.link.present();
       if (present) this.#post({ news: present, to });
     }
@@ -242,6 +258,7 @@ export class Line {
     const gone = () => {
       this.#followers.delete(tab);
       this.#watched.delete(tab);
+      this.#options.catchUp();
       if (this.#connector) return inherit(tab);
     };
     this.#lock(` ${tab}`, gone).catch(() => {});

@@ -316,6 +316,15 @@ export type SendResult =
   /** The client was closed before an answer came. It is sent when the client starts again, unless it has no storage. */
   | { status: "unknown"; id: string };
 
+/** A change of a message that the service does not have. */
+export interface PendingChange {
+  id: string;
+  /** The whole request, with `conversation` and `seq`. That of an edit has the typed text in `body`. */
+  request: Extract<RequestFrame, { type: "edit" | "recall" | "react" | "pin" | "vote" | "close_poll" }>;
+  /** Why it was refused. Without this it waits. */
+  error?: ServiceError;
+}
+
 export interface SendOptions {
   /** The seq of the message that this one answers. */
   replyTo?: number;
@@ -426,7 +435,7 @@ export interface ChatClient {
   send(target: Target, content: string | Body | FileContent, options?: SendOptions): Promise<SendResult>;
   /** A failed message once more, as a new one, or never again. */
   resend(id: string): Promise<SendResult>;
-  /** Also takes back a message whose file is still on its way. */
+  /** Also takes back a message whose file is still on its way, and a `PendingChange` that was refused or has no connection. */
   discard(id: string): void;
   /** Of a message whose file is on its way: nothing of it is sent until it is to go on. */
   pauseUpload(id: string): void;
@@ -438,6 +447,13 @@ export interface ChatClient {
   /** Where a message's file is, for `<img>`, `<video>` or `fetch`: good for some minutes, so ask when it is to be shown. */
   getFileUrl(message: Message, which?: { thumbnail?: boolean; download?: boolean }): Promise<string>;
 
+  /** For how many milliseconds after its `time` a message can be edited, by `getServiceTime()`. */
+  getEditWindow(): number;
+  /**
+   * What waits of `edit`, `recall`, `react`, `pin`, `vote` and `closePoll`, in all tabs, oldest first. These are stored: one that rejects
+   * with `closed` is sent at the next start. Refused edits, and changes that were refused after waiting, stay until `discard`.
+   */
+  getPendingChanges(): PendingChange[];
   /** These reject with a `ServiceError`. A text for a message with a file is its new caption. */
   edit(target: Target, seq: number, content: string | Body): Promise<void>;
   recall(target: Target, seq: number): Promise<void>;

@@ -18,6 +18,7 @@ export class Drafts {
     if (conversation.view.draft === draft) return;
     this.#store.list.update(conversation, { draft });
     this.#unsaved.add(conversation);
+    this.#note(conversation);
     // An empty field follows a send, and the page may be closed right after it.
     if (draft) this.#store.after(`draft ${conversation.id}`, SAVE_MS, () => this.#save(conversation));
     else this.#save(conversation);
@@ -26,6 +27,7 @@ export class Drafts {
   /** @param {Conversation} conversation */
   #save(conversation) {
     if (!this.#store.online || !this.#unsaved.delete(conversation)) return;
+    this.#note(conversation);
     const { id, view, drafts } = conversation;
     const { draft } = view;
     // Most texts are sent before they were saved.
@@ -47,6 +49,18 @@ export class Drafts {
   #saveNow(conversation) {
     this.#unsaved.add(conversation);
     this.#save(conversation);
+  }
+
+  /** Without a connection the device keeps it. @param {Conversation} conversation */
+  #note({ id, view: { draft }, drafts }, isSent = false) {
+    const isNews = !isSent && [draft, ...drafts.saved].some(Boolean);
+    this.#store.acts.note({ type: "mark", conversation: id, draft }, isNews && !this.#store.online);
+  }
+
+  down() {
+    for (const one of this.#store.list.all.values()) {
+      if (this.#unsaved.has(one) || one.drafts.unanswered) this.#note(one);
+    }
   }
 
   up() {
@@ -72,6 +86,7 @@ export class Drafts {
    */
   sending(conversation, text) {
     if (typeof text === "string" && text.trim() === conversation.view.draft.trim()) this.set(conversation, "");
+    if (!conversation.view.draft) this.#note(conversation, true);
     return conversation.view.draft ? [] : conversation.drafts.saved.filter(Boolean);
   }
 

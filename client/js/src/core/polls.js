@@ -69,13 +69,14 @@ export function loadPoll(store, target, seq, page) {
 
 /** @param {Store} store @param {Target} target @param {number} seq @param {number[]} choices */
 export function vote(store, target, seq, choices) {
-  const mine = [...choices].sort((a, b) => a - b);
-  const about = { conversation: store.find(target).id, seq };
-  return store.ask({ type: "vote", ...about, choices: mine }, () => {
-    recount(store, target, seq, { mine });
-    // The frame with the new counts may get lost, and none follows a repeated request.
-    store.requests.ask({ type: "get_poll", ...about, limit: 1 }, (answer) => {
-      if (answer) recount(store, target, seq, pollOf(answer.poll));
-    });
+  return store.acts.change("vote", target, { seq, choices: [...choices].sort((a, b) => a - b) });
+}
+
+/** The service has counted a vote of this device. @param {Store} store @param {any} frame */
+export function voted(store, { conversation, seq, choices }) {
+  recount(store, conversation, seq, { mine: choices });
+  // The frame with the new counts may get lost, and none follows a repeated request.
+  store.requests.ask({ type: "get_poll", conversation, seq, limit: 1 }, (answer) => {
+    if (answer) recount(store, conversation, seq, pollOf(answer.poll));
   });
 }

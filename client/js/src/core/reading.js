@@ -20,8 +20,9 @@ export function markRead(store, target, seq = Infinity) {
   const upTo = Math.min(store.timelines.readWith(conversation, seq), head);
   if (!(upTo > read)) return;
   store.list.readUpTo(conversation, upTo);
+  const type = thread ? "read_thread" : "read";
+  if (!store.online) store.acts.note({ type, ...addressOf(conversation), seq: upTo });
   store.sparingly(`read ${conversation.id}`, READ_MS, () => {
-    const type = thread ? "read_thread" : "read";
     store.requests.ask({ type, ...addressOf(conversation), seq: conversation.view.read }, () => {
       // What came meanwhile was counted by a service that did not know this yet.
       if (conversation.unread) store.list.look(conversation);

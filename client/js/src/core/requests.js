@@ -6,7 +6,7 @@ import { serviceError } from "./link-error.js";
 
 const RETRY_MS = { first: 250, most: 15_000 };
 /** Refusals that pass, before a request is given up. */
-const TRIES = 8;
+export const TRIES = 8;
 
 /** What a repeated request is answered if the first one was carried out. @type {Record<string, string>} */
 const DONE_BEFORE = { leave: "not_a_member", kick: "user_not_found" };

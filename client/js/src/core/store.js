@@ -1,6 +1,7 @@
 // What a user sees of the service, and every frame to it. Pure: the shell brings frames and the time, and carries out effects.
 // Most of what an app does is a function of the store, in writing.js, reading.js, marks.js and groups.js. These have the names and
 // parameters of types.d.ts. What returns a promise there returns its id here.
+import { Acts } from "./acts.js";
 import { Delivery } from "./delivery.js";
 import { Drafts } from "./drafts.js";
 import { conversationId } from "./ids.js";
@@ -20,7 +21,8 @@ import { Uploads } from "./uploads.js";
 /**
  * What the shell is to do. A promise's id is what the action returned.
  * @typedef {{ ask: any } | { save: import("./outbox.js").Stored } | { drop: string } | { settle: string, value?: any, error?: ServiceError }
- *   | { emit: string, value: any } | { files: "upload" | "stop" | "abandon", value: any } | { threads: true }} Effect
+ *   | { emit: string, value: any } | { files: "upload" | "stop" | "abandon", value: any } | { threads: true }
+ *   | { act: import("./acts.js").Act }} Effect
  */
 
 /** Until `hello` tells them. */
@@ -28,6 +30,7 @@ const LIMITS = {
   in_flight: 64,
   history_page: 200,
   followed_threads: 0,
+  edit_window_ms: 86_400_000,
   dedupe_window_ms: 604_800_000,
   /** @type {number | undefined} */
   file_bytes: undefined,
@@ -65,6 +68,7 @@ export class Store {
     /** Somebody listens to `event`: nothing is left out, however long the absence. */
     this.everyEvent = Boolean(positions);
     this.requests = new Requests(this);
+    this.acts = new Acts(this);
     this.list = new List(this);
     this.people = new People(this);
     this.timelines = new Timelines(this);
@@ -118,6 +122,7 @@ export class Store {
     for (const conversation of this.timelines.all) this.timelines.begin(conversation);
     this.threads.up();
     this.drafts.up();
+    this.acts.next();
     this.outbox.up();
     this.uploads.next();
     this.people.up();
@@ -138,12 +143,15 @@ export class Store {
   /** @param {ServiceError} [final] No other connection follows. */
   down(final, now = this.now) {
     this.now = now;
-    if (this.online) this.#downAt = now;
+    const wasOnline = this.online;
+    if (wasOnline) this.#downAt = now;
     this.online = false;
     this.requests.lost();
+    if (wasOnline) this.drafts.down();
     if (!final) return;
     this.uploads.end();
     this.outbox.end();
+    this.acts.end(final);
     this.requests.end(final);
     for (const conversation of this.timelines.all) this.timelines.release(conversation);
   }

@@ -62,22 +62,24 @@ function notFound(store) {
 
 /** @param {Store} store @param {string} id */
 export function discard(store, id) {
+  store.acts.discard(id);
   const gone = store.outbox.discard(id);
   if (gone) store.uploads.dropped(gone);
 }
 
 /** @param {Store} store @param {Target} target @param {number} seq @param {string | Body} content */
 export const edit = (store, target, seq, content) =>
-  store.change("edit", target, { seq, client_msg_id: store.makeId(), body: bodyOf(content) });
+  store.acts.change("edit", target, { seq, client_msg_id: store.makeId(), body: bodyOf(content) });
 
 /** @param {Store} store @param {Target} target @param {number} seq */
-export const recall = (store, target, seq) => store.change("recall", target, { seq });
+export const recall = (store, target, seq) => store.acts.change("recall", target, { seq });
 
 /** @param {Store} store @param {Target} target @param {number} seq @param {string} reaction */
-export const react = (store, target, seq, reaction, on = true) => store.change("react", target, { seq, reaction, on });
+export const react = (store, target, seq, reaction, on = true) =>
+  store.acts.change("react", target, { seq, reaction, on });
 
 /** @param {Store} store @param {Target} target @param {number} seq */
-export const pin = (store, target, seq, on = true) => store.change("pin", target, { seq, on });
+export const pin = (store, target, seq, on = true) => store.acts.change("pin", target, { seq, on });
 
 /** @param {Store} store @param {Target} target */
 export function typing(store, target) {
