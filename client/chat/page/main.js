@@ -6,7 +6,7 @@ import { ending } from "../src/connection.js";
 import { at, make } from "../src/dom.js";
 import { isFramed } from "../src/framing.js";
 import { bestLanguage, number, setLanguage, translate } from "../src/language.js";
-import { deviceMemory, memory } from "../src/memory.js";
+import { forgetUser } from "../src/memory.js";
 import { followAddress } from "./address.js";
 import { enterWith } from "./entry.js";
 import { askForLogin, beginAnew, loadLoginParts, remember, service } from "./login.js";
@@ -42,8 +42,7 @@ async function show(client, login) {
     isLeaving = true;
     setStaying(login, false);
     await client.logout().catch(() => {});
-    memory(client.user).clear();
-    deviceMemory("emoji").clear();
+    forgetUser(client.user);
     const parts = provider && (await loadLoginParts().catch(() => undefined));
     const reason = parts ? await parts.leaveProvider({ service, app }, provider) : "";
     chat.remove();

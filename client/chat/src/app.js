@@ -10,6 +10,8 @@ import { joinOffer } from "./joining.js";
 import { t } from "./language.js";
 import { later } from "./later.js";
 import { makeList } from "./list.js";
+import { forgetUser } from "./memory.js";
+import { refusingOffline } from "./offline.js";
 import { face, isolated, nameOf } from "./people.js";
 import { whereIs } from "./place.js";
 import { refusal } from "./words.js";
@@ -41,13 +43,17 @@ export function startChat(client, { views, account, stored, only, emit, again, s
   let unread;
   let status;
 
+  const unanswered = new Set();
+  const guarded = refusingOffline(client, unanswered);
+
   /** What extras.js has added to this chat, once it is loaded. */
   let extras;
   async function loadExtras() {
     const { makeExtras } = await import("./extras.js");
     if (signal.aborted || extras) return;
     const opened = { id: () => id, thread: () => thread, members: () => members };
-    extras = makeExtras(client, { act, at, account, stored, only, open, opened, list, compose, conversation, signal });
+    const chat = { act, at, account, stored, only, open, opened, list, compose, conversation, unanswered, signal };
+    extras = makeExtras(guarded, chat);
     draw();
   }
   /** If they do not arrive, the next connection or the user's next need asks again. */
@@ -158,7 +164,7 @@ export function startChat(client, { views, account, stored, only, emit, again, s
     if (group !== id || signal.aborted) return;
     if (answer.error?.name === "not_a_member") {
       offer?.remove();
-      offer = joinOffer(client, group);
+      offer = joinOffer(guarded, group);
       parts.composer.before(offer);
       parts.composer.hidden = true;
     }
@@ -267,6 +273,8 @@ export function startChat(client, { views, account, stored, only, emit, again, s
     if (isClosed) set(at("connection"), "textContent", ending(connection));
     else if (connection.status !== "connecting" || Date.now() >= patientUntil) drawLine();
     set(at("again"), "hidden", !isClosed || !again);
+    // Also after a logout in another tab, or by the site.
+    if (connection.error?.name === "logged_out") forgetUser(client.user);
     if (isClosed && status !== "closed") emit("closed", { reason: connection.reason, error: connection.error });
     if (connection.status === "online" && status !== "online") preloadExtras();
     status = connection.status;

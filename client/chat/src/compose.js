@@ -7,6 +7,7 @@ import { isFile } from "./files/about.js";
 import { parts, t } from "./language.js";
 import { ALL, findMentions } from "./mentions.js";
 import { inShort } from "./message.js";
+import { isOnline, OFFLINE } from "./offline.js";
 import { isolated, nameOf, titleIn } from "./people.js";
 import { refusal } from "./words.js";
 
@@ -65,9 +66,10 @@ export function makeCompose(client, { form, about, memory, members, wrote, withE
     draw();
   }
 
-  function keep() {
-    const texts = [...desks].map(([key, { edits, before, text }]) => [key, edits ? before : text]);
-    memory.set("drafts", Object.fromEntries(texts.filter(([, text]) => text)));
+  /** Only this one is written: another tab may share the memory. */
+  function keep(where = id) {
+    const { edits, before, text } = desks.get(where) ?? {};
+    memory.set("drafts", { ...memory.get("drafts"), [where]: (edits ? before : text) || undefined });
   }
 
   function show(next) {
@@ -86,7 +88,9 @@ export function makeCompose(client, { form, about, memory, members, wrote, withE
     const { text = "", edits, answers, typed } = desk();
     if (edits || answers || !typed) return;
     if (client.getConversation(id).draft !== text) client.setDraft(id, text);
-    if (client.getConversation(id).draft === text) desks.delete(id);
+    if (client.getConversation(id).draft !== text) return;
+    desks.delete(id);
+    keep();
   }
 
   function draw() {
@@ -144,10 +148,28 @@ export function makeCompose(client, { form, about, memory, members, wrote, withE
     field.focus();
   }
 
-  function edit(message) {
+  /** Those of a message that wait or were refused. */
+  const pendingEdits = ({ conversation, seq }) =>
+    (client.getPendingChanges?.() ?? []).filter(
+      ({ request }) => request.type === "edit" && request.conversation === conversation && request.seq === seq,
+    );
+
+  /** As the user last wrote it. */
+  const latestText = (message) =>
+    (pendingEdits(message).findLast(({ error }) => !error)?.request ?? message).body.text ?? "";
+
+  /** The text returns to the field, unless the client keeps it. */
+  function editFailed(where, message, text, error) {
+    if (error.name === "discarded" || client.getConnection().status === "closed") return;
+    if (pendingEdits(message).some(({ request }) => request.body.text === text)) return;
+    tell(`${t("The message stays as it was.")} ${refusal(error)}`);
+    if (where === id && !desk().edits) edit(message, text);
+  }
+
+  function edit(message, text = latestText(message)) {
     const { edits, before } = desk();
     const aside = edits ? before : field.value;
-    field.value = message.body.text ?? "";
+    field.value = text;
     change({ edits: message, answers: undefined, before: aside, text: field.value, typed: true });
     field.focus();
     field.setSelectionRange(field.value.length, field.value.length);
@@ -184,6 +206,8 @@ export function makeCompose(client, { form, about, memory, members, wrote, withE
       return;
     }
     const { edits, answers, before } = desk();
+    // A caption goes with a new address of its file, which only the service has.
+    if (isFile(edits?.body) && !isOnline(client)) return set(problem, "textContent", refusal(OFFLINE));
     const named = client.getConversation(here).kind === "group" ? mentions(text) : undefined;
     field.value = edits ? (before ?? "") : "";
     problem.textContent = "";
@@ -192,10 +216,10 @@ export function makeCompose(client, { form, about, memory, members, wrote, withE
       client.setDraft(here, "");
       sendAll(here, text, { replyTo: answers?.seq, mentions: named });
       wrote();
-    } else if (text !== (edits.body.text ?? "")) {
+    } else if (text !== latestText(edits)) {
       await client
         .edit(here, edits.seq, isFile(edits.body) ? text : { ...edits.body, text })
-        .catch((error) => tell(`${t("The message stays as it was.")} ${refusal(error)}`));
+        .catch((error) => editFailed(here, edits, text, error));
     }
   }
 
@@ -211,7 +235,7 @@ export function makeCompose(client, { form, about, memory, members, wrote, withE
       if (target === id && field.value !== typed) return;
       desks.set(target, { text: "", typed: true });
       client.setDraft(target, "");
-      keep();
+      keep(target);
       if (target !== id) return;
       field.value = "";
       draw();
@@ -295,7 +319,8 @@ export function makeCompose(client, { form, about, memory, members, wrote, withE
 }
 
 /** Of a file that is its caption. */
-export function canEdit(client, { type, from, seq, body, poll }) {
+export function canEdit(client, { type, from, seq, body, poll, time }) {
   const hasText = ["text", "action"].includes(body?.kind) || isFile(body);
-  return type === "message" && from === client.user && Boolean(seq) && hasText && !poll;
+  const isTooOld = client.getEditWindow && client.getServiceTime() - time > client.getEditWindow();
+  return type === "message" && from === client.user && Boolean(seq) && hasText && !poll && !isTooOld;
 }

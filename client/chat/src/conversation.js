@@ -50,6 +50,7 @@ export function makeConversation(client, { scroller, list, newest, act, signal }
   let files;
   let polls;
   let previews;
+  let waitingOf;
   let references;
 
   // In a narrow chat, a thread covers its conversation.
@@ -194,6 +195,7 @@ export function makeConversation(client, { scroller, list, newest, act, signal }
         read: item.from === client.user && conversation.peerRead >= item.seq,
         preview: references?.of(item) ?? previews?.of(item),
         poll: polls?.of(item),
+        pending: waitingOf?.(item),
         isGroup: conversation.kind === "group",
       };
       // While its bytes flow, only what shows that is drawn: buttons stay under the finger.
@@ -422,10 +424,11 @@ export function makeConversation(client, { scroller, list, newest, act, signal }
     show,
     draw,
     jumpTo,
-    extend({ makeAttachments, makePreviews, makePolls, makeReferences }) {
+    extend({ makeAttachments, makePreviews, makeWaiting, makePolls, makeReferences }) {
       polls = makePolls();
       files = makeAttachments(client, { scroller, messages: () => client.getMessages(id).items });
       previews = makePreviews(client, drawSoon);
+      waitingOf = makeWaiting(client);
       references = makeReferences(drawSoon);
     },
     /** One wrote something: the line has done its work. */

@@ -21,6 +21,8 @@ import { isFramed } from "./framing.js";
 import { t } from "./language.js";
 import { later } from "./later.js";
 import { makeMenu } from "./menu.js";
+import pending from "./pending/pending.css";
+import { makeWaiting, showPending } from "./pending/pending.js";
 import { offerPolls } from "./polls/new-poll.js";
 import polls from "./polls/polls.css";
 import { makePolls } from "./polls/polls.js";
@@ -45,10 +47,11 @@ import { makeThreads } from "./threads/threads.js";
  * @property {ReturnType<typeof import("./list.js").makeList>} list
  * @property {ReturnType<typeof import("./compose.js").makeCompose>} compose
  * @property {ReturnType<typeof import("./conversation.js").makeConversation>} conversation
+ * @property {Set<Promise<unknown>>} unanswered See `refusingOffline`.
  * @property {AbortSignal} signal
  */
 
-addStyles(forms + files + css + polls + folders);
+addStyles(forms + files + css + polls + folders + pending);
 
 /** Adds all of this to a chat. Returns what its buttons call. @param {ChatClient} client @param {Chat} chat */
 export function makeExtras(client, chat) {
@@ -80,11 +83,13 @@ export function makeExtras(client, chat) {
       makeAttachments,
       makePreviews,
       makeReferences,
+      makeWaiting,
       makePolls: () => makePolls(client, { dialog, signal }),
     });
     offerPolls(client, { at, opened, conversation, signal });
   }
   extend(chat);
+  showPending(client, chat);
   if (!only) makeTabs(client, { at, stored, list, signal });
   const arranging = only ? undefined : makeArranging(client, { at, open, opened });
   const threads = makeThreads(client, { ...chat, extend, withExtras: (use) => use(extras) });

@@ -7,6 +7,14 @@ export const memory = (owner) => keptIn(() => sessionStorage, owner);
 /** What holds for this device, in all tabs and after they are closed. @param {string} topic */
 export const deviceMemory = (topic) => keptIn(() => localStorage, `/${topic}`);
 
+/** What the device keeps for one user until the logout. @param {string} user */
+export const userMemory = (user) => deviceMemory(`user/${user}`);
+
+/** Removes what tells of a user who has logged out. @param {string} user */
+export function forgetUser(user) {
+  for (const kept of [memory(user), userMemory(user), deviceMemory("emoji")]) kept.clear();
+}
+
 /** @param {() => Storage} storage @param {string} owner */
 function keptIn(storage, owner) {
   const prefix = `campanile/${owner}/`;

@@ -45,7 +45,7 @@ export function changeContents(client, change) {
 /**
  * The contents of a message's row. `grouped`: the one before is of the same author, a moment ago. `quoted`: the message that this one
  * answers, if it is here. `read`: the other one has read it. `file`: the element of its file, if there is one.
- * `replyTo`: the seq to quote. `unreadAnswers`: in the message's thread. `isInThread`: it is shown there.
+ * `replyTo`: the seq to quote. `unreadAnswers`: in the message's thread. `isInThread`: it is shown there. `pending`: its changes that wait.
  * `preview`, `poll`: the cards of its link and its poll. Buttons have a `data-act`, which conversation.js carries out.
  */
 export function messageContents(client, message, { grouped, quoted, read, isGroup, file, preview, poll, ...more }) {
@@ -86,6 +86,7 @@ export function messageContents(client, message, { grouped, quoted, read, isGrou
       bubble,
       buttons(message),
       reactions(client, message),
+      more.pending,
       message.answers && !more.isInThread && threadButton(client, message.answers, more.unreadAnswers),
       message.status === "failed" && failure(message),
       message.status === "sending" && message.error && make("div", { className: "failure" }, refusal(message.error)),

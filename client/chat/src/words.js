@@ -4,6 +4,8 @@ import { parts, t } from "./language.js";
 
 /** @type {Record<string, string>} */
 const REFUSALS = {
+  offline: "This needs a connection. Try again when it is back.",
+  discarded: "The message stays as it was.",
   user_not_found: "There is no such user. Check the name.",
   not_accepted: "This person accepts no messages from you.",
   not_a_member: "You are not a member of this conversation.",

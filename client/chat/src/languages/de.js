@@ -167,6 +167,15 @@ export default {
     "Der Text ist zu lang: {long} Bytes, erlaubt sind {most}.",
   "The message stays as it was.": "Die Nachricht bleibt unverändert.",
   "Next try in {seconds} s.": "Nächster Versuch in {seconds} s.",
+  "This needs a connection. Try again when it is back.":
+    "Dafür ist eine Verbindung nötig. Versuchen Sie es erneut, sobald sie wieder da ist.",
+  "Take back {reaction}": "{reaction} zurücknehmen",
+  "Take it back": "Zurücknehmen",
+  "Waiting: {change}": "Wartet: {change}",
+  "Not done: {change}": "Nicht ausgeführt: {change}",
+  "Waiting changes: {count}.": "Wartende Änderungen: {count}.",
+  "Your last step has no answer yet. Keep this page open.":
+    "Ihr letzter Schritt ist noch unbestätigt. Lassen Sie diese Seite offen.",
   "There is no connection.": "Keine Verbindung.",
   "You are offline.": "Sie sind offline.",
   "Device: model, system, screen": "Gerät: Modell, System, Bildschirm",

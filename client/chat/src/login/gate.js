@@ -6,6 +6,7 @@ import { setStaying, staying } from "../account.js";
 import { deviceName } from "../device-name.js";
 import { icon, make } from "../dom.js";
 import { direction, language, t } from "../language.js";
+import { forgetUser } from "../memory.js";
 import { socketAddress } from "../service.js";
 import { refusal } from "../words.js";
 import { backFromProvider, leaveProvider, providerButton, providersOf } from "./providers.js";
@@ -85,6 +86,7 @@ class Gate {
       unsubscribe();
       setStaying(login, false);
       await client.logout().catch(() => {});
+      forgetUser(client.user);
       this.#ask((await leaveProvider(this.#address, provider)) ?? "");
     };
     this.client = client;

@@ -64,18 +64,13 @@ export function makeCard(client, first, { showVotes, signal }) {
     draw();
   }
 
-  /** One request at a time, so that the last press is the one that counts. */
+  /** The client keeps each press, and sends them in their order. */
   async function send() {
-    if (isSending) return;
+    const sent = wanted;
+    if (!sent || (poll.voteOnce && isSending)) return;
     isSending = true;
-    try {
-      for (let sent; wanted && wanted !== sent; ) {
-        sent = wanted;
-        await client.vote(message.conversation, message.seq ?? 0, sent);
-      }
-    } catch (error) {
-      tell(refusal(error));
-    }
+    await client.vote(message.conversation, message.seq ?? 0, sent).catch((error) => tell(refusal(error)));
+    if (wanted !== sent) return;
     isSending = false;
     wanted = undefined;
     draw(client.getMessage(message.conversation, message.seq ?? 0));

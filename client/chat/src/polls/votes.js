@@ -6,6 +6,7 @@ import { make } from "../dom.js";
 import { withIds } from "../finder.js";
 import { answerLine, run } from "../forms.js";
 import { t } from "../language.js";
+import { isOnline, OFFLINE } from "../offline.js";
 import { face, isolated, nameOf } from "../people.js";
 import { votesText } from "./card.js";
 
@@ -25,6 +26,7 @@ export function showVotes(client, dialog, message) {
   more.onclick = () => run(more, line, load);
 
   async function load() {
+    if (!isOnline(client)) throw OFFLINE;
     const after = votes.at(-1)?.user;
     const page = await client.loadPoll(message.conversation, message.seq ?? 0, { after, limit: PAGE });
     poll = page.poll;

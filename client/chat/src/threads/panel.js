@@ -6,6 +6,7 @@ import { makeConversation } from "../conversation.js";
 import { iconButton, make, set, tell } from "../dom.js";
 import { makeIntake } from "../files/intake.js";
 import { t } from "../language.js";
+import { userMemory } from "../memory.js";
 import { inShort } from "../message.js";
 import { makeSuggestions } from "../suggestions.js";
 import { makeViews } from "../views.js";
@@ -14,7 +15,7 @@ import { refusal } from "../words.js";
 /** @import { ChatClient } from "@campanile/client" */
 
 /** @param {ChatClient} client @param {import("./threads.js").Chat & { close: () => void }} chat */
-export function makePanel(client, { at: inChat, act, stored, opened, extend, withExtras, close, signal }) {
+export function makePanel(client, { at: inChat, act, account, opened, extend, withExtras, close, signal }) {
   const { at, parts } = makeViews();
   /** @type {string | undefined} */
   let id;
@@ -39,10 +40,8 @@ export function makePanel(client, { at: inChat, act, stored, opened, extend, wit
     {
       form: at("compose"),
       about: at("about-message"),
-      memory: {
-        get: (/** @type {string} */ name) => stored.get(`thread ${name}`),
-        set: (/** @type {string} */ name, /** @type {unknown} */ value) => stored.set(`thread ${name}`, value),
-      },
+      // The service keeps no drafts of threads.
+      memory: userMemory(`${client.user}/${account.service}#${account.app ?? ""}`),
       members: opened.members,
       wrote: conversation.wrote,
       withExtras,
