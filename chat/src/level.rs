@@ -201,7 +201,8 @@ pub const LEVELS: [FeatureLevel; NEWEST as usize] = [
                  legal holds preserve recalled and replaced texts; \
                  nodes keep copies of each other's audit logs, and backups contain them; \
                  backups of a busy cluster are of one moment; \
-                 overdue work waits after a restore, and a replaced API key can keep its work",
+                 overdue work waits after a restore, and a replaced API key can keep its work; \
+                 edits replace mentions, and all whom an answer is meant for follow its thread",
     },
 ];
 

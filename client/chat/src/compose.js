@@ -217,18 +217,11 @@ export function makeCompose(client, { form, about, memory, members, wrote, withE
       client.setDraft(here, "");
       sendAll(here, text, { replyTo: answers?.seq, mentions: named });
       wrote();
-<<<<<<< HEAD
-    } else if (text !== (edits.body.text ?? "")) {
+    } else if (text !== latestText(edits)) {
       const renamed = { ...edits.mentions, users: [], all: false, ...named };
       await client
         .edit(here, edits.seq, isFile(edits.body) ? text : { ...edits.body, text }, { mentions: renamed })
-        .catch((error) => tell(`${t("The message stays as it was.")} ${refusal(error)}`));
-=======
-    } else if (text !== latestText(edits)) {
-      await client
-        .edit(here, edits.seq, isFile(edits.body) ? text : { ...edits.body, text })
         .catch((error) => editFailed(here, edits, text, error));
->>>>>>> offline
     }
   }
 

@@ -76,13 +76,9 @@ export function createClient(options) {
     continueUpload: (id) => engine.act(() => store().continueUpload(id)),
     getFileLimit: () => store().limits.file_bytes,
     getFileUrl: async (message, which) => (await engine.files()).url(message, which),
-<<<<<<< HEAD
-    async edit(target, seq, content, options) {
-=======
     getEditWindow: () => store().limits.edit_window_ms,
     getPendingChanges: () => store().acts.shown,
-    async edit(target, seq, content) {
->>>>>>> offline
+    async edit(target, seq, content, options) {
       const old = store().getMessage(target, seq);
       const isCaption = typeof content === "string" && old?.attachment;
       const body = isCaption ? await (await engine.files()).caption(old, content) : plain(content);

@@ -67,15 +67,9 @@ export function discard(store, id) {
   if (gone) store.uploads.dropped(gone);
 }
 
-<<<<<<< HEAD
 /** @param {Store} store @param {Target} target @param {number} seq @param {string | Body} content @param {SendOptions["mentions"]} [mentions] */
 export const edit = (store, target, seq, content, mentions) =>
-  store.change("edit", target, { seq, client_msg_id: store.makeId(), body: bodyOf(content), mentions });
-=======
-/** @param {Store} store @param {Target} target @param {number} seq @param {string | Body} content */
-export const edit = (store, target, seq, content) =>
-  store.acts.change("edit", target, { seq, client_msg_id: store.makeId(), body: bodyOf(content) });
->>>>>>> offline
+  store.acts.change("edit", target, { seq, client_msg_id: store.makeId(), body: bodyOf(content), mentions });
 
 /** @param {Store} store @param {Target} target @param {number} seq */
 export const recall = (store, target, seq) => store.acts.change("recall", target, { seq });

@@ -1,5 +1,5 @@
-import "./page/kit-KGSMWPRB.js";
-import "./page/chunk-RTGMUO5D.js";
-import "./page/chunk-3FPUVNQL.js";
-import "./page/chunk-X4E7SAVP.js";
-import "./page/chunk-7C3VJCZN.js";
+import "./page/kit-TMDQIRQM.js";
+import "./page/chunk-IPBZW77U.js";
+import "./page/chunk-A7U6GQOC.js";
+import "./page/chunk-CCYVE5JP.js";
+import "./page/chunk-7ZD4HDGF.js";
