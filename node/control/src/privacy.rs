@@ -121,9 +121,9 @@ pub struct DataRead {
 impl DataRead {
     /// Returns what the user may know. Laws often forbid to tell users that an authority has asked for their data: the
     /// ledger of disclosures has these copies, for the staff that decides about it. Staff writes reasons for its own
-    /// use, and they may name other users or a court.
+    /// use, and they may name other users or a court. A place in the list of blocks would hint at a legal hold.
     pub fn for_the_user(self) -> Option<Self> {
-        let is_told = !self.for_authority && self.verb != "disclosure.read";
+        let is_told = !self.for_authority && !matches!(self.verb.as_str(), "disclosure.read" | "security.read_blocks");
         is_told.then(|| Self { reason: String::new(), ..self })
     }
 }
@@ -132,7 +132,7 @@ impl DataRead {
 pub fn read_phrase(verb: &str) -> &str {
     match verb {
         "user.read" => "the account was opened",
-        "user.list" => "the account was in a list",
+        "user.list" | "identity.list" => "the account was in a list",
         "log.read" => "records of logins and use were read",
         "log.search" => "the data was searched",
         "request.read" => "requests about the data were read",
@@ -140,6 +140,8 @@ pub fn read_phrase(verb: &str) -> &str {
         "group.list" | "group.read" | "review.read" => "members of a group were read",
         "disclosure.copy" | "export.copy" => "a copy was made",
         "security.read_blocks" => "restrictions were read",
+        "disclosure.read" => "the list of disclosures was read",
+        "erasure.read" => "the state of an erasure was read",
         "api.use" => "a backend read the account",
         "webhook.texts" | "filter.texts" => "messages were sent to a backend",
         "response.read" => "the data was shown to staff",

@@ -174,6 +174,7 @@ mod tests {
         let told = read("records=9 people=3 of=main/bob reason=Complaint by Bob for=authority").for_the_user().unwrap();
         let expected = json!({ "time_ms": 7, "node": 2, "by": "staff ann", "verb": "log.read", "people": 3 });
         assert_eq!(json!(told), expected);
+        assert_eq!(DataRead { verb: "security.read_blocks".to_owned(), ..told }.for_the_user(), None);
         assert_eq!(read("disclosure=1 for=authority reason=court order 12").for_the_user(), None);
         assert!(read("rows=1 reads_all=index for=authority").for_the_user().is_some());
     }

@@ -22,6 +22,7 @@ use storage::TextKind;
 
 use super::names::FileNames;
 use super::parts::conversations;
+use super::tables::{TableEntry, TablePages};
 use super::writer::{ArchiveAborted, ArchiveWriter, NumberedFile};
 use super::{Archives, CopyOrder, Recipient};
 use crate::messaging::history::{HistoryError, ShownEvent};
@@ -56,11 +57,12 @@ enum HeldSource {
     OpenReviews(ConversationId),
 }
 
-/// Writes the folder `held`, if there is anything for it.
+/// Writes the folder `held` and its table, if there is anything for them.
 pub(super) async fn write(
     archives: &Arc<Archives>,
     order: &CopyOrder,
     archive: &mut ArchiveWriter,
+    tables: &mut Vec<TableEntry>,
 ) -> Result<(), ArchiveAborted> {
     match order.recipient {
         Recipient::User | Recipient::Person { .. } => return Ok(()),
@@ -69,10 +71,12 @@ pub(super) async fn write(
     let mut sources = sources(archives, &order.identity).await?;
     let mut file: Option<NumberedFile> = None;
     let mut names = FileNames::default();
+    let mut pages = TablePages::new("held", "Kept by a legal hold", order.language);
     while let Some(source) = sources.pop() {
         let read = move |archives: &Archives, identity: &Identity| page(archives, identity, source);
         let (lines, next) = blocking(archives, &order.identity, read).await?;
         sources.extend(next);
+        let mut rows = Vec::new();
         for mut line in lines {
             if !order.parts.contains(&line.part) {
                 continue;
@@ -88,12 +92,41 @@ pub(super) async fn write(
             }
             let bytes = format!("{}\n", line.json).into_bytes();
             file.get_or_insert_with(|| NumberedFile::new("held", "ndjson")).add(archive, bytes).await?;
+            rows.push(table_row(&line.json));
         }
+        pages.add(archive, &rows).await?;
     }
     if let Some(file) = file {
         file.finish(archive).await?;
+        tables.push(pages.finish(archive).await?);
     }
     Ok(())
+}
+
+/// Gives all kinds of lines the same columns.
+fn table_row(line: &Value) -> Value {
+    let mut content = line["content"].clone();
+    let mut take = |name: &str| content.as_object_mut().and_then(|fields| fields.remove(name));
+    let time_ms = take("time_ms");
+    let kind = take("event").filter(|_| line["kind"] == "event").or_else(|| take("item"));
+    let conversation = take("conversation");
+    for for_programs in ["seq", "target", "client_msg_id", "later_id", "version", "by"] {
+        take(for_programs);
+    }
+    let text = match &content["body"] {
+        Value::Null => &content,
+        body if body["kind"] == "text" => &body["text"],
+        body => body,
+    };
+    json!({
+        "time_ms": time_ms,
+        "item": kind.as_ref().unwrap_or(&line["kind"]),
+        // A table puts all values of a list into one cell.
+        "text": [text],
+        "conversation": conversation.as_ref().unwrap_or(&line["conversation"]),
+        "removed_ms": line["removed_ms"],
+        "archived_file": line["archived_file"],
+    })
 }
 
 /// The last source is read first. Histories come before the shards, so that a message that is recalled meanwhile is in

@@ -285,7 +285,7 @@ async fn write_archive(
     for part in parts {
         parts::write_part(*part, archives, order, &mut archive, &mut summary).await?;
     }
-    Box::pin(held::write(archives, order, &mut archive)).await?;
+    Box::pin(held::write(archives, order, &mut archive, &mut summary.tables)).await?;
     let ArchiveSummary { mut gaps, chapters, tables, profile } = summary;
     gaps.sort_unstable();
     gaps.dedup();

@@ -95,7 +95,24 @@ pub(super) fn other_user(identity: &Identity, conversation: &ConversationId) -> 
     other.map(str::to_owned)
 }
 
+/// Says why a message has lost its body.
+fn removal(message: &Value, language: Language) -> Option<&'static str> {
+    let recalled = message.get("recalled")?;
+    let burns = message["burn"] == true;
+    Some(match recalled["expired"] == true {
+        true if burns && message["expires_ms"].is_null() => language.text("deleted after reading"),
+        true if burns => language.text("deleted after reading, or expired"),
+        true => language.text("expired"),
+        false if recalled["by"].is_null() => language.text("no longer available"),
+        false if recalled["by"] == message["from"] => language.text("taken back"),
+        false => language.text("removed by a moderator or the app"),
+    })
+}
+
 fn message_html(message: &Value, language: Language) -> String {
+    if let Some(why) = removal(message, language) {
+        return format!("<i>{why}</i>");
+    }
     let mut html = body_html(&message["body"], message["archived_file"].as_str(), language);
     if message.get("edited_seq").is_some() {
         html += &format!("<span class=\"note\">{}</span>", language.text("edited"));
@@ -107,7 +124,7 @@ fn body_html(body: &Value, file: Option<&str>, language: Language) -> String {
     let text = |name: &str| escaped(body[name].as_str().unwrap_or_default());
     let named = |kind: &str, text: String| format!("<i>{}</i>: {text}", language.text(kind));
     match body["kind"].as_str().unwrap_or_default() {
-        "" => format!("<i>{}</i>", language.text("taken back")),
+        "" => format!("<i>{}</i>", language.text("no longer available")),
         kind @ ("image" | "audio" | "video" | "file") => file_html(kind, body, file, language),
         "location" => named("Location", format!("{} {}, {}", text("label"), body["latitude"], body["longitude"])),
         "contact" => named("Contact", format!("{} ({})", text("name"), text("user"))),
@@ -169,13 +186,26 @@ mod tests {
         archive.end().await.unwrap();
         let page = String::from_utf8_lossy(&sent(pieces).await).into_owned();
         for part in
-            ["&lt;b&gt;5 &gt; 3&lt;/b&gt; &amp; &quot;so&quot;\non", "taken back", "Location", "2025-11-30 13:45 UTC"]
+            ["&lt;b&gt;5 &gt; 3&lt;/b&gt; &amp; &quot;so&quot;\non", "no longer", "Location", "2025-11-30 13:45 UTC"]
         {
             assert!(page.contains(part), "{part} in {page}");
         }
         let found: Vec<_> = chapters.iter().map(|one| (&*one.title, &*one.pages[0], one.messages)).collect();
         let expected = [("Chat with bob", "conversations/0001.html", 3), ("The <choir>", "conversations/0002.html", 1)];
         assert_eq!(found, expected);
+    }
+
+    #[test]
+    fn a_removed_message_says_why() {
+        for (recalled, burn, why) in [
+            (json!({ "by": "alice" }), false, "taken back"),
+            (json!({ "by": "bob" }), false, "removed by a moderator or the app"),
+            (json!({ "expired": true }), false, "expired"),
+            (json!({ "expired": true }), true, "deleted after reading"),
+        ] {
+            let message = json!({ "from": "alice", "recalled": recalled, "burn": burn });
+            assert_eq!(removal(&message, Language::English), Some(why));
+        }
     }
 
     #[test]

@@ -66,6 +66,8 @@ pub(super) const LABELS: &[(&str, &str)] = &[
     ("push.token", "Push token"),
     ("account_kind", "Kind of account"),
     ("mailed_ms", "Last mail about missed messages"),
+    ("removed_ms", "Removed"),
+    ("archived_file", "File"),
 ];
 /// Fields that only programs use.
 const HIDDEN: [&str; 8] =
