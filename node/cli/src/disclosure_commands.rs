@@ -53,14 +53,19 @@ async fn fetch(at: &AdminTarget, number: u64, to: Option<PathBuf>) -> Result<(),
     let admin = at.client()?;
     let all = admin.list_disclosures().await?;
     let wanted = all.into_iter().find(|one| one.number == number).and_then(|one| one.wanted);
-    let extension = if wanted.is_some_and(|wanted| !wanted.readers.is_empty()) { ".age" } else { "" };
+    let is_encrypted = wanted.is_some_and(|wanted| !wanted.readers.is_empty());
+    let extension = if is_encrypted { ".age" } else { "" };
     let to = to.unwrap_or_else(|| format!("disclosure-{number}.tar{extension}").into());
     let name = to.to_string_lossy().to_lowercase();
     let format = if name.trim_end_matches(".age").ends_with(".zip") { "zip" } else { "tar" };
     download(&to, RUN_AGAIN, async |file| admin.disclosed(number, format, file).await).await?;
     let sha256 = file_sha256(&to)?;
-    at.print(&json!({ "file": to, "sha256": sha256 }), || {
-        format!("{sha256}  {}\nthe ledger has this hash; next: pass the file on, then delete it", to.display())
+    at.print(&json!({ "file": to, "sha256": sha256, "encrypted": is_encrypted }), || {
+        let note = match is_encrypted {
+            true => format!("\nthe file is encrypted: its reader gets the {format} file with age --decrypt -i KEY"),
+            false => String::new(),
+        };
+        format!("{sha256}  {}{note}\nthe ledger has this hash; next: pass the file on, then delete it", to.display())
     })
 }
 

@@ -43,6 +43,14 @@ pub(super) async fn erased(ErasedArgs { target, certificate }: ErasedArgs) -> Re
         std::fs::write(&path, certificate).map_err(|error| {
             CommandFailure::new(Code::File, Exit::Failed, format!("cannot write {}", path.display())).because(&error)
         })?;
+        return target.at.print(&info, || {
+            let UserTarget { app, user, .. } = &target;
+            format!(
+                "user {user} of app {app} is erased: {}\nwrote the certificate to {}",
+                info.commitment,
+                path.display()
+            )
+        });
     }
     show(&target, &info)
 }
@@ -63,7 +71,7 @@ fn show(UserTarget { at, app, user }: &UserTarget, info: &ErasureInfo) -> Result
             ),
             ErasureStage::Held => (
                 "can no longer log in; a legal hold keeps the user's data until it ends".to_owned(),
-                format!("campanile security blocks{options} lists the holds"),
+                "ask staff with the role security or auditor, who can list the holds".to_owned(),
             ),
             ErasureStage::Begun => {
                 ("is being erased".to_owned(), format!("campanile user erased{options} --app {app} {user_argument}"))

@@ -54,7 +54,7 @@ impl AwayLimits {
         if is_own || clients.iter().any(|client| client.as_str() == origin) {
             return Ok(());
         }
-        Err(format!("link: {origin} is no page of the app: add it with `campanile app set --client`"))
+        Err(format!("link: {origin} is no page of the app: add it with `campanile app client add`"))
     }
 
     /// Counts a mail. Returns false if the app has had all of its mails today. The shards share them equally.

@@ -437,7 +437,11 @@ impl SessionCore {
         match page {
             Ok(frames) => frames.into_iter().for_each(|frame| self.write_encoded(frame)),
             Err(code) => {
-                self.send_error(Some(re), code, "the page cannot be read", None);
+                let message = match code {
+                    ErrorCode::RateLimited => "too many searches: try again in a moment",
+                    _ => "the page cannot be read",
+                };
+                self.send_error(Some(re), code, message, None);
                 if code == ErrorCode::NotAMember && self.page_may_be_missing {
                     self.leave_unreported();
                 }
