@@ -80,7 +80,7 @@ async fn operators_make_apps_and_rotate_their_keys() -> Result<()> {
     let secret = made["key"].as_str().context("a key")?;
     let keys = done(&["app", "api-key", "list", "--config", &two, "shop"]).await?;
     ensure!(keys.contains(id) && keys.contains(&secret[secret.len() - 4..]) && !keys.contains(secret), "{keys}");
-    done(&["app", "api-key", "revoke", "--config", &one, "shop", id]).await?;
+    done(&["app", "api-key", "revoke", "--config", &one, "shop", secret]).await?;
     let keys = done(&["app", "api-key", "list", "--config", &two, "shop"]).await?;
     ensure!(!keys.contains(id), "{keys}");
     done(&["app", "freeze", "--config", &one, "shop"]).await?;

@@ -38,6 +38,7 @@ async fn who_looked_is_known_after_a_loss_a_removal_and_a_restore() -> Result<()
     look_at_alice(&stage, 3).await?;
     let search = ["audit", "search", "--config", &config, "--all-nodes", "--log", "admin"];
     until("the look is copied", async || Ok(done(&search).await?.contains("log.read"))).await?;
+    stage.connect("bob", &[1]).await?;
     stage.cluster.kill(3)?;
     until("it is missed", async || Ok(admin.status().await?.cluster.peers.iter().any(|peer| !peer.connected))).await?;
     let found = reads(&admin).await?;

@@ -10,7 +10,7 @@ use node_base::clock::unix_ms;
 use node_control::apps::AddApiKey;
 use node_control::local::LocalCluster;
 use serde_json::{Value, json};
-use tests::cli::done;
+use tests::cli::{done, refused};
 use tests::http::HttpBackend;
 use tests::{DEADLINE, TestStage, app, until, user};
 use uuid::Uuid;
@@ -65,10 +65,17 @@ async fn a_key_is_stolen(stage: &TestStage, backend: &HttpBackend, readers_ms: u
     let (key, stolen) = new_key(stage).await?;
     let path = broadcast(&stolen, readers_ms).await?;
     let id = schedule(&stolen, "bob", unix_ms() + HOUR_MS).await?;
-    let block = format!("security block --api-key {key} --for 1h --reason stolen");
+    let config = stage.config_file(1);
+    for line in ["security block --for 1h --reason x --api-key", "app api-key revoke main", "deferred stop --api-key"] {
+        let by_name: Vec<&str> = line.split(' ').chain(["jobs", "--config", config.as_str()]).collect();
+        refused(&by_name, 5, &key).await?;
+    }
+    refused(&["deferred", "stop", "--config", &config, "--id", &Uuid::nil().to_string()], 5, "no open item").await?;
+    let block = format!("security block --api-key cak_{key}_secret --for 1h --reason stolen");
     says(stage, &block, "1 broadcast, 1 scheduled message").await?;
     says(stage, "cluster status", "the end of an API key's block").await?;
     says(stage, &format!("app api-key revoke main {key}"), "stopped: 1 broadcast, 1 scheduled message").await?;
+    says(stage, &format!("app api-key revoke main {key}"), "nothing was revoked").await?;
     until("the broadcast stops", async || Ok(backend.get(&path).await?["state"] == "stopped")).await?;
     until("the message fails", async || Ok(item(backend, id).await?["error"] == "bad_api_key")).await
 }

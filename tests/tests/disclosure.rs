@@ -114,6 +114,14 @@ async fn a_hold_keeps_what_anybody_removes_until_it_ends() -> Result<()> {
     let config = stage.config_file(1);
     let hold = ["--config", &config, "--user", "eve", "--how", "kept"];
     done(&[&["security", "block", "--reason", "case-17"][..], &hold].concat()).await?;
+    done(&[&["security", "block", "--reason", "case-17"][..], &hold].concat()).await?;
+    refused(&[&["security", "block", "--reason", "case-18"][..], &hold].concat(), 5, "case-17").await?;
+    let other = ["security", "block", "--config", &config, "--how", "kept", "--reason", "case-18"];
+    let unknown = format!("g:{}", Uuid::now_v7());
+    for target in [["--user", "Eve"], ["--group", unknown.as_str()]] {
+        refused(&[&other[..], &target].concat(), 5, "there is no").await?;
+    }
+    ensure!(done(&["security", "unblock", "--config", &config, "--user", "eve"]).await?.contains("case-17"));
 
     // Users notice nothing, and staff learn of the hold.
     eve.set_profile(Profile::default()).await?;
@@ -144,6 +152,7 @@ async fn a_hold_keeps_what_anybody_removes_until_it_ends() -> Result<()> {
         Ok(String::from_utf8_lossy(&bytes).into_owned())
     };
     let held = copy().await?;
+    ensure!(held.contains(">Kept by a legal hold</a>") && held.contains("\"Text\">word-recalled"), "no table shows it");
     for word in ["word-profile", "word-recalled", "word-edited", "word-react"] {
         ensure!(held.contains(word), "{word} is gone");
     }

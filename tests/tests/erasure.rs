@@ -377,7 +377,17 @@ async fn an_account_can_be_kept_in_time_and_a_court_keeps_data_but_allows_no_log
     let (bob, _bobs) = stage.connect("bob", &[2]).await?;
     wren.set_profile(Profile { name: "Wren".to_owned(), ..Profile::default() }).await?;
     ensure!(bob.profiles(vec![user("wren")]).await?.len() == 1);
-    wren.ask_right(Uuid::now_v7(), Right::Deletion, stage.credentials("wren")?).await?;
+    let request = Uuid::now_v7();
+    wren.ask_right(request, Right::Deletion, stage.credentials("wren")?).await?;
+    let config = stage.config_file(1);
+    let id = request.to_string();
+    for state in ["refused", "delivered"] {
+        refused(&["privacy", "answer", "--config", &config, "wren", &id, state, "--reason", "x"], 5, "user keep")
+            .await?;
+        let body = json!({ "state": state, "reason": "x" });
+        let answer = backend.ask("PUT", &format!("/v1/users/wren/requests/{id}"), Some(body)).await?;
+        ensure!(answer.body["name"] == "account_erasing", "{answer:?}");
+    }
     let erasing = ErrorCode::AccountErasing.number();
     until("every node refuses the login", async || {
         let mut refused = BTreeSet::new();
@@ -399,7 +409,6 @@ async fn an_account_can_be_kept_in_time_and_a_court_keeps_data_but_allows_no_log
     ensure!(login(&stage, "wren", 2).await? == 0 && bob.profiles(vec![user("wren")]).await?.len() == 1);
 
     // Operators do the same. What a court wants stays, and logins are refused.
-    let config = stage.config_file(1);
     let kept = ["security", "block", "--config", &config, "--user", "wren", "--how", "kept", "--reason", "case-17"];
     done(&kept).await?;
     cooling_off(&stage, 0).await?;
@@ -427,6 +436,9 @@ async fn an_account_can_be_kept_in_time_and_a_court_keeps_data_but_allows_no_log
             && of("bob") == ["user.deactivated", "user.activated"])
     })
     .await?;
+    refused(&kept, 5, "was erased").await?;
+    refused(&["user", "erase", "--config", &config, "Bob", "--dry-run"], 5, "no user Bob").await?;
+    refused(&["privacy", "readers", "--config", &config, "Bob"], 5, "no user Bob").await?;
     refused(&["user", "keep", "--config", &config, "wren"], 5, "cannot be cancelled").await?;
     refused(&["user", "erase", "--config", &config, "wren", "--yes"], 5, "was erased").await
 }

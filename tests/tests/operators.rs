@@ -36,7 +36,9 @@ async fn operators_are_told_what_is_wrong_with_a_request() -> Result<()> {
     let of = RetentionTarget { app: app(), conversation: Some(conversation) };
     refused(admin.retention(&of).await, ErrorCode::InvalidField, "there is no conversation p:a+=[b]:c|?;")?;
     for name in [".", ".."] {
-        admin.get::<ErasureInfo>(&format!("/v1/privacy/erasures/main/{name}")).await?;
+        let state = admin.get::<ErasureInfo>(&format!("/v1/privacy/erasures/main/{name}")).await;
+        let why = format!("there is no user {name} in app main: check the id, and its capitals");
+        refused(state, ErrorCode::UserNotFound, &why)?;
     }
     Ok(())
 }

@@ -116,7 +116,8 @@ async fn a_user_opens_the_copy_of_her_data_and_finds_who_looked_at_it() -> Resul
     sam.does(&["audit", "read", "--reason", "ticket 77"]).await?;
     let asked = pia.does(&["privacy", "readers", "alice"]).await?;
     ensure!(asked.contains("sam") && asked.contains("ticket 77"), "{asked}");
-    ensure!(pia.does(&["privacy", "readers", "carl"]).await?.contains("no staff member has looked"));
+    stage.connect("carl", &[1]).await?;
+    ensure!(pia.does(&["privacy", "readers", "carl"]).await?.contains("no staff member and no backend"));
     let next = Uuid::now_v7();
     alice.ask_right(next, Right::Access, stage.credentials("alice")?).await?;
     let files = fetched(&backend, &alice, next).await?;

@@ -8,7 +8,7 @@ use super::args_apps::{ApiKeyCommand, AppClientCommand, AppKeyCommand, AppSubcom
 use super::at::AdminTarget;
 use super::cluster_status::bytes;
 use super::deferred::work_of_key;
-use super::output::table;
+use super::output::{eprint, table};
 use super::{Code, CommandFailure, Exit, read_text_file};
 use node_base::app_key::{self, StoredKey};
 use node_control::apps::{AddApiKey, AddScimKey, AppInfo, NamedClient, NewApp, NewTokenKey};
@@ -93,12 +93,20 @@ async fn api_key(command: ApiKeyCommand) -> Result<(), CommandFailure> {
         }
         ApiKeyCommand::Revoke { at, app, key, keep_deferred } => {
             let admin = at.client()?;
+            let existed = admin.app(&app).await?.api_keys.iter().any(|known| known.id == key);
             // Work that has stopped is no longer listed.
             let work = work_of_key(&admin, &app, &key).await;
             let (app, fate) = match keep_deferred {
                 true => (admin.retire_api_key(&app, &key).await?, "kept"),
                 false => (admin.revoke_api_key(&app, &key).await?, "stopped"),
             };
+            if !existed {
+                eprint(format!(
+                    "warning: app {} has no API key {key}: it was revoked before, or the id is wrong",
+                    app.app
+                ));
+                return at.print(&app, || format!("{}\n\nnothing was revoked; still open: {work}", api_keys(&app)));
+            }
             at.print(&app, || format!("{}\n\n{fate}: {work}", describe(&app)))
         }
     }

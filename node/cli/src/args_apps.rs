@@ -9,6 +9,7 @@ use chat::ids::{AppId, KeyId};
 use chat::user::Strangers;
 use clap::{Args, Subcommand, ValueEnum};
 
+use super::api_key_id::parse_api_key_id;
 use super::args::duration_ms;
 use super::at::AdminTarget;
 use super::push_args::OnOff;
@@ -388,6 +389,7 @@ Examples:
         /// Id of the app
         app: AppId,
         /// Id of the key, as `api-key list` shows it
+        #[arg(value_parser = parse_api_key_id)]
         key: KeyId,
         /// Let its broadcasts and scheduled messages go on: for a key that was replaced, not stolen
         #[arg(long)]

@@ -13,6 +13,7 @@ use tokio::time::timeout;
 use uuid::Uuid;
 
 use super::CommandFailure;
+use super::api_key_id::parse_api_key_id;
 use super::at::AdminTarget;
 use super::copies::pluralize;
 use super::output::table;
@@ -34,7 +35,7 @@ Examples:
         #[arg(long)]
         app: Option<AppId>,
         /// Only what this API key has ordered
-        #[arg(long, value_name = "ID")]
+        #[arg(long, value_name = "ID", value_parser = parse_api_key_id)]
         api_key: Option<KeyId>,
         /// Only what waits although its time has come
         #[arg(long)]
@@ -70,7 +71,7 @@ pub(crate) struct DeferredTarget {
     #[arg(long)]
     id: Option<Uuid>,
     /// Everything that this API key has ordered
-    #[arg(long, value_name = "ID")]
+    #[arg(long, value_name = "ID", value_parser = parse_api_key_id)]
     api_key: Option<KeyId>,
     /// Everything in this user's name; `system` is the app itself
     #[arg(long)]
@@ -99,7 +100,10 @@ pub(super) async fn run(command: DeferredSubcommand) -> Result<(), CommandFailur
                 .or(waiting.then_some(DeferredSelection::Waiting))
                 .expect("clap requires one of them");
             let stopped = at.client()?.stop_deferred(&app, &StopDeferred { what }).await?;
-            at.print(&stopped, || format!("stopped in app {app}: {}", counted(&stopped)))
+            at.print(&stopped, || match stopped.counts.is_empty() {
+                true => format!("nothing was stopped in app {app}: the search found {}", counted(&stopped)),
+                false => format!("stopped in app {app}: {}", counted(&stopped)),
+            })
         }
         DeferredSubcommand::Resume { at } => {
             let done = at.client()?.resume_deferred().await?;
@@ -163,7 +167,15 @@ fn noun(kind: DeferredKind) -> &'static str {
 fn counted(list: &DeferredList) -> String {
     let parts: Vec<String> =
         list.counts.iter().map(|(kind, count)| pluralize(*count, noun(*kind), &format!("{}s", noun(*kind)))).collect();
-    if parts.is_empty() { "no deferred work".to_owned() } else { parts.join(", ") }
+    let found = if parts.is_empty() { "no deferred work".to_owned() } else { parts.join(", ") };
+    if list.of_unknown_keys == 0 {
+        return found;
+    }
+    format!(
+        "{found}\nwarning: {} on, because an earlier release did not record the API key: look at campanile deferred \
+         list, and use campanile deferred stop --id",
+        pluralize(list.of_unknown_keys, "item of a backend goes", "items of backends go")
+    )
 }
 
 fn overview(list: &DeferredList, options: &str) -> String {
@@ -179,4 +191,15 @@ fn overview(list: &DeferredList, options: &str) -> String {
     let mut lines = vec![table(&rows), format!("{} shown of: {}", list.items.len(), counted(list))];
     lines.extend(wait_lines(&list.waiting, options));
     lines.join("\n")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn work_without_a_recorded_key_is_a_warning() {
+        let list = DeferredList { of_unknown_keys: 2, ..DeferredList::default() };
+        assert!(counted(&list).contains("warning: 2 items of backends go on"));
+    }
 }

@@ -1,6 +1,7 @@
 //! The command line. Commands print their output and return a [`CommandFailure`] on failure; [`run`] maps it to an exit
 //! code.
 
+mod api_key_id;
 mod app_commands;
 mod args;
 mod args_apps;

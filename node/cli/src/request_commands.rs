@@ -2,7 +2,7 @@
 //! data. `instructions`: what an app's administrators did.
 
 use chat::ids::NodeId;
-use chat::privacy::Right;
+use chat::privacy::{RequestState, Right};
 use chat::wire::privacy::RightItem;
 use storage::audit::Day;
 use storage::audit::copies::LogGap;
@@ -43,6 +43,10 @@ fn next_command(OpenRequest { app, user, item }: &OpenRequest, options: &str) ->
     let user = shell_quoted(user);
     let id = item.request;
     match item.right {
+        _ if item.state == RequestState::Received => {
+            format!("once you know who asked, campanile privacy answer{options} --app {app} {user} {id} verified")
+        }
+        Right::Deletion => format!("campanile user erased{options} --app {app} {user}"),
         // Copies are only among these requests while an incident holds them back.
         Right::Access => format!("campanile security unblock{options} --app {app} --user {user} --how no-copies"),
         Right::Correction(_) => format!("campanile privacy correct{options} --app {app} {user} {id} --name 'NEW NAME'"),
@@ -89,7 +93,9 @@ pub(super) async fn readers(ReadersArgs { at, app, user, since }: ReadersArgs) -
     at.print(&all, || {
         let lacking = lacking(&all.missing, &all.gaps);
         match all.reads.is_empty() {
-            true if lacking.is_empty() => format!("no staff member has looked at the data of {user}"),
+            true if lacking.is_empty() => {
+                format!("the records show no staff member and no backend that read the data of {user}")
+            }
             true => format!("the records that could be read show no look at the data of {user}{lacking}"),
             false => read_table(&all.reads) + &lacking,
         }

@@ -5,6 +5,7 @@ use chat::ids::{AppId, ConversationId, KeyId, NodeId, UserId};
 use clap::{Args, Subcommand, ValueEnum};
 use ipnet::IpNet;
 
+use super::api_key_id::parse_api_key_id;
 use super::args::duration_ms;
 use super::at::AdminTarget;
 
@@ -38,6 +39,9 @@ Examples:
         at: AdminTarget,
         #[command(flatten)]
         target: BlockTarget,
+        /// End a legal hold without the question on a terminal
+        #[arg(long)]
+        yes: bool,
     },
     /// List all blocks with their author, reason and end
     #[command(after_help = "\
@@ -152,7 +156,7 @@ pub(crate) struct BlockTarget {
     #[arg(long, value_name = "PACKAGE")]
     client: Option<String>,
     /// An API key of the app's backend: refused
-    #[arg(long, value_name = "ID")]
+    #[arg(long, value_name = "ID", value_parser = parse_api_key_id)]
     api_key: Option<KeyId>,
     /// Tokens that this key has signed until now: refused, and their sessions end
     #[arg(long, value_name = "ID")]

@@ -1,11 +1,14 @@
 //! `campanile security block`, `unblock` and `blocks`.
 
+use std::io::{self, IsTerminal};
+
 use chat::containment::{Contained, LoginScope};
 use chat::{level, limits};
 use serde_json::json;
 
+use super::at::AdminTarget;
 use super::deferred::work_of_key;
-use super::output::table;
+use super::output::{confirm, table};
 use super::security_args::{BlockArgs, SecuritySubcommand};
 use super::{Code, CommandFailure, Exit, rule_commands};
 use node_base::clock::unix_ms;
@@ -13,6 +16,8 @@ use node_control::containments::{ActiveContainment, NewContainment, Release};
 
 const PARTIAL_HOLD: &str =
     "\nrecalled and replaced texts are only kept from feature level 7 on: run campanile cluster upgrade";
+const HOLD_END: &str = "the end of a hold deletes the recalled and replaced texts and files that only it has kept, \
+                        and lets erasures and retention go on";
 
 pub(super) async fn run(command: SecuritySubcommand) -> Result<(), CommandFailure> {
     match command {
@@ -56,14 +61,10 @@ pub(super) async fn run(command: SecuritySubcommand) -> Result<(), CommandFailur
                 format!("{what}{end}{remark}\nnext: campanile security unblock --help")
             })
         }
-        SecuritySubcommand::Unblock { at, target } => {
-            let admin = at.client()?;
+        SecuritySubcommand::Unblock { at, target, yes } => {
             let what = Contained::try_from(target)
                 .map_err(|message| CommandFailure::new(Code::Argument, Exit::Usage, message))?;
-            let release = Release { what };
-            let done = admin.call(&release).await?;
-            let outcome = if done.changed { "ended" } else { "nothing to end" };
-            at.print(&done, || format!("{outcome}: {}", describe(&release.what)))
+            Box::pin(unblock(&at, what, yes)).await
         }
         SecuritySubcommand::Blocks { at } => {
             let admin = at.client()?;
@@ -77,6 +78,52 @@ pub(super) async fn run(command: SecuritySubcommand) -> Result<(), CommandFailur
         SecuritySubcommand::Mute(args) => rule_commands::mute(args).await,
         SecuritySubcommand::Trial(args) => rule_commands::trial(args).await,
         SecuritySubcommand::Unmute { at, rule, value } => rule_commands::unmute(&at, rule, value).await,
+    }
+}
+
+async fn unblock(at: &AdminTarget, what: Contained, yes: bool) -> Result<(), CommandFailure> {
+    let admin = at.client()?;
+    let asks = what.is_legal_hold() && !yes && !at.json && io::stdin().is_terminal() && io::stdout().is_terminal();
+    if asks {
+        let mut holds = admin.list_containments().await?;
+        holds.retain(|active| active.what == what);
+        let question = format!("{}\n{HOLD_END}\nif no case needs them any more, type yes: ", overview(&holds));
+        if !holds.is_empty() && !confirm(&question, "yes") {
+            return Err(CommandFailure::new(Code::Argument, Exit::Usage, "nothing was changed")
+                .next("--yes confirms without a question"));
+        }
+    }
+    let done = admin.call(&Release { what: what.clone() }).await?;
+    let text = match done.changed {
+        true if what.is_legal_hold() => format!("ended: {}\n{HOLD_END}", describe(&what)),
+        true => format!("ended: {}", describe(&what)),
+        false => nothing_ended(&what, admin.list_containments().await.unwrap_or_default()),
+    };
+    at.print(&done, || text)
+}
+
+/// Names the other blocks of the same user or group, since `--how` is easily forgotten.
+fn nothing_ended(what: &Contained, mut others: Vec<ActiveContainment>) -> String {
+    others.retain(|other| {
+        other.what.app() == what.app() && subject(what).is_some() && subject(&other.what) == subject(what)
+    });
+    if others.is_empty() {
+        return "nothing to end: there is no such block\nnext: campanile security blocks".to_owned();
+    }
+    format!(
+        "nothing to end: there is no block of this kind, but these are in force:\n{}\n\
+         next: name the kind with --how; a legal hold is --how kept",
+        overview(&others)
+    )
+}
+
+fn subject(what: &Contained) -> Option<String> {
+    match what {
+        Contained::GroupQuarantined { conversation, .. }
+        | Contained::GroupSlowed { conversation, .. }
+        | Contained::ConversationKept { conversation, .. } => Some(conversation.to_string()),
+        Contained::LoginsEnded { whose: LoginScope::User(user), .. } => Some(user.to_string()),
+        _ => what.user().map(ToString::to_string),
     }
 }
 
@@ -121,8 +168,10 @@ fn describe(what: &Contained) -> String {
         Contained::NodeIsolated { node } => format!("node {node} leads nothing, votes nowhere, serves no client"),
         Contained::NodeResting { node } => format!("node {node} leads nothing"),
         Contained::LogRaised { part } => format!("nodes log more about {}", json!(part).as_str().unwrap_or_default()),
-        Contained::UserKept { app, user } => format!("what user {user} of {app} is in is kept"),
-        Contained::ConversationKept { app, conversation } => format!("conversation {conversation} of {app} is kept"),
+        Contained::UserKept { app, user } => format!("user {user} of {app} is on legal hold"),
+        Contained::ConversationKept { app, conversation } => {
+            format!("conversation {conversation} of {app} is on legal hold")
+        }
         Contained::LinkBlocked { app, host } => format!("no user of app {app} names {host}"),
         Contained::ExportsPaused { app, user: None } => format!("no user of app {app} gets a copy of any data"),
         Contained::ExportsPaused { app, user: Some(user) } => {

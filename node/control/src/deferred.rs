@@ -45,6 +45,9 @@ pub struct DeferredList {
     pub waiting: BTreeMap<DeferredWait, u64>,
     /// Broadcasts come first, then the items that are due first.
     pub items: Vec<DeferredItem>,
+    /// In a search by API key, the items of backends that an older release stored without their key.
+    #[serde(default)]
+    pub of_unknown_keys: u64,
 }
 
 impl DeferredList {

@@ -59,6 +59,27 @@ impl ApiSecret {
     }
 }
 
+/// Returns true if the text has the form of an API key's id.
+pub fn is_api_key_id(text: &str) -> bool {
+    text.len() == 2 * ID_BYTES && text.bytes().all(|byte| matches!(byte, b'0'..=b'9' | b'a'..=b'f'))
+}
+
+/// Replaces each API key in the text with its id, also if the secret is cut short.
+pub fn without_api_secrets(mut text: &str) -> String {
+    let mut clean = String::new();
+    while let Some((before, after)) = text.split_once(PREFIX) {
+        clean.push_str(before);
+        if let Some((id, secret)) = after.split_once('_').filter(|(id, _)| is_api_key_id(id)) {
+            clean.push_str(id);
+            text = secret.trim_start_matches(|c: char| c.is_ascii_alphanumeric() || c == '-' || c == '_');
+        } else {
+            clean.push_str(PREFIX);
+            text = after;
+        }
+    }
+    clean + text
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -73,6 +94,8 @@ mod tests {
         assert!(parsed.id == made.id && parsed.matches(&made.hash()));
         assert!(!other.matches(&made.hash()));
         // Truncated and extended keys.
+        let pasted = format!("cak_x id={} {}", *text, &text[..40]);
+        assert_eq!(without_api_secrets(&pasted), format!("cak_x id={0} {0}", made.id));
         for wrong in ["", "cak_", "cak_0011223344556677_x", &text[4..], &text[..text.len() - 1], &format!("{}x", *text)]
         {
             assert!(ApiSecret::parse(wrong).is_none(), "{wrong}");

@@ -159,6 +159,7 @@ impl Broadcasts {
                 waits_for: verdict.wait(),
             };
             let runs = broadcast.state == BroadcastState::Running && !matches!(verdict, WorkVerdict::Stop(_));
+            list.of_unknown_keys += u64::from(runs && search.may_miss(&item));
             if runs && search.finds(&item, &Caller::service(open.app.clone()).user) {
                 if search.stops {
                     self.stop(&open.app, open.id).await?;

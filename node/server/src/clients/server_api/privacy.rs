@@ -243,7 +243,16 @@ pub(super) async fn move_request(
     let (user, request) = path.into_inner();
     let Next { state, reason } = body.into_inner();
     call.write_audit_record("api.request.move", &format!("user={user} request={request} state={state:?}")).await?;
-    Ok(web::Json(call.services().privacy.advance(&call.app.user(user), request, state, reason).await?.into()))
+    let moved = call.services().privacy.advance(&call.app.user(user), request, state, reason).await;
+    let explain = |code: ErrorCode| match code {
+        ErrorCode::AccountErasing => ApiProblem::new(
+            code,
+            "the user's erasure is under way, and no answer changes that: DELETE /v1/users/USER/erasure cancels it \
+             while it waits",
+        ),
+        code => ApiProblem::from(code),
+    };
+    Ok(web::Json(moved.map_err(explain)?.into()))
 }
 
 /// Returns the state of a user's erasure, and its certificate when it is complete. A request for `deletion` starts an erasure.

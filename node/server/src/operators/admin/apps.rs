@@ -27,6 +27,7 @@ use storage::StorageError;
 use super::node_parts::NodeParts;
 use super::server::{refusal_response, respond};
 use super::staff::{AdminCaller, require_app_admin};
+use super::targets::require_revocable;
 use crate::providers::ProviderService;
 
 // --- reading and changing the cluster's state --------------------------------------------------------------------
@@ -254,6 +255,9 @@ pub(super) async fn make_api_key(
 
 pub(super) async fn revoke_api_key(node: Data<NodeParts>, key: Path<(AppId, KeyId)>) -> HttpResponse {
     let (app, id) = key.into_inner();
+    if let Err(refused) = require_revocable(&node, &app, &id).await {
+        return respond::<()>(Err(refused));
+    }
     respond(change(&node.cluster, app, AppCommand::RevokeApiKey { id }).await)
 }
 

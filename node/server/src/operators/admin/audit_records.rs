@@ -17,6 +17,7 @@ use chat::errors::ErrorCode;
 use chat::ids::{AppId, UserId};
 use chat::limits;
 use chat::wire::FactorChange;
+use node_base::apps::secret::without_api_secrets;
 use node_base::net::http::{replayed, user_in_path};
 use node_base::net::outbound;
 use node_base::operator_error::OperatorRefusal;
@@ -309,7 +310,8 @@ fn administration(request: &HttpRequest, act: &AuditedAction, form: &Value) -> A
         port: peer.map_or(0, |from| from.port()),
         user_agent: bounded(agent, limits::USER_AGENT_BYTES),
         verb: bounded(&act.verb, limits::NAME_BYTES),
-        subject: bounded(&act.subject, limits::ACT_SUBJECT_BYTES),
+        // Staff may paste a leaked key where its id belongs.
+        subject: bounded(&without_api_secrets(&act.subject), limits::ACT_SUBJECT_BYTES),
         result: AdministrationResult::Asked,
     }
 }

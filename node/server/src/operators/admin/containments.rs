@@ -8,6 +8,7 @@ use chat::ids::ShardId;
 use chat::limits;
 use chat::state::{containment, query};
 use cluster::{Cluster, ShardView};
+use node_base::apps::secret::is_api_key_id;
 use node_base::clock::unix_ms;
 use node_base::metadata;
 use node_base::operator_error::OperatorRefusal;
@@ -17,6 +18,7 @@ use super::names::{Named, user_name, with_names};
 use super::node_parts::NodeParts;
 use super::server::{refusal_response, respond};
 use super::staff::AdminCaller;
+use super::targets::{require_api_key, require_conversation, require_user};
 use crate::people::containment::check_quorum;
 use crate::people::privacy::readers::PeopleRead;
 
@@ -57,10 +59,36 @@ pub(super) async fn contain(
     caller: web::ReqData<AdminCaller>,
     new: web::Json<NewContainment>,
 ) -> HttpResponse {
-    let NewContainment { what, for_ms, reason } = new.into_inner();
-    let by = caller.by().to_owned();
+    respond(Box::pin(begin(&node, new.into_inner(), caller.by().to_owned())).await)
+}
+
+async fn begin(node: &NodeParts, new: NewContainment, by: String) -> Result<ContainmentChanged, OperatorRefusal> {
+    let NewContainment { what, for_ms, reason } = new;
+    let cluster = &node.cluster;
+    require_app(cluster, &what)?;
+    check_quorum(cluster, &what).map_err(|why| OperatorRefusal::new(ErrorCode::Forbidden, why))?;
+    match &what {
+        Contained::UserKept { app, user } => require_user(node, app, user).await?,
+        Contained::ConversationKept { app, conversation } => require_conversation(node, app, conversation).await?,
+        Contained::ApiKeyDisabled { app, key } => require_api_key(node, app, key).await?,
+        // Users may be restricted before their first login, and an urgent block must not wait for another shard.
+        _ => {}
+    }
     let for_ms = what.duration_ms(for_ms);
-    respond(change(&node.cluster, SecurityCommand::Contain { what, for_ms, reason, by }).await)
+    let command = SecurityCommand::Contain { what: what.clone(), for_ms, reason: reason.clone(), by };
+    let done = change(cluster, command).await?;
+    if what.is_legal_hold() && !done.changed {
+        let meta = metadata::read(cluster).await?;
+        if let Some(first) = containment::get(&meta, &what)?.filter(|first| first.reason != reason) {
+            let message = format!(
+                "this hold is not recorded, because {} has placed one for {:?}. That hold keeps the same data: do not \
+                 end it until both cases are over",
+                first.by, first.reason
+            );
+            return Err(OperatorRefusal::new(ErrorCode::IdConflict, message));
+        }
+    }
+    Ok(done)
 }
 
 pub(super) async fn release(
@@ -69,6 +97,13 @@ pub(super) async fn release(
     release: web::Json<Release>,
 ) -> HttpResponse {
     let Release { what } = release.into_inner();
+    // A release of what does not exist would still be written to the log, with any secret in it.
+    if let Contained::ApiKeyDisabled { key, .. } = &what
+        && !is_api_key_id(key.as_str())
+        && show(&node.cluster).await.is_ok_and(|all| all.iter().all(|active| active.what != what))
+    {
+        return respond(Ok(ContainmentChanged { changed: false }));
+    }
     let by = caller.by().to_owned();
     respond(change(&node.cluster, SecurityCommand::Release { what, by }).await)
 }
@@ -83,10 +118,6 @@ async fn show(cluster: &Cluster) -> Result<Vec<ActiveContainment>, OperatorRefus
 }
 
 async fn change(cluster: &Cluster, command: SecurityCommand) -> Result<ContainmentChanged, OperatorRefusal> {
-    if let SecurityCommand::Contain { what, .. } = &command {
-        require_app(cluster, what)?;
-        check_quorum(cluster, what).map_err(|why| OperatorRefusal::new(ErrorCode::Forbidden, why))?;
-    }
     let explain = |code: ErrorCode| match code {
         ErrorCode::InvalidField => format!(
             "for_ms: 1 to {}; a reason of at most {} bytes; networks no wider than /{} (IPv4) and /{} (IPv6); only groups, no private chats; only a host \
@@ -108,8 +139,7 @@ async fn change(cluster: &Cluster, command: SecurityCommand) -> Result<Containme
     Ok(ContainmentChanged { changed: !applied.duplicate })
 }
 
-/// Refuses an unknown app, since a misspelt name would have no effect. Users need not exist: they may be contained
-/// before their first login.
+/// Refuses an unknown app, since a misspelt name would have no effect.
 fn require_app(cluster: &Cluster, what: &Contained) -> Result<(), OperatorRefusal> {
     let Some(app) = what.app() else { return Ok(()) };
     let known = cluster.view(ShardId::META).map(|meta| query::app(&meta, app));

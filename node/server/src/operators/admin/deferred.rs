@@ -15,6 +15,7 @@ use node_control::deferred::{DeferredList, DeferredQuery, DeferredSelection, Sto
 use super::apps;
 use super::node_parts::NodeParts;
 use super::server::{refusal_response, respond};
+use super::targets::{require_api_key, require_revocable, require_user};
 use crate::people::deferred::WorkSearch;
 
 pub(super) async fn list(node: Data<NodeParts>, query: Query<DeferredQuery>) -> HttpResponse {
@@ -26,8 +27,27 @@ pub(super) async fn list_of_app(node: Data<NodeParts>, app: Path<AppId>, query: 
 }
 
 pub(super) async fn stop(node: Data<NodeParts>, app: Path<AppId>, body: Json<StopDeferred>) -> HttpResponse {
-    let search = WorkSearch { app: Some(app.into_inner()), all_of: vec![body.into_inner().what], stops: true };
-    respond(find(&node, search).await)
+    respond(Box::pin(stop_selected(&node, &app, body.into_inner().what)).await)
+}
+
+async fn stop_selected(
+    node: &NodeParts,
+    app: &AppId,
+    what: DeferredSelection,
+) -> Result<DeferredList, OperatorRefusal> {
+    let stopped = find(node, WorkSearch { app: Some(app.clone()), all_of: vec![what.clone()], stops: true }).await?;
+    if stopped.counts.is_empty() {
+        match what {
+            DeferredSelection::Id(id) => {
+                let message = format!("app {app} has no open item {id}: campanile deferred list shows the ids");
+                return Err(OperatorRefusal::new(ErrorCode::NoSuchResource, message));
+            }
+            DeferredSelection::ApiKey(key) => require_api_key(node, app, &key).await?,
+            DeferredSelection::User(user) => require_user(node, app, &user).await?,
+            DeferredSelection::Waiting => {}
+        }
+    }
+    Ok(stopped)
 }
 
 pub(super) async fn resume(node: Data<NodeParts>) -> HttpResponse {
@@ -42,9 +62,12 @@ pub(super) async fn resume(node: Data<NodeParts>) -> HttpResponse {
 
 pub(super) async fn retire_api_key(node: Data<NodeParts>, key: Path<(AppId, KeyId)>) -> HttpResponse {
     let (app, id) = key.into_inner();
-    let command = DeferredCommand::RetireApiKey { app: app.clone(), id: id.clone() };
+    if let Err(refused) = require_revocable(&node, &app, &id).await {
+        return refusal_response(&refused);
+    }
+    let command = DeferredCommand::RetireApiKey { app: app.clone(), id };
     let command = Command::Cluster(ClusterCommand::Deferred { command });
-    let explain = |_| format!("there is no API key {id} of app {app}");
+    let explain = |_| format!("app {app} has no API key with this id: campanile app api-key list shows the ids");
     if let Err(refused) = metadata::submit(&node.cluster, command, explain).await {
         return refusal_response(&refused);
     }

@@ -34,6 +34,7 @@ mod rules;
 mod server;
 mod serving;
 mod staff;
+mod targets;
 mod user_lists;
 mod webhooks;
 

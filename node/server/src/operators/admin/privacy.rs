@@ -10,12 +10,13 @@ use chat::privacy::PolicyDocument;
 use chat::wire::privacy::{Policy, parse_hash};
 use node_auth::Identity;
 use node_base::operator_error::OperatorRefusal;
-use node_control::privacy::ErasureInfo;
+use node_control::privacy::{ErasureInfo, ErasureStage};
 use serde::Deserialize;
 
 use super::apps;
 use super::node_parts::NodeParts;
 use super::server::respond;
+use super::targets::require_user;
 use crate::people::privacy::{ErasureService, PrivacyService};
 
 /// Runs the check now.
@@ -40,11 +41,22 @@ pub(super) struct Period {
 /// Who looked at the user's data, the newest first. `more_until_ms` of the response is `until_ms` of the next page.
 pub(super) async fn readers(
     service: Data<PrivacyService>,
+    node: Data<NodeParts>,
     of: Path<(AppId, UserId)>,
     period: Query<Period>,
 ) -> HttpResponse {
     let Period { since_ms, until_ms } = period.into_inner();
-    let found = service.records().data_reads(&identity(of), since_ms, until_ms.unwrap_or(u64::MAX)).await;
+    let until_ms = until_ms.unwrap_or(u64::MAX);
+    let of = identity(of);
+    let found = service.records().data_reads(&of, since_ms, until_ms).await;
+    // An empty first page would be an all-clear. The logs still answer while the user's shard does not.
+    if until_ms == u64::MAX
+        && found.as_ref().is_ok_and(|found| found.reads.is_empty())
+        && let Err(refused) = require_user(&node, &of.app, &of.user).await
+        && matches!(refused.code, ErrorCode::UserNotFound | ErrorCode::UserErased)
+    {
+        return respond::<()>(Err(OperatorRefusal::new(ErrorCode::UserNotFound, refused.message)));
+    }
     respond(found.map_err(|code| OperatorRefusal::new(code, "cannot read the admin logs yet")))
 }
 
@@ -62,9 +74,20 @@ fn respond_erasure(answer_of: Result<ErasureInfo, ErrorCode>, Identity { app, us
 }
 
 /// The state of the erasure, with the certificate.
-pub(super) async fn erasure(service: Data<ErasureService>, of: Path<(AppId, UserId)>) -> HttpResponse {
+pub(super) async fn erasure(
+    service: Data<ErasureService>,
+    node: Data<NodeParts>,
+    of: Path<(AppId, UserId)>,
+) -> HttpResponse {
     let user = identity(of);
-    respond_erasure(service.state(&user).await, &user)
+    let state = service.state(&user).await;
+    if state.as_ref().is_ok_and(|info| info.stage == ErasureStage::None)
+        && let Err(refused) = require_user(&node, &user.app, &user.user).await
+        && refused.code == ErrorCode::UserNotFound
+    {
+        return respond::<()>(Err(refused));
+    }
+    respond_erasure(state, &user)
 }
 
 pub(super) async fn erase(service: Data<ErasureService>, of: Path<(AppId, UserId)>) -> HttpResponse {

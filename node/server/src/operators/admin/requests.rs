@@ -27,6 +27,10 @@ fn request_refusal(code: ErrorCode) -> OperatorRefusal {
     let reason = match code {
         ErrorCode::RequestNotFound => "the request does not exist: campanile privacy requests lists them",
         ErrorCode::InvalidField => "this change of the state is not possible, or a refusal has no reason",
+        ErrorCode::AccountErasing => {
+            "the user's erasure is under way, and no answer changes that: campanile user keep cancels it while it \
+             waits"
+        }
         code => code.name(),
     };
     OperatorRefusal::new(code, reason)

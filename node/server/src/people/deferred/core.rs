@@ -96,6 +96,12 @@ pub(crate) struct WorkSearch {
 }
 
 impl WorkSearch {
+    /// Returns true if the search is by API key, and cannot tell whether this item of a backend is meant.
+    pub(crate) fn may_miss(&self, item: &DeferredItem) -> bool {
+        let is_by_key = self.all_of.iter().any(|selection| matches!(selection, DeferredSelection::ApiKey(_)));
+        is_by_key && item.api_key.is_none() && self.app.as_ref().is_none_or(|app| *app == item.app)
+    }
+
     pub(crate) fn finds(&self, item: &DeferredItem, owner: &UserId) -> bool {
         let fits = |selection: &DeferredSelection| match selection {
             DeferredSelection::Id(id) => item.id == *id,
@@ -148,6 +154,11 @@ mod tests {
         };
         assert!(finds("main", DeferredSelection::Id(id)) && finds("main", DeferredSelection::User(alice.clone())));
         assert!(!finds("shop", DeferredSelection::Id(id)) && !finds("main", DeferredSelection::Waiting));
+        let may_miss = |app: &str| {
+            let all_of = vec![DeferredSelection::ApiKey(KeyId::new("key").unwrap())];
+            WorkSearch { app: AppId::new(app).ok(), all_of, stops: false }.may_miss(&item)
+        };
+        assert!(may_miss("main") && !may_miss("shop"));
     }
 
     #[test]

@@ -146,6 +146,9 @@ impl LaterService {
             await_commits(&self.cluster, shard).await?;
             let mut after = None;
             while let Some(items) = self.next_items(shard, &mut after, until_ms).await? {
+                for shown in items.iter().filter(|item| item.stored.from_backend).filter_map(JudgedItem::for_staff) {
+                    list.of_unknown_keys += u64::from(search.may_miss(&shown));
+                }
                 for found in join_all(items.into_iter().map(|item| Box::pin(self.search_item(search, item)))).await {
                     if let Some(shown) = found? {
                         list.add(shown);

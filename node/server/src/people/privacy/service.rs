@@ -285,6 +285,14 @@ impl PrivacyService {
         to: RequestState,
         reason: String,
     ) -> Result<FiledRequest, ErrorCode> {
+        // An answer neither stops nor completes an erasure, so it would tell the user something false.
+        if matches!(to, RequestState::Delivered | RequestState::Refused) {
+            let request = self.request(identity, id).await?;
+            let is_under_way = matches!(request.state(), RequestState::Verified | RequestState::Running);
+            if request.right == Right::Deletion && is_under_way {
+                return Err(ErrorCode::AccountErasing);
+            }
+        }
         let reason = self.seal(identity, id, &reason)?;
         self.change(identity, UserCommand::Right { command: RightCommand::Move { id, to, reason } }).await?;
         self.filed_request(identity, id).await
