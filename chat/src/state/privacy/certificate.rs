@@ -99,6 +99,21 @@ mod tests {
     }
 
     #[test]
+    fn a_certificate_waits_for_no_node_that_has_destroyed_the_key_before() {
+        let mut meta = three();
+        let subjects = [5, 6].map(|user| Subject { app: 7, user: Some(user) }).to_vec();
+        meta.one(Command::Cluster(ClusterCommand::Keys { command: KeysCommand::Destroy { subjects } }));
+        for command in [report(1, 2), report(2, 2), report(3, 1), gone(5), gone(6)] {
+            meta.one(command);
+        }
+        let first = certificate(&meta, 5);
+        assert_eq!((first.purged.len(), first.pending), (3, vec![]));
+        assert_eq!(certificate(&meta, 6).pending, [3]);
+        meta.one(report(3, 2));
+        assert!(meta.state.scan(&key::certificates_open(), None, 9).unwrap().is_empty());
+    }
+
+    #[test]
     fn a_certificate_names_every_node_with_when_its_key_was_gone() {
         let mut meta = three();
         assert_eq!((meta.one(gone(5)), meta.one(gone(6)), meta.one(gone(5))), (ok(1), ok(2), duplicate(1)));

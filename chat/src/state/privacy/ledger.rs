@@ -6,13 +6,13 @@ use crate::erasure::Erased;
 use crate::errors::ErrorCode;
 use crate::ids::NodeId;
 use crate::ledger::{KeysCommand, Subject};
-use crate::limits;
 use crate::state::overlay::{ApplyResult, Overlay, done, made, require};
 use crate::state::record::{
     Certificate, CertificateOpen, DestroyedSubject, LedgerHead, LedgerPlace, NodeState, NodeVault,
 };
 use crate::state::view::View;
 use crate::state::{key, roster};
+use crate::{level, limits};
 
 pub(crate) fn apply<V: View>(work: &mut Overlay<'_, V>, command: &KeysCommand) -> ApplyResult<Outcome, V> {
     match command {
@@ -99,14 +99,26 @@ pub(crate) fn add_certificate<V: View>(work: &mut Overlay<'_, V>, erased: &Erase
         return Ok(Outcome::Applied { seq: stored.number, duplicate: true });
     }
     require(erased.generations.len() <= limits::CERTIFIED_GENERATIONS, ErrorCode::InvalidField)?;
-    let pending: Vec<NodeId> = roster::present_nodes(work)?.into_iter().map(|(node, _)| node).collect();
     destroy(work, &[erased.subject])?;
     let number = work.load::<LedgerPlace>(&key::ledger_place(erased.subject))?.map_or(0, |place| place.number);
-    let purged = Vec::new();
-    let left = Vec::new();
     let at_ms = work.time_ms;
-    work.store(key, &Certificate { number, at_ms, erased: erased.clone(), purged, pending, left });
-    work.store(key::certificate_open(number), &CertificateOpen { subject: erased.subject });
+    let mut purged = Vec::new();
+    let mut pending = Vec::new();
+    for (node, _) in roster::present_nodes(work)? {
+        // The key may have been destroyed before the erasure. A node does not report that a second time.
+        let has_purged = work.level >= level::PROMISES
+            && work.load::<NodeVault>(&key::node_vault(node))?.is_some_and(|vault| vault.purged >= number);
+        if has_purged {
+            purged.push((node, at_ms));
+        } else {
+            pending.push(node);
+        }
+    }
+    let is_complete = pending.is_empty() && !purged.is_empty();
+    work.store(key, &Certificate { number, at_ms, erased: erased.clone(), purged, pending, left: Vec::new() });
+    if !is_complete {
+        work.store(key::certificate_open(number), &CertificateOpen { subject: erased.subject });
+    }
     Ok(Outcome::Applied { seq: number, duplicate: false })
 }
 
