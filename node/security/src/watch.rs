@@ -289,14 +289,19 @@ impl Detector {
     }
 
     /// On the coordinator: evaluates the counts of all nodes together.
-    pub(super) fn correlate(&self, deltas: &[DetectionDelta], now_ms: u64) -> Vec<Alert> {
+    pub(super) fn correlate(
+        &self,
+        deltas: &[DetectionDelta],
+        now_ms: u64,
+        is_member: impl Fn(u64) -> bool,
+    ) -> Vec<Alert> {
         let mut cluster = self.0.cluster_engine.lock();
         let Some((_, engine)) = &mut *cluster else { return Vec::new() };
         let (mut alerts, merged) = engine.merge(deltas);
         if merged.is_err() {
             tracing::debug!("a node has another rule table: its counts are ignored");
         }
-        alerts.extend(engine.tick(now_ms));
+        alerts.extend(engine.tick_for_members(now_ms, is_member));
         alerts
     }
 

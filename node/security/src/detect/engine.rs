@@ -4,6 +4,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use chat::ids::NodeId;
 use chat::limits;
 use serde::{Deserialize, Serialize};
 
@@ -254,6 +255,11 @@ impl RuleEngine {
 
     /// Evaluates the rules about silence. Called about once a second.
     pub fn tick(&mut self, now_ms: u64) -> Vec<Alert> {
+        self.tick_for_members(now_ms, |_| true)
+    }
+
+    /// Like [`Self::tick`], but the silence of a node that is no longer a member raises no alert.
+    pub fn tick_for_members(&mut self, now_ms: u64, is_member: impl Fn(NodeId) -> bool) -> Vec<Alert> {
         let rules = Arc::clone(&self.rules);
         let mut alerts = Vec::new();
         for (index, rule) in rules.rules.iter().enumerate() {
@@ -263,7 +269,7 @@ impl RuleEngine {
             }
             for key in self.tables[index].keys() {
                 let silent = self.tables[index].get(&key).and_then(|state| state.take_silence(rule, now_ms));
-                if let Some(facts) = silent {
+                if let Some(facts) = silent.filter(|facts| facts.node.is_none_or(&is_member)) {
                     let window = rule.window_ms as f64;
                     let measured = vec![MeasuredTest { test: "absence".to_owned(), value: window, threshold: window }];
                     let finding = Finding { measured, values: Vec::new(), repeats: 0 };

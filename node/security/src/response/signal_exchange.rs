@@ -183,7 +183,9 @@ impl SignalExchange {
         if leadership.is_none() {
             return;
         }
-        let alerts = self.detector.correlate(&std::mem::take(&mut received.deltas), unix_ms());
+        // A removed node cannot announce its stop, because it has no connections any more.
+        let is_member = |node: NodeId| self.cluster.reached().iter().any(|(member, _)| *member == node);
+        let alerts = self.detector.correlate(&std::mem::take(&mut received.deltas), unix_ms(), is_member);
         if alerts.is_empty() && !each_second {
             return;
         }

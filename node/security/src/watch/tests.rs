@@ -109,7 +109,7 @@ fn a_trial_holds_on_a_node_and_for_a_later_coordinator() {
     names.iter().for_each(|record| drop(other.1(record)));
     other.0.tick(20_000);
     let counted = other.0.unsent_delta(ShardLeader { node: 1, term: 1 }).unwrap();
-    let alerts = detector.correlate(&[counted], 20_000);
+    let alerts = detector.correlate(&[counted], 20_000, |_| true);
     let standing = |rule| alerts.iter().find(|alert| alert.rule == rule).map(|alert| alert.standing);
     assert_eq!((standing("A11"), standing("A03.ip")), (Some(AlertStanding::Shadow), Some(AlertStanding::Active)));
     detector.set_trials(Trials::new());
@@ -128,7 +128,7 @@ fn an_attack_over_three_nodes_is_found_though_another_comes_to_coordinate() {
         own.set_coordinator_term(Some(coordinator.term));
         let counted: Vec<_> = told.iter().filter_map(|node| node.unsent_delta(coordinator)).collect();
         told.iter().for_each(|node| node.mark_sent(coordinator));
-        own.correlate(&counted, 13_000).iter().any(|alert| alert.rule == "A03.ip")
+        own.correlate(&counted, 13_000, |_| true).iter().any(|alert| alert.rule == "A03.ip")
     };
     let [one, two, three] = &nodes;
     assert!(!found(ShardLeader { node: 0, term: 1 }, &[one, two]), "the third did not get there");
@@ -169,4 +169,18 @@ fn the_same_text_in_many_conversations_has_one_tag_and_no_text() {
     let found = detector.evaluate();
     assert_eq!(rules(&found), ["B02"]);
     assert!(found[0].values.contains(&"p:eve:user7".to_owned()) && !format!("{found:?}").contains("earn"), "{found:?}");
+}
+
+#[test]
+fn only_the_silence_of_a_member_is_an_alert() {
+    let detector = new_detector();
+    let mut engine = RuleEngine::new(detector.0.rules.clone());
+    for node in [2, 3] {
+        let mut signal = signals::of_node(Kind::LogCheckpoint, node, None, None);
+        signal.at_ms = 1_000;
+        engine.observe(&signal);
+    }
+    detector.set_coordinator_term(Some(1));
+    let alerts = detector.correlate(&[engine.take_delta()], 200_000, |node| node == 2);
+    assert_eq!(alerts.iter().map(|alert| alert.facts.node).collect::<Vec<_>>(), [Some(2)]);
 }
