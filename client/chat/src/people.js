@@ -4,6 +4,7 @@ import { make } from "./dom.js";
 import { language, t } from "./language.js";
 import { ALL } from "./mentions.js";
 import { initials, toneOf } from "./text.js";
+import { DELETED_USER } from "./words.js";
 
 function ownPicture(address) {
   if (!address) return undefined;
@@ -26,14 +27,15 @@ export function face(id, name, picture, presence) {
 /** The app itself, which sends reminders. It is no person, and has a name only if the app gave it one. */
 export const SYSTEM = "system";
 
-/** The service has this in place of the id and the name of an erased user. */
-const DELETED_USER = "deleted-user";
-
 /** How a user is called: by the profile, else by the id. */
 export function nameOf(client, user) {
   const name = client.getProfile(user)?.name || (user === SYSTEM ? t("Notices") : user);
   return name === DELETED_USER ? t("Deleted user") : name;
 }
+
+/** How a user is called in a sentence. "Notices" is the title of a chat, and cannot act. */
+export const actorName = (client, user) =>
+  user === SYSTEM && !client.getProfile(user)?.name ? t("The system") : nameOf(client, user);
 
 /** How a conversation is called. Only members learn a group's name. @param {{ id?: string, peer?: string, title: string }} conversation */
 export function titleIn({ id, peer, title }) {
@@ -66,6 +68,7 @@ export function sentenceNodes(client, parts) {
   return parts.filter(Boolean).map((part, index) => {
     if (typeof part === "string") return part;
     const you = index && language === "en" ? "you" : t("You");
-    return isolated(part.user === undefined ? `“${part.name}”` : isYou(part.user) ? you : nameOf(client, part.user));
+    if (part.user === undefined) return isolated(`“${part.name}”`);
+    return isolated(isYou(part.user) ? you : actorName(client, part.user));
   });
 }

@@ -2,6 +2,9 @@
 
 import { parts, t } from "./language.js";
 
+/** The service has this in place of the id and the name of an erased user. */
+export const DELETED_USER = "deleted-user";
+
 /** @type {Record<string, string>} */
 const REFUSALS = {
   user_not_found: "There is no such user. Check the name.",
@@ -157,6 +160,8 @@ export function changeParts(event) {
     case "role_changed":
       return parts("{by} made {user} {role}", { by, user, role: t(ROLES[event.role] ?? event.role) });
     case "nickname_changed":
+      // An erased nickname looks like one that was given up.
+      if (event.user === DELETED_USER) return undefined;
       return event.nickname
         ? parts("{user} is now called {name}", { user, name })
         : parts("{user} has no other name any more", { user });

@@ -1,6 +1,7 @@
 //! `campanile send` and `tail`.
 
 use campanile_client::{Client, ClientEvent, Range, RequestError, SendError};
+use chat::app::DELETED_USER;
 use chat::group::GroupChange;
 use chat::ids::{ClientMsgId, ConversationId, GroupId, UserId};
 use chat::wire::{Body, ConversationItem, EventContent, Target, WireError, WireEvent};
@@ -188,6 +189,9 @@ fn line(event: &WireEvent) -> String {
         EventContent::Unmuted { user, by } => format!("-- {by} unmuted {user}"),
         EventContent::GroupChanged { change, by } => format!("-- {by} changed the group: {}", describe_change(change)),
         EventContent::NicknameChanged { user, nickname: Some(name) } => format!("-- {user} is now called {name}"),
+        EventContent::NicknameChanged { user, .. } if user.as_str() == DELETED_USER => {
+            format!("-- {user} changed a nickname")
+        }
         EventContent::NicknameChanged { user, nickname: None } => format!("-- {user} has no nickname any more"),
         EventContent::Dissolved { by } => format!("-- {by} dissolved the group"),
         EventContent::RoleChanged { user, role, by } => format!("-- {by} made {user} {role:?}"),

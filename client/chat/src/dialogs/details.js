@@ -127,11 +127,25 @@ function groupSettings(client, id, pickEmoji) {
   ];
 }
 
+/** The message of an erased author has no menu, but its pin still takes one of few places. */
+function emptyPin(client, id, seq) {
+  const onclick = () =>
+    client.pin(id, seq, false).then(
+      () => row.remove(),
+      (error) => tell(refusal(error)),
+    );
+  const unpin = make("button", { className: "quiet", type: "button", onclick }, t("Unpin"));
+  const row = make("div", {}, t("Message deleted"), " ", unpin);
+  return row;
+}
+
 async function fillPins(client, pins, id, jumpTo) {
   const { events } = await client.request({ type: "pins", conversation: id }).catch(() => ({ events: [] }));
-  const texts = events.filter((event) => event.body);
-  if (!texts.length) return;
-  const rows = texts.map((event) => {
+  const { kind, role } = client.getConversation(id) ?? {};
+  const shown = events.filter((event) => event.body || kind === "private" || role !== "member");
+  if (!shown.length) return;
+  const rows = shown.map((event) => {
+    if (!event.body) return emptyPin(client, id, event.seq);
     const name = event.from === client.user ? t("You") : nameOf(client, event.from);
     const { text: own, label, name: called, title, kind } = event.body;
     const text = inShort(client, {

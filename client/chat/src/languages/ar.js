@@ -554,6 +554,7 @@ export default {
   "Nobody is waiting.": "لا أحد ينتظر.",
   "Deleted user": "مستخدم محذوف",
   Notices: "تنبيهات",
+  "The system": "النظام",
   "Removed. The group has too many bans to keep this person out.":
     "تمت الإزالة. في المجموعة حالات حظر كثيرة، فلا يمكن منع هذا الشخص من العودة.",
   "Nobody was found. People with whom you share no conversation may be found only by their complete user id.":

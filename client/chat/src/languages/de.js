@@ -566,6 +566,7 @@ export default {
   "Nobody is waiting.": "Niemand wartet.",
   "Deleted user": "Gelöschter Benutzer",
   Notices: "Mitteilungen",
+  "The system": "Das System",
   "Removed. The group has too many bans to keep this person out.":
     "Entfernt. Die Gruppe hat zu viele Sperren, um diese Person fernzuhalten.",
   "Nobody was found. People with whom you share no conversation may be found only by their complete user id.":

@@ -557,6 +557,7 @@ export default {
   "Nobody is waiting.": "Nobody is waiting.",
   "Deleted user": "Deleted user",
   Notices: "Notices",
+  "The system": "The system",
   "Removed. The group has too many bans to keep this person out.":
     "Removed. The group has too many bans to keep this person out.",
   "Nobody was found. People with whom you share no conversation may be found only by their complete user id.":

@@ -563,6 +563,7 @@ export default {
   "Nobody is waiting.": "Nadie está esperando.",
   "Deleted user": "Usuario eliminado",
   Notices: "Avisos",
+  "The system": "El sistema",
   "Removed. The group has too many bans to keep this person out.":
     "Se ha quitado. El grupo tiene demasiados bloqueos para impedir que vuelva.",
   "Nobody was found. People with whom you share no conversation may be found only by their complete user id.":

@@ -568,6 +568,7 @@ export default {
   "Nobody is waiting.": "Personne n’attend.",
   "Deleted user": "Utilisateur supprimé",
   Notices: "Avis",
+  "The system": "Le système",
   "Removed. The group has too many bans to keep this person out.":
     "Personne retirée. Le groupe compte trop d’exclusions pour l’empêcher de revenir.",
   "Nobody was found. People with whom you share no conversation may be found only by their complete user id.":

@@ -535,6 +535,7 @@ export default {
   "Nobody is waiting.": "没有待处理的申请。",
   "Deleted user": "已注销用户",
   Notices: "通知",
+  "The system": "系统",
   "Removed. The group has too many bans to keep this person out.": "已移除。群的封禁名单已满，无法阻止此人再次加入。",
   "Nobody was found. People with whom you share no conversation may be found only by their complete user id.":
     "没有找到。与你没有共同会话的人，可能只能通过完整的用户 ID 找到。",

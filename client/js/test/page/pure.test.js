@@ -11,6 +11,7 @@ import { lengthText, shortName, sizeText } from "../../../chat/src/files/labels.
 import { findLinks } from "../../../chat/src/links.js";
 import { parse } from "../../../chat/src/markup.js";
 import { saidIn } from "../../../chat/src/message.js";
+import { actorName } from "../../../chat/src/people.js";
 import { serviceAddress, socketAddress } from "../../../chat/src/service.js";
 import { initials, isBigEmoji, toneOf } from "../../../chat/src/text.js";
 import { dayName, lastSeen } from "../../../chat/src/time.js";
@@ -116,6 +117,8 @@ test("refusals and changes are sentences", () => {
   const said = added.map((/** @type {any} */ part) => part.user ?? part).join("");
   assert.equal(said, "alice added bob and carol");
   assert.equal(changeParts({ event: "reacted" }), undefined);
+  assert.equal(changeParts({ event: "nickname_changed", user: "deleted-user" }), undefined);
+  assert.equal(actorName({ getProfile() {} }, "system"), "The system");
 });
 
 test("files have names, sizes and lengths that people read", () => {
