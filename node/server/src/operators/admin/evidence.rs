@@ -14,6 +14,7 @@ use node_control::audit::MISSING_HEADER;
 use node_control::claims::ClaimVerdict;
 use node_control::incidents::IncidentInfo;
 use node_control::register;
+use security::detect::Mute;
 use security::evidence::{PackageError, PackedEvidence, Period, PeriodRequest};
 use serde::Serialize;
 use serde_json::{Value, json};
@@ -143,7 +144,9 @@ impl PeriodFiles {
         if caller.has_one_of(WATCHERS) {
             let playbooks = &incidents.security.tables().playbooks;
             files.prove("playbooks", &playbooks.iter().map(|playbook| &playbook.id).collect::<Vec<_>>());
-            files.prove("rules", &incidents.rules().await?);
+            let mut rules = incidents.rules().await?;
+            rules.mutes.iter_mut().for_each(hide_subject);
+            files.prove("rules", &rules);
             files.prove("staff", &staff.all().await?);
             files.prove("staff_actions", &staff_actions(privacy, period).await?);
         }
@@ -160,6 +163,14 @@ impl PeriodFiles {
         let index = index(&node.cluster.status().cluster, period, &shown, &files.all);
         files.all.insert(0, ("index.html".to_owned(), index.into_bytes()));
         Ok(files)
+    }
+}
+
+/// A mute may be about a user or an address, and its reason may name them, too.
+fn hide_subject(mute: &mut Mute) {
+    if mute.value.is_some() {
+        mute.value = Some("(hidden)".to_owned());
+        mute.reason.clear();
     }
 }
 
@@ -283,6 +294,14 @@ mod tests {
         for wrong in ["since_ms=900&until_ms=900", "since_ms=2000", "since_ms=today"] {
             assert_eq!(read(wrong), None, "{wrong}");
         }
+    }
+
+    #[test]
+    fn a_mute_names_no_user() {
+        let mute = json!({ "rule": "A01", "value": "eve", "owner": "ann", "reason": "eve travels", "until_ms": 9 });
+        let mut mute: Mute = serde_json::from_value(mute).unwrap();
+        hide_subject(&mut mute);
+        assert!(mute.value.is_some() && !json!(mute).to_string().contains("eve"));
     }
 
     #[test]
