@@ -2,13 +2,14 @@
 
 use std::path::Path;
 
-use anyhow::{Result, ensure};
+use anyhow::{Context, Result, ensure};
 use node_control::client::AdminClient;
 use node_control::local::LocalCluster;
 use node_control::privacy::DataReads;
 use serde_json::Value;
 use storage::audit::copies::{LogCopies, LogSource};
-use tests::cli::done;
+use storage::audit::{LogDirectory, newest_segment};
+use tests::cli::{done, refused};
 use tests::{DEADLINE, TestStage, until};
 
 async fn reads(admin: &AdminClient) -> Result<DataReads> {
@@ -76,5 +77,17 @@ async fn who_looked_is_known_after_a_loss_a_removal_and_a_restore() -> Result<()
     let found = reads(&restored.admin(1)?).await?;
     ensure!(nodes(&found) == [2, 3, 3] && found.gaps.len() == 2, "{found:?}");
     ensure!(found.gaps.iter().all(|gap| gap.former_cluster.is_some() && gap.since_ms > 0), "{found:?}");
+
+    // The last record of a copy is damaged. Answers keep the others and name a gap, and the drill finds it.
+    let log = Path::new(&copy).join("admin");
+    let segment = log.join(newest_segment(&LogDirectory::new(&log))?.context("no segment")?);
+    let mut bytes = std::fs::read(&segment)?;
+    *bytes.last_mut().context("no record")? ^= 1;
+    std::fs::write(&segment, bytes)?;
+    let found = reads(&admin).await?;
+    ensure!(nodes(&found) == [2, 3, 3] && found.missing == [3], "{found:?}");
+    let damaged = temp.path().join("damaged").display().to_string();
+    done(&["backup", "create", "--config", &config, "--key", &key, "--to", &damaged]).await?;
+    refused(&["backup", "drill", &damaged, "--key", &key, "--people", &people], 1, "node-3/admin/").await?;
     Ok(())
 }

@@ -248,6 +248,16 @@ async fn an_auditor_with_the_keys_alone_names_every_change() -> Result<()> {
     done(&["audit", "verify", early, "--log-key", keys]).await?;
     refused(&["audit", "verify", early, "--log-key", keys, "--seen", text(&seen)?], 1, "it was set back").await?;
 
+    // A whole log is gone. Without the journal, only keys or checkpoints tell that it was there.
+    let partial = scratch.path().join("partial");
+    copy_all(&audit, &partial)?;
+    fs::remove_dir_all(partial.join("admin"))?;
+    let missing = "admin: the whole log is missing";
+    refused(&["audit", "verify", text(&partial)?], 1, missing).await?;
+    fs::remove_file(partial.join("journal"))?;
+    refused(&["audit", "verify", text(&partial)?, "--log-key", keys], 1, missing).await?;
+    refused(&["audit", "verify", text(&partial)?, "--copy", "--seen", text(&seen)?], 1, missing).await?;
+
     let login = Path::new(export).join("proof/login");
     let segment = newest(&login, ".seg")?;
     let whole = fs::read(&segment)?;

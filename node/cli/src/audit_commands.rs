@@ -12,8 +12,8 @@ use serde_json::json;
 use storage::audit::copies::{LogCopies, LogSource};
 use storage::audit::verify::{AuditReport, AuditTrust, verify};
 use storage::audit::{
-    self, AuditRecord, BlindIndex, Day, LogDirectory, LogName, MANIFEST, ManifestError, RecordEntry, Segment,
-    SignedNote, Verifier,
+    self, AuditRecord, BlindIndex, Day, IntactRecords, LogArchive, LogCheckpoint, LogDamage, LogDirectory, LogName,
+    MANIFEST, ManifestError, RecordEntry, SignedNote, Verifier,
 };
 
 use super::args::NodesArgs;
@@ -64,10 +64,15 @@ fn open_log(dir: &Path, log: LogName) -> Result<Option<LogDirectory>, CommandFai
     if proof.is_dir() {
         return Ok(Some(LogDirectory::new(&proof)));
     }
+    if dir.join(audit::COPY_STATE).exists() {
+        // The state of a copy says whether it has the log, so a lost directory shows as damage.
+        let copy = LogDirectory::of_node(dir, log.as_str()).map_err(unreadable)?;
+        return Ok((!copy.names().map_err(unreadable)?.is_empty()).then_some(copy));
+    }
     if !dir.join(log.as_str()).is_dir() {
         return Ok(None);
     }
-    if dir.join("journal").exists() || dir.join(audit::COPY_STATE).exists() {
+    if dir.join("journal").exists() {
         return LogDirectory::of_node(dir, log.as_str()).map(Some).map_err(unreadable);
     }
     Ok(Some(LogDirectory::new(&dir.join(log.as_str()))))
@@ -106,10 +111,12 @@ fn verify_logs(args: &AuditVerifyArgs) -> Result<(), CommandFailure> {
     witnesses.retain(Verifier::is_witness);
     let mut reports: BTreeMap<&str, AuditReport> = BTreeMap::new();
     let mut problems = Vec::new();
-    let mut found_any = false;
+    let mut absent = Vec::new();
     for log in LogName::ALL {
-        let Some(directory) = open_log(&args.dir, log)? else { continue };
-        found_any = true;
+        let Some(directory) = open_log(&args.dir, log)? else {
+            absent.push(log);
+            continue;
+        };
         let key = log_keys.iter().find(|key| !key.is_witness() && key.name.ends_with(&format!("/{}", log.as_str())));
         if key.is_none() && !log_keys.is_empty() {
             problems.push(format!("{}: no key of this log was given", log.as_str()));
@@ -127,9 +134,13 @@ fn verify_logs(args: &AuditVerifyArgs) -> Result<(), CommandFailure> {
             Err(finding) => problems.push(format!("{}/{finding}", log.as_str())),
         }
     }
-    if !found_any {
+    if absent.len() == LogName::ALL.len() {
         return Err(audit_failure(format!("{} holds no audit logs", args.dir.display())));
     }
+    // A node has all four logs. An export may have fewer, and its manifest says which.
+    let is_node = args.dir.join("journal").exists();
+    absent.retain(|log| !is_export && (is_node || is_named(*log, &reports, &log_keys, &seen)));
+    problems.extend(absent.iter().map(|log| format!("{}: the whole log is missing", log.as_str())));
     if is_export && problems.is_empty() {
         match audit::check_manifest(&args.dir) {
             Ok(log) if reports.contains_key(log.as_str()) => {}
@@ -144,6 +155,15 @@ fn verify_logs(args: &AuditVerifyArgs) -> Result<(), CommandFailure> {
     }
     let failure = audit_failure("the audit logs were changed, or cannot be verified");
     if problems.is_empty() { Ok(()) } else { Err(problems.into_iter().fold(failure, CommandFailure::detail)) }
+}
+
+/// True if a key or a checkpoint shows that the node of the verified logs had this log, too.
+fn is_named(log: LogName, verified: &BTreeMap<&str, AuditReport>, keys: &[Verifier], seen: &[SignedNote]) -> bool {
+    let nodes = verified.values().filter_map(|report| report.origin.rsplit_once('/'));
+    nodes.map(|(node, _)| format!("{node}/{}", log.as_str())).any(|origin| {
+        let mut checkpoints = seen.iter().filter_map(|note| LogCheckpoint::decode(&note.text));
+        keys.iter().any(|key| key.name == origin) || checkpoints.any(|checkpoint| checkpoint.origin == origin)
+    })
 }
 
 fn line(log: &str, report: &AuditReport) -> String {
@@ -255,15 +275,15 @@ impl RecordFilter {
 fn for_each_record(
     directory: &LogDirectory,
     filter: &RecordFilter,
+    damage: &mut LogDamage,
     mut on_record: impl FnMut(&AuditRecord) -> std::io::Result<bool>,
 ) -> Result<(), audit::ArchiveError> {
-    for (day, name) in audit::segments(directory)? {
+    for (day, _) in audit::segments(directory)? {
         if day.start_ms() >= filter.until_ms || Day(day.0 + 1).start_ms() <= filter.since_ms {
             continue;
         }
-        let mut segment = Segment::open(directory, &name)?;
-        while let Some(read) = segment.read()? {
-            if filter.matches(&read.record) && !on_record(&read.record)? {
+        for record in IntactRecords::of_day(directory, day, damage) {
+            if filter.matches(&record) && !on_record(&record)? {
                 return Ok(());
             }
         }
@@ -304,10 +324,12 @@ fn search(args: &SearchArgs) -> Result<(), CommandFailure> {
     let logs = selected_logs(args.log.as_deref())?;
     let mut nodes = vec![(LogSource { cluster: config.cluster.id.clone(), node: config.node.id }, config.audit_dir())];
     nodes.extend(copies(&config, args.all_nodes)?.copies);
+    let mut gaps = Vec::new();
     for ((source, dir), log) in nodes.iter().flat_map(|node| logs.iter().map(move |log| (node, *log))) {
         let Some(directory) = open_log(dir, log)? else { continue };
         let origin = audit::origin(&source.cluster, source.node, log);
-        let searched = for_each_record(&directory, &filter, |record| {
+        let mut damage = LogDamage::default();
+        let searched = for_each_record(&directory, &filter, &mut damage, |record| {
             if remaining == 0 {
                 return Ok(false);
             }
@@ -316,12 +338,19 @@ fn search(args: &SearchArgs) -> Result<(), CommandFailure> {
             Ok(true)
         });
         searched.map_err(|error| audit_failure(format!("the {} log cannot be read", log.as_str())).because(&error))?;
+        gaps.extend(source.damaged(&config.cluster.id, &damage).iter().map(|gap| format!("may be missing: {gap}")));
     }
-    Ok(())
+    let failure = audit_failure("some records are damaged");
+    if gaps.is_empty() { Ok(()) } else { Err(gaps.into_iter().fold(failure, CommandFailure::detail)) }
 }
 
 /// Writes the records of a log with their proof. Returns `None` if `dir` has no such log.
-fn export_log(dir: &Path, log: LogName, to: &Path) -> Result<Option<audit::Exported>, CommandFailure> {
+fn export_log(
+    dir: &Path,
+    log: LogName,
+    to: &Path,
+    damage: &mut LogDamage,
+) -> Result<Option<audit::Exported>, CommandFailure> {
     let unwritable = |error: std::io::Error| audit_failure(format!("cannot write {}", to.display())).because(&error);
     let Some(directory) = open_log(dir, log)? else { return Ok(None) };
     let proof = to.join("proof").join(log.as_str());
@@ -332,7 +361,7 @@ fn export_log(dir: &Path, log: LogName, to: &Path) -> Result<Option<audit::Expor
     let mut lines = BufWriter::new(lines);
     let all = RecordFilter { indexes: Vec::new(), event: None, since_ms: 0, until_ms: u64::MAX };
     // Reads the copy, so that every exported record can be verified.
-    let written = for_each_record(&LogDirectory::new(&proof), &all, |record| {
+    let written = for_each_record(&LogDirectory::new(&proof), &all, damage, |record| {
         writeln!(lines, "{}", ocsf::event(log, &exported.origin, record)).map(|()| true)
     });
     written.map_err(unreadable)?;
@@ -347,20 +376,31 @@ fn export(args: &ExportArgs) -> Result<(), CommandFailure> {
         |error: std::io::Error| audit_failure(format!("cannot write {}", args.to.display())).because(&error);
     fs::create_dir(&args.to).map_err(unwritable)?;
     let other = copies(&config, args.all_nodes)?;
-    if args.all_nodes {
-        fs::write(args.to.join("gaps.json"), json!(other.gaps).to_string()).map_err(unwritable)?;
-    }
+    let mut gaps = other.gaps;
+    let own = LogSource { cluster: config.cluster.id.clone(), node: config.node.id };
+    let mut export_from = |source: &LogSource, dir: &Path, log: LogName, to: &Path| {
+        let mut damage = LogDamage::default();
+        let exported = export_log(dir, log, to, &mut damage);
+        for gap in source.damaged(&own.cluster, &damage) {
+            eprint(format!("may be missing: {gap}"));
+            gaps.push(gap);
+        }
+        exported
+    };
     let mut last = None;
     let mut counts = BTreeMap::new();
     for log in selected_logs(args.log.as_deref())? {
         for (source, dir) in &other.copies {
-            export_log(dir, log, &args.to.join("copies").join(source.path()))?;
+            export_from(source, dir, log, &args.to.join("copies").join(source.path()))?;
         }
-        let Some(exported) = export_log(&config.audit_dir(), log, &args.to)? else { continue };
+        let Some(exported) = export_from(&own, &config.audit_dir(), log, &args.to)? else { continue };
         counts.insert(log.as_str(), exported.size);
         last = Some(exported);
     }
     let Some(exported) = last else { return Err(audit_failure("there are no audit logs yet")) };
+    if args.all_nodes || !gaps.is_empty() {
+        fs::write(args.to.join("gaps.json"), json!(gaps).to_string()).map_err(unwritable)?;
+    }
     audit::seal_export(&args.to, &exported, &config.audit_dir(), &keys.node, unix_ms()).map_err(unwritable)?;
     print_result(args.json, &json!({ "to": args.to, "records": counts }), || {
         let logs: String = counts.iter().map(|(log, records)| format!("{log}: {records} records\n")).collect();

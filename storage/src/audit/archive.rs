@@ -134,6 +134,21 @@ impl LogDirectory {
 }
 
 impl LogDirectory {
+    /// Opens a file without its first `offset` bytes.
+    pub(super) fn open_at(&self, name: &str, offset: u64) -> io::Result<Box<dyn Read + '_>> {
+        let open = || -> io::Result<File> {
+            let mut file = File::open(self.path.join(name))?;
+            file.seek(SeekFrom::Start(offset))?;
+            Ok(file)
+        };
+        match self.live.as_ref().map(|live| live.get(name)) {
+            None => Ok(Box::new(open()?)),
+            Some(Some((len, bytes))) if offset < *len => Ok(Box::new(open()?.take(len - offset).chain(&bytes[..]))),
+            Some(Some((len, bytes))) => Ok(Box::new(bytes.get((offset - len) as usize..).unwrap_or_default())),
+            Some(None) => Err(io::Error::new(io::ErrorKind::NotFound, format!("{name} is missing"))),
+        }
+    }
+
     /// Opens a segment between two records. [`Segment::offset`] and [`Segment::next_sequence`] return such a position.
     pub fn segment_at(&self, name: &str, offset: u64, next: u64) -> io::Result<Segment<'static>> {
         let mut file = File::open(self.path.join(name))?;
@@ -158,13 +173,7 @@ impl LogArchive for LogDirectory {
     }
 
     fn open(&self, name: &str) -> io::Result<Box<dyn Read + '_>> {
-        let open = || File::open(self.path.join(name));
-        match self.live.as_ref().map(|live| live.get(name)) {
-            None => Ok(Box::new(open()?)),
-            Some(Some((0, bytes))) => Ok(Box::new(&bytes[..])),
-            Some(Some((len, bytes))) => Ok(Box::new(open()?.take(*len).chain(&bytes[..]))),
-            Some(None) => Err(io::Error::new(io::ErrorKind::NotFound, format!("{name} is missing"))),
-        }
+        self.open_at(name, 0)
     }
 }
 

@@ -6,8 +6,9 @@ use std::path::Path;
 
 use serde::{Deserialize, Serialize};
 
-use super::archive::{self, ArchiveError, LogArchive, LogDirectory, Segment};
+use super::archive::{self, ArchiveError, LogArchive, LogDirectory};
 use super::files::HashFiles;
+use super::intact::{IntactRecords, LogDamage};
 use super::merkle::{self, Hash};
 use super::note::{PublicKey, SignedNote, Verifier};
 use super::record::{self, AuditRecord};
@@ -100,6 +101,7 @@ pub fn anchor(audit: &Path, log: LogName) -> Result<Option<(Anchor, LogCheckpoin
 }
 
 /// Returns the records of a node's log for which `fits` returns true, with their proofs, up to about `bytes`.
+/// The last page fails if records of the period are damaged.
 pub fn excerpt(
     audit: &Path,
     log: LogName,
@@ -111,14 +113,12 @@ pub fn excerpt(
     let hashes = HashFiles::open(&audit.join(log.as_str()))?;
     let mut page = ExcerptPage::default();
     let mut taken = 0;
-    for (day, name) in archive::segments(&directory)? {
+    let mut damage = LogDamage::default();
+    for (day, _) in archive::segments(&directory)? {
         if day.start_ms() >= span.until_ms || Day(day.0 + 1).start_ms() <= span.since_ms {
             continue;
         }
-        let mut segment = Segment::open(&directory, &name)?;
-        while segment.next_sequence() < span.size {
-            let Some(read) = segment.read()? else { break };
-            let record = read.record;
+        for record in IntactRecords::of_day(&directory, day, &mut damage).take_while(|it| it.sequence < span.size) {
             let asked = record.sequence >= span.from && (span.since_ms..span.until_ms).contains(&record.time_ms);
             if !asked || !fits(&record) {
                 continue;
@@ -133,7 +133,11 @@ pub fn excerpt(
             page.records.push(Proved { sequence: record.sequence, skeleton, blob: record.blob, path });
         }
     }
-    Ok(page)
+    damage.keep_within(span.since_ms, span.until_ms);
+    match damage.0.first() {
+        Some((since_ms, _)) => Err(form(format!("records of {} are damaged", Day::of(*since_ms)))),
+        None => Ok(page),
+    }
 }
 
 /// Verifies the signature of the checkpoint. Each key must be introduced by the one before, the first by itself.

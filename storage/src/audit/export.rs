@@ -1,5 +1,6 @@
 //! Copies a log up to its newest checkpoint, and signs the list of an export's files.
 
+use std::collections::BTreeSet;
 use std::fs::{self, File};
 use std::io::{self, BufReader, Read, Write};
 use std::path::Path;
@@ -142,6 +143,8 @@ pub enum ManifestError {
     NoLog,
     #[error("{file} is not what was exported")]
     Differs { file: String },
+    #[error("{file} was exported, but is missing")]
+    Missing { file: String },
 }
 
 /// Checks all files of an export against its signed list. Returns the name of the log whose keys signed the list. That
@@ -165,9 +168,11 @@ pub fn check_manifest(dir: &Path) -> Result<String, ManifestError> {
     if now == note.text {
         return Ok(log.as_str().to_owned());
     }
-    let differs = now.lines().zip(note.text.lines()).find(|(now, signed)| now != signed);
-    let line = differs.map_or("a file", |(now, _)| now);
-    Err(ManifestError::Differs { file: line.split_once(' ').map_or(line, |(_, file)| file).to_owned() })
+    let present: BTreeSet<&str> = now.lines().collect();
+    let signed: BTreeSet<&str> = note.text.lines().collect();
+    let differing = present.symmetric_difference(&signed).filter_map(|line| line.split_once(' '));
+    let file = differing.map(|(_, file)| file).min().unwrap_or(MANIFEST).to_owned();
+    Err(if dir.join(&file).exists() { ManifestError::Differs { file } } else { ManifestError::Missing { file } })
 }
 
 /// Returns the verifiers of a log's first and current key, or none if it has no keys.

@@ -18,6 +18,7 @@ mod error;
 mod excerpt;
 mod export;
 mod files;
+mod intact;
 mod journal;
 mod lengths;
 mod log;
@@ -39,6 +40,7 @@ pub use excerpt::{
     Anchor, ExcerptPage, ExcerptSpan, Proved, anchor, check_anchor, check_beside, check_record, excerpt, sign_beside,
 };
 pub use export::{Exported, MANIFEST, ManifestError, check_manifest, export, keys_of, newest_checkpoint, seal_export};
+pub use intact::{IntactRecords, LogDamage};
 pub use lengths::{COPY_STATE, CommittedLengths, FileLengths, LogCopyHead, LogCopyState};
 pub use merkle::{Hash, TreeHead};
 pub use note::{NoteError, PublicKey, SignedNote, Signer, Verifier};

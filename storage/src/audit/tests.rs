@@ -304,7 +304,9 @@ fn an_export_ends_at_a_checkpoint_and_every_flipped_bit_of_it_is_found() {
         fs::write(&path, whole).unwrap();
     }
     fs::write(to.path().join("more"), "").unwrap();
-    assert!(check_manifest(to.path()).is_err());
+    assert_eq!(check_manifest(to.path()).unwrap_err().to_string(), "more is not what was exported");
+    fs::remove_file(to.path().join("login.jsonl")).unwrap();
+    assert_eq!(check_manifest(to.path()).unwrap_err().to_string(), "login.jsonl was exported, but is missing");
 }
 
 mod copied;

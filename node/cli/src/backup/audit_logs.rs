@@ -9,6 +9,8 @@ use chat::state::query;
 use node_base::clock::unix_ms;
 use node_control::client::AdminClient;
 use storage::audit::copies::LogCopies;
+use storage::audit::verify::{AuditTrust, Fault, verify};
+use storage::audit::{LogArchive, LogDirectory, LogName, origin};
 use storage::backup::{AUDIT_PART, Backup, BackupError, BackupWriter, StreamFrame, StreamSealer};
 use uuid::Uuid;
 
@@ -72,4 +74,28 @@ pub(super) fn restore_logs(backup: &Backup, meta: &MemoryState, audit: &Path) ->
         copies.end(&source, head.ended_ms.unwrap_or(now_ms)).map_err(failed)?;
     }
     Ok(())
+}
+
+/// Verifies the logs that [`restore_logs`] has written, and returns the first fault of each. Blocks.
+pub(super) fn verify_restored_logs(audit: &Path) -> Result<Vec<String>, BackupError> {
+    let failed = |source| BackupError::Io { what: "cannot read the audit logs beside", path: audit.into(), source };
+    let copies = LogCopies::beside(audit).map_err(failed)?;
+    let trust = AuditTrust { is_copy: true, ..AuditTrust::default() };
+    let mut faults = Vec::new();
+    for source in copies.heads().into_keys() {
+        let dir = copies.dir(&source).map_err(failed)?;
+        for log in LogName::ALL {
+            let directory = LogDirectory::of_node(&dir, log.as_str()).map_err(failed)?;
+            if directory.names().map_err(failed)?.is_empty() {
+                continue;
+            }
+            // A backup may be older than the first checkpoint of a new node.
+            if let Err(finding) = verify(&directory, Some(&origin(&source.cluster, source.node, log)), &trust)
+                && finding.fault != Fault::Unsigned
+            {
+                faults.push(format!("damaged audit log {}/{}/{finding}", source.path(), log.as_str()));
+            }
+        }
+    }
+    Ok(faults)
 }

@@ -7,6 +7,7 @@ use chat::ids::NodeId;
 use serde::{Deserialize, Serialize};
 
 use crate::audit::Day;
+use crate::audit::intact::LogDamage;
 use crate::audit::lengths::LogCopyHead;
 
 /// The node that wrote some logs. A restored cluster has a new id, and numbers its nodes from 1 again.
@@ -31,6 +32,11 @@ impl LogSource {
     pub fn gap(&self, cluster: &str, since_ms: u64, until_ms: Option<u64>) -> LogGap {
         let former_cluster = (self.cluster != cluster).then(|| self.cluster.clone());
         LogGap { node: (self.node != 0).then_some(self.node), former_cluster, since_ms, until_ms }
+    }
+
+    /// Returns what an answer of `cluster` lacks because records of this node are damaged.
+    pub fn damaged(&self, cluster: &str, damage: &LogDamage) -> Vec<LogGap> {
+        damage.0.iter().map(|(since_ms, until_ms)| self.gap(cluster, *since_ms, Some(*until_ms))).collect()
     }
 
     /// Returns what an answer of `cluster` lacks, if it is made from a copy or else from the original.
@@ -71,8 +77,10 @@ impl fmt::Display for LogGap {
             Some(node) => write!(f, "records of node {node}")?,
             None => f.write_str("records")?,
         }
-        if self.former_cluster.is_some() {
-            f.write_str(" of the cluster before a restore")?;
+        match (&self.former_cluster, self.node) {
+            (Some(cluster), Some(_)) => write!(f, " of the former cluster {cluster}")?,
+            (Some(_), None) => f.write_str(" of the cluster before a restore")?,
+            (None, _) => {}
         }
         if self.since_ms > 0 {
             write!(f, " from {}", time(self.since_ms))?;

@@ -1,11 +1,40 @@
 //! Copies of logs on other nodes.
 
+use std::fs;
+use std::path::Path;
+
 use chat::codec::{self, Kind};
 
 use super::{DAY, START, event, files, open, verified};
 use crate::audit::copies::{LogCopies, LogPiece, LogSource, each_piece};
 use crate::audit::verify::{AuditTrust, verify};
-use crate::audit::{Day, LogCopyHead, LogCopyState, LogName};
+use crate::audit::{Day, IntactRecords, LogCopyHead, LogCopyState, LogDamage, LogDirectory, LogName};
+
+/// Returns the number of intact records of three days, and whether there are no others.
+fn intact(dir: &Path) -> (usize, bool) {
+    let log = LogDirectory::of_node(dir, "login").unwrap();
+    let mut damage = LogDamage::default();
+    let count = (0..3).map(|days| IntactRecords::of_day(&log, Day::of(START + days * DAY), &mut damage).count()).sum();
+    (count, damage.is_empty())
+}
+
+/// Changes each byte of the second day, and cuts the day there.
+fn damage_is_noticed(dir: &Path) {
+    let (all, is_whole) = intact(dir);
+    assert!(is_whole);
+    let path = dir.join(format!("login/{}.seg", Day::of(START + DAY)));
+    let whole = fs::read(&path).unwrap();
+    for at in 0..whole.len() {
+        let mut changed = whole.clone();
+        changed[at] ^= 1;
+        for bytes in [&changed[..], &whole[..at]] {
+            fs::write(&path, bytes).unwrap();
+            let (count, is_whole) = intact(dir);
+            assert!(!is_whole && (4..all).contains(&count), "byte {at}: {count} of {all} records");
+        }
+    }
+    fs::write(&path, whole).unwrap();
+}
 
 #[test]
 fn a_copy_verifies_after_a_broken_transfer_and_while_it_expires() {
@@ -26,6 +55,8 @@ fn a_copy_verifies_after_a_broken_transfer_and_while_it_expires() {
     let dir = copies.dir(&source).unwrap();
     assert_eq!(files(&dir, LogName::Login), files(original.path(), LogName::Login));
     verified(&files(&dir, LogName::Login)).unwrap();
+    assert_eq!(intact(original.path()), intact(&dir));
+    damage_is_noticed(&dir);
 
     copies.expire(&source, [Day::of(START + DAY); 4]).unwrap();
     assert!(!dir.join(format!("login/{}.seg", Day::of(START))).exists());
@@ -49,6 +80,8 @@ fn records_that_are_in_no_copy_are_named() {
         "records of the cluster before a restore until 1970-01-01 00:00:01 UTC",
     ];
     assert_eq!(gaps.map(|gap| gap.to_string()).collect::<Vec<_>>(), expected);
+    let former = LogSource { cluster: "b".to_owned(), node: 1 }.gap("c", 0, None);
+    assert_eq!(former.to_string(), "records of node 1 of the former cluster b until now");
 }
 
 #[test]

@@ -23,6 +23,7 @@ use storage::{BodySealer, NodeKey, Texts};
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::task::JoinHandle;
 
+use super::audit_logs::verify_restored_logs;
 use super::{BackupRestoreError, Gaps, RestoreOptions, restore};
 use files::FilesCopy;
 pub(crate) use files::OpenedFiles;
@@ -208,8 +209,12 @@ async fn check_restored(
     proof: &mut Proof,
     on_step: impl Fn(&str),
 ) -> Result<(), DrillError> {
-    let begun = Instant::now();
     let mut cluster = LocalCluster::open(dir)?;
+    // This comes before the start, because a running node removes expired days.
+    let audit = cluster.config(1)?.audit_dir();
+    proof.differences.extend(tokio::task::spawn_blocking(move || verify_restored_logs(&audit)).await??);
+
+    let begun = Instant::now();
     cluster.use_binary(std::env::current_exe().map_err(DrillError::Binary)?);
     cluster.use_for_drill();
     cluster.start_all()?;

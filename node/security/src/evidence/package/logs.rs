@@ -68,7 +68,7 @@ impl Packer {
                 match inquiries.records(cluster, node, Some(dir.as_path()), log, &query, limits::EVIDENCE_RECORDS).await
                 {
                     Ok(found) => added.add(archive, &prefix, found, &mut cut)?,
-                    Err(why) => added.missing.push(format!("copy of node {node}, log {}: {why}", log.as_str())),
+                    Err(why) => added.missing.push(format!("copy {}, log {}: {why}", source.path(), log.as_str())),
                 }
             }
         }

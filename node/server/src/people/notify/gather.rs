@@ -179,7 +179,7 @@ impl NotifierInner {
             let copy = Some(dir.as_path());
             match self.inquiries.records(&self.cluster, source.node, copy, LogName::Login, query, limit).await {
                 Ok(found) => observe(found),
-                Err(why) => missing.push(format!("copy of node {}: {why}", source.node)),
+                Err(why) => missing.push(format!("copy {}: {why}", source.path())),
             }
         }
         records_read

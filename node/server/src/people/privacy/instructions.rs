@@ -8,7 +8,7 @@ use chat::ids::{AppId, NodeId};
 use node_control::privacy::Instruction;
 use security::journal;
 use security::record::{Administration, AdministrationResult, SecurityEvent};
-use storage::audit::{self, ArchiveError, LogDirectory, LogName, Segment};
+use storage::audit::{self, ArchiveError, IntactRecords, LogDamage, LogDirectory, LogName};
 use storage::vault::Vault;
 
 /// Maximum number of instructions of a node. The newest ones are returned.
@@ -57,18 +57,15 @@ pub(super) fn read_instructions(
     cluster: &str,
     node: NodeId,
     app: &AppId,
+    damage: &mut LogDamage,
 ) -> Result<Vec<Instruction>, ArchiveError> {
     let log = LogName::Admin;
-    if !dir.join(log.as_str()).is_dir() {
-        return Ok(Vec::new());
-    }
     let directory = LogDirectory::of_node(dir, log.as_str())?;
     let origin = audit::origin(cluster, node, log);
     let mut newest = VecDeque::new();
-    for (_, name) in audit::segments(&directory)? {
-        let mut segment = Segment::open(&directory, &name)?;
-        while let Some(read) = segment.read()? {
-            let Some(entry) = journal::open_record(log, &origin, &read.record, vault) else { continue };
+    for (day, _) in audit::segments(&directory)? {
+        for record in IntactRecords::of_day(&directory, day, damage) {
+            let Some(entry) = journal::open_record(log, &origin, &record, vault) else { continue };
             let time_ms = entry.record.time_ms;
             let sequence = entry.sequence;
             let SecurityEvent::Administration(act) = entry.record.event else { continue };

@@ -10,7 +10,9 @@ use security::envelope::{Index, Indexed, RecordSkeleton};
 use security::journal;
 use security::record::SecurityEvent;
 use serde::{Deserialize, Serialize};
-use storage::audit::{self, ArchiveError, AuditRecord, BlindIndex, LogDirectory, LogName, RecordEntry, Segment};
+use storage::audit::{
+    self, ArchiveError, AuditRecord, BlindIndex, IntactRecords, LogDamage, LogDirectory, LogName, RecordEntry,
+};
 use storage::vault::Vault;
 
 /// Search criteria. All that are given must match.
@@ -95,14 +97,13 @@ pub(super) struct NodeLogSearch<'a> {
 
 impl NodeLogSearch<'_> {
     /// Returns the newest matching records of all logs, unordered. Blocks on the disk.
-    pub(super) fn find(&self, query: &RecordsQuery) -> Result<Vec<FoundRecord>, ArchiveError> {
+    pub(super) fn find(&self, query: &RecordsQuery, damage: &mut LogDamage) -> Result<Vec<FoundRecord>, ArchiveError> {
         let indexes = self.required_indexes(query);
         let mut found = Vec::new();
         for log in LogName::ALL.into_iter().filter(|log| query.log.is_none_or(|selected| selected == *log)) {
-            if self.dir.join(log.as_str()).is_dir() {
-                found.extend(self.search_log(log, query, &indexes)?);
-            }
+            found.extend(self.search_log(log, query, &indexes, damage)?);
         }
+        damage.keep_within(query.since_ms, query.until_ms);
         Ok(found)
     }
 
@@ -120,24 +121,24 @@ impl NodeLogSearch<'_> {
         log: LogName,
         query: &RecordsQuery,
         indexes: &[Index],
+        damage: &mut LogDamage,
     ) -> Result<Vec<FoundRecord>, ArchiveError> {
         let directory = LogDirectory::of_node(self.dir, log.as_str())?;
         let origin = audit::origin(self.cluster, self.node, log);
         let mut found = Vec::new();
-        for (_, name) in audit::segments(&directory)?.into_iter().rev() {
+        for (day, _) in audit::segments(&directory)?.into_iter().rev() {
             let mut newest = VecDeque::new();
-            let mut last_ms = 0;
-            let mut segment = Segment::open(&directory, &name)?;
-            while let Some(read) = segment.read()? {
-                last_ms = read.record.time_ms;
+            let mut last_ms = day.start_ms();
+            for record in IntactRecords::of_day(&directory, day, damage) {
+                last_ms = record.time_ms;
                 let is_in_time = (query.since_ms..=query.until_ms).contains(&last_ms);
-                if !is_in_time || !is_about(&read.record, indexes) {
+                if !is_in_time || !is_about(&record, indexes) {
                     continue;
                 }
                 if newest.len() + found.len() >= query.limit {
                     newest.pop_front();
                 }
-                newest.push_back(read.record);
+                newest.push_back(record);
             }
             let open = |record: &AuditRecord| {
                 journal::open_record(log, &origin, record, self.vault).map(|it| to_found_record(it, query))

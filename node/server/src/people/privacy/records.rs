@@ -27,10 +27,12 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use storage::ClusterKey;
 use storage::audit::copies::{LogGap, LogSource};
-use storage::audit::{self, ArchiveError, AuditRecord, BlindIndex, LogDirectory, LogName, RecordEntry, Segment};
+use storage::audit::{
+    self, ArchiveError, AuditRecord, BlindIndex, Day, IntactRecords, LogDamage, LogDirectory, LogName, RecordEntry,
+    Segment,
+};
 use storage::vault::Vault;
 use tokio::sync::Semaphore;
-use tokio::task::JoinError;
 
 use super::instructions;
 use super::record_search::{FoundRecord, NodeLogSearch, RecordsQuery};
@@ -110,6 +112,23 @@ struct NodeLogs {
     index: Arc<BlindIndex>,
 }
 
+/// What was found in the logs of one node, and the periods of the damaged records that were met.
+struct LogReading<T> {
+    found: T,
+    gaps: Vec<LogGap>,
+}
+
+impl<T> LogReading<T> {
+    fn whole(found: T) -> Self {
+        Self { found, gaps: Vec::new() }
+    }
+
+    /// Messages between nodes have no room for gaps. A node that gets `None` reads its copy, and names a gap itself.
+    fn if_whole(self) -> Option<T> {
+        self.gaps.is_empty().then_some(self.found)
+    }
+}
+
 /// Reads a user's records page by page: first from the nodes, then from the copies of all others.
 pub(crate) struct UserRecords<'a> {
     service: &'a RecordsService,
@@ -131,7 +150,9 @@ impl UserRecords<'_> {
         while let Some(node) = self.nodes.pop() {
             let cursor =
                 self.cursors.entry(LogSource { cluster: self.cluster.cluster().to_owned(), node }).or_default();
-            let Ok(page) = self.service.page(node, self.identity, *cursor).await else { continue };
+            let read = self.service.page_with_gaps(node, self.identity, *cursor).await;
+            let Ok(LogReading { found: page, gaps }) = read else { continue };
+            self.gaps.extend(gaps);
             match page.next {
                 Some(next) => {
                     *cursor = next;
@@ -143,16 +164,18 @@ impl UserRecords<'_> {
         }
         let copies = self.copies.get_or_insert_with(|| {
             let other = self.service.keeper.other_logs(self.cluster, &self.answered, 0, u64::MAX);
-            self.gaps = other.gaps;
+            self.gaps.extend(other.gaps);
             other.copies
         });
         while let Some((source, dir)) = copies.pop() {
             let cursor = self.cursors.entry(source.clone()).or_default();
             let logs = self.service.copy(&source, dir.clone());
-            let Some(page) = read_page(logs, self.cluster.clone(), self.identity.clone(), *cursor).await else {
+            let read = read_page(logs, self.cluster.clone(), self.identity.clone(), *cursor).await;
+            let Some(LogReading { found: page, gaps }) = read else {
                 self.gaps.push(source.gap(self.cluster.cluster(), 0, None));
                 continue;
             };
+            self.gaps.extend(gaps);
             if let Some(next) = page.next {
                 *cursor = next;
                 copies.push((source, dir));
@@ -219,34 +242,48 @@ impl RecordsService {
     }
 
     /// Joins the answers of the nodes with what `read` finds in the copies of all others, and says what is still lacking.
-    async fn complete<T, F: Future<Output = Option<Vec<T>>>>(
+    async fn complete<T, F: Future<Output = Option<LogReading<Vec<T>>>>>(
         &self,
         cluster: &Cluster,
-        answers: Vec<(NodeId, Option<Vec<T>>)>,
+        answers: Vec<(NodeId, Option<LogReading<Vec<T>>>)>,
         since_ms: u64,
         until_ms: u64,
         read: impl Fn(Arc<NodeLogs>) -> F,
     ) -> (Vec<T>, Vec<LogGap>) {
         let answered: Vec<NodeId> =
             answers.iter().filter(|(_, found)| found.is_some()).map(|(node, _)| *node).collect();
-        let mut all: Vec<T> = answers.into_iter().filter_map(|(_, found)| found).flatten().collect();
+        let mut readings: Vec<_> = answers.into_iter().filter_map(|(_, reading)| reading).collect();
         let mut other = self.keeper.other_logs(cluster, &answered, since_ms, until_ms);
         for (source, dir) in other.copies {
             match read(self.copy(&source, dir)).await {
-                Some(found) => all.extend(found),
+                Some(reading) => readings.push(reading),
                 None => other.gaps.push(source.gap(cluster.cluster(), 0, None)),
             }
+        }
+        let mut all = Vec::new();
+        for LogReading { found, gaps } in readings {
+            all.extend(found);
+            other.gaps.extend(gaps);
         }
         (all, other.gaps)
     }
 
-    /// Returns a page of a node's records about the user.
+    /// Returns a page of a node's records about the user. It does not say what it lacks, so answers use [`Self::of_user`].
     pub(crate) async fn page(
         &self,
         node: NodeId,
         identity: &Identity,
         after: RecordCursor,
     ) -> Result<RecordsPage, ErrorCode> {
+        Ok(self.page_with_gaps(node, identity, after).await?.found)
+    }
+
+    async fn page_with_gaps(
+        &self,
+        node: NodeId,
+        identity: &Identity,
+        after: RecordCursor,
+    ) -> Result<LogReading<RecordsPage>, ErrorCode> {
         let Some(cluster) = self.cluster.get() else { return Err(ErrorCode::Unavailable) };
         if node == cluster.node() {
             return read_page(self.logs.clone(), cluster.clone(), identity.clone(), after)
@@ -258,7 +295,13 @@ impl RecordsService {
             cluster.send_message(node, Topic::Records.encode(&RecordsMessage::Ask { number, app, user, after }))
         };
         let within = Duration::from_millis(limits::REQUEST_TIMEOUT_MS);
-        self.page_calls.ask(node, within, send).await.ok().flatten().ok_or(ErrorCode::Unavailable)
+        self.page_calls
+            .ask(node, within, send)
+            .await
+            .ok()
+            .flatten()
+            .map(LogReading::whole)
+            .ok_or(ErrorCode::Unavailable)
     }
 
     /// Returns the instructions of an app from all nodes.
@@ -271,7 +314,7 @@ impl RecordsService {
             let ask = |number| RecordsMessage::AskInstructions { number, app: app.clone() };
             let send = |number| cluster.send_message(node, Topic::Records.encode(&ask(number)));
             let within = Duration::from_millis(limits::REQUEST_TIMEOUT_MS);
-            (node, self.instruction_calls.ask(node, within, send).await.ok().flatten())
+            (node, self.instruction_calls.ask(node, within, send).await.ok().flatten().map(LogReading::whole))
         };
         let answers = join_all(cluster.reached().into_iter().map(|(node, _)| ask_node(node))).await;
         let read = |logs| read_instructions(logs, cluster, app.clone());
@@ -292,7 +335,7 @@ impl RecordsService {
                     .send_message(node, Topic::Records.encode(&RecordsMessage::Find { number, query: query.clone() }))
             };
             let within = Duration::from_millis(limits::REQUEST_TIMEOUT_MS);
-            (node, self.search_calls.ask(node, within, send).await.ok().flatten())
+            (node, self.search_calls.ask(node, within, send).await.ok().flatten().map(LogReading::whole))
         };
         let answers = join_all(cluster.reached().into_iter().map(|(node, _)| ask_node(node))).await;
         let read = |logs| search_logs(logs, cluster, query.clone());
@@ -314,7 +357,7 @@ impl RecordsService {
                 let permits = self.read_permits.clone();
                 runtime.spawn(async move {
                     let Ok(_permit) = permits.acquire().await else { return };
-                    let found = search_logs(logs, &cluster, query).await;
+                    let found = search_logs(logs, &cluster, query).await.and_then(LogReading::if_whole);
                     // Ignore errors: the caller has a timeout.
                     let _ = cluster.send_message(from, Topic::Records.encode(&RecordsMessage::Found { number, found }));
                 });
@@ -325,7 +368,7 @@ impl RecordsService {
                 let permits = self.read_permits.clone();
                 runtime.spawn(async move {
                     let Ok(_permit) = permits.acquire().await else { return };
-                    let found = read_instructions(logs, &cluster, app).await;
+                    let found = read_instructions(logs, &cluster, app).await.and_then(LogReading::if_whole);
                     // Ignore errors: the caller has a timeout.
                     let _ = cluster
                         .send_message(from, Topic::Records.encode(&RecordsMessage::Instructions { number, found }));
@@ -337,7 +380,9 @@ impl RecordsService {
                 let permits = self.read_permits.clone();
                 runtime.spawn(async move {
                     let Ok(_permit) = permits.acquire().await else { return };
-                    let page = read_page(logs, cluster.clone(), Identity { app, user }, after).await;
+                    let page = read_page(logs, cluster.clone(), Identity { app, user }, after)
+                        .await
+                        .and_then(LogReading::if_whole);
                     // Ignore errors: the caller has a timeout.
                     let _ = cluster.send_message(from, Topic::Records.encode(&RecordsMessage::Answer { number, page }));
                 });
@@ -346,34 +391,24 @@ impl RecordsService {
     }
 }
 
-async fn search_logs(logs: Arc<NodeLogs>, cluster: &Cluster, mut query: RecordsQuery) -> Option<Vec<FoundRecord>> {
+async fn search_logs(
+    logs: Arc<NodeLogs>,
+    cluster: &Cluster,
+    mut query: RecordsQuery,
+) -> Option<LogReading<Vec<FoundRecord>>> {
     query.limit = query.limit.min(RECORDS_FOUND);
-    let LogSource { cluster: name, node } = logs.source(cluster);
-    let read = move || {
-        let dir = &logs.dir;
-        let vault = &logs.vault;
-        let index = &*logs.index;
-        NodeLogSearch { dir, vault, index, cluster: &name, node }.find(&query)
-    };
-    ok_or_log(tokio::task::spawn_blocking(read).await)
+    read_logs(logs, cluster, move |logs, source, damage| {
+        let NodeLogs { dir, vault, index, .. } = logs;
+        NodeLogSearch { dir, vault, index, cluster: &source.cluster, node: source.node }.find(&query, damage)
+    })
+    .await
 }
 
-async fn read_instructions(logs: Arc<NodeLogs>, cluster: &Cluster, app: AppId) -> Option<Vec<Instruction>> {
-    let LogSource { cluster: name, node } = logs.source(cluster);
-    let read = move || instructions::read_instructions(&logs.dir, &logs.vault, &name, node, &app);
-    ok_or_log(tokio::task::spawn_blocking(read).await)
-}
-
-/// Logs an error and returns `None` for it.
-fn ok_or_log<T>(read: Result<Result<T, ArchiveError>, JoinError>) -> Option<T> {
-    match read {
-        Ok(Ok(found)) => Some(found),
-        Ok(Err(error)) => {
-            tracing::error!(event = "audit_read_failed", %error, "cannot read the audit logs for a user or an app");
-            None
-        }
-        Err(_) => None,
-    }
+async fn read_instructions(logs: Arc<NodeLogs>, cluster: &Cluster, app: AppId) -> Option<LogReading<Vec<Instruction>>> {
+    read_logs(logs, cluster, move |logs, source, damage| {
+        instructions::read_instructions(&logs.dir, &logs.vault, &source.cluster, source.node, &app, damage)
+    })
+    .await
 }
 
 async fn read_page(
@@ -381,11 +416,34 @@ async fn read_page(
     cluster: Cluster,
     identity: Identity,
     after: RecordCursor,
-) -> Option<RecordsPage> {
+) -> Option<LogReading<RecordsPage>> {
     let consented = load_consent(&cluster, &identity).await;
-    let LogSource { cluster: name, node } = logs.source(&cluster);
-    let read = tokio::task::spawn_blocking(move || logs.page(&name, node, &identity, &consented, after));
-    ok_or_log(read.await)
+    read_logs(logs, &cluster, move |logs, source, damage| logs.page(source, &identity, &consented, after, damage)).await
+}
+
+/// Reads on the blocking pool. Logs an error and returns `None` for it.
+async fn read_logs<T: Send + 'static>(
+    logs: Arc<NodeLogs>,
+    cluster: &Cluster,
+    read: impl FnOnce(&NodeLogs, &LogSource, &mut LogDamage) -> Result<T, ArchiveError> + Send + 'static,
+) -> Option<LogReading<T>> {
+    let source = logs.source(cluster);
+    let name = cluster.cluster().to_owned();
+    let reading = tokio::task::spawn_blocking(move || {
+        let mut damage = LogDamage::default();
+        let found = read(&logs, &source, &mut damage);
+        if !damage.is_empty() {
+            tracing::error!(event = "audit_read_failed", dir = %logs.dir.display(), "audit records are damaged");
+        }
+        found.map(|found| LogReading { found, gaps: source.damaged(&name, &damage) })
+    });
+    match reading.await.ok()? {
+        Ok(reading) => Some(reading),
+        Err(error) => {
+            tracing::error!(event = "audit_read_failed", %error, "cannot read the audit logs for a user or an app");
+            None
+        }
+    }
 }
 
 impl NodeLogs {
@@ -398,32 +456,27 @@ impl NodeLogs {
     /// Blocks on the disk.
     fn page(
         &self,
-        cluster: &str,
-        node: NodeId,
+        source: &LogSource,
         identity: &Identity,
         consented: &Consented,
         after: RecordCursor,
+        damage: &mut LogDamage,
     ) -> Result<RecordsPage, ArchiveError> {
         let value = self.index.of(identity.app.as_str(), Indexed::User.as_str(), identity.user.as_str());
         let index = Index { of: Indexed::User, value };
         let mut page = RecordsPage::default();
         let mut bytes = 0;
         for (number, log) in (0..).zip(LOGS).filter(|(number, _)| *number >= after.log) {
-            if !self.dir.join(log.as_str()).is_dir() {
-                continue;
-            }
             let from = if number == after.log { after.sequence } else { 0 };
             let directory = LogDirectory::of_node(&self.dir, log.as_str())?;
-            let origin = audit::origin(cluster, node, log);
-            for name in segments_from(&directory, from)? {
-                let mut segment = Segment::open(&directory, &name)?;
-                while let Some(read) = segment.read()? {
-                    let record = &read.record;
-                    if record.sequence < from || !is_about(record, &index) {
+            let origin = audit::origin(&source.cluster, source.node, log);
+            for day in days_from(&directory, from)? {
+                for record in IntactRecords::of_day(&directory, day, damage) {
+                    if record.sequence < from || !is_about(&record, &index) {
                         continue;
                     }
                     let Some(line) =
-                        journal::open_record(log, &origin, record, &self.vault).map(|it| to_json(it, consented))
+                        journal::open_record(log, &origin, &record, &self.vault).map(|it| to_json(it, consented))
                     else {
                         continue;
                     };
@@ -440,16 +493,12 @@ impl NodeLogs {
     }
 }
 
-/// Returns the segments with records from `sequence` on, oldest first.
-fn segments_from(directory: &LogDirectory, sequence: u64) -> Result<Vec<String>, ArchiveError> {
-    let mut names: Vec<String> = audit::segments(directory)?.into_iter().map(|(_, name)| name).collect();
-    let mut first = 0;
-    for (index, name) in names.iter().enumerate() {
-        if Segment::open(directory, name)?.first() <= sequence {
-            first = index;
-        }
-    }
-    Ok(names.split_off(first))
+/// Returns the days that may have records from `sequence` on, oldest first.
+fn days_from(directory: &LogDirectory, sequence: u64) -> Result<Vec<Day>, ArchiveError> {
+    let segments = audit::segments(directory)?;
+    let begins_before = |name: &str| Segment::open(directory, name).is_ok_and(|segment| segment.first() < sequence);
+    let first = segments.iter().rposition(|(_, name)| begins_before(name)).unwrap_or(0);
+    Ok(segments[first..].iter().map(|(day, _)| *day).collect())
 }
 
 fn is_about(record: &AuditRecord, index: &Index) -> bool {

@@ -183,6 +183,8 @@ export const ofPages = {
   Nodes: "节点",
   "Nodes that decide": "参与表决的节点",
   "Records of node {node} may be missing: {period}": "节点 {node} 的记录可能缺失：{period}",
+  "Records of node {node} of the former cluster {cluster} may be missing: {period}":
+    "原集群 {cluster} 的节点 {node} 的记录可能缺失：{period}",
   "Records from before a restore may be missing: {period}": "恢复备份之前的记录可能缺失：{period}",
   "Nodes that did not answer: {nodes}": "没有响应的节点：{nodes}",
   "Not now: no further node may be missing.": "现在不行：不能再少一个节点。",

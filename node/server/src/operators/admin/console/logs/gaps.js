@@ -7,6 +7,10 @@ import { t, time } from "../words.js";
 export function gapWarnings(gaps) {
   const texts = gaps.map((gap) => {
     const period = [gap.since_ms, gap.until_ms].map((ms) => (ms ? time(ms) : "…")).join(" – ");
+    if (gap.former_cluster && gap.node) {
+      const values = { node: gap.node, cluster: gap.former_cluster, period };
+      return t("Records of node {node} of the former cluster {cluster} may be missing: {period}", values);
+    }
     return gap.former_cluster
       ? t("Records from before a restore may be missing: {period}", { period })
       : t("Records of node {node} may be missing: {period}", { node: gap.node ?? "?", period });
