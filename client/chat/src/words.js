@@ -2,6 +2,9 @@
 
 import { parts, t } from "./language.js";
 
+/** The service has this in place of the id and the name of an erased user. */
+export const DELETED_USER = "deleted-user";
+
 /** @type {Record<string, string>} */
 const REFUSALS = {
   offline: "This needs a connection. Try again when it is back.",
@@ -159,6 +162,8 @@ export function changeParts(event) {
     case "role_changed":
       return parts("{by} made {user} {role}", { by, user, role: t(ROLES[event.role] ?? event.role) });
     case "nickname_changed":
+      // An erased nickname looks like one that was given up.
+      if (event.user === DELETED_USER) return undefined;
       return event.nickname
         ? parts("{user} is now called {name}", { user, name })
         : parts("{user} has no other name any more", { user });
