@@ -55,7 +55,8 @@ pub(super) fn parse(arguments: Vec<OsString>, installed: Option<&Path>) -> Resul
 }
 
 fn parse_exactly(arguments: &[OsString]) -> Result<Cli, clap::Error> {
-    Cli::from_arg_matches_mut(&mut help::command_line().try_get_matches_from(arguments)?)
+    let matches = help::command_line().try_get_matches_from(arguments);
+    Cli::from_arg_matches_mut(&mut matches.map_err(|error| crate::import::explain_unknown_service(error, arguments))?)
 }
 
 #[cfg(test)]

@@ -7,6 +7,7 @@ use clap::Args;
 use node_base::clock::unix_ms;
 use node_interchange::{FolderError, FolderReader};
 
+use super::readable::FolderReach;
 use crate::output::print_result;
 use crate::progress::Progress;
 use crate::{Code, CommandFailure, Exit};
@@ -17,7 +18,8 @@ const PROGRESS_LINES: u64 = 20_000;
 
 #[derive(Debug, Args)]
 #[command(after_help = "\
-Each reason to leave out or change a line is counted, with the first places. The exit code is 1 if lines with a fault would be left out.
+Each reason to leave out or change a line is counted, with the first places. The exit code is 1 if lines with a fault would be left out,
+or if nobody could read the history of a group.
 
 Example:
   campanile import check history")]
@@ -34,7 +36,9 @@ pub(super) fn run(args: &ImportCheckArgs) -> Result<(), CommandFailure> {
     let started = Instant::now();
     let mut progress = Progress::begin();
     let mut lines = 0u64;
-    while reader.read().map_err(unreadable_folder)?.is_some() {
+    let mut reach = FolderReach::default();
+    while let Some(line) = reader.read().map_err(unreadable_folder)? {
+        reach.add(&line);
         lines += 1;
         if lines.is_multiple_of(PROGRESS_LINES) && started.elapsed() >= SHORT_CHECK {
             let (read, total) = reader.progress();
@@ -43,6 +47,10 @@ pub(super) fn run(args: &ImportCheckArgs) -> Result<(), CommandFailure> {
     }
     drop(progress);
     let report = reader.report();
+    if let Err(failure) = reach.check(reader.source()) {
+        print_result(args.json, report, || report)?;
+        return Err(failure);
+    }
     let next = "campanile import run --config FILE FOLDER";
     match report.left_out() {
         0 => print_result(args.json, report, || format!("{report}\nnext: {next}")),

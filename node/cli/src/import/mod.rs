@@ -2,6 +2,7 @@
 
 pub(super) mod check;
 mod convert;
+mod readable;
 mod run;
 
 use clap::Subcommand;
@@ -9,13 +10,14 @@ use clap::Subcommand;
 use super::CommandFailure;
 use check::ImportCheckArgs;
 use convert::ConvertSubcommand;
+pub(crate) use convert::explain_unknown_service;
 use run::ImportRunArgs;
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum ImportSubcommand {
     /// Show what a folder would import, and what not. It needs no node
     Check(ImportCheckArgs),
-    /// Make such a folder from the history of Slack, Mattermost, Matrix or Telegram. It needs no node
+    /// Make such a folder from the history of Slack, Mattermost, Matrix, Telegram, WhatsApp or Discord. It needs no node
     #[command(subcommand)]
     Convert(Box<ConvertSubcommand>),
     /// Import a folder. Run it again after an interruption, or with a newer folder: it adds only what is new

@@ -1,14 +1,17 @@
 //! Arguments of `campanile import convert`.
 
+use std::ffi::OsString;
 use std::path::PathBuf;
 
-use chat::ids::KeyId;
+use chat::ids::{KeyId, UserId};
 use chat::limits;
+use clap::error::ErrorKind;
 use clap::{Args, Subcommand};
 use jiff::tz::TimeZone;
 use reqwest::Url;
 
 use super::core::hosts::FileHost;
+use super::core::stamps::DateOrder;
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum ConvertSubcommand {
@@ -20,6 +23,10 @@ pub(crate) enum ConvertSubcommand {
     Matrix(ConvertMatrixArgs),
     /// Convert the JSON export of Telegram Desktop
     Telegram(ConvertTelegramArgs),
+    /// Convert chats that WhatsApp has exported on Android or an iPhone
+    Whatsapp(ConvertWhatsappArgs),
+    /// Convert the JSON files of DiscordChatExporter
+    Discord(ConvertDiscordArgs),
 }
 
 #[derive(Debug, Args)]
@@ -31,6 +38,9 @@ pub(crate) struct ConvertOutputArgs {
     /// first. The folder keeps it
     #[arg(long, value_name = "NAME")]
     pub(super) source: Option<KeyId>,
+    /// Make this user of user-ids.txt a member of the groups whose history nobody could read
+    #[arg(long, value_name = "USER")]
+    pub(super) reader: Option<UserId>,
     /// Leave out larger files. The default is the file limit of a new app
     #[arg(long, value_name = "MIB", default_value_t = limits::FILE_BYTES >> 20)]
     pub(super) max_file_mib: u64,
@@ -109,6 +119,46 @@ pub(crate) struct ConvertTelegramArgs {
     pub(super) time_zone: Option<TimeZone>,
     #[command(flatten)]
     pub(super) output: ConvertOutputArgs,
+}
+
+#[derive(Debug, Args)]
+#[command(after_help = "\
+Example:
+  campanile import convert whatsapp chats --time-zone Europe/Berlin --to history")]
+pub(crate) struct ConvertWhatsappArgs {
+    /// ZIP file or text file of one chat, or a folder of unpacked chats
+    pub(super) export: PathBuf,
+    /// Time zone of the phone that made the export, such as Europe/Berlin
+    #[arg(long, value_name = "ZONE", value_parser = parse_time_zone)]
+    pub(super) time_zone: TimeZone,
+    /// Order of day, month and year [default: the one that the dates show]
+    #[arg(long, value_name = "ORDER")]
+    pub(super) date_order: Option<DateOrder>,
+    #[command(flatten)]
+    pub(super) output: ConvertOutputArgs,
+}
+
+#[derive(Debug, Args)]
+#[command(after_help = "\
+Example:
+  campanile import convert discord export --to history")]
+pub(crate) struct ConvertDiscordArgs {
+    /// Folder of the export, a ZIP file of it, or one JSON file
+    pub(super) export: PathBuf,
+    #[command(flatten)]
+    pub(super) output: ConvertOutputArgs,
+}
+
+/// Replaces the parser's error for a service without a converter by one that says what is possible.
+pub(crate) fn explain_unknown_service(error: clap::Error, arguments: &[OsString]) -> clap::Error {
+    let is_conversion = matches!(arguments, [_, import, convert, ..] if import == "import" && convert == "convert");
+    if !is_conversion || error.kind() != ErrorKind::InvalidSubcommand {
+        return error;
+    }
+    let command = ConvertSubcommand::augment_subcommands(clap::Command::new("convert"));
+    let services = command.get_subcommands().map(clap::Command::get_name).collect::<Vec<_>>().join(", ");
+    let next = "for another service, write a folder in the import format: docs/reference/import-format.md";
+    clap::Error::raw(error.kind(), format!("there are converters only for {services}\nnext: {next}\n"))
 }
 
 fn parse_server(text: &str) -> Result<Url, &'static str> {

@@ -7,6 +7,7 @@ use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
 use std::time::Instant;
 
+use chat::ids::UserId;
 use node_interchange::{FileLine, FolderWriter, FormatLine, LineCounts};
 
 use super::args::ConvertOutputArgs;
@@ -14,7 +15,8 @@ use super::attachments::{self, FileSources, WantedFile};
 use super::core::draft::Draft;
 use super::core::lines::{self, short_id};
 use super::core::people::SourcePeople;
-use super::report::{self, ConversionReport, REPORT_FILE, USER_IDS_FILE};
+use super::core::readers;
+use super::report::{self, ConversionReport, READERS_FILE, REPORT_FILE, USER_IDS_FILE};
 use super::spool::Spool;
 use crate::progress::Progress;
 use crate::{Code, CommandFailure, Exit, read_text_file};
@@ -29,6 +31,7 @@ pub(super) struct Conversion {
     pub(super) draft: Draft,
     /// Which of several servers of the service this is.
     server: Option<String>,
+    reader: Option<UserId>,
     spool: Spool,
     folder: PathBuf,
     max_file_bytes: u64,
@@ -51,7 +54,17 @@ impl Conversion {
         };
         let spool = Spool::new(&folder).map_err(unwritable)?;
         let max_file_bytes = output.max_file_mib.saturating_mul(1 << 20);
-        Ok(Self { draft, server, spool, folder, max_file_bytes, progress: Progress::begin(), shown_messages: 0 })
+        let reader = output.reader.clone();
+        Ok(Self {
+            draft,
+            server,
+            reader,
+            spool,
+            folder,
+            max_file_bytes,
+            progress: Progress::begin(),
+            shown_messages: 0,
+        })
     }
 
     /// Moves the draft's new messages out of memory.
@@ -68,13 +81,42 @@ impl Conversion {
 
     pub(super) async fn finish(mut self, sources: FileSources<'_>) -> Result<ConversionReport, CommandFailure> {
         self.store()?;
+        if self.draft.chats.is_empty() {
+            let failure = CommandFailure::new(
+                Code::Import,
+                Exit::Configuration,
+                "the source has no conversation that can be converted",
+            );
+            let reasons = ConversionReport::new(LineCounts::default(), &self.draft.omissions).left_out;
+            let named =
+                reasons.iter().map(|reason| format!("{}: {}", reason.reason.description(), reason.names.join(", ")));
+            return Err(named
+                .fold(failure, CommandFailure::detail)
+                .next("campanile import convert --help lists the services"));
+        }
+        let reader = self.reader.as_ref().map(|user| self.source_id(user)).transpose()?;
+        let readers = readers::settle(&mut self.draft, reader.as_deref());
         let folder = self.folder.clone();
-        self.write(sources).await.map_err(|error| CommandFailure::unwritable(&folder, &error))
+        self.write(sources, &readers).await.map_err(|error| CommandFailure::unwritable(&folder, &error))
     }
 
-    async fn write(self, sources: FileSources<'_>) -> io::Result<ConversionReport> {
+    fn source_id(&self, reader: &UserId) -> Result<String, CommandFailure> {
+        let line =
+            self.draft.people.lines().find(|line| line.user.as_deref() == Some(reader.as_str()) && !line.deactivated);
+        line.map(|line| line.id.clone()).ok_or_else(|| {
+            CommandFailure::new(
+                Code::Argument,
+                Exit::Usage,
+                format!("--reader: the source has no active user {reader}"),
+            )
+            .next(format!("give an id from the second column of {USER_IDS_FILE}"))
+        })
+    }
+
+    async fn write(self, sources: FileSources<'_>, readers: &str) -> io::Result<ConversionReport> {
         let Self { mut draft, server, spool, folder, max_file_bytes, progress, .. } = self;
         replace(&folder, USER_IDS_FILE, &draft.people.to_text())?;
+        replace(&folder, READERS_FILE, readers)?;
         let mut source = draft.source.to_owned();
         if let Some(server) = server {
             replace(&folder, SOURCE_FILE, &format!("{server}\n"))?;

@@ -1,12 +1,16 @@
-//! Reads the exports of Slack, Mattermost and Telegram, and gives their records to the cores.
+//! Reads the exports that are files, and gives their records to the cores.
 
 use std::collections::HashSet;
-use std::io;
+use std::io::{self, Read};
 use std::path::Path;
 
-use super::args::{ConvertMattermostArgs, ConvertOutputArgs, ConvertSlackArgs, ConvertTelegramArgs};
+use super::args::{
+    ConvertDiscordArgs, ConvertMattermostArgs, ConvertOutputArgs, ConvertSlackArgs, ConvertTelegramArgs,
+    ConvertWhatsappArgs,
+};
 use super::attachments::FileSources;
 use super::conversion::Conversion;
+use super::core::discord::{self, DiscordExport};
 use super::core::draft::Draft;
 use super::core::encoding::as_utf_8;
 use super::core::hosts::SourceHosts;
@@ -16,10 +20,14 @@ use super::core::names;
 use super::core::omissions::Omitted;
 use super::core::slack::{self, SlackExport, SlackFile};
 use super::core::telegram::{self, MEDIA, TelegramExport, TimeZoneNeeded};
+use super::core::whatsapp::{DateOrderNeeded, WhatsappChat};
 use super::export_files::ExportFiles;
 use super::report::ConversionReport;
 use super::source_client::SourceClient;
 use crate::{Code, CommandFailure, Exit};
+
+/// A chat of WhatsApp is read at once. Those of many years have a tenth of this size.
+const CHAT_BYTES: u64 = 256 << 20;
 
 pub(super) async fn convert_slack(args: &ConvertSlackArgs) -> Result<ConversionReport, CommandFailure> {
     let mut export = open(&args.export, &[], &args.output)?;
@@ -122,6 +130,69 @@ pub(super) async fn convert_telegram(args: &ConvertTelegramArgs) -> Result<Conve
             "a result.json with chats; choose the format JSON, not HTML",
         ));
     }
+    conversion.finish(FileSources { export: Some(export), client: None }).await
+}
+
+pub(super) async fn convert_whatsapp(args: &ConvertWhatsappArgs) -> Result<ConversionReport, CommandFailure> {
+    let mut export = open(&args.export, &[], &args.output)?;
+    let mut paths: Vec<String> =
+        export.paths().filter(|path| path.ends_with(".txt") || path.ends_with(".zip")).map(str::to_owned).collect();
+    // Chats come before the files that were sent in them.
+    paths.sort_by_key(|path| {
+        let name = names::split(path).1;
+        (name.ends_with(".zip"), name != "_chat.txt", !name.contains("WhatsApp"))
+    });
+    let whole = args.export.canonicalize().map_err(|error| CommandFailure::unreadable(&args.export, &error))?;
+    let root = whole.parent().filter(|_| export.single.is_some()).unwrap_or(&whole);
+    let root = names::normalize(&root.file_name().unwrap_or_default().to_string_lossy());
+    let mut conversion = Conversion::begin("whatsapp", &args.output)?;
+    let mut sent = HashSet::new();
+    for path in &paths {
+        if sent.contains(path) {
+            continue;
+        }
+        if path.ends_with(".zip") {
+            conversion.draft.omit(Omitted::UnsupportedChat, &format!("{path}: unpack it first"));
+            continue;
+        }
+        let mut bytes = Vec::new();
+        let read = export.read(path).and_then(|(input, _)| as_utf_8(input)?.take(CHAT_BYTES).read_to_end(&mut bytes));
+        if read.is_err() || bytes.len() as u64 == CHAT_BYTES {
+            conversion.draft.omit(Omitted::DamagedFile, path);
+        }
+        let title = match names::split(path) {
+            ("", "_chat.txt") => root.trim_end_matches(".zip"),
+            (folder, "_chat.txt") => names::split(folder).1,
+            (_, name) => name.trim_end_matches(".txt"),
+        };
+        let has_file = &|path: &str| export.find(path).is_some();
+        let chat = WhatsappChat { title, path, time_zone: &args.time_zone, date_order: args.date_order, has_file };
+        sent.extend(chat.add(&String::from_utf8_lossy(&bytes), &mut conversion.draft).map_err(|DateOrderNeeded| {
+            let message = format!("the dates in {path} do not show whether the day or the month comes first");
+            CommandFailure::new(Code::Argument, Exit::Usage, message).next("add --date-order dmy or --date-order mdy")
+        })?);
+        conversion.store()?;
+    }
+    conversion.finish(FileSources { export: Some(export), client: None }).await
+}
+
+pub(super) async fn convert_discord(args: &ConvertDiscordArgs) -> Result<ConversionReport, CommandFailure> {
+    let media = format!("{}_Files", args.export.file_name().unwrap_or_default().to_string_lossy());
+    let mut export = open(&args.export, &[&media], &args.output)?;
+    let channels = export.paths().filter(|path| path.ends_with(".json") && !path.contains("_Files/"));
+    let mut paths: Vec<String> = channels.map(str::to_owned).collect();
+    // The later parts of a channel have longer names.
+    paths.sort_by_key(String::len);
+    let mut conversion = Conversion::begin("discord", &args.output)?;
+    let mut reader = DiscordExport::default();
+    for path in &paths {
+        read_pieces(&mut export, path, discord::enters, &mut conversion, |keys, piece, draft| {
+            reader.add(path, keys, piece, draft);
+            Ok(())
+        })?;
+        reader.finish_file(path, &mut conversion.draft);
+    }
+    reader.finish(&mut conversion.draft);
     conversion.finish(FileSources { export: Some(export), client: None }).await
 }
 

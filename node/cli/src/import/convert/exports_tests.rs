@@ -44,7 +44,7 @@ fn packed(path: PathBuf, files: &Files) -> PathBuf {
 }
 
 fn output(to: &Path) -> ConvertOutputArgs {
-    ConvertOutputArgs { to: to.to_owned(), source: None, max_file_mib: 1, json: false }
+    ConvertOutputArgs { to: to.to_owned(), source: None, reader: None, max_file_mib: 1, json: false }
 }
 
 async fn slack(export: PathBuf, to: &Path) -> Result<ConversionReport, CommandFailure> {

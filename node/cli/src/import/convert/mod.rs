@@ -18,7 +18,7 @@ mod spool;
 mod synapse;
 
 use self::core::omissions::Omitted;
-pub(crate) use args::ConvertSubcommand;
+pub(crate) use args::{ConvertSubcommand, explain_unknown_service};
 
 use crate::output::print_result;
 use crate::{Code, CommandFailure, Exit};
@@ -29,8 +29,14 @@ pub(super) async fn run(command: ConvertSubcommand) -> Result<(), CommandFailure
         ConvertSubcommand::Mattermost(args) => (Box::pin(exports::convert_mattermost(args)).await?, &args.output),
         ConvertSubcommand::Matrix(args) => (Box::pin(synapse::convert(args)).await?, &args.output),
         ConvertSubcommand::Telegram(args) => (Box::pin(exports::convert_telegram(args)).await?, &args.output),
+        ConvertSubcommand::Whatsapp(args) => (Box::pin(exports::convert_whatsapp(args)).await?, &args.output),
+        ConvertSubcommand::Discord(args) => (Box::pin(exports::convert_discord(args)).await?, &args.output),
     };
     let text = report.screen_text(&output.to);
+    if let Some(unreadable) = report.left_out.iter().find(|omission| omission.reason == Omitted::NoReader) {
+        print_result(output.json, &report, || text)?;
+        return Err(super::readable::failure(&unreadable.names));
+    }
     let Some(failed) = report.left_out.iter().find(|omission| omission.reason == Omitted::FailedDownload) else {
         let next = format!("campanile import check {}", output.to.display());
         return print_result(output.json, &report, || format!("{text}\nnext: {next}"));

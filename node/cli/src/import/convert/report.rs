@@ -10,6 +10,7 @@ use super::core::omissions::{Omissions, Omitted};
 
 pub(super) const REPORT_FILE: &str = "left-out.txt";
 pub(super) const USER_IDS_FILE: &str = "user-ids.txt";
+pub(super) const READERS_FILE: &str = "readers.txt";
 const NAMES_SHOWN: usize = 3;
 
 #[derive(Debug, Serialize)]
@@ -24,7 +25,7 @@ pub(super) struct ReportedOmission {
     pub(super) count: u64,
     description: &'static str,
     /// The first ones. The file has all.
-    names: Vec<String>,
+    pub(super) names: Vec<String>,
 }
 
 pub(super) fn count(counts: &mut LineCounts, line: &FormatLine) {
@@ -65,6 +66,7 @@ impl ConversionReport {
                 let _ = write!(text, "\n            {name}");
             }
         }
+        let _ = write!(text, "\nthe readers of each conversation are in {}", folder.join(READERS_FILE).display());
         format!("{text}\nthe ids that users get are in {}", folder.join(USER_IDS_FILE).display())
     }
 }

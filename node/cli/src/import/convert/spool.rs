@@ -12,6 +12,7 @@ use serde::de::DeserializeOwned;
 use super::core::draft::{Draft, DraftChange, DraftEntry, DraftMessage};
 use super::core::lines::{self, ChatPlace};
 use super::core::omissions::Omitted;
+use super::core::threads::ThreadMender;
 
 pub(super) struct Spool {
     file: BufWriter<File>,
@@ -82,6 +83,8 @@ impl Spool {
         let chats: BTreeMap<u32, (ChatPlace, String)> = known.collect();
         self.sort(&chats, draft);
         let mut is_applied = vec![false; self.changes.len()];
+        let mut threads = ThreadMender::default();
+        let mut last_place = None;
         for slot in &self.messages {
             let (place, name) = &chats[&slot.chat];
             let first = self.changes.partition_point(|change| change.message < slot.message);
@@ -90,9 +93,23 @@ impl Spool {
                 changes.push((change.time_ms, self.read(change)?));
             }
             is_applied[first..first + changes.len()].fill(true);
-            match lines::changed(self.read(slot)?, changes) {
-                Ok(message) => each(message, place, name)?,
-                Err(why) => draft.omit(why, name),
+            if last_place.replace(place) != Some(place) {
+                threads = ThreadMender::default();
+            }
+            let message: DraftMessage = self.read(slot)?;
+            let later = changes.iter().filter(|(_, change)| matches!(change, DraftChange::React(_)));
+            let reactions = message.reactions.len() + later.count();
+            let files = message.files.len();
+            match lines::changed(message, changes).and_then(|message| place.admit(message)) {
+                Ok(mut message) => {
+                    threads.mend(&mut message, name, draft);
+                    each(message, place, name)?;
+                }
+                Err(why) => {
+                    draft.omit(why, name);
+                    draft.omissions.add(Omitted::LostReaction, name, reactions as u64);
+                    draft.omissions.add(Omitted::LostPart, "file of a message that is left out", files as u64);
+                }
             }
         }
         for (change, _) in self.changes.iter().zip(is_applied).filter(|(_, is_applied)| !is_applied) {

@@ -74,6 +74,9 @@ pub(crate) struct ImportRunArgs {
     /// Import although more people can read the messages here than at the source. The audit log records it
     #[arg(long)]
     accept_readers: bool,
+    /// Import although nobody can read the history of some groups
+    #[arg(long)]
+    accept_unreadable: bool,
 }
 
 pub(super) async fn import(args: ImportRunArgs) -> Result<(), CommandFailure> {

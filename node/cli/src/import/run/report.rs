@@ -6,7 +6,7 @@ use std::time::Duration;
 use chat::ids::UserId;
 use node_base::quoting::shell_quoted;
 use node_control::imports::{AddedCounts, ImportCounts};
-use node_interchange::CheckReport;
+use node_interchange::{CheckReport, LineFate};
 use serde::Serialize;
 
 use super::ImportRunArgs;
@@ -61,6 +61,9 @@ impl RunReport {
         let others: Vec<Vec<String>> = others.into_iter().filter(|(_, count)| *count > 0).map(row).collect();
         if !others.is_empty() {
             text += &format!("not added:\n{}\n", table(&others));
+        }
+        for finding in self.folder.findings.iter().filter(|finding| finding.fate == LineFate::Changed) {
+            text += &format!("changed ({}): {}\n", finding.count, finding.reason);
         }
         for (in_folder, account) in &self.other_ids {
             text += &format!("the folder's id {in_folder} is not used: this person has the account {account}\n");

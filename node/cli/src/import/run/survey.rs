@@ -18,6 +18,7 @@ use tokio::task::JoinHandle;
 use super::requests::{ImportTarget, to_json};
 use super::{ImportRunArgs, READ_AHEAD, interrupted, read_lines};
 use crate::import::check::{open_folder, unreadable_folder};
+use crate::import::readable::FolderReach;
 use crate::{Code, CommandFailure, Exit};
 
 /// Messages of which the node is asked at once whether they are new.
@@ -63,9 +64,14 @@ pub(super) async fn check(
 ) -> Result<BTreeMap<UserId, UserId>, CommandFailure> {
     let mut users: Vec<CheckedUser> = Vec::new();
     let mut groups = BTreeMap::new();
+    let mut reach = FolderReach::default();
     let mut lines = FolderLines::open(&args.folder)?;
     while let Some(read) = lines.read().await? {
+        read.iter().for_each(|line| reach.add(line));
         read.into_iter().for_each(|line| outline(line, &mut users, &mut groups));
+    }
+    if !args.accept_unreadable {
+        reach.check(&rules.source)?;
     }
     if let Some(unknown) = rules.keep_apart.iter().find(|id| users.iter().all(|person| person.user != **id)) {
         return Err(CommandFailure::new(
@@ -77,7 +83,7 @@ pub(super) async fn check(
     let mut survey = FolderSurvey { target, fates: BTreeMap::new(), leavers: Vec::new() };
     Box::pin(survey.check_people(&users, rules)).await?;
     // The ids of the other services are unique among all servers.
-    let has_names_for_ids = rules.source.split(':').next() == Some("mattermost");
+    let has_names_for_ids = matches!(rules.source.split(':').next(), Some("mattermost" | "whatsapp"));
     let mut doubts = BTreeMap::new();
     for (id, group) in groups {
         let doubt = Box::pin(survey.compare_group(&id, group, has_names_for_ids)).await?;

@@ -1,12 +1,14 @@
 //! What a converter has read so far. Sources give their records in any order; the format needs users first, and the
 //! messages of a conversation by time.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use chat::group::Role;
 use node_interchange::{GroupLine, UserLine};
 use serde::{Deserialize, Serialize};
+use serde_json::Value;
 
+use super::json::LooseValue;
 use super::omissions::{Omissions, Omitted};
 use super::people::SourcePeople;
 
@@ -20,6 +22,22 @@ pub(crate) struct Draft {
     /// With the keys of their chats. The shell takes them away, so that they do not fill the memory.
     pub(crate) entries: Vec<(String, DraftEntry)>,
     pub(crate) omissions: Omissions,
+    /// By the keys of chats.
+    pub(super) audiences: BTreeMap<String, ChatAudience>,
+    pub(super) unlisted_users: BTreeSet<String>,
+}
+
+/// What the records of a chat show of its readers.
+#[derive(Debug, Default)]
+pub(super) struct ChatAudience {
+    /// The export has no list of members, so those who took part become the members.
+    pub(super) is_unlisted: bool,
+    /// Who reads it at the source, if a group cannot express that.
+    pub(super) at_source: Option<&'static str>,
+    /// The last sign of each user: its time, and false if the user left.
+    pub(super) seen: BTreeMap<String, (u64, bool)>,
+    /// The time of its first message.
+    pub(super) first_ms: Option<u64>,
 }
 
 #[derive(Debug, Clone, PartialEq)]
@@ -98,6 +116,12 @@ impl DraftContent {
         Self { text: text.into(), ..Self::default() }
     }
 
+    pub(super) fn append(&mut self, other: Self) {
+        self.add_line(&other.text);
+        self.mentions.extend(other.mentions);
+        self.mentions_all |= other.mentions_all;
+    }
+
     /// Adds a line, unless it is blank.
     pub(crate) fn add_line(&mut self, line: &str) {
         if line.trim().is_empty() {
@@ -119,6 +143,41 @@ impl Draft {
         self.omissions.add(why, name, 1);
     }
 
+    /// Counts each field that has a value and is not among the words of `known`. These name what the converter keeps,
+    /// and what the source shows to nobody.
+    pub(super) fn lose_other_fields(&mut self, what: &str, record: &Value, known: &str) {
+        for (field, value) in record.as_object().into_iter().flatten() {
+            if has_value(value) && !known.split(' ').any(|known| known == field) {
+                self.omit(Omitted::LostPart, &format!("{what}.{field}"));
+            }
+        }
+    }
+
+    /// Counts the reactions to a notice.
+    pub(super) fn lose_reactions(&mut self, reactions: &[Value]) {
+        for reaction in reactions {
+            self.omissions.add(Omitted::LostReaction, "notices", reaction["count"].number().unwrap_or(1));
+        }
+    }
+
+    pub(super) fn lose_admin(&mut self, user: &UserLine) {
+        if !user.deactivated {
+            self.omit(Omitted::ChangedRight, &format!("{} is no administrator here", user.name));
+        }
+    }
+
+    pub(super) fn audience(&mut self, chat: &str) -> &mut ChatAudience {
+        self.audiences.entry(chat.to_owned()).or_default()
+    }
+
+    /// Notes that a user was in a chat at this time, or left it.
+    pub(super) fn saw(&mut self, chat: &str, user: &str, time_ms: u64, is_member: bool) {
+        let last = self.audience(chat).seen.entry(user.to_owned()).or_default();
+        if last.0 <= time_ms {
+            *last = (time_ms, is_member);
+        }
+    }
+
     /// Gives a user whom the source does not list a deactivated account, so that their messages are kept. Its id is not
     /// made of the name: that could be the name of another person here.
     pub(crate) fn add_unlisted_user(&mut self, id: &str, name: &str) {
@@ -126,7 +185,9 @@ impl Draft {
             let name = if name.is_empty() { id } else { name };
             let line = UserLine { id: id.to_owned(), name: name.to_owned(), deactivated: true, ..UserLine::default() };
             self.people.add(line, &format!("{}-{}", self.source, id.to_lowercase()));
-            self.omit(Omitted::UnlistedUser, name);
+            self.unlisted_users.insert(id.to_owned());
+        } else if !name.is_empty() && self.unlisted_users.contains(id) {
+            self.people.rename(id, name);
         }
     }
 
@@ -145,8 +206,12 @@ impl Draft {
     }
 
     pub(crate) fn add_message(&mut self, chat: &str, message: DraftMessage) {
-        self.add_unlisted_user(&message.from, "");
-        message.reactions.iter().for_each(|reaction| self.add_unlisted_user(&reaction.user, ""));
+        for user in [&message.from].into_iter().chain(message.reactions.iter().map(|reaction| &reaction.user)) {
+            self.add_unlisted_user(user, "");
+            self.saw(chat, user, message.time_ms, true);
+        }
+        let first_ms = self.audience(chat).first_ms.get_or_insert(message.time_ms);
+        *first_ms = message.time_ms.min(*first_ms);
         self.entries.push((chat.to_owned(), DraftEntry::Message(Box::new(message))));
     }
 
@@ -160,11 +225,29 @@ impl Draft {
     /// The name of a chat for the report.
     pub(crate) fn chat_name(&self, key: &str) -> String {
         match self.chats.get(key) {
+            Some(DraftChat::Group { line, members, .. }) if line.name.is_empty() => {
+                if members.is_empty() {
+                    key.to_owned()
+                } else {
+                    self.people.names(members.keys())
+                }
+            }
             Some(DraftChat::Group { line, .. }) => line.name.clone(),
             Some(DraftChat::Private([one, other])) => {
                 format!("{} and {}", self.people.name(one), self.people.name(other))
             }
             None => key.to_owned(),
         }
+    }
+}
+
+fn has_value(value: &Value) -> bool {
+    match value {
+        Value::Null => false,
+        Value::Bool(is_set) => *is_set,
+        Value::Number(number) => number.as_u64() != Some(0),
+        Value::String(text) => !text.is_empty(),
+        Value::Array(parts) => parts.iter().any(has_value),
+        Value::Object(fields) => fields.values().any(has_value),
     }
 }

@@ -52,11 +52,17 @@ pub(super) fn replace(text: &str) -> String {
     let mut rest = text;
     while let Some((before, after)) = rest.split_once(':') {
         replaced.push_str(before);
-        let is_in_word = replaced.ends_with(|c: char| c.is_ascii_alphanumeric() || c == '/');
+        let is_behind_word = replaced.ends_with(|c: char| c.is_ascii_alphanumeric());
+        let goes_on = |end: usize| after[end + 1..].starts_with(|c: char| c.is_ascii_alphanumeric());
+        let is_in_word = |end: usize| {
+            replaced.ends_with('/')
+                || is_behind_word && goes_on(end)
+                || replaced.ends_with(':') && after[end + 1..].starts_with(':')
+        };
         let ends = after.bytes().take(NAME_BYTES).enumerate().filter(|(_, byte)| *byte == b':').map(|(at, _)| at);
         // The third colon ends a name with Slack's skin tone.
         let ends: Vec<usize> = ends.take(3).collect();
-        match ends.iter().rev().filter(|_| !is_in_word).find_map(|end| Some((find(&after[..*end])?, *end))) {
+        match ends.iter().rev().filter(|end| !is_in_word(**end)).find_map(|end| Some((find(&after[..*end])?, *end))) {
             Some((emoji, end)) => {
                 replaced.push_str(&emoji);
                 rest = &after[end + 1..];
@@ -78,7 +84,8 @@ mod tests {
     fn names_become_emoji() {
         assert_eq!(replace(":tada::+1::skin-tone-3: ok :heart:"), "🎉👍🏼 ok ❤️");
         assert_eq!(replace(":+1_medium_dark_skin_tone: :point_up::skin-tone-2: :hash:"), "👍🏾 ☝🏻 #️⃣");
-        let kept = "at 10:100:30, :our-logo: and https://example.org/:x:";
+        assert_eq!(replace("see you:smile: this:muscle::skin-tone-5:"), "see you😄 this💪🏾");
+        let kept = "at 10:100:30, std::thread::spawn, :our-logo: and https://example.org/:x:";
         assert_eq!(replace(kept), kept);
     }
 }

@@ -34,6 +34,13 @@ pub(crate) enum ChatPlace {
 }
 
 impl ChatPlace {
+    pub(crate) fn admit(&self, message: DraftMessage) -> Result<DraftMessage, Omitted> {
+        match self {
+            Self::Private(users) if !users.contains(&message.from) => Err(Omitted::ThirdAuthor),
+            _ => Ok(message),
+        }
+    }
+
     pub(crate) fn of(chat: &DraftChat) -> Self {
         match chat {
             DraftChat::Group { line, .. } => Self::Group(short_id(&line.id)),

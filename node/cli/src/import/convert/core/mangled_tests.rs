@@ -122,7 +122,8 @@ fn mangled_matrix_events_name_no_address_but_those_of_media() {
 
 #[test]
 fn the_cost_of_mangled_or_long_markup_grows_in_a_line() {
-    let convert = |text: &str| drop(mrkdwn::convert(text, &SourcePeople::default(), &Default::default()));
+    let convert =
+        |text: &str| drop(mrkdwn::SlackText::new(text, &Default::default(), &mut Draft::default()).convert(text));
     mangled::each_text(&["*a* ~ü~ `b` ```c``` <@U1|ö> <https://a.example|b> :+1::skin-tone-2: &amp;"], |text| {
         if text.len() < 1_000 {
             convert(text);

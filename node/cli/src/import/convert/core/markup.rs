@@ -1,5 +1,7 @@
 //! The parts of Markdown that the sources share with Campanile.
 
+pub(super) use super::base_markup::{escape, shown_text};
+
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum MarkupPart<'a> {
     Prose(&'a str),
@@ -31,18 +33,47 @@ pub(super) fn parts(text: &str) -> Vec<MarkupPart<'_>> {
     parts
 }
 
-/// Campanile shows every address as it is, so a label stands in front of it.
-pub(super) fn link(label: &str, address: &str) -> String {
+/// A link without marks: its label stands in front of the address, unless it says the same.
+pub(super) fn plain_link(label: &str, address: &str) -> String {
     let bare = address.split_once(':').map_or(address, |(_, rest)| rest).trim_matches('/');
-    match label {
-        "" => address.to_owned(),
-        _ if label.trim_matches('/') == bare || label.trim_matches('/') == address.trim_matches('/') => {
-            label.to_owned()
-        }
+    let is_same = [bare, address.trim_matches('/')].contains(&label.trim().trim_matches('/'));
+    match label.trim() {
+        "" => format!("{label}{address}"),
+        _ if is_same || address.is_empty() => label.to_owned(),
         _ => format!("{label} ({address})"),
     }
 }
 
+/// None if the link needs no name, or if Campanile would not show it by this one.
+pub(super) fn named_link(label: &str, address: &str) -> Option<String> {
+    let link = format!("[{}]({address})", escape(label));
+    let needs_name = !label.trim().is_empty() && plain_link(label, address) != label;
+    (needs_name && shown_text(&link).starts_with(&format!("{label} ("))).then_some(link)
+}
+
+/// The label is plain text.
+pub(super) fn link(label: &str, address: &str) -> String {
+    named_link(label, address).unwrap_or_else(|| escape(&plain_link(label, address)).into_owned())
+}
+
+/// A line of plain text in bold, if that shows the same words.
+pub(super) fn bold(text: &str) -> String {
+    let marked = format!("**{}**", escape(text));
+    if shown_text(&marked) == text { marked } else { escape(text).into_owned() }
+}
+
+/// Blocks of code stay as they are, because they would show the mark.
 pub(super) fn quote(text: &str) -> String {
-    text.lines().map(|line| format!("> {line}")).collect::<Vec<_>>().join("\n")
+    let mut is_code = false;
+    let quoted = |line: &str| {
+        let stays = is_code || line.starts_with(FENCE) || line.starts_with("> ") || line.trim().is_empty();
+        is_code ^= !line.matches(FENCE).count().is_multiple_of(2);
+        if stays {
+            return line.to_owned();
+        }
+        // Behind the mark, the start of a line needs no escape.
+        let bare = line.strip_prefix('\\').filter(|rest| rest.starts_with(['#', '>', '-', '•', '|']));
+        format!("> {}", bare.unwrap_or(line).trim_start())
+    };
+    text.lines().map(quoted).collect::<Vec<_>>().join("\n")
 }

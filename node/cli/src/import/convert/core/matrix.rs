@@ -11,12 +11,15 @@ use serde_json::Value;
 
 use super::draft::{Draft, DraftChange, DraftChat, DraftContent, DraftFile, DraftMessage, DraftReaction};
 use super::json::LooseValue;
+use super::markup;
 use super::omissions::Omitted;
 
 /// The power level of moderators.
 const ADMIN_LEVEL: u64 = 50;
 const POLL: &str = "org.matrix.msc3381.poll.start";
 const POLL_TEXT: &str = "org.matrix.msc1767.text";
+const CONTENT_FIELDS: &str = "msgtype body format formatted_body m.relates_to m.mentions url filename info geo_uri \
+    org.matrix.msc3381.poll.start org.matrix.msc1767.text";
 
 #[derive(Debug)]
 pub(crate) struct MatrixServer {
@@ -69,6 +72,12 @@ impl MatrixServer {
             deactivated: is_program || ["deactivated", "locked", "suspended", "shadow_banned"].into_iter().any(has),
             ..UserLine::default()
         };
+        if has("admin") {
+            draft.lose_admin(&line);
+        }
+        if account["avatar_url"].is_string() {
+            draft.omit(Omitted::LostPart, "user.avatar_url");
+        }
         draft.people.add(line, id.trim_start_matches('@').split(':').next().unwrap_or_default());
     }
 
@@ -230,14 +239,13 @@ fn add_group(room: &MatrixRoom, state: &[Value], members: &[&Value], draft: &mut
         _ => GroupKind::Work,
     };
     let visibility = setting(state, "m.room.history_visibility")["history_visibility"].text();
-    let names = [room.name.clone(), draft.people.names(joined.keys()), room.id.clone()];
     let line = GroupLine {
         id: room.id.clone(),
-        name: names.into_iter().find(|name| !name.is_empty()).unwrap_or_default(),
+        name: room.name.clone(),
         kind,
         created: create["origin_server_ts"].number().map(LineTime),
         created_by: create["sender"].id(),
-        announcement: setting(state, "m.room.topic")["topic"].text().to_owned(),
+        announcement: markup::escape(setting(state, "m.room.topic")["topic"].text()).into_owned(),
         findable: is_public(state),
         // A room that was upgraded goes on as another one.
         dissolved: setting(state, "m.room.tombstone")["replacement_room"].is_string(),
@@ -245,10 +253,31 @@ fn add_group(room: &MatrixRoom, state: &[Value], members: &[&Value], draft: &mut
         history: matches!(visibility, "joined" | "invited").then_some(Visibility::SinceJoin),
         ..GroupLine::default()
     };
-    if line.history.is_some() {
-        draft.omit(Omitted::EarlierHistory, &line.name);
-    }
+    let all_joined = members.iter().filter(|event| event["content"]["membership"] == "join").count();
+    draft.audience(&room.id).at_source = match setting(state, "m.room.join_rules")["join_rule"].text() {
+        _ if visibility == "world_readable" => Some("everybody, also without an account"),
+        "restricted" | "knock_restricted" => Some("its members, and those of its space"),
+        _ if all_joined > joined.len() => Some("its members, also those of other servers and bots"),
+        _ => None,
+    };
+    let hides_history = line.history.is_some();
     draft.add_group(&room.id, line, joined);
+    let name = draft.chat_name(&room.id);
+    if hides_history {
+        draft.omit(Omitted::EarlierHistory, &name);
+    }
+    if kind == GroupKind::Work && levels["invite"].number() > Some(0) {
+        draft.omit(Omitted::ChangedRight, &format!("{name}: every member can invite"));
+    }
+    let needed = levels["events_default"].as_i64().unwrap_or(0);
+    let is_muted = |level: &Value| level.as_i64().is_some_and(|level| level < needed);
+    let of_users = levels["users"].as_object().into_iter().flat_map(|users| users.values());
+    if kind != GroupKind::Channel && of_users.chain([&levels["users_default"]]).any(is_muted) {
+        draft.omit(Omitted::ChangedRight, &format!("{name}: every member can write"));
+    }
+    for event in members.iter().filter(|event| event["content"]["membership"] == "invite") {
+        draft.omit(Omitted::ChangedRight, &format!("{name}: {} is not invited", event["state_key"].text()));
+    }
     if let Some(DraftChat::Group { banned, .. }) = draft.chats.get_mut(&room.id) {
         *banned = banned_users;
     }
@@ -269,8 +298,10 @@ fn has_file(fields: &Value) -> bool {
     fields["url"].is_string() && matches!(fields["msgtype"].text(), "m.image" | "m.file" | "m.audio" | "m.video" | "")
 }
 
-/// Clients write the Markdown that the user typed into `body`, so the HTML beside it is not needed.
-fn content(fields: &Value, draft: &Draft) -> DraftContent {
+/// Clients write the Markdown that the user typed into `body`, so the HTML beside it is not needed. A text without
+/// HTML is plain.
+fn content(fields: &Value, draft: &mut Draft) -> DraftContent {
+    draft.lose_other_fields("content", fields, CONTENT_FIELDS);
     let mut body = fields["body"].text();
     if fields["m.relates_to"]["m.in_reply_to"].is_object() && (body.starts_with("> <") || body.starts_with("> * <")) {
         // Older clients quote the message that is answered.
@@ -290,6 +321,21 @@ fn content(fields: &Value, draft: &Draft) -> DraftContent {
         question.clone_into(&mut content.text);
         for answer in fields[POLL]["answers"].list() {
             content.add_line(&format!("- {}", answer[POLL_TEXT].text()));
+        }
+    }
+    match fields["formatted_body"].filled() {
+        None if content.location.is_none() => content.text = markup::escape(&content.text).into_owned(),
+        None => {}
+        Some(html) => {
+            // Bots have their links only in the HTML.
+            let own = html.rsplit("</mx-reply>").next().unwrap_or_default();
+            let addresses =
+                own.split("href=\"").skip(1).filter_map(|rest| Some(rest.split_once('"')?.0.replace("&amp;", "&")));
+            for address in
+                addresses.filter(|address| !address.starts_with("https://matrix.to/") && !body.contains(address))
+            {
+                content.add_line(&address);
+            }
         }
     }
     content

@@ -15,10 +15,16 @@ use super::json::LooseValue;
 use super::markup::{self, MarkupPart};
 use super::omissions::Omitted;
 use super::people::SourcePeople;
-use super::{emoji, names};
+use super::{cards, emoji, names};
 
 /// The folder beside the lines that has the attachments.
 pub(crate) const ATTACHMENTS: &str = "data";
+const POST_FIELDS: &str =
+    "team channel channel_members user type message props create_at edit_at replies reactions attachments is_pinned";
+const PROPS_FIELDS: &str = "attachments from_webhook from_bot from_plugin override_username webhook_display_name \
+    disable_group_highlight";
+const CHANNEL_FIELDS: &str = "team name display_name type purpose header deleted_at scheme";
+const USER_FIELDS: &str = "username email first_name last_name display_name position roles teams delete_at";
 
 #[derive(Debug, Default)]
 pub(crate) struct MattermostExport {
@@ -54,6 +60,7 @@ impl MattermostExport {
             "channel" => self.add_channel(record, draft)?,
             "user" | "bot" => add_user(record, kind == "bot", draft)?,
             "direct_channel" => {
+                draft.lose_other_fields(kind, record, "participants members shown_by");
                 let participants = record["participants"].list().iter().map(|member| &member["username"]);
                 direct_channel(participants.chain(record["members"].list()), draft)?;
             }
@@ -65,7 +72,9 @@ impl MattermostExport {
                 let chat = direct_channel(record["channel_members"].list().iter(), draft)?;
                 self.add_thread(&chat, record, draft)?;
             }
-            "version" | "role" | "scheme" | "emoji" => {}
+            "version" => {}
+            "emoji" => draft.omit(Omitted::LostPart, "picture of a custom emoji"),
+            "role" | "scheme" => draft.omit(Omitted::ChangedRight, &format!("each {kind} of the server is left out")),
             _ => draft.omit(Omitted::UnreadableRecord, &format!("lines of the type {kind}")),
         }
         Some(())
@@ -79,6 +88,13 @@ impl MattermostExport {
         if let Some(team) = self.teams.get(record["team"].text()).filter(|_| self.teams.len() > 1) {
             name = format!("{}: {name}", team.name);
             is_public &= team.is_open;
+        }
+        draft.lose_other_fields("channel", record, CHANNEL_FIELDS);
+        if record["type"] == "O" && self.teams.get(record["team"].text()).is_some_and(|team| !team.is_open) {
+            draft.audience(&id).at_source = Some("every member of its team");
+        }
+        if record["scheme"].filled().is_some() {
+            draft.omit(Omitted::ChangedRight, &format!("{name}: it loses its scheme, and every member can write"));
         }
         let mut announcement = DraftContent::of(record["purpose"].text());
         announcement.add_line(record["header"].text());
@@ -116,6 +132,16 @@ impl MattermostExport {
         let kind = post["type"].text();
         if kind.starts_with("system_") {
             draft.omit(Omitted::SystemMessage, kind);
+            draft.lose_reactions(post["reactions"].list());
+            match kind {
+                "system_join_channel" => draft.saw(chat, from, time_ms, true),
+                "system_leave_channel" => draft.saw(chat, from, time_ms, false),
+                "system_add_to_channel" => draft.saw(chat, post["props"]["addedUsername"].text(), time_ms, true),
+                "system_remove_from_channel" => {
+                    draft.saw(chat, post["props"]["removedUsername"].text(), time_ms, false)
+                }
+                _ => {}
+            }
             return Some(id);
         }
         let reaction = |reaction: &Value| {
@@ -123,11 +149,11 @@ impl MattermostExport {
             Some(DraftReaction { reaction: emoji::reaction(reaction["emoji_name"].filled()?, draft), user })
         };
         let reactions = post["reactions"].list().iter().filter_map(reaction).collect();
-        let message = DraftMessage {
+        let mut message = DraftMessage {
             id: id.clone(),
             from: from.to_owned(),
             time_ms,
-            content: content(post, &draft.people),
+            content: content(post, draft),
             files: post["attachments"].list().iter().filter_map(|file| self.file(file)).collect(),
             edited_ms: post["edit_at"].number().filter(|time| *time > 0),
             thread: thread.map(str::to_owned),
@@ -135,6 +161,7 @@ impl MattermostExport {
             reactions,
             ..DraftMessage::default()
         };
+        credit_webhook(&mut message, chat, &post["props"], draft);
         draft.add_message(chat, message);
         Some(id)
     }
@@ -166,6 +193,23 @@ impl MattermostExport {
     }
 }
 
+/// The user of a webhook's post is the person who made the webhook.
+fn credit_webhook(message: &mut DraftMessage, chat: &str, props: &Value, draft: &mut Draft) {
+    if props["from_webhook"] != "true" && !props["from_webhook"].is_true() {
+        return;
+    }
+    let name =
+        props["override_username"].filled().or_else(|| props["webhook_display_name"].filled()).unwrap_or("Webhook");
+    if matches!(draft.chats.get(chat), Some(DraftChat::Private(_))) {
+        message.content.text = format!("{}\n{}", markup::bold(name), message.content.text);
+        return draft.omit(Omitted::LostPart, "account of a webhook in a private chat, whose name is in the text");
+    }
+    // No user name has a space.
+    message.from = format!("webhook {name:.60}");
+    let line = UserLine { id: message.from.clone(), name: name.to_owned(), deactivated: true, ..UserLine::default() };
+    draft.people.add(line, &format!("webhook~{}", name.to_lowercase()));
+}
+
 fn hash(value: impl Hash) -> u64 {
     let mut hasher = DefaultHasher::new();
     value.hash(&mut hasher);
@@ -181,6 +225,7 @@ fn add_unlisted_channel(key: &str, draft: &mut Draft) {
     let name = names::split(key).1.to_owned();
     let line = GroupLine { id: key.to_owned(), name, kind: GroupKind::Work, ..GroupLine::default() };
     draft.add_group(key, line, BTreeMap::new());
+    draft.audience(key).is_unlisted = true;
     draft.omit(Omitted::DamagedFile, &format!("the line of the channel {key}"));
 }
 
@@ -199,6 +244,10 @@ fn add_user(record: &Value, is_bot: bool, draft: &mut Draft) -> Option<()> {
     if !line.deactivated && record["roles"].text().contains("system_guest") {
         draft.omit(Omitted::Guest, &line.name);
     }
+    if [record].into_iter().chain(record["teams"].list()).any(|of| of["roles"].text().contains("_admin")) {
+        draft.lose_admin(&line);
+    }
+    draft.lose_other_fields("user", record, USER_FIELDS);
     draft.people.add(line, id);
     for team in record["teams"].list() {
         for channel in team["channels"].list() {
@@ -224,10 +273,9 @@ fn direct_channel<'a>(members: impl Iterator<Item = &'a Value>, draft: &mut Draf
         _ => {
             let members: BTreeMap<String, Role> =
                 members.iter().map(|user| ((*user).to_owned(), Role::Member)).collect();
-            let name = draft.people.names(members.keys());
             draft.add_group(
                 &key,
-                GroupLine { id: key.clone(), name, kind: GroupKind::Work, ..GroupLine::default() },
+                GroupLine { id: key.clone(), kind: GroupKind::Work, ..GroupLine::default() },
                 members,
             );
         }
@@ -236,20 +284,21 @@ fn direct_channel<'a>(members: impl Iterator<Item = &'a Value>, draft: &mut Draf
 }
 
 /// The text is Markdown already. Integrations have theirs in cards.
-fn content(post: &Value, people: &SourcePeople) -> DraftContent {
+fn content(post: &Value, draft: &mut Draft) -> DraftContent {
+    draft.lose_other_fields("post", post, POST_FIELDS);
+    draft.lose_other_fields("props", &post["props"], PROPS_FIELDS);
     let is_action = post["type"] == "me";
     let text = post["message"].text();
     let mut whole = DraftContent::of(if is_action { text.trim_matches('*') } else { text });
     for card in post["props"]["attachments"].list() {
-        let fields = card["fields"].list().iter().flat_map(|field| [&field["title"], &field["value"]]);
-        let parts = [&card["pretext"], &card["title"], &card["title_link"], &card["text"]];
-        parts.into_iter().chain(fields).for_each(|part| whole.add_line(part.text()));
+        whole.add_line(&markup::bold(card["author_name"].text()));
+        cards::lines(card, draft).iter().filter(|line| *line != text).for_each(|line| whole.add_line(line));
     }
     let mut content = DraftContent { is_action, ..DraftContent::default() };
     for part in markup::parts(&whole.text) {
         match part {
             MarkupPart::Code(code) => content.text.push_str(code),
-            MarkupPart::Prose(prose) => add_prose(&mut content, &emoji::replace(prose), people),
+            MarkupPart::Prose(prose) => add_prose(&mut content, &emoji::replace(prose), &draft.people),
         }
     }
     content

@@ -11,6 +11,8 @@ const NAME_CHARS: usize = 200;
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "snake_case")]
 pub(crate) enum Omitted {
+    NoReader,
+    OwnMessagesOnly,
     DamagedFile,
     UnreadableRecord,
     UnlistedFolder,
@@ -19,6 +21,7 @@ pub(crate) enum Omitted {
     EncryptedMessage,
     ErasedAuthor,
     UnsupportedMessage,
+    ThirdAuthor,
     DeletedMessage,
     SystemMessage,
     RepeatedMessage,
@@ -34,11 +37,21 @@ pub(crate) enum Omitted {
     EarlierHistory,
     AnonymousReaction,
     CustomEmoji,
+    LostReaction,
+    LostPart,
+    ThreadWithoutStart,
+    ReplyWithoutMessage,
+    OtherReaders,
+    DeactivatedReaders,
+    AppointedOwner,
+    ChangedRight,
 }
 
 impl Omitted {
     pub(crate) fn description(self) -> &'static str {
         match self {
+            Self::NoReader => "Groups whose history nobody could read",
+            Self::OwnMessagesOnly => "Groups in which only the exporting account writes. Export each from its own menu",
             Self::DamagedFile => {
                 "Files of the export that are missing, damaged or cut short. Their readable part is kept"
             }
@@ -49,6 +62,7 @@ impl Omitted {
             Self::EncryptedMessage => "Encrypted messages: only the devices of the members have their keys",
             Self::ErasedAuthor => "Messages of users who were erased",
             Self::UnsupportedMessage => "Messages of a kind that cannot be converted",
+            Self::ThirdAuthor => "Messages of a third author, such as a bot, in a private chat of two",
             Self::DeletedMessage => "Messages that were deleted",
             Self::SystemMessage => "Notices of the service, for example that a user has joined",
             Self::RepeatedMessage => "Repetitions of a message",
@@ -64,10 +78,18 @@ impl Omitted {
             }
             Self::Guest => "Guests, who become ordinary users and can join every public group",
             Self::EarlierHistory => {
-                "Rooms whose members can read the messages from before they joined after the import"
+                "Groups whose members can read the messages from before they joined after the import"
             }
             Self::AnonymousReaction => "Reactions whose users the export does not name",
             Self::CustomEmoji => "Reactions with custom emoji. They show the name of the emoji, if it has one",
+            Self::LostReaction => "Reactions to messages that are left out",
+            Self::LostPart => "Fields, blocks and formats that are left out of records which are kept",
+            Self::ThreadWithoutStart => "Threads whose first message is missing. Their first answer takes its place",
+            Self::ReplyWithoutMessage => "Replies to messages that are not converted. They stand alone",
+            Self::OtherReaders => "Groups whose readers may differ from those at the source. readers.txt has both",
+            Self::DeactivatedReaders => "Conversations whose members are all deactivated, and so is a group's owner",
+            Self::AppointedOwner => "Members who become owners, because the export has no active owner of the group",
+            Self::ChangedRight => "Other rights that change",
         }
     }
 }
@@ -92,6 +114,13 @@ impl Omissions {
         if counted.names.len() < NAMES || counted.names.contains_key(&name) {
             let of_name = counted.names.entry(name).or_default();
             *of_name = of_name.saturating_add(count);
+        }
+    }
+
+    /// For a fact that many records repeat.
+    pub(crate) fn add_once(&mut self, why: Omitted, name: &str) {
+        if self.0.get(&why).is_none_or(|counted| !counted.names.contains_key(&one_line(name))) {
+            self.add(why, name, 1);
         }
     }
 

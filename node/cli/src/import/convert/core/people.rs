@@ -75,6 +75,12 @@ impl SourcePeople {
         id
     }
 
+    pub(crate) fn rename(&mut self, source_id: &str, name: &str) {
+        if let Some(line) = self.users.get_mut(source_id) {
+            name.clone_into(&mut line.name);
+        }
+    }
+
     pub(crate) fn get(&self, source_id: &str) -> Option<&UserLine> {
         self.users.get(source_id)
     }
@@ -91,7 +97,7 @@ impl SourcePeople {
         self.get(source_id).map(|line| line.name.as_str()).filter(|name| !name.is_empty()).unwrap_or(source_id)
     }
 
-    /// The name of a group that has none: those of its members.
+    /// Stands for a group without a name in the report.
     pub(crate) fn names<'a>(&self, source_ids: impl Iterator<Item = &'a String>) -> String {
         source_ids.take(8).map(|id| self.name(id)).collect::<Vec<_>>().join(", ")
     }

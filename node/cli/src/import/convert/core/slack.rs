@@ -7,9 +7,10 @@ use node_interchange::{GroupLine, LineTime, UserLine};
 use serde_json::Value;
 
 use super::draft::{Draft, DraftChange, DraftContent, DraftFile, DraftMessage, DraftReaction};
-use super::json::{LooseValue, texts_below};
+use super::json::LooseValue;
+use super::mrkdwn::SlackText;
 use super::omissions::Omitted;
-use super::{emoji, markup, mrkdwn, names};
+use super::{cards, emoji, markup, names};
 
 /// Tools that download the files into an export put them there, each in a folder with its id.
 const UPLOADS: &str = "__uploads";
@@ -26,6 +27,17 @@ const WRITTEN: [&str; 10] = [
     "thread_broadcast",
     "tombstone",
 ];
+const MESSAGE_FIELDS: &str = "type ts user text blocks thread_ts subtype client_msg_id team user_team source_team \
+    user_profile reactions edited files file x_files attachments pinned_to pinned_info parent_user_id reply_count \
+    reply_users reply_users_count replies latest_reply last_read subscribed root upload display_as_bot username \
+    bot_id bot_profile bot_link app_id comment is_intro hidden channel mrkdwn";
+const CHANNEL_FIELDS: &str = "id name name_normalized created creator members purpose topic pins is_archived is_private \
+    is_general is_channel is_group is_im is_mpim is_member is_open num_members last_read user context_team_id";
+const USER_FIELDS: &str = "id team_id name real_name profile deleted color updated is_bot is_app_user is_admin is_owner \
+    is_primary_owner is_restricted is_ultra_restricted is_email_confirmed tz_label tz_offset";
+const PROFILE_FIELDS: &str = "real_name real_name_normalized display_name_normalized first_name last_name email title \
+    team avatar_hash is_custom_image image_24 image_32 image_48 image_72 image_192 image_512 image_1024 bot_id api_app_id";
+const SLACKBOT: &str = "USLACKBOT";
 
 /// The kinds of files, in the order in which they must be read.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -90,6 +102,9 @@ impl SlackExport {
             SlackFile::Day => self.conversation_of(path).and_then(|chat| self.add_message(chat, record, draft)),
             list => self.add_conversation(list, names::split(path).0, record, draft),
         };
+        if draft.people.get(SLACKBOT).is_some_and(|line| line.name == SLACKBOT) {
+            draft.people.rename(SLACKBOT, "Slackbot");
+        }
         if added.is_none() {
             draft.omit(Omitted::UnreadableRecord, path);
         }
@@ -99,6 +114,7 @@ impl SlackExport {
         let id = record["id"].filled()?;
         let name = record["name"].filled().unwrap_or(id);
         let members: Vec<&str> = record["members"].list().iter().filter_map(LooseValue::filled).collect();
+        draft.lose_other_fields("channel", record, CHANNEL_FIELDS);
         match (list, &members[..]) {
             (SlackFile::PrivateChats, [one]) => draft.add_private_chat(id, [*one, *one]),
             (SlackFile::PrivateChats, [one, other]) => draft.add_private_chat(id, [*one, *other]),
@@ -124,10 +140,11 @@ impl SlackExport {
         let mut name = record["name"].filled().unwrap_or(id).to_owned();
         let mut announcement = DraftContent::default();
         if matches!(list, SlackFile::GroupChats | SlackFile::PrivateChats) && !members.is_empty() {
-            name = draft.people.names(members.keys());
+            name.clear();
         } else {
             for field in ["purpose", "topic"] {
-                announcement.add_line(&self.content(record[field]["value"].text(), draft).text);
+                let text = record[field]["value"].text();
+                announcement.append(SlackText::new(text, &self.channel_names, draft).convert(text));
             }
         }
         let line = GroupLine {
@@ -141,11 +158,42 @@ impl SlackExport {
             dissolved: record["is_archived"].is_true(),
             ..GroupLine::default()
         };
+        // Slack empties the list when it archives a channel.
+        draft.audience(id).is_unlisted = members.is_empty() && (line.dissolved || record["members"].is_null());
         draft.add_group(id, line, members);
     }
 
-    fn content(&self, text: &str, draft: &Draft) -> DraftContent {
-        mrkdwn::convert(text, &draft.people, &self.channel_names)
+    /// The text with the cards of bots and the messages that were shared, but without the previews of links.
+    fn content(&self, record: &Value, draft: &mut Draft) -> DraftContent {
+        let text = record["text"].text();
+        let mut texts = SlackText::new(text, &self.channel_names, draft);
+        let mut content = texts.blocks(&record["blocks"]);
+        let is_typed = record["blocks"].list().iter().any(|block| block["type"] == "rich_text");
+        if !is_typed || content.text.is_empty() {
+            // The summary that a bot gives for notifications stays if the blocks do not repeat it.
+            let mut summary = texts.convert(text);
+            if !markup::shown_text(&content.text).contains(&*markup::shown_text(&summary.text)) {
+                summary.append(content);
+                content = summary;
+            }
+        }
+        for card in record["attachments"].list() {
+            let address = card["from_url"].filled().or_else(|| card["original_url"].filled());
+            let is_share = card["is_share"].is_true();
+            if address.is_some() && !is_share && !content.text.is_empty() {
+                texts.draft.omit(Omitted::LostPart, "preview of a link");
+                continue;
+            }
+            let mut shown = DraftContent::of(markup::bold(card["author_name"].text()));
+            cards::lines(card, texts.draft).iter().for_each(|line| shown.append(texts.convert(line)));
+            shown.append(texts.blocks(&card["blocks"]));
+            shown.add_line(address.filter(|address| card["title_link"] != *address).unwrap_or_default());
+            if is_share {
+                shown.text = markup::quote(&shown.text);
+            }
+            content.append(shown);
+        }
+        content
     }
 
     fn add_message(&self, chat: &str, record: &Value, draft: &mut Draft) -> Option<()> {
@@ -156,15 +204,21 @@ impl SlackExport {
             return self.add_change(chat, record, sent_ms, draft);
         }
         if !WRITTEN.contains(&subtype) {
-            draft.omit(Omitted::SystemMessage, subtype);
+            add_notice(chat, record, sent_ms, draft);
             return Some(());
         }
         let from = author(record, draft)?;
+        draft.lose_other_fields("message", record, MESSAGE_FIELDS);
+        let of_cards = record["attachments"]
+            .list()
+            .iter()
+            .filter(|card| card["is_share"].is_true())
+            .flat_map(|card| card["files"].list());
         let shared = [&record["file"]].into_iter().filter(|_| subtype == "file_share");
         let mut message = DraftMessage {
             from,
             time_ms: sent_ms,
-            content: DraftContent { is_action: subtype == "me_message", ..self.content(&whole_text(record), draft) },
+            content: DraftContent { is_action: subtype == "me_message", ..self.content(record, draft) },
             edited_ms: time_ms(&record["edited"]["ts"]),
             thread: record["thread_ts"].id().filter(|root| *root != id),
             pinned: !record["pinned_to"].list().is_empty(),
@@ -172,11 +226,17 @@ impl SlackExport {
             id,
             ..DraftMessage::default()
         };
-        for file in record["files"].list().iter().chain(shared) {
+        for file in record["files"].list().iter().chain(shared).chain(of_cards) {
             match file["external_url"].filled() {
                 Some(address) => message.content.add_line(&markup::link(file["name"].text(), address)),
+                None if file["id"].filled().is_none() => draft.omit(Omitted::MissingFile, &draft.chat_name(chat)),
                 None => message.files.extend(self.file(file)),
             }
+        }
+        // An integration can have another name in each message.
+        let other_name = record["username"].filled().filter(|name| *name != draft.people.name(&message.from));
+        if let Some(name) = other_name.filter(|_| subtype == "bot_message") {
+            message.content.text = format!("{}\n{}", markup::bold(name), message.content.text);
         }
         draft.add_message(chat, message);
         Some(())
@@ -190,7 +250,7 @@ impl SlackExport {
             DraftChange::Delete
         } else {
             let edited = if record["message"].is_object() { &record["message"] } else { record };
-            DraftChange::Edit { by: None, content: self.content(&whole_text(edited), draft) }
+            DraftChange::Edit { by: None, content: self.content(edited, draft) }
         };
         draft.add_change(chat, &message, time_ms, change);
         Some(())
@@ -228,6 +288,11 @@ fn add_user(record: &Value, draft: &mut Draft) -> Option<()> {
     if !line.deactivated && (record["is_restricted"].is_true() || record["is_ultra_restricted"].is_true()) {
         draft.omit(Omitted::Guest, &line.name);
     }
+    if record["is_admin"].is_true() || record["is_owner"].is_true() {
+        draft.lose_admin(&line);
+    }
+    draft.lose_other_fields("user", record, USER_FIELDS);
+    draft.lose_other_fields("profile", profile, PROFILE_FIELDS);
     draft.people.add(line, record["name"].text());
     Some(())
 }
@@ -246,28 +311,20 @@ fn author(record: &Value, draft: &mut Draft) -> Option<String> {
     Some(id)
 }
 
-/// The text with the cards of bots and the messages that were shared, but without the previews of links.
-fn whole_text(record: &Value) -> String {
-    let mut whole = DraftContent::of(record["text"].text());
-    if whole.text.trim().is_empty() {
-        texts_below(&record["blocks"]).into_iter().for_each(|text| whole.add_line(text));
+/// Notices show who was in a channel.
+fn add_notice(chat: &str, record: &Value, time_ms: u64, draft: &mut Draft) {
+    let subtype = record["subtype"].text();
+    match subtype.strip_prefix("channel_").or_else(|| subtype.strip_prefix("group_")) {
+        Some(step @ ("join" | "leave")) => draft.saw(chat, record["user"].text(), time_ms, step == "join"),
+        Some("archive") => record["members"].list().iter().for_each(|user| draft.saw(chat, user.text(), time_ms, true)),
+        Some("posting_permissions") => draft
+            .omissions
+            .add_once(Omitted::ChangedRight, &format!("{}: every member can write", draft.chat_name(chat))),
+        _ => {}
     }
-    for card in record["attachments"].list() {
-        if card["is_share"].is_true() {
-            whole.add_line(&markup::quote(&format!("{}: {}", card["author_name"].text(), card["text"].text())));
-        } else if card["from_url"].is_null() && card["original_url"].is_null() {
-            let fields = card["fields"].list().iter().flat_map(|field| [&field["title"], &field["value"]]);
-            let parts =
-                [&card["pretext"], &card["title"], &card["title_link"], &card["text"]].into_iter().chain(fields);
-            let mut texts: Vec<&str> =
-                parts.filter_map(LooseValue::filled).chain(texts_below(&card["blocks"])).collect();
-            if texts.is_empty() {
-                texts.push(card["fallback"].text());
-            }
-            texts.into_iter().for_each(|text| whole.add_line(text));
-        }
-    }
-    whole.text
+    draft.omit(Omitted::SystemMessage, subtype);
+    draft.lose_reactions(record["reactions"].list());
+    draft.omissions.add(Omitted::LostPart, "file of a message that is left out", record["files"].list().len() as u64);
 }
 
 fn reactions(chat: &str, record: &Value, draft: &mut Draft) -> Vec<DraftReaction> {

@@ -14,6 +14,7 @@ use serde_json::Value;
 use super::draft::{Draft, DraftChange, DraftContent, DraftFile, DraftMessage, DraftReaction};
 use super::json::{JsonPiece, LooseValue, texts_below};
 use super::omissions::Omitted;
+use super::spans::{SpanStyle, SpanWriter};
 use super::{markup, names};
 
 /// The folders beside `result.json` that have the files of messages.
@@ -23,6 +24,10 @@ pub(crate) const MEDIA: [&str; 7] =
 const SERVICE_ACCOUNT: &str = "777000";
 /// Until 2021 authors were numbers. Their ids had 32 bits, and exports added the kind of the id above these.
 const OLD_IDS: u64 = 1 << 32;
+const MESSAGE_FIELDS: &str = "id type date date_unixtime from from_id text text_entities edited edited_unixtime \
+    reply_to_message_id reactions forwarded_from forwarded_from_id photo photo_file_size file file_name file_size \
+    thumbnail thumbnail_file_size media_type mime_type width height duration_seconds sticker_emoji \
+    location_information place_name address contact_information poll todo_list rich_message";
 
 /// The path of a piece below its chat. An export of one chat has it at the root.
 fn within_chat(path: &[String]) -> &[String] {
@@ -63,6 +68,7 @@ struct TelegramChat {
     messages: u64,
     has_old_ids: bool,
     members: BTreeSet<String>,
+    authors: BTreeSet<String>,
     /// The topic of each message in a forum. Topics become threads.
     topics: HashMap<String, String>,
 }
@@ -123,6 +129,9 @@ impl TelegramExport {
             _ if chat.has_codes() => false,
             "saved_messages" | "personal_chat" | "bot_chat" => add_private_chat(&key, &chat, draft),
             kind if kind.ends_with("group") || kind.ends_with("channel") => {
+                if self.owner.is_some() && chat.authors.iter().eq(&self.owner) {
+                    draft.omit(Omitted::OwnMessagesOnly, &chat.name);
+                }
                 add_group(&key, &chat, draft);
                 true
             }
@@ -156,6 +165,8 @@ impl TelegramExport {
             return self.add_service_message(record, message, draft);
         }
         let from = self.chat.add_member(&record["from_id"], &record["from"], draft)?;
+        self.chat.authors.insert(from.clone());
+        draft.lose_other_fields("message", record, MESSAGE_FIELDS);
         let answered = record["reply_to_message_id"].id().filter(|_| record["reply_to_peer_id"].is_null());
         let thread = answered.as_ref().and_then(|answered| self.chat.topics.get(answered)).cloned();
         self.chat.topics.extend(thread.clone().map(|topic| (message.id.clone(), topic)));
@@ -176,6 +187,7 @@ impl TelegramExport {
 
     fn add_service_message(&mut self, record: &Value, message: DraftMessage, draft: &mut Draft) -> Option<()> {
         let action = record["action"].filled().unwrap_or("service");
+        draft.lose_reactions(record["reactions"].list());
         match action {
             "pin_message" => {
                 draft.add_change(&self.key(), &record["message_id"].id()?, message.time_ms, DraftChange::Pin)
@@ -183,7 +195,7 @@ impl TelegramExport {
             "topic_created" => {
                 let from = self.chat.add_member(&record["actor_id"], &record["actor"], draft)?;
                 self.chat.topics.insert(message.id.clone(), message.id.clone());
-                let content = DraftContent::of(record["title"].text());
+                let content = DraftContent::of(markup::escape(record["title"].text()));
                 draft.add_message(&self.key(), DraftMessage { from, content, ..message });
             }
             _ => {
@@ -316,70 +328,79 @@ fn add_group(key: &str, chat: &TelegramChat, draft: &mut Draft) {
     };
     let users = chat.members.iter().filter(|user| draft.people.is_active(user));
     let members: BTreeMap<String, Role> = users.map(|user| (user.clone(), Role::Member)).collect();
+    draft.audience(key).at_source = (!is_public).then_some("its members, whom the export does not list");
     draft.add_group(key, line, members);
 }
 
 fn content(record: &Value, chat_name: &str, draft: &mut Draft) -> DraftContent {
-    let mut content = DraftContent::default();
-    if let Some(origin) = record.get("forwarded_from") {
-        content.text = format!("_Forwarded from {}_\n", origin.filled().unwrap_or("a deleted account"));
-    }
-    add_text(&mut content, &record["text"], draft);
-    content.add_line(record["sticker_emoji"].text());
     let place = &record["location_information"];
     if let Some((latitude, longitude)) = place["latitude"].as_f64().zip(place["longitude"].as_f64()) {
-        content =
-            DraftContent { location: Some([latitude, longitude]), ..DraftContent::of(record["place_name"].text()) };
+        let label: Vec<&str> =
+            ["place_name", "address", "text"].iter().filter_map(|field| record[*field].filled()).collect();
+        return DraftContent { location: Some([latitude, longitude]), ..DraftContent::of(label.join(", ")) };
+    }
+    let mut writer = SpanWriter::default();
+    if let Some(origin) = record.get("forwarded_from") {
+        writer.style.italic = true;
+        writer.text(&format!("Forwarded from {}\n", origin.filled().unwrap_or("a deleted account")));
+        writer.style.italic = false;
+    }
+    add_text(&mut writer, &record["text"], draft);
+    let mut content = writer.finish(draft);
+    if let Some(emoji) = record["sticker_emoji"].filled() {
+        content.add_line(emoji);
+        draft.omit(Omitted::LostPart, "picture of a sticker");
     }
     let contact = ["first_name", "last_name", "phone_number"].map(|field| record["contact_information"][field].text());
-    let mut simplified = DraftContent::of(contact.join(" ").trim());
-    add_text(&mut simplified, &record["poll"]["question"], draft);
+    let mut writer = SpanWriter::default();
+    writer.text(contact.join(" ").trim());
+    add_text(&mut writer, &record["poll"]["question"], draft);
     for answer in record["poll"]["answers"].list() {
-        simplified.text.push_str("\n- ");
-        add_text(&mut simplified, &answer["text"], draft);
-        simplified.text.push_str(&format!(" ({})", answer["voters"].number().unwrap_or(0)));
+        writer.text("\n- ");
+        add_text(&mut writer, &answer["text"], draft);
+        writer.text(&format!(" ({})", answer["voters"].number().unwrap_or(0)));
     }
-    simplified.add_line(record["todo_list"]["title"].text());
-    for layout in ["todo_list", "rich_message"] {
-        texts_below(&record[layout]).into_iter().for_each(|text| simplified.add_line(text));
+    let listed = ["todo_list", "rich_message"].into_iter().flat_map(|layout| texts_below(&record[layout]));
+    for text in [record["todo_list"]["title"].text()].into_iter().chain(listed) {
+        writer.end_block();
+        writer.text(text);
     }
+    let simplified = writer.finish(draft);
     if !simplified.text.is_empty() {
-        content.add_line(&simplified.text);
+        content.append(simplified);
         draft.omit(Omitted::Simplified, &format!("polls, contacts and lists in {chat_name}"));
     }
     content
 }
 
 /// A text is a string, or a list of strings and marked parts.
-fn add_text(content: &mut DraftContent, text: &Value, draft: &Draft) {
-    content.text.push_str(text.text());
+fn add_text(writer: &mut SpanWriter, text: &Value, draft: &mut Draft) {
+    writer.text(text.text());
     for part in text.list() {
         let text = part.as_str().unwrap_or_else(|| part["text"].text());
-        let mentioned = user_key(&part["user_id"]).filter(|user| draft.people.get(user).is_some());
-        let marked = match (part["type"].text(), mentioned) {
-            (_, Some(user)) => {
-                let mention = format!("@{}", draft.people.user_id(&user).unwrap_or_default());
-                content.mentions.push(user);
-                mention
+        let kind = part["type"].text();
+        let [bold, italic, struck, code] = ["bold", "italic", "strikethrough", "code"].map(|style| style == kind);
+        writer.style = SpanStyle { bold, italic, struck, code };
+        match (kind, user_key(&part["user_id"]).filter(|user| draft.people.get(user).is_some())) {
+            (_, Some(user)) => writer.mention(&user, draft),
+            ("pre", _) => writer.code_block(text),
+            ("blockquote", _) => {
+                writer.end_block();
+                writer.is_quote = true;
+                writer.text(text);
+                writer.end_block();
+                writer.is_quote = false;
             }
-            ("bold", _) => marked(text, "**"),
-            ("italic", _) => marked(text, "_"),
-            ("strikethrough", _) => marked(text, "~~"),
-            ("code", _) => marked(text, "`"),
-            ("pre", _) => format!("```{}\n{text}\n```", part["language"].text()),
-            ("blockquote", _) => markup::quote(text),
-            ("text_link", _) => markup::link(text, part["href"].text()),
-            _ => text.to_owned(),
-        };
-        content.text.push_str(&marked);
+            ("text_link", _) => writer.link(text, part["href"].text()),
+            ("" | "plain" | "bold" | "italic" | "strikethrough" | "code", _)
+            | ("link" | "email" | "phone" | "mention" | "hashtag" | "cashtag" | "bot_command" | "bank_card", _) => {
+                writer.text(text)
+            }
+            _ => {
+                writer.text(text);
+                draft.omit(Omitted::LostPart, &format!("format {kind}"));
+            }
+        }
     }
-}
-
-/// A mark of Markdown holds for one line, and stands directly beside its words.
-fn marked(text: &str, mark: &str) -> String {
-    let line = |line: &str| match line.trim() {
-        "" => line.to_owned(),
-        words => line.replacen(words, &format!("{mark}{words}{mark}"), 1),
-    };
-    text.split('\n').map(line).collect::<Vec<_>>().join("\n")
+    writer.style = SpanStyle::default();
 }

@@ -1,0 +1,201 @@
+//! Writes a text whose formats are known as the markup of Campanile. Each line is read back: a format that would
+//! change what is shown is dropped and counted, and the words stay.
+
+use super::draft::{Draft, DraftContent};
+use super::markup::{self, FENCE, escape, shown_text};
+use super::omissions::Omitted;
+
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub(super) struct SpanStyle {
+    pub(super) bold: bool,
+    pub(super) italic: bool,
+    pub(super) struck: bool,
+    pub(super) code: bool,
+}
+
+#[derive(Debug, Clone, Default)]
+struct TextSpan {
+    text: String,
+    style: SpanStyle,
+    /// The text is the name of this link.
+    address: Option<String>,
+}
+
+#[derive(Debug, Default)]
+pub(super) struct SpanWriter {
+    /// The style of what is added next.
+    pub(super) style: SpanStyle,
+    /// The present line is quoted, and so are later ones.
+    pub(super) is_quote: bool,
+    content: DraftContent,
+    line: Vec<TextSpan>,
+    is_after_name: bool,
+    is_after_block: bool,
+    lost_formats: u64,
+}
+
+impl SpanWriter {
+    pub(super) fn text(&mut self, text: &str) {
+        if text.is_empty() {
+            return;
+        }
+        if std::mem::take(&mut self.is_after_name) && text.starts_with(char::is_alphanumeric) {
+            self.text(" ");
+        }
+        let text =
+            if std::mem::take(&mut self.is_after_block) { text.strip_prefix('\n').unwrap_or(text) } else { text };
+        for (number, text) in text.split('\n').enumerate() {
+            if number > 0 {
+                self.end_line();
+            }
+            match self.line.last_mut() {
+                _ if text.is_empty() => {}
+                Some(last) if last.style == self.style && last.address.is_none() => last.text.push_str(text),
+                _ => self.line.push(TextSpan { text: text.to_owned(), style: self.style, address: None }),
+            }
+        }
+    }
+
+    pub(super) fn link(&mut self, label: &str, address: &str) {
+        if label.contains('\n') || markup::named_link(label, address).is_none() {
+            return self.text(&markup::plain_link(label, address));
+        }
+        self.line.push(TextSpan { text: label.to_owned(), style: self.style, address: Some(address.to_owned()) });
+        self.is_after_name = false;
+        self.is_after_block = false;
+    }
+
+    pub(super) fn mention(&mut self, source_id: &str, draft: &Draft) {
+        self.content.mentions.push(source_id.to_owned());
+        self.name(draft.people.user_id(source_id).unwrap_or_default());
+    }
+
+    pub(super) fn mention_all(&mut self) {
+        self.content.mentions_all = true;
+        self.name("all");
+    }
+
+    /// A name counts only if it stands apart from other words.
+    fn name(&mut self, name: &str) {
+        if self.line.last().is_some_and(|last| last.text.ends_with(|c: char| c.is_ascii_alphanumeric() || c == '.')) {
+            self.text(" ");
+        }
+        self.text(&format!("@{name}"));
+        self.is_after_name = true;
+    }
+
+    pub(super) fn code_block(&mut self, code: &str) {
+        self.end_block();
+        let code = code.trim_matches('\n');
+        let fenced = [FENCE, "````"].map(|fence| format!("{fence}\n{code}\n{fence}"));
+        match fenced.iter().find(|block| shown_text(block) == code) {
+            Some(block) => self.content.text.extend([block, "\n"]),
+            None => self.text(code),
+        }
+        self.end_block();
+    }
+
+    /// What follows begins on a line of its own.
+    pub(super) fn end_block(&mut self) {
+        if !self.line.is_empty() {
+            self.end_line();
+        }
+        self.is_after_block = true;
+    }
+
+    pub(super) fn finish(mut self, draft: &mut Draft) -> DraftContent {
+        self.end_block();
+        draft.omissions.add(
+            Omitted::LostPart,
+            "format that cannot be written here, as inside a word",
+            self.lost_formats,
+        );
+        self.content.text.truncate(self.content.text.trim_end_matches('\n').len());
+        self.content
+    }
+
+    fn end_line(&mut self) {
+        let spans = std::mem::take(&mut self.line);
+        let line = checked(&spans).unwrap_or_else(|| {
+            self.lost_formats += 1;
+            checked(&simplified(&spans)).unwrap_or_else(|| plain_line(&spans))
+        });
+        let line = if self.is_quote { markup::quote(&line) } else { line };
+        self.content.text.extend([&line, "\n"]);
+        self.is_after_name = false;
+    }
+}
+
+/// The escape depends on whether the text around has marks, so it is asked for behind one.
+fn escaped_behind(separator: char, text: &str) -> String {
+    escape(&format!("*a*{separator}{text}")).split_once(separator).map_or(text, |(_, rest)| rest).to_owned()
+}
+
+fn plain_line(spans: &[TextSpan]) -> String {
+    let plain = |span: &TextSpan| markup::plain_link(&span.text, span.address.as_deref().unwrap_or_default());
+    escaped_behind('\n', &spans.iter().map(plain).collect::<String>())
+}
+
+/// The line with as few escapes as show exactly its words.
+fn checked(spans: &[TextSpan]) -> Option<String> {
+    if spans.iter().all(|span| span.style == SpanStyle::default() && span.address.is_none()) {
+        return Some(plain_line(spans));
+    }
+    let shown = |span: &TextSpan| match &span.address {
+        Some(address) => {
+            let words = span.text.trim();
+            span.text.replacen(words, &shown_text(&markup::link(words, address)), 1)
+        }
+        None => span.text.clone(),
+    };
+    let expected: String = spans.iter().map(shown).collect();
+    let lines = [false, true].into_iter().map(|escapes| marked(spans, escapes));
+    let mut lines = lines.flat_map(|line| [line.clone(), format!("\\{line}")]);
+    lines.find(|line| !line.contains(FENCE) && shown_text(line) == expected)
+}
+
+/// Without the styles that do not hold between the characters beside them.
+fn simplified(spans: &[TextSpan]) -> Vec<TextSpan> {
+    let beside = |sign: Option<char>| TextSpan { text: sign.into_iter().collect(), ..TextSpan::default() };
+    let simplify = |(at, span): (usize, &TextSpan)| {
+        let before = beside(spans[..at].last().and_then(|span| span.text.chars().next_back()));
+        let after = beside(spans.get(at + 1).and_then(|span| span.text.chars().next()));
+        let holds = checked(&[before, span.clone(), after]).is_some();
+        TextSpan { style: if holds { span.style } else { SpanStyle::default() }, ..span.clone() }
+    };
+    spans.iter().enumerate().map(simplify).collect()
+}
+
+/// A mark stands directly beside its words, so spaces wait until the marks before them are closed.
+fn marked(spans: &[TextSpan], escapes: bool) -> String {
+    let mut line = String::new();
+    let mut spaces = String::new();
+    let mut open: Vec<&str> = Vec::new();
+    for TextSpan { text, style, address } in spans {
+        let words = text.trim();
+        spaces.push_str(&text[..text.len() - text.trim_start().len()]);
+        if words.is_empty() {
+            continue;
+        }
+        let marks = [(style.struck, "~~"), (style.bold, "**"), (style.italic, "_")];
+        let kept = open.iter().take_while(|mark| marks.contains(&(true, **mark))).count();
+        line.extend(open.drain(kept..).rev());
+        line.push_str(&spaces);
+        for (is_wanted, mark) in marks {
+            if is_wanted && !open.contains(&mark) {
+                open.push(mark);
+                line.push_str(mark);
+            }
+        }
+        line.push_str(&match address {
+            Some(address) => markup::link(words, address),
+            None if style.code && words.contains('`') => format!("``{words}``"),
+            None if style.code => format!("`{words}`"),
+            None if escapes => escaped_behind(' ', words),
+            None => words.to_owned(),
+        });
+        text[text.trim_end().len()..].clone_into(&mut spaces);
+    }
+    line.extend(open.into_iter().rev());
+    line + &spaces
+}
