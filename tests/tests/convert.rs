@@ -9,7 +9,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use anyhow::{Context, Result, ensure};
 use serde_json::{Value, json};
 use tests::attachments::content;
-use tests::cli::{campanile, done};
+use tests::cli::{campanile, done, refused};
 use tests::figures::figure;
 use tests::slack::{SlackPlan, SlackWorkspace};
 use tests::source_server::{SourceAnswer, SourceServer};
@@ -85,6 +85,36 @@ async fn each_export_converts_to_a_folder_without_faults() -> Result<()> {
             check["findings"].as_array().into_iter().flatten().filter(|found| found["fate"] == "left_out").collect();
         ensure!(matches!(faults[..], [fault] if fault["count"] == 1) && check["counts"]["files"] == 1, "{check}");
     }
+
+    // WhatsApp and Discord.
+    write(&dir.join("whatsapp/WhatsApp Chat with Choir.txt"), read(&format!("{SAMPLES}/whatsapp.txt")))?;
+    write(&dir.join("whatsapp/notes.txt"), "notes")?;
+    write(&dir.join("discord/general.json"), read(&format!("{SAMPLES}/discord.json")))?;
+    write(&dir.join("discord/general.json_Files/notes-1A.txt"), "notes")?;
+    for (source, option) in [("whatsapp", "--time-zone=Europe/Berlin"), ("discord", "--json")] {
+        let history = dir.join(format!("from-{source}"));
+        done(&["import", "convert", source, &text(&dir.join(source)), "--to", &text(&history), option]).await?;
+        ensure!(checked(&history).await?["counts"]["files"] == 1);
+    }
+    refused(&["import", "convert", "zulip"], 2, "import format").await?;
+    Ok(())
+}
+
+#[tokio::test]
+async fn history_without_a_reader_is_an_error() -> Result<()> {
+    let dir = tempfile::tempdir()?;
+    let dir = dir.path();
+    write(&dir.join("export/users.json"), r#"[{"id": "U1", "name": "anna"}, {"id": "U2", "deleted": true}]"#)?;
+    write(&dir.join("export/channels.json"), r#"[{"id": "C1", "name": "fair", "is_archived": true, "members": []}]"#)?;
+    write(&dir.join("export/fair/2023-11-14.json"), r#"[{"user": "U2", "ts": "1700000000.1", "text": "Hall 4"}]"#)?;
+    let [export, history] = ["export", "history"].map(|name| text(&dir.join(name)));
+    let convert = ["import", "convert", "slack", &export, "--to", &history, "--no-downloads"];
+    for command in [&convert[..], &["import", "check", history.as_str()][..]] {
+        let ended = campanile(command).await?;
+        ensure!(ended.code == Some(1) && ended.err.contains("fair") && ended.err.contains("--reader"), "{ended:?}");
+    }
+    done(&[&convert[..], &["--reader", "anna"][..]].concat()).await?;
+    ensure!(checked(Path::new(&history)).await?["counts"]["memberships"] == 1);
     Ok(())
 }
 

@@ -26,7 +26,7 @@ use super::report::ConversionReport;
 use super::source_client::SourceClient;
 use crate::{Code, CommandFailure, Exit};
 
-/// A chat of WhatsApp is read at once. Those of many years have a tenth of this size.
+/// A chat of WhatsApp is read at once.
 const CHAT_BYTES: u64 = 256 << 20;
 
 pub(super) async fn convert_slack(args: &ConvertSlackArgs) -> Result<ConversionReport, CommandFailure> {
@@ -42,6 +42,9 @@ pub(super) async fn convert_slack(args: &ConvertSlackArgs) -> Result<ConversionR
     let mut conversion = Conversion::begin("slack", &args.output)?;
     if files.iter().all(|(kind, _)| *kind != SlackFile::Users) {
         conversion.draft.omit(Omitted::DamagedFile, "users.json: it is missing");
+    }
+    for path in export.paths().filter(|path| SlackFile::of(path).is_none() && !path.contains(slack::UPLOADS)) {
+        conversion.draft.omit(Omitted::UnknownFile, path);
     }
     let mut reader = SlackExport::new(export.paths());
     let mut with_messages = HashSet::new();

@@ -6,13 +6,14 @@ use std::io::Write;
 use std::path::{Path, PathBuf};
 
 use node_interchange::FormatLine;
-use serde_json::Value;
+use serde_json::{Value, json};
 use zip::write::SimpleFileOptions;
 
 use super::args::{
-    ConvertDownloadArgs, ConvertMattermostArgs, ConvertOutputArgs, ConvertSlackArgs, ConvertTelegramArgs,
+    ConvertDiscordArgs, ConvertDownloadArgs, ConvertMattermostArgs, ConvertOutputArgs, ConvertSlackArgs,
+    ConvertTelegramArgs, ConvertWhatsappArgs,
 };
-use super::exports::{convert_mattermost, convert_slack, convert_telegram};
+use super::exports::{convert_discord, convert_mattermost, convert_slack, convert_telegram, convert_whatsapp};
 use super::report::ConversionReport;
 use crate::CommandFailure;
 
@@ -103,9 +104,9 @@ C1 "büro" Public
   U1 role=Owner
   U2
 C2 "old" Public dissolved
-  U1
-G1 "Anna Schmidt, Jörg Müller, dora" Work
-  U1
+  U1 role=Owner
+G1 "Group of 3 since 2023-11-14" Work
+  U1 role=Owner
   U2
   U3
 C1 1700000100.000100 U1: "**Grüße** @jorg" mentions=U2 pinned
@@ -127,7 +128,8 @@ async fn a_slack_export_is_the_same_however_it_is_packed() {
     let report = slack(unpacked(dir.path().join("export"), &slack_files()), &to).await.unwrap();
     assert_eq!(shown(&to), SLACK);
     let omissions = "UnlistedFolder 1, MissingFolder 1, DeletedMessage 1, SystemMessage 1, DownloadsOff 1, MissingFile 1, \
-                     UnlistedUser 1, Guest 1, AnonymousReaction 1, CustomEmoji 1";
+                     UnlistedUser 1, Guest 1, AnonymousReaction 1, CustomEmoji 1, LostPart 1, OtherReaders 1, \
+                     AppointedOwner 2";
     assert_eq!(left_out(&report), omissions);
     let names = fs::read_to_string(to.join("left-out.txt")).unwrap();
     assert!(names.contains("\n  far.txt in büro\n") && !names.contains("xoxe"), "{names}");
@@ -201,7 +203,7 @@ ben "Bén" deactivated
 builds "Builds" deactivated
 mattermost-gone "gone" deactivated
 acme/town-square "Town Square" Public
-  anna role=Admin
+  anna role=Owner
 acme/town-square 1700000100000 builds: "Build 7"
 acme/town-square 1700000100000-2 gone: "at the same time"
 acme/town-square 1700000200000 ben: "Ask @anna. Not `@ben` or a@ben 🎉" mentions=anna edited pinned
@@ -211,7 +213,10 @@ file outside.txt missing
 acme/town-square 1700000300000 anna: "Grüße" thread=1700000200000
 anna+ben 1700000400000 ben: Action { text: "waves" }"#;
     assert_eq!(shown(&to), expected);
-    assert_eq!(left_out(&report), "UnreadableRecord 2, SystemMessage 1, MissingFile 1, UnlistedUser 1");
+    assert_eq!(
+        left_out(&report),
+        "UnreadableRecord 2, SystemMessage 1, MissingFile 1, UnlistedUser 1, OtherReaders 1, AppointedOwner 1"
+    );
 
     // Neither a link nor a file over the limit is copied.
     let plan = dir.path().join("export/data/2023/a1/plan.txt");
@@ -235,18 +240,18 @@ tg2 "Bén"
 tg3 "Carl"
 tg4 "Deleted account" deactivated
 channel5 "Choir" Work
-  user1
+  user1 role=Owner
   user2
 channel5 1 user2: "Dates"
 channel5 2 user3: "When?\n- Friday (2)" thread=1 pinned
 file notes.pdf missing
 channel5 3 user4: "@tg2" thread=1 reply=2 mentions=user2 edited
 file photo_1.jpg
-user1+user2 2 user2: "Look **here** now (https://example.org/)"
+user1+user2 2 user2: "Look **here** [now](https://example.org/)"
   👍 user1"#;
     assert_eq!(shown(&to), expected);
-    let omissions =
-        "UnsupportedChat 1, UnsupportedMessage 1, SystemMessage 1, Simplified 1, MissingFile 1, AnonymousReaction 1";
+    let omissions = "UnsupportedChat 1, UnsupportedMessage 1, SystemMessage 1, Simplified 1, MissingFile 1, \
+         AnonymousReaction 1, OtherReaders 1, AppointedOwner 1";
     assert_eq!(left_out(&report), omissions);
 }
 
@@ -265,4 +270,151 @@ async fn an_old_telegram_chat_needs_its_time_zone_and_may_be_cut_short() {
     assert_eq!(shown(&to), "tg1 \"Anna\"\ntg2 \"Ben\"\nuser1+user2 7 user1: \"Hi\"");
     assert!(fs::read_to_string(to.join("lines.jsonl")).unwrap().contains("2020-08-01T20:00:00"));
     assert_eq!(left_out(&report), "DamagedFile 1");
+}
+
+/// Each part is in the short lines of the folder, or in its reports.
+fn assert_has(folder: &Path, parts: &[&str]) {
+    let reports = ["left-out.txt", "readers.txt"].map(|name| fs::read_to_string(folder.join(name)).unwrap());
+    let all = format!("{}\n{}", shown(folder), reports.concat());
+    let missing: Vec<&&str> = parts.iter().filter(|part| !all.contains(**part)).collect();
+    assert!(missing.is_empty(), "{missing:#?}\n{all}");
+}
+
+#[tokio::test]
+async fn what_slack_showed_is_kept_or_counted_and_has_readers() {
+    let dir = tempfile::tempdir().unwrap();
+    let section = json!({ "type": "section", "text": { "type": "mrkdwn", "text": "Disk full" } });
+    let table = json!({ "type": "table", "rows": [[{ "type": "raw_text", "text": "a|b" }]] });
+    let elements = json!([
+        { "type": "user", "user_id": "U8" },
+        { "type": "text", "text": "*plain* un" },
+        { "type": "text", "text": "even", "style": { "italic": true } },
+    ]);
+    let typed = json!({ "type": "rich_text", "elements": [{ "type": "rich_text_section", "elements": elements }] });
+    let share = json!({ "is_share": true, "author_name": "Anna", "files": [{ "id": "F9", "name": "contract.pdf" }] });
+    let day = json!([
+        { "ts": "1", "bot_id": "B1", "text": "Incident", "blocks": [section, table, { "type": "novel" }], "mood": 7 },
+        { "ts": "2", "user": "U1", "thread_ts": "0.5", "blocks": [typed] },
+        { "ts": "3", "user": "U2", "thread_ts": "0.5", "attachments": [share] },
+        { "ts": "4", "user": "U8", "user_profile": { "real_name": "Eve" }, "text": "Hi" },
+        { "ts": "5", "user": "U1", "subtype": "group_leave" },
+    ]);
+    let groups = json!([{ "id": "G7", "name": "fair", "creator": "U3", "is_archived": true, "members": [] }]);
+    let mut files = slack_files();
+    for (path, list) in [("groups.json", &groups), ("fair/2023-11-14.json", &day), ("fair/other.json", &day)] {
+        files.insert(path.to_owned(), list.to_string().into_bytes());
+    }
+    let to = dir.path().join("history");
+    slack(unpacked(dir.path().join("export"), &files), &to).await.unwrap();
+    assert_has(
+        &to,
+        &[
+            r#""Incident\nDisk full\n| a\\|b |\n|---|""#,
+            r#"G7 2 U1: "@slack-u8\\*plain\\* uneven" mentions=U8"#,
+            "file contract.pdf missing\nG7 3 U2: \"> **Anna**\" thread=2",
+            "slack-u8 \"Eve\"",
+            "\n  block novel",
+            "\n  message.mood\n",
+            "\n  format that cannot",
+            "\n  fair/other.json\n",
+            "\n  fair: jorg\n",
+            "whom the export does not list\n  here: jorg\n",
+        ],
+    );
+}
+
+#[tokio::test]
+async fn a_webhook_of_mattermost_is_not_its_maker() {
+    let dir = tempfile::tempdir().unwrap();
+    let export = dir.path().join("import.jsonl");
+    let card =
+        json!({ "fields": [{ "title": "Tests", "value": 7 }], "actions": [{ "options": [{ "text": "Undo" }] }] });
+    let props = json!({ "from_webhook": "true", "override_username": "Jenkins", "attachments": [card] });
+    let post = json!({ "team": "acme", "channel": "town-square", "user": "anna", "create_at": 5, "props": props });
+    write(
+        &export,
+        format!("{}{}", include_str!("core/data/mattermost.jsonl"), json!({ "type": "post", "post": post })),
+    );
+    let to = dir.path().join("history");
+    Box::pin(convert_mattermost(&ConvertMattermostArgs { export, output: output(&to) })).await.unwrap();
+    assert_has(&to, &["webhook~jenkins \"Jenkins\" deactivated", r#" 5 webhook Jenkins: "Tests\n7\nUndo""#]);
+}
+
+#[tokio::test]
+async fn telegram_names_groups_with_one_voice_and_refuses_other_exports() {
+    let dir = tempfile::tempdir().unwrap();
+    let export = dir.path().join("result.json");
+    let to = dir.path().join("history");
+    write(&export, include_str!("core/data/discord.json"));
+    assert!(telegram(export.clone(), None, &to).await.unwrap_err().message.contains("no conversation"));
+    let message = json!({ "id": 1, "date_unixtime": "5", "from": "Anna", "from_id": "user1", "text": "*plain*" });
+    let chat = json!({ "id": 5, "name": "Choir", "type": "private_group", "messages": [message] });
+    write(&export, format!(r#"{{"personal_information": {{"user_id": 1}}, "chats": {{"list": [{chat}]}}}}"#));
+    assert!(left_out(&telegram(export, None, &to).await.unwrap()).starts_with("OwnMessagesOnly 1"));
+    assert_has(&to, &["tg1 \"Anna\"\n", r#""\\*plain\\*""#]);
+}
+
+#[tokio::test]
+async fn whatsapp_chats_of_both_phones_are_converted() {
+    let dir = tempfile::tempdir().unwrap();
+    let export = dir.path().join("chats");
+    write(&export.join("a/WhatsApp Chat with Choir.txt"), include_str!("core/data/whatsapp.txt"));
+    write(&export.join("a/notes.txt"), "6/30/23, 4:00 PM - Dora: this is a file");
+    let iphone = "[01.07.23, 10:00:00] Ben: \u{200e}Ben ist ein Kontakt.\r\n\
+                  \u{200e}[01.07.23, 10:00:01] Ben: Da \u{200e}<Anhang: 1-PHOTO.jpg>\r\n\
+                  [01.07.23, 10:00:02] ~\u{202f}Anna: Schön\r\n";
+    write(&export.join("WhatsApp Chat - Ben/_chat.txt"), iphone);
+    write(&export.join("WhatsApp Chat - Ben/1-PHOTO.jpg"), "a photo");
+    let to = dir.path().join("history");
+    let time_zone = jiff::tz::TimeZone::get("Europe/Berlin").unwrap();
+    let args = ConvertWhatsappArgs { export, time_zone, date_order: None, output: output(&to) };
+    let report = Box::pin(convert_whatsapp(&args)).await.unwrap();
+    let expected = r#"wa-anna "Anna"
+wa-ben "Ben"
+wa-cleo "Cleo"
+Choir "Choir" Work
+  Anna role=Owner
+  Ben
+Choir 28135561-Anna-1 Anna: "**Dates**\n\\# of songs: 2**8\n[16:00, 29/06/2023] Dora: pasted"
+file notes.txt
+Choir 28135561-Anna-2 Anna: "Read this"
+Choir 28135562-Ben-1 Ben: "<Media omitted>"
+Choir 28136580-Cleo-1 Cleo: "Bye" edited
+file 1-PHOTO.jpg
+Anna+Ben 28136640-Ben-1 Ben: "Da"
+Anna+Ben 28136640-Anna-1 Anna: "Schön""#;
+    assert_eq!(shown(&to), expected);
+    assert!(left_out(&report).starts_with("DeletedMessage 1, SystemMessage 3, MissingFile 1,"));
+
+    write(&args.export.join("short.txt"), "1/2/23, 10:00 - Anna: When?");
+    assert!(Box::pin(convert_whatsapp(&args)).await.unwrap_err().to_string().contains("--date-order"));
+}
+
+#[tokio::test]
+async fn a_private_thread_of_discord_stays_out_of_its_channel() {
+    let dir = tempfile::tempdir().unwrap();
+    let export = dir.path().join("export");
+    write(&export.join("general.json"), include_str!("core/data/discord.json"));
+    write(&export.join("general.json_Files/notes-1A.txt"), "notes");
+    for (id, kind) in [("101", "GuildPublicThread"), ("11", "GuildPrivateThread")] {
+        let channel = json!({ "id": id, "type": kind, "categoryId": "10", "name": "Dates" });
+        let time = "2023-07-01T10:00:00Z";
+        let message =
+            json!({ "id": "200", "type": "Default", "timestamp": time, "content": "May", "author": { "id": "2" } });
+        write(&export.join(format!("{kind}.json")), json!({ "channel": channel, "messages": [message] }).to_string());
+    }
+    let to = dir.path().join("history");
+    Box::pin(convert_discord(&ConvertDiscordArgs { export, output: output(&to) })).await.unwrap();
+    let expected = r#"10 "general" Work
+  1 role=Owner
+  2
+11 "Dates" Work
+  2 role=Owner
+file notes.txt
+10 101 1: "Ask @ben." mentions=2 pinned
+  👍 2
+10 102 4: "[Build 7](https://ci.example/7)\npassed" reply=101
+10 200 2: "**Dates**\nMay" thread=101
+11 200 2: "May""#;
+    assert_has(&to, &[expected, "message.components", "anna loses the role Board"]);
 }

@@ -6,6 +6,7 @@ use jiff::tz::TimeZone;
 use reqwest::Url;
 use serde_json::{Value, json};
 
+use super::discord::{self, DiscordExport};
 use super::draft::{Draft, DraftEntry};
 use super::encoding::as_utf_8;
 use super::json::{self, JsonEntering, JsonPiece, JsonPieces};
@@ -14,8 +15,10 @@ use super::matrix::MatrixServer;
 use super::mattermost::MattermostExport;
 use super::people::SourcePeople;
 use super::slack::{self, SlackExport, SlackFile};
+use super::stamps::DateOrder;
 use super::telegram::{self, TelegramExport};
-use super::{mrkdwn, names};
+use super::whatsapp::WhatsappChat;
+use super::{mrkdwn, names, readers};
 use crate::{growth, mangled};
 
 /// An export takes far longer to read than other input. Its size picks some cases.
@@ -26,6 +29,7 @@ fn each_export(examples: &[Vec<u8>], mut convert: impl FnMut(&[u8], &mut Draft))
         }
         let mut draft = Draft::new("source", SourcePeople::default());
         convert(input, &mut draft);
+        readers::settle(&mut draft, None);
         SourcePeople::from_text(&draft.people.to_text()).expect("the next conversion reads the user ids");
         assert!(lines::of_users_and_groups(&draft).all(|line| serde_json::to_string(&line).is_ok()));
         for (chat, entry) in &draft.entries {
@@ -80,6 +84,29 @@ fn a_mangled_telegram_export_is_converted() {
         let mut export = TelegramExport::new("result.json", Some(TimeZone::UTC));
         each_piece(input, telegram::enters, |path, piece| export.add(path, piece, draft).unwrap());
         export.finish_chat(draft);
+    });
+}
+
+#[test]
+fn a_mangled_whatsapp_chat_is_converted() {
+    each_export(&[include_bytes!("data/whatsapp.txt").to_vec()], |input, draft| {
+        let chat = WhatsappChat {
+            title: "Choir",
+            path: "Choir.txt",
+            time_zone: &TimeZone::UTC,
+            date_order: Some(DateOrder::Mdy),
+            has_file: &|_| true,
+        };
+        chat.add(&String::from_utf8_lossy(input), draft).unwrap();
+    });
+}
+
+#[test]
+fn a_mangled_discord_export_is_converted() {
+    each_export(&[include_bytes!("data/discord.json").to_vec()], |input, draft| {
+        let mut export = DiscordExport::default();
+        each_piece(input, discord::enters, |keys, piece| export.add("general.json", keys, piece, draft));
+        export.finish(draft);
     });
 }
 

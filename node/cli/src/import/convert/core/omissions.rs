@@ -15,6 +15,7 @@ pub(crate) enum Omitted {
     OwnMessagesOnly,
     DamagedFile,
     UnreadableRecord,
+    UnknownFile,
     UnlistedFolder,
     MissingFolder,
     UnsupportedChat,
@@ -56,6 +57,7 @@ impl Omitted {
                 "Files of the export that are missing, damaged or cut short. Their readable part is kept"
             }
             Self::UnreadableRecord => "Records that cannot be read",
+            Self::UnknownFile => "Files of the export that the converter does not read",
             Self::UnlistedFolder => "Files with messages of conversations that the export does not list",
             Self::MissingFolder => "Conversations for which the export has no messages",
             Self::UnsupportedChat => "Conversations that cannot be converted",

@@ -22,9 +22,9 @@ pub(crate) fn settle(draft: &mut Draft, reader: Option<&str>) -> String {
         let mut settling = ChatSettling { name, audience, people, omissions };
         let [source, here] = match chat {
             DraftChat::Group { line, members, banned } => {
-settling.audience.seen.retain(|user, _| !banned.contains(user));
-settling.group(line, members, reader)
-}
+                settling.audience.seen.retain(|user, _| !banned.contains(user));
+                settling.group(line, members, reader)
+            }
             DraftChat::Private(users) => settling.private_chat(users),
         };
         text += &format!("{}\n  at the source: {source}\n  here: {here}\n", one_line(name));

@@ -13,7 +13,7 @@ use super::omissions::Omitted;
 use super::{cards, emoji, markup, names};
 
 /// Tools that download the files into an export put them there, each in a folder with its id.
-const UPLOADS: &str = "__uploads";
+pub(crate) const UPLOADS: &str = "__uploads";
 /// Subtypes of messages that users and bots wrote. `tombstone` is a deleted message that holds its thread together.
 const WRITTEN: [&str; 10] = [
     "",

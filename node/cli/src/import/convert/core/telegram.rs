@@ -24,6 +24,7 @@ pub(crate) const MEDIA: [&str; 7] =
 const SERVICE_ACCOUNT: &str = "777000";
 /// Until 2021 authors were numbers. Their ids had 32 bits, and exports added the kind of the id above these.
 const OLD_IDS: u64 = 1 << 32;
+const UNNAMED_OWNER: &str = "Exporting account";
 const MESSAGE_FIELDS: &str = "id type date date_unixtime from from_id text text_entities edited edited_unixtime \
     reply_to_message_id reactions forwarded_from forwarded_from_id photo photo_file_size file file_name file_size \
     thumbnail thumbnail_file_size media_type mime_type width height duration_seconds sticker_emoji \
@@ -84,7 +85,9 @@ impl TelegramExport {
             ([], JsonPiece::End) => self.finish_chat(draft),
             (["personal_information"], JsonPiece::Value(person)) => {
                 let name = format!("{} {}", person["first_name"].text(), person["last_name"].text());
-                self.owner = add_user(&person["user_id"], &Value::from(name.trim()), draft);
+                // The account that exports is not deleted, also if it has no name here.
+                let name = if name.trim().is_empty() { UNNAMED_OWNER } else { name.trim() };
+                self.owner = add_user(&person["user_id"], &Value::from(name), draft);
             }
             (["id"], JsonPiece::Value(id)) => self.chat.id = id.id().unwrap_or_default(),
             (["name"], JsonPiece::Value(name)) => self.chat.name = name.text().to_owned(),
@@ -291,6 +294,8 @@ fn add_user(id: &Value, name: &Value, draft: &mut Draft) -> Option<String> {
             ..UserLine::default()
         };
         draft.people.add(line, &format!("tg{}", id.trim_start_matches("user")));
+    } else if let Some(name) = name.filled().filter(|_| draft.people.name(&id) == UNNAMED_OWNER) {
+        draft.people.rename(&id, name);
     }
     Some(id)
 }
