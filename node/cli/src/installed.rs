@@ -55,8 +55,7 @@ pub(super) fn parse(arguments: Vec<OsString>, installed: Option<&Path>) -> Resul
 }
 
 fn parse_exactly(arguments: &[OsString]) -> Result<Cli, clap::Error> {
-    let matches = help::command_line().try_get_matches_from(arguments);
-    Cli::from_arg_matches_mut(&mut matches.map_err(|error| crate::import::explain_unknown_service(error, arguments))?)
+    Cli::from_arg_matches_mut(&mut help::command_line().try_get_matches_from(arguments)?)
 }
 
 #[cfg(test)]

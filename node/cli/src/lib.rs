@@ -150,9 +150,11 @@ type TriedServices = Result<Vec<TriedService>, String>;
 
 /// Runs the command in `arguments`, which begin with the program's name, and returns the exit code.
 pub fn run(arguments: impl IntoIterator<Item = OsString>, server: Server) -> ExitCode {
-    let cli = match installed::parse(arguments.into_iter().collect(), installed::config().as_deref()) {
+    let arguments: Vec<OsString> = arguments.into_iter().collect();
+    let cli = match installed::parse(arguments.clone(), installed::config().as_deref()) {
         Ok(cli) => cli,
         Err(error) => {
+            let error = import::explain_unknown_service(error, &arguments);
             drop(error.print());
             return ExitCode::from(u8::try_from(error.exit_code()).unwrap_or(Exit::Usage as u8));
         }

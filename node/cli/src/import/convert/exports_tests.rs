@@ -287,7 +287,7 @@ async fn what_slack_showed_is_kept_or_counted_and_has_readers() {
     let table = json!({ "type": "table", "rows": [[{ "type": "raw_text", "text": "a|b" }]] });
     let elements = json!([
         { "type": "user", "user_id": "U8" },
-        { "type": "text", "text": "*plain* un" },
+        { "type": "text", "text": " *plain* un" },
         { "type": "text", "text": "even", "style": { "italic": true } },
     ]);
     let typed = json!({ "type": "rich_text", "elements": [{ "type": "rich_text_section", "elements": elements }] });
@@ -310,7 +310,7 @@ async fn what_slack_showed_is_kept_or_counted_and_has_readers() {
         &to,
         &[
             r#""Incident\nDisk full\n| a\\|b |\n|---|""#,
-            r#"G7 2 U1: "@slack-u8\\*plain\\* uneven" mentions=U8"#,
+            r#"G7 2 U1: "@slack-u8 \\*plain\\* uneven" mentions=U8"#,
             "file contract.pdf missing\nG7 3 U2: \"> **Anna**\" thread=2",
             "slack-u8 \"Eve\"",
             "\n  block novel",

@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 use chat::group::{GroupKind, JoinMode, Role};
 use jiff::civil::DateTime;
 use jiff::tz::TimeZone;
-use node_interchange::{GroupLine, UserLine};
+use node_interchange::{GroupLine, LineTime, UserLine};
 use serde_json::Value;
 
 use super::draft::{Draft, DraftChange, DraftContent, DraftFile, DraftMessage, DraftReaction};
@@ -151,6 +151,9 @@ impl TelegramExport {
     fn time_ms(&self, record: &Value, field: &str) -> Option<u64> {
         if let Some(seconds) = record[format!("{field}_unixtime")].number() {
             return seconds.checked_mul(1_000);
+        }
+        if let Some(time) = LineTime::parse(record[field].text()) {
+            return Some(time.0);
         }
         let local: DateTime = record[field].as_str()?.parse().ok()?;
         u64::try_from(self.time_zone.as_ref()?.to_timestamp(local).ok()?.as_millisecond()).ok()
