@@ -375,7 +375,7 @@ wa-cleo "Cleo"
 Choir "Choir" Work
   Anna role=Owner
   Ben
-Choir 28135561-Anna-1 Anna: "**Dates**\n\\# of songs: 2**8\n[16:00, 29/06/2023] Dora: pasted"
+Choir 28135561-Anna-1 Anna: "**Dates**\n\\# of songs: 8\n[16:00, 29/06/2023] Dora: pasted"
 file notes.txt
 Choir 28135561-Anna-2 Anna: "Read this"
 Choir 28135562-Ben-1 Ben: "<Media omitted>"
