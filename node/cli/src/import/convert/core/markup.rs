@@ -1,6 +1,6 @@
 //! The parts of Markdown that the sources share with Campanile.
 
-pub(super) use super::base_markup::{escape, shown_text};
+pub(super) use node_base::markup::{escape, shown_text};
 
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum MarkupPart<'a> {

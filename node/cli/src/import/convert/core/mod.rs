@@ -8,9 +8,6 @@
 //! - `json`, `encoding`, `names`: damaged and foreign texts. `markup`, `spans`, `emoji`: the texts of messages.
 //! - `hosts`: the servers that may be called.
 
-#[allow(dead_code, unreachable_pub)]
-#[path = "/tmp/convert_markup.rs"]
-mod base_markup;
 mod blocks;
 mod cards;
 pub(super) mod discord;
