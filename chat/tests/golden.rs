@@ -1197,7 +1197,15 @@ fn edited_mentions() {
     let mentions = Mentions { users: vec![user("bob")], all: true, roles: vec!["admin".to_owned()] };
     state("message_mentions", chat::state::record::MessageMentions { mentions: mentions.clone() });
     let command = ConversationCommand::EditWithMentions {
-        original: Box::new(original()),
+        original: Box::new(Original {
+            seq: 300,
+            author: user("alice"),
+            client_msg_id: client_msg_id(),
+            time_ms: TIME_MS,
+            kind: body().kind,
+            fixed: false,
+            window_ms: 300,
+        }),
         client_msg_id: client_msg_id(),
         digest: [9; 16],
         body: body(),

@@ -66,7 +66,10 @@ pub(super) async fn send_message(call: ApiCall, body: JsonBody<NewMessage>) -> R
         return Err(invalid("to: `system` is the app itself, which cannot write to itself: name a user or a group"));
     }
     if mentions.users.len() > limits::MENTION_USERS {
-        return Err(invalid(&format!("mentions: at most {} users", limits::MENTION_USERS)));
+        return Err(ApiProblem::new(
+            ErrorCode::InvalidField,
+            format!("mentions: at most {} users", limits::MENTION_USERS),
+        ));
     }
     call.check_actor(&from).await?;
     let relations = Relations { reply_to, mentions, thread: thread.map(InThread::new), ..Relations::default() };
@@ -268,7 +271,10 @@ pub(super) async fn edit_message(
         return Err(ErrorCode::NotSwitchedOn.into());
     }
     if mentions.as_ref().is_some_and(|mentions| mentions.users.len() > limits::MENTION_USERS) {
-        return Err(invalid(&format!("mentions: at most {} users", limits::MENTION_USERS)));
+        return Err(ApiProblem::new(
+            ErrorCode::InvalidField,
+            format!("mentions: at most {} users", limits::MENTION_USERS),
+        ));
     }
     let action = ConversationAction::Edit { original, client_msg_id, digest: (), body: body.clone().into() };
     let action = action.replacing_mentions(mentions);

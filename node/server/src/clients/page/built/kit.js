@@ -1,5 +1,5 @@
-import "./page/kit-TMDQIRQM.js";
-import "./page/chunk-IPBZW77U.js";
-import "./page/chunk-A7U6GQOC.js";
-import "./page/chunk-CCYVE5JP.js";
-import "./page/chunk-7ZD4HDGF.js";
+import "./page/kit-CPLPOVKU.js";
+import "./page/chunk-HFK7V72Q.js";
+import "./page/chunk-5EMQXEAA.js";
+import "./page/chunk-42TXZRMG.js";
+import "./page/chunk-DSG4R5RJ.js";
