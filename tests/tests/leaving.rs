@@ -74,7 +74,10 @@ async fn a_new_node_gets_everything_and_the_old_one_takes_nothing_along() -> Res
     // Node 1 is asked until it ends, then the other one.
     let removed = campanile(&["node", "remove", "1", "--config", &first, "--yes"]).await?;
     ensure!(removed.code == Some(0) && removed.err.contains(" of 4 shards moved"), "{removed:?}");
-    assert_eq!(removed.out, "node 1 is no member of the cluster any more; its directory can be deleted\n");
+    assert_eq!(
+        removed.out,
+        "node 1 is no member of the cluster any more; its directory can be deleted, once you have saved any packages in data/evidence\n"
+    );
     stage.cluster.forget(1);
     std::fs::remove_dir_all(stage.cluster.dir().join("node-1"))?;
     let status = done(&["cluster", "status", "--config", &stage.config_file(2), "--wait"]).await?;

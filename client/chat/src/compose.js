@@ -66,10 +66,16 @@ export function makeCompose(client, { form, about, memory, members, wrote, withE
     draw();
   }
 
+  /** The client saves these drafts after a pause, so their copies stay until the next write. */
+  const handedOver = new Set();
+
   /** Only this one is written: another tab may share the memory. */
   function keep(where = id) {
     const { edits, before, text } = desks.get(where) ?? {};
-    memory.set("drafts", { ...memory.get("drafts"), [where]: (edits ? before : text) || undefined });
+    const others = { ...memory.get("drafts") };
+    for (const key of handedOver) delete others[key];
+    handedOver.clear();
+    memory.set("drafts", { ...others, [where]: (edits ? before : text) || undefined });
   }
 
   function show(next) {
@@ -90,7 +96,7 @@ export function makeCompose(client, { form, about, memory, members, wrote, withE
     if (client.getConversation(id).draft !== text) client.setDraft(id, text);
     if (client.getConversation(id).draft !== text) return;
     desks.delete(id);
-    keep();
+    handedOver.add(id);
   }
 
   function draw() {

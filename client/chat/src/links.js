@@ -23,6 +23,8 @@ export function findLinks(text) {
     const { mail, host } = found.groups ?? {};
     const address = withoutStop(found[0]);
     if (host && !/^www\..+\./i.test(host) && !ENDINGS.test(host)) return [];
+    // The rest of a masked address is the address of somebody else.
+    if (mail && text[found.index - 1] === "*" && text[found.index + address.length] !== "*") return [];
     const href = mail ? `mailto:${address}` : host ? `https://${address}` : address;
     return URL.canParse(href) ? { start: found.index, end: found.index + address.length, href } : [];
   });

@@ -129,6 +129,9 @@ pub(super) async fn level_7(scene: &mut Scene) -> Result<()> {
         .await;
     logs_in_by_provider(scene, "orla").await?;
     scene.run("staff revoke omar").await;
+    let body = json!({"kind": "text", "text": "Hello"});
+    let mention = json!({"to": {"user": "fan0"}, "body": body, "mentions": {"users": ["fan0"]}});
+    scene.user("tina").await?.sends(mention).await?;
     let replaced = scene.run_json("app api-key create main --name replaced --all-scopes").await?;
     let id = replaced["id"].as_str().unwrap_or_default();
     scene.run(&format!("app api-key revoke main {id} --keep-deferred")).await;

@@ -6,7 +6,7 @@ import { make } from "../dom.js";
 import { form } from "../forms.js";
 import { t } from "../language.js";
 import { ALL, findMentions } from "../mentions.js";
-import { mentioned } from "../people.js";
+import { mentioned, nameOf } from "../people.js";
 import { refusal } from "../words.js";
 import { quoteOf } from "./quotes.js";
 import { askWhen, noteField, whileOnline } from "./when.js";
@@ -14,17 +14,25 @@ import { askWhen, noteField, whileOnline } from "./when.js";
 /** @import { ChatClient, Later, LaterItem, Saved, SavedMessage } from "@campanile/client" */
 /** @typedef {{ dialog: HTMLDialogElement, done: () => void }} Place */
 
-/** A user whose name has left the text is not told any more. @param {ChatClient} client @param {any} message @param {string} text */
-function mentionsLeft(client, message, text) {
-  const named = (/** @type {string} */ words) =>
-    findMentions(words, mentioned(client, message)).map(({ person }) => person.user);
-  const gone = named(message.text).filter((user) => !named(text).includes(user));
-  if (!gone.length) return undefined;
-  const { users, all } = message.mentions;
-  return {
-    users: users.filter((/** @type {string} */ user) => !gone.includes(user)),
-    all: all && !gone.includes(ALL.user),
-  };
+/** The mentions follow the text. Those that no text has named stay. @param {ChatClient} client @param {any} item @param {string} text */
+async function newMentions(client, { conversation, message }, text) {
+  const people = mentioned(client, message);
+  if (conversation.startsWith("g:") && text.includes("@")) {
+    /** @type {any} */
+    const answer = await client.request({ type: "members", group: conversation.slice(2), limit: 500 });
+    for (const { user } of answer.members) people.push({ user, name: nameOf(client, user) });
+    people.push(ALL);
+  }
+  const [before, now] = [message.text, text].map((words) =>
+    findMentions(words, people).map(({ person }) => person.user),
+  );
+  if (String(before) === String(now)) return undefined;
+  const unnamed = mentioned(client, message)
+    .map((/** @type {{ user: string }} */ { user }) => user)
+    .filter((/** @type {string} */ user) => !before.includes(user));
+  const users = new Set([...unnamed, ...now]);
+  const all = users.delete(ALL.user);
+  return { users: [...users], all };
 }
 
 /** @param {ChatClient} client @param {Later} later @param {LaterItem} item @param {Place} place */
@@ -46,7 +54,7 @@ export function changeItem(client, later, item, { dialog, done }) {
     async take(when) {
       const words = text ? text.value.trim() : undefined;
       if (words === "") throw { sentence: t("Write a message.") };
-      const mentions = words && mentionsLeft(client, message, words);
+      const mentions = words ? await newMentions(client, item, words) : undefined;
       await later.change(item, { when, text: words, mentions, note: note ? note.value.trim() : undefined });
       done();
     },

@@ -30,6 +30,7 @@ test("links are those that the service's filter finds", () => {
     ({ href }) => href,
   );
   assert.deepEqual(addresses, ["https://www.example.com", "mailto:shop@example.com"]);
+  assert.deepEqual(findLinks("john***doe@example.org or a**b@example.org"), []);
 });
 
 test("marks are the usual ones, and what only looks like one stays", () => {

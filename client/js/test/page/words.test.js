@@ -30,7 +30,7 @@ const strings = (text) => [...text.matchAll(/"((?:[^"\\]|\\.)*)"/g)].map(([, one
 /** The sentences of a module: what it gives to `t` and the like, and its tables of sentences. @param {string} text */
 function saidBy(text) {
   const code = text.replace(/^\s*(\/\/|\*|\/\*\*).*$/gm, "");
-  const calls = [...code.matchAll(/(?<![\w.])(?:t|parts|counted)\(/g)].map((found) =>
+  const calls = [...code.matchAll(/(?<![\w.\\])(?:t|parts|counted)\(/g)].map((found) =>
     // Without the values, which come in an object.
     inBrackets(code, found.index + found[0].length).replace(/, \{[\s\S]*$/, ""),
   );

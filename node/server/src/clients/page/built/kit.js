@@ -1,5 +1,5 @@
-import "./page/kit-CPLPOVKU.js";
-import "./page/chunk-HFK7V72Q.js";
-import "./page/chunk-5EMQXEAA.js";
-import "./page/chunk-42TXZRMG.js";
-import "./page/chunk-DSG4R5RJ.js";
+import "./page/kit-HWBUAXBE.js";
+import "./page/chunk-J7FK2GR5.js";
+import "./page/chunk-BZHKT4QM.js";
+import "./page/chunk-WOL4YP2R.js";
+import "./page/chunk-X2LMVFPE.js";
