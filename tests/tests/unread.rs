@@ -257,6 +257,7 @@ async fn all_numbers_of_unread_messages_follow_one_rule() -> Result<()> {
     let url = format!("http://127.0.0.1:{}/backend", service.port);
     let secret = format!("whsec_{}", STANDARD.encode([7; 32]));
     stage.cluster.admin(1)?.set_push(&app(), &PushCredentials::Backend { url, secret }).await?;
+    tests::cli::done(&["push", "texts", "--config", &stage.config_file(1), "main", "on"]).await?;
     let mut watch = bob_with_threads(&stage, "watch").await?;
     let push = json!({ "type": "set_push", "push": { "carrier": "backend", "token": "bob" } });
     ensure!(ask(&mut watch, 2, push).await?["type"] == "done");
