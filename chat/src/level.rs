@@ -83,6 +83,9 @@ pub const THREADS: u16 = 6;
 /// From this level on, an edit can replace mentions, and all whom an answer is meant for follow its thread.
 pub const ADDRESSEES: u16 = 7;
 
+/// From this level on, old history leaves the database for segment files, and backups are incremental.
+pub const SEGMENTS: u16 = 7;
+
 /// From this level on, users schedule messages and set reminders, and apps send broadcasts.
 pub const LATER: u16 = 6;
 

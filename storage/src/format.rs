@@ -12,14 +12,17 @@ pub enum DirectoryFormat {
     EncryptedKeys = 2,
     /// Logs can have placeholders for their next records.
     Placeholders = 3,
+    /// Old history can be in segment files.
+    Segments = 4,
 }
 
 impl DirectoryFormat {
-    pub const NEWEST: Self = Self::Placeholders;
+    pub const NEWEST: Self = Self::Segments;
 
     /// Returns the newest format that all releases with this feature level can open.
     pub fn of_level(feature_level: u16) -> Self {
         match feature_level {
+            level::SEGMENTS.. => Self::Segments,
             level::LOG_PLACEHOLDERS.. => Self::Placeholders,
             level::HIDDEN_KEYS.. => Self::EncryptedKeys,
             _ => Self::PlainKeys,
@@ -27,7 +30,9 @@ impl DirectoryFormat {
     }
 
     pub(crate) fn from_number(number: u32) -> Option<Self> {
-        [Self::PlainKeys, Self::EncryptedKeys, Self::Placeholders].into_iter().find(|format| format.number() == number)
+        [Self::PlainKeys, Self::EncryptedKeys, Self::Placeholders, Self::Segments]
+            .into_iter()
+            .find(|format| format.number() == number)
     }
 
     pub(crate) fn number(self) -> u32 {

@@ -27,23 +27,37 @@ pub(crate) enum KeySpace {
     HashedState = 5,
     /// The first key of each bucket, by generation and bucket.
     Bucket = 6,
+    /// Descriptions of log segments, by last index, first index and [`SegmentName`] ([`crate::history`]).
+    LogSegment = 7,
+    /// Descriptions of state segments, by generation, number and [`SegmentName`].
+    StateSegment = 8,
 }
 
 /// Key spaces of state records.
-pub(crate) const STATE_SPACES: [KeySpace; 3] = [KeySpace::State, KeySpace::HashedState, KeySpace::Bucket];
+pub(crate) const STATE_SPACES: [KeySpace; 4] =
+    [KeySpace::State, KeySpace::HashedState, KeySpace::Bucket, KeySpace::StateSegment];
 
 impl KeySpace {
     pub(crate) fn name(self) -> &'static str {
         match self {
-            Self::Meta => "meta",
+            Self::Meta | Self::LogSegment => "meta",
             Self::Log => "log",
-            Self::State | Self::HashedState | Self::Bucket => "state",
+            Self::State | Self::HashedState | Self::Bucket | Self::StateSegment => "state",
             Self::Snapshot => "snapshot",
         }
     }
 
     fn from_number(number: u8) -> Option<Self> {
-        let all = [Self::Meta, Self::Log, Self::State, Self::Snapshot, Self::HashedState, Self::Bucket];
+        let all = [
+            Self::Meta,
+            Self::Log,
+            Self::State,
+            Self::Snapshot,
+            Self::HashedState,
+            Self::Bucket,
+            Self::LogSegment,
+            Self::StateSegment,
+        ];
         all.into_iter().find(|space| *space as u8 == number)
     }
 }
@@ -131,6 +145,43 @@ pub(crate) fn bucket(shard: ShardId, generation: u32, bucket: u32) -> Vec<u8> {
 /// Returns the bucket from a key in [`KeySpace::Bucket`].
 pub(crate) fn bucket_of(key: &[u8]) -> Option<u32> {
     key.get(HEAD + 4..)?.try_into().ok().map(u32::from_be_bytes)
+}
+
+/// The file of a segment. It is the end of the key, so a damaged value cannot make the file look like a leftover.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct SegmentName {
+    pub(crate) id: u128,
+    pub(crate) bytes: u64,
+}
+
+impl SegmentName {
+    fn to_bytes(self) -> Vec<u8> {
+        [&self.id.to_be_bytes()[..], &self.bytes.to_be_bytes()].concat()
+    }
+
+    pub(crate) fn in_key(key: &[u8]) -> Option<Self> {
+        let (rest, bytes) = key.split_last_chunk()?;
+        Some(Self { id: u128::from_be_bytes(*rest.last_chunk()?), bytes: u64::from_be_bytes(*bytes) })
+    }
+}
+
+pub(crate) fn log_segment(shard: ShardId, span: &Range<u64>, name: SegmentName) -> Vec<u8> {
+    with(shard, KeySpace::LogSegment, &[&(span.end - 1).to_be_bytes(), &span.start.to_be_bytes(), &name.to_bytes()])
+}
+
+/// Keys of the log segments that end at `index` or later.
+pub(crate) fn log_segments_from(shard: ShardId, index: u64) -> Range<Vec<u8>> {
+    with(shard, KeySpace::LogSegment, &[&index.to_be_bytes()])..after_space(shard, KeySpace::LogSegment)
+}
+
+/// Returns the indexes that a log segment covers.
+pub(crate) fn span_of(key: &[u8]) -> Option<Range<u64>> {
+    let (last, rest) = key.get(HEAD..)?.split_first_chunk()?;
+    Some(u64::from_be_bytes(*rest.first_chunk()?)..u64::from_be_bytes(*last).checked_add(1)?)
+}
+
+pub(crate) fn state_segment(shard: ShardId, generation: u32, number: u64, name: SegmentName) -> Vec<u8> {
+    with(shard, KeySpace::StateSegment, &[&generation.to_be_bytes(), &number.to_be_bytes(), &name.to_bytes()])
 }
 
 pub(crate) fn chunk(shard: ShardId, generation: u32, number: u32) -> Vec<u8> {

@@ -20,6 +20,7 @@ mod engine;
 mod error;
 pub mod files;
 mod format;
+mod history;
 mod key;
 mod limits;
 mod medium;
@@ -51,8 +52,8 @@ pub use record::{AppliedPosition, LogPayload, LogPosition, LogRecord, SnapshotCh
 pub use seal::{BodyContext, BodySealer, FieldSealer, Owner, TextKind, Texts, WordSealer};
 pub use secret::{ClusterKey, NodeKey};
 pub use shard::{
-    Collected, FrozenState, LogStore, PinnedShard, ReplacedState, ShardCopy, ShardCut, ShardRemoval, Snapshot,
-    SnapshotSource, StagedState, StateDigest, StateStore,
+    Collected, FrozenState, LogStore, PinnedShard, RecordReceiver, ReplacedState, SegmentSizes, ShardCopy, ShardCut,
+    ShardRemoval, Snapshot, SnapshotSource, StagedState, StateDigest, StateStore,
 };
 pub use spool::{Scratch, ScratchWriter, SpoolReader, SpoolWriter, Spools};
 pub use writer::{FailureHook, OnDurable};

@@ -61,6 +61,26 @@ pub(crate) const PLACEHOLDERS_AHEAD: u64 = 16;
 /// page table, in memory, which small records are not worth.
 pub(crate) const PLACEHOLDER_MIN_RECORD_BYTES: usize = if SIMULATED { 192 } else { 2 * 1024 };
 
+/// Bytes of records at which a log segment is full, and the most indexes that it covers.
+pub(crate) const LOG_SEGMENT_BYTES: usize = if SIMULATED { 2 * 1024 } else { 4 * 1024 * 1024 };
+pub(crate) const LOG_SEGMENT_SPAN: u64 = 32 * 1024;
+/// Writes of a shard's history after which it moves into a state segment, and the most records that move at once.
+pub(crate) const STATE_SEGMENT_RECORDS: usize = if SIMULATED { 8 } else { 8 * 1024 };
+pub(crate) const STATE_SEGMENT_MAX_RECORDS: usize = 8 * STATE_SEGMENT_RECORDS;
+/// Bytes at which a block of a state segment is full, and the blocks of a section.
+pub(crate) const SEGMENT_BLOCK_BYTES: usize = if SIMULATED { 128 } else { 4 * 1024 };
+pub(crate) const SEGMENT_SECTION_BLOCKS: usize = if SIMULATED { 3 } else { 64 };
+/// State segments of about the same size that are merged into one.
+pub(crate) const SEGMENTS_MERGED: usize = 4;
+/// Longest time until a change of old history is in a state segment, and from then until that is merged with all older
+/// ones, in milliseconds. Until then their files still have the records that it has replaced or removed.
+pub(crate) const SEGMENT_SEAL_MS: u64 = 24 * 60 * 60 * 1_000;
+pub(crate) const SEGMENT_MERGE_MS: u64 = 6 * SEGMENT_SEAL_MS;
+/// Bytes of a segment that are written and synced at once.
+pub(crate) const SEGMENT_WRITE_BYTES: usize = 2 * 1024 * 1024;
+/// Keys that one request removes from sled. Commits wait meanwhile.
+pub(crate) const REMOVE_KEYS: usize = if SIMULATED { 8 } else { 256 };
+
 /// Requests that may wait for the storage thread, and their bytes. Callers wait while either limit is reached.
 pub(crate) const QUEUE_JOBS: usize = 4_096;
 pub(crate) const QUEUE_BYTES: usize = 32 * 1024 * 1024;

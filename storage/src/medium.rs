@@ -10,15 +10,35 @@ pub(crate) use simulated::*;
 #[cfg(not(feature = "simulation"))]
 mod real {
     use std::io;
+    use std::path::{Path, PathBuf};
     use std::sync::mpsc::{self, TryRecvError};
 
-    pub(crate) use std::fs::{File, OpenOptions, read};
+    pub(crate) use std::fs::{File, OpenOptions, create_dir_all, read, remove_file};
     pub(crate) use std::os::unix::fs::FileExt;
     pub(crate) use std::time::Instant;
 
     pub(crate) use parking_lot::Condvar;
     #[expect(clippy::single_component_path_imports, reason = "the simulation has another one under this name")]
     pub(crate) use sled;
+
+    /// Lists a directory, which need not exist.
+    pub(crate) fn files_in(dir: &Path) -> io::Result<Vec<PathBuf>> {
+        match std::fs::read_dir(dir) {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(Vec::new()),
+            entries => entries?.map(|entry| Ok(entry?.path())).collect(),
+        }
+    }
+
+    pub(crate) fn free_bytes(dir: &Path) -> io::Result<u64> {
+        let volume = rustix::fs::statvfs(dir)?;
+        Ok(volume.f_bavail.saturating_mul(volume.f_frsize))
+    }
+
+    pub(crate) fn random_id() -> io::Result<u128> {
+        let mut bytes = [0; 16];
+        getrandom::fill(&mut bytes).map_err(|error| io::Error::other(error.to_string()))?;
+        Ok(u128::from_be_bytes(bytes))
+    }
 
     /// Work on a thread of its own, whose result arrives in the receiver.
     pub(crate) struct SideWork<T>(mpsc::Receiver<T>);
@@ -61,9 +81,17 @@ mod simulated {
     use world::sync::Notify;
 
     pub(crate) use world::bug::{Bug, planted};
-    pub(crate) use world::disk::{File, FileExt, OpenOptions, read};
+    pub(crate) use world::disk::{File, FileExt, OpenOptions, create_dir_all, files_in, read, remove_file};
     pub(crate) use world::sled;
     pub(crate) use world::time::Instant;
+
+    pub(crate) fn random_id() -> io::Result<u128> {
+        Ok(world::chance::next().into())
+    }
+
+    pub(crate) fn free_bytes(_: &std::path::Path) -> io::Result<u64> {
+        Ok(u64::MAX)
+    }
 
     /// Removes the last record if the simulation has planted this bug.
     pub(crate) fn cut_short<T>(mut records: Vec<T>) -> Vec<T> {

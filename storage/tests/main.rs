@@ -5,6 +5,7 @@ mod engine;
 mod kill;
 mod model;
 mod power_cut;
+mod segments;
 mod snapshot;
 mod support;
 

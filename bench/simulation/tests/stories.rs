@@ -109,6 +109,7 @@ fn planted_mistakes_are_found() {
         Bug::CheckpointAhead,
         Bug::VoteNotKept,
         Bug::RetryTakenAsNew,
+        Bug::SegmentNotSynced,
     ];
     for bug in soon {
         let options = Options { planted: Some(bug), ..Options::default() };

@@ -15,6 +15,7 @@ mod directory;
 pub mod factors;
 mod feed;
 mod groups;
+pub mod history;
 pub mod hold;
 mod import;
 mod incidents;

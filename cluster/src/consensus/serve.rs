@@ -7,8 +7,8 @@ use chat::ids::NodeId;
 use openraft::raft::{AppendEntriesRequest, AppendEntriesResponse, TransferLeaderRequest, VoteRequest};
 use parking_lot::Mutex;
 use storage::{
-    AppliedPosition, LogPosition, SnapshotChunk, SnapshotMeta, SnapshotSource, SpoolReader, SpoolWriter, Spools,
-    StorageError,
+    AppliedPosition, LogPosition, RecordReceiver, SnapshotChunk, SnapshotMeta, SnapshotSource, SpoolReader,
+    SpoolWriter, Spools, StateStore, StorageError,
 };
 use tokio::sync::watch;
 use tokio::time::timeout;
@@ -78,6 +78,7 @@ pub(crate) async fn transfer(raft: &Raft, from: VoteRecord, to: NodeId, last: Op
 /// would treat an incomplete source as a storage failure.
 pub(crate) struct SnapshotReceiver {
     spools: Spools,
+    state: StateStore,
     transfers: Mutex<SnapshotTransfers>,
 }
 
@@ -92,7 +93,30 @@ struct ArrivingSnapshot {
     id: String,
     vote: VoteRecord,
     file: SpoolWriter,
+    /// Takes the log records in place of the file, if the replica is empty.
+    records: Option<RecordReceiver>,
+    chunks: u64,
+    bytes: usize,
     started: Instant,
+}
+
+impl ArrivingSnapshot {
+    fn add(&mut self, chunk: &SnapshotChunk) -> Result<(), StorageError> {
+        self.chunks += 1;
+        self.bytes += chunk.size_hint();
+        match (chunk, &mut self.records) {
+            (SnapshotChunk::Records(records), Some(receiver)) => receiver.add(records.clone()),
+            _ => self.file.add(chunk),
+        }
+    }
+
+    fn finish(mut self) -> Result<SpoolReader, StorageError> {
+        tracing::info!(bytes = self.bytes, elapsed = ?self.started.elapsed(), "snapshot received");
+        for record in self.records.into_iter().flat_map(RecordReceiver::into_rest) {
+            self.file.add(&SnapshotChunk::Records(vec![record]))?;
+        }
+        self.file.finish()
+    }
 }
 
 struct InstallingSnapshot {
@@ -155,8 +179,8 @@ async fn install(raft: &Raft, part: SnapshotPart, chunks: SpoolReader) -> Respon
 }
 
 impl SnapshotReceiver {
-    pub(crate) fn new(spools: Spools) -> Self {
-        Self { spools, transfers: Mutex::default() }
+    pub(crate) fn new(spools: Spools, state: StateStore) -> Self {
+        Self { spools, state, transfers: Mutex::default() }
     }
 
     /// Returns whether a snapshot is being installed. Raft answers no requests during that time.
@@ -175,28 +199,32 @@ impl SnapshotReceiver {
         }
         if part.number == 0 {
             let file = self.spools.begin().map_err(|error| error.to_string())?;
-            transfers.arriving =
-                Some(ArrivingSnapshot { id: part.id.clone(), vote: part.vote, file, started: Instant::now() });
+            transfers.arriving = Some(ArrivingSnapshot {
+                id: part.id.clone(),
+                vote: part.vote,
+                file,
+                records: self.state.record_receiver(),
+                chunks: 0,
+                bytes: 0,
+                started: Instant::now(),
+            });
         }
         // Removed from `transfers` first, so that a failure below drops the snapshot together with its file.
         let Some(mut arriving) = transfers.arriving.take() else {
             return Err("a snapshot must start with its first chunk".to_owned());
         };
-        let chunks = arriving.file.chunks();
+        let chunks = arriving.chunks;
         let same = arriving.id == part.id && arriving.vote == part.vote;
         match &part.chunk {
             _ if !same => return Err("another snapshot is arriving".to_owned()),
             // The leader repeats a chunk because it did not receive the response.
             Some(_) if chunks == part.number + 1 => {}
             _ if chunks != part.number => return Err("the chunk does not follow the one before".to_owned()),
-            Some(chunk) => arriving.file.add(chunk).map_err(|error| error.to_string())?,
+            Some(chunk) => arriving.add(chunk).map_err(|error| error.to_string())?,
             None => {
-                let bytes = arriving.file.bytes();
-                let elapsed = arriving.started.elapsed();
-                tracing::info!(bytes, ?elapsed, "snapshot received");
-                let complete = arriving.file.finish().map_err(|error| error.to_string())?;
+                let complete = arriving.finish().map_err(|error| error.to_string())?;
                 let (sender, answer) = watch::channel(None);
-                transfers.installing = Some(InstallingSnapshot { id: arriving.id, vote: arriving.vote, answer });
+                transfers.installing = Some(InstallingSnapshot { id: part.id.clone(), vote: part.vote, answer });
                 return Ok(PartResult::Complete(complete, sender));
             }
         }
@@ -245,7 +273,7 @@ mod tests {
         };
         Engine::create(&options).unwrap();
         let engine = Engine::open(options).unwrap();
-        let receiver = SnapshotReceiver::new(engine.spools());
+        let receiver = SnapshotReceiver::new(engine.spools(), engine.state(chat::ids::ShardId(1)).unwrap());
         for number in [0, 0, 1, 1, 2] {
             assert!(matches!(receiver.receive(&part("a", number, false)), Ok(PartResult::Chunk)), "{number}");
         }

@@ -29,7 +29,7 @@ const PURGED_MIN: u64 = 64;
 /// A shard without deletions is skipped this many times, because there is little to remove.
 const IDLE_INTERVALS: u32 = 24;
 /// Limits for one step: ranges and records that are removed, and entries that are checked.
-const RANGES_PER_STEP: usize = 64;
+const RANGES_PER_STEP: usize = 8;
 const RECORDS_PER_STEP: usize = 512;
 const ENTRIES_PER_STEP: u64 = 1024 * 1024;
 
@@ -168,9 +168,8 @@ impl Sweep {
                 at += 1;
                 continue;
             }
-            let stop = (at..=end).find(|index| !self.is_dead(*index)).unwrap_or(end + 1);
-            let step = self.log.collect(at, stop - 1, |index| self.marks.has(index))?;
-            at = step.next.unwrap_or(stop);
+            let step = self.log.collect(at, self.last, |index| self.marks.has(index))?;
+            at = step.next.unwrap_or(self.last + 1);
             removed += step.removed;
             ranges += 1;
         }

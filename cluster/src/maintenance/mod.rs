@@ -12,5 +12,6 @@ mod polls;
 pub(crate) mod repair;
 pub(crate) mod retention;
 pub(crate) mod scrub;
+pub(crate) mod segments;
 mod state_rebuild;
 pub(crate) mod verify;

@@ -4,6 +4,7 @@
 //! The leader does this regularly for each shard ([`run`]), and operators on request ([`verify`]). The digest of the
 //! majority counts. A replica with another one is notified and reports that in its status.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -19,6 +20,9 @@ use crate::integrity::{DIGEST_TIMEOUT, ShardHash};
 use crate::peer::message::{PeerRequest, Response};
 use crate::proposal::{ProposeError, Proposed};
 use crate::replica::Replica;
+
+/// A comparison reads the whole state. A shard skips one turn for each this many records, so the work per hour is bounded.
+const RECORDS_PER_TURN: u64 = 250_000;
 
 /// The response of one replica.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -112,21 +116,27 @@ pub(crate) async fn run(inner: Arc<ClusterInner>) {
     let mut ticker = tokio::time::interval(Duration::from_millis(VERIFY_EVERY_MS) / (u32::from(inner.shards) + 1));
     ticker.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
     ticker.tick().await;
-    loop {
+    let mut next_turns = BTreeMap::new();
+    for turn in 0.. {
         for shard in (0..=inner.shards).map(ShardId) {
             ticker.tick().await;
+            if next_turns.get(&shard).is_some_and(|next| turn < *next) {
+                continue;
+            }
             if let Some(replica) = inner.replica(shard).filter(|replica| replica.leader() == Some(inner.node)) {
-                compare(&inner, &replica).await;
+                next_turns.insert(shard, turn + 1 + compare(&inner, &replica).await / RECORDS_PER_TURN);
             }
         }
     }
 }
 
-async fn compare(inner: &ClusterInner, replica: &Replica) {
+/// Returns the number of records if the replicas are equal, or else 0.
+async fn compare(inner: &ClusterInner, replica: &Replica) -> u64 {
     let shard = replica.shard;
     match verify(inner, shard).await {
         Ok(comparison) if comparison.divergent().is_empty() => {
             tracing::debug!(%shard, index = comparison.index, silent = ?comparison.silent(), "the replicas are equal");
+            return comparison.replicas.iter().find_map(|replica| replica.records).unwrap_or(0);
         }
         Ok(comparison) => {
             let divergent = comparison.divergent();
@@ -134,6 +144,7 @@ async fn compare(inner: &ClusterInner, replica: &Replica) {
         }
         Err(error) => tracing::warn!(%shard, %error, "cannot compare the replicas"),
     }
+    0
 }
 
 #[cfg(test)]

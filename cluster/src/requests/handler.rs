@@ -20,6 +20,7 @@ use crate::remote::serve as remote;
 use crate::replica::Replica;
 use crate::replica::ballot::VoteRequest;
 use crate::replica::leader_liveness::KnownLeader;
+use crate::storage_work::blocking;
 
 impl ClusterInner {
     async fn serve(&self, from: NodeId, request: PeerRequest) -> Response {
@@ -103,7 +104,8 @@ impl ClusterInner {
                 Response::Failed(PeerFailure::Overloaded)
             }
             PeerRequest::Holds { .. } => {
-                Response::Holds(replica.state.applied().position.map(|position| position.index))
+                let state = replica.state.clone();
+                Response::Holds(blocking(move || state.has_records_through()).await.unwrap_or_default())
             }
             // The caller knows no other leader, and its clock has not stopped.
             PeerRequest::ReadIndex { .. } => match replica.read_index(false).await {

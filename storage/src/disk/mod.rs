@@ -5,6 +5,7 @@
 
 mod live;
 mod placeholder;
+mod segment_files;
 mod space;
 #[cfg(not(feature = "simulation"))]
 mod synced;
@@ -29,6 +30,8 @@ pub(crate) use live::LiveShards;
 use live::{LiveBytes, estimate};
 use placeholder::is_placeholder;
 pub(crate) use placeholder::is_record;
+use segment_files::SegmentFiles;
+pub(crate) use segment_files::{NewSegmentFile, read_at};
 pub use space::{Compaction, DatabaseSpace};
 
 /// Records of a shard's log that are read to estimate its size.
@@ -71,7 +74,7 @@ pub(crate) struct RecordDatabase {
     /// reports a write-back error to each handle, whatever sled's own thread does with its handle.
     file: File,
     path: PathBuf,
-    sealer: ValueSealer,
+    pub(crate) sealer: ValueSealer,
     /// For [`RecordDatabase::hash_key`].
     key_hash_key: Zeroizing<[u8; 32]>,
     /// Bytes in use: the last stored counts and every change since.
@@ -79,6 +82,7 @@ pub(crate) struct RecordDatabase {
     /// The dead share right after the last compaction, in percent.
     fresh_dead_percent: AtomicU8,
     pub(crate) faults: PlannedFaults,
+    pub(crate) segment_files: SegmentFiles,
 }
 
 impl RecordDatabase {
@@ -106,6 +110,7 @@ impl RecordDatabase {
             live: LiveBytes::default(),
             fresh_dead_percent: AtomicU8::new(0),
             faults: PlannedFaults::default(),
+            segment_files: SegmentFiles::beside(dir),
         };
         disk.live.set(&disk.load_live()?);
         // If this record is damaged, a scrub reports it. Without it there may be one compaction too many.
@@ -200,12 +205,20 @@ impl RecordDatabase {
         &self,
         range: Range<Vec<u8>>,
     ) -> impl DoubleEndedIterator<Item = Result<RecordPair, StorageError>> + use<'_> {
-        let first = range.start.clone();
-        self.stored(range).map(move |item| {
-            let (key, sealed) = item.map_err(|error| read_error(&first, error))?;
+        self.raw_range(range).map(|item| {
+            let (key, sealed) = item?;
             let plain = self.open_value(&key, &sealed)?;
             Ok((key.to_vec(), plain))
         })
+    }
+
+    /// Returns the records in `range` without decrypting them, in order.
+    pub(crate) fn raw_range(
+        &self,
+        range: Range<Vec<u8>>,
+    ) -> impl DoubleEndedIterator<Item = Result<RawRecord, StorageError>> + use<> {
+        let first = range.start.clone();
+        self.stored(range).map(move |item| item.map_err(|error| read_error(&first, error)))
     }
 
     /// Checks if the values in `range` can be decrypted. Returns a result for each key, in order.
@@ -213,9 +226,8 @@ impl RecordDatabase {
         &self,
         range: Range<Vec<u8>>,
     ) -> impl DoubleEndedIterator<Item = Result<CheckedRecord, StorageError>> + use<'_> {
-        let first = range.start.clone();
-        self.stored(range).map(move |item| {
-            let (key, sealed) = item.map_err(|error| read_error(&first, error))?;
+        self.raw_range(range).map(|item| {
+            let (key, sealed) = item?;
             let opened = self.open_value(&key, &sealed).map(drop);
             Ok(CheckedRecord { key: key.to_vec(), bytes: sealed.len() as u64, opened })
         })
@@ -223,12 +235,7 @@ impl RecordDatabase {
 
     /// Returns the first key in `range` without reading its value.
     pub(crate) fn first_key(&self, range: Range<Vec<u8>>) -> Result<Option<Vec<u8>>, StorageError> {
-        let first = range.start.clone();
-        match self.stored(range).next() {
-            None => Ok(None),
-            Some(Ok((key, _))) => Ok(Some(key.to_vec())),
-            Some(Err(error)) => Err(read_error(&first, error)),
-        }
+        Ok(self.raw_range(range).next().transpose()?.map(|(key, _)| key.to_vec()))
     }
 
     /// Returns up to `limit` keys in `range` without reading their values. Those of placeholders are among them, so that
@@ -340,7 +347,7 @@ impl RecordDatabase {
 
     /// Returns the bytes of the keys and values of a shard: an estimate after a crash, exact after a compaction.
     pub(crate) fn shard_bytes(&self, shard: ShardId) -> u64 {
-        u64::try_from(self.live.of_shard(shard)).unwrap_or(0)
+        u64::try_from(self.live.of_shard(shard)).unwrap_or(0) + self.segment_files.shard_bytes(shard)
     }
 
     /// Replaces the counts by exact ones.
@@ -351,7 +358,7 @@ impl RecordDatabase {
         self.live.set(&LiveShards { all, shards });
     }
 
-    fn open_value(&self, key: &[u8], sealed: &[u8]) -> Result<Vec<u8>, StorageError> {
+    pub(crate) fn open_value(&self, key: &[u8], sealed: &[u8]) -> Result<Vec<u8>, StorageError> {
         self.sealer.open(&seal_context(key), sealed).map_err(|error| corrupt(key, error.to_string()))
     }
 

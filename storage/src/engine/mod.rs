@@ -1,5 +1,5 @@
-//! A node's data directory: `identity.toml`, `lock`, the database in `db`, and the write-ahead log in `wal.0` and
-//! `wal.1`.
+//! A node's data directory: `identity.toml`, `lock`, the database in `db`, segments in `history`, and the
+//! write-ahead log in `wal.0` and `wal.1`.
 
 mod compact;
 mod identity;
@@ -59,7 +59,7 @@ pub struct EngineStats {
     /// Log records made durable.
     pub records: u64,
     pub bytes_on_disk: u64,
-    /// The database without the write-ahead log.
+    /// The database without the write-ahead log and the segments.
     pub space: DatabaseSpace,
     /// Requests that are waiting for the storage thread.
     pub queue_depth: usize,
@@ -213,7 +213,7 @@ impl Engine {
         EngineStats {
             commits: shared.counters.commits(),
             records: shared.counters.records(),
-            bytes_on_disk: space.disk_bytes + shared.counters.wal_bytes(),
+            bytes_on_disk: space.disk_bytes + shared.counters.wal_bytes() + shared.disk.segment_files.bytes(),
             space,
             queue_depth: shared.queue.depth(),
             syncs: shared.counters.syncs(),

@@ -68,6 +68,8 @@ fn recover_shard(disk: &RecordDatabase, shard: ShardId) -> Result<bool, RecoverE
     let leaving = key::named(shard, meta::LEAVING);
     if disk.load::<()>(&leaving)?.is_some() {
         remove(disk, key::log_range(shard, 0..u64::MAX))?;
+        remove(disk, key::log_segments_from(shard, 0))?;
+        disk.sweep_segments(shard)?;
         disk.write(vec![crate::disk::Write::remove(leaving)])?;
         changed = true;
     }

@@ -7,13 +7,21 @@ use chat::ids::ShardId;
 
 use super::Engine;
 use crate::error::StorageError;
+use crate::history::log::{self, LogSegment};
 use crate::key::{self, ENGINE, STATE_SPACES};
 use crate::limits::SCRUB_DAMAGED;
 use crate::shard::StateShared;
 
 /// The position at which a scrub continues.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct ScrubCursor(Vec<u8>);
+pub struct ScrubCursor(ScrubPlace);
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+enum ScrubPlace {
+    Database { key: Vec<u8> },
+    LogSegments { index: u64 },
+    StateSegments { number: u64, section: usize },
+}
 
 /// The result of scrubbing one piece.
 #[derive(Debug, Default)]
@@ -38,10 +46,18 @@ impl Engine {
     ) -> Result<ScrubbedPiece, StorageError> {
         let state = shard.map(|shard| self.state(shard)).transpose()?;
         let mut range = key_range(shard);
-        if let Some(ScrubCursor(from)) = from {
-            range.start.clone_from(from);
+        match (from.map(|cursor| &cursor.0), &state) {
+            (Some(ScrubPlace::Database { key }), _) => range.start.clone_from(key),
+            (Some(ScrubPlace::LogSegments { index }), Some(state)) => {
+                return scrub_log_segment(&state.0, *index, max_bytes);
+            }
+            (Some(ScrubPlace::StateSegments { number, section }), Some(state)) => {
+                return Ok(scrub_state_segment(&state.0, *number, *section));
+            }
+            _ => {}
         }
-        let mut piece = ScrubbedPiece::default();
+        let next = state.as_ref().map(|_| ScrubCursor(ScrubPlace::LogSegments { index: 0 }));
+        let mut piece = ScrubbedPiece { next, ..ScrubbedPiece::default() };
         for checked in self.shared().disk.check_records(range) {
             let checked = checked?;
             piece.records += 1;
@@ -52,12 +68,55 @@ impl Engine {
             }
             if piece.bytes >= max_bytes || piece.damaged.len() >= SCRUB_DAMAGED {
                 // The smallest key after this one.
-                piece.next = Some(ScrubCursor([&checked.key[..], &[0]].concat()));
+                piece.next = Some(ScrubCursor(ScrubPlace::Database { key: [&checked.key[..], &[0]].concat() }));
                 break;
             }
         }
         Ok(piece)
     }
+}
+
+fn scrub_log_segment(state: &StateShared, from: u64, max_bytes: u64) -> Result<ScrubbedPiece, StorageError> {
+    let disk = &state.shared.disk;
+    let Some(LogSegment { span, .. }) = LogSegment::at_or_after(disk, state.shard, from)? else {
+        return Ok(scrub_state_segment(state, 0, 0));
+    };
+    let mut piece = ScrubbedPiece::default();
+    let mut next = span.end;
+    for (index, sealed) in log::read(disk, state.shard, from.max(span.start)..span.end, max_bytes as usize)? {
+        piece.records += 1;
+        piece.bytes += sealed.len() as u64;
+        piece.damaged.extend(log::open(disk, state.shard, index, &sealed).err());
+        next = index + 1;
+        if piece.damaged.len() >= SCRUB_DAMAGED {
+            break;
+        }
+    }
+    piece.next = Some(ScrubCursor(ScrubPlace::LogSegments { index: next }));
+    Ok(piece)
+}
+
+/// Checks one section of the oldest segment with at least this number.
+fn scrub_state_segment(state: &StateShared, number: u64, section: usize) -> ScrubbedPiece {
+    let mut piece = ScrubbedPiece::default();
+    let Some(segment) = state.segments().into_iter().rfind(|segment| segment.age().number >= number) else {
+        return piece;
+    };
+    let number = segment.age().number;
+    let mut next = ScrubPlace::StateSegments { number: number + 1, section: 0 };
+    match segment.check_section(section) {
+        Ok(Some(bytes)) => {
+            piece.bytes = bytes;
+            next = ScrubPlace::StateSegments { number, section: section + 1 };
+        }
+        Ok(None) => piece.records = segment.change_count(),
+        // A merge may have removed the file just now.
+        Err(error) => {
+            piece.damaged.extend(state.segments().iter().any(|other| other.id() == segment.id()).then_some(error))
+        }
+    }
+    piece.next = Some(ScrubCursor(next));
+    piece
 }
 
 /// True unless the record belongs to a state that was replaced or is being staged.

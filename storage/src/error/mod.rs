@@ -49,6 +49,9 @@ pub enum StorageError {
     /// The source of an incoming snapshot failed. The state is unchanged.
     #[error("the incoming snapshot ended early: {reason}")]
     Source { reason: String },
+    /// A file of old history could not be opened, written or removed. Nothing is lost.
+    #[error("{}: {error}", path.display())]
+    Segment { path: PathBuf, error: Arc<io::Error> },
 }
 
 /// A damaged record, by the way to repair it.

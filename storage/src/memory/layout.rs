@@ -8,19 +8,29 @@
 //! Older records have plain keys. After [`crate::Engine::upgrade`] they are encrypted in batches, from the first
 //! key on. `plain_from` is the first one that is left.
 //!
+//! Below the records in sled lie the segments of old history ([`crate::history`]).
+//!
 //! **Invariant:** only the storage thread changes a layout in use. It holds the lock until sled has the change, too.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Bound;
+use std::sync::Arc;
 
 use bytes::Bytes;
 use chat::ids::ShardId;
+use chat::state::history::is_history;
 
-use super::merge::{Memtable, StatePair};
 use crate::disk::{RecordDatabase, Write, corrupt};
 use crate::error::{StorageError, WriterError};
+use crate::history::{Change, StateSegment};
 use crate::key::{self, KeySpace};
 use crate::limits::{BUCKET_FILL, BUCKET_MIN_RECORDS, BUCKET_RECORDS, BUCKET_WRITES, KEY_ENCRYPTION_BATCH};
+
+pub(crate) type Memtable = BTreeMap<Bytes, Option<Bytes>>;
+pub(crate) type StatePair = (Bytes, Bytes);
+
+/// Marks a tombstone in the length of its key.
+const TOMBSTONE: u16 = 1 << 15;
 
 pub(crate) struct StateLayout {
     shard: ShardId,
@@ -35,6 +45,12 @@ pub(crate) struct StateLayout {
     /// First keys that were damaged and have been restored. The next checkpoint writes them: if they went through the
     /// write-ahead log, a replay could restore one after its bucket is gone.
     repairs: Vec<Write>,
+    /// Newest first.
+    pub(crate) segments: Vec<Arc<StateSegment>>,
+    /// At least the number of history records in sled.
+    pub(crate) history_writes: usize,
+    /// While records move into a segment: the keys that were written since that began. They stay in sled.
+    pub(crate) written_while_moving: Option<BTreeSet<Bytes>>,
 }
 
 #[derive(Default)]
@@ -55,6 +71,9 @@ impl StateLayout {
             plain_from: (!encrypts_keys).then(Bytes::new),
             damaged: None,
             repairs: Vec::new(),
+            segments: Vec::new(),
+            history_writes: usize::MAX,
+            written_while_moving: None,
         }
     }
 
@@ -92,6 +111,10 @@ impl StateLayout {
             };
             layout.buckets.insert(first_key, Bucket { number, writes: 0 });
         }
+        match StateSegment::open_all(disk, shard, generation) {
+            Err(error) if error.damage().is_some() => layout.damaged = Some(error),
+            segments => layout.segments = segments?,
+        }
         if encrypts_keys {
             let first_plain = disk.first_key(key::generation_range(shard, KeySpace::State, generation))?;
             layout.plain_from = first_plain.map(|record_key| Bytes::copy_from_slice(key::state_key(&record_key)));
@@ -116,30 +139,63 @@ impl StateLayout {
     pub(crate) fn get(&self, disk: &RecordDatabase, key: &[u8]) -> Result<Option<Bytes>, StorageError> {
         self.check()?;
         let record_key = self.record_key(disk, key);
-        let Some(plain) = disk.get(&record_key)? else { return Ok(None) };
-        if self.has_plain_key(key) { Ok(Some(plain.into())) } else { Ok(Some(decode_pair(&record_key, plain)?.1)) }
+        let Some(plain) = disk.get(&record_key)? else { return self.get_in_segments(disk, key) };
+        if self.has_plain_key(key) { Ok(Some(plain.into())) } else { Ok(decode_change(&record_key, plain)?.1) }
+    }
+
+    fn get_in_segments(&self, disk: &RecordDatabase, key: &[u8]) -> Result<Option<Bytes>, StorageError> {
+        if self.segments.is_empty() || !is_history(key) {
+            return Ok(None);
+        }
+        let hash = disk.hash_key(key);
+        for segment in &self.segments {
+            if segment.may_have(key, &hash)?
+                && let Some((found, value)) = segment.changes(key).next().transpose()?
+                && found == key
+            {
+                return Ok(value);
+            }
+        }
+        Ok(None)
+    }
+
+    /// Removes records from sled that the newest segment has, too, and merges their buckets.
+    pub(crate) fn evict(&mut self, disk: &RecordDatabase, mut keys: Vec<Bytes>) -> Result<(), WriterError> {
+        keys.retain(|key| self.written_while_moving.as_ref().is_some_and(|written| !written.contains(key)));
+        disk.write(keys.iter().map(|key| Write::remove(self.record_key(disk, key))).collect())?;
+        let buckets: BTreeSet<Bytes> = keys.iter().map(|key| self.bucket(key).0.clone()).collect();
+        buckets.iter().try_for_each(|first_key| self.balance(disk, first_key, &Memtable::new()))
+    }
+
+    /// True if the removal of this key must be stored, because a segment may have it.
+    fn needs_tombstone(&self, key: &[u8]) -> bool {
+        (!self.segments.is_empty() || self.written_while_moving.is_some()) && is_history(key)
     }
 
     /// Returns the write that stores a value, or removes it for none.
     pub(crate) fn write(&self, disk: &RecordDatabase, key: &[u8], value: Option<&Bytes>) -> Write {
         let record_key = self.record_key(disk, key);
         match value {
+            None if self.needs_tombstone(key) => {
+                disk.seal(record_key, &[&(TOMBSTONE | key.len() as u16).to_be_bytes()[..], key].concat())
+            }
             None => Write::remove(record_key),
             Some(value) if self.has_plain_key(key) => disk.seal(record_key, value),
             Some(value) => disk.seal(record_key, &encode_pair(key, value)),
         }
     }
 
-    /// Returns some records from `from` up to `end`, in order, and the key at which to continue, or none at the end.
+    /// Returns some records in sled from `from` up to `end`, in order, and the key at which to continue, or none at the end.
     pub(crate) fn read_piece(
         &self,
         disk: &RecordDatabase,
         from: &[u8],
         end: Option<&[u8]>,
-    ) -> Result<(Vec<StatePair>, Option<Bytes>), StorageError> {
+    ) -> Result<(Vec<Change>, Option<Bytes>), StorageError> {
         self.check()?;
         if self.has_plain_key(from) {
-            return self.read_plain(disk, from, end);
+            let (pairs, next) = self.read_plain(disk, from, end)?;
+            return Ok((pairs.into_iter().map(|(key, value)| (key, Some(value))).collect(), next));
         }
         let mut pairs = self.read_bucket(disk, self.bucket(from).1.number)?;
         pairs.retain(|(key, _)| &key[..] >= from && end.is_none_or(|end| &key[..] < end));
@@ -163,6 +219,12 @@ impl StateLayout {
         let mut due = Vec::new();
         let plain_from = self.plain_from.clone();
         for key in written.filter(|key| plain_from.as_ref().is_none_or(|from| *key < from)) {
+            if is_history(key) {
+                self.history_writes = self.history_writes.saturating_add(1);
+                if let Some(written) = &mut self.written_while_moving {
+                    written.insert(key.clone());
+                }
+            }
             let within = (Bound::Unbounded, Bound::Included(&key[..]));
             if let Some((first_key, bucket)) = self.buckets.range_mut::<[u8], _>(within).next_back() {
                 bucket.writes += 1;
@@ -187,8 +249,11 @@ impl StateLayout {
         let number = bucket.number;
         let within =
             (Bound::Included(first_key), self.end_of_bucket(first_key).map_or(Bound::Unbounded, Bound::Excluded));
-        let incoming: Vec<&Bytes> =
-            incoming.range::<Bytes, _>(within).filter(|(_, value)| value.is_some()).map(|(key, _)| key).collect();
+        let incoming: Vec<&Bytes> = incoming
+            .range::<Bytes, _>(within)
+            .filter(|(key, value)| value.is_some() || self.needs_tombstone(key))
+            .map(|(key, _)| key)
+            .collect();
         // Counted by their hashes, because a split decrypts the whole bucket, and busy records are replaced all the time.
         let stored = self.record_keys(disk, number);
         let is_new = |key: &[u8]| stored.binary_search(&self.hashed_key(disk, number, key)).is_err();
@@ -234,7 +299,7 @@ impl StateLayout {
         let mut writes: Vec<_> =
             moved.iter().map(|(key, _)| Write::remove(self.hashed_key(disk, number, key))).collect();
         writes.extend(split_keys.into_iter().map(|first_key| self.create_bucket(disk, first_key)));
-        writes.extend(moved.iter().map(|(key, value)| self.write(disk, key, Some(value))));
+        writes.extend(moved.iter().map(|(key, value)| self.write(disk, key, value.as_ref())));
         disk.write_atomically(writes)
     }
 
@@ -244,7 +309,7 @@ impl StateLayout {
         let mut writes = vec![Write::remove(key::bucket(self.shard, self.generation, number))];
         for (key, value) in &pairs {
             writes.push(Write::remove(self.hashed_key(disk, number, key)));
-            writes.push(self.write(disk, key, Some(value)));
+            writes.push(self.write(disk, key, value.as_ref()));
         }
         disk.write_atomically(writes)
     }
@@ -298,9 +363,9 @@ impl StateLayout {
     }
 
     /// Returns all records of a bucket, in order.
-    fn read_bucket(&self, disk: &RecordDatabase, number: u32) -> Result<Vec<StatePair>, StorageError> {
+    fn read_bucket(&self, disk: &RecordDatabase, number: u32) -> Result<Vec<Change>, StorageError> {
         let records = disk.range(key::bucket_range(self.shard, self.generation, number));
-        let pairs = records.map(|record| record.and_then(|(record_key, plain)| decode_pair(&record_key, plain)));
+        let pairs = records.map(|record| record.and_then(|(record_key, plain)| decode_change(&record_key, plain)));
         let mut pairs = pairs.collect::<Result<Vec<_>, _>>()?;
         pairs.sort_unstable_by(|(one, _), (other, _)| one.cmp(other));
         Ok(pairs)
@@ -329,7 +394,7 @@ impl StateLayout {
 
 /// Returns the first keys of new buckets for the existing and the incoming keys. The buckets are full, and as few
 /// records as possible move. New keys often are neighbours that others will follow, so a bucket ends with them.
-fn find_splits(existing: &[StatePair], incoming: &[&Bytes]) -> Vec<Bytes> {
+fn find_splits(existing: &[Change], incoming: &[&Bytes]) -> Vec<Bytes> {
     let old = existing.iter().map(|(key, _)| (key, false));
     let new = incoming.iter().filter(|key| existing.binary_search_by(|(old, _)| old.cmp(key)).is_err());
     let mut all: Vec<(&Bytes, bool)> = old.chain(new.map(|key| (*key, true))).collect();
@@ -359,11 +424,14 @@ pub(crate) fn encode_pair(key: &[u8], value: &[u8]) -> Vec<u8> {
     [&length.to_be_bytes()[..], key, value].concat()
 }
 
-fn decode_pair(record_key: &[u8], plain: Vec<u8>) -> Result<StatePair, StorageError> {
+fn decode_change(record_key: &[u8], plain: Vec<u8>) -> Result<Change, StorageError> {
     let plain = Bytes::from(plain);
-    let split = plain.split_first_chunk::<2>().map(|(length, _)| 2 + usize::from(u16::from_be_bytes(*length)));
-    match split {
-        Some(split) if split <= plain.len() => Ok((plain.slice(2..split), plain.slice(split..))),
+    match plain.first_chunk().map(|length| u16::from_be_bytes(*length)) {
+        Some(TOMBSTONE..) => Ok((plain.slice(2..), None)),
+        Some(length) if 2 + usize::from(length) <= plain.len() => {
+            let split = 2 + usize::from(length);
+            Ok((plain.slice(2..split), Some(plain.slice(split..))))
+        }
         _ => Err(corrupt(record_key, "the value contains no key".to_owned())),
     }
 }

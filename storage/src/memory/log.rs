@@ -1,4 +1,4 @@
-//! One shard's Raft log: the newest records are in memory, the others in sled.
+//! One shard's Raft log: the newest records are in memory, the others in sled or in segments.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -9,6 +9,7 @@ use parking_lot::Mutex;
 
 use crate::disk::{self, RecordDatabase, Write};
 use crate::error::StorageError;
+use crate::history;
 use crate::key::{self, meta};
 use crate::limits::{DAMAGED_TAIL_RECORDS, LOG_TAIL_BYTES};
 use crate::record::{self, LogPosition, LogRecord, StateMarker};
@@ -127,7 +128,7 @@ impl LogMemory {
             }
         }
         let key = key::log(self.shard, index);
-        let plain = disk.get(&key)?;
+        let plain = history::log::get(disk, self.shard, index)?;
         plain.map(|plain| decode(&key, index, &plain).map(Arc::new)).transpose()
     }
 
@@ -183,7 +184,7 @@ impl LogMemory {
         Ok(batch.records)
     }
 
-    /// Returns the existing records in sled with index `from..=through`, up to about `max_bytes`, and at least one if
+    /// Returns the stored records with index `from..=through`, up to about `max_bytes`, and at least one if
     /// there is any.
     pub(crate) fn read_stored(
         &self,
@@ -194,9 +195,9 @@ impl LogMemory {
     ) -> Result<Vec<LogRecord>, StorageError> {
         let mut records = Vec::new();
         let mut bytes = 0;
-        for item in disk.range(key::log_range(self.shard, from..through.saturating_add(1))) {
-            let (key, plain) = item?;
-            let index = key::log_index(&key).unwrap_or_default();
+        for (index, sealed) in history::log::read(disk, self.shard, from..through.saturating_add(1), max_bytes)? {
+            let key = key::log(self.shard, index);
+            let plain = history::log::open(disk, self.shard, index, &sealed)?;
             bytes += plain.len();
             if bytes > max_bytes && !records.is_empty() {
                 break;

@@ -1,62 +1,72 @@
-//! Merges the memtable with the pairs in sled.
+//! Reads a range of the state through its layers: the memtable, sled, and the segments.
 
-use std::collections::BTreeMap;
-use std::iter::Peekable;
+use std::iter::{from_fn, once};
 
 use bytes::Bytes;
+use chat::state::history::conversation_prefix;
+use parking_lot::RwLock;
 
+use super::layout::{Memtable, StateLayout};
+use crate::disk::RecordDatabase;
 use crate::error::StorageError;
+use crate::history::{ChangeSource, MergedChanges, skip_other_space};
+use crate::key::after_prefix;
 
-pub(crate) type Memtable = BTreeMap<Bytes, Option<Bytes>>;
-pub(crate) type StatePair = (Bytes, Bytes);
-
-/// Returns pairs in key order: all values of `newer`, and the pairs of `older` whose keys are not in `newer`.
-pub(crate) struct MergedPairs<I: Iterator<Item = Result<StatePair, StorageError>>> {
-    newer: Peekable<std::collections::btree_map::IntoIter<Bytes, Option<Bytes>>>,
-    older: Peekable<I>,
+/// The keys from `start` on that begin with `prefix`.
+#[derive(Default)]
+pub(super) struct StateRange<'a> {
+    pub(super) prefix: &'a [u8],
+    pub(super) start: Bytes,
+    pub(super) skips_segments: bool,
 }
 
-impl<I: Iterator<Item = Result<StatePair, StorageError>>> MergedPairs<I> {
-    pub(crate) fn new(newer: Memtable, older: I) -> Self {
-        Self { newer: newer.into_iter().peekable(), older: older.peekable() }
-    }
-}
-
-impl<I: Iterator<Item = Result<StatePair, StorageError>>> Iterator for MergedPairs<I> {
-    type Item = Result<StatePair, StorageError>;
-
-    fn next(&mut self) -> Option<Self::Item> {
-        loop {
-            let Some((key, _)) = self.newer.peek() else { return self.older.next() };
-            match self.older.peek() {
-                Some(Err(_)) => return self.older.next(),
-                Some(Ok((older, _))) if older < key => return self.older.next(),
-                Some(Ok((older, _))) if older == key => {
-                    self.older.next();
-                }
-                Some(Ok(_)) | None => {}
+impl<'a> StateRange<'a> {
+    /// Returns the newest change of each key, in key order.
+    pub(super) fn read(
+        self,
+        disk: &'a RecordDatabase,
+        layout: &'a RwLock<StateLayout>,
+        memtable: Memtable,
+    ) -> MergedChanges<ChangeSource<'a>> {
+        let mut next = Some(self.start.clone());
+        let pieces = from_fn(move || match self.piece(disk, layout, &next.take()?) {
+            Ok((changes, later)) => {
+                next = later;
+                Some(changes)
             }
-            if let Some((key, Some(value))) = self.newer.next() {
-                return Some(Ok((key, value)));
+            Err(error) => Some(Box::new(once(Err(error)))),
+        });
+        MergedChanges::new(vec![Box::new(memtable.into_iter().map(Ok)), Box::new(pieces.flatten())])
+    }
+
+    /// Returns the changes up to the end of a bucket, and the key at which to continue. The bucket and the segments are
+    /// of one moment, so a record that moves is not missed.
+    fn piece(
+        &self,
+        disk: &RecordDatabase,
+        layout: &RwLock<StateLayout>,
+        from: &Bytes,
+    ) -> Result<(ChangeSource<'a>, Option<Bytes>), StorageError> {
+        let end = after_prefix(self.prefix).map(Bytes::from);
+        let layout = layout.read();
+        let (recent, next) = layout.read_piece(disk, from, end.as_deref())?;
+        let recent: ChangeSource<'a> = Box::new(recent.into_iter().map(Ok));
+        let end = next.clone().or(end);
+        let is_within = move |key: &Bytes| end.as_ref().is_none_or(|end| key < end);
+        if self.skips_segments || layout.segments.is_empty() || !is_within(&skip_other_space(from.clone())) {
+            return Ok((recent, next));
+        }
+        let segments = layout.segments.clone();
+        drop(layout);
+        let conversation = conversation_prefix(self.prefix).map(|prefix| disk.hash_key(prefix));
+        let mut layers = vec![recent];
+        for segment in segments {
+            if conversation.map_or(Ok(true), |hash| segment.may_have(from, &hash))? {
+                layers.push(Box::new(segment.changes(from)));
             }
         }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    fn pair(key: &'static str, value: &'static str) -> StatePair {
-        (Bytes::from(key), Bytes::from(value))
-    }
-
-    #[test]
-    fn newer_values_and_removals_win_and_order_is_kept() {
-        let newer = [("a", Some("1")), ("c", None), ("d", Some("2")), ("z", None)];
-        let newer = newer.map(|(key, value)| (Bytes::from(key), value.map(Bytes::from))).into();
-        let older = [pair("b", "old"), pair("c", "old"), pair("d", "old"), pair("e", "old")];
-        let merged: Vec<_> = MergedPairs::new(newer, older.into_iter().map(Ok)).map(Result::unwrap).collect();
-        assert_eq!(merged, [pair("a", "1"), pair("b", "old"), pair("d", "2"), pair("e", "old")]);
+        let changes = MergedChanges::new(layers)
+            .take_while(move |change| change.as_ref().ok().is_none_or(|(key, _)| is_within(key)));
+        Ok((Box::new(changes), next))
     }
 }

@@ -9,10 +9,9 @@ mod merge;
 mod scans;
 mod state;
 
-pub(crate) use layout::StateLayout;
 #[cfg(test)]
 pub(crate) use layout::encode_pair;
+pub(crate) use layout::{Memtable, StateLayout, StatePair};
 pub use log::LogBounds;
 pub(crate) use log::{AppendedEntries, LogMemory};
-pub(crate) use merge::{Memtable, StatePair};
 pub(crate) use state::{LogAfterInstall, StagedSnapshot, StateMemory};

@@ -5,7 +5,7 @@ use std::collections::HashMap;
 
 use bytes::Bytes;
 
-use super::merge::StatePair;
+use super::layout::StatePair;
 
 /// Number of cached scans.
 const RANGES: usize = 64;

@@ -14,12 +14,13 @@ use chat::ids::ShardId;
 use parking_lot::{Condvar, Mutex, MutexGuard, RwLock};
 
 use super::cache::Cache;
-use super::layout::StateLayout;
+use super::layout::{Memtable, StateLayout, StatePair};
 use super::log::LogMemory;
-use super::merge::{Memtable, MergedPairs, StatePair};
+use super::merge::StateRange;
 use super::scans::ScanCache;
 use crate::disk::{RecordDatabase, Write};
 use crate::error::{StorageError, WriterError};
+use crate::history::{Change, existing};
 use crate::key::{self, meta};
 use crate::limits::{CHECKPOINT_BYTES, CHECKPOINT_MS, MEMTABLE_BYTES, STATE_CACHE_BYTES};
 use crate::record::{self, AppliedPosition, StateMarker};
@@ -30,7 +31,7 @@ pub(crate) struct StateMemory {
     log: Arc<LogMemory>,
     contents: Mutex<StateContents>,
     /// The keys of the valid generation's records. Locked after `contents`.
-    layout: RwLock<StateLayout>,
+    pub(crate) layout: RwLock<StateLayout>,
     /// Notified when a checkpoint has freed memory.
     not_full: Condvar,
 }
@@ -227,8 +228,9 @@ impl StateMemory {
                 }
                 (contents.generation, contents.version, merge(&contents.frozen, &contents.active, bounds))
             };
-            let stored = self.stored_pairs(disk, start.clone(), end.clone());
-            let pairs = MergedPairs::new(newer, stored).take(limit).collect::<Result<Vec<_>, _>>()?;
+            let changes =
+                StateRange { prefix, start: start.clone(), skips_segments: false }.read(disk, &self.layout, newer);
+            let pairs = changes.filter_map(existing).take(limit).collect::<Result<Vec<_>, _>>()?;
             let mut contents = self.contents.lock();
             if contents.generation == generation {
                 if let Some(range) = range.filter(|_| contents.version == version) {
@@ -237,29 +239,6 @@ impl StateMemory {
                 return Ok(pairs);
             }
         }
-    }
-
-    /// Returns the pairs in sled from `start` up to `end`.
-    fn stored_pairs<'a>(
-        &'a self,
-        disk: &'a RecordDatabase,
-        start: Bytes,
-        end: Option<Vec<u8>>,
-    ) -> impl Iterator<Item = Result<StatePair, StorageError>> + use<'a> {
-        let mut ready = Vec::new().into_iter();
-        let mut next = Some(start);
-        std::iter::from_fn(move || {
-            loop {
-                if let Some(pair) = ready.next() {
-                    return Some(Ok(pair));
-                }
-                let from = next.take()?;
-                match self.layout.read().read_piece(disk, &from, end.as_deref()) {
-                    Ok((pairs, later)) => (ready, next) = (pairs.into_iter(), later),
-                    Err(error) => return Some(Err(error)),
-                }
-            }
-        })
     }
 
     /// Pins the state for a copy: later changes stay in memory until [`StateMemory::unpin`].
@@ -280,7 +259,16 @@ impl StateMemory {
         disk: &'a RecordDatabase,
         memtable: Memtable,
     ) -> impl Iterator<Item = Result<StatePair, StorageError>> + use<'a> {
-        MergedPairs::new(memtable, self.stored_pairs(disk, Bytes::new(), None))
+        StateRange::default().read(disk, &self.layout, memtable).filter_map(existing)
+    }
+
+    /// Returns the changes of a pinned state that are not in segments, in key order.
+    pub(crate) fn recent_changes<'a>(
+        &'a self,
+        disk: &'a RecordDatabase,
+        memtable: Memtable,
+    ) -> impl Iterator<Item = Result<Change, StorageError>> + use<'a> {
+        StateRange { skips_segments: true, ..StateRange::default() }.read(disk, &self.layout, memtable)
     }
 
     /// Ends a copy. Returns true if it was the last one: then the caller must announce the state to the storage thread.

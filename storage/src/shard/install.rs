@@ -9,18 +9,17 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 
+use super::receive::{PairReceiver, RecordReceiver};
 use super::snapshot::SnapshotSource;
 use super::state::{StateShared, StateStore};
 use crate::disk::{RecordDatabase, Write};
 use crate::error::StorageError;
+use crate::history::log::{end_of_segments, get_in_segment};
 use crate::key::{self, STATE_SPACES, meta};
-use crate::limits::{CHUNKS_IN_QUEUE, STATE_KEY_BYTES, STATE_VALUE_BYTES};
+use crate::limits::{CHUNKS_IN_QUEUE, REMOVE_KEYS, STATE_KEY_BYTES, STATE_VALUE_BYTES};
 use crate::memory::{LogAfterInstall, LogBounds, StagedSnapshot, StateLayout};
 use crate::record::{self, InstallInProgress, LogPosition, LogRecord, SnapshotChunk, SnapshotMeta, StateMarker};
 use crate::writer::WriterWork;
-
-/// Keys that one request removes.
-const REMOVE_KEYS: usize = 256;
 
 /// The state that an installation has replaced. Dropping it removes its records, which takes longer the more there are.
 /// If the process ends before that, recovery removes them when the database is opened next.
@@ -48,6 +47,7 @@ impl StateStore {
     pub fn install(&self, source: &mut dyn SnapshotSource) -> Result<ReplacedState, StorageError> {
         let state = &self.0;
         let _installing = state.installing.lock();
+        let _segments = state.log.segments_lock.lock();
         let _lock = state.log.lock_writes();
         let meta = source.meta().clone();
         let old = state.generation();
@@ -55,7 +55,6 @@ impl StateStore {
         let mut stage = InstallStage {
             state,
             generation,
-            layout: StateLayout::empty(state.shard, generation, state.shared.encrypts_keys()),
             last_key: Bytes::new(),
             through: meta.applied.position,
             own_last: state.log.bounds().last,
@@ -63,11 +62,10 @@ impl StateStore {
             pieces: 0,
         };
         stage.begin()?;
-        if let Err(error) = stage.stage_all(source) {
-            stage.undo()?;
-            return Err(error);
+        match stage.stage_all(source, self.record_receiver()) {
+            Ok(layout) => stage.install(&meta, layout)?,
+            Err(error) => return stage.undo().and(Err(error)),
         }
-        stage.install(&meta)?;
         Ok(ReplacedState { state: state.clone(), generation: old })
     }
 }
@@ -75,7 +73,6 @@ impl StateStore {
 struct InstallStage<'a> {
     state: &'a Arc<StateShared>,
     generation: u32,
-    layout: StateLayout,
     /// The last state key. Keys come in order.
     last_key: Bytes,
     /// The position at which the snapshot was taken.
@@ -110,30 +107,64 @@ impl InstallStage<'_> {
         }
     }
 
-    fn stage_all(&mut self, source: &mut dyn SnapshotSource) -> Result<(), StorageError> {
+    fn stage_all(
+        &mut self,
+        source: &mut dyn SnapshotSource,
+        mut receiver: Option<RecordReceiver>,
+    ) -> Result<StateLayout, StorageError> {
+        self.drop_conflict_with_received()?;
+        let mut state = PairReceiver::new(self.state, self.generation);
         while let Some(chunk) = source.next()? {
             match chunk {
-                SnapshotChunk::State(pairs) => self.stage_state(pairs)?,
-                SnapshotChunk::Records(records) => self.stage_records(records)?,
+                SnapshotChunk::State(pairs) => {
+                    check_pairs(&pairs, &mut self.last_key)?;
+                    self.write(state.add(pairs)?)?;
+                }
+                SnapshotChunk::Records(records) => {
+                    self.check_records(&records)?;
+                    match &mut receiver {
+                        Some(receiver) => receiver.add_locked(records)?,
+                        None => self.stage_records(&records)?,
+                    }
+                }
             }
         }
-        self.drop_conflict_at_end()
+        let rest = receiver.map(RecordReceiver::into_rest).unwrap_or_default();
+        rest.chunks(REMOVE_KEYS).try_for_each(|records| self.stage_records(records))?;
+        self.drop_conflict_at_end()?;
+        let (layout, writes) = state.finish()?;
+        self.write(writes).map(|()| layout)
     }
 
-    fn stage_state(&mut self, pairs: Vec<(Bytes, Bytes)>) -> Result<(), StorageError> {
-        check_pairs(&pairs, &mut self.last_key)?;
-        let writes = self.layout.append(&self.state.shared.disk, &pairs);
-        self.write(writes)
-    }
-
-    fn stage_records(&mut self, records: Vec<LogRecord>) -> Result<(), StorageError> {
-        let mut writes = Vec::with_capacity(records.len());
-        for record in records {
-            let index = record.position.index;
+    fn check_records(&mut self, records: &[LogRecord]) -> Result<(), StorageError> {
+        for index in records.iter().map(|record| record.position.index) {
             if index < self.next_index || self.through.is_none_or(|through| index > through.index) {
                 return Err(StorageError::Source { reason: format!("log record {index} is out of place") });
             }
             self.next_index = index + 1;
+        }
+        Ok(())
+    }
+
+    /// Truncates records that a former leader has appended since a copy began. They would hide the received ones.
+    fn drop_conflict_with_received(&mut self) -> Result<(), StorageError> {
+        let StateShared { shard, shared, log, memory, .. } = &**self.state;
+        let unapplied = memory.applied().position.map_or(0, |applied| applied.index + 1);
+        let end = end_of_segments(&shared.disk, *shard)?.min(self.own_last.map_or(0, |last| last.index + 1));
+        for index in unapplied..end {
+            if let (Some(received), Some(ours)) = (get_in_segment(&shared.disk, *shard, index)?, log.get(index)?)
+                && received != record::encode(&*ours)
+            {
+                return self.truncate_before(index);
+            }
+        }
+        Ok(())
+    }
+
+    fn stage_records(&mut self, records: &[LogRecord]) -> Result<(), StorageError> {
+        let mut writes = Vec::with_capacity(records.len());
+        for record in records {
+            let index = record.position.index;
             match self.state.log.get(index)? {
                 Some(ours) if ours.position == record.position => continue,
                 // This node's record was never committed, because committed records are the same on all nodes.
@@ -141,7 +172,7 @@ impl InstallStage<'_> {
                 None => {}
             }
             let key = key::log(self.state.shard, index);
-            writes.push(self.state.shared.disk.seal(key, &record::encode(&record)));
+            writes.push(self.state.shared.disk.seal(key, &record::encode(record)));
         }
         self.write(writes)
     }
@@ -168,14 +199,9 @@ impl InstallStage<'_> {
         }
     }
 
-    fn install(self, meta: &SnapshotMeta) -> Result<(), StorageError> {
+    fn install(self, meta: &SnapshotMeta, layout: StateLayout) -> Result<(), StorageError> {
         let marker = StateMarker { generation: self.generation, applied: meta.applied.clone() };
-        let staged = StagedSnapshot {
-            state: self.state.memory.clone(),
-            marker,
-            layout: self.layout,
-            log: LogAfterInstall::Purged,
-        };
+        let staged = StagedSnapshot { state: self.state.memory.clone(), marker, layout, log: LogAfterInstall::Purged };
         self.state.shared.submit_and_wait(WriterWork::InstallSnapshot(Box::new(staged)))
     }
 
@@ -212,6 +238,7 @@ impl StateShared {
             let range = key::generation_range(self.shard, space, generation);
             remove_range(&self.shared.disk, range, |writes| self.shared.submit_and_wait(WriterWork::Writes(writes)))?;
         }
+        self.log.request_sweep();
         Ok(())
     }
 }

@@ -21,6 +21,7 @@ impl ShardRemoval {
         let state = &self.0;
         let shard = self.0.shard;
         let _installing = state.installing.lock();
+        let _segments = state.log.segments_lock.lock();
         let _lock = state.log.lock_writes();
         let old = state.generation();
         let generation = old.wrapping_add(1);
@@ -36,6 +37,8 @@ impl ShardRemoval {
         state.remove_generation(old)?;
         let write = |writes| state.shared.submit_and_wait(WriterWork::Writes(writes));
         remove_range(&state.shared.disk, key::log_range(shard, 0..u64::MAX), write)?;
+        remove_range(&state.shared.disk, key::log_segments_from(shard, 0), write)?;
+        state.shared.disk.sweep_segments(shard)?;
         write(vec![Write::remove(key::named(shard, meta::LEAVING))])
     }
 }

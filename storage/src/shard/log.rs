@@ -1,6 +1,8 @@
 //! One shard's Raft log. Records are readable as soon as they are appended. The callback reports when they are durable.
 
+use std::ops::Range;
 use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
 
 use bytes::Bytes;
 use chat::ids::ShardId;
@@ -8,6 +10,7 @@ use parking_lot::{Mutex, MutexGuard};
 
 use crate::disk::Write;
 use crate::error::StorageError;
+use crate::history;
 use crate::key::{self, meta};
 use crate::limits::PAYLOAD_BYTES;
 use crate::memory::{LogBounds, LogMemory};
@@ -27,12 +30,28 @@ pub(crate) struct LogShared {
     write_lock: Mutex<()>,
     /// The same for votes: an installation holds `write_lock` for a long time, and an election must not wait for it.
     vote_lock: Mutex<()>,
+    /// Held while segments of the log or the state are written or removed, and while the state is replaced. It is locked
+    /// before `write_lock`.
+    pub(super) segments_lock: Mutex<()>,
+    /// True if segments may have been written or removed since the last sweep.
+    pub(super) needs_sweep: AtomicBool,
+    /// The indexes whose records were last found too few for a segment.
+    pub(super) too_small_to_seal: Mutex<Range<u64>>,
 }
 
 impl LogShared {
     pub(crate) fn open(shared: Arc<EngineShared>, shard: ShardId) -> Result<Self, StorageError> {
         let memory = Arc::new(LogMemory::open(&shared.disk, shard)?);
-        Ok(Self { shard, shared, memory, write_lock: Mutex::new(()), vote_lock: Mutex::new(()) })
+        Ok(Self {
+            shard,
+            shared,
+            memory,
+            write_lock: Mutex::new(()),
+            vote_lock: Mutex::new(()),
+            segments_lock: Mutex::new(()),
+            needs_sweep: AtomicBool::new(true),
+            too_small_to_seal: Mutex::default(),
+        })
     }
 
     /// Prevents appends, truncations and purges while the guard exists.
@@ -64,7 +83,12 @@ impl LogShared {
         self.shared.submit_and_wait(WriterWork::Writes(writes))
     }
 
-    /// Returns the existing records in sled with index `from..=through`, up to about `max_bytes`, and at least one if
+    /// Returns the indexes of the stored records in `range`, without reading a segment's file.
+    pub(crate) fn stored_indexes(&self, range: Range<u64>) -> Result<Vec<u64>, StorageError> {
+        history::log::indexes(&self.shared.disk, self.shard, range)
+    }
+
+    /// Returns the stored records with index `from..=through`, up to about `max_bytes`, and at least one if
     /// there is any.
     pub(crate) fn read_stored(
         &self,

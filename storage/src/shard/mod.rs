@@ -10,6 +10,8 @@ mod install;
 mod let_go;
 mod log;
 mod rebuild;
+mod receive;
+mod seal;
 mod snapshot;
 mod state;
 
@@ -24,6 +26,8 @@ pub(crate) use install::{remove_range, staged_records};
 pub(crate) use log::LogShared;
 pub use log::LogStore;
 pub use rebuild::StagedState;
+pub use receive::RecordReceiver;
+pub use seal::SegmentSizes;
 pub use snapshot::{Snapshot, SnapshotSource};
 pub(crate) use state::StateShared;
 pub use state::StateStore;

@@ -11,8 +11,10 @@ use bytes::Bytes;
 use super::digest::{PairHasher, StateDigest};
 use super::install::check_pairs;
 use super::log::LogStore;
+use super::receive::PairReceiver;
 use super::state::{StateShared, StateStore};
 use crate::error::StorageError;
+use crate::history::log::LogSegment;
 use crate::key::{self, meta};
 use crate::memory::{LogAfterInstall, StagedSnapshot, StateLayout};
 use crate::record::{self, AppliedPosition, StateMarker};
@@ -37,12 +39,13 @@ impl StateStore {
         applied: AppliedPosition,
         pieces: impl Iterator<Item = Result<Vec<(Bytes, Bytes)>, StorageError>>,
     ) -> Result<StagedState, StorageError> {
+        let _segments = self.0.log.segments_lock.lock();
         let state = self.0.clone();
         let generation = state.generation().wrapping_add(1);
         let digest = StateDigest { applied: applied.position, digest: [0; 32], records: 0 };
         // An earlier staged state may not have been removed.
         state.remove_generation(generation)?;
-        let mut layout = StateLayout::empty(state.shard, generation, state.shared.encrypts_keys());
+        let mut receiver = PairReceiver::new(&self.0, generation);
         let mut staged = StagedState { state, generation, layout: None, applied, digest, installed: false };
         let mut hasher = PairHasher::default();
         let mut last = Bytes::new();
@@ -51,11 +54,10 @@ impl StateStore {
             check_pairs(&pairs, &mut last)?;
             pairs.iter().for_each(|(rest, value)| hasher.add(rest, value));
             // Waits for each piece: a whole state in the queue would block all other shards.
-            staged
-                .state
-                .shared
-                .submit_and_wait(WriterWork::Writes(layout.append(&staged.state.shared.disk, &pairs)))?;
+            self.0.shared.submit_and_wait(WriterWork::Writes(receiver.add(pairs)?))?;
         }
+        let (layout, writes) = receiver.finish()?;
+        self.0.shared.submit_and_wait(WriterWork::Writes(writes))?;
         staged.layout = Some(layout);
         staged.digest = hasher.finish(staged.applied.position);
         Ok(staged)
@@ -83,6 +85,7 @@ impl StagedState {
         let staged =
             StagedSnapshot { state: self.state.memory.clone(), marker, layout, log: LogAfterInstall::Unchanged };
         {
+            let _segments = self.state.log.segments_lock.lock();
             // The log record that the state depends on may be in memory only. The lock waits until it has been
             // submitted.
             let _lock = self.state.log.lock_writes();
@@ -107,6 +110,7 @@ impl LogStore {
         let log = &self.0;
         let shared = &self.0.shared;
         // The locks prevent changes meanwhile.
+        let _segments = log.segments_lock.lock();
         let _vote_lock = log.lock_votes();
         let _lock = log.lock_writes();
         let mut writes = Vec::new();
@@ -121,6 +125,12 @@ impl LogStore {
             write(meta::PURGED, record::encode(&purged));
         }
         write(meta::COMMITTED, record::encode(&self.committed()?));
+        for stored in shared.disk.raw_range(key::log_segments_from(log.shard, 0)) {
+            let stored = stored?;
+            if shared.disk.check_raw(&stored).is_err() {
+                writes.push(LogSegment::decode(&shared.disk, log.shard, &stored)?.insertion(&shared.disk));
+            }
+        }
         shared.submit_and_wait(WriterWork::Writes(writes))
     }
 }

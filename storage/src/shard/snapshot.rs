@@ -1,17 +1,17 @@
 //! Snapshots of a shard for another node: the state at one moment, and the log records that contain its messages.
 //!
-//! The state is copied when the snapshot is first read, into sealed chunks beside it. Sending takes as long as the
+//! The state is copied when the snapshot is first read, into sealed chunks beside it; segments need no copy.
+//! Sending takes as long as the
 //! other node and the network need, and later changes of the state stay in memory only until the chunks are complete.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
-use bytes::Bytes;
-
 use super::copies::CopyGuard;
 use super::state::{PinnedState, StateShared, StateStore};
 use crate::disk::Write;
 use crate::error::StorageError;
+use crate::history::{Change, ChangeSource, MergedChanges, existing};
 use crate::key;
 use crate::limits::{CHUNK_BYTES, CHUNKS_IN_QUEUE, RECORDS_CHUNK_BYTES};
 use crate::record::{self, AppliedPosition, SnapshotChunk, SnapshotMeta};
@@ -43,8 +43,9 @@ enum StateSource {
     /// Pinned in memory and not copied yet.
     Memory(PinnedState),
     Chunks {
-        next: u32,
         count: u32,
+        /// Those of the chunks and of the segments.
+        changes: MergedChanges<ChangeSource<'static>>,
     },
 }
 
@@ -60,7 +61,7 @@ struct ChunkWriter<'a> {
     state: &'a Arc<StateShared>,
     generation: u32,
     chunks: u32,
-    pairs: Vec<(Bytes, Bytes)>,
+    pairs: Vec<Change>,
     bytes: usize,
 }
 
@@ -69,9 +70,9 @@ impl<'a> ChunkWriter<'a> {
         Self { state, generation, chunks: 0, pairs: Vec::new(), bytes: 0 }
     }
 
-    fn add(&mut self, pair: (Bytes, Bytes)) -> Result<(), StorageError> {
+    fn add(&mut self, pair: Change) -> Result<(), StorageError> {
         // The lengths in front of key and value take up to ten bytes.
-        let bytes = pair.0.len() + pair.1.len() + 10;
+        let bytes = pair.0.len() + pair.1.as_ref().map_or(0, |value| value.len()) + 10;
         if self.bytes + bytes > CHUNK_BYTES {
             self.finish()?;
         }
@@ -98,6 +99,17 @@ impl<'a> ChunkWriter<'a> {
     }
 }
 
+fn read_chunks(state: Arc<StateShared>, generation: u32, count: u32) -> ChangeSource<'static> {
+    let shard = state.shard;
+    Box::new((0..count).flat_map(move |number| {
+        match state.shared.disk.load::<Vec<Change>>(&key::chunk(shard, generation, number)) {
+            Ok(Some(changes)) => changes.into_iter().map(Ok).collect(),
+            Ok(None) => vec![Err(StorageError::Replaced { shard })],
+            Err(error) => vec![Err(error)],
+        }
+    }))
+}
+
 impl Snapshot {
     fn new(state: &Arc<StateShared>) -> Self {
         let copy_guard = CopyGuard::begin(state);
@@ -113,11 +125,13 @@ impl Snapshot {
     fn copy(&mut self) -> Result<(), StorageError> {
         let StateSource::Memory(pinned) = &mut self.state_source else { return Ok(()) };
         let mut writer = ChunkWriter::new(&self.state, self.generation);
-        let copied = pinned.pairs().try_for_each(|pair| writer.add(pair?)).and_then(|()| writer.finish());
+        let copied = pinned.recent_changes().try_for_each(|pair| writer.add(pair?)).and_then(|()| writer.finish());
         let count = writer.chunks;
+        let mut layers = vec![read_chunks(self.state.clone(), self.generation, count)];
+        layers.extend(pinned.segments().iter().map(|segment| Box::new(segment.changes(&[])) as ChangeSource<'_>));
         let replaced = pinned.is_replaced();
         // Dropping the snapshot removes the chunks, also after an error.
-        self.state_source = StateSource::Chunks { next: 0, count };
+        self.state_source = StateSource::Chunks { count, changes: MergedChanges::new(layers) };
         copied?;
         if replaced { Err(StorageError::Replaced { shard: self.state.shard }) } else { self.wait_until_written() }
     }
@@ -151,17 +165,17 @@ impl SnapshotSource for Snapshot {
     /// Returns the next chunk. The first call copies the state: for the blocking pool.
     fn next(&mut self) -> Result<Option<SnapshotChunk>, StorageError> {
         self.copy()?;
-        let shard = self.state.shard;
-        let generation = self.generation;
-        match &mut self.state_source {
-            StateSource::Chunks { next, count } if *next < *count => {
-                let key = key::chunk(shard, generation, *next);
-                *next += 1;
-                let pairs = self.state.shared.disk.load(&key)?;
-                pairs.map(SnapshotChunk::State).map(Some).ok_or(StorageError::Replaced { shard })
+        let mut pairs = Vec::new();
+        if let StateSource::Chunks { changes, .. } = &mut self.state_source {
+            let mut bytes = 0;
+            while bytes < CHUNK_BYTES
+                && let Some((key, value)) = changes.find_map(existing).transpose()?
+            {
+                bytes += key.len() + value.len() + 10;
+                pairs.push((key, value));
             }
-            _ => self.records(),
         }
+        if pairs.is_empty() { self.records() } else { Ok(Some(SnapshotChunk::State(pairs))) }
     }
 }
 

@@ -11,6 +11,7 @@ use parking_lot::Mutex;
 use super::copies::RunningCopies;
 use super::log::LogShared;
 use crate::error::StorageError;
+use crate::history::{Change, StateSegment};
 use crate::limits::{EARLY_CHECKPOINT_RECORDS, STATE_KEY_BYTES, STATE_VALUE_BYTES};
 use crate::memory::{Memtable, StateMemory, StatePair};
 use crate::record::AppliedPosition;
@@ -59,6 +60,11 @@ impl StateShared {
         self.memory.generation()
     }
 
+    /// Newest first.
+    pub(crate) fn segments(&self) -> Vec<Arc<StateSegment>> {
+        self.memory.layout.read().segments.clone()
+    }
+
     /// True if some records have plain keys that are to be encrypted.
     pub(crate) fn has_plain_keys(&self) -> bool {
         self.shared.encrypts_keys() && self.memory.has_plain_keys()
@@ -95,6 +101,18 @@ impl PinnedState {
     pub(crate) fn pairs(&mut self) -> impl Iterator<Item = Result<StatePair, StorageError>> + use<'_> {
         let memtable = std::mem::take(&mut self.memtable);
         self.state.memory.pairs(&self.state.shared.disk, memtable)
+    }
+
+    /// Returns the part of the state that is not in segments, in key order.
+    pub(crate) fn recent_changes(&mut self) -> impl Iterator<Item = Result<Change, StorageError>> + use<'_> {
+        let memtable = std::mem::take(&mut self.memtable);
+        self.state.memory.recent_changes(&self.state.shared.disk, memtable)
+    }
+
+    /// Returns the other part, newest first. It must be taken after the recent changes were read, because records move
+    /// into segments meanwhile. The segments stay readable without the pin.
+    pub(crate) fn segments(&self) -> Vec<Arc<StateSegment>> {
+        self.state.segments()
     }
 
     /// True if another generation has become the state meanwhile. Then the pairs may have gaps.

@@ -5,14 +5,16 @@ use std::time::Duration;
 
 use parking_lot::Mutex;
 
-use crate::disk::Write;
-use crate::error::StorageError;
+use crate::disk::{RecordDatabase, Write};
+use crate::error::{StorageError, WriterError};
 use crate::limits::{QUEUE_BYTES, QUEUE_JOBS};
 use crate::medium::{Condvar, Instant};
 use crate::memory::{AppendedEntries, StagedSnapshot, StateMemory};
 
 /// Called once, on the storage thread: it must not block.
 pub type OnDurable = Box<dyn FnOnce(Result<(), StorageError>) + Send>;
+
+type LayoutChange = Box<dyn FnOnce(&RecordDatabase) -> Result<(), WriterError> + Send>;
 
 /// Work for the storage thread.
 pub(crate) enum WriterWork {
@@ -26,6 +28,8 @@ pub(crate) enum WriterWork {
     InstallSnapshot(Box<StagedSnapshot>),
     /// Encrypts the record keys of the state that are still plain, in batches.
     EncryptKeys(Arc<StateMemory>),
+    /// Changes where state records are, between two checkpoints. Like those, it bypasses the write-ahead log.
+    ChangeLayout(LayoutChange),
 }
 
 /// One request. With `done` it triggers a commit and is notified of it. Without, it is part of the next commit.
@@ -38,7 +42,10 @@ impl WriterJob {
     fn bytes(&self) -> usize {
         match &self.work {
             WriterWork::Writes(writes) | WriterWork::Append { writes, .. } => writes.iter().map(Write::bytes).sum(),
-            WriterWork::Checkpoint(_) | WriterWork::InstallSnapshot(_) | WriterWork::EncryptKeys(_) => 0,
+            WriterWork::Checkpoint(_)
+            | WriterWork::InstallSnapshot(_)
+            | WriterWork::EncryptKeys(_)
+            | WriterWork::ChangeLayout(_) => 0,
         }
     }
 }

@@ -55,6 +55,11 @@ impl EngineShared {
         self.format() >= DirectoryFormat::EncryptedKeys
     }
 
+    /// True if old history moves into segments ([`crate::history`]).
+    pub(crate) fn writes_segments(&self) -> bool {
+        self.format() >= DirectoryFormat::Segments
+    }
+
     /// Submits writes that become durable with the next commit.
     pub(crate) fn write(&self, writes: Vec<Write>) -> Result<(), StorageError> {
         self.queue.push(WriterJob { work: WriterWork::Writes(writes), done: None })

@@ -204,6 +204,7 @@ impl StorageWriter {
     fn process_jobs(&mut self, jobs: Vec<WriterJob>) -> Result<(), WriterError> {
         let mut jobs = jobs.into_iter();
         while let Some(WriterJob { work, done }) = jobs.next() {
+            let mut result = Ok(());
             match work {
                 WriterWork::Checkpoint(state) => self.requested.push((state, done)),
                 WriterWork::Writes(writes) => {
@@ -218,14 +219,18 @@ impl StorageWriter {
                     self.on_synced.extend(done);
                 }
                 WriterWork::InstallSnapshot(staged) => {
-                    let installed = self.install_snapshot(*staged);
+                    result = self.install_snapshot(*staged);
                     self.on_synced.extend(done);
-                    if let Err(error) = installed {
-                        // The requests behind it get the same error.
-                        self.on_synced.extend(jobs.filter_map(|job| job.done));
-                        return Err(error);
-                    }
                 }
+                WriterWork::ChangeLayout(change) => {
+                    result = change(&self.shared.disk);
+                    self.on_synced.extend(done);
+                }
+            }
+            if result.is_err() {
+                // The requests behind it get the same error.
+                self.on_synced.extend(jobs.filter_map(|job| job.done));
+                return result;
             }
         }
         Ok(())

@@ -10,9 +10,9 @@ use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 use chat::ids::ShardId;
-use storage::{Compaction, Engine, LogPayload, LogRecord, LogStore, SnapshotSource, StateStore};
+use storage::{Compaction, Engine, LogPayload, LogRecord, LogStore, SegmentSizes, SnapshotSource, StateStore};
 
-use super::{DEADLINE, applied, open, options, position};
+use super::{DEADLINE, applied, history_key, open, options, position};
 
 const SHARDS: u16 = 5;
 /// A shard with large records. Only a busy child writes to it.
@@ -33,7 +33,7 @@ fn record(shard: u16, index: u64) -> Arc<LogRecord> {
 }
 
 fn state_key(index: u64) -> Bytes {
-    Bytes::copy_from_slice(&index.to_be_bytes())
+    history_key(0, index)
 }
 
 fn apply(state: &StateStore, index: u64) {
@@ -54,6 +54,8 @@ pub(crate) fn child_role() {
         std::thread::spawn(move || refill_forever(&refilling));
         std::thread::spawn(move || copy_forever(&copying));
     }
+    let sealing = engine.clone();
+    std::thread::spawn(move || seal_forever(&sealing));
     let threads: Vec<_> = (0..if busy { SHARDS } else { LARGE })
         .map(|shard| {
             let log = engine.log(ShardId(shard)).unwrap();
@@ -63,6 +65,17 @@ pub(crate) fn child_role() {
         .collect();
     for thread in threads {
         thread.join().unwrap();
+    }
+}
+
+/// Purges logs and moves history into small segments, like a node.
+fn seal_forever(engine: &Engine) {
+    for shard in (0..SHARDS).cycle().map(ShardId) {
+        let state = engine.state(shard).unwrap();
+        let Some(applied) = state.applied().position else { continue };
+        state.checkpoint().unwrap();
+        engine.log(shard).unwrap().purge(applied).unwrap();
+        while state.seal_history(SegmentSizes { log_bytes: 32 * 1024, state_records: 64 }, 0).unwrap() {}
     }
 }
 
@@ -232,7 +245,9 @@ pub(crate) fn check(engine: &Engine, acks: &Acks) {
     for shard in 0..SHARDS {
         let log = engine.log(ShardId(shard)).unwrap();
         let state = engine.state(ShardId(shard)).unwrap();
-        let records = log.read(0, u64::MAX, usize::MAX).unwrap();
+        let purged = 0..log.bounds().purged.map_or(0, |purged| purged.index + 1);
+        let mut records: Vec<_> = purged.map(|index| log.get(index).unwrap().unwrap()).collect();
+        records.extend(log.read(0, u64::MAX, usize::MAX).unwrap());
         for (index, found) in records.iter().enumerate() {
             assert_eq!(*found, record(shard, index as u64));
         }

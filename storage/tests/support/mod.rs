@@ -69,6 +69,11 @@ pub(crate) fn write(key: &str, value: Option<&str>) -> (Bytes, Option<Bytes>) {
     (Bytes::copy_from_slice(key.as_bytes()), value.map(|value| Bytes::copy_from_slice(value.as_bytes())))
 }
 
+/// The key of an event in one of the conversations of the app `a`. Such records move into segments.
+pub(crate) fn history_key(conversation: u8, seq: u64) -> Bytes {
+    [&[1, b'a', 9, 1, conversation][..], &seq.to_be_bytes()].concat().into()
+}
+
 /// Copies `dir` as a power cut would leave it if all written data had reached the disk.
 pub(crate) fn copy(dir: &Path) -> tempfile::TempDir {
     fn copy_into(from: &Path, to: &Path) {

@@ -40,10 +40,12 @@ pub enum Bug {
     FileNamesDropped,
     /// A message is sent as soon as a single node has stored that it has a file.
     FileNamedOnce,
+    /// Records leave the database before their segment is on the disk.
+    SegmentNotSynced,
 }
 
 impl Bug {
-    pub const ALL: [Self; 15] = [
+    pub const ALL: [Self; 16] = [
         Self::AckBeforeFlush,
         Self::LostTruncation,
         Self::StaleLease,
@@ -59,6 +61,7 @@ impl Bug {
         Self::FilesLeftBehind,
         Self::FileNamesDropped,
         Self::FileNamedOnce,
+        Self::SegmentNotSynced,
     ];
 }
 

@@ -172,6 +172,23 @@ pub fn read(path: impl AsRef<Path>) -> io::Result<Vec<u8>> {
     content.map(|content| content.lock().bytes.clone()).ok_or_else(|| io::ErrorKind::NotFound.into())
 }
 
+/// Directories exist only in the names of files.
+pub fn create_dir_all(_: impl AsRef<Path>) -> io::Result<()> {
+    Ok(())
+}
+
+pub fn files_in(dir: &Path) -> io::Result<Vec<PathBuf>> {
+    Ok(of_current(|disk| disk.files.keys().filter(|path| path.parent() == Some(dir)).cloned().collect()))
+}
+
+/// The removal is durable at once, which is the worst case for a file that is still needed.
+pub fn remove_file(path: impl AsRef<Path>) -> io::Result<()> {
+    if !Process::current().step()? {
+        return Err(io::Error::other("the process died before it removed the file"));
+    }
+    of_current(|disk| disk.files.remove(path.as_ref())).map(drop).ok_or_else(|| io::ErrorKind::NotFound.into())
+}
+
 impl File {
     pub fn create(path: impl AsRef<Path>) -> io::Result<Self> {
         let content = Arc::new(Mutex::new(FileContent::default()));
@@ -210,10 +227,18 @@ impl File {
 
 /// Like the standard library's for Unix.
 pub trait FileExt {
+    fn read_exact_at(&self, bytes: &mut [u8], offset: u64) -> io::Result<()>;
     fn write_all_at(&self, bytes: &[u8], offset: u64) -> io::Result<()>;
 }
 
 impl FileExt for File {
+    fn read_exact_at(&self, bytes: &mut [u8], offset: u64) -> io::Result<()> {
+        let OpenedWhat::File(content) = &self.what else { return Err(io::ErrorKind::NotFound.into()) };
+        let part = offset as usize..offset as usize + bytes.len();
+        bytes.copy_from_slice(content.lock().bytes.get(part).ok_or(io::ErrorKind::UnexpectedEof)?);
+        Ok(())
+    }
+
     fn write_all_at(&self, bytes: &[u8], offset: u64) -> io::Result<()> {
         let OpenedWhat::File(content) = &self.what else { return Err(io::ErrorKind::InvalidInput.into()) };
         let whole = self.process.step()?;
