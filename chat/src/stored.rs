@@ -85,8 +85,7 @@ impl StoredType {
 
     /// True if the key is in one of this type's spaces.
     pub fn has_key(&self, key: &[u8]) -> bool {
-        let space = key.split_first().and_then(|(app_bytes, rest)| rest.get(usize::from(*app_bytes)));
-        space.is_some_and(|space| self.spaces.contains(space))
+        space_of(key).is_some_and(|space| self.spaces.contains(&space))
     }
 
     /// Runs in the compiler, and refuses a lifecycle that passes over a user's personal data.
@@ -110,6 +109,11 @@ impl StoredType {
             fields = rest;
         }
     }
+}
+
+/// The number of a key's space. It follows the app's id, whose length is the first byte.
+pub(crate) fn space_of(key: &[u8]) -> Option<u8> {
+    key.get(1 + usize::from(*key.first()?)).copied()
 }
 
 /// A type that is part of the data map.

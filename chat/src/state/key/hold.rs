@@ -4,6 +4,7 @@ use bytes::Bytes;
 
 use super::space::{Space, of_app, of_cluster};
 use crate::ids::{AppId, UserId};
+use crate::stored::space_of;
 
 /// Metadata shard.
 pub(crate) fn ended() -> Bytes {
@@ -54,8 +55,7 @@ static KINDS: [Option<PreservedKind>; 256] = {
 
 impl PreservedKind {
     pub(crate) fn of(key: &[u8]) -> Option<Self> {
-        let space = key.get(1 + usize::from(*key.first()?))?;
-        Self::in_space(*space)
+        Self::in_space(space_of(key)?)
     }
 
     pub(crate) const fn in_space(space: u8) -> Option<Self> {

@@ -1,5 +1,7 @@
 //! The keys that an erasure removes because their types declare it ([`OnErasure`]).
 
+use std::sync::LazyLock;
+
 use bytes::Bytes;
 
 use crate::ids::{AppId, ConversationId, UserId};
@@ -26,13 +28,19 @@ const RELEASED_ORDER: [Space; 14] = [
     Space::RightRequest,
 ];
 
-fn keys(rule: OnErasure, app: &AppId, parts: &[&[u8]], last: &str) -> Vec<Bytes> {
-    let types = record::maps().iter().copied().flatten().filter(|stored| stored.lifecycle.erasure == rule);
-    // The rule is about a type's first space.
-    let mut spaces: Vec<u8> = types.filter_map(|stored| stored.spaces.first().copied()).collect();
+/// Each type's rule, with the space that it is about: the type's first one.
+static RULES: LazyLock<Vec<(OnErasure, u8)>> = LazyLock::new(|| {
+    let types = record::maps().iter().copied().flatten();
+    let mut rules: Vec<_> =
+        types.filter_map(|stored| Some((stored.lifecycle.erasure, *stored.spaces.first()?))).collect();
     let rank = |space: u8| RELEASED_ORDER.iter().position(|known| *known as u8 == space).unwrap_or(usize::MAX);
-    spaces.sort_unstable_by_key(|space| (rank(*space), *space));
-    spaces.into_iter().map(|space| in_declared_space(app.as_str().as_bytes(), space, parts, last.as_bytes())).collect()
+    rules.sort_unstable_by_key(|(_, space)| (rank(*space), *space));
+    rules
+});
+
+fn keys(rule: OnErasure, app: &AppId, parts: &[&[u8]], last: &str) -> Vec<Bytes> {
+    let spaces = RULES.iter().filter(|(declared, _)| *declared == rule);
+    spaces.map(|(_, space)| in_declared_space(app.as_str().as_bytes(), *space, parts, last.as_bytes())).collect()
 }
 
 /// Keys of single records of a user.
@@ -47,4 +55,17 @@ pub(super) fn user_prefixes(app: &AppId, user: &UserId) -> Vec<Bytes> {
 
 pub(super) fn member_keys(app: &AppId, conversation: &ConversationId, user: &UserId) -> Vec<Bytes> {
     keys(OnErasure::ByMemberKey, app, &[ConversationPart::new(conversation).get()], user.as_str())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::state::testing::{app, user};
+    use crate::stored::space_of;
+
+    #[test]
+    fn prefixes_begin_in_the_order_of_released_nodes() {
+        let spaces: Vec<u8> = user_prefixes(&app(), &user("ann")).iter().map(|key| space_of(key).unwrap()).collect();
+        assert!(spaces.starts_with(&RELEASED_ORDER.map(|space| space as u8)), "{spaces:?}");
+    }
 }
