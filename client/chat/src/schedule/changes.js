@@ -15,7 +15,7 @@ import { askWhen, noteField, whileOnline } from "./when.js";
 /** @typedef {{ dialog: HTMLDialogElement, done: () => void }} Place */
 
 /** The mentions follow the text. Those that no text has named stay. @param {ChatClient} client @param {any} item @param {string} text */
-async function newMentions(client, { conversation, message }, text) {
+export async function newMentions(client, { conversation, message }, text) {
   const people = mentioned(client, message);
   if (conversation.startsWith("g:") && text.includes("@")) {
     /** @type {any} */

@@ -25,6 +25,17 @@ test("the list and its total keep 2,000 conversations, as those of the service d
   assert.deepEqual([items.length, items.at(-1).id, talk.store.getUnread().messages], [2_000, "g:12", 2_000]);
 });
 
+test("the total stays at 2,000 when a new conversation pushes out one that is not loaded", () => {
+  const talk = new Talk();
+  const loaded = Array.from({ length: 60 }, (_, n) => unread(`g:${n}`, 100 - n));
+  talk.up([...loaded, { conversation: BOB, live_after: 2, head: 2 }]);
+  talk.answer(talk.asked("unread_total")[0], total(2_000));
+  talk.say({ type: "conversation_added", ...unread("g:new", 200) });
+  talk.answer(talk.asked("recent_conversations")[0], { items: [], cursor: "next" });
+  talk.answer(talk.asked("unread_total")[0], total(2_000));
+  assert.equal(talk.store.getUnread().messages, 2_000);
+});
+
 test("the total falls when another device reads a conversation that is not loaded", () => {
   const talk = new Talk();
   const loaded = Array.from({ length: 60 }, (_, n) => line(`g:${n}`, 100 - n));

@@ -12,6 +12,7 @@ import { findLinks } from "../../../chat/src/links.js";
 import { parse } from "../../../chat/src/markup.js";
 import { saidIn } from "../../../chat/src/message.js";
 import { actorName } from "../../../chat/src/people.js";
+import { newMentions } from "../../../chat/src/schedule/changes.js";
 import { serviceAddress, socketAddress } from "../../../chat/src/service.js";
 import { initials, isBigEmoji, toneOf } from "../../../chat/src/text.js";
 import { dayName, lastSeen } from "../../../chat/src/time.js";
@@ -220,4 +221,19 @@ test("people know a device again by its name", () => {
     "something else": "Browser",
   };
   assert.deepEqual(Object.keys(agents).map(deviceName), Object.values(agents));
+});
+
+test("the mentions of a scheduled message follow its text", async () => {
+  const names = { ann: "Ann Lee", bob: "Bob Ray", cleo: "Cleo" };
+  const client = {
+    getProfile: (user) => ({ name: names[user] }),
+    request: async () => ({ members: Object.keys(names).map((user) => ({ user })) }),
+  };
+  // A program has mentioned Cleo without naming her.
+  const message = { text: "Hello @Ann Lee", mentions: { users: ["ann", "cleo"] } };
+  const after = (text) => newMentions(client, { conversation: "g:1", message }, text);
+  assert.deepEqual(await after("Hello @Bob Ray"), { users: ["cleo", "bob"], all: false });
+  assert.deepEqual(await after("Hello @all and @stranger"), { users: ["cleo"], all: true });
+  assert.deepEqual(await after("Hello"), { users: ["cleo"], all: false });
+  assert.equal(await after("Good morning @Ann Lee"), undefined);
 });
