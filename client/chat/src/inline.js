@@ -18,6 +18,10 @@ const TAGS = { "***": ["strong", "em"], "**": ["strong"], "*": ["em"], _: ["em"]
 const TOKEN = /([\\`*_~])\1*|./suy;
 /** An address that could pass for another one gets no name: with a user, or with other letters in its host. */
 const HOST = /^(?:https?:\/\/([\w.:-]+)(?:[/?#]|$)|mailto:([\w.+@-]+)$)/;
+/** What follows the first asterisk of `*21*`. */
+const PHONE_CODE = /^[\d#+]+\*/;
+/** The visible part of a masked number, and the block of asterisks that may follow it. */
+const UNMASKED = /^[\dA-Z -]+\*+([ -]\*\*+[.,]?( |$))?/;
 
 export const isBlank = (/** @type {string} */ text) => !/\P{White_Space}/u.test(text);
 const isLetter = (/** @type {string} */ sign) => /[\p{Alphabetic}\p{N}]/u.test(sign);
@@ -44,6 +48,7 @@ export function inline(line, people, { inTable = false, inList = false } = {}) {
   /** @type {WordSoFar} */
   let word = "prose";
   let lastContent = 0;
+  let inMask = false;
   let at = 0;
   const next = () => {
     TOKEN.lastIndex = at;
@@ -58,6 +63,9 @@ export function inline(line, people, { inTable = false, inList = false } = {}) {
     /** @type {Piece} */
     let piece = run;
     word = wordWith(word, line, start);
+    /** @type {boolean} */
+    const followsMask = inMask;
+    inMask = run.startsWith("**") || (followsMask && /[\dA-Z *-]/.test(run));
     const mention = word !== "address" && mentions.get(start);
     if (mention) {
       piece = { tag: "mention", children: [`@${mention.person.name}`] };
@@ -105,9 +113,19 @@ export function inline(line, people, { inTable = false, inList = false } = {}) {
         open.length = open.indexOf(ended) + (ended.missing ? 1 : 0);
         while ((brackets.at(-1)?.start ?? 0) > ended.start) brackets.pop();
         word = "prose";
+        inMask = false;
         continue;
       }
-      if (canOpen(line, start, at, word)) {
+      const rest = run[0] === "*" ? line.slice(at) : "";
+      const code = length === 1 && PHONE_CODE.exec(rest);
+      const part = UNMASKED.exec(rest);
+      const opens = canOpen(line, start, at, word) && !(part && (followsMask || part[1]));
+      if (opens && code) {
+        piece += code[0];
+        lastContent = at;
+        at += code[0].length;
+      } else if (opens) {
+        inMask = false;
         // One of each kind is open at most, which bounds the time and the depth.
         open = open.filter((mark) => mark.run !== run);
         open.push({ run, missing: run, start, place: pieces.length, needsWord: "./-@".includes(line[at]) });

@@ -7,8 +7,10 @@ const ENDINGS =
 const LABEL = String.raw`[\p{Script=Latin}\d-]{1,63}`;
 /** A host that ends in Latin letters ends where another script begins. */
 const HOST = String.raw`(?:(?:[\p{L}\p{M}\d_-]{1,63}\.){1,10}(?:${LABEL}|[\p{L}\p{M}]{2,63})|${LABEL}|\[[\da-f:.]+\])`;
+/** A comma belongs to a path, unless another link follows it. */
+const NEXT_LINK = String.raw`[,;|](?:https?:\/\/|www\.)`;
 /** Ends at blanks, quotation marks, and the punctuation of Chinese, Japanese and Arabic. Their letters belong to it. */
-const PATH = String.raw`(?::\d{1,5})?(?:[/?#][^\s<>"\x60“”‘’«»…،؛؟۔\u3001-\u3004\u3008-\u3020\uFF01-\uFF0F\uFF1A-\uFF20\uFF5B-\uFF65\u202A-\u202E\u2066-\u2069]*)?`;
+const PATH = String.raw`(?::\d{1,5})?(?:[/?#](?:(?!${NEXT_LINK})[^\s<>"\x60“”‘’«»…،؛؟۔\u3001-\u3004\u3008-\u3020\uFF01-\uFF0F\uFF1A-\uFF20\uFF5B-\uFF65\u202A-\u202E\u2066-\u2069])*)?`;
 const BARE = String.raw`(?:${LABEL}\.){1,10}[a-z]{2,24}(?![\p{Script=Latin}\d@])`;
 const LINK = new RegExp(
   String.raw`https?:\/\/${HOST}${PATH}|(?<![\p{Script=Latin}\d.@/\\+-]|\w_)(?:(?<mail>[a-z\d][\w.+-]{0,63}@${BARE})|(?<host>${BARE})${PATH})`,

@@ -167,12 +167,15 @@ impl MarkReader<'_> {
         let mut brackets = Vec::new();
         let mut word = WordSoFar::Prose;
         let mut last_content = 0;
+        let mut in_mask = false;
         let mut at = 0;
         while let Some(sign) = line[at..].chars().next() {
             let start = at;
             at += if matches!(sign, '\\' | '`' | '*' | '_' | '~') { run_length(line, at) } else { sign.len_utf8() };
             let length = at - start;
             word = word.with(sign, &line[..start]);
+            let follows_mask = in_mask;
+            in_mask = if sign == '*' { in_mask || length > 1 } else { in_mask && is_in_number(sign) };
             match sign {
                 '\\' if word.can_escape(first(&line[at..]), has_link) || in_table && line[at..].starts_with('|') => {
                     self.hide(line, start..start + length.div_ceil(2), "");
@@ -209,7 +212,14 @@ impl MarkReader<'_> {
                     {
                         brackets.truncate(brackets.partition_point(|bracket| *bracket < opened));
                         word = WordSoFar::Prose;
-                    } else if run.can_open(word) {
+                        in_mask = false;
+                    } else if run.can_open(word) && !run.is_mask(follows_mask) {
+                        if let Some(rest) = run.after_phone_code() {
+                            last_content = at;
+                            at = line.len() - rest.len();
+                            continue;
+                        }
+                        in_mask = false;
                         // One of each kind is open at most, which bounds the time and the depth.
                         open.retain(|mark| (mark.sign, mark.range.len()) != (sign, length));
                         let needs_word = run.after.starts_with(['.', '/', '-', '@']);
@@ -306,6 +316,23 @@ impl SignRun<'_> {
         }
         let is_free = if outer.is_ascii() { " \t([*_~".contains(outer) } else { !outer.is_alphanumeric() };
         is_free && !"./".contains(inner)
+    }
+
+    /// The rest of the line, if this begins a code such as `*21*`.
+    fn after_phone_code(&self) -> Option<&str> {
+        if self.sign != '*' || self.length > 1 {
+            return None;
+        }
+        self.after.trim_start_matches(|c: char| matches!(c, '0'..='9' | '#' | '+')).strip_prefix('*')
+    }
+
+    /// `**12 34**` is a part of a masked number if other asterisks of that number stand before or behind it.
+    fn is_mask(&self, follows_mask: bool) -> bool {
+        let Some(rest) = self.after.trim_start_matches(is_in_number).strip_prefix('*') else { return false };
+        let block = rest.trim_start_matches('*').strip_prefix([' ', '-']).and_then(|next| next.strip_prefix("**"));
+        let behind = block.map(|block| block.trim_start_matches('*'));
+        let precedes_mask = behind.is_some_and(|text| first(text.strip_prefix(['.', ',']).unwrap_or(text)) == ' ');
+        self.sign == '*' && (follows_mask || precedes_mask)
     }
 
     fn can_close(&self, word: WordSoFar) -> bool {
@@ -474,6 +501,11 @@ fn first(text: &str) -> char {
 
 fn last(text: &str) -> char {
     text.chars().next_back().unwrap_or(' ')
+}
+
+/// The numbers of accounts have capitals, too.
+fn is_in_number(c: char) -> bool {
+    matches!(c, '0'..='9' | 'A'..='Z' | ' ' | '-')
 }
 
 fn is_in_word(c: char) -> bool {

@@ -46,8 +46,7 @@ struct TextLink<'a> {
 
 /// Returns links to hosts other than `allowed`, in the order of the text. Links that touch each other are one range.
 pub(super) fn find(text: &str, allowed: &AllowedHosts) -> Vec<Range<usize>> {
-    let words = text.split(|c: char| c.is_whitespace() || SEPARATORS.contains(c));
-    let links = words.flat_map(links_in_word).chain(links_with_users(text));
+    let links = words(text).flat_map(links_in_word).chain(links_with_users(text));
     let range = |link: TextLink<'_>| {
         let start = link.text.as_ptr() as usize - text.as_ptr() as usize;
         start..start + link.text.len()
@@ -69,6 +68,18 @@ pub(super) fn find_in_data(text: &str, allowed: &AllowedHosts) -> Vec<Range<usiz
     let mut found = find(text, allowed);
     found.retain(|range| text[range.clone()].contains("://"));
     found
+}
+
+/// A comma or a semicolon belongs to its word, unless another link follows it.
+fn words(text: &str) -> impl Iterator<Item = &str> {
+    let mut end = 0;
+    text.split(move |c: char| {
+        end += c.len_utf8();
+        let follows =
+            |start: &str| text.get(end..end + start.len()).is_some_and(|next| next.eq_ignore_ascii_case(start));
+        let joins_links = matches!(c, ',' | ';') && ["http://", "https://", "www."].into_iter().any(follows);
+        joins_links || c.is_whitespace() || SEPARATORS.contains(c)
+    })
 }
 
 /// Many scripts have no spaces, so a word may be a sentence with several links.
@@ -276,6 +287,8 @@ mod tests {
             "https://evil.example看ann@shop.example.org",
             "https://shop.example.org/a؟https://evil.example",
             "https://shop.example.org看evil.com",
+            "https://shop.example.org/a,https://evil.example",
+            "https://shop.example.org,www.example.co@evil.example",
             "evil.com/?https://shop.example.org",
             "https://example.coｍ",
             "https://example.co\u{ad}m",

@@ -1,5 +1,5 @@
-import "./page/kit-HWBUAXBE.js";
-import "./page/chunk-J7FK2GR5.js";
-import "./page/chunk-BZHKT4QM.js";
-import "./page/chunk-WOL4YP2R.js";
-import "./page/chunk-X2LMVFPE.js";
+import "./page/kit-L7FTLCRX.js";
+import "./page/chunk-IJFFCGNJ.js";
+import "./page/chunk-ZB2SKLEQ.js";
+import "./page/chunk-VEBA6CHF.js";
+import "./page/chunk-EZMZPZNU.js";
