@@ -95,7 +95,8 @@ pub enum ImportContent {
     Ban {
         until_ms: u64,
     },
-    /// The last item of a new group: the settings that need its members.
+    /// The last item of a new group: the settings that need its members. Its user owns a group without an owner, if that
+    /// is a member. The system leaves this choice to the shard.
     Open {
         is_findable: bool,
         is_dissolved: bool,

@@ -237,6 +237,8 @@ pub(crate) mod since {
     pub(crate) const REVIEWS_IN_ORDER: u16 = 6;
     /// The ids that an author creates within four seconds share a page, while it has room.
     pub(crate) const WIDE_ID_PAGES: u16 = 6;
+    /// An import says who owns a group that came without an owner, which may be nobody.
+    pub(crate) const IMPORTS_NAME_OWNERS: u16 = 7;
 }
 
 /// Returns true if the log of a cluster at `level` may have the command.

@@ -39,6 +39,10 @@ pub struct CheckedGroup {
     pub name: String,
     pub created_ms: Option<u64>,
     pub created_by: Option<UserId>,
+    /// Who owns the group if no membership has that role; the deleted user stands for nobody. The import sets it once
+    /// it has all members. Without it, the shard chooses.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub default_owner: Option<UserId>,
     pub findable: bool,
     /// Without admins: the memberships have the roles.
     pub settings: GroupSettings,

@@ -30,7 +30,8 @@ pub use checked::{
 };
 pub use lines::{
     CastVote, ERASED_FILE, FORMAT_VERSION, FileLine, FolderManifest, FormatLine, GroupLine, MANIFEST_FILE,
-    MembershipLine, MentionsOfLine, MessageLine, OWN_SOURCE, PermissionsOfLine, PollOutcome, ReactionLine, UserLine,
+    MembershipLine, MentionsOfLine, MessageLine, OWN_SOURCE, PermissionsOfLine, PollOutcome, ReactionLine,
+    SKIPPED_SUFFIX, UserLine,
 };
 pub use reader::{FolderError, FolderReader};
 pub use report::{CheckReport, LineCounts, LineFate, LineFinding};

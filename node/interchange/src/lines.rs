@@ -13,6 +13,8 @@ pub const FORMAT_VERSION: u32 = 1;
 pub const MANIFEST_FILE: &str = "manifest.json";
 /// Lists the ids of erased users, who are left out.
 pub const ERASED_FILE: &str = "erased.txt";
+/// A file with this behind the path of a missing one says that it is missing on purpose.
+pub const SKIPPED_SUFFIX: &str = ".skipped";
 /// The source of exports. Its ids are kept as they are.
 pub const OWN_SOURCE: &str = "campanile";
 

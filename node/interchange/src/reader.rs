@@ -10,7 +10,7 @@ use security::text_files::read_text;
 
 use super::checked::CheckedLine;
 use super::core::{FoundFile, LineChecker};
-use super::lines::{ERASED_FILE, FORMAT_VERSION, FolderManifest, MANIFEST_FILE};
+use super::lines::{ERASED_FILE, FORMAT_VERSION, FolderManifest, MANIFEST_FILE, SKIPPED_SUFFIX};
 use super::report::CheckReport;
 use super::text_lines::{TextLine, TextLines};
 
@@ -181,7 +181,10 @@ fn find_file(folder: &Path, path: &str) -> FoundFile {
     if !relative.components().all(|part| matches!(part, Component::Normal(_) | Component::CurDir)) {
         return FoundFile::Outside;
     }
-    let Ok(path) = folder.join(relative).canonicalize() else { return FoundFile::Missing };
+    let Ok(path) = folder.join(&relative).canonicalize() else {
+        let is_skipped = folder.join(format!("{}{SKIPPED_SUFFIX}", relative.display())).exists();
+        return if is_skipped { FoundFile::Skipped } else { FoundFile::Missing };
+    };
     match path.metadata() {
         _ if !path.starts_with(folder) => FoundFile::Outside,
         Ok(about) if about.is_file() => FoundFile::Found { path, size: about.len() },

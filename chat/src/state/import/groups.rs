@@ -3,12 +3,13 @@
 use std::collections::BTreeMap;
 
 use super::progress::{ImportProgress, system_user};
-use crate::app::is_reserved;
+use crate::app::{is_reserved, is_system};
 use crate::errors::ErrorCode;
 use crate::event::{Event, Role};
 use crate::group::{GroupChange, GroupSettings};
 use crate::ids::UserId;
 use crate::import::{ImportContent, ImportItem};
+use crate::level::since;
 use crate::permission::PermissionSet;
 use crate::sealed::{SealedText, Words};
 use crate::state::groups::{findable, group, members, moderation};
@@ -36,7 +37,7 @@ pub(super) fn change<V: View>(
         }
         ImportContent::Ban { until_ms } => ban(overlay, progress, &item.user, *until_ms),
         ImportContent::Open { is_findable, is_dissolved, permissions } => {
-            open(overlay, progress, permissions, (*is_findable, *is_dissolved))
+            open(overlay, progress, &item.user, permissions, (*is_findable, *is_dissolved))
         }
         _ => Ok(()),
     }
@@ -160,6 +161,7 @@ fn ban<V: View>(
 fn open<V: View>(
     overlay: &mut Overlay<'_, V>,
     progress: &mut ImportProgress<'_>,
+    owner: &UserId,
     permissions: &BTreeMap<String, PermissionSet>,
     (is_findable, is_dissolved): (bool, bool),
 ) -> ApplyResult<(), V> {
@@ -180,7 +182,7 @@ fn open<V: View>(
         }
     }
     if !has_owner(overlay, &scope, &settings)? {
-        appoint_owner(overlay, &scope, &mut settings, &conversation.created_by)?;
+        appoint_owner(overlay, &scope, &mut settings, owner, &conversation.created_by)?;
     }
     let dissolves = is_dissolved && !settings.dissolved;
     settings.dissolved |= is_dissolved;
@@ -201,17 +203,24 @@ fn open<V: View>(
     Ok(())
 }
 
-/// The owner of a group that came without one: its creator, or else the first admin, or else the first member.
+/// Gives a group that came without an owner the one that the import has `named`, because this shard does not know who
+/// is deactivated. Older imports name none: then it is the creator, or else the first admin, or else the first member.
 fn appoint_owner<V: View>(
     overlay: &mut Overlay<'_, V>,
     scope: &CommandScope<'_>,
     settings: &mut GroupSettings,
+    named: &UserId,
     creator: &UserId,
 ) -> ApplyResult<(), V> {
     let first =
         query::members(&*overlay, scope.app, scope.conversation, None, 1).map_err(ApplyError::View)?.items.pop();
-    let creator = Some(creator.clone()).filter(|_| settings.admins.len() < limits::GROUP_ADMINS);
-    for user in [creator, settings.admins.first().cloned(), first.map(|(user, _)| user)].into_iter().flatten() {
+    let has_room = settings.admins.len() < limits::GROUP_ADMINS;
+    let candidates = if overlay.level >= since::IMPORTS_NAME_OWNERS && !is_system(named) {
+        [(has_room || settings.admins.contains(named)).then(|| named.clone()), None, None]
+    } else {
+        [has_room.then(|| creator.clone()), settings.admins.first().cloned(), first.map(|(user, _)| user)]
+    };
+    for user in candidates.into_iter().flatten() {
         if let Some(member) = sequence::member(overlay, scope, &user)? {
             sequence::store_member(overlay, scope, &user, &Member { role: Role::Owner, ..member });
             settings.admins.insert(user);

@@ -3,6 +3,7 @@ use std::collections::BTreeMap;
 use bytes::Bytes;
 use uuid::Uuid;
 
+use crate::app::DELETED_USER;
 use crate::command::{Command, ConversationCommand, Original, Outcome, RetentionCommand};
 use crate::event::{BodyKind, Committed, Event, Role, SealedBody};
 use crate::feed::FeedCommand;
@@ -127,6 +128,19 @@ fn a_group_gets_its_history_and_then_members_who_have_read_it() {
         "an author's copy finds it"
     );
     assert_eq!(query::count_messages_by(&shard.state, &app(), &g, &user("bob")).unwrap(), 2);
+}
+
+#[test]
+fn from_level_7_only_the_named_member_becomes_the_owner() {
+    for (level, named, expected) in [(7, "bob", Some("bob")), (7, DELETED_USER, None), (6, "bob", Some("alice"))] {
+        let mut shard = Shard::default();
+        assert_eq!(shard.one(Command::Upgrade { level }), ok(0));
+        let last = ImportItem { user: user(named), ..open() };
+        import(&mut shard, &group(1), &[new_group(GroupKind::Work), member("alice"), member("bob"), last]);
+        let members = query::members(&shard.state, &app(), &group(1), None, 9).unwrap().items;
+        let owner = members.iter().find(|(_, member)| member.role == Role::Owner);
+        assert_eq!((members.len(), owner.map(|(user, _)| user.as_str())), (2, expected));
+    }
 }
 
 #[test]

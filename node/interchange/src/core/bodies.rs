@@ -20,6 +20,7 @@ pub(crate) enum FoundFile {
     Found { path: PathBuf, size: u64 },
     Missing,
     Outside,
+    Skipped,
 }
 
 pub(super) struct DefinedFile {
@@ -43,6 +44,11 @@ impl LineChecker {
         let mut attachment =
             Attachment { name, media_type, width: line.width, height: line.height, ..Attachment::default() };
         let found = match find(&line.path) {
+            FoundFile::Skipped => {
+                self.note("the conversion skipped the file, so its messages have only its name", &attachment.name);
+                self.files.insert(line.id, DefinedFile { attachment, unused: None });
+                return Ok(());
+            }
             FoundFile::Missing => Err("the file is missing, so its messages have only its name"),
             FoundFile::Outside => Err("the path leads out of the folder, so its messages have only the file's name"),
             FoundFile::Found { size, .. } if size > limits::FILE_BYTES_MAX => {
@@ -54,7 +60,9 @@ impl LineChecker {
             attachment.file = file.id.to_string();
             attachment.size = file.size;
         }
-        let result = found.as_ref().map(drop).map_err(|reason| LineRefusal::fault(reason, line.path));
+        // A converter's paths are hashes, by which nobody knows a file.
+        let detail = format!("{} ({})", attachment.name, line.path);
+        let result = found.as_ref().map(drop).map_err(|reason| LineRefusal::fault(reason, detail));
         self.files.insert(line.id, DefinedFile { attachment, unused: found.ok() });
         result
     }

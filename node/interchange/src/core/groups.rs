@@ -39,6 +39,7 @@ impl LineChecker {
             name,
             created_ms: line.created.map(|time| time.0.min(self.now_ms)),
             created_by: line.created_by.as_deref().and_then(|id| self.optional_user(id)),
+            default_owner: None,
             findable: line.findable,
             settings: self.settings(&line),
         };

@@ -8,6 +8,7 @@ use std::path::{Path, PathBuf};
 use std::time::Instant;
 
 use futures_util::StreamExt;
+use node_interchange::SKIPPED_SUFFIX;
 
 use super::core::draft::{Draft, DraftFile};
 use super::core::omissions::Omitted;
@@ -26,6 +27,20 @@ pub(super) struct WantedFile {
     /// For the report.
     pub(super) title: String,
     pub(super) target: PathBuf,
+}
+
+impl WantedFile {
+    fn skip_marker(&self) -> PathBuf {
+        let mut path = self.target.clone().into_os_string();
+        path.push(SKIPPED_SUFFIX);
+        PathBuf::from(path)
+    }
+
+    /// Leaves out a file that an option excludes. `import check` takes that for no fault.
+    fn skip(&self, why: Omitted, draft: &mut Draft) -> io::Result<()> {
+        draft.omit(why, &self.title);
+        fs::write(self.skip_marker(), "")
+    }
 }
 
 /// Where the files of a source are.
@@ -50,6 +65,10 @@ pub(super) async fn bring(
         if target.exists() {
             continue;
         }
+        // This run may have other options than the one that skipped it.
+        if wanted_file.skip_marker().exists() {
+            fs::remove_file(wanted_file.skip_marker())?;
+        }
         let path = sources.export.as_ref().and_then(|export| file.paths.iter().find_map(|path| export.find(path)));
         match (path.zip(sources.export.as_mut()), &file.url, sources.client) {
             // Many messages may name one file, which must not fill the disk.
@@ -60,11 +79,12 @@ pub(super) async fn bring(
                 }
                 match copy(export, &path, target, max_bytes)? {
                     Ok(()) => drop(copied.insert(path, target)),
+                    Err(Omitted::LargeFile) => wanted_file.skip(Omitted::LargeFile, draft)?,
                     Err(why) => draft.omit(why, title),
                 }
             }
             (None, Some(_), Some(_)) => downloads.push(wanted_file),
-            (None, Some(_), None) => draft.omit(Omitted::DownloadsOff, title),
+            (None, Some(_), None) => wanted_file.skip(Omitted::DownloadsOff, draft)?,
             (None, None, _) => draft.omit(Omitted::MissingFile, title),
         }
     }
@@ -109,33 +129,34 @@ async fn download_all(
     let unreached = Cell::new(0);
     let downloads = wanted.iter().map(|wanted| download(wanted, client, max_bytes, &unreached));
     let mut results = futures_util::stream::iter(downloads).buffer_unordered(DOWNLOADS_AT_ONCE).enumerate();
-    while let Some((number, (title, result))) = results.next().await {
+    while let Some((number, (file, result))) = results.next().await {
+        let title = &file.title;
         progress.write(&format!("{} of {} downloads have ended", number + 1, wanted.len()), Instant::now());
         match result {
             Ok(()) => {}
             Err(FetchError::Write(error)) => return Err(error),
             Err(FetchError::ForeignHost(host)) => draft.omit(Omitted::ForeignHost, &format!("{host}: {title}")),
             Err(FetchError::Missing) => draft.omit(Omitted::MissingFile, title),
-            Err(FetchError::TooLarge) => draft.omit(Omitted::LargeFile, title),
+            Err(FetchError::TooLarge) => file.skip(Omitted::LargeFile, draft)?,
             Err(error) => draft.omit(Omitted::FailedDownload, &format!("{title}: {error}")),
         }
     }
     Ok(())
 }
 
-/// Also returns the title of the file.
+/// Also returns the file, because downloads end in any order.
 async fn download<'a>(
     wanted: &'a WantedFile,
     client: &SourceClient,
     max_bytes: u64,
     unreached: &Cell<u32>,
-) -> (&'a str, Result<(), FetchError>) {
-    let WantedFile { file, title, target } = wanted;
+) -> (&'a WantedFile, Result<(), FetchError>) {
+    let WantedFile { file, target, .. } = wanted;
     if unreached.get() >= UNREACHED_DOWNLOADS {
-        return (title, Err(FetchError::Unreachable("not tried, because the server is not reached".to_owned())));
+        return (wanted, Err(FetchError::Unreachable("not tried, because the server is not reached".to_owned())));
     }
     let is_html = file.media_type.contains("html") || file.name.to_lowercase().contains(".htm");
     let result = client.download(file.url.as_deref().unwrap_or_default(), is_html, target, max_bytes).await;
     unreached.set(if matches!(result, Err(FetchError::Unreachable(_))) { unreached.get() + 1 } else { 0 });
-    (title, result)
+    (wanted, result)
 }

@@ -5,7 +5,7 @@ use std::fs::{self, File};
 use std::io::Write;
 use std::path::{Path, PathBuf};
 
-use node_interchange::FormatLine;
+use node_interchange::{FolderReader, FormatLine, LineFate};
 use serde_json::{Value, json};
 use zip::write::SimpleFileOptions;
 
@@ -388,6 +388,39 @@ Anna+Ben 28136640-Anna-1 Anna: "Schön""#;
 
     write(&args.export.join("short.txt"), "1/2/23, 10:00 - Anna: When?");
     assert!(Box::pin(convert_whatsapp(&args)).await.unwrap_err().to_string().contains("--date-order"));
+}
+
+#[tokio::test]
+async fn what_whatsapp_writes_under_a_name_is_counted_and_is_no_message() {
+    let dir = tempfile::tempdir().unwrap();
+    let export = dir.path().join("chats");
+    let texts = [
+        "null",
+        "Ben updated the message timer. New messages will disappear from this chat 7 days after they're sent.",
+        "You turned off disappearing messages. Tap to change.",
+        "null is returned",
+        "You turned off disappearing messages. Why?",
+    ];
+    write(&export.join("Choir.txt"), texts.map(|text| format!("30/6/2023, 16:15 - Ben: {text}")).join("\n"));
+    let output = output(&dir.path().join("history"));
+    let args = ConvertWhatsappArgs { export, time_zone: jiff::tz::TimeZone::UTC, date_order: None, output };
+    let report = Box::pin(convert_whatsapp(&args)).await.unwrap();
+    assert_eq!(report.counts.messages, 2);
+    assert!(left_out(&report).starts_with("UnsupportedMessage 1, SystemMessage 2,"), "{report:?}");
+}
+
+#[tokio::test]
+async fn a_skipped_file_is_no_fault_and_a_lost_one_is() {
+    let dir = tempfile::tempdir().unwrap();
+    let to = dir.path().join("history");
+    slack(unpacked(dir.path().join("export"), &slack_files()), &to).await.unwrap();
+    let mut reader = FolderReader::open(&to, 1_800_000_000_000).unwrap();
+    while reader.read().unwrap().is_some() {}
+    let report = reader.report();
+    let fate =
+        |name: &str| report.findings.iter().find(|found| found.examples[0].contains(name)).map(|found| found.fate);
+    assert_eq!(fate(": far.txt"), Some(LineFate::Changed), "{report}");
+    assert_eq!(fate(": F2 (files/"), Some(LineFate::LeftOut), "{report}");
 }
 
 #[tokio::test]

@@ -2,9 +2,10 @@
 //! until all lines are read, so that its history comes before their first message.
 
 use std::cmp::Reverse;
-use std::collections::{BTreeMap, HashMap, VecDeque};
+use std::collections::{BTreeMap, HashMap, HashSet, VecDeque};
 use std::convert::Infallible;
 
+use chat::app::deleted_user;
 use chat::body::for_each_file;
 use chat::ids::{ClientMsgId, ConversationId, GroupId, UserId};
 use chat::wire::{Attachment, Body};
@@ -43,6 +44,8 @@ pub(super) struct PartCollector {
     no_account: UserId,
     /// People whose account has another id than the folder says.
     renamed: HashMap<UserId, UserId>,
+    /// The accounts that can become owners.
+    active: HashSet<UserId>,
     groups: BTreeMap<GroupId, HeldGroup>,
     files: HashMap<Uuid, CheckedFile>,
     waiting: BTreeMap<ConversationId, CollectedPart>,
@@ -55,6 +58,7 @@ impl PartCollector {
         Self {
             no_account: UserId::new(random.simple().to_string()).expect("it has 32 letters and digits"),
             renamed: HashMap::new(),
+            active: HashSet::new(),
             groups: BTreeMap::new(),
             files: HashMap::new(),
             waiting: BTreeMap::new(),
@@ -72,6 +76,10 @@ impl PartCollector {
         if in_folder != account {
             self.renamed.insert(in_folder, account);
         }
+    }
+
+    pub(super) fn add_active(&mut self, account: UserId) {
+        self.active.insert(account);
     }
 
     /// Adds a line that is not a user.
@@ -178,7 +186,8 @@ impl PartCollector {
         let ids: Vec<GroupId> = self.groups.keys().copied().collect();
         for id in ids {
             self.begin_group(id, None);
-            let Some(HeldGroup { group, mut memberships, .. }) = self.groups.remove(&id) else { continue };
+            let Some(HeldGroup { mut group, mut memberships, .. }) = self.groups.remove(&id) else { continue };
+            group.default_owner = Some(self.default_owner(group.created_by.as_ref(), &memberships));
             // The number of admins is limited, and the owner must be among them.
             memberships.sort_by_key(|membership| Reverse(membership.role));
             for membership in memberships {
@@ -188,6 +197,14 @@ impl PartCollector {
             self.push(id.into(), PartLine::Open(group), bytes, Vec::new());
         }
         self.release_from(0);
+    }
+
+    /// Of the active members: the creator, or else the first admin, or else the first by id.
+    fn default_owner(&self, creator: Option<&UserId>, memberships: &[CheckedMembership]) -> UserId {
+        let active =
+            memberships.iter().filter(|member| member.banned_until_ms == 0 && self.active.contains(&member.user));
+        let first = active.map(|member| (creator != Some(&member.user), Reverse(member.role), &member.user)).min();
+        first.map_or_else(deleted_user, |(_, _, user)| user.clone())
     }
 
     /// The next part to send. Those of one conversation come in their order.
@@ -272,7 +289,15 @@ mod tests {
         let mut collector = PartCollector::new(Uuid::nil());
         let settings = GroupSettings::new(GroupKind::Work);
         let name = "Team".to_owned();
-        let line = CheckedGroup { group, name, created_ms: None, created_by: None, findable: false, settings };
+        let line = CheckedGroup {
+            group,
+            name,
+            created_ms: None,
+            created_by: None,
+            default_owner: None,
+            findable: false,
+            settings,
+        };
         collector.add(CheckedLine::Group(Box::new(line)));
         for (name, role) in [("bob", Role::Member), ("alice", Role::Owner)] {
             let user = user(name);
@@ -295,6 +320,21 @@ mod tests {
         expected.extend((1_000..4_000).map(|time_ms: u64| time_ms.to_string()));
         expected.extend(["alice", "bob", "open"].map(str::to_owned));
         assert_eq!(lines, expected);
+    }
+
+    #[test]
+    fn no_deactivated_member_becomes_the_owner() {
+        let group = GroupId(Uuid::from_u128(1));
+        let members = [("ann", Role::Member), ("bob", Role::Admin), ("zoe", Role::Member)].map(|(name, role)| {
+            CheckedMembership { group, user: user(name), role, nickname: None, muted_until_ms: 0, banned_until_ms: 0 }
+        });
+        let creator = user("zoe");
+        let mut collector = PartCollector::new(Uuid::nil());
+        assert_eq!(collector.default_owner(Some(&creator), &members), deleted_user());
+        for name in ["ann", "bob", "zoe"] {
+            collector.add_active(user(name));
+            assert_eq!(collector.default_owner(Some(&creator), &members), user(name));
+        }
     }
 
     #[test]

@@ -70,6 +70,9 @@ impl PeopleImport {
             if let Some(list) = self.list.as_mut().filter(|_| !person.deactivated) {
                 list.add(&account, &person).map_err(|error| CommandFailure::unwritable(&list.path, &error))?;
             }
+            if !person.deactivated {
+                collector.add_active(account.clone());
+            }
             collector.rename(person.user, account);
         }
         if conflicts.is_empty() {

@@ -208,7 +208,8 @@ fn add_plain(sealed: &mut PartItems, line: &PartLine, choice: LineChoice, (prese
                 is_dissolved: group.settings.dissolved,
                 permissions,
             };
-            sealed.push(ids::of_group(group.group, "open"), &reserved_user(SYSTEM), 0, content);
+            let owner = group.default_owner.clone().unwrap_or_else(|| reserved_user(SYSTEM));
+            sealed.push(ids::of_group(group.group, "open"), &owner, 0, content);
         }
         _ => {}
     }

@@ -89,7 +89,7 @@ impl Omitted {
             Self::ThreadWithoutStart => "Threads whose first message is missing. Their first answer takes its place",
             Self::ReplyWithoutMessage => "Replies to messages that are not converted. They stand alone",
             Self::OtherReaders => "Groups whose readers may differ from those at the source. readers.txt has both",
-            Self::DeactivatedReaders => "Conversations whose members are all deactivated, and so is a group's owner",
+            Self::DeactivatedReaders => "Conversations whose members are all deactivated",
             Self::AppointedOwner => "Members who become owners, because the export has no active owner of the group",
             Self::ChangedRight => "Other rights that change",
         }

@@ -99,7 +99,7 @@ impl ChatSettling<'_> {
         [source, format!("{others}{}", self.listed(members.keys()))]
     }
 
-    /// The import would choose in the same order, but does not know who is deactivated.
+    /// The import would choose in the same order, but would not report it.
     fn appoint_owner(&mut self, line: &GroupLine, members: &mut BTreeMap<String, Role>) {
         if members.values().any(|role| *role == Role::Owner) {
             return;

@@ -33,6 +33,10 @@ const EDITED: &str = "this message was edited|diese nachricht wurde bearbeitet|s
     сообщение изменено";
 const LEFT: &str = "left|verlassen|salió|parti|quitté|saiu|abbandonato|verlaten|вышел|покинул";
 const REMOVED: &str = "removed|entfernt|eliminó|eliminaste|retiré|removeu|rimosso|verwijderd|удалил|удалили";
+/// What follows a name in the notices about disappearing messages, in English.
+const TIMER: &str = "updated the message timer. New messages|turned on disappearing messages. New messages|\
+    turned off disappearing messages. Tap to|use a default timer for disappearing messages in new chats.|\
+    uses a default timer for disappearing messages in new chats.";
 
 /// No date of the chat shows whether its day or its month comes first.
 #[derive(Debug, PartialEq, Eq)]
@@ -85,6 +89,21 @@ fn records(text: &str) -> Vec<WhatsappRecord> {
 }
 
 impl WhatsappRecord {
+    /// Says why a text with an author is no message: the app has written it.
+    fn omitted(&self, author: &str, text: &str) -> Option<Omitted> {
+        let words = tidy(text);
+        let mut acts = [author, "You"].into_iter().filter_map(|name| words.strip_prefix(name)?.strip_prefix(' '));
+        if is_among(DELETED, text) {
+            Some(Omitted::DeletedMessage)
+        } else if text == "null" && !self.stamp.is_of_iphone {
+            // Android writes this for what it cannot export, such as a photo that is shown once.
+            Some(Omitted::UnsupportedMessage)
+        } else {
+            let is_timer = acts.any(|act| TIMER.split('|').any(|phrase| act.starts_with(phrase)));
+            (is_timer && !text.contains('\n')).then_some(Omitted::SystemMessage)
+        }
+    }
+
     /// The author and the text of a message, or else the words of a notice.
     fn written(&self) -> Result<(String, &str), &str> {
         // A notice may quote the name of a group that has a colon.
@@ -128,6 +147,7 @@ impl WhatsappChat<'_> {
                     continue;
                 }
             };
+            let omitted = record.omitted(&author, text);
             let from = short_id(&author);
             let wish = format!("wa-{}", author.trim_start_matches('+').to_lowercase().replace(' ', "-"));
             draft.people.add(UserLine { id: from.clone(), name: author, ..UserLine::default() }, &wish);
@@ -137,8 +157,8 @@ impl WhatsappChat<'_> {
             let number = numbers.entry(minute.clone()).and_modify(|number| *number += 1).or_insert(1);
             let mut message =
                 DraftMessage { id: format!("{minute}-{number}"), from, time_ms, ..DraftMessage::default() };
-            if is_among(DELETED, text) {
-                draft.omit(Omitted::DeletedMessage, &name);
+            if let Some(why) = omitted {
+                draft.omit(why, &name);
                 continue;
             }
             self.fill(&mut message, record, text, draft);
