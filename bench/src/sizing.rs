@@ -11,8 +11,6 @@ use crate::corpus::rng::Rng;
 
 /// Groups in the random sample that estimates how many nodes receive a message.
 const GROUPS: u32 = 2_000;
-/// Memory that a node needs besides, in bytes: the cluster's metadata, audit logs, the database's cache.
-const BASE_MEMORY: f64 = 300e6;
 const COPIES: f64 = REPLICAS_DEFAULT as f64;
 
 /// The expected load.
@@ -37,9 +35,9 @@ pub struct MeasuredCosts {
     pub listener_us: f64,
     /// Microseconds of a core for each member that receives the message.
     pub delivery_us: f64,
-    /// Bytes of memory for a connection, and for a stored message.
+    /// Bytes of memory for a connection, and for a busy node without connections.
     pub connection_bytes: f64,
-    pub message_bytes: f64,
+    pub node_bytes: f64,
     /// Bytes on disk of a message besides its text.
     pub disk_bytes: f64,
 }
@@ -50,6 +48,8 @@ pub struct Machine {
     pub cores: f64,
     pub memory: f64,
     pub disk: f64,
+    /// The limit of connections.
+    pub connections: f64,
     /// The share of each resource to plan with. The rest is a reserve for failed nodes and peaks.
     pub used: f64,
 }
@@ -60,6 +60,7 @@ pub struct NodeShare {
     pub nodes: u32,
     /// Nodes that receive a message, those that store it included.
     pub hearing: f64,
+    pub connections: f64,
     /// Cores in use. Memory and disk are in bytes.
     pub cores: f64,
     pub memory: f64,
@@ -79,13 +80,14 @@ impl Crowd {
         let message_us = copies * costs.replica_us
             + (hearing - copies).max(0.0) * costs.listener_us
             + f64::from(self.members) * costs.delivery_us;
-        // The average over a day is usually a third of the busiest hour.
+        // The average over a day is assumed to be a third of the busiest hour.
         let kept = rate / 3.0 * 86_400.0 * self.keep_days * copies / each;
         NodeShare {
             nodes,
             hearing,
+            connections: self.online / each,
             cores: rate * message_us / 1e6 / each,
-            memory: BASE_MEMORY + self.online / each * costs.connection_bytes + kept * costs.message_bytes,
+            memory: costs.node_bytes + self.online / each * costs.connection_bytes,
             disk: kept * (costs.disk_bytes + self.payload),
         }
     }
@@ -112,6 +114,7 @@ pub fn nodes_for(crowd: &Crowd, costs: &MeasuredCosts, machine: &Machine) -> Opt
     let mut shares = (3..=NODES_MAX as u32).map(|nodes| crowd.share(nodes, costs));
     shares.find(|share| {
         share.cores <= machine.cores * machine.used
+            && share.connections <= machine.connections * machine.used
             && share.memory <= machine.memory * machine.used
             && share.disk <= machine.disk * machine.used
     })
@@ -122,8 +125,9 @@ impl fmt::Display for NodeShare {
         let gb = |bytes: f64| bytes / 1e9;
         write!(
             f,
-            "{} nodes, each with {:.1} cores, {:.1} GB of memory and {:.0} GB of disk in use; {:.1} nodes receive a message",
+            "{} nodes, each with {:.0} connections, {:.1} cores, {:.1} GB of memory and {:.0} GB of disk in use; {:.1} nodes receive a message",
             self.nodes,
+            self.connections,
             self.cores,
             gb(self.memory),
             gb(self.disk),
@@ -141,7 +145,7 @@ mod tests {
         listener_us: 15.0,
         delivery_us: 2.5,
         connection_bytes: 20e3,
-        message_bytes: 4.0,
+        node_bytes: 600e6,
         disk_bytes: 600.0,
     };
 
@@ -160,8 +164,15 @@ mod tests {
     }
 
     #[test]
+    fn the_limit_of_connections_can_decide_the_number_of_nodes() {
+        let machine = |connections| Machine { cores: 16.0, memory: 128e9, disk: 8e12, connections, used: 0.5 };
+        let nodes = [1e6, 5e4].map(|limit| nodes_for(&crowd(1e6), &COSTS, &machine(limit)).unwrap().nodes);
+        assert_eq!(nodes, [3, 40]);
+    }
+
+    #[test]
     fn a_small_crowd_needs_three_nodes_and_one_that_is_too_large_is_said() {
-        let machine = Machine { cores: 8.0, memory: 32e9, disk: 2e12, used: 0.5 };
+        let machine = Machine { cores: 8.0, memory: 32e9, disk: 2e12, connections: 5e5, used: 0.5 };
         assert_eq!(nodes_for(&crowd(1e3), &COSTS, &machine).unwrap().nodes, 3);
         let million = nodes_for(&crowd(1e6), &COSTS, &machine).unwrap();
         assert!((4..32).contains(&million.nodes), "{million:?}");

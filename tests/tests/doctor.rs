@@ -7,9 +7,11 @@ use std::process::Command;
 
 use anyhow::{Context, Result, ensure};
 use chat::ids::NodeId;
-use chat::wire::{Body, Target};
+use chat::wire::{Body, SUBPROTOCOL, Target};
+use node_control::local::LocalCluster;
 use serde_json::Value;
 use tests::cli::{campanile, done, refused};
+use tests::raw::Raw;
 use tests::{TestStage, skip, until, user};
 
 /// What may be wrong with the machine that runs the tests.
@@ -150,5 +152,25 @@ async fn an_operator_sees_what_is_wrong_and_a_helper_sees_no_user() -> Result<()
     for wanted in wanted {
         ensure!(found.iter().any(|problem| problem.starts_with(wanted)), "{wanted} is missing in {found:?}");
     }
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_node_at_its_limit_of_connections_refuses_clients_and_the_doctor_says_why() -> Result<()> {
+    let dir = tempfile::tempdir()?;
+    let cluster = LocalCluster::init(&dir.path().join("cluster"), 1, 1, 0)?;
+    let config = cluster.dir().join("node-1/campanile.toml");
+    let text = std::fs::read_to_string(&config)?;
+    std::fs::write(&config, text.replacen("\n[client]\n", "\n[client]\nmax_connections = 1\n", 1))?;
+    let stage = TestStage::of(cluster, dir).await?;
+
+    let alice = stage.logged_in("alice", "desk", 1).await?;
+    let (status, body) = Raw::refused(&stage.cluster.client_url(1)?, Some(SUBPROTOCOL), stage.cluster.ca_pem()).await?;
+    ensure!(status == 503, "{status}: {}", String::from_utf8_lossy(&body));
+    let ended = campanile(&["doctor", "--config", &stage.config_file(1), "--json"]).await?;
+    ensure!(ended.out.contains("1 of at most 1, limited by [client] max_connections"), "{ended:?}");
+
+    drop(alice);
+    until("the place is free again", async || Ok(stage.logged_in("bob", "desk", 1).await.is_ok())).await?;
     Ok(())
 }

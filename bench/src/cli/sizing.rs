@@ -3,12 +3,14 @@
 use bench::sizing::{Crowd, Machine, MeasuredCosts, nodes_for};
 use chat::limits::NODES_MAX;
 use clap::Args;
+use node_base::config::NodeConfig;
+use node_base::connection_limit::{ConnectionLimit, IDLE_CONNECTION_BYTES, own_memory_bytes};
 use serde_json::json;
 
 use super::outcome::{BenchFailure, print};
 
-/// Needs no cluster. The default costs are from docs/internals/benchmarks.md. Replace them with those of your own
-/// machines, which `group` and `connect` measure.
+/// Needs no cluster. The default costs add up to the 2.3 ms of CPU that were measured on three nodes, at 300 messages a
+/// second to groups of five. Replace them with those of your own machines, which `group --rate` measures.
 #[derive(Args)]
 pub(super) struct SizingArgs {
     /// Users connected at the same time.
@@ -33,17 +35,23 @@ pub(super) struct SizingArgs {
     memory: f64,
     #[arg(long, value_name = "GB", default_value_t = 2000.0)]
     disk: f64,
+    /// The setting of that name. With 0, the limit follows from `--memory` and `--open-files`, as on a node.
+    #[arg(long, value_name = "COUNT", default_value_t = 0)]
+    max_connections: u32,
+    /// The limit of open files of each node.
+    #[arg(long, value_name = "COUNT", default_value_t = 524_288)]
+    open_files: u64,
     /// The share of a node to plan with. The rest is a reserve for peaks, failed nodes and compaction.
     #[arg(long, value_name = "SHARE", default_value_t = 0.5)]
     used: f64,
     /// Microseconds of a core for each replica of a message.
-    #[arg(long, value_name = "US", default_value_t = 30.0)]
+    #[arg(long, value_name = "US", default_value_t = 750.0)]
     replica_us: f64,
-    /// The same for each other node that receives a message.
-    #[arg(long, value_name = "US", default_value_t = 15.0)]
+    /// The same for each other node that receives a message. The default is an estimate: half of a replica.
+    #[arg(long, value_name = "US", default_value_t = 375.0)]
     listener_us: f64,
     /// The same for each delivery.
-    #[arg(long, value_name = "US", default_value_t = 2.5)]
+    #[arg(long, value_name = "US", default_value_t = 10.0)]
     delivery_us: f64,
     #[arg(long)]
     json: bool,
@@ -58,22 +66,33 @@ impl SizingArgs {
             payload: self.payload,
             keep_days: self.keep_days,
         };
+        let mut config = NodeConfig::default();
+        config.client.max_connections = self.max_connections;
+        let memory = self.memory * 1e9;
+        let limit = ConnectionLimit::new(&config, Some(memory as u64), Some(self.open_files));
         let costs = MeasuredCosts {
             replica_us: self.replica_us,
             listener_us: self.listener_us,
             delivery_us: self.delivery_us,
-            connection_bytes: 20e3,
-            message_bytes: 10.0,
+            connection_bytes: IDLE_CONNECTION_BYTES as f64,
+            node_bytes: own_memory_bytes(&config) as f64,
             disk_bytes: 600.0,
         };
-        let machine = Machine { cores: self.cores, memory: self.memory * 1e9, disk: self.disk * 1e9, used: self.used };
+        let machine = Machine {
+            cores: self.cores,
+            memory,
+            disk: self.disk * 1e9,
+            connections: limit.connections as f64,
+            used: self.used,
+        };
         let needed = nodes_for(&crowd, &costs, &machine);
         if self.json {
             print(&json!({ "crowd": crowd, "costs": costs, "machine": machine, "needed": needed }));
         } else {
             print(&format!("{:.0} messages a second", crowd.messages_per_second()));
+            print(&format!("a node accepts {} connections (cause: {})", limit.connections, limit.cause.name()));
             match needed {
-                Some(needed) => print(&needed),
+                Some(needed) => print(&format!("calculated, not measured: {needed}")),
                 None => {
                     print(&format!("more than {NODES_MAX} such nodes: use larger ones, or keep messages for less time"))
                 }

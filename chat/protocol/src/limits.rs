@@ -364,10 +364,9 @@ pub const LOGGED_OUT_DEVICES: usize = 128;
 pub const USER_SESSIONS: usize = 16;
 /// The same for accounts of staff and bots. Several people or machines may share one.
 pub const STAFF_SESSIONS: usize = 256;
-/// Sessions of one node.
-pub const NODE_SESSIONS: usize = 50_000;
-/// Conversation actors of one node.
+/// Conversation actors of one node: this many, or so many for each connection that it may have, if that is more.
 pub const NODE_GROUPS: usize = 100_000;
+pub const NODE_GROUPS_PER_CONNECTION: usize = 2;
 /// Events in one page of history.
 pub const HISTORY_PAGE: usize = 200;
 /// Bytes of events in one page of history. The page must fit into a frame that the client accepts.

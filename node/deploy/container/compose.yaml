@@ -14,6 +14,9 @@ x-node: &node
   restart: unless-stopped
   # A node hands over what it leads and sends its clients elsewhere first.
   stop_grace_period: 30s
+  # One open file for each connection. Without root, this must not exceed `ulimit -Hn`.
+  ulimits:
+    nofile: { soft: 524288, hard: 524288 }
 
 services:
   node-1:

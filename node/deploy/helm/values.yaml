@@ -17,7 +17,7 @@ storage: 20Gi
 # The cluster's default class, if it is empty.
 storageClass: ""
 cpu: 500m
-# It has to hold two to three times `[storage] cache`, and about 20 KiB for each connection.
+# It decides the limit of connections: a node plans 576 MiB for itself, and 64 KiB for each connection.
 memory: 2Gi
 
 # Per second, on each node. 0 is no limit.

@@ -255,6 +255,8 @@ tests:
       - { series: 'campanile_password_hashes_refused_total{job="campanile", instance="b"}', values: '4x20' }
       - { series: 'process_resident_memory_bytes{job="campanile", instance="a"}', values: '900x20' }
       - { series: 'campanile_memory_limit_bytes{job="campanile", instance="a"}', values: '1000x20' }
+      - { series: 'campanile_connections{job="campanile", instance="b"}', values: '500x20' }
+      - { series: 'campanile_connections_limit{job="campanile", instance="b", cause="open_files"}', values: '592x20' }
       - { series: 'process_open_fds{job="campanile", instance="b"}', values: '900x20' }
       - { series: 'process_max_fds{job="campanile", instance="b"}', values: '1024x20' }
       - { series: 'process_open_fds{job="postgres", instance="c"}', values: '900x20' }
@@ -267,6 +269,7 @@ tests:
           - { labels: '{alertname="CampanileOverloaded", instance="a"}', value: 1 }
           - { labels: '{alertname="CampanileLoginsRefused", instance="a"}', value: 1 }
           - { labels: '{alertname="CampanileMemoryLow", instance="a"}', value: 1 }
+          - { labels: '{alertname="CampanileConnectionsRunOut", instance="b"}', value: 1 }
           - { labels: '{alertname="CampanileFilesRunOut", instance="b"}', value: 1 }
     alert_rule_test:
       - eval_time: 15m

@@ -259,6 +259,14 @@ groups:
           summary: Node {{ $labels.instance }} can soon take no more connections
           description: It has opened {{ $value | humanizePercentage }} of the files and connections that it may.
           runbook: docs/operate/alerts.md#campanilefilesrunout
+      - alert: CampanileConnectionsRunOut
+        expr: campanile_connections / ignoring (cause) campanile_connections_limit > 0.8
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: Node {{ $labels.instance }} is near its limit of connections
+          description: It has {{ $value | humanizePercentage }} of the connections that it accepts.
+          runbook: docs/operate/alerts.md#campanileconnectionsrunout
 
   - name: campanile-security
     rules:

@@ -143,6 +143,8 @@ pub struct ListenerSection {
     pub proxy_protocol: ProxyProtocol,
     /// Pages from any address of this machine may connect, for development.
     pub local_pages: bool,
+    /// Zero: as many as memory and open files allow.
+    pub max_connections: u32,
 }
 
 /// Whether a connection of a proxy begins with the client's address, in a header of the PROXY protocol.

@@ -6,10 +6,10 @@ use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, UdpSocket};
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 
+use node_base::memory_limit::MemoryLimit;
+
 /// `CAP_NET_BIND_SERVICE`: the right to listen on low ports.
 const BIND_LOW_PORTS: u32 = 10;
-/// Older kernels write the absence of a memory limit as a very large one.
-const NO_LIMIT: u64 = 1 << 60;
 
 /// Returns the id of the process that locks the data directory. Fails without permission to see locks.
 pub(super) fn node_pid(data_dir: &Path) -> io::Result<Option<u32>> {
@@ -56,22 +56,9 @@ pub(super) struct MemoryFacts {
 }
 
 pub(super) fn memory(pid: Option<u32>) -> Option<MemoryFacts> {
-    let machine = kilobytes(&fs::read_to_string("/proc/meminfo").ok()?, "MemTotal:")?;
-    let process = pid.map_or_else(|| "self".to_owned(), |pid| pid.to_string());
-    let groups = fs::read_to_string(format!("/proc/{process}/cgroup")).unwrap_or_default();
-    let group = groups.lines().find_map(|line| line.strip_prefix("0::/")).unwrap_or_default();
-    let limits = Path::new(group).ancestors().filter_map(|group| {
-        let limit = fs::read_to_string(Path::new("/sys/fs/cgroup").join(group).join("memory.max")).ok()?;
-        limit.trim().parse::<u64>().ok().filter(|limit| *limit < NO_LIMIT)
-    });
-    let limit = limits.min().filter(|limit| *limit < machine);
+    let limit = MemoryLimit::of_process(pid)?;
     let swap_bytes = swap_on_disks(&fs::read_to_string("/proc/swaps").unwrap_or_default());
-    Some(MemoryFacts { bytes: limit.unwrap_or(machine), limited: limit.is_some(), swap_bytes })
-}
-
-fn kilobytes(text: &str, name: &str) -> Option<u64> {
-    let line = text.lines().find_map(|line| line.strip_prefix(name))?;
-    line.split_whitespace().next()?.parse::<u64>().ok()?.checked_mul(1_024)
+    Some(MemoryFacts { bytes: limit.bytes, limited: limit.is_of_control_group, swap_bytes })
 }
 
 /// Compressed memory (zram) is not a disk.
@@ -153,7 +140,6 @@ mod tests {
             parse_open_files("Max open files            unlimited            unlimited            files", 0),
             None
         );
-        assert_eq!(kilobytes("MemFree: 1 kB\nMemTotal:       2048 kB\n", "MemTotal:"), Some(2 << 20));
         let swaps =
             "Filename  Type  Size  Used  Priority\n/dev/sda2 partition 1024 0 -2\n/dev/zram0 partition 4096 0 100\n";
         assert_eq!(swap_on_disks(swaps), 1 << 20);

@@ -23,6 +23,7 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use clap::Args;
 use node_base::config::NodeConfig;
+use node_base::connection_limit::ConnectionLimit;
 use node_base::quoting::shell_quoted;
 use node_control::files::ClusterFiles;
 use node_control::volume::free_bytes;
@@ -153,8 +154,14 @@ fn resources(config: &NodeConfig, node: Option<&NodeAnswers>, pid: Option<u32>) 
     let connections = node.map_or(0, |answers| answers.status.sessions);
     let resident =
         node.and_then(|answers| answers.page.value("process_resident_memory_bytes")).map(|bytes| bytes as u64);
-    let mut findings = vec![resources::judge_files(machine::open_files(pid), connections)];
+    let open_files = machine::open_files(pid);
     let memory = machine::memory(pid);
+    let limit = match node {
+        Some(answers) => resources::reported_limit(&answers.page),
+        None => Some(ConnectionLimit::new(config, memory.map(|facts| facts.bytes), open_files)),
+    };
+    let mut findings = vec![resources::judge_files(config, open_files, connections)];
+    findings.extend(limit.map(|limit| resources::judge_connections(limit, connections)));
     let cache = config.storage.cache_bytes;
     findings.extend(memory.into_iter().flat_map(|facts| resources::judge_memory(facts, cache, connections, resident)));
     findings

@@ -1,35 +1,61 @@
-//! Compares the limits of open files and memory with what the node needs.
+//! Compares the limits of connections, open files and memory with what the node needs.
 
-use chat::limits::NODE_SESSIONS;
+use node_base::config::NodeConfig;
+use node_base::connection_limit::{
+    CACHE_FACTOR, ConnectionLimit, FEW_CONNECTIONS, IDLE_CONNECTION_BYTES, LimitCause, connections_for_files,
+};
 
 use super::disk::size;
 use super::finding::Finding;
 use super::machine::MemoryFacts;
+use crate::top::metrics_page::MetricsPage;
 
+const CONNECTIONS: &str = "connections";
 const FILES: &str = "open files";
 const MEMORY: &str = "memory";
-/// Files that the node reserves for itself.
-const OWN_FILES: u64 = 128;
-/// The node also warns about fewer connections when it starts.
-const FEW_CONNECTIONS: u64 = 1_000;
-/// Resident memory reaches this multiple of the cache. Connections need additional memory.
-const CACHE_FACTOR: u64 = 3;
-const CONNECTION_BYTES: u64 = 20 << 10;
+/// The least memory of a node besides its cache and connections.
 const PROGRAM_BYTES: u64 = 64 << 20;
 
+/// The limit with which the running node has started. Earlier releases do not report it.
+pub(super) fn reported_limit(page: &MetricsPage) -> Option<ConnectionLimit> {
+    let (cause, connections) = page.by_label("campanile_connections_limit").next()?;
+    Some(ConnectionLimit { connections: connections as u64, cause: LimitCause::from_name(cause)? })
+}
+
+/// `connections` is their present number.
+pub(super) fn judge_connections(limit: ConnectionLimit, connections: u64) -> Finding {
+    let cause = match limit.cause {
+        LimitCause::Setting => "[client] max_connections",
+        LimitCause::Memory => MEMORY,
+        LimitCause::OpenFiles => FILES,
+    };
+    let found = format!("{connections} of at most {}, limited by {cause}", limit.connections);
+    if is_nearly_full(connections, limit.connections) {
+        Finding::warning(CONNECTIONS, found, limit.cause.remedy())
+    } else {
+        Finding::ok(CONNECTIONS, found)
+    }
+}
+
+/// Returns true if the node will soon refuse clients.
+fn is_nearly_full(connections: u64, limit: u64) -> bool {
+    connections.saturating_add(connections / 4) >= limit
+}
+
 /// `open` is `None` without a limit. `connections` is their present number.
-pub(super) fn judge_files(open: Option<u64>, connections: u64) -> Finding {
-    let next = "LimitNOFILE=65536 in the systemd unit, or ulimit -n 65536, then restart the node";
-    let connections_max =
-        open.map_or(NODE_SESSIONS as u64, |open| open.saturating_sub(OWN_FILES).min(NODE_SESSIONS as u64));
+pub(super) fn judge_files(config: &NodeConfig, open: Option<u64>, connections: u64) -> Finding {
+    let Some(open) = open else { return Finding::ok(FILES, "no limit") };
+    let next = LimitCause::OpenFiles.remedy();
+    let connections_max = connections_for_files(config, open);
     let found = match connections {
         0 => format!("room for {connections_max} connections"),
         now => format!("room for {connections_max} connections, {now} now"),
     };
     match connections_max {
-        // The node will soon refuse clients.
-        few if few < connections.saturating_add(connections / 4) => Finding::problem(FILES, found, next),
-        few if few < FEW_CONNECTIONS => Finding::warning(FILES, found, next),
+        few if is_nearly_full(connections, few) => Finding::problem(FILES, found, next),
+        few if few < FEW_CONNECTIONS.max(u64::from(config.client.max_connections)) => {
+            Finding::warning(FILES, found, next)
+        }
         _ => Finding::ok(FILES, found),
     }
 }
@@ -37,7 +63,7 @@ pub(super) fn judge_files(open: Option<u64>, connections: u64) -> Finding {
 /// `resident` is the memory that the running node uses.
 pub(super) fn judge_memory(facts: MemoryFacts, cache: u64, connections: u64, resident: Option<u64>) -> Vec<Finding> {
     let MemoryFacts { bytes, limited, swap_bytes } = facts;
-    let needed = cache.saturating_mul(CACHE_FACTOR).saturating_add(connections * CONNECTION_BYTES + PROGRAM_BYTES);
+    let needed = cache.saturating_mul(CACHE_FACTOR).saturating_add(connections * IDLE_CONNECTION_BYTES + PROGRAM_BYTES);
     let whose = if limited { "its control group may use" } else { "the machine has" };
     let used = resident.map_or_else(String::new, |resident| format!(", the node uses {}", size(resident)));
     let found =
@@ -64,9 +90,24 @@ mod tests {
 
     #[test]
     fn few_files_are_a_warning_and_a_problem_once_clients_need_them() {
-        let judge = |open, connections| judge_files(open, connections).severity;
+        let judge = |open, connections| judge_files(&NodeConfig::default(), open, connections).severity;
         assert_eq!((judge(Some(65_536), 900), judge(None, 40_000)), (Severity::Ok, Severity::Ok));
         assert_eq!((judge(Some(1_024), 10), judge(Some(1_024), 850)), (Severity::Warning, Severity::Problem));
+    }
+
+    #[test]
+    fn a_setting_above_the_open_files_is_a_warning() {
+        let mut config = NodeConfig::default();
+        config.client.max_connections = 100_000;
+        assert_eq!(judge_files(&config, Some(65_536), 0).severity, Severity::Warning);
+    }
+
+    #[test]
+    fn a_node_near_its_reported_limit_is_a_warning() {
+        let page = MetricsPage::parse("campanile_connections_limit{cause=\"memory\"} 1000");
+        let limit = reported_limit(&page).unwrap();
+        assert_eq!([700, 800].map(|now| judge_connections(limit, now).severity), [Severity::Ok, Severity::Warning]);
+        assert_eq!(reported_limit(&MetricsPage::default()), None);
     }
 
     #[test]

@@ -12,7 +12,7 @@ use crate::doctor::Finding;
 use crate::top::metrics_page::{MetricSample, MetricsPage};
 
 /// Labels of metrics that are kept. Their values are checked, too.
-const LABELS: [&str; 7] = ["certificate", "code", "le", "level", "node", "shard", "version"];
+const LABELS: [&str; 8] = ["cause", "certificate", "code", "le", "level", "node", "shard", "version"];
 
 /// Numbers, switches and words of the program. For all other settings, only whether they are set.
 pub(super) fn configuration(config: &NodeConfig) -> Value {

@@ -54,7 +54,6 @@ use recalls::RecallChains;
 const RECONNECT_PARTS: u64 = 20;
 
 /// State that the feed and a worker's actor share.
-#[derive(Default)]
 struct WorkerShared {
     overflow: Overflow,
     /// Size of the events in the mailbox.
@@ -74,6 +73,7 @@ pub struct DeliveryHandle {
     workers: Arc<RwLock<Vec<DeliveryWorker>>>,
     interest: Arc<Interest>,
     recalls: Arc<RecallChains>,
+    max_connections: usize,
 }
 
 /// The delivery of one worker thread, for the sessions on it.
@@ -89,13 +89,18 @@ pub(crate) struct DeliveryActor {
 }
 
 impl DeliveryHandle {
+    pub(crate) fn new(max_connections: usize) -> Self {
+        Self { max_connections, ..Self::default() }
+    }
+
     /// Starts the delivery actor of the calling thread, which must belong to an arbiter. Called once per thread.
     pub(crate) fn open_worker(&self, history: HistoryReader) -> LocalDelivery {
         let mut workers = self.workers.write();
         let bit = interest::bit(workers.len());
         let cluster = history.cluster().clone();
         let core = Rc::new(RefCell::new(DeliveryCore::new(bit, self.interest.clone(), Some(cluster.clone()))));
-        let shared = Arc::new(WorkerShared::default());
+        let shared =
+            Arc::new(WorkerShared { overflow: Overflow::new(self.max_connections), queued_bytes: AtomicUsize::new(0) });
         let encoder = history.encoder().clone();
         let actor = DeliveryActor { core: core.clone(), encoder, cluster, shared: shared.clone(), overflowed: 0 };
         workers.push(DeliveryWorker { bit, actor: actor.start(), shared });

@@ -7,7 +7,7 @@ use chat::event::{Committed, Receipt};
 use chat::ids::{AppId, ConversationId, ShardId, UserId};
 use parking_lot::Mutex;
 
-/// Maximum number of entries. Beyond it, all clients reconnect.
+/// Maximum number of entries, unless the node may have more connections than that. Beyond it, all clients reconnect.
 const MAX_ENTRIES: usize = 65_536;
 
 #[derive(Debug, Default, PartialEq, Eq)]
@@ -29,26 +29,33 @@ pub(super) struct OverflowedEvents {
 }
 
 #[derive(Debug, Default)]
-pub(super) struct Overflow(Mutex<OverflowedEvents>);
+pub(super) struct Overflow {
+    events: Mutex<OverflowedEvents>,
+    max_connections: usize,
+}
 
 impl Overflow {
+    pub(super) fn new(max_connections: usize) -> Self {
+        Self { events: Mutex::default(), max_connections }
+    }
+
     pub(super) fn add(&self, events: &[Committed]) {
-        let mut overflowed = self.0.lock();
+        let mut overflowed = self.events.lock();
         for event in events {
             overflowed.add(event);
         }
-        if overflowed.entries() > MAX_ENTRIES {
+        if overflowed.entries() > MAX_ENTRIES.max(self.max_connections) {
             *overflowed = OverflowedEvents { everything: true, ..OverflowedEvents::default() };
         }
     }
 
     pub(super) fn add_gap(&self, shard: ShardId) {
-        self.0.lock().gaps.insert(shard);
+        self.events.lock().gaps.insert(shard);
     }
 
     /// Takes everything that was recorded since the last call.
     pub(super) fn take(&self) -> Option<OverflowedEvents> {
-        let mut overflowed = self.0.lock();
+        let mut overflowed = self.events.lock();
         if *overflowed == OverflowedEvents::default() { None } else { Some(std::mem::take(&mut *overflowed)) }
     }
 }

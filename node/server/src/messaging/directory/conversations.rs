@@ -38,6 +38,7 @@ pub struct ConversationRegistry {
     filters: MessageFilters,
     cluster: StartedCluster,
     conversations: Mutex<HashMap<ConversationKey, RegisteredActor>>,
+    max_actors: usize,
     generations: AtomicU64,
     next_arbiter: AtomicUsize,
 }
@@ -57,6 +58,7 @@ impl ConversationRegistry {
         rates: Arc<RateLimits>,
         (files, filters): (FileService, MessageFilters),
         cluster: StartedCluster,
+        max_connections: usize,
     ) -> Arc<Self> {
         assert!(!arbiters.is_empty(), "conversation actors need an arbiter");
         Arc::new(Self {
@@ -67,6 +69,7 @@ impl ConversationRegistry {
             filters,
             cluster,
             conversations: Mutex::default(),
+            max_actors: max_connections.saturating_mul(limits::NODE_GROUPS_PER_CONNECTION).max(limits::NODE_GROUPS),
             generations: AtomicU64::new(0),
             next_arbiter: AtomicUsize::new(0),
         })
@@ -118,7 +121,7 @@ impl ConversationRegistry {
         if let Some(registered) = conversations.get(key) {
             return Ok(registered.actor.clone());
         }
-        if conversations.len() >= limits::NODE_GROUPS {
+        if conversations.len() >= self.max_actors {
             return Err(ActionFailure::Overloaded { retry_after_ms: 1_000 });
         }
         let generation = self.generations.fetch_add(1, Ordering::Relaxed) + 1;

@@ -12,6 +12,7 @@ use cluster::{Cluster, ClusterStatus, Comparison, LiveAuthorities, LiveCertifica
 use node_auth::registration::{self, RegistrationError};
 use node_auth::{PasswordError, Passwords};
 use node_base::apps::quota::{self, QuotaExceeded};
+use node_base::connection_limit::ConnectionLimit;
 use node_base::operator_error::OperatorRefusal;
 use node_base::tls::PublicCertificate;
 use node_control::status::{NewUser, NodeStatus, Readiness, StorageStatus};
@@ -53,6 +54,7 @@ pub struct NodeParts {
     pub claims: ClaimsService,
     pub texts: Texts,
     pub proxies: Proxies,
+    pub(crate) connection_limit: ConnectionLimit,
     pub(crate) metrics: Arc<ClientMetrics>,
     pub(crate) message_search: MessageSearch,
     pub(crate) imports: ImportService,
@@ -148,6 +150,7 @@ impl NodeParts {
             status,
             ready: self.readiness().ready,
             clients: self.metrics.clone(),
+            connection_limit: self.connection_limit,
             storage: self.engine.stats(),
             audit: self.security.observe().await.ok(),
             incidents: incidents.ok().flatten(),

@@ -60,6 +60,7 @@ impl NodeListeners {
             claims: parts.people.claims.clone(),
             texts: parts.texts.clone(),
             proxies: replicas.rate_limits.proxies.clone(),
+            connection_limit: replicas.connection_limit,
             serving: serving.clone(),
             metrics: replicas.metrics.clone(),
             message_search: replicas.message_search.clone(),

@@ -58,6 +58,7 @@ pub fn run(config: NodeConfig, disk_failed: FailureHook) -> anyhow::Result<()> {
     if !config.node.core_dumps {
         dumps::disable();
     }
+    descriptors::raise_limit();
     match actix::System::new().block_on(serve(config, disk_failed))? {
         NodeEnd::Stopped => Ok(()),
         NodeEnd::ToCompact => {

@@ -7,6 +7,7 @@ use actix::{Arbiter, ArbiterHandle};
 use anyhow::Context;
 use cluster::{Cluster, LiveAuthorities, LiveCertificate, PeerTls};
 use node_base::config::NodeConfig;
+use node_base::connection_limit::ConnectionLimit;
 use node_base::net::outbound::Outbound;
 use node_base::started_cluster::StartedCluster;
 use node_base::tls::{AuthorityFile, CertificateFiles};
@@ -61,6 +62,7 @@ pub(super) struct Replicas {
     pub(super) delivery: DeliveryHandle,
     pub(super) metrics: Arc<ClientMetrics>,
     pub(super) sessions: SessionRegistry,
+    pub(super) connection_limit: ConnectionLimit,
     pub(super) presence: PresenceHandle,
     pub(super) containments: Containments,
     pub(super) rate_limits: Arc<RateLimits>,
@@ -115,7 +117,9 @@ pub(super) async fn start(config: &NodeConfig, stored: &Stored) -> anyhow::Resul
         actix::spawn(sink.run(security.signed()));
     }
     let arbiters: Vec<ArbiterHandle> = (0..threads()).map(|_| Arbiter::new().handle()).collect();
-    let delivery = DeliveryHandle::default();
+    let connection_limit = descriptors::connection_limit(config);
+    let max_connections = usize::try_from(connection_limit.connections).unwrap_or(usize::MAX);
+    let delivery = DeliveryHandle::new(max_connections);
     let presence_arbiter = Arbiter::new().handle();
     for arbiter in arbiters.iter().chain([&presence_arbiter]) {
         // The arbiter has just started, so it accepts the task.
@@ -148,8 +152,15 @@ pub(super) async fn start(config: &NodeConfig, stored: &Stored) -> anyhow::Resul
     let reads = security.backend_reads().clone();
     let filters = MessageFilters::new(started_cluster.clone(), outbound.clone(), WordSealer::new(&keys.cluster), reads);
     let before = (files.clone(), filters.clone());
-    let directory = ConversationRegistry::new(arbiters, sealer, rate_limits.clone(), before, started_cluster.clone());
-    let sessions = SessionRegistry::new(descriptors::client_limit());
+    let directory = ConversationRegistry::new(
+        arbiters,
+        sealer,
+        rate_limits.clone(),
+        before,
+        started_cluster.clone(),
+        max_connections,
+    );
+    let sessions = SessionRegistry::new(max_connections);
     let presence = PresenceHandle::default();
     let containments = Containments::new(sessions.clone(), rate_limits.clone(), security.clone());
     let records = RecordsService::new(
@@ -242,6 +253,7 @@ pub(super) async fn start(config: &NodeConfig, stored: &Stored) -> anyhow::Resul
         delivery,
         metrics,
         sessions,
+        connection_limit,
         presence,
         containments,
         rate_limits,

@@ -12,6 +12,7 @@ use chat::incident::Level;
 use chat::limits;
 use chat::state::incident;
 use cluster::{ClockState, Cluster, DiskSpace};
+use node_base::connection_limit::ConnectionLimit;
 use node_control::files::{ClusterFiles, FileCounts};
 use node_control::status::NodeStatus;
 use prometheus_client::collector::Collector;
@@ -58,6 +59,7 @@ pub(super) struct NodeReadings {
     pub(super) status: NodeStatus,
     pub(super) ready: bool,
     pub(super) clients: Arc<ClientMetrics>,
+    pub(super) connection_limit: ConnectionLimit,
     pub(super) storage: EngineStats,
     /// `None` if the audit logs do not respond.
     pub(super) audit: Option<SecurityState>,
@@ -188,6 +190,14 @@ impl NodeReadings {
         let clients = &self.clients;
         let status = &self.status;
         writer.gauge("campanile_connections", "Connections of clients", None, status.sessions)?;
+        let ConnectionLimit { connections, cause } = self.connection_limit;
+        let help = "Limit of connections, by its cause: `setting`, `memory` or `open_files`";
+        writer.gauges(
+            "campanile_connections_limit",
+            help,
+            None,
+            [(("cause", cause.name().to_owned()), connections)],
+        )?;
         writer.gauge("campanile_sessions", "Sessions that are logged in", None, status.presence.sessions)?;
         writer.counter("campanile_requests", "Requests of clients", None, clients.requests())?;
         writer.counter("campanile_deliveries", "Events delivered to sessions", None, clients.deliveries())?;

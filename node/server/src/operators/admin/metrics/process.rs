@@ -1,8 +1,8 @@
 //! Figures of the operating system about this process.
 
 use std::fs;
-use std::path::Path;
 
+use node_base::memory_limit::{MemoryLimit, kilobytes};
 use rustix::process::{Resource, getrlimit};
 
 /// Linux counts processor time in hundredths of a second on every machine.
@@ -27,7 +27,7 @@ impl ProcessUse {
             cpu_s: stat.as_deref().and_then(cpu_s),
             memory_bytes: status.as_deref().and_then(memory_bytes),
             open_files: fs::read_dir("/proc/self/fd").ok().map(|files| files.count() as u64),
-            memory_limit_bytes: memory_limit_bytes(),
+            memory_limit_bytes: MemoryLimit::of_process(None).map(|memory| memory.bytes),
             max_files: getrlimit(Resource::Nofile).current,
         }
     }
@@ -44,23 +44,6 @@ fn cpu_s(stat: &str) -> Option<f64> {
 
 fn memory_bytes(status: &str) -> Option<u64> {
     kilobytes(status, "VmRSS:")
-}
-
-fn memory_limit_bytes() -> Option<u64> {
-    let machine = kilobytes(&fs::read_to_string("/proc/meminfo").ok()?, "MemTotal:")?;
-    let groups = fs::read_to_string("/proc/self/cgroup").unwrap_or_default();
-    let group = groups.lines().find_map(|line| line.strip_prefix("0::/")).unwrap_or_default();
-    let limits = Path::new(group).ancestors().filter_map(|group| {
-        let limit = fs::read_to_string(Path::new("/sys/fs/cgroup").join(group).join("memory.max")).ok()?;
-        limit.trim().parse().ok()
-    });
-    Some(limits.fold(machine, u64::min))
-}
-
-/// Parses a line such as `VmRSS:  2048 kB`.
-fn kilobytes(text: &str, name: &str) -> Option<u64> {
-    let line = text.lines().find_map(|line| line.strip_prefix(name))?;
-    line.trim().strip_suffix("kB")?.trim().parse::<u64>().ok()?.checked_mul(1_024)
 }
 
 #[cfg(test)]

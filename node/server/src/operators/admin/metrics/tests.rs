@@ -4,6 +4,7 @@ use std::fmt::Write as _;
 use actix_web::http::header::HeaderValue;
 use chat::errors::{CloseCode, ErrorCode};
 use cluster::{ClockStatus, ClusterStatus, Integrity, PeerStatus, ScrubProgress, ShardStatus};
+use node_base::connection_limit::LimitCause;
 use node_control::backups::BackupPart;
 use node_control::status::{StorageStatus, metrics_token};
 
@@ -60,6 +61,7 @@ fn readings() -> NodeReadings {
         status,
         ready: true,
         clients,
+        connection_limit: ConnectionLimit { connections: 592, cause: LimitCause::OpenFiles },
         storage: EngineStats::default(),
         audit: Some(SecurityState::default()),
         incidents: Some(vec![(Level::II, 1)]),
@@ -82,6 +84,7 @@ fn each_value_is_in_its_unit() {
     for line in [
         "campanile_uptime_seconds 1.5",
         "campanile_clock_offset_seconds -0.25",
+        "campanile_connections_limit{cause=\"open_files\"} 592",
         "campanile_requests_total 7",
         "campanile_deliveries_total 21",
         "campanile_refusals_total{code=\"not_a_member\"} 1",
