@@ -143,6 +143,9 @@ pub(crate) const AUDIT_PIECE_BYTES: usize = BACKUP_FRAME_BYTES / 2;
 
 /// Generations of user keys in a vault: one a month for five years.
 pub(crate) const VAULT_GENERATIONS: usize = 64;
+/// A slot in the file of a vault's pages, and part of its format. It consists of whole blocks of the disk, so a torn
+/// write reaches no other slot.
+pub(crate) const VAULT_PAGE_BYTES: usize = 16 * 1024;
 /// Users whose derived keys are cached, some 300 bytes each.
 pub(crate) const VAULT_CACHED_USERS: usize = 32 * 1024;
 

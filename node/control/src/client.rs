@@ -39,7 +39,7 @@ const VERIFY_TIMEOUT: Duration =
 const CALL_TIMEOUT: Duration = Duration::from_millis(2 * chat::limits::NOTIFY_DEADLINE_MS);
 const DOWNLOAD_TIMEOUT: Duration = Duration::from_secs(300);
 /// Limit for a response. A joining node gets the keys of all users: some kilobytes for each one that was destroyed.
-const RESPONSE_BYTES: usize = 128 << 20;
+const RESPONSE_BYTES: usize = 1 << 30;
 
 #[derive(Debug, thiserror::Error)]
 pub enum AdminError {

@@ -30,6 +30,7 @@ impl KeysGone<'_> {
 
 /// A part of the node that depends on users' keys after it has used them.
 pub(crate) trait KeyDependent: Send + Sync + 'static {
-    /// Drops what came from the keys. It runs on the blocking pool. A node that starts repeats all earlier notices.
+    /// Drops what came from the keys. It runs on the blocking pool. A node that starts repeats the notices that it has
+    /// not reported, and may repeat earlier ones.
     fn on_keys_gone(&self, gone: &KeysGone<'_>);
 }

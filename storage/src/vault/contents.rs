@@ -8,6 +8,7 @@ use base64::engine::general_purpose::STANDARD_NO_PAD;
 use chat::ledger::Subject;
 use zeroize::Zeroizing;
 
+use super::page::{self, ENTRY_BYTES};
 use super::tree::{KeyTree, TreeKey, TreeNode};
 use crate::limits::VAULT_GENERATIONS;
 use crate::secret::random_key;
@@ -21,7 +22,7 @@ const FIRST_GENERATION: u32 = 1;
 #[derive(Clone)]
 pub struct VaultContents {
     /// The key of the hashes that identify subjects.
-    names: TreeKey,
+    pub(super) names: TreeKey,
     pub(super) generations: BTreeMap<u32, KeyTree>,
 }
 
@@ -79,13 +80,15 @@ impl VaultContents {
         let ours = ours.clone();
         let is_new = |generation: &u32| !self.generations.contains_key(generation);
         let new: Vec<u32> = other.generations.keys().copied().filter(is_new).collect();
-        for tree in self.generations.values_mut() {
-            *tree = tree.intersect(theirs);
+        // Trees that lose nothing keep their pages, which are then not written again.
+        let loses_keys = !ours.has_same_nodes(theirs) && !ours.intersect(theirs).has_same_nodes(&ours);
+        if loses_keys {
+            self.generations.values_mut().for_each(|tree| *tree = tree.intersect(theirs));
         }
         for generation in &new {
             self.generations.insert(*generation, other.generations[generation].intersect(&ours));
         }
-        !new.is_empty() || self.generations.values().next().is_some_and(|now| !now.has_same_nodes(&ours))
+        !new.is_empty() || loses_keys
     }
 
     /// True if any of the subjects still has a key.
@@ -111,23 +114,43 @@ impl VaultContents {
     }
 
     pub fn to_bytes(&self) -> Zeroizing<Vec<u8>> {
-        let nodes: usize = self.generations.values().map(|tree| tree.nodes().len()).sum();
+        self.part(0, usize::MAX)
+    }
+
+    /// Returns the length of [`VaultContents::to_bytes`].
+    pub fn encoded_len(&self) -> usize {
+        let mut len = 0;
+        self.encode(|piece| len += piece.len());
+        len
+    }
+
+    /// Returns up to `limit` bytes of [`VaultContents::to_bytes`], and copies no others.
+    pub fn part(&self, from: usize, limit: usize) -> Zeroizing<Vec<u8>> {
         // Allocated at once, because a growing buffer leaves copies in memory.
-        let mut bytes = Zeroizing::new(Vec::with_capacity(37 + 8 * self.generations.len() + 49 * nodes));
-        bytes.push(FORMAT);
-        bytes.extend_from_slice(&*self.names);
-        bytes.extend_from_slice(&(self.generations.len() as u32).to_be_bytes());
+        let mut bytes = Zeroizing::new(Vec::<u8>::with_capacity(limit.min(self.encoded_len())));
+        let mut to_skip = from;
+        self.encode(|piece| {
+            let (skipped, rest) = piece.split_at(to_skip.min(piece.len()));
+            to_skip -= skipped.len();
+            let len = rest.len().min(limit - bytes.len());
+            bytes.extend_from_slice(&rest[..len]);
+        });
+        bytes
+    }
+
+    fn encode(&self, mut put: impl FnMut(&[u8])) {
+        put(&[FORMAT]);
+        put(self.names.as_slice());
+        put(&(self.generations.len() as u32).to_be_bytes());
         for (number, tree) in &self.generations {
-            bytes.extend_from_slice(&number.to_be_bytes());
-            bytes.extend_from_slice(&(tree.nodes().len() as u32).to_be_bytes());
-            for (node, key) in tree.nodes() {
-                let (path, bits) = node.parts();
-                bytes.extend_from_slice(&path.to_be_bytes());
-                bytes.push(bits);
-                bytes.extend_from_slice(&**key);
+            let runs = page::runs(&tree.0);
+            let nodes: usize = runs.iter().map(|run| run.len() / ENTRY_BYTES).sum();
+            put(&number.to_be_bytes());
+            put(&(nodes as u32).to_be_bytes());
+            for run in runs {
+                put(run);
             }
         }
-        bytes
     }
 
     pub fn from_bytes(bytes: &[u8]) -> Result<Self, InvalidContents> {
@@ -145,16 +168,16 @@ pub(super) fn tree_node(subject: Subject) -> TreeNode {
     }
 }
 
-struct ContentsReader<'a>(&'a [u8]);
+pub(super) struct ContentsReader<'a>(pub(super) &'a [u8]);
 
 impl ContentsReader<'_> {
-    fn take<const N: usize>(&mut self) -> Option<[u8; N]> {
+    pub(super) fn take<const N: usize>(&mut self) -> Option<[u8; N]> {
         let (taken, rest) = self.0.split_first_chunk()?;
         self.0 = rest;
         Some(*taken)
     }
 
-    fn number(&mut self) -> Option<u32> {
+    pub(super) fn number(&mut self) -> Option<u32> {
         self.take().map(u32::from_be_bytes)
     }
 
@@ -171,15 +194,11 @@ impl ContentsReader<'_> {
         for _ in 0..count {
             let number = self.number()?;
             let nodes = self.number()?;
-            let nodes = (0..nodes).map(|_| self.node()).collect::<Option<Vec<_>>>()?;
-            generations.insert(number, KeyTree::from_nodes(nodes)?);
+            let (entries, rest) = self.0.split_at_checked((nodes as usize).checked_mul(ENTRY_BYTES)?)?;
+            self.0 = rest;
+            generations.insert(number, KeyTree::from_entries(entries)?);
         }
         Some(VaultContents { names, generations })
-    }
-
-    fn node(&mut self) -> Option<(TreeNode, TreeKey)> {
-        let node = TreeNode::from_parts(u128::from_be_bytes(self.take()?), u8::from_be_bytes(self.take()?))?;
-        Some((node, Zeroizing::new(self.take()?)))
     }
 }
 
@@ -197,6 +216,7 @@ mod tests {
         assert_eq!(VaultContents::revealed(&contents.reveal()).unwrap().to_bytes(), bytes);
         for len in (0..bytes.len()).step_by(7) {
             assert!(VaultContents::from_bytes(&bytes[..len]).is_err(), "{len}");
+            assert_eq!(contents.part(len, 100).as_slice(), &bytes[len..bytes.len().min(len + 100)]);
         }
         assert!(VaultContents::from_bytes(&[&bytes[..], &[0]].concat()).is_err());
     }

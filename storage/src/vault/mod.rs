@@ -10,6 +10,10 @@
 
 mod contents;
 mod known;
+mod page;
+mod page_file;
+#[cfg(test)]
+mod paged_tests;
 mod root;
 mod store;
 mod subject;
@@ -98,6 +102,24 @@ impl Vault {
         store.set_provider(provider, &contents)
     }
 
+    /// Converts the vault to pages, unless it has them: a change then writes only the pages that it concerns. Releases
+    /// before feature level 7 cannot open them. Waits for the disk.
+    pub fn use_pages(&self) -> io::Result<()> {
+        let mut store = self.0.store.lock();
+        store.use_pages(&self.contents())
+    }
+
+    /// Notes that the first `count` subjects of the ledger are destroyed here. A vault in pages stores the number with
+    /// its next change. It is no part of the contents, because a restored cluster has another ledger.
+    pub fn set_purged(&self, count: u64) {
+        self.0.store.lock().state.purged = count;
+    }
+
+    /// Returns the number from [`Vault::set_purged`]. After a start it may be an earlier one, or 0.
+    pub fn purged(&self) -> u64 {
+        self.0.store.lock().state.purged
+    }
+
     /// Returns the keys of a user, which are cached. Callers must not keep them, because they may be destroyed
     /// meanwhile.
     pub fn subject(&self, app: &AppId, user: &UserId) -> Result<Arc<SubjectKeys>, Destroyed> {
@@ -147,7 +169,7 @@ impl Vault {
     /// Destroys the keys of subjects in all generations. On return they are deleted from memory and from the disk, as
     /// reliably as the receipt says. Writes nothing if all of them were destroyed before. Waits for the disk.
     pub fn destroy(&self, subjects: &[Subject]) -> io::Result<DestructionReceipt> {
-        // A node that starts repeats all earlier destructions.
+        // A node that starts repeats earlier destructions.
         if self.0.held.read().contents.has_any(subjects) {
             self.update(|contents| {
                 let gone = subjects.iter().filter(|subject| contents.destroy(**subject)).count();

@@ -2,7 +2,8 @@
 //! epoch. Every change is written in a new epoch, and the old epoch's key is destroyed: then no old copy of the file
 //! can be opened, even if a disk still has one.
 //!
-//! `[format u8][epoch u64][wrapped key u16 + bytes][sealed contents]`, numbers big-endian.
+//! `[format u8][epoch u64][wrapped key u16 + bytes][sealed contents]`, numbers big-endian. Format 2 has the head of
+//! a [`KeyPageFile`] in the place of the contents.
 
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, Write};
@@ -12,59 +13,87 @@ use std::path::{Path, PathBuf};
 use zeroize::Zeroizing;
 
 use super::contents::VaultContents;
+use super::page_file::{KeyPageFile, PAGES};
 use super::root::{Assurance, RootProvider};
 use crate::cipher::{SealContext, ValueSealer};
 use crate::secret::{invalid, random_key};
 
-const FORMAT: u8 = 1;
-const FILE: &str = "vault.secret";
-const NEXT: &str = "vault.next";
-const NAME: &str = "vault";
+const WHOLE: u8 = 1;
+const PAGED: u8 = 2;
+pub(super) const FILE: &str = "vault.secret";
+pub(super) const NEXT: &str = "vault.next";
 
 pub(super) struct Store {
     /// Held while the store is open: two writers would destroy each other's keys.
     _lock: File,
     dir: PathBuf,
     provider: Box<dyn RootProvider>,
+    pub(super) state: VaultFileState,
+}
+
+#[derive(Default)]
+pub(super) struct VaultFileState {
     /// The last epoch that was written, or attempted.
     epoch: u64,
+    /// None while the contents are written whole.
+    pages: Option<KeyPageFile>,
+    /// The position in the ledger that the next head gets.
+    pub(super) purged: u64,
 }
 
 impl Store {
     pub(super) fn create(dir: &Path, provider: Box<dyn RootProvider>, contents: &VaultContents) -> io::Result<Self> {
-        let mut store = Self { _lock: lock(dir)?, dir: dir.to_owned(), provider, epoch: 0 };
+        let mut store = Self { _lock: lock(dir)?, dir: dir.to_owned(), provider, state: VaultFileState::default() };
         store.replace(contents)?;
         Ok(store)
     }
 
     pub(super) fn open(dir: &Path, provider: Box<dyn RootProvider>) -> io::Result<(Self, VaultContents)> {
         let lock = lock(dir)?;
-        let (epoch, contents) = read(dir, &*provider)?;
-        let mut store = Self { _lock: lock, dir: dir.to_owned(), provider, epoch };
-        // The process may have ended between two steps of `replace`.
-        store.provider.destroy_others(epoch)?;
+        let (state, contents) = read(dir, &*provider)?;
+        // The process may have ended between two steps of `replace`. Its rename must be durable before the old key goes.
+        lock.sync_all()?;
+        let mut store = Self { _lock: lock, dir: dir.to_owned(), provider, state };
+        store.provider.destroy_others(store.state.epoch)?;
         Ok((store, contents))
+    }
+
+    /// Writes pages from now on. If their first write fails, the next change repeats it.
+    pub(super) fn use_pages(&mut self, contents: &VaultContents) -> io::Result<()> {
+        if self.state.pages.is_some() {
+            return Ok(());
+        }
+        self.state.pages = Some(KeyPageFile::create(&self.dir)?);
+        self.replace(contents)
     }
 
     /// Writes the vault again. The file can be opened whenever the process ends, because each step keeps the key of the
     /// current file.
     pub(super) fn replace(&mut self, contents: &VaultContents) -> io::Result<()> {
+        let _writing = lock_pages(&self.dir, File::lock)?;
         // After a failure it is unknown which file is the current one, so no epoch is used twice.
-        self.epoch += 1;
+        self.state.epoch += 1;
         let key = Zeroizing::new(random_key());
-        let wrapped = self.provider.wrap(self.epoch, &key)?;
-        let sealed = ValueSealer::new(&key).seal(&SealContext::named(NAME), &contents.to_bytes());
+        let wrapped = self.provider.wrap(self.state.epoch, &key)?;
+        let (format, plain) = match &mut self.state.pages {
+            Some(pages) => (PAGED, pages.write(contents, self.state.purged)?),
+            None => (WHOLE, contents.to_bytes()),
+        };
+        let sealed = ValueSealer::new(&key).seal(&context(format), &plain);
         let next = self.dir.join(NEXT);
         let mut file = OpenOptions::new().write(true).create(true).truncate(true).mode(0o600).open(&next)?;
-        file.write_all(&[FORMAT])?;
-        file.write_all(&self.epoch.to_be_bytes())?;
+        file.write_all(&[format])?;
+        file.write_all(&self.state.epoch.to_be_bytes())?;
         file.write_all(&(wrapped.len() as u16).to_be_bytes())?;
         file.write_all(&wrapped)?;
         file.write_all(&sealed)?;
         file.sync_all()?;
         fs::rename(&next, self.dir.join(FILE))?;
         File::open(&self.dir)?.sync_all()?;
-        self.provider.destroy_others(self.epoch)
+        if let Some(pages) = &mut self.state.pages {
+            pages.release_earlier_heads();
+        }
+        self.provider.destroy_others(self.state.epoch)
     }
 
     /// Changes the provider of the root key.
@@ -74,7 +103,7 @@ impl Store {
     }
 
     pub(super) fn epoch(&self) -> u64 {
-        self.epoch
+        self.state.epoch
     }
 
     pub(super) fn assurance(&self) -> Assurance {
@@ -96,26 +125,44 @@ fn lock(dir: &Path) -> io::Result<File> {
     Ok(lock)
 }
 
-/// Returns the epoch and the contents of the vault. Writes nothing.
-pub(super) fn read(dir: &Path, provider: &dyn RootProvider) -> io::Result<(u64, VaultContents)> {
+/// Keeps a writer from reusing slots while another process reads them, until the result is dropped.
+fn lock_pages(dir: &Path, lock: fn(&File) -> io::Result<()>) -> io::Result<Option<File>> {
+    match File::open(dir.join(PAGES)) {
+        Ok(file) => lock(&file).map(|()| Some(file)),
+        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
+        Err(error) => Err(error),
+    }
+}
+
+fn context(format: u8) -> SealContext<'static> {
+    SealContext::named(if format == PAGED { "vault head" } else { "vault" })
+}
+
+/// Reads the vault in either format. Writes nothing.
+fn read(dir: &Path, provider: &dyn RootProvider) -> io::Result<(VaultFileState, VaultContents)> {
+    let _reading = lock_pages(dir, File::lock_shared)?;
     let path = dir.join(FILE);
     let bytes =
         fs::read(&path).map_err(|error| io::Error::new(error.kind(), format!("{}: {error}", path.display())))?;
-    let (epoch, wrapped, sealed) = split(&bytes).ok_or_else(|| invalid(&path, "is not a vault"))?;
+    let (format, epoch, wrapped, sealed) = split(&bytes).ok_or_else(|| invalid(&path, "is not a vault"))?;
     let key = provider.unwrap(epoch, wrapped)?;
-    let plain = ValueSealer::new(&key).open(&SealContext::named(NAME), sealed).map(Zeroizing::new);
+    let plain = ValueSealer::new(&key).open(&context(format), sealed).map(Zeroizing::new);
     let plain = plain.map_err(|error| invalid(&path, &error.to_string()))?;
+    if format == PAGED {
+        let (pages, contents, purged) = KeyPageFile::read(dir, &plain)?;
+        return Ok((VaultFileState { epoch, pages: Some(pages), purged }, contents));
+    }
     let contents = VaultContents::from_bytes(&plain).map_err(|error| invalid(&path, &error.to_string()))?;
-    Ok((epoch, contents))
+    Ok((VaultFileState { epoch, pages: None, purged: 0 }, contents))
 }
 
-/// Returns the epoch, the wrapped key and the sealed contents.
-fn split(bytes: &[u8]) -> Option<(u64, &[u8], &[u8])> {
-    let ([FORMAT], rest) = bytes.split_first_chunk()? else { return None };
+/// Returns the format, the epoch, the wrapped key and the sealed contents.
+fn split(bytes: &[u8]) -> Option<(u8, u64, &[u8], &[u8])> {
+    let [format @ (WHOLE | PAGED), rest @ ..] = bytes else { return None };
     let (epoch, rest) = rest.split_first_chunk()?;
     let (len, rest) = rest.split_first_chunk()?;
     let (wrapped, sealed) = rest.split_at_checked(u16::from_be_bytes(*len).into())?;
-    Some((u64::from_be_bytes(*epoch), wrapped, sealed))
+    Some((*format, u64::from_be_bytes(*epoch), wrapped, sealed))
 }
 
 #[cfg(test)]

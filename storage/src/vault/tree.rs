@@ -3,9 +3,12 @@
 //! its own, so the root gives the keys of all leaves. To destroy a leaf, the nodes above it are replaced by their other
 //! children. The remaining nodes give all keys except that one.
 
-use std::collections::BTreeMap;
+use std::iter::Peekable;
+use std::sync::Arc;
 
 use zeroize::Zeroizing;
+
+use super::page::{self, ENTRY_BYTES, KeyPage, KeyPageBuilder, NodeLabel};
 
 pub(super) type TreeKey = Zeroizing<[u8; 32]>;
 
@@ -31,14 +34,18 @@ impl TreeNode {
         Self { path: u128::from(first) << 64, bits: DEPTH / 2 }
     }
 
-    pub(super) fn parts(self) -> (u128, u8) {
-        (self.path, self.bits)
+    fn label(self) -> NodeLabel {
+        let mut label = [self.bits; 17];
+        label[..16].copy_from_slice(&self.path.to_be_bytes());
+        label
     }
 
-    /// Returns none if these are not the parts of a node.
-    pub(super) fn from_parts(path: u128, bits: u8) -> Option<Self> {
-        let node = Self { path, bits };
-        (bits <= DEPTH && path & node.mask() == 0).then_some(node)
+    fn is_valid(self) -> bool {
+        self.bits <= DEPTH && self.path & self.mask() == 0
+    }
+
+    fn last_leaf(self) -> Self {
+        Self::leaf(self.path | self.mask())
     }
 
     /// The bits in which the leaves below this node differ.
@@ -61,76 +68,121 @@ impl TreeNode {
     }
 }
 
-fn child(parent: &TreeKey, right: bool) -> TreeKey {
+fn child(parent: &[u8; 32], right: bool) -> TreeKey {
     Zeroizing::new(*blake3::keyed_hash(parent, &[u8::from(right)]).as_bytes())
 }
 
-/// The remaining nodes of a tree. None of them is above another one.
+fn decode(entry: &[u8; ENTRY_BYTES]) -> (TreeNode, &[u8; 32]) {
+    let path = u128::from_be_bytes(*entry.first_chunk().expect("an entry begins with its path"));
+    (TreeNode { path, bits: entry[16] }, entry.last_chunk().expect("an entry ends with its key"))
+}
+
+/// Adds the keys at or below `node` that the sorted nodes of `others` have too.
+fn add_common(
+    node: TreeNode,
+    key: &[u8; 32],
+    others: &mut Peekable<impl Iterator<Item = TreeNode>>,
+    common: &mut KeyPageBuilder,
+) {
+    while others.next_if(|other| other.last_leaf() < node).is_some() {}
+    let Some(&other) = others.peek() else { return };
+    if other.covers(node) {
+        common.push(&node.label(), key);
+    } else if node.covers(other) {
+        for right in [false, true] {
+            add_common(node.child(right), &child(key, right), others, common);
+        }
+    }
+}
+
+/// The remaining nodes of a tree, by their top pages. No node is above another one. Clones share their pages.
 #[derive(Clone)]
-pub(super) struct KeyTree(BTreeMap<TreeNode, TreeKey>);
+pub(super) struct KeyTree(pub(super) Vec<Arc<KeyPage>>);
 
 impl KeyTree {
     pub(super) fn new(root: TreeKey) -> Self {
-        Self(BTreeMap::from([(TreeNode::ROOT, root)]))
+        let mut pages = KeyPageBuilder::default();
+        pages.push(&TreeNode::ROOT.label(), &root);
+        Self(pages.finish())
     }
 
     /// Returns the same keys without those that `other` lacks.
     pub(super) fn intersect(&self, other: &Self) -> Self {
-        let own = self.0.keys().filter(|node| other.ancestor(**node).is_some());
-        let below = other.0.keys().filter(|node| self.ancestor(**node).is_some());
-        let key = |node: &TreeNode| Some((*node, self.key(*node)?));
-        Self(own.chain(below).filter_map(key).collect())
+        let mut others = other.nodes().map(|(node, _)| node).peekable();
+        let mut common = KeyPageBuilder::default();
+        self.nodes().for_each(|(node, key)| add_common(node, key, &mut others, &mut common));
+        Self(common.finish())
     }
 
     /// True if the same keys are destroyed in both trees.
     pub(super) fn has_same_nodes(&self, other: &Self) -> bool {
-        self.0.keys().eq(other.0.keys())
+        self.nodes().map(|(node, _)| node).eq(other.nodes().map(|(node, _)| node))
     }
 
-    pub(super) fn nodes(&self) -> impl ExactSizeIterator<Item = (&TreeNode, &TreeKey)> {
-        self.0.iter()
+    fn nodes(&self) -> impl Iterator<Item = (TreeNode, &[u8; 32])> {
+        page::runs(&self.0).into_iter().flat_map(page::entries).map(decode)
     }
 
-    /// Returns none if one of the nodes is above another one.
-    pub(super) fn from_nodes(nodes: impl IntoIterator<Item = (TreeNode, TreeKey)>) -> Option<Self> {
-        let tree = Self(nodes.into_iter().collect());
-        let apart = tree.0.keys().zip(tree.0.keys().skip(1)).all(|(one, next)| !one.covers(*next));
-        apart.then_some(tree)
+    /// Returns none if a node is invalid, out of order, or above another one.
+    pub(super) fn from_entries(bytes: &[u8]) -> Option<Self> {
+        let mut pages = KeyPageBuilder::default();
+        let mut previous: Option<TreeNode> = None;
+        for (node, key) in page::entries(bytes).iter().map(decode) {
+            if !node.is_valid() || previous.is_some_and(|previous| node <= previous.last_leaf()) {
+                return None;
+            }
+            pages.push(&node.label(), key);
+            previous = Some(node);
+        }
+        Some(Self(pages.finish()))
+    }
+
+    /// Returns the last remaining node at or before `node`.
+    fn floor(&self, node: TreeNode) -> Option<(TreeNode, &[u8; 32])> {
+        page::floor(&self.0, &node.label()).map(decode)
     }
 
     /// Returns the remaining node at or above `node`. It is the last one before it, because no other one can be in
     /// between.
-    fn ancestor(&self, node: TreeNode) -> Option<(TreeNode, &TreeKey)> {
-        let (ancestor, key) = self.0.range(..=node).next_back()?;
-        ancestor.covers(node).then_some((*ancestor, key))
+    fn ancestor(&self, node: TreeNode) -> Option<(TreeNode, TreeKey)> {
+        let (ancestor, key) = self.floor(node)?;
+        ancestor.covers(node).then(|| (ancestor, Zeroizing::new(*key)))
     }
 
     /// Returns the key of `node`, or none if it or any key below it is destroyed.
     pub(super) fn key(&self, node: TreeNode) -> Option<TreeKey> {
         let (ancestor, key) = self.ancestor(node)?;
-        Some((ancestor.bits..node.bits).fold(key.clone(), |key, bits| child(&key, node.turns_right(bits))))
+        Some((ancestor.bits..node.bits).fold(key, |key, bits| child(&key, node.turns_right(bits))))
     }
 
     /// True if there is any key at or below `node`.
     pub(super) fn has_any(&self, node: TreeNode) -> bool {
-        self.ancestor(node).is_some() || self.0.range(node..=TreeNode::leaf(node.path | node.mask())).next().is_some()
+        self.floor(node.last_leaf()).is_some_and(|(found, _)| found.covers(node) || node.covers(found))
     }
 
     /// Destroys all keys at or below `node`, and no others. Returns true if there were any.
     pub(super) fn destroy(&mut self, node: TreeNode) -> bool {
-        let Some((mut at, _)) = self.ancestor(node) else {
-            let last = TreeNode::leaf(node.path | node.mask());
-            let below: Vec<TreeNode> = self.0.range(node..=last).map(|(below, _)| *below).collect();
-            below.iter().for_each(|below| drop(self.0.remove(below)));
-            return !below.is_empty();
+        if !self.has_any(node) {
+            return false;
+        }
+        let Some((mut at, mut key)) = self.ancestor(node) else {
+            self.0 = page::splice(&self.0, &node.label(), &node.last_leaf().label(), &[]);
+            return true;
         };
-        let mut key = self.0.remove(&at).expect("it was just found");
+        let replaced = at.label();
+        let mut siblings = Zeroizing::new(vec![0u8; usize::from(node.bits - at.bits) * ENTRY_BYTES]);
+        let mut places = siblings.chunks_mut(ENTRY_BYTES);
         while at != node {
             let right = node.turns_right(at.bits);
-            self.0.insert(at.child(!right), child(&key, !right));
+            // A sibling on the left sorts before all deeper ones, and one on the right after them.
+            let place = if right { places.next() } else { places.next_back() };
+            let (label, sibling) = place.expect("each level has a place").split_at_mut(replaced.len());
+            label.copy_from_slice(&at.child(!right).label());
+            sibling.copy_from_slice(child(&key, !right).as_slice());
             at = at.child(right);
             key = child(&key, right);
         }
+        self.0 = page::splice(&self.0, &replaced, &replaced, &siblings);
         true
     }
 }
@@ -143,6 +195,10 @@ mod tests {
 
     fn whole() -> KeyTree {
         KeyTree::new(Zeroizing::new([7; 32]))
+    }
+
+    fn bytes(tree: &KeyTree) -> Vec<u8> {
+        page::runs(&tree.0).concat()
     }
 
     /// Many paths share their beginnings, and many apps share users.
@@ -177,7 +233,7 @@ mod tests {
             let destroy = |nodes: &[TreeNode]| {
                 let mut tree = whole();
                 nodes.iter().for_each(|node| _ = tree.destroy(*node));
-                tree.0
+                bytes(&tree)
             };
             let first = destroy(&gone);
             if !gone.is_empty() {
@@ -188,8 +244,8 @@ mod tests {
             }
             prop_assert_eq!(&destroy(&gone), &first);
             // The remaining nodes give no destroyed key: none of them is at or above a destroyed node.
-            prop_assert!(first.keys().all(|left| !gone.iter().any(|gone| left.covers(*gone) || gone.covers(*left))));
-            prop_assert!(KeyTree::from_nodes(first).is_some());
+            let tree = KeyTree::from_entries(&first).unwrap();
+            prop_assert!(tree.nodes().all(|(left, _)| !gone.iter().any(|gone| left.covers(*gone) || gone.covers(left))));
         }
 
         #[test]
@@ -203,19 +259,22 @@ mod tests {
                 tree
             };
             let both = [here.clone(), there.clone()].concat();
-            prop_assert_eq!(destroy(7, &here).intersect(&destroy(8, &there)).0, destroy(7, &both).0);
+            prop_assert_eq!(bytes(&destroy(7, &here).intersect(&destroy(8, &there))), bytes(&destroy(7, &both)));
         }
     }
 
     #[test]
-    fn places_come_back_from_their_parts_and_nothing_else_does() {
+    fn nodes_come_back_from_their_entries_and_nothing_else_does() {
+        let entry = |path: u128, bits: u8| [&path.to_be_bytes()[..], &[bits], &[9; 32]].concat();
         for node in [TreeNode::ROOT, TreeNode::half(5), TreeNode::leaf(9)] {
-            let (path, bits) = node.parts();
-            assert_eq!(TreeNode::from_parts(path, bits), Some(node));
+            let tree = KeyTree::from_entries(&entry(node.path, node.bits)).unwrap();
+            assert_eq!(*tree.key(node).unwrap(), [9; 32]);
+            assert_eq!(bytes(&tree), entry(node.path, node.bits));
         }
-        assert_eq!(TreeNode::from_parts(1, 64), None);
-        assert_eq!(TreeNode::from_parts(0, 129), None);
-        let nested = [(TreeNode::half(5), TreeKey::default()), (TreeNode::leaf(5 << 64), TreeKey::default())];
-        assert!(KeyTree::from_nodes(nested).is_none());
+        let nested = [entry(5 << 64, 64), entry(5 << 64, 128)].concat();
+        let unsorted = [entry(2, 128), entry(1, 128)].concat();
+        for invalid in [entry(1, 64), entry(0, 129), nested, unsorted] {
+            assert!(KeyTree::from_entries(&invalid).is_none());
+        }
     }
 }

@@ -32,6 +32,14 @@ pub(super) enum KeyStep {
 }
 
 impl LedgerView {
+    /// Skips the subjects that were destroyed before the node started. The vault's `stored` position and the node's
+    /// report must both cover them, because either the vault or the ledger may have gone back to an earlier state.
+    pub(super) fn resumed(mut self, stored: u64) -> Self {
+        let reported = self.vaults.iter().find(|(node, _)| *node == self.own).map_or(0, |(_, vault)| vault.purged);
+        self.purged = self.purged.max(stored.min(reported));
+        self
+    }
+
     /// Returns the most urgent step. `None` if there is nothing to do.
     pub(super) fn next(&self) -> Option<KeyStep> {
         let LedgerHead { length, generation, newest, maker } = self.ledger;
@@ -85,6 +93,16 @@ mod tests {
         assert_eq!(seen.next(), Some(KeyStep::Report { vault: vault(7, 3) }));
         seen.vaults[1].1 = vault(7, 3);
         assert_eq!(seen.next(), None);
+    }
+
+    #[test]
+    fn a_start_skips_only_what_both_the_vault_and_its_report_cover() {
+        let ledger = LedgerHead { length: 7, generation: 1, newest: 1, maker: 1 };
+        for (own, stored, after) in [(2, 4, 4), (2, 9, 5), (2, 0, 0), (3, 4, 0)] {
+            let vaults = vec![(1, vault(7, 1)), (2, vault(5, 1))];
+            let seen = LedgerView { own, ledger, vaults, purged: 0, newest: 1, active: 1 };
+            assert_eq!(seen.resumed(stored).next(), Some(KeyStep::Purge { after }));
+        }
     }
 
     #[test]

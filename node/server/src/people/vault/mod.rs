@@ -7,7 +7,7 @@ mod core;
 pub(crate) mod parts;
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
 use chat::command::{ClusterCommand, Command};
@@ -51,9 +51,12 @@ struct KeySyncInner {
     vault: Vault,
     subscribers: Mutex<Vec<Arc<dyn KeyDependent>>>,
     cluster: StartedCluster,
-    /// Number of subjects in the ledger, from the beginning, whose keys are destroyed in this vault. It is not stored:
-    /// after a start all of them are destroyed again.
+    /// Number of subjects in the ledger, from the beginning, whose keys are destroyed in this vault. It is 0 until the
+    /// first purge after a start.
     purged: AtomicU64,
+    /// The same number as the vault had stored it when the node started.
+    purged_at_start: u64,
+    has_tried_pages: AtomicBool,
     pending_calls: Questions<VaultPart>,
     /// Time for which backups, and copies of keys, are kept.
     backup_retention: Duration,
@@ -62,9 +65,20 @@ struct KeySyncInner {
 impl KeySync {
     pub(crate) fn new(vault: Vault, backup_retention: Duration, cluster: StartedCluster) -> Self {
         let purged = AtomicU64::new(0);
+        let purged_at_start = vault.purged();
+        let has_tried_pages = AtomicBool::new(false);
         let pending_calls = Questions::default();
         let subscribers = Mutex::default();
-        Self(Arc::new(KeySyncInner { vault, subscribers, cluster, purged, pending_calls, backup_retention }))
+        Self(Arc::new(KeySyncInner {
+            vault,
+            subscribers,
+            cluster,
+            purged,
+            purged_at_start,
+            has_tried_pages,
+            pending_calls,
+            backup_retention,
+        }))
     }
 
     /// From now on `part` learns of every key that this node destroys.
@@ -76,14 +90,15 @@ impl KeySync {
         let Some(meta) = cluster.view(ShardId::META) else { return Ok(None) };
         let vault = &self.0.vault;
         let purged = self.0.purged.load(Ordering::Acquire);
-        Ok(Some(LedgerView {
+        let view = LedgerView {
             own: cluster.node(),
             ledger: query::ledger_head(&meta)?,
             vaults: query::vaults(&meta)?,
             purged,
             newest: vault.newest(),
             active: vault.active(),
-        }))
+        };
+        Ok(Some(view.resumed(self.0.purged_at_start)))
     }
 
     /// Takes all steps that the ledger requires, as far as this node knows it. Returns true if the node may serve
@@ -98,8 +113,22 @@ impl KeySync {
                     return Ok(ledger.may_serve());
                 }
                 Some(step) => self.run_step(cluster, step).await?,
-                None => return Ok(ledger.may_serve()),
+                None => {
+                    self.use_pages(cluster).await;
+                    return Ok(ledger.may_serve());
+                }
             }
+        }
+    }
+
+    /// Converts the vault once no node can go back to a release without pages. A failure keeps no client waiting,
+    /// because the old file still has all keys.
+    async fn use_pages(&self, cluster: &Cluster) {
+        if cluster.level() >= level::SEGMENTS
+            && !self.0.has_tried_pages.swap(true, Ordering::Relaxed)
+            && let Err(error) = self.write(Vault::use_pages).await
+        {
+            tracing::warn!(event = "keys_behind", ?error, "cannot convert the file of users' keys");
         }
     }
 
@@ -143,7 +172,10 @@ impl KeySync {
         // Opened data goes after the keys, so that nothing opens it again, and before the node reports.
         let destroy = move |vault: &Vault| {
             let gone = KeysGone { vault, subjects: &subjects };
-            vault.destroy(&subjects).inspect(|_| subscribers.iter().for_each(|part| part.on_keys_gone(&gone)))
+            vault.destroy(&subjects).inspect(|_| {
+                subscribers.iter().for_each(|part| part.on_keys_gone(&gone));
+                vault.set_purged(through);
+            })
         };
         let receipt = self.write(destroy).await?;
         self.0.purged.store(through, Ordering::Release);

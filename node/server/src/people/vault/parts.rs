@@ -63,10 +63,8 @@ impl KeySyncInner {
 
     fn part(&self, from: u64) -> VaultPart {
         let (version, contents) = self.vault.version();
-        let bytes = contents.to_bytes();
-        let from = usize::try_from(from).unwrap_or(usize::MAX).min(bytes.len());
-        let part = &bytes[from..bytes.len().min(from + limits::VAULT_PART_BYTES)];
-        VaultPart { version, length: bytes.len() as u64, bytes: Bytes::copy_from_slice(part) }
+        let part = contents.part(usize::try_from(from).unwrap_or(usize::MAX), limits::VAULT_PART_BYTES);
+        VaultPart { version, length: contents.encoded_len() as u64, bytes: Bytes::copy_from_slice(&part) }
     }
 }
 
