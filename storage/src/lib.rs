@@ -14,6 +14,7 @@ pub mod backup;
 mod cipher;
 #[cfg(not(feature = "simulation"))]
 pub mod damage;
+mod derived;
 mod disk;
 mod durations;
 mod engine;
@@ -35,6 +36,7 @@ pub mod vault;
 mod wal;
 mod writer;
 
+pub use derived::DerivedFiles;
 pub use disk::{Compaction, DatabaseSpace};
 pub use durations::{CLASS_ENDS_US, DurationCounts, Durations};
 pub use engine::{Compacted, DirectoryIdentity, Engine, EngineOptions, EngineStats, ScrubCursor, ScrubbedPiece};

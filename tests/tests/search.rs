@@ -252,3 +252,30 @@ async fn a_node_asks_those_that_have_the_conversations_and_changes_count_from_th
     assert_eq!(backend_finds(&HttpBackend::of(&stage, 4).await?, in_chat).await?, [0; 0]);
     Ok(())
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn signatures_outlast_a_kill_and_hide_no_edit() -> Result<()> {
+    let mut stage = TestStage::start(1, 1).await?;
+    let (ann, _events) = stage.connect("ann", &[1]).await?;
+    let group = GroupId(Uuid::from_u128(1));
+    ann.create_group(group, "Team", Vec::new()).await?;
+    for some in words("tea").chunks(12) {
+        ann.send_text(Target::Group(group), some.join(" ")).await?;
+    }
+    until("the list has the group", async || Ok(!ann.conversations(None).await?.items.is_empty())).await?;
+    ensure!(finds(&ann, "coffee").await?.is_empty());
+    let built = crate::search_speed::cache_bytes(&stage).await?;
+    ann.edit(ConversationId::Group(group), 2, Body::Text { text: "coffee".to_owned() }).await?;
+    drop(ann);
+    stage.cluster.kill(1)?;
+    stage.cluster.start(1)?;
+    stage.cluster.wait_ready(1, DEADLINE).await?;
+
+    // The newest hit needs the signatures of eight events. All others are from the file.
+    let (ann, _events) = stage.connect("ann", &[1]).await?;
+    assert_eq!(ann.search(&MessageQuery::of_text("tea"), None, Some(1)).await?.hits.len(), 1);
+    let loaded = crate::search_speed::cache_bytes(&stage).await?;
+    ensure!(built / 2 < loaded && loaded < built, "{loaded} of {built} bytes");
+    assert_eq!(finds(&ann, "coffee").await?, [2]);
+    Ok(())
+}

@@ -1,12 +1,11 @@
-//! The search in a million messages of one user, and in a tenth of them, while others write. A usual run has few messages,
-//! and checks the results only.
+//! The search in a million messages of one user, while others write and after a kill. A usual run has few messages, and
+//! checks the results only. There is one node: a search reads one replica, and further ones only slow the filling.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, ensure};
 use campanile_client::Client;
-use chat::ids::NodeId;
 use chat::limits;
 use chat::wire::MessageQuery;
 use futures_util::future::try_join_all;
@@ -14,7 +13,7 @@ use serde_json::json;
 use tests::attachments::{ask, ask_all};
 use tests::figures::figure;
 use tests::raw::Raw;
-use tests::{TestStage, breath, sentences, sized, until};
+use tests::{DEADLINE, TestStage, breath, sentences, sized, until};
 use uuid::Uuid;
 
 /// Messages that follow each other in one conversation.
@@ -53,7 +52,7 @@ impl Office {
     }
 
     async fn log_in(&self, stage: &TestStage, writer: usize) -> Result<Raw> {
-        stage.logged_in(&format!("writer{writer}"), "desk", writer as NodeId % 3 + 1).await
+        stage.logged_in(&format!("writer{writer}"), "desk", 1).await
     }
 
     fn group_of(&self, message: usize) -> usize {
@@ -132,17 +131,15 @@ impl Office {
     }
 
     /// Searches on a node that has no signatures yet.
-    async fn measure(&self, stage: &TestStage, node: NodeId, messages: usize) -> Result<()> {
+    async fn measure(&self, stage: &TestStage, messages: usize) -> Result<()> {
         let report = |what: &str, value: String| figure(format!("search in {messages} messages: {what}"), value);
-        let (reader, _events) = stage.connect("reader", &[node]).await?;
-        let count = sized(3, 60);
+        let (reader, _events) = stage.connect("reader", &[1]).await?;
+        let count = sized(3, 40);
         let (common, absent) = self.words(count);
         let first = time(&reader, &common[0], |hits| hits > 0).await?;
         let all = time(&reader, &absent[0], |hits| hits == 0).await?;
         report("without signatures, the first page and then all messages", format!("{first:.1?}, {all:.1?}"))?;
-        let metrics = stage.cluster.admin(node)?.metrics().await?;
-        let bytes = metrics.lines().find_map(|line| line.strip_prefix("campanile_search_cache_bytes "));
-        report("memory for each message", format!("{} bytes", bytes.context("a size")?.parse::<usize>()? / messages))?;
+        report("memory for each message", format!("{} bytes", cache_bytes(stage).await? / messages))?;
 
         let rare = (0..count).map(|n| order_number(messages / ORDER_EVERY * n / count * ORDER_EVERY)).collect();
         let pairs = common.iter().zip(common.iter().rev()).map(|(one, other)| format!("{one} {other}")).collect();
@@ -173,6 +170,12 @@ impl Office {
         }
         report("from the ack until the message is found", percentiles(times))
     }
+}
+
+pub(crate) async fn cache_bytes(stage: &TestStage) -> Result<usize> {
+    let metrics = stage.cluster.admin(1)?.metrics().await?;
+    let bytes = metrics.lines().find_map(|line| line.strip_prefix("campanile_search_cache_bytes "));
+    Ok(bytes.context("a size")?.parse()?)
 }
 
 async fn listed(reader: &Client) -> Result<usize> {
@@ -207,17 +210,23 @@ fn percentiles(mut times: Vec<Duration>) -> String {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn searches_in_very_many_messages_find_their_hits_while_others_write() -> Result<()> {
-    let stage = TestStage::start(3, sized(2, 16).min(16) as u16).await?;
+    let mut stage = TestStage::start(1, sized(2, 16).min(16) as u16).await?;
     let office = Office::open(&stage).await?;
-    let all = sized(1_000, 1_000_000);
-    for (node, messages) in [(1, 0..all / 10), (2, all / 10..all)] {
-        let begun = Instant::now();
-        office.fill(&stage, messages.clone()).await?;
-        figure(format!("search: time to send {} messages", messages.len()), format!("{:.1?}", begun.elapsed()))?;
-        tokio::select! {
-            measured = office.measure(&stage, node, messages.end) => measured?,
-            ended = office.keep_writing(&stage) => ended?,
-        }
+    let messages = sized(1_000, 1_000_000);
+    let begun = Instant::now();
+    office.fill(&stage, 0..messages).await?;
+    figure(format!("search: time to send {messages} messages"), format!("{:.1?}", begun.elapsed()))?;
+    tokio::select! {
+        measured = office.measure(&stage, messages) => measured?,
+        ended = office.keep_writing(&stage) => ended?,
     }
-    Ok(())
+
+    let (_, absent) = office.words(1);
+    stage.cluster.kill(1)?;
+    stage.cluster.start(1)?;
+    stage.cluster.wait_ready(1, DEADLINE).await?;
+    let (reader, _events) = stage.connect("reader", &[1]).await?;
+    let first = time(&reader, &absent[0], |hits| hits == 0).await?;
+    figure(format!("search in {messages} messages: all messages, first after a kill"), format!("{first:.1?}"))?;
+    time(&reader, &order_number(0), |hits| hits == 1).await.map(drop)
 }

@@ -19,13 +19,20 @@ pub struct StoredElsewhere {
     fields: fn() -> Value,
 }
 
-pub const STORED_ELSEWHERE: [StoredElsewhere; 4] = [
+pub const STORED_ELSEWHERE: [StoredElsewhere; 5] = [
     StoredElsewhere {
         name: "Messages",
         grade: Grade::G4,
         used: datamap::uses::MESSAGE,
         lifecycle: kinds::MESSAGES,
         fields: || json!([{ "name": "body", "grade": Grade::G4 }, { "name": "mentions", "grade": Grade::G3 }]),
+    },
+    StoredElsewhere {
+        name: "Search signatures",
+        grade: Grade::G4,
+        used: Use { retention: "up to an hour longer than their messages", ..datamap::uses::MESSAGE },
+        lifecycle: Lifecycle { erasure: Unreadable, backup: Absent, restore: NotRestored, ..BOOKKEEPING },
+        fields: || json!([{ "name": "hashes of words", "grade": Grade::G4 }, { "name": "authors", "grade": Grade::G3 }]),
     },
     StoredElsewhere {
         name: "Audit logs",

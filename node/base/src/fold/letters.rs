@@ -35,7 +35,8 @@ pub enum LetterKind {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum LetterGap {
     None,
-    /// One hyphen, apostrophe, dot or underscore, as in `e-mail`, but not between two digits.
+    /// One hyphen, apostrophe, dot or underscore, as in `e-mail`, or the separator in `1.299`. No other gap
+    /// between two digits is one.
     InWord,
     /// Any other gap beside a digit, as in `5550 1234`.
     InNumber,
@@ -48,7 +49,7 @@ pub enum MatchStart {
     No,
     /// A word. In scripts without blanks, every letter may begin one.
     Word,
-    /// A part of a word: digits behind letters, or an Arabic or Hebrew word behind a prefix.
+    /// A part of a word: digits behind letters or leading zeros, or an Arabic or Hebrew word behind a prefix.
     Part,
 }
 
@@ -77,22 +78,51 @@ struct TextFolder {
     range: [u32; 2],
     writes_umlauts_out: bool,
     has_umlaut: bool,
+    /// The last digit and all before it in its number are zeros.
+    has_only_zeros: bool,
+    /// The indexes of single digits before what may separate thousands.
+    thousands: Vec<usize>,
 }
 
 impl TextFolder {
     fn fold(text: &str, writes_umlauts_out: bool) -> Self {
         let letters = Vec::with_capacity(text.len());
-        let mut folder =
-            Self { letters, last: None, gap: LetterGap::None, range: [0, 0], writes_umlauts_out, has_umlaut: false };
+        let mut folder = Self {
+            letters,
+            last: None,
+            gap: LetterGap::None,
+            range: [0, 0],
+            writes_umlauts_out,
+            has_umlaut: false,
+            has_only_zeros: false,
+            thousands: Vec::new(),
+        };
         for c in text.chars() {
             folder.range = [folder.range[1], folder.range[1] + c.len_utf16() as u32];
-            if c.is_ascii() {
+            if c.is_ascii_lowercase()
+                && folder.gap == LetterGap::None
+                && let Some(last) = &mut folder.last
+                && last.kind == LetterKind::Spaced
+            {
+                // Most letters only continue a word.
+                *last = FoldedLetter {
+                    c,
+                    kind: last.kind,
+                    gap: LetterGap::None,
+                    start: MatchStart::No,
+                    range: folder.range,
+                };
+                folder.letters.push(*last);
+            } else if c.is_ascii() {
                 folder.push(c.to_ascii_lowercase());
             } else if APOSTROPHES.contains(&c) {
                 folder.push('\'');
             } else {
                 decompose_compatible(c, |part| part.to_lowercase().for_each(|small| folder.push_plain(small)));
             }
+        }
+        for at in &folder.thousands {
+            join_thousands(&mut folder.letters[*at..]);
         }
         if !text.is_ascii() {
             let words = folder.letters.chunk_by_mut(|_, next| next.start != MatchStart::Word);
@@ -126,6 +156,12 @@ impl TextFolder {
 
     fn push(&mut self, c: char) {
         let Some(kind) = kind_of(c) else {
+            if matches!(c, '.' | ',' | '\'')
+                && self.gap == LetterGap::None
+                && self.last.is_some_and(|last| matches!(last.c, '1'..='9') && last.start != MatchStart::No)
+            {
+                self.thousands.push(self.letters.len() - 1);
+            }
             let is_in_word = self.gap == LetterGap::None && matches!(c, '-' | '\'' | '`' | '.' | '_');
             self.gap = if is_in_word { LetterGap::InWord } else { LetterGap::Wide };
             return;
@@ -141,10 +177,26 @@ impl TextFolder {
             if let Some(last) = self.last.filter(|last| last.kind == kind) {
                 (letter.gap, letter.start) = behind(last, self.gap, c);
             }
+            if c.is_ascii_digit() {
+                let is_leading = letter.start != MatchStart::No || self.has_only_zeros;
+                self.has_only_zeros = is_leading && c == '0';
+                if is_leading && c != '0' && letter.start == MatchStart::No {
+                    letter.start = MatchStart::Part;
+                }
+            }
             self.last = Some(letter);
             self.gap = LetterGap::None;
         }
         self.letters.push(letter);
+    }
+}
+
+/// Narrows the gap behind the first digit if exactly three follow. Longer numbers match across any gap.
+fn join_thousands(letters: &mut [FoldedLetter]) {
+    let [first, second, rest @ ..] = letters else { return };
+    let further = rest.iter().take_while(|next| next.c.is_ascii_digit() && next.gap == LetterGap::None).count();
+    if second.c.is_ascii_digit() && second.range[0] == first.range[1] + 1 && further == 2 {
+        second.gap = LetterGap::InWord;
     }
 }
 

@@ -1,7 +1,7 @@
 //! Keeps signature blocks in memory, up to a number of bytes. Entries are applied while it is locked, so each
 //! conversation has a lock of its own, and it is held for moments only.
 
-use std::collections::{BTreeMap, HashMap, HashSet};
+use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
@@ -12,7 +12,7 @@ use parking_lot::{Mutex, RwLock};
 use super::signature::SignatureBlock;
 
 /// Memory that a conversation takes besides its blocks, in bytes.
-const CONVERSATION_BYTES: usize = 448;
+const CONVERSATION_BYTES: usize = 576;
 
 pub(super) struct SignatureCache {
     max_bytes: usize,
@@ -37,6 +37,8 @@ struct CachedBlocks {
     by_first_seq: BTreeMap<u64, Arc<SignatureBlock>>,
     /// Grows whenever a text may have changed or ended. A block that was being built meanwhile is not kept.
     version: u64,
+    /// The spans whose files were read. Each is read once, or a full cache would load and drop it without end.
+    loaded: BTreeSet<u64>,
 }
 
 impl SignatureCache {
@@ -71,7 +73,10 @@ impl SignatureCache {
 
     /// Changes in the shard may have been missed.
     pub(super) fn forget_shard(&self, shard: ShardId) {
-        self.all().iter().filter(|blocks| blocks.shard == shard).for_each(|blocks| blocks.forget(|_| true));
+        for blocks in self.all().iter().filter(|blocks| blocks.shard == shard) {
+            blocks.forget(|_| true);
+            blocks.cached.lock().loaded.clear();
+        }
     }
 
     /// The keys of these users or apps are destroyed.
@@ -144,6 +149,18 @@ impl ConversationBlocks {
             self.bytes.fetch_add(block.bytes(), Ordering::Relaxed);
             cached.by_first_seq.insert(block.first_seq, block);
         }
+    }
+
+    pub(super) fn is_loaded(&self, span: u64) -> bool {
+        self.cached.lock().loaded.contains(&span)
+    }
+
+    /// Returns false, and notes nothing, if something has changed since `version`.
+    pub(super) fn mark_loaded(&self, span: u64, version: u64) -> bool {
+        let mut cached = self.cached.lock();
+        let is_unchanged = cached.version == version;
+        cached.loaded.extend(is_unchanged.then_some(span));
+        is_unchanged
     }
 
     /// Retention has deleted the events before this one.

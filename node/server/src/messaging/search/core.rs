@@ -1,6 +1,6 @@
 //! Searches many conversations at once, the newest message first. Each conversation is walked from its end to its
 //! beginning, and the one whose next message may be the newest of all takes the next step. A step reads one candidate,
-//! or builds one signature block.
+//! loads the signature blocks of one file, or builds one block.
 
 use std::collections::BinaryHeap;
 use std::ops::RangeInclusive;
@@ -14,7 +14,7 @@ use serde::{Deserialize, Serialize};
 
 use super::cache::{ConversationBlocks, SignatureCache};
 use super::page::{HitPosition, ScannedHit, ScannedPage};
-use super::signature::{BLOCK_EVENTS, SignatureBlock, SignatureKey, SignatureProbe};
+use super::signature::{BLOCK_EVENTS, SignatureBlock, SignatureKey, SignatureProbe, span_of};
 use super::terms::SearchTerms;
 use super::texts::searchable;
 use crate::messaging::history::HistoryError;
@@ -49,6 +49,9 @@ pub(super) trait MessageSource {
     fn shown(&self, range: &ReadableRange, seq: u64) -> Result<Option<WireEvent>, HistoryError>;
     /// The number by which the vault knows the user.
     fn number_of(&self, user: &UserId) -> u64;
+    /// The stored blocks of a span that are up to date.
+    fn load(&self, conversation: &ConversationId, span: u64) -> Result<Vec<SignatureBlock>, HistoryError>;
+    fn store(&self, conversation: &ConversationId, block: &SignatureBlock);
 }
 
 /// Events of a conversation that the user may read, in the order of their times.
@@ -165,7 +168,7 @@ impl<'a, S: MessageSource> MessageScan<'a, S> {
                 let hit = self.source.shown(&walk.range, walk.next_seq)?.and_then(|message| self.hit(message));
                 page.hits.extend(hit.map(|hit| ScannedHit::new(position, hit)));
                 walk.next_seq -= 1;
-            } else {
+            } else if !self.load_span(&walk.range, walk.next_seq)? {
                 self.build_block(walk)?;
             }
             queue.extend(self.advance(walk).then(|| (walk.position(), index)));
@@ -237,6 +240,23 @@ impl<'a, S: MessageSource> MessageScan<'a, S> {
         time_ms > self.until_ms && time_ms <= self.probe.now_ms.saturating_add(limits::CLOCK_APART_MS)
     }
 
+    /// Brings the stored blocks around this event into the cache. Returns true if there were any to bring.
+    fn load_span(&self, range: &ReadableRange, seq: u64) -> Result<bool, HistoryError> {
+        let span = span_of(seq);
+        if range.blocks.is_loaded(span) {
+            return Ok(false);
+        }
+        let version = range.blocks.version();
+        let stored = self.source.load(&range.conversation, span)?;
+        let has_any = !stored.is_empty();
+        for block in stored {
+            block.mark_used(self.probe.now_ms);
+            range.blocks.keep(Arc::new(block), version);
+        }
+        self.cache.make_room();
+        Ok(range.blocks.mark_loaded(span, version) && has_any)
+    }
+
     /// Builds the block with the next event that is not too new.
     fn build_block(&self, walk: &mut ConversationWalk) -> Result<(), HistoryError> {
         let blocks = walk.range.blocks.clone();
@@ -249,12 +269,17 @@ impl<'a, S: MessageSource> MessageScan<'a, S> {
             return Ok(());
         }
         let last_seq = self.skip_too_new(walk, gap_seq)?;
+        let span = span_of(last_seq);
+        if span != span_of(walk.next_seq) && self.load_span(&walk.range, last_seq)? {
+            return Ok(());
+        }
         let length = if before.is_none() && last_seq == walk.range.head { FIRST_BLOCK_EVENTS } else { BLOCK_EVENTS };
-        let mut first_seq = (last_seq + 1).saturating_sub(length).max(gap_seq);
+        let mut first_seq = (last_seq + 1).saturating_sub(length).max(gap_seq).max(span);
         // Small blocks are joined once they are of similar size. So a conversation that grows between all searches gets
         // full blocks, too, and each message is read a few times only.
         while let Some(small) = walk.range.block_up_to(first_seq - 1)
             && small.last_seq + 1 == first_seq
+            && small.first_seq >= span
             && small.events() <= 2 * (last_seq + 1 - first_seq)
             && last_seq + 1 - small.first_seq <= BLOCK_EVENTS
         {
@@ -267,6 +292,10 @@ impl<'a, S: MessageSource> MessageScan<'a, S> {
         if let Some(block) = &walk.built {
             block.mark_used(self.probe.now_ms);
             blocks.keep(block.clone(), version);
+            // The last few events are read quickly, and their block is soon replaced.
+            if block.events() >= FIRST_BLOCK_EVENTS || block.last_seq < walk.range.head {
+                self.source.store(&walk.range.conversation, block);
+            }
             self.cache.make_room();
         }
         Ok(())

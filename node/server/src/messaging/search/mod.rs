@@ -1,7 +1,7 @@
 //! Finds messages by their words, without a stored index (ADR 112). The nodes that hold the conversations read them from
-//! the newest message on. Signatures in memory rule out the messages that need not be read.
+//! the newest message on. Signatures rule out the messages that need not be read.
 //!
-//! - `pattern`, `terms`, `texts`: what matches. `signature`, `cache`: what cannot match.
+//! - `pattern`, `terms`, `texts`: what matches. `signature`, `cache`, `stored`: what cannot match.
 //! - `core`: the search in many conversations at once. `replica`: its reads. `page`: its result.
 //!
 //! **Invariant:** every hit is read as the history reads it, after a read barrier. A signature that is outdated can
@@ -15,6 +15,7 @@ mod page;
 mod pattern;
 mod replica;
 mod signature;
+mod stored;
 mod terms;
 #[cfg(test)]
 mod terms_tests;
@@ -48,7 +49,7 @@ use self::cache::SignatureCache;
 use self::core::{MessageScan, ScanRequest};
 use self::page::{HitPosition, ScannedPage};
 use self::replica::ReplicaSource;
-use self::signature::SignatureKey;
+pub(crate) use self::stored::SignatureFiles;
 use crate::keys_gone::{KeyDependent, KeysGone};
 use crate::messaging::history::{EventEncoder, HistoryError, HistoryReader};
 use crate::peers::Topic;
@@ -57,6 +58,8 @@ use crate::peers::Topic;
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(8);
 /// Interval of the check for signatures that are no longer used.
 const CLEANUP_INTERVAL: Duration = Duration::from_secs(600);
+/// The files are swept at every so many of these checks, because a sweep reads them all.
+const CLEANUPS_PER_SWEEP: u64 = 5;
 
 /// Messages between nodes. The order of variants is the format.
 #[derive(Serialize, Deserialize)]
@@ -110,7 +113,7 @@ pub(crate) struct MessageSearch(Arc<MessageSearchInner>);
 struct MessageSearchInner {
     cluster: StartedCluster,
     vault: Vault,
-    key: SignatureKey,
+    files: SignatureFiles,
     cache: SignatureCache,
     /// One for each thread that may search at a time.
     turns: Arc<Semaphore>,
@@ -127,12 +130,18 @@ impl KeyDependent for MessageSearch {
 }
 
 impl MessageSearch {
-    pub(crate) fn new(cluster: StartedCluster, vault: Vault, cache_bytes: u64, threads: usize) -> Self {
+    pub(crate) fn new(
+        cluster: StartedCluster,
+        vault: Vault,
+        files: SignatureFiles,
+        cache_bytes: u64,
+        threads: usize,
+    ) -> Self {
         let at_once = threads * limits::SEARCHES_PER_THREAD;
         Self(Arc::new(MessageSearchInner {
             cluster,
             vault,
-            key: SignatureKey::default(),
+            files,
             cache: SignatureCache::new(usize::try_from(cache_bytes).unwrap_or(usize::MAX)),
             turns: Arc::new(Semaphore::new(threads)),
             apps: FairLimit::in_quarters(at_once),
@@ -310,34 +319,48 @@ impl MessageSearch {
         self.0.cache.bytes() as u64
     }
 
-    /// Drops unused signatures until the node stops. Retention emits no event, so this ends those of deleted messages.
+    /// Drops unused signatures and sweeps the files until the node stops. Retention emits no event, so this ends the
+    /// signatures of deleted messages.
     pub(crate) async fn run_cleanup(self) {
         let mut clock = tokio::time::interval(CLEANUP_INTERVAL);
-        loop {
+        for round in (0..CLEANUPS_PER_SWEEP).cycle() {
             clock.tick().await;
             let search = self.0.clone();
             let since_ms = unix_ms().saturating_sub(limits::SEARCH_KEPT_MS);
+            let clean = move || {
+                search.cache.forget_unused(since_ms);
+                // Round 0 is at the start, when replicas may still be behind their files.
+                if round == 1
+                    && let Some(cluster) = search.cluster.get()
+                {
+                    search.files.sweep(&search.history(cluster.clone()));
+                }
+            };
             // It fails only while the node stops.
-            let _ = tokio::task::spawn_blocking(move || search.cache.forget_unused(since_ms)).await;
+            let _ = tokio::task::spawn_blocking(clean).await;
         }
     }
 }
 
 impl MessageSearchInner {
+    fn history(&self, cluster: Cluster) -> HistoryReader {
+        HistoryReader::new(cluster, EventEncoder::new(BodySealer::new(self.vault.clone())))
+    }
+
     fn scan(
         &self,
         cluster: Cluster,
         request: &ScanRequest,
         conversations: Vec<ConversationId>,
     ) -> Result<ScannedPage, ErrorCode> {
-        let history = HistoryReader::new(cluster, EventEncoder::new(BodySealer::new(self.vault.clone())));
-        let source = ReplicaSource::new(&history, &self.vault, request);
+        let history = self.history(cluster);
+        let source = ReplicaSource::new(&history, &self.vault, &self.files, request);
         let ranges = source.ranges(&self.cache, conversations).map_err(unreadable)?;
         if ranges.is_empty() && request.is_named {
             return Err(ErrorCode::NotAMember);
         }
         let deadline = Instant::now() + Duration::from_millis(limits::SEARCH_WORK_MS);
-        let scan = MessageScan::new(&source, &self.cache, &self.key, request, unix_ms());
+        let scan = MessageScan::new(&source, &self.cache, &self.files.key, request, unix_ms());
         let page = scan.run(ranges, || Instant::now() >= deadline);
         self.cache.make_room();
         page.map_err(unreadable)

@@ -16,6 +16,8 @@ use storage::vault::Vault;
 
 use super::cache::SignatureCache;
 use super::core::{MessageSource, ReadableRange, ScanRequest};
+use super::signature::SignatureBlock;
+use super::stored::SignatureFiles;
 use crate::messaging::history::{HistoryError, HistoryReader, Viewer};
 
 /// The conversations that a user is or was a member of, and true if there are more. Those with recent activity are never
@@ -40,13 +42,19 @@ pub(super) fn conversations_of(
 pub(super) struct ReplicaSource<'a> {
     history: &'a HistoryReader,
     vault: &'a Vault,
+    files: &'a SignatureFiles,
     request: &'a ScanRequest,
     system: UserId,
 }
 
 impl<'a> ReplicaSource<'a> {
-    pub(super) fn new(history: &'a HistoryReader, vault: &'a Vault, request: &'a ScanRequest) -> Self {
-        Self { history, vault, request, system: UserId::new(SYSTEM).expect("it is a valid id") }
+    pub(super) fn new(
+        history: &'a HistoryReader,
+        vault: &'a Vault,
+        files: &'a SignatureFiles,
+        request: &'a ScanRequest,
+    ) -> Self {
+        Self { history, vault, files, request, system: UserId::new(SYSTEM).expect("it is a valid id") }
     }
 
     /// The readable events of those conversations that exist, and that the user is a member of.
@@ -112,5 +120,13 @@ impl MessageSource for ReplicaSource<'_> {
 
     fn number_of(&self, user: &UserId) -> u64 {
         self.vault.name(self.request.app.as_str(), Some(user.as_str())).user.unwrap_or_default()
+    }
+
+    fn load(&self, conversation: &ConversationId, span: u64) -> Result<Vec<SignatureBlock>, HistoryError> {
+        self.files.load(self.history, &self.request.app, conversation, span)
+    }
+
+    fn store(&self, conversation: &ConversationId, block: &SignatureBlock) {
+        self.files.store(self.history.cluster(), &self.request.app, conversation, block);
     }
 }

@@ -6,13 +6,16 @@
 //! **Invariant:** words that a user may not read have no influence on which messages pass for that user. Otherwise the
 //! place where a search pauses could betray them.
 
-use std::hash::{BuildHasher, RandomState};
+use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 use std::sync::atomic::{AtomicU64, Ordering};
 
+use chat::codec::{self, Kind};
 use chat::ids::UserId;
+use chat::state::record::Annotation;
 use chat::wire::WireEvent;
 use node_base::fold::{FoldedLetter, LetterGap, LetterKind, MatchStart};
+use serde::{Deserialize, Serialize};
 use zeroize::Zeroizing;
 
 use super::pattern::{INNER_LETTERS, TermPattern};
@@ -21,6 +24,13 @@ use super::texts::{readings, searchable};
 
 /// Events of one block at most. A `u64` has a bit for each.
 pub(super) const BLOCK_EVENTS: u64 = 64;
+/// Events whose blocks share a file. No block reaches into a second span.
+const SPAN_EVENTS: u64 = 64 * BLOCK_EVENTS;
+/// Raise this when the fields of a block, the searched texts, the folding or the tokens change.
+const LAYOUT: u32 = 1;
+/// A text whose filters show most changes of the folding and the tokens, even if [`LAYOUT`] stays.
+const SAMPLE: &str = "Grüße, Þór! e-mail O’Brien C++ 1.299,00 € ORD004711 5550 1234 Schluss**rechnung** [a](https://example.org) \
+    ΟΔΌΣ Ёж 价格表 ｶﾞｲﾄﾞ 한국 ราคา ५०९ 🇩🇪👍 \u{648}\u{627}\u{644}\u{643}\u{62a}\u{627}\u{628} \u{5d4}\u{5d1}\u{5d9}\u{5ea}";
 /// Pieces of these lengths are tokens anywhere in a word, and shorter ones at its beginning. With two lengths, a term
 /// that may be inside a word has at least three tokens.
 const PIECE_LETTERS: RangeInclusive<usize> = INNER_LETTERS - 1..=INNER_LETTERS;
@@ -37,6 +47,11 @@ const OF_BLOCK: BloomShape = BloomShape { bits_per_token: 12, hashes: 8 };
 /// One of 16 tokens passes a message by chance. That is enough, because a word has several tokens.
 const OF_MESSAGE: BloomShape = BloomShape { bits_per_token: 6, hashes: 3 };
 
+/// The first seq of the span that has this event.
+pub(super) fn span_of(seq: u64) -> u64 {
+    seq / SPAN_EVENTS * SPAN_EVENTS
+}
+
 #[derive(Clone, Copy)]
 struct BloomShape {
     bits_per_token: usize,
@@ -44,13 +59,13 @@ struct BloomShape {
 }
 
 impl BloomShape {
-    /// Appends the filter of these tokens to `bytes`.
-    fn append(self, mut tokens: Vec<u64>, bytes: &mut Vec<u8>) {
-        drop_repeated(&mut tokens);
+    /// Appends the filter of these tokens to `bytes`, and takes them out of their list.
+    fn append(self, tokens: &mut Vec<u64>, bytes: &mut Vec<u8>) {
+        drop_repeated(tokens);
         let start = bytes.len();
         bytes.resize(start + (tokens.len() * self.bits_per_token).div_ceil(8).max(4), 0);
         let filter = &mut bytes[start..];
-        for token in tokens {
+        for token in tokens.drain(..) {
             for number in 0..self.hashes {
                 let bit = bit_of(token, number, filter);
                 filter[bit / 8] |= 1 << (bit % 8);
@@ -64,11 +79,15 @@ impl BloomShape {
 
     fn has_tokens(self, filter: &[u8], tokens: &[u64]) -> bool {
         for token in tokens {
-            // Half of the bits are set, so a branch for each one would cost more than reading them all.
+            // Half of the bits are set, so a branch for each one would often be mispredicted. Three bits rule out
+            // most tokens, and each further one may miss the processor's cache.
             let mut all_set = 1;
             for number in 0..self.hashes {
                 let bit = bit_of(*token, number, filter);
                 all_set &= filter[bit / 8] >> (bit % 8);
+                if number == 2 && all_set == 0 {
+                    return false;
+                }
             }
             if all_set == 0 {
                 return false;
@@ -100,11 +119,45 @@ fn bit_of(token: u64, number: u32, filter: &[u8]) -> usize {
 /// The tokens of each pattern of a term. A matching message has all those of one pattern.
 pub(super) struct TermTokens(Vec<Vec<u64>>);
 
-/// The random key with which words are hashed to tokens. It never leaves the memory of the process.
-#[derive(Default)]
-pub(super) struct SignatureKey(RandomState);
+/// The node's key with which words are hashed to tokens, so that users cannot choose words that collide. The hash hides
+/// nothing: blocks are sealed before they leave the memory.
+pub(super) struct SignatureKey([u64; 4]);
+
+#[cfg(test)]
+impl Default for SignatureKey {
+    fn default() -> Self {
+        Self::new(*blake3::hash(b"a test").as_bytes())
+    }
+}
 
 impl SignatureKey {
+    pub(super) fn new(bytes: [u8; 32]) -> Self {
+        let (words, _) = bytes.as_chunks::<8>();
+        Self(std::array::from_fn(|index| u64::from_le_bytes(words[index])))
+    }
+
+    /// Bytes that differ between programs which must not use each other's blocks.
+    pub(super) fn layout(&self) -> Vec<u8> {
+        let unicode = [char::UNICODE_VERSION, unicode_normalization::UNICODE_VERSION];
+        let mut layout = format!("{LAYOUT} {SPAN_EVENTS} {} {unicode:?}", env!("CARGO_PKG_VERSION")).into_bytes();
+        let mut tokens = Vec::new();
+        for shape in [OF_BLOCK, OF_MESSAGE] {
+            self.add_text(SAMPLE, &mut tokens);
+            shape.append(&mut tokens, &mut layout);
+        }
+        layout
+    }
+
+    /// Two multiplications, each with the halves of its product folded together.
+    fn token(&self, piece: u128) -> u64 {
+        let mix = |one: u64, other: u64| {
+            let product = u128::from(one) * u128::from(other);
+            (product as u64) ^ ((product >> 64) as u64)
+        };
+        let mixed = mix((piece as u64) ^ self.0[0], ((piece >> 64) as u64) ^ self.0[1]);
+        mix(mixed ^ self.0[2], self.0[3] | 1)
+    }
+
     /// The tokens of the ends of words come first, because they are the rarest.
     pub(super) fn tokens_of_terms(&self, terms: &SearchTerms) -> Vec<TermTokens> {
         let of_pattern = |pattern: &TermPattern| {
@@ -116,10 +169,8 @@ impl SignatureKey {
         terms.choices().map(|patterns| TermTokens(patterns.into_iter().map(of_pattern).collect())).collect()
     }
 
-    fn tokens_of_texts(&self, texts: &[(String, &str)]) -> Vec<u64> {
-        let mut tokens = Vec::new();
-        texts.iter().flat_map(|(_, text)| readings(text)).for_each(|letters| self.add_tokens(letters, &mut tokens));
-        tokens
+    fn add_text(&self, text: &str, tokens: &mut Vec<u64>) {
+        readings(text).into_iter().for_each(|letters| self.add_tokens(letters, tokens));
     }
 
     /// Pieces go on across the gaps that a search may leave out.
@@ -129,7 +180,7 @@ impl SignatureKey {
             let is_sign = letter.kind == LetterKind::Sign;
             if is_sign {
                 // A sign may be all that a search has, and one token would rule out too little.
-                tokens.extend([0_u8, 1, 2].map(|number| self.0.hash_one((letter.c, number))));
+                tokens.extend([0_u128, 1, 2].map(|number| self.token((number << LETTER_BITS) | u128::from(letter.c))));
             }
             !is_sign
         });
@@ -144,7 +195,7 @@ impl SignatureKey {
                 for (before, letter) in word[at..].iter().take(most).enumerate() {
                     piece = (piece << LETTER_BITS) | u128::from(letter.c);
                     if before + 1 >= least {
-                        tokens.push(self.0.hash_one(piece));
+                        tokens.push(self.token(piece));
                     }
                 }
             }
@@ -163,6 +214,7 @@ pub(super) struct SignatureProbe {
     pub(super) now_ms: u64,
 }
 
+#[derive(Serialize, Deserialize)]
 struct MessageSignature {
     /// Not later than the times of the block's later events, even if a clock went back.
     time_ms: u64,
@@ -176,6 +228,7 @@ struct MessageSignature {
 }
 
 /// Limits of a message that not all members can read, or not for ever.
+#[derive(Serialize, Deserialize)]
 struct MessageRestriction {
     /// Empty if all members can read it.
     readers: Box<[u64]>,
@@ -190,6 +243,7 @@ impl MessageRestriction {
 }
 
 /// The signatures of events that follow each other. A block never changes: it is dropped and built again.
+#[derive(Serialize, Deserialize)]
 pub(super) struct SignatureBlock {
     pub(super) first_seq: u64,
     pub(super) last_seq: u64,
@@ -197,8 +251,10 @@ pub(super) struct SignatureBlock {
     pub(super) oldest_ms: u64,
     pub(super) newest_ms: u64,
     /// The tokens of all messages without a restriction.
+    #[serde(skip)]
     common_filter: Zeroizing<Box<[u8]>>,
     /// The filters of the messages, one behind the other.
+    #[serde(skip)]
     filters: Zeroizing<Box<[u8]>>,
     /// The newest first.
     messages: Box<[MessageSignature]>,
@@ -206,6 +262,9 @@ pub(super) struct SignatureBlock {
     /// A bit for each of `messages` that has a restriction, and these in the same order.
     restricted: u64,
     restrictions: Box<[MessageRestriction]>,
+    /// The sum of the seqs of its messages' last edits. Every further edit raises it.
+    edit_sum: u64,
+    #[serde(skip)]
     used_ms: AtomicU64,
 }
 
@@ -217,15 +276,23 @@ impl SignatureBlock {
         let mut time_ms = last.time_ms;
         let mut common_tokens = Vec::new();
         let mut filters = Zeroizing::new(Vec::new());
-        let mut messages = Vec::new();
+        let mut tokens = Vec::new();
+        let mut messages = Vec::with_capacity(events.len());
+        let mut edit_sum = 0;
+        let mut names: Vec<&UserId> = Vec::new();
         let mut authors = Vec::new();
         let mut restricted = 0;
         let mut restrictions = Vec::new();
         for event in events.iter().rev() {
             time_ms = time_ms.min(event.time_ms);
             let Some(message) = searchable(event) else { continue };
-            let tokens = key.tokens_of_texts(&message.texts);
-            let from = number_of(message.from);
+            message.texts.iter().for_each(|(_, text)| key.add_text(text, &mut tokens));
+            let author = names.iter().position(|known| *known == message.from).unwrap_or(names.len());
+            if author == names.len() {
+                names.push(message.from);
+                authors.push(number_of(message.from));
+            }
+            let from = authors[author];
             if message.only_to.is_empty() && message.expires_ms.is_none() {
                 common_tokens.extend_from_slice(&tokens);
             } else {
@@ -234,11 +301,8 @@ impl SignatureBlock {
                 restrictions.push(MessageRestriction { readers, expires_ms: message.expires_ms });
                 restricted |= 1 << messages.len();
             }
-            OF_MESSAGE.append(tokens, &mut filters);
-            let author = authors.iter().position(|known| *known == from).unwrap_or(authors.len());
-            if author == authors.len() {
-                authors.push(from);
-            }
+            OF_MESSAGE.append(&mut tokens, &mut filters);
+            edit_sum += message.edited_seq.unwrap_or(0);
             messages.push(MessageSignature {
                 time_ms,
                 filter_end: filters.len() as u32,
@@ -248,7 +312,7 @@ impl SignatureBlock {
             });
         }
         let mut common_filter = Zeroizing::new(Vec::new());
-        OF_BLOCK.append(common_tokens, &mut common_filter);
+        OF_BLOCK.append(&mut common_tokens, &mut common_filter);
         Some(Self {
             first_seq,
             last_seq: last.seq,
@@ -260,8 +324,44 @@ impl SignatureBlock {
             authors: authors.into(),
             restricted,
             restrictions: restrictions.into(),
+            edit_sum,
             used_ms: AtomicU64::new(0),
         })
+    }
+
+    /// The filters, each behind its length, and then the other fields. Serde would copy the filters byte by byte.
+    pub(super) fn to_bytes(&self) -> Zeroizing<Vec<u8>> {
+        let fields = codec::encode(Kind::Engine, self).expect("a block has few messages");
+        let lengths = [self.common_filter.len(), self.filters.len()].map(|length| (length as u32).to_be_bytes());
+        let parts = [&lengths[0][..], &self.common_filter[..], &lengths[1][..], &self.filters[..], &fields[..]];
+        Zeroizing::new(parts.concat())
+    }
+
+    pub(super) fn from_bytes(bytes: &[u8]) -> Option<Self> {
+        let (length, rest) = bytes.split_first_chunk::<4>()?;
+        let (common_filter, rest) = rest.split_at_checked(u32::from_be_bytes(*length) as usize)?;
+        let (length, rest) = rest.split_first_chunk::<4>()?;
+        let (filters, fields) = rest.split_at_checked(u32::from_be_bytes(*length) as usize)?;
+        let block: Self = codec::decode(Kind::Engine, fields).ok()?;
+        Some(Self {
+            common_filter: Zeroizing::new(common_filter.into()),
+            filters: Zeroizing::new(filters.into()),
+            ..block
+        })
+    }
+
+    /// Returns false if one of its messages was edited or recalled, or has expired, since it was built.
+    pub(super) fn agrees_with(&self, annotations: &BTreeMap<u64, Annotation>) -> bool {
+        let mut edit_sum = 0;
+        for (seq, annotation) in annotations.range(self.first_seq..=self.last_seq) {
+            if self.messages.iter().any(|message| self.first_seq + u64::from(message.offset) == *seq) {
+                if annotation.recalled.is_some() {
+                    return false;
+                }
+                edit_sum += annotation.edits.last().map_or(0, |edit| edit.seq);
+            }
+        }
+        edit_sum == self.edit_sum
     }
 
     /// The seq and the time of the newest message in `seqs` that `is_wanted` and that may match. The user cannot read

@@ -7,14 +7,15 @@ use std::sync::Arc;
 
 use chat::ids::{AppId, ClientMsgId, ConversationId, GroupId, ShardId, UserId};
 use chat::ledger::Subject;
-use chat::state::record::Deleted;
+use chat::state::record::{Annotation, Deleted, Edit, Recall};
 use chat::wire::{Body, EventContent, WireEvent};
 use uuid::Uuid;
 
 use super::cache::{ConversationBlocks, SignatureCache};
 use super::core::{MessageScan, MessageSource, ReadableRange, ScanRequest};
 use super::page::{HitPosition, ScannedPage};
-use super::signature::{SignatureBlock, SignatureKey, SignatureProbe};
+use super::signature::{SignatureBlock, SignatureKey, SignatureProbe, span_of};
+use super::stored::select;
 use super::terms::SearchTerms;
 use crate::messaging::history::HistoryError;
 
@@ -62,6 +63,10 @@ struct Chats {
     /// The number of events that were read for signatures, and the seqs of the candidates.
     read: Cell<usize>,
     candidates: RefCell<Vec<u64>>,
+    /// The blocks of the first conversation that were stored, and those that the last start found.
+    stored: RefCell<Vec<Vec<u8>>>,
+    found_at_start: Vec<Vec<u8>>,
+    annotations: BTreeMap<u64, Annotation>,
 }
 
 impl MessageSource for Chats {
@@ -79,6 +84,19 @@ impl MessageSource for Chats {
     fn number_of(&self, user: &UserId) -> u64 {
         user.as_str().bytes().fold(0, |number, byte| number * 256 + u64::from(byte))
     }
+
+    fn load(&self, _: &ConversationId, span: u64) -> Result<Vec<SignatureBlock>, HistoryError> {
+        let blocks = self.found_at_start.iter().map(|bytes| SignatureBlock::from_bytes(bytes).unwrap());
+        let of_span = blocks.filter(|block| span_of(block.first_seq) == span).collect();
+        Ok(select(of_span, self.first_seq, &self.annotations).into_values().collect())
+    }
+
+    fn store(&self, conversation: &ConversationId, block: &SignatureBlock) {
+        assert_eq!(span_of(block.first_seq), span_of(block.last_seq));
+        if *conversation == group(0) {
+            self.stored.borrow_mut().push(block.to_bytes().to_vec());
+        }
+    }
 }
 
 impl Chats {
@@ -90,6 +108,9 @@ impl Chats {
             key: Arc::default(),
             read: Cell::default(),
             candidates: RefCell::default(),
+            stored: RefCell::default(),
+            found_at_start: Vec::new(),
+            annotations: BTreeMap::new(),
         }
     }
 
@@ -306,4 +327,42 @@ fn messages_before_imported_older_ones_are_found_by_their_own_times() {
     assert_eq!(seqs(0, u64::MAX), [100, 99]);
     assert_eq!(seqs(0, 1_050), [150, 149]);
     assert_eq!(seqs(9_000, 9_010), [10, 9]);
+}
+
+#[test]
+fn after_a_restart_only_the_blocks_with_a_change_are_built_again() {
+    let mut chats = Chats::new(usize::MAX);
+    for time_ms in 1..=4_300 {
+        chats.say(0, time_ms, "bob", "tea");
+    }
+    let after_restart = |chats: &mut Chats, text: &str| {
+        chats.cache = SignatureCache::new(usize::MAX);
+        chats.found_at_start = chats.stored.get_mut().clone();
+        (chats.seqs(text), chats.read.take())
+    };
+    assert_eq!(after_restart(&mut chats, "coffee"), (vec![], 4_300));
+    chats.annotations.entry(900).or_default().pinned = true;
+    assert_eq!(after_restart(&mut chats, "coffee"), (vec![], 0));
+
+    for (seq, text) in [(4_301, "coffee"), (4_302, "water")] {
+        let mut edited = message(100, 100, "bob", text);
+        if let EventContent::Message { edited_seq, .. } = &mut edited.content {
+            *edited_seq = Some(seq);
+        }
+        chats.events.get_mut(&group(0)).unwrap()[99] = edited;
+        let edit = Edit { seq, time_ms: seq, client_msg_id: ClientMsgId(Uuid::nil()) };
+        chats.annotations.entry(100).or_default().edits.push(edit);
+        assert_eq!(after_restart(&mut chats, text), (vec![100], 64));
+        assert_eq!(after_restart(&mut chats, text), (vec![100], 0));
+    }
+
+    if let EventContent::Message { body, .. } = &mut chats.events.get_mut(&group(0)).unwrap()[99].content {
+        *body = None;
+    }
+    chats.annotations.entry(100).or_default().recalled = Some(Recall { seq: 4_303, by: user("bob"), expired: false });
+    assert_eq!(after_restart(&mut chats, "water"), (vec![], 64));
+    // Retention takes a part of the block that ends with event 63.
+    chats.first_seq = 54;
+    assert_eq!(after_restart(&mut chats, "water"), (vec![], 10));
+    assert_eq!(after_restart(&mut chats, "water"), (vec![], 0));
 }

@@ -13,16 +13,26 @@ pub(super) struct SearchableMessage<'a> {
     pub(super) has_file: bool,
     pub(super) only_to: &'a [UserId],
     pub(super) expires_ms: Option<u64>,
+    pub(super) edited_seq: Option<u64>,
 }
 
 /// `None` for other events, for messages without their content, and for those that burn: a hit would show such a
 /// message without ending it.
 pub(super) fn searchable(event: &WireEvent) -> Option<SearchableMessage<'_>> {
-    let EventContent::Message { from, body: Some(body), only_to, expires_ms, burn: false, .. } = &event.content else {
+    let EventContent::Message { from, body: Some(body), only_to, expires_ms, edited_seq, burn: false, .. } =
+        &event.content
+    else {
         return None;
     };
     let has_file = kind_of(body) == BodyKind::File;
-    Some(SearchableMessage { from, texts: searchable_texts(body), has_file, only_to, expires_ms: *expires_ms })
+    Some(SearchableMessage {
+        from,
+        texts: searchable_texts(body),
+        has_file,
+        only_to,
+        expires_ms: *expires_ms,
+        edited_seq: *edited_seq,
+    })
 }
 
 /// The texts that users read. The recursion is bounded: a frame's nesting depth limits that of merged bodies.

@@ -41,7 +41,7 @@ use crate::messaging::history::EventEncoder;
 use crate::messaging::presence::PresenceHandle;
 use crate::messaging::rates::RateLimits;
 use crate::messaging::router::RequestForwarding;
-use crate::messaging::search::MessageSearch;
+use crate::messaging::search::{MessageSearch, SignatureFiles};
 use crate::operators::node_reports::NodeReports;
 use crate::peers::{PeerMessages, Topic};
 use crate::people::actions::RemoteActions;
@@ -141,7 +141,7 @@ pub(super) async fn start(config: &NodeConfig, stored: &Stored) -> anyhow::Resul
         send: |cluster, node, message| cluster.send_message(node, Topic::AuditCopies.encode(&message)),
     });
     let log_keeper = log_keeper.context("cannot open the copies of audit logs")?;
-    let files = FileService::new(store, &keys.cluster, (has_space, bucket), started_cluster.clone())
+    let files = FileService::new(store, &keys.cluster, (has_space.clone(), bucket), started_cluster.clone())
         .context("cannot start the thread for files")?;
     let sealer = BodySealer::new(vault.clone());
     let encoder = EventEncoder::new(sealer.clone());
@@ -168,7 +168,9 @@ pub(super) async fn start(config: &NodeConfig, stored: &Stored) -> anyhow::Resul
         });
     let (detection_sender, detection_receiver) = response::channel();
     let search_cache = config.storage.search_cache_bytes;
-    let message_search = MessageSearch::new(started_cluster.clone(), vault.clone(), search_cache, threads());
+    let signatures = SignatureFiles::new(&config.node.data_dir, &keys.node, vault.clone(), search_cache, has_space);
+    let message_search =
+        MessageSearch::new(started_cluster.clone(), vault.clone(), signatures, search_cache, threads());
     let keep_copies = config.retention.keep_copies;
     let key_sync = KeySync::new(vault.clone(), keep_copies, started_cluster.clone());
     let metrics = Arc::<ClientMetrics>::default();
