@@ -2,14 +2,14 @@
 
 use anyhow::{Context, Result, ensure};
 use chat::app::Scope;
-use chat::ids::UserId;
+use chat::ids::{AppId, UserId};
 use futures_util::{StreamExt, TryStreamExt, stream};
 use node_control::apps::AddApiKey;
 use node_control::client::AdminClient;
 use serde_json::{Value, json};
 
 use crate::spawn::Spawned;
-use crate::target::ClusterAccess;
+use crate::target::{ClusterAccess, TargetOptions};
 
 /// Users per import request.
 const IMPORT_BATCH: usize = chat::limits::API_USERS;
@@ -19,11 +19,15 @@ const PASSWORD_BATCH: usize = 5;
 
 /// Clients for the server API of each node, all with the same API key.
 pub(crate) async fn backends(cluster: &Spawned, target: &ClusterAccess) -> Result<Vec<AdminClient>> {
-    let options = cluster.target()?;
+    backends_at(&cluster.target()?, &target.app).await
+}
+
+/// The same for any running cluster.
+pub(crate) async fn backends_at(options: &TargetOptions, app: &AppId) -> Result<Vec<AdminClient>> {
     let admin = options.admins.first().context("no admin listener is known")?;
     let wanted =
         AddApiKey { name: "bench".into(), scopes: vec![Scope::UsersWrite], lifetime_ms: None, reads_all: None };
-    let key = admin.make_api_key(&target.app, &wanted).await?.key;
+    let key = admin.make_api_key(app, &wanted).await?.key;
     let backend = |url: &String| {
         let authority = url
             .strip_prefix("wss://")

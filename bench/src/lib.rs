@@ -39,3 +39,4 @@ pub mod target;
 mod times;
 pub mod usage;
 pub mod workload;
+pub mod years;

@@ -1,7 +1,7 @@
 //! Tests privacy and login operations at size: a data copy of a large account, erasures, new keys for all users, a
 //! thousand password logins at once. Other users keep sending messages meanwhile, and should not be affected.
 
-mod copies;
+pub(crate) mod copies;
 mod erasures;
 mod passwords;
 mod renewals;

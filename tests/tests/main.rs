@@ -70,6 +70,7 @@ mod lists;
 mod local_reads;
 mod lock_screens;
 mod logins;
+mod long_history;
 mod lost_phone;
 mod mail_login;
 mod manual;

@@ -24,6 +24,7 @@ mod scenario;
 mod simulate;
 mod sizing;
 mod soak;
+mod years;
 
 use std::process::ExitCode;
 
@@ -86,6 +87,9 @@ enum BenchCommand {
     /// Sends many messages into a cluster that keeps few of them: checks that memory and disk stay flat.
     #[command(after_help = EXIT_CODES)]
     Soak(Box<soak::Soak>),
+    /// Fills a node with years of history: measures disk, memory, starts, backups, searches and more at several sizes.
+    #[command(after_help = EXIT_CODES)]
+    Years(Box<years::YearsArgs>),
     /// Tests detection on a labelled corpus: attacks found, and false alarms. Needs no cluster.
     Corpus(Box<corpus::CorpusArgs>),
     /// Races bans with sends from every node: checks that a banned user receives nothing later than the ban.
@@ -145,6 +149,7 @@ pub(crate) fn main() -> ExitCode {
         BenchCommand::Capacity(capacity) => capacity.run(),
         BenchCommand::Sizing(sizing) => sizing.run(),
         BenchCommand::Soak(soak) => soak.run(),
+        BenchCommand::Years(years) => years.run(),
         BenchCommand::Bans(bans) => bans.run(),
         BenchCommand::Corpus(corpus) => corpus.run(),
         BenchCommand::Crowds(crowds) => crowds.run(),

@@ -89,7 +89,7 @@ pub(super) async fn run(
 }
 
 /// Counts the messages in an archive: one per line.
-fn lines(archive: &[u8]) -> Result<usize> {
+pub(crate) fn lines(archive: &[u8]) -> Result<usize> {
     let mut lines = 0;
     for entry in tar::Archive::new(archive).entries()? {
         let mut entry = entry?;

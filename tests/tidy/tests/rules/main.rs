@@ -53,7 +53,7 @@ const ARROWS: &[(&str, &[&str])] = &[
     // These compile beside the server.
     ("node/cli/", &["node_server"]),
     ("tests/", &["node_server"]),
-    ("bench/", &["storage", "cluster", "node_server"]),
+    ("bench/", &["cluster", "node_server"]),
 ];
 
 /// These are `storage` and `cluster` once more, on simulated ground: what simulates a node has to see all of it.
