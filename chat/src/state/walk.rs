@@ -39,6 +39,17 @@ pub fn has_retention<V: View>(view: &V) -> Result<bool, V::Error> {
     Ok(!pairs(view, Walk::Retentions, None, 1)?.is_empty() || !pairs(view, Walk::Floors, None, 1)?.is_empty())
 }
 
+/// Returns true if a write to this key can make retention due earlier: a conversation has new events, another policy or
+/// another floor.
+pub fn concerns_retention(key: &[u8]) -> bool {
+    Walk::Conversations.is_of(key) || Walk::Retentions.is_of(key) || Walk::Floors.is_of(key)
+}
+
+/// Parses a key for which [`concerns_retention`] is true.
+pub fn parse_conversation(key: &[u8]) -> Option<(AppId, ConversationId)> {
+    Some((key::app_of(key)?, key::conversation_of(key::rest_of(key)?)?))
+}
+
 /// Passes the log entries that messages are read from to `mark`, for up to `limit` index pages after `after`. An entry
 /// may be passed several times. Returns the position for the next step, or none at the end.
 pub fn entries_in_use<V: View>(
@@ -174,6 +185,12 @@ pub fn ids<V: View>(
 pub fn end_of_ids_like(position: &[u8]) -> Bytes {
     // Longer than any time and author.
     [position.get(..1).unwrap_or_default(), &[u8::MAX; 16 + limits::ID_BYTES + 1]].concat().into()
+}
+
+/// The position at which the ids from `time_ms` on begin, among the records of the same kind as the one at `position`.
+pub fn ids_like_from(position: &[u8], time_ms: u64) -> Bytes {
+    // An id begins with six bytes of milliseconds.
+    [position.get(..1).unwrap_or_default(), &time_ms.to_be_bytes()[2..2 + key::ID_TIME]].concat().into()
 }
 
 /// The key of the id record at `position`. None for an invalid position.

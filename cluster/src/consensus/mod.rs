@@ -1,5 +1,6 @@
 //! openraft, and all code that knows it.
 
+pub(crate) mod changed;
 pub(crate) mod copies;
 pub(crate) mod log_store;
 pub(crate) mod network;

@@ -18,6 +18,7 @@ use openraft::{EntryPayload, OptionalSend};
 use storage::{AppliedPosition, SnapshotChunk, SnapshotSource, StateStore, StorageError};
 use tokio::sync::{Notify, watch};
 
+use super::changed::ChangedConversations;
 use super::log_store::blocking;
 use super::types::{
     EncodedProposal, EntryOutcome, LogId, RaftEntry, RaftSnapshotMeta, StoredMembers, Types, io_error, log_id_of,
@@ -87,6 +88,7 @@ pub(crate) struct ShardStateMachine {
     seen_rebuilds: u64,
     /// Signals that the member table may have changed.
     roster_changed: Arc<Notify>,
+    changed_conversations: Arc<ChangedConversations>,
 }
 
 /// The parts that the state machine shares with the rest of its replica.
@@ -99,6 +101,7 @@ pub(crate) struct MachineShared {
     pub(crate) state_source: Arc<StateSource>,
     pub(crate) health: Arc<Health>,
     pub(crate) roster_changed: Arc<Notify>,
+    pub(crate) changed_conversations: Arc<ChangedConversations>,
 }
 
 impl ShardStateMachine {
@@ -112,6 +115,7 @@ impl ShardStateMachine {
             state_source,
             health,
             roster_changed,
+            changed_conversations,
         } = shared;
         let now = state.applied();
         let through = now.position.map(|position| position.index);
@@ -132,6 +136,7 @@ impl ShardStateMachine {
             last_applied: through,
             seen_rebuilds: rebuilt,
             roster_changed,
+            changed_conversations,
         }
     }
 
@@ -216,6 +221,7 @@ impl ShardStateMachine {
         let fills_outbox = chat::state::query::touches_outbox(&delta);
         let applied =
             AppliedPosition { position: Some(position_of(&entry.log_id)), membership: self.membership.clone() };
+        self.changed_conversations.note(&delta.writes);
         self.state.apply(delta.writes, applied)?;
         if is_import {
             self.state.checkpoint_early()?;

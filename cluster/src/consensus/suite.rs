@@ -81,6 +81,7 @@ impl StoreBuilder<Types, RaftLogStore, ShardStateMachine, Guard> for SuiteBuilde
             state_source: source,
             health,
             roster_changed,
+            changed_conversations: Arc::default(),
         };
         let machine = ShardStateMachine::new(shard, state, shared);
         Ok((Guard { engine: Some(engine), _dir: dir }, log, machine))

@@ -9,7 +9,7 @@ use crate::holding;
 use crate::leadership::{election, heartbeat};
 use crate::maintenance::housekeeping::Housekeeping;
 use crate::maintenance::scrub::{self, Scrub, Scrubbing};
-use crate::maintenance::{clock_watch, format_upgrade, log_gc, log_purge, retention, verify};
+use crate::maintenance::{clock_watch, expiry, format_upgrade, log_gc, log_purge, retention, verify};
 use crate::membership::{balance, peers, placement};
 use crate::remote::subscription;
 
@@ -33,6 +33,7 @@ pub(super) fn start_all(
     tokio::spawn(verify::run(inner.clone()));
     tokio::spawn(format_upgrade::run(inner.clone(), engine.clone()));
     tokio::spawn(scrub::run(inner.clone(), scrub.clone(), engine, scrubbing));
+    tokio::spawn(expiry::run(inner.clone(), housekeeping));
     tokio::spawn(retention::run(inner.clone(), housekeeping));
     tokio::spawn(log_purge::run(inner.clone(), housekeeping));
     tokio::spawn(log_gc::run(inner.clone(), housekeeping));

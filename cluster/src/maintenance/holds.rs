@@ -47,6 +47,28 @@ pub(crate) async fn with_conversations(inner: &Arc<ClusterInner>) -> Result<Lega
     Ok(holds)
 }
 
+/// How the holds in force compare with those that a plan was made with.
+pub(super) enum HoldsCheck {
+    Same,
+    Changed,
+    Unknown,
+}
+
+/// Runs between each plan and its commands, because a hold may be placed during a long sweep.
+pub(super) async fn refresh_holds(inner: &Arc<ClusterInner>, known: &mut Arc<LegalHolds>) -> HoldsCheck {
+    match with_conversations(inner).await {
+        Ok(now) if now == **known => HoldsCheck::Same,
+        Ok(now) => {
+            *known = Arc::new(now);
+            HoldsCheck::Changed
+        }
+        Err(error) => {
+            tracing::debug!(%error, "retention waits until the legal holds can be read");
+            HoldsCheck::Unknown
+        }
+    }
+}
+
 pub(crate) async fn conversations_of(
     inner: &Arc<ClusterInner>,
     app: AppId,

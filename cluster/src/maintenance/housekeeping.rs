@@ -7,7 +7,7 @@ use std::time::Duration;
 /// Intervals of a node's background tasks.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Housekeeping {
-    /// Interval at which each shard's conversations are searched for messages to delete.
+    /// Interval at which each shard deletes the messages and closes the polls that are due.
     pub sweep_every: Duration,
     /// Interval at which each shard's log is purged.
     pub purge_every: Duration,

@@ -40,13 +40,15 @@ impl<'l> ImportedItems<'l> {
     }
 }
 
-/// Returns commands that remove some of the runs' messages from before `old_before_ms`.
+/// Returns commands that remove some of the runs' messages from before `old_before_ms`. `on_kept` gets the time of
+/// the first message that stays in each run, or `None` if it cannot be read.
 pub(super) fn expire<'r>(
     view: &ShardView,
     log: &LogStore,
     (app, conversation): (&AppId, &ConversationId),
     runs: impl Iterator<Item = &'r ImportedRun>,
     old_before_ms: u64,
+    mut on_kept: impl FnMut(Option<u64>),
 ) -> Result<Vec<Command>, StorageError> {
     let mut items = ImportedItems::new(log);
     let mut commands = Vec::new();
@@ -58,8 +60,11 @@ pub(super) fn expire<'r>(
             if let Located::Message { seq, log_index, position_in_batch } = located
                 && is_imported(position_in_batch)
             {
-                let old = items.at(log_index, position_in_batch).filter(|item| item.time_ms < old_before_ms);
-                let Some(item) = old else { break };
+                let read = items.at(log_index, position_in_batch);
+                let Some(item) = read.filter(|item| item.time_ms < old_before_ms) else {
+                    on_kept(read.map(|item| item.time_ms));
+                    break;
+                };
                 originals.extend(original(seq, item));
             }
             kept_from = located.seq() + 1;

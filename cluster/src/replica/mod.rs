@@ -32,6 +32,7 @@ use self::promise::Promises;
 use self::traffic::Traffic;
 use crate::clock::Clock;
 use crate::clock::stamps::EntryTimestamps;
+use crate::consensus::changed::ChangedConversations;
 use crate::consensus::copies::ShardCopies;
 use crate::consensus::log_store::{RaftLogStore, blocking};
 use crate::consensus::network::ShardNetwork;
@@ -68,6 +69,7 @@ pub(crate) struct Replica {
     pub(crate) outbox_filled: Arc<Notify>,
     applied: watch::Receiver<u64>,
     maintenance_hints: watch::Receiver<MaintenanceHints>,
+    pub(crate) changed_conversations: Arc<ChangedConversations>,
     pub(crate) digests: Arc<Digests>,
     /// Signals that the member table may have changed. Used on the metadata shard's replica.
     pub(crate) roster_changed: Arc<Notify>,
@@ -166,6 +168,7 @@ impl Replica {
         let (chores_sender, maintenance_hints) = watch::channel(MaintenanceHints::default());
         let outbox_filled = Arc::new(Notify::new());
         let roster_changed = Arc::new(Notify::new());
+        let changed_conversations = Arc::new(ChangedConversations::default());
         let digests = Arc::new(Digests::default());
         let state_source = Arc::new(StateSource::new(options.engine.spools()));
         options.event_streams.replica_started(shard, state.applied().position.map_or(0, |position| position.index));
@@ -185,6 +188,7 @@ impl Replica {
                 state_source: state_source.clone(),
                 health: health.clone(),
                 roster_changed: roster_changed.clone(),
+                changed_conversations: changed_conversations.clone(),
             };
             let machine = ShardStateMachine::new(shard, state.clone(), shared);
             let network = ShardNetwork::new(shard, options.peers.clone(), options.shard_copies.clone());
@@ -216,6 +220,7 @@ impl Replica {
             outbox_filled,
             applied,
             maintenance_hints,
+            changed_conversations,
             digests,
             roster_changed,
             membership_lock: tokio::sync::Mutex::default(),
