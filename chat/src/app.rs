@@ -445,6 +445,11 @@ pub enum AppCommand {
         key: NewApiKey,
         reason: String,
     },
+    /// Feature level 7: all accounts have the reservations of their ids. Ignored if `generation` is outdated
+    /// ([`crate::state::record::AppSpellings`]).
+    CompleteSpellings {
+        generation: u64,
+    },
 }
 
 impl AppCommand {
@@ -461,6 +466,7 @@ impl AppCommand {
             Self::Push { command } => command.size_bound(),
             Self::Filter { command, .. } => command.size_bound(),
             Self::RemoveTokenKey { .. } | Self::RevokeApiKey { .. } | Self::SetFrozen { .. } => 0,
+            Self::CompleteSpellings { .. } => 0,
         }
     }
 }

@@ -128,6 +128,34 @@ pub enum Event {
     },
 }
 
+impl Event {
+    /// The user who caused the event. `None` if time did.
+    pub fn actor(&self) -> Option<&UserId> {
+        match self {
+            Self::Message { author: by, .. }
+            | Self::Left { user: by }
+            | Self::NicknameChanged { user: by, .. }
+            | Self::Dissolved { by }
+            | Self::GroupCreated { by, .. }
+            | Self::Joined { by, .. }
+            | Self::Kicked { by, .. }
+            | Self::RoleChanged { by, .. }
+            | Self::GroupChanged { by, .. }
+            | Self::Banned { by, .. }
+            | Self::Unbanned { by, .. }
+            | Self::Muted { by, .. }
+            | Self::Unmuted { by, .. }
+            | Self::Edited { by, .. }
+            | Self::Recalled { by, .. }
+            | Self::Reacted { by, .. }
+            | Self::Pinned { by, .. }
+            | Self::Unpinned { by, .. } => Some(by),
+            Self::PollClosed { by, .. } => by.as_ref(),
+            Self::Expired { .. } => None,
+        }
+    }
+}
+
 /// An event with its position in the conversation. Delivery and history use it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SequencedEvent {

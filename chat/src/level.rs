@@ -302,6 +302,7 @@ pub fn required_level(command: &Command) -> u16 {
                 command: AppCommand::Webhook { .. } | AppCommand::Push { .. } | AppCommand::Filter { .. },
                 ..
             } => 5,
+            ClusterCommand::App { command: AppCommand::CompleteSpellings { .. }, .. } => IDENTITIES,
             ClusterCommand::App { .. } => 1,
             ClusterCommand::WithdrawJoinTokens => 2,
             ClusterCommand::TakeTurn { .. } | ClusterCommand::EndTurn { .. } => 3,

@@ -1305,6 +1305,14 @@ fn broadcasts() {
 }
 
 #[test]
+fn complete_spellings() {
+    state("app_spellings", chat::state::record::AppSpellings { generation: 2, is_complete: true });
+    let command = AppCommand::CompleteSpellings { generation: 2 };
+    let commands = vec![Command::Cluster(ClusterCommand::App { app: app(), command })];
+    golden(Kind::Entry, "entry_complete_spellings", &EntryBatch { time_ms: TIME_MS, commands });
+}
+
+#[test]
 fn case_sensitive_ids() {
     state("app_ids", AppIds { are_case_sensitive: true });
     let command = AppCommand::Change { changes: vec![AppChange::CaseSensitiveIds(true)] };

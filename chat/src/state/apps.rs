@@ -8,7 +8,7 @@ use crate::state::key;
 use crate::state::query::Page;
 use crate::state::record::{
     Account, ApiKey, AppCounts, AppDirectory, AppFiles, AppIds, AppInbox, AppLogins, AppMailAddresses, AppReceipts,
-    Deactivated, Profiles, ReadsAll, Record,
+    AppSpellings, Deactivated, Profiles, ReadsAll, Record,
 };
 use crate::state::view::View;
 
@@ -80,6 +80,11 @@ pub fn may_have_typed_addresses<V: View>(view: &V, app: &AppId) -> Result<bool, 
 /// Returns true if ids that differ in capitals alone can belong to different users (metadata shard).
 pub fn has_case_sensitive_ids<V: View>(view: &V, app: &AppId) -> Result<bool, V::Error> {
     Ok(load::<V, AppIds>(view, &key::app_ids(app))?.unwrap_or_default().are_case_sensitive)
+}
+
+/// Tells whether accounts of the app may lack the reservations of their ids (metadata shard).
+pub fn spellings<V: View>(view: &V, app: &AppId) -> Result<AppSpellings, V::Error> {
+    Ok(load(view, &key::app_spellings(app))?.unwrap_or_default())
 }
 
 /// The app's rules for logins with a password (metadata shard).

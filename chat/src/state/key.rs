@@ -55,9 +55,9 @@ pub(crate) use incident::{
 pub(crate) use ledger::{ledger_entries, ledger_entry, ledger_head, ledger_place, node_vault, node_vaults};
 pub(crate) use list::{crowded_list, crowded_lists, unlisted};
 pub(crate) use login::{
-    app_directory, app_ids, app_logins, app_mail_addresses, app_receipts, asked_login, asked_logins, device_place,
-    first_password, kept_login, kept_logins, logged_out_device, logged_out_devices, read_privacy, reset_links,
-    spelling,
+    app_directory, app_ids, app_logins, app_mail_addresses, app_receipts, app_spellings, asked_login, asked_logins,
+    device_place, first_password, kept_login, kept_logins, logged_out_device, logged_out_devices, read_privacy,
+    reset_links, spelling,
 };
 pub(crate) use notice::{draft_part, drafts, mail_address, mail_addresses, mailed, notice, notice_count, notices};
 pub(crate) use poll::{ballot, ballots, parse_poll, poll, poll_due, polls, polls_due};
@@ -193,6 +193,11 @@ pub(crate) fn invite(app: &AppId, conversation: &ConversationId, code: &[u8; 32]
 
 pub(crate) fn index_page(app: &AppId, conversation: &ConversationId, page: u64) -> StackKey {
     StackKey::in_conversation(app, Space::IndexPage, conversation, &[&page.to_be_bytes()])
+}
+
+/// The prefix of a conversation's records in a space in which it has many.
+pub(crate) fn all_in(app: &AppId, conversation: &ConversationId, space: Space) -> Bytes {
+    of_app(app, space, &[ConversationPart::new(conversation).get()], b"")
 }
 
 pub(crate) fn inline(app: &AppId, conversation: &ConversationId, seq: u64) -> Bytes {

@@ -19,6 +19,7 @@ use crate::state::view::{Delta, View};
 use crate::wire::Audience;
 
 mod arrangement;
+mod authorship;
 mod directory;
 mod erasure;
 mod feed;
@@ -43,11 +44,12 @@ mod user;
 use load::{last_part, load, page_by_user};
 
 pub use arrangement::{arrangement, arrangements};
+pub use authorship::{count_messages_by, seqs_of_user};
 pub use directory::{
     DirectoryView, accounts_of_name, app_domains, directory_domains, directory_of_group, indexed_account,
     linked_account, linked_staff, scim_key, scim_keys,
 };
-pub use erasure::{certificate, conversations_that_know, count_messages_by, erasure, erasures};
+pub use erasure::{certificate, conversations_that_know, erasure, erasures};
 pub use feed::{account_events, consumer, consumers, feed, feed_head, feed_since, webhook, webhook_options, webhooks};
 pub use findable::{findable_names, findable_version, has_asked_to_join, is_findable};
 pub use import::{imported_history, imported_id, imported_person};

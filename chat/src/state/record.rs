@@ -50,7 +50,7 @@ pub use crate::stored::Record;
 pub use crate::user::Privacy;
 pub use app::{
     ApiKey, App, AppCounts, AppDirectory, AppFiles, AppIds, AppInbox, AppLogins, AppMailAddresses, AppReceipts,
-    Deactivated, KindOfAccount, Profiles, ReadsAll, TokenKey,
+    AppSpellings, Deactivated, KindOfAccount, Profiles, ReadsAll, TokenKey,
 };
 pub use deferred::{RestorePause, RetiredApiKey};
 pub use directory::{GroupOfName, LinkedAccount, LinkedGroup, LinkedStaff, PersonOfName, ScimKey};
@@ -313,9 +313,12 @@ impl DedupePage {
         Some(Dedupe { seq: u64::from_be_bytes(*seq), digest: digest.try_into().ok()? })
     }
 
-    /// The number of ids in the page.
-    pub(crate) fn len(&self) -> usize {
-        self.ids.len() / Self::BYTES
+    /// The seqs of the page's messages.
+    pub(crate) fn seqs(&self) -> impl Iterator<Item = u64> {
+        self.ids
+            .chunks_exact(Self::BYTES)
+            .filter_map(|entry| entry.get(16..24)?.try_into().ok())
+            .map(u64::from_be_bytes)
     }
 
     pub(crate) fn is_full(&self) -> bool {
@@ -324,8 +327,7 @@ impl DedupePage {
 
     /// The newest seq of the page's messages.
     pub(crate) fn newest_seq(&self) -> u64 {
-        let seqs = self.ids.chunks_exact(Self::BYTES).filter_map(|entry| entry.get(16..24)?.try_into().ok());
-        seqs.map(u64::from_be_bytes).max().unwrap_or(0)
+        self.seqs().max().unwrap_or(0)
     }
 
     pub fn push(&mut self, id: ClientMsgId, used: &Dedupe) {

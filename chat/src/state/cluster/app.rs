@@ -11,12 +11,13 @@ use crate::command::Outcome;
 use crate::errors::ErrorCode;
 use crate::event::Committed;
 use crate::ids::{AppId, KeyId};
+use crate::level::IDENTITIES;
 use crate::state::key;
 use crate::state::overlay::{ApplyError, ApplyResult, Overlay, done, require};
 use crate::state::privacy::consent;
 use crate::state::record::{
-    ApiKey, App, AppDirectory, AppFiles, AppIds, AppInbox, AppLogins, AppMailAddresses, AppReceipts, Profiles,
-    ReadsAll, Record, ScimKey, TokenKey,
+    ApiKey, App, AppDirectory, AppFiles, AppIds, AppInbox, AppLogins, AppMailAddresses, AppReceipts, AppSpellings,
+    Profiles, ReadsAll, Record, ScimKey, TokenKey,
 };
 use crate::state::users::push;
 use crate::state::view::View;
@@ -44,6 +45,7 @@ pub(crate) fn apply<V: View>(
         AppCommand::RemoveClient { client } => remove_client(overlay, app, client),
         AppCommand::Webhook { id, command } => webhook::apply(overlay, app, id, command),
         AppCommand::Filter { id, command } => filter::apply(overlay, app, id, command),
+        AppCommand::CompleteSpellings { generation } => complete_spellings(overlay, app, *generation),
         AppCommand::Push { command } => {
             require_app(overlay, app)?;
             push::set_carriers(overlay, app, command)
@@ -85,6 +87,9 @@ fn store_new<V: View>(
     let created_ms = overlay.time_ms;
     let settings = AppSettings::default();
     overlay.store(key::app(app), &App { name, created_ms, token_keys, settings, frozen: false, clients: Vec::new() });
+    if overlay.level >= IDENTITIES {
+        overlay.store(key::app_spellings(app), &AppSpellings { generation: 0, is_complete: true });
+    }
     Ok(done(false))
 }
 
@@ -142,9 +147,7 @@ fn set_separate_record<V: View>(overlay: &mut Overlay<'_, V>, app: &AppId, chang
                 by_users,
             })
         }
-        AppChange::CaseSensitiveIds(are_case_sensitive) => {
-            replace(overlay, key::app_ids(app), AppIds::default(), |_| AppIds { are_case_sensitive })
-        }
+        AppChange::CaseSensitiveIds(are_case_sensitive) => set_ids(overlay, app, AppIds { are_case_sensitive }),
         AppChange::PasswordReset(password_reset) => {
             replace(overlay, key::app_logins(app), AppLogins::default(), |stored| AppLogins {
                 password_reset,
@@ -159,6 +162,25 @@ fn set_separate_record<V: View>(overlay: &mut Overlay<'_, V>, app: &AppId, chang
         }
         _ => Ok(true),
     }
+}
+
+/// Returns true if the app had this setting before.
+fn set_ids<V: View>(overlay: &mut Overlay<'_, V>, app: &AppId, ids: AppIds) -> ApplyResult<bool, V> {
+    let is_same = replace(overlay, key::app_ids(app), AppIds::default(), |_| ids)?;
+    if !is_same && overlay.level >= IDENTITIES {
+        let outdate = |stored: &AppSpellings| AppSpellings { generation: stored.generation + 1, is_complete: false };
+        replace(overlay, key::app_spellings(app), AppSpellings::default(), outdate)?;
+    }
+    Ok(is_same)
+}
+
+fn complete_spellings<V: View>(overlay: &mut Overlay<'_, V>, app: &AppId, generation: u64) -> ApplyResult<Outcome, V> {
+    require_app(overlay, app)?;
+    let complete = |stored: &AppSpellings| AppSpellings {
+        is_complete: stored.is_complete || stored.generation == generation,
+        ..*stored
+    };
+    replace(overlay, key::app_spellings(app), AppSpellings::default(), complete).map(done)
 }
 
 /// Stores the changed record, also if it is the same. Returns true if it is.

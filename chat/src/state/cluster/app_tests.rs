@@ -37,6 +37,21 @@ fn register(pem: &str) -> Command {
 }
 
 #[test]
+fn spellings_are_only_searched_after_ids_were_case_sensitive() {
+    let mut meta = Shard::founded();
+    let is_complete = |meta: &Shard| apps::spellings(&meta.state, &app()).unwrap().is_complete;
+    meta.one(register("key"));
+    assert!(is_complete(&meta));
+    for is_on in [true, false, true, false] {
+        meta.one(ask("main", AppCommand::Change { changes: vec![AppChange::CaseSensitiveIds(is_on)] }));
+    }
+    meta.one(ask("main", AppCommand::CompleteSpellings { generation: 2 }));
+    assert!(!is_complete(&meta), "accounts may have been created behind that search");
+    meta.one(ask("main", AppCommand::CompleteSpellings { generation: 4 }));
+    assert!(is_complete(&meta));
+}
+
+#[test]
 fn what_a_configuration_says_makes_the_app_and_no_more() {
     let mut meta = Shard::default();
     assert_eq!(meta.one(register("")), rejected(ErrorCode::InvalidField));

@@ -130,6 +130,20 @@ fn a_group_gets_its_history_and_then_members_who_have_read_it() {
 }
 
 #[test]
+fn a_users_imported_messages_edits_and_reactions_are_found() {
+    let mut shard = Shard::upgraded();
+    let g = group(1);
+    import(&mut shard, &g, &team());
+    let of = |shard: &Shard, name: &str| -> Vec<u64> {
+        query::seqs_of_user(&shard.state, &app(), &g, &user(name)).unwrap().into_iter().collect()
+    };
+    assert_eq!(of(&shard, "gone"), [3]);
+    assert_eq!(of(&shard, "bob"), [2, 4, 5]);
+    shard.one(Command::Retention(RetentionCommand::Trim { app: app(), conversation: g.clone(), oldest_seq: 5 }));
+    assert_eq!(of(&shard, "bob"), [5], "an edit outlives its message");
+}
+
+#[test]
 fn the_result_does_not_depend_on_where_a_run_was_interrupted() {
     let g = group(1);
     let summary = |shard: &Shard| {

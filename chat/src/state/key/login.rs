@@ -66,6 +66,10 @@ pub(crate) fn app_ids(app: &AppId) -> Bytes {
     of_app(app, Space::AppIds, &[], b"")
 }
 
+pub(crate) fn app_spellings(app: &AppId) -> Bytes {
+    of_app(app, Space::AppSpellings, &[], b"")
+}
+
 /// Metadata shard.
 pub(crate) fn app_logins(app: &AppId) -> Bytes {
     of_app(app, Space::AppLogins, &[], b"")

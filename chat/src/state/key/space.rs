@@ -174,6 +174,7 @@ pub(crate) enum Space {
     AppReceipts = 198,
     AppMailAddresses = 200,
     AppIds = 201,
+    AppSpellings = 56,
     AppLogins = 243,
     ResetLinks = 244,
     HiddenRead = 199,

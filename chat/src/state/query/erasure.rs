@@ -11,7 +11,7 @@ use crate::ids::{AppId, ConversationId, UserId};
 use crate::ledger::Subject;
 use crate::limits;
 use crate::state::key;
-use crate::state::record::{Certificate, Dedupe, DedupePage, Erasure, ErasureDue, ImportedAuthor, Record};
+use crate::state::record::{Certificate, Erasure, ErasureDue, Record};
 use crate::state::view::View;
 use crate::user::ItemKey;
 
@@ -63,37 +63,4 @@ pub fn conversations_that_know<V: View>(
         }
         after = page.version;
     }
-}
-
-/// Counts the author's messages and edits in the conversation by their ids. Reads the ids of all authors.
-pub fn count_messages_by<V: View>(
-    view: &V,
-    app: &AppId,
-    conversation: &ConversationId,
-    author: &UserId,
-) -> Result<u64, V::Error> {
-    const STEP: usize = 256;
-    let imported: Option<ImportedAuthor> = load(view, &key::imported_author(app, conversation, author))?;
-    let mut count = imported.map_or(0, |imported| imported.messages);
-    for space in key::ID_SPACES {
-        let prefix = key::ids(app, conversation, space);
-        let mut after = None::<Bytes>;
-        loop {
-            let records = view.scan(&prefix, after.as_deref(), STEP)?;
-            for (key, value) in &records {
-                if key::author_of_ids(key, &prefix, space) != Some(author.as_str()) {
-                    continue;
-                }
-                count += match space {
-                    key::ID_PAGES => DedupePage::from_bytes(value).len() as u64,
-                    _ => u64::from(Dedupe::from_bytes(value).seq > 0),
-                };
-            }
-            match records.last() {
-                Some((last, _)) if records.len() == STEP => after = Some(last.clone()),
-                _ => break,
-            }
-        }
-    }
-    Ok(count)
 }

@@ -115,6 +115,14 @@ pub struct AppIds {
     pub are_case_sensitive: bool,
 }
 
+/// Tells whether the ids of all accounts with capital letters are reserved. Without a record, that is unknown.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct AppSpellings {
+    /// Grows with each change of [`AppIds`], so that a search from before the change does not count.
+    pub generation: u64,
+    pub is_complete: bool,
+}
+
 /// The app's rules for logins with a password. Without a record, both are off. It has no personal data, and backups
 /// have it like the app's other settings.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -144,6 +152,7 @@ stored! {
     AppDirectory in AppDirectory: OPERATION { is_open: G1 } => APP_SETTINGS;
     AppReceipts in AppReceipts: OPERATION { are_shown: G1 } => APP_SETTINGS;
     AppMailAddresses in AppMailAddresses: OPERATION { by_users: G1 } => APP_SETTINGS;
+    AppSpellings in AppSpellings: OPERATION { generation: G1, is_complete: G1 } => BOOKKEEPING;
     AppIds in AppIds: OPERATION { are_case_sensitive: G1 } => APP_SETTINGS;
     AppLogins in AppLogins: OPERATION { password_reset: G1, require_factor: G1 } => APP_SETTINGS;
 }

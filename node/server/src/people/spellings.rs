@@ -1,17 +1,19 @@
 //! Reserves the ids of accounts with capital letters that were created without a reservation: before feature level 6,
 //! or while their app had case-sensitive ids. Otherwise `olga` could get an account beside `Olga`.
 //!
-//! No record says that this is done, because older nodes could not apply one. A node reads the accounts of each shard
-//! that it leads once after its start, and writes only what is missing.
+//! The leader of the metadata shard reads the accounts and writes only what is missing. From feature level 7 on, a
+//! record says that this is done, so that no later leader repeats it.
 
 use std::collections::HashSet;
 use std::time::Duration;
 
+use chat::app::AppCommand;
+use chat::command::{ClusterCommand, Command};
 use chat::errors::ErrorCode;
 use chat::ids::{AppId, ShardId, UserId};
-use chat::limits;
 use chat::login::folded_id;
 use chat::state::{apps, query};
+use chat::{level, limits};
 use cluster::Cluster;
 use node_auth::registration::{RegistrationError, claim_existing, has_account, ignores_capitals, release_spelling};
 use storage::StorageError;
@@ -24,36 +26,51 @@ const ACCOUNTS_PAGE: usize = 500;
 /// Runs as long as the node.
 pub(crate) async fn reserve_existing(cluster: Cluster) {
     let mut done = HashSet::new();
+    let mut checked_at = None;
     loop {
-        if let Err(error) = Box::pin(reserve_missing(&cluster, &mut done)).await {
-            tracing::debug!(%error, "cannot reserve the spellings of ids, will retry");
+        let now = Some((cluster.applied(ShardId::META), cluster.level()));
+        if cluster.leader(ShardId::META) != Some(cluster.node()) {
+            done.clear();
+        } else if checked_at != now {
+            match Box::pin(reserve_missing(&cluster, &mut done)).await {
+                Ok(()) => checked_at = now,
+                Err(error) => tracing::debug!(%error, "cannot reserve the spellings of ids, will retry"),
+            }
         }
         sleep(CHECK_INTERVAL).await;
     }
 }
 
-async fn reserve_missing(cluster: &Cluster, done: &mut HashSet<(AppId, ShardId)>) -> Result<(), RegistrationError> {
-    let Some(meta) = cluster.view(ShardId::META) else { return Ok(()) };
-    let led: Vec<ShardId> =
-        (1..=cluster.shards()).map(ShardId).filter(|shard| cluster.leader(*shard) == Some(cluster.node())).collect();
+/// `done` has the shards that were searched for an app, with the generation of its record at that time.
+async fn reserve_missing(
+    cluster: &Cluster,
+    done: &mut HashSet<(AppId, ShardId, u64)>,
+) -> Result<(), RegistrationError> {
+    let meta = cluster.view(ShardId::META).ok_or(StorageError::Elsewhere { shard: ShardId::META })?;
     let all = query::apps(&meta, limits::APPS)?;
     for (app, _) in all {
-        let is_needed = ignores_capitals(cluster, &app)?;
-        for shard in &led {
-            let part = (app.clone(), *shard);
-            if !is_needed {
-                done.remove(&part);
-            } else if !done.contains(&part) {
-                reserve_in_shard(cluster, &app, *shard).await?;
+        let spellings = apps::spellings(&meta, &app)?;
+        if spellings.is_complete || !ignores_capitals(cluster, &app)? {
+            done.retain(|(of, ..)| *of != app);
+            continue;
+        }
+        for shard in (1..=cluster.shards()).map(ShardId) {
+            let part = (app.clone(), shard, spellings.generation);
+            if !done.contains(&part) {
+                reserve_in_shard(cluster, &app, shard).await?;
                 done.insert(part);
             }
+        }
+        if cluster.level() >= level::IDENTITIES {
+            let command = AppCommand::CompleteSpellings { generation: spellings.generation };
+            cluster.submit(ShardId::META, Command::Cluster(ClusterCommand::App { app, command })).await?;
         }
     }
     Ok(())
 }
 
 async fn reserve_in_shard(cluster: &Cluster, app: &AppId, shard: ShardId) -> Result<(), RegistrationError> {
-    // A new leader may not have applied all accounts yet.
+    // This node may not have applied all accounts yet.
     cluster.read_barrier(shard).await?;
     let mut last: Option<UserId> = None;
     loop {

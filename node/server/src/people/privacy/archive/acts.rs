@@ -5,6 +5,7 @@ use chat::ids::UserId;
 use chat::wire::EventContent;
 use serde_json::{Value, json};
 
+use super::steps::to_json_lines;
 use super::tables::{TableEntry, TablePages};
 use super::words::Language;
 use super::writer::{ArchiveAborted, ArchiveWriter, NumberedFile};
@@ -18,9 +19,8 @@ pub(super) fn in_event(
     viewer: &Viewer<'_>,
 ) -> Result<Vec<Value>, HistoryError> {
     let Event::Message { author, .. } = &shown.event.event else {
-        let line = json!(encoder.show(shown, viewer)?);
-        let actor = line.get("by").unwrap_or(&line["user"]);
-        return Ok(if actor == user.as_str() { vec![line] } else { Vec::new() });
+        let is_own = shown.event.event.actor() == Some(user);
+        return Ok(if is_own { vec![json!(encoder.show(shown, viewer)?)] } else { Vec::new() });
     };
     let mut lines = Vec::new();
     if shown.annotation().is_none() || author != user && !shown.is_imported {
@@ -58,7 +58,7 @@ impl ActWriter {
         title: &str,
         lines: &[Value],
     ) -> Result<(), ArchiveAborted> {
-        self.file.add(archive, lines.iter().flat_map(|line| format!("{line}\n").into_bytes()).collect()).await?;
+        self.file.add(archive, to_json_lines(lines)).await?;
         let row = |line: &Value| {
             let texts = [&line["body"]["text"], &line["reaction"], &line["name"], &line["nickname"], &line["change"]];
             let text = texts.into_iter().find(|text| !text.is_null());

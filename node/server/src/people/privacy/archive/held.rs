@@ -7,7 +7,6 @@ use chat::body::FileKey;
 use chat::event::{Event, SequencedEvent};
 use chat::ids::{ClientMsgId, ConversationId, ShardId, UserId};
 use chat::later::LaterStage;
-use chat::limits;
 use chat::sealed::SealedText;
 use chat::state::hold;
 use chat::state::query::Located;
@@ -21,7 +20,9 @@ use serde_json::{Value, json};
 use storage::TextKind;
 
 use super::names::FileNames;
+use super::own_events::OwnEvents;
 use super::parts::conversations;
+use super::steps::{SentFile, blocking, to_json_lines};
 use super::tables::{TableEntry, TablePages};
 use super::writer::{ArchiveAborted, ArchiveWriter, NumberedFile};
 use super::{Archives, CopyOrder, Recipient};
@@ -32,8 +33,7 @@ struct HeldLine {
     /// The line is left out unless the disclosure has this part.
     part: ArchivePart,
     json: Value,
-    /// The key, name and media type of a message's file.
-    file: Option<(FileKey, String, String)>,
+    file: Option<SentFile>,
 }
 
 impl HeldLine {
@@ -42,18 +42,15 @@ impl HeldLine {
     }
 
     fn with_file(self, body: Option<&Body>, keys: Vec<FileKey>) -> Self {
-        let file = body.and_then(Body::attachment).and_then(|file| {
-            let key = keys.into_iter().find(|key| key.id.to_string() == file.file)?;
-            Some((key, file.name.clone(), file.media_type.clone()))
-        });
-        Self { file, ..self }
+        Self { file: body.and_then(|body| SentFile::of(body, keys, unix_ms())), ..self }
     }
 }
 
 /// The place of the next page.
 enum HeldSource {
     Preserved { shard: ShardId, after: Option<Bytes> },
-    History { conversation: ConversationId, after: u64 },
+    History(ConversationId),
+    Events(OwnEvents),
     OpenReviews(ConversationId),
 }
 
@@ -81,16 +78,10 @@ pub(super) async fn write(
             if !order.parts.contains(&line.part) {
                 continue;
             }
-            if let Some((key, name, media_type)) = line.file {
-                if names.get(key.id).is_none()
-                    && let Some(reader) = archives.files.reader_unless_missing(key.clone()).await?
-                {
-                    let path = format!("held/{}", names.add(archive.format(), key.id, &name, &media_type));
-                    archive.stream_file(&path, (key.size, unix_ms()), Box::pin(reader.bytes(0, key.size))).await?;
-                }
-                line.json["archived_file"] = json!(names.get(key.id).map(|path| format!("held/{path}")));
+            if let Some(sent) = &line.file {
+                line.json["archived_file"] = sent.write(archives, archive, &mut names, "held/").await?.into();
             }
-            let bytes = format!("{}\n", line.json).into_bytes();
+            let bytes = to_json_lines(&[&line.json]);
             file.get_or_insert_with(|| NumberedFile::new("held", "ndjson")).add(archive, bytes).await?;
             rows.push(table_row(&line.json));
         }
@@ -141,23 +132,9 @@ async fn sources(archives: &Arc<Archives>, identity: &Identity) -> Result<Vec<He
     if cluster.legal_hold_on(&identity.app, &identity.user).await.map_err(|_| ArchiveAborted::Data)?.is_some() {
         let known = blocking(archives, identity, conversations).await?;
         sources.extend(known.iter().cloned().map(HeldSource::OpenReviews));
-        sources.extend(known.into_iter().map(|conversation| HeldSource::History { conversation, after: 0 }));
+        sources.extend(known.into_iter().map(HeldSource::History));
     }
     Ok(sources)
-}
-
-async fn blocking<T: Send + 'static>(
-    archives: &Arc<Archives>,
-    identity: &Identity,
-    read: impl FnOnce(&Archives, &Identity) -> Result<T, HistoryError> + Send + 'static,
-) -> Result<T, ArchiveAborted> {
-    let archives = archives.clone();
-    let identity = identity.clone();
-    let read = tokio::task::spawn_blocking(move || read(&archives, &identity)).await;
-    read.map_err(|_| ArchiveAborted::Data)?.map_err(|error| {
-        tracing::error!(event = "archive_failed", %error, "cannot read a user's data for an archive");
-        ArchiveAborted::Data
-    })
 }
 
 fn page(
@@ -180,11 +157,14 @@ fn page(
             let lines = open.into_iter().map(|record| preserved_line(archives, identity, record));
             Ok((lines.collect::<Result<_, _>>()?, None))
         }
-        HeldSource::History { conversation, after } => {
-            let max_bytes = limits::ARCHIVE_PART_BYTES;
-            let span = archives.history.events(app, &conversation, after + 1, limits::HISTORY_PAGE, max_bytes)?;
-            let next = span.events.last().map(|last| HeldSource::History { conversation, after: last.seq() });
-            let own = span.events.into_iter().filter(|shown| author_of_passing_text(shown) == Some(user));
+        HeldSource::History(conversation) => {
+            let unread = OwnEvents::find(&archives.history, identity, conversation)?;
+            Ok((Vec::new(), Some(HeldSource::Events(unread))))
+        }
+        HeldSource::Events(mut unread) => {
+            let Some(events) = unread.next_page(&archives.history, app)? else { return Ok((Vec::new(), None)) };
+            let next = Some(HeldSource::Events(unread));
+            let own = events.into_iter().filter(|shown| author_of_passing_text(shown) == Some(user));
             Ok((own.map(|shown| event_line(archives, "event", shown.event)).collect::<Result<_, _>>()?, next))
         }
     }

@@ -9,6 +9,7 @@ use node_base::fresh_read::read_fresh;
 use serde_json::{Value, json};
 
 use super::names::FileNames;
+use super::steps::{SentFile, to_json_lines};
 use super::tables::{TableEntry, TablePages};
 use super::writer::{ArchiveAborted, ArchiveWriter};
 use super::{Archives, CopyOrder};
@@ -27,29 +28,23 @@ pub(super) async fn write(
     let home = archives.cluster.home_shard(app, user);
     let all = limits::LATER_ITEMS as usize;
     let page = read_fresh(&archives.cluster, home, |view| query::later_items(view, app, user, None, all)).await;
-    let mut lines = String::new();
+    let mut lines = Vec::new();
     let mut rows = Vec::new();
     for (id, stored) in page.map_err(|_| ArchiveAborted::Data)?.items {
         let Some(content) = LaterContent::open(&archives.texts, &order.identity, id, &stored) else { continue };
         let keys = content.files.clone();
         let item = content.into_item(id, stored.stage, stored.from_backend);
         let mut line = json!(item);
-        if let Some(file) = item.message.as_ref().and_then(|message| message.body.attachment())
-            && let Some(key) = keys.into_iter().find(|key| key.id.to_string() == file.file)
+        if let Some(message) = &item.message
+            && let Some(sent) = SentFile::of(&message.body, keys, unix_ms())
         {
-            if names.get(key.id).is_none()
-                && let Some(reader) = archives.files.reader_unless_missing(key.clone()).await?
-            {
-                let path = names.add(archive.format(), key.id, &file.name, &file.media_type);
-                archive.stream_file(&path, (key.size, unix_ms()), Box::pin(reader.bytes(0, key.size))).await?;
-            }
-            line["archived_file"] = json!(names.get(key.id));
+            line["archived_file"] = sent.write(archives, archive, names, "").await?.into();
         }
-        lines += &format!("{line}\n");
+        lines.push(line);
         rows.push(row(&order.identity, &item));
     }
     let path = archive.data_path("later.ndjson");
-    archive.add_file(&path, lines.into_bytes()).await?;
+    archive.add_file(&path, to_json_lines(&lines)).await?;
     let mut pages = TablePages::new("later", TITLE, order.language);
     pages.add(archive, &rows).await?;
     pages.finish(archive).await

@@ -3,6 +3,7 @@
 //! comes last.
 //!
 //! - `parts`: the contents. `index`, `reading`, `tables`: the pages. `words`: their languages. `names`: names of files.
+//! - `own_events`: reads the user's events. `steps`: what the writers of all contents share.
 //! - `writer`: writes the formats. `zip`: the zip format. `kept`: interrupted downloads.
 
 mod acts;
@@ -11,8 +12,10 @@ mod index;
 mod kept;
 mod later;
 mod names;
+mod own_events;
 mod parts;
 mod reading;
+mod steps;
 mod tables;
 mod votes;
 mod words;

@@ -3,7 +3,6 @@
 
 use std::sync::Arc;
 
-use chat::body::FileKey;
 use chat::event::Event;
 use chat::factor::StoredPasskey;
 use chat::ids::{ConversationId, DeviceId, ShardId, UserId};
@@ -12,14 +11,13 @@ use chat::sealed::SealedText;
 use chat::state::record::Device;
 use chat::state::{apps, factors, query};
 use chat::user::{ItemKey, ItemValue};
-use chat::wire::{Attachment, EventContent, PushTarget};
+use chat::wire::{EventContent, PushTarget};
 use cluster::ShardView;
 use futures_util::future::join_all;
 use node_auth::Identity;
 use node_base::clock::unix_ms;
 use node_control::disclosures::ArchivePart;
 use node_control::privacy::{DataRead, DataReads};
-use serde::Serialize;
 use serde_json::{Value, json};
 use storage::TextKind;
 use storage::audit::LogName;
@@ -27,7 +25,9 @@ use storage::audit::copies::LogGap;
 
 use super::acts::{self, ActWriter};
 use super::names::FileNames;
+use super::own_events::OwnEvents;
 use super::reading::{self, Chapter, PageWriter};
+use super::steps::{SentFile, blocking, to_json_lines};
 use super::tables::{TableEntry, TablePages, record_facts};
 use super::writer::{ArchiveAborted, ArchiveWriter, NumberedFile};
 use super::{Archives, CopyOrder};
@@ -65,7 +65,7 @@ pub(super) async fn write_part(
         ArchivePart::Consents => consents,
         ArchivePart::Requests => requests,
     };
-    let lines = blocking(archives, &order.identity, read).await?;
+    let lines = fresh_lines(archives, &order.identity, read).await?;
     let path = archive.data_path(&format!("{}.ndjson", part.name()));
     archive.add_file(&path, to_json_lines(&lines)).await?;
     if part == ArchivePart::Profile {
@@ -85,7 +85,7 @@ async fn add_votes(
     archive: &mut ArchiveWriter,
     summary: &mut ArchiveSummary,
 ) -> Result<(), ArchiveAborted> {
-    let lines = blocking(archives, &order.identity, super::votes::votes).await?;
+    let lines = fresh_lines(archives, &order.identity, super::votes::votes).await?;
     if lines.is_empty() {
         return Ok(());
     }
@@ -100,7 +100,7 @@ async fn add_votes(
 type JsonLines = Result<Vec<Value>, HistoryError>;
 
 /// Reads on the blocking pool, after this node has applied everything that was committed before.
-async fn blocking(
+async fn fresh_lines(
     archives: &Arc<Archives>,
     identity: &Identity,
     read: fn(&Archives, &Identity) -> JsonLines,
@@ -110,30 +110,7 @@ async fn blocking(
     if barriers.iter().any(Result::is_err) {
         return Err(ArchiveAborted::Data);
     }
-    let archives = archives.clone();
-    let identity = identity.clone();
-    let read = tokio::task::spawn_blocking(move || read(&archives, &identity)).await;
-    read_or_abort(read)
-}
-
-fn read_or_abort<T>(read: Result<Result<T, HistoryError>, tokio::task::JoinError>) -> Result<T, ArchiveAborted> {
-    match read {
-        Ok(Ok(read)) => Ok(read),
-        Ok(Err(error)) => {
-            tracing::error!(event = "archive_failed", %error, "cannot read a user's data for an archive");
-            Err(ArchiveAborted::Data)
-        }
-        Err(_) => Err(ArchiveAborted::Data),
-    }
-}
-
-fn to_json_lines(lines: &[impl Serialize]) -> Vec<u8> {
-    let mut bytes = Vec::new();
-    for line in lines {
-        serde_json::to_writer(&mut bytes, line).expect("memory takes what serializes");
-        bytes.push(b'\n');
-    }
-    bytes
+    blocking(archives, identity, read).await
 }
 
 fn home(archives: &Archives, identity: &Identity) -> Result<ShardView, HistoryError> {
@@ -305,34 +282,32 @@ async fn messages(
     tables: &mut Vec<TableEntry>,
 ) -> Result<Vec<Chapter>, ArchiveAborted> {
     let language = order.language;
-    let owned_archives = archives.clone();
-    let owned_identity = order.identity.clone();
-    let conversations = tokio::task::spawn_blocking(move || {
-        let known = conversations(&owned_archives, &owned_identity)?;
+    let titled = move |archives: &Archives, identity: &Identity| {
+        let known = conversations(archives, identity)?;
         let title = |conversation: &ConversationId| {
-            let name = conversation_name(&owned_archives, &owned_identity, conversation);
-            reading::title(&owned_identity, conversation, name, language)
+            let name = conversation_name(archives, identity, conversation);
+            reading::title(identity, conversation, name, language)
         };
         Ok(known.into_iter().map(|conversation| (title(&conversation), conversation)).collect::<Vec<_>>())
-    });
+    };
     let mut file = NumberedFile::new("messages", "ndjson");
     let mut reading = PageWriter::new(language);
     let mut act_writer = ActWriter::new(language);
     let mut names = FileNames::default();
-    for (title, conversation) in read_or_abort(conversations.await)? {
-        let mut after = 0;
+    for (title, conversation) in blocking(archives, &order.identity, titled).await? {
+        let find =
+            move |archives: &Archives, identity: &Identity| OwnEvents::find(&archives.history, identity, conversation);
+        let mut unread = blocking(archives, &order.identity, find).await?;
         let mut is_new = true;
         loop {
-            let history = archives.history.clone();
-            let identity = order.identity.clone();
-            let conversation = conversation.clone();
             let read =
-                tokio::task::spawn_blocking(move || own_messages(&history, &identity, &conversation, after)).await;
-            let Some(OwnMessages { last, mut lines, files, acts }) = read_or_abort(read)? else { break };
-            after = last;
-            for sent in files {
-                if let Some(path) = add_file(archives, archive, &mut names, &sent).await? {
-                    lines[sent.line]["archived_file"] = path.into();
+                move |archives: &Archives, identity: &Identity| own_messages(&archives.history, identity, unread);
+            let page = blocking(archives, &order.identity, read).await?;
+            let Some(OwnMessages { rest, mut lines, files, acts }) = page else { break };
+            unread = rest;
+            for (line, sent) in files {
+                if let Some(path) = sent.write(archives, archive, &mut names, "").await? {
+                    lines[line]["archived_file"] = path.into();
                 }
             }
             file.add(archive, to_json_lines(&lines)).await?;
@@ -347,40 +322,13 @@ async fn messages(
     reading.finish(archive).await
 }
 
-/// Writes the file of a message, once, and returns its path. `None` if it is damaged or deleted: the manifest lacks it,
-/// too.
-async fn add_file(
-    archives: &Arc<Archives>,
-    archive: &mut ArchiveWriter,
-    names: &mut FileNames,
-    SentFile { key, name, media_type, time_ms, .. }: &SentFile,
-) -> Result<Option<String>, ArchiveAborted> {
-    if let Some(path) = names.get(key.id) {
-        return Ok(Some(path.to_owned()));
-    }
-    let Some(reader) = archives.files.reader_unless_missing(key.clone()).await? else { return Ok(None) };
-    let path = names.add(archive.format(), key.id, name, media_type);
-    archive.stream_file(&path, (key.size, *time_ms), Box::pin(reader.bytes(0, key.size))).await?;
-    Ok(Some(path))
-}
-
 /// A user's own messages in a range of events.
 struct OwnMessages {
-    /// The last event that was read.
-    last: u64,
+    rest: OwnEvents,
     lines: Vec<Value>,
-    files: Vec<SentFile>,
+    /// Each file has the place of its message among the lines.
+    files: Vec<(usize, SentFile)>,
     acts: Vec<Value>,
-}
-
-/// The file of a message. Its preview is no data of the user's own.
-struct SentFile {
-    /// The message's place among the lines.
-    line: usize,
-    key: FileKey,
-    name: String,
-    media_type: String,
-    time_ms: u64,
 }
 
 /// Returns the name of a group, or of the other user of a private conversation.
@@ -402,39 +350,29 @@ fn conversation_name(archives: &Archives, identity: &Identity, conversation: &Co
 fn own_messages(
     history: &HistoryReader,
     identity: &Identity,
-    conversation: &ConversationId,
-    after: u64,
+    mut unread: OwnEvents,
 ) -> Result<Option<OwnMessages>, HistoryError> {
-    let limit = limits::HISTORY_PAGE;
-    let max_bytes = limits::ARCHIVE_PART_BYTES;
-    let span = history.events(&identity.app, conversation, after + 1, limit, max_bytes)?;
-    let Some(last) = span.events.last().map(|event| event.seq()) else { return Ok(None) };
+    let Some(events) = unread.next_page(history, &identity.app)? else { return Ok(None) };
     let viewer = Viewer::backend(&identity.user, unix_ms());
     let mut lines = Vec::new();
     let mut files = Vec::new();
     let is_own =
         |shown: &&ShownEvent| matches!(&shown.event.event, Event::Message { author, .. } if *author == identity.user);
-    for shown in span.events.iter().filter(is_own) {
+    for shown in events.iter().filter(is_own) {
         let event = history.encoder().show(shown, &viewer)?;
         if let EventContent::Message { body: Some(body), .. } = &event.content
-            && let Some(Attachment { file, name, media_type, .. }) = body.attachment()
+            && body.attachment().is_some()
+            && let Some(sent) = SentFile::of(body, history.encoder().files(shown)?, event.time_ms)
         {
-            let key = history.encoder().files(shown)?.into_iter().find(|key| key.id.to_string() == *file);
-            files.extend(key.map(|key| SentFile {
-                line: lines.len(),
-                key,
-                name: name.clone(),
-                media_type: media_type.clone(),
-                time_ms: event.time_ms,
-            }));
+            files.push((lines.len(), sent));
         }
         lines.push(json!(event));
     }
     let mut acts = Vec::new();
-    for shown in &span.events {
+    for shown in &events {
         acts.extend(acts::in_event(history.encoder(), shown, &identity.user, &viewer)?);
     }
-    Ok(Some(OwnMessages { last, lines, files, acts }))
+    Ok(Some(OwnMessages { rest: unread, lines, files, acts }))
 }
 
 /// Writes the records from all nodes' audit logs. What they lack is added to `gaps`.
