@@ -20,11 +20,18 @@ pub(super) fn connection_limit(config: &NodeConfig) -> ConnectionLimit {
     let connections = limit.connections;
     let cause = limit.cause.name();
     let expected = FEW_CONNECTIONS.max(u64::from(config.client.max_connections));
-    if limit.cause != LimitCause::Setting && connections < expected {
-        let next = limit.cause.remedy();
-        tracing::warn!(event = "connection_limit", connections, cause, next, "low limit of connections");
+    let is_low = limit.cause != LimitCause::Setting && connections < expected;
+    let next = limit.cause.remedy();
+    // Collectors of logs know the first two names, with the fields `open` and `places`.
+    let event = match limit.cause {
+        LimitCause::OpenFiles if is_low => "few_descriptors",
+        LimitCause::OpenFiles => "descriptors",
+        LimitCause::Setting | LimitCause::Memory => "connection_limit",
+    };
+    if is_low {
+        tracing::warn!(event, open, places = connections, cause, next, "low limit of connections");
     } else {
-        tracing::info!(event = "connection_limit", connections, cause, "limit of connections");
+        tracing::info!(event, open, places = connections, cause, "limit of connections");
     }
     limit
 }
