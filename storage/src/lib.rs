@@ -54,6 +54,7 @@ pub use shard::{
     Collected, FrozenState, LogStore, PinnedShard, ReplacedState, ShardCopy, ShardCut, ShardRemoval, Snapshot,
     SnapshotSource, StagedState, StateDigest, StateStore,
 };
+pub use shard::{LayerFrame, LayerRequest, LayeredCopy};
 pub use spool::{Scratch, ScratchWriter, SpoolReader, SpoolWriter, Spools};
 pub use writer::{FailureHook, OnDurable};
 

@@ -33,6 +33,16 @@ pub(crate) const SPOOL_BYTES: u64 = 64 * 1024 * 1024 * 1024;
 
 /// Bytes of a backup's chunk before it is sealed, unless a single streamed chunk is larger.
 pub(crate) const BACKUP_CHUNK_BYTES: usize = 4 * 1024 * 1024;
+/// The same for a layer of a state. A reader holds a chunk of every layer at once.
+pub(crate) const BACKUP_LAYER_CHUNK_BYTES: usize = 1024 * 1024;
+/// Neighbouring chunks of a log below this size are joined by the next backup.
+pub(crate) const BACKUP_SMALL_CHUNK_BYTES: u64 = 128 * 1024;
+/// Successive backups among which every shared chunk is read once.
+pub(crate) const BACKUP_REREAD_ROUNDS: u64 = 32;
+/// Segments, and ranges of a log, in one request of a backup. The admin listener accepts 16 KiB.
+pub(crate) const BACKUP_REQUEST_PARTS: usize = 256;
+/// Log indexes in one frame of a backup's bitmap: whole words.
+pub(crate) const BACKUP_FRAME_INDEXES: usize = 64 * 4_096;
 /// Largest manifest of a backup, in bytes. Each chunk takes about a hundred.
 pub(crate) const MANIFEST_BYTES: u64 = 256 * 1024 * 1024;
 /// Messages of a backup that one pass searches for in its log, up to a hundred bytes each. Every further pass reads the

@@ -466,6 +466,8 @@ async fn nightly(config: &str, key: &str, temp: &Path) -> Result<()> {
     ensure!(first["messages"] == 8 && first["kept"] == 1 && first["files"]["complete"] == true, "{first}");
     let second = done(&run).await?;
     ensure!(second["kept"] == 1 && second["removed"][0] == first["dir"], "{second}");
+    ensure!(first["reused_bytes"] == 0 && second["reused_bytes"].as_u64() > Some(0), "{first}, {second}");
+    ensure!(second["messages"] == 8, "{second}");
     let left = std::fs::read_dir(&to)?.map(|entry| Ok(entry?.path())).collect::<Result<Vec<_>>>()?;
     ensure!(left.iter().filter(|path| path.is_dir()).count() == 1, "{left:?}");
 

@@ -25,6 +25,7 @@ POST   /v1/verify/{shard}              operator auditor
 GET    /v1/metrics                     operator security auditor
 POST   /v1/scrub                       operator
 POST   /v1/backup/{backup}/{shard}     operator
+POST   /v1/backup/{backup}/{shard}/layers operator
 POST   /v1/cuts/{backup}               operator
 GET    /v1/cuts/{backup}               operator
 POST   /v1/backups                     operator

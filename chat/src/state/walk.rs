@@ -105,6 +105,16 @@ pub enum EventIndexRecord {
     Floor { oldest_seq: u64 },
 }
 
+/// Returns true for the key of an [`EventIndexRecord::Slots`].
+pub fn is_index_page(key: &[u8]) -> bool {
+    Walk::IndexPages.is_of(key)
+}
+
+/// Returns true for the key of an [`EventIndexRecord::Floor`].
+pub fn is_floor(key: &[u8]) -> bool {
+    Walk::Floors.is_of(key)
+}
+
 /// Parses a pair without a view of the whole state. Returns none for pairs of other types.
 pub fn parse_event_index(key: &[u8], value: &[u8]) -> Option<(AppId, ConversationId, EventIndexRecord)> {
     if Walk::IndexPages.is_of(key) {

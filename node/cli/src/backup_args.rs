@@ -10,7 +10,8 @@ pub(crate) enum BackupCommand {
     /// Back up everything that a restore needs, and remove old backups. Run it every night
     #[command(after_help = "\
 Makes a new directory in DIR, named after the time, with messages, files, user keys and settings. Everything is encrypted. The backup is
-read before older ones are removed. Files that have not changed since the last backup take no more space (hard links).
+checked before older ones are removed. What has not changed since the last backup is not copied, and takes no more space (hard links).
+An interrupted backup goes on with the next run.
 
 DIR must exist, so that nothing is written to the wrong disk if the backup disk is not mounted. Keep the backup key somewhere else, too: it opens
 everything, and nothing opens without it.
@@ -146,6 +147,9 @@ pub(crate) struct RunArgs {
     /// Copy only the list of files that are in the S3 store, which keeps their content
     #[arg(long)]
     pub(crate) without_bucket: bool,
+    /// Copy everything from the nodes: reuse nothing of an earlier or interrupted backup
+    #[arg(long)]
+    pub(crate) full: bool,
     /// Print JSON
     #[arg(long)]
     pub(crate) json: bool,
@@ -169,6 +173,12 @@ pub(crate) struct CreateArgs {
     /// Directory to create. It must be empty or not exist
     #[arg(long, value_name = "DIR")]
     pub(crate) to: PathBuf,
+    /// An earlier backup, or a directory of backups. What is unchanged is taken from it; the new backup does not need it afterwards
+    #[arg(long, value_name = "DIR", conflicts_with = "full")]
+    pub(crate) base: Option<PathBuf>,
+    /// Copy everything from the nodes: reuse nothing of an earlier or interrupted backup
+    #[arg(long)]
+    pub(crate) full: bool,
     /// Print JSON
     #[arg(long)]
     pub(crate) json: bool,

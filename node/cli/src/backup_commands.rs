@@ -4,7 +4,7 @@ use std::path::Path;
 use std::time::Instant;
 
 use serde_json::json;
-use storage::backup::{Backup, BackupError, BackupKey, BackupManifest, FileDamage, VerifiedBackup};
+use storage::backup::{Backup, BackupError, BackupKey, BackupManifest, BackupReuse, FileDamage, VerifiedBackup};
 
 use super::args::NodesArgs;
 use super::backup_args::{BackupCommand, BackupVerifyArgs, CreateArgs, FilesArgs, KeyCommand};
@@ -21,6 +21,8 @@ use node_base::quoting::shell_quoted;
 use node_control::backups::BackupPart;
 use node_control::client::{AdminClient, AdminError};
 use node_control::init::ClusterLayout;
+
+const RESUMES: &str = "from feature level 7 on, the next run goes on with what was copied, unless it has --full";
 
 pub(super) async fn run(command: BackupCommand) -> Result<(), CommandFailure> {
     match command {
@@ -85,12 +87,18 @@ async fn create(args: CreateArgs) -> Result<(), CommandFailure> {
         CreateProgress::Retry { error } if !quiet => eprint(format_args!("{error}; retrying")),
         _ => {}
     };
-    let creating = backup::create(&admin, &config.cluster.id, &keys.cluster, &key, &args.to, progress);
+    let base = args.base.as_deref().map(Backup::newest).transpose().map_err(|error| backup_failure(&error))?;
+    let reuse = match &base {
+        Some(base) => BackupReuse::Base(base),
+        None if args.full => BackupReuse::Nothing,
+        None => BackupReuse::Unfinished,
+    };
+    let creating = Box::pin(backup::create(&admin, &config.cluster.id, &keys.cluster, &key, &args.to, reuse, progress));
     let created = tokio::select! {
         created = creating => created,
-        _ = tokio::signal::ctrl_c() => return Err(interrupted()),
+        _ = tokio::signal::ctrl_c() => return Err(interrupted_backup()),
     };
-    let CreatedBackup { manifest, gaps, with_files } = created.map_err(|error| create_failure(&error))?;
+    let CreatedBackup { manifest, gaps, with_files, .. } = created.map_err(|error| create_failure(&error))?;
     if gaps.is_empty() {
         note_backup(&admin, [BackupPart::Messages]).await;
     }
@@ -103,12 +111,12 @@ async fn create(args: CreateArgs) -> Result<(), CommandFailure> {
         warn_of_moments(&manifest);
         print(cuts(&manifest));
         print(format_args!(
-            "\nbackup {} of cluster {} is in {}: {:.1} MiB in {:.1} s\n{}\
+            "\nbackup {} of cluster {} is in {}: {} in {:.1} s\n{}\
              next: campanile backup verify {} --key {}, then move it off this machine; keep the key elsewhere",
             manifest.backup,
             manifest.cluster,
             args.to.display(),
-            mebibytes(manifest.bytes()),
+            sizes(&manifest),
             begun.elapsed().as_secs_f64(),
             files_hint(&args, with_files),
             shell_quoted(args.to.display()),
@@ -119,8 +127,8 @@ async fn create(args: CreateArgs) -> Result<(), CommandFailure> {
 }
 
 /// Reminds the operator to copy the files of messages, because a backup does not have them.
-fn files_hint(args: &CreateArgs, with_files: u64) -> String {
-    if with_files == 0 {
+fn files_hint(args: &CreateArgs, with_files: Option<u64>) -> String {
+    if with_files == Some(0) {
         return String::new();
     }
     let config = match (&args.config, &args.dir) {
@@ -129,7 +137,7 @@ fn files_hint(args: &CreateArgs, with_files: u64) -> String {
     };
     format!(
         "the files of {} are not in it, copy them, too: campanile backup files --config {} --to {}\n",
-        backup_lacks::message_count(with_files),
+        with_files.map_or_else(|| "messages".to_owned(), backup_lacks::message_count),
         shell_quoted(config.display()),
         shell_quoted(args.to.with_file_name("files").display())
     )
@@ -197,7 +205,7 @@ pub(super) fn create_failure(error: &CreateError) -> CommandFailure {
         | CreateError::Behind { .. }
         | CreateError::CutLost { .. }
         | CreateError::MissingTexts { .. } => CommandFailure::new(Code::Backup, Exit::Failed, error.to_string())
-            .detail("nothing is left behind")
+            .detail(RESUMES)
             .next("check that node's log, then try again, or name another node with --config"),
     }
 }
@@ -215,8 +223,10 @@ pub(super) fn warn_of_moments(manifest: &BackupManifest) {
 
 pub(super) fn summary(manifest: &BackupManifest, dir: &Path) -> serde_json::Value {
     let cuts = manifest.cuts.iter().map(|cut| {
+        let digest = (!cut.digest.is_empty()).then_some(&cut.digest);
+        let records = digest.map(|_| cut.records);
         json!({
-            "shard": cut.shard, "index": cut.index, "term": cut.term, "digest": cut.digest, "records": cut.records,
+            "shard": cut.shard, "index": cut.index, "term": cut.term, "digest": digest, "records": records,
             "log_records": cut.log_records, "bytes": cut.bytes,
         })
     });
@@ -224,6 +234,7 @@ pub(super) fn summary(manifest: &BackupManifest, dir: &Path) -> serde_json::Valu
     json!({
         "backup": manifest.backup, "cluster": manifest.cluster, "created": manifest.created, "dir": dir,
         "bytes": manifest.bytes(), "shards": cuts, "one_moment": manifest.one_moment,
+        "new_bytes": manifest.new_bytes(), "reused_bytes": manifest.reused_bytes(),
     })
 }
 
@@ -235,13 +246,17 @@ pub(super) fn cuts(manifest: &BackupManifest) -> String {
             chat::ids::ShardId(cut.shard).to_string(),
             cut.index.to_string(),
             cut.term.to_string(),
-            cut.records.to_string(),
+            if cut.digest.is_empty() { "-".to_owned() } else { cut.records.to_string() },
             cut.log_records.to_string(),
             format!("{:.1}", mebibytes(cut.bytes)),
-            cut.digest.get(..16).unwrap_or(&cut.digest).to_owned(),
+            cut.digest.get(..16).unwrap_or("-").to_owned(),
         ]);
     }
     table(&rows)
+}
+
+pub(super) fn sizes(manifest: &BackupManifest) -> String {
+    format!("{:.1} MiB new, {:.1} MiB reused", mebibytes(manifest.new_bytes()), mebibytes(manifest.reused_bytes()))
 }
 
 pub(super) fn mebibytes(bytes: u64) -> f64 {
@@ -283,7 +298,7 @@ fn verify(args: &BackupVerifyArgs) -> Result<(), CommandFailure> {
         print(cuts(&manifest));
         let checked = match key {
             Some(_) => {
-                format!("every chunk decrypts, all shards match their digests, and {messages} messages are complete")
+                format!("every chunk decrypts, all shards match the manifest, and {messages} messages are complete")
             }
             None => "every file matches its checksum; --key also checks the content".to_owned(),
         };
@@ -322,6 +337,7 @@ pub(super) fn damaged(damages: &[FileDamage]) -> CommandFailure {
     damages
         .iter()
         .fold(CommandFailure::new(Code::BackupDamaged, Exit::Failed, what), CommandFailure::detail)
+        .detail("backups share unchanged files, so make the next one with --full")
         .next("use another copy, or another backup: a damaged one cannot be restored")
 }
 
@@ -344,4 +360,8 @@ pub(super) fn backup_failure(error: &BackupError) -> CommandFailure {
 
 pub(super) fn interrupted() -> CommandFailure {
     CommandFailure::new(Code::Backup, Exit::Failed, "interrupted").detail("nothing is left behind")
+}
+
+pub(super) fn interrupted_backup() -> CommandFailure {
+    CommandFailure::new(Code::Backup, Exit::Failed, "interrupted").detail(RESUMES)
 }

@@ -8,7 +8,7 @@ use serde_json::json;
 
 use super::backup_args::RunArgs;
 use super::backup_commands::{
-    backup_failure, create_failure, interrupted, load_key, mebibytes, summary, warn_of_moments,
+    backup_failure, create_failure, interrupted_backup, load_key, sizes, summary, warn_of_moments,
 };
 use super::backup_note::note_backup;
 use super::backup_restore::listen_for_signals;
@@ -43,18 +43,19 @@ pub(super) async fn run(args: RunArgs) -> Result<(), CommandFailure> {
         dir: &args.to,
         keep: KeepRule { days: args.keep, weeks: args.keep_weekly, months: args.keep_monthly },
         with_bucket: !args.without_bucket,
+        full: args.full,
     };
     let mut interrupt = listen_for_signals()?;
     let made = tokio::select! {
         made = Box::pin(back_up(&options, progress)) => made.map_err(|error| failure(&error, &args))?,
-        () = interrupt.signalled() => return Err(interrupted()),
+        () = interrupt.signalled() => return Err(interrupted_backup()),
     };
-    let is_complete = made.verified.gaps.is_empty();
+    let is_complete = made.gaps.is_empty();
     let parts = [(BackupPart::Messages, is_complete), (BackupPart::Files, !made.files.incomplete)];
     let parts = parts.into_iter().filter(|(_, is_complete)| *is_complete).map(|(part, _)| part);
     note_backup(&admin, parts.chain([BackupPart::Keys, BackupPart::Settings])).await;
     report(&made, &args);
-    if let Some(missing) = backup_lacks::failure_of_new(&made.verified.gaps) {
+    if let Some(missing) = backup_lacks::failure_of_new(&made.gaps) {
         return Err(missing);
     }
     if let Some(error) = &made.removal_error {
@@ -84,8 +85,8 @@ async fn by_number(url: &str) -> String {
 fn report(made: &NightlyBackup, args: &RunArgs) {
     if args.json {
         let mut output = summary(&made.manifest, &made.dir);
-        output["messages"] = json!(made.verified.messages);
-        output["missing"] = backup_lacks::as_json(&made.verified.gaps);
+        output["messages"] = json!(made.messages);
+        output["missing"] = backup_lacks::as_json(&made.gaps);
         output["files"] =
             json!({ "files": made.files.files, "copied": made.files.copied, "complete": !made.files.incomplete });
         output["kept"] = json!(made.kept);
@@ -98,10 +99,10 @@ fn report(made: &NightlyBackup, args: &RunArgs) {
         return;
     }
     print(format_args!(
-        "{}: {} messages ({:.1} MiB), {} files ({} new), user keys and settings; {} backups kept, {} removed",
+        "{}: {} messages ({}), {} files ({} new), user keys and settings; {} backups kept, {} removed",
         made.dir.display(),
-        made.verified.messages,
-        mebibytes(made.manifest.bytes()),
+        made.messages,
+        sizes(&made.manifest),
         made.files.files,
         made.files.copied,
         made.kept,

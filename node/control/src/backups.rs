@@ -13,6 +13,9 @@ pub struct CutSteps {
     pub pause: bool,
     /// The node keeps these shards as they are now, until the backup has copied them.
     pub keep: BTreeSet<ShardId>,
+    /// The shards will be read in layers. Only from feature level 7 on, because earlier releases refuse the field.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub layered: bool,
     /// Reads how far all shards have come, and ends the pause.
     pub finish: bool,
 }
@@ -23,6 +26,13 @@ pub struct CutIndexes {
     pub kept: BTreeMap<ShardId, u64>,
     /// Empty without [`CutSteps::finish`].
     pub committed: BTreeMap<ShardId, u64>,
+}
+
+/// Selects the files of audit logs for a backup.
+#[derive(Debug, Clone, Copy, Serialize, Deserialize)]
+pub struct AuditFilesQuery {
+    /// Every file is named, and sent unless it was last changed before this Unix time. Without it, all are only sent.
+    pub since_ns: Option<u64>,
 }
 
 /// What a restore needs.

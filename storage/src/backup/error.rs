@@ -20,7 +20,7 @@ pub enum BackupError {
     NotABackup { dir: PathBuf },
     #[error("{} is not a backup, and contains none", dir.display())]
     None { dir: PathBuf },
-    #[error("the manifest is of format {found}, this version reads format {known}")]
+    #[error("the manifest is of format {found}, this version reads formats up to {known}")]
     Format { found: u32, known: u32 },
     #[error("the manifest is damaged: {what}")]
     Manifest { what: String },

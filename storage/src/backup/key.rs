@@ -120,6 +120,15 @@ impl ChunkSealer {
         self.0.open(&SealContext::bytes(&chunk_context(b"chunk", backup, shard, number)), bytes)
     }
 
+    /// Seals a line in the journal of an unfinished backup of `cluster`.
+    pub(super) fn seal_journal(&self, cluster: &str, plain: &[u8]) -> Vec<u8> {
+        self.0.seal(&SealContext::named(cluster), plain)
+    }
+
+    pub(super) fn open_journal(&self, cluster: &str, sealed: &[u8]) -> Result<Vec<u8>, SealError> {
+        self.0.open(&SealContext::named(cluster), sealed)
+    }
+
     /// Seals the cluster's key. A backup stores it in this form.
     pub(super) fn seal_cluster_key(&self, backup: Uuid, key: &ClusterKey) -> Vec<u8> {
         self.0.seal(&SealContext::bytes(&chunk_context(b"cluster key", backup, ShardId(0), 0)), key.bytes())

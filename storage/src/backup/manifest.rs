@@ -7,13 +7,16 @@ use chat::ids::{NodeId, ShardId};
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
-use super::BackupKey;
 use super::error::{BackupError, io_error};
+use super::parts::{SharedPart, parse_chunk};
+use super::{AUDIT_PART, BackupKey};
 use crate::limits::MANIFEST_BYTES;
 
 pub(super) const FILE: &str = "manifest.toml";
 /// The layout of the directory. Another layout needs another number.
 pub(super) const FORMAT: u32 = 1;
+/// The layout with parts that backups share.
+pub(super) const SHARED_FORMAT: u32 = 2;
 const CHECKSUM: &str = "# checksum ";
 /// The first line of a backup of one moment. It is a comment because earlier releases refuse unknown keys.
 const ONE_MOMENT: &str = "# all shards are of one moment\n";
@@ -42,12 +45,18 @@ pub struct BackupManifest {
     pub key_check: String,
     /// The cluster's key, sealed under the backup key; hexadecimal.
     pub cluster_key: String,
-    /// The chunks of the audit logs, listed like those of a shard. There are none below feature level 7.
+    /// The chunks of the audit logs, listed like those of a shard. Format 2 has them among its parts.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub audit: Vec<String>,
+    /// The number of backups since the last one without a base.
+    pub(super) round: Option<u64>,
+    pub(super) reused_bytes: Option<u64>,
     /// By shard, from the metadata group (0) on.
     #[serde(rename = "shard")]
     pub cuts: Vec<ShardManifest>,
+    /// In format 2, for each shard: the layers of its state, newest first, and then its log in order.
+    #[serde(rename = "part", default, skip_serializing_if = "Vec::is_empty")]
+    pub(super) parts: Vec<SharedPart>,
 }
 
 /// One shard with its chunks.
@@ -59,15 +68,15 @@ pub struct ShardManifest {
     pub index: u64,
     pub term: u64,
     pub leader: NodeId,
-    /// The digest of the state, as in the output of `campanile cluster verify`.
+    /// The digest of the state, as in the output of `campanile cluster verify`. Empty in a backup with a base.
     pub digest: String,
-    /// Records of the state.
+    /// Records of the state. Unknown without a digest.
     pub records: u64,
     /// Records of the log: where the messages are.
     pub log_records: u64,
     /// Bytes of the chunks.
     pub bytes: u64,
-    /// For each chunk file in order: BLAKE3 in hexadecimal, a space, bytes.
+    /// For each chunk file in order: BLAKE3 in hexadecimal, a space, bytes. Empty in format 2.
     pub chunks: Vec<String>,
 }
 
@@ -77,11 +86,6 @@ impl ShardManifest {
         let bad = || damaged(format!("invalid list of the chunks of shard {}", ShardId(self.shard)));
         self.chunks.iter().map(|text| parse_chunk(text).ok_or_else(bad)).collect()
     }
-}
-
-fn parse_chunk(text: &str) -> Option<(blake3::Hash, u64)> {
-    let (hash, len) = text.split_once(' ')?;
-    Some((blake3::Hash::from_hex(hash).ok()?, len.parse().ok()?))
 }
 
 impl BackupManifest {
@@ -94,7 +98,25 @@ impl BackupManifest {
     /// Returns the bytes of all chunks.
     pub fn bytes(&self) -> u64 {
         let audit = self.audit.iter().filter_map(|text| parse_chunk(text)).map(|(_, len)| len);
-        self.cuts.iter().map(|cut| cut.bytes).chain(audit).sum()
+        let audit_parts = self.parts.iter().filter(|part| part.shard == AUDIT_PART.0).map(SharedPart::bytes);
+        self.cuts.iter().map(|cut| cut.bytes).chain(audit).chain(audit_parts).sum()
+    }
+
+    /// Returns the bytes that came from an earlier backup, or from an interrupted run.
+    pub fn reused_bytes(&self) -> u64 {
+        self.reused_bytes.unwrap_or(0)
+    }
+
+    /// Returns the bytes that came from the nodes.
+    pub fn new_bytes(&self) -> u64 {
+        self.bytes().saturating_sub(self.reused_bytes())
+    }
+
+    pub(super) fn require_all_shards(&self) -> Result<(), BackupError> {
+        if self.cuts.len() == usize::from(self.shards) + 1 {
+            return Ok(());
+        }
+        Err(BackupError::Content { shard: ShardId(self.cuts.len() as u16), what: "it is missing".to_owned() })
     }
 
     pub(super) fn to_text(&self, key: &BackupKey) -> Result<String, BackupError> {
@@ -113,8 +135,8 @@ impl BackupManifest {
             return Err(damaged("its checksum is wrong".to_owned()));
         }
         let format: FormatOnly = toml::from_str(body).map_err(|error| damaged(error.message().to_owned()))?;
-        if format.format != FORMAT {
-            return Err(BackupError::Format { found: format.format, known: FORMAT });
+        if !matches!(format.format, FORMAT | SHARED_FORMAT) {
+            return Err(BackupError::Format { found: format.format, known: SHARED_FORMAT });
         }
         let manifest: Self = toml::from_str(body).map_err(|error| damaged(error.message().to_owned()))?;
         if let Some(key) = key {

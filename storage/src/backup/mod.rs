@@ -10,12 +10,20 @@
 //! finds the messages to which the state refers, [`verify`] checks that a backup is complete, [`stream`] is the format
 //! in which a node sends its shards, and [`staging`] makes directories that are complete or absent. ADR 18 has
 //! the reasons.
+//!
+//! From feature level 7 on, a backup has format 2: it consists of [`parts`] that it can share with others. [`incremental`]
+//! writes it, [`pool`] has the parts that it can reuse, and [`log_plan`] and [`receive`] get the rest (ADR 141).
 
 mod error;
 mod gaps;
+mod incremental;
 mod key;
+mod log_plan;
 mod manifest;
+mod parts;
+mod pool;
 mod read;
+mod receive;
 mod staging;
 mod stream;
 mod verify;
@@ -25,23 +33,26 @@ use chat::ids::ShardId;
 
 pub use error::{BackupError, FileDamage};
 pub use gaps::{BackupGap, FoundMessage, Near};
+pub use incremental::{BackupReuse, CheckedShard, IncrementalWriter};
 pub use key::BackupKey;
 pub use manifest::{BackupManifest, ShardManifest};
 pub use read::{Backup, MESSAGES, ShardReader};
+pub use receive::{AuditFileReceiver, LayerReceiver};
 pub use staging::Staging;
-pub use stream::{StreamFrame, StreamSealer};
+pub use stream::{AuditFileStamp, StreamFrame, StreamSealer};
 pub use verify::VerifiedBackup;
-pub use write::{About, AuditChunkWriter, BackupWriter, ShardWriter};
+pub use write::{About, BackupWriter, ShardWriter};
 
 /// Takes the place of a shard in the seals of the audit logs. No cluster has that many shards.
 pub const AUDIT_PART: ShardId = ShardId(u16::MAX);
 
 /// Returns a name such as `shard-0003/000017.chunk`.
 fn chunk_name(shard: ShardId, number: u64) -> String {
-    if shard == AUDIT_PART {
-        return format!("audit/{number:06}.chunk");
-    }
-    format!("shard-{:04}/{number:06}.chunk", shard.0)
+    format!("{}/{number:06}.chunk", shard_dir(shard))
+}
+
+fn shard_dir(shard: ShardId) -> String {
+    if shard == AUDIT_PART { "audit".to_owned() } else { format!("shard-{:04}", shard.0) }
 }
 
 /// Binds a chunk to its backup, shard and number.

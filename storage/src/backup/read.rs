@@ -9,8 +9,9 @@ use uuid::Uuid;
 
 use super::error::{BackupError, FileDamage, io_error};
 use super::key::ChunkSealer;
-use super::manifest::FILE;
-use super::{AUDIT_PART, BackupKey, BackupManifest, ShardManifest, chunk_name};
+use super::manifest::{FILE, SHARED_FORMAT};
+use super::parts::{CHANGED, ChunkedItems, PartFiles, parse_hex, read_chunk};
+use super::{AUDIT_PART, BackupKey, BackupManifest, ShardManifest, chunk_name, shard_dir};
 use crate::audit::copies::LogPiece;
 use crate::key::hex;
 use crate::record::{self, LogPosition, SnapshotChunk};
@@ -22,9 +23,8 @@ pub const MESSAGES: &str = "messages";
 
 /// A backup with a valid manifest.
 pub struct Backup {
-    dir: PathBuf,
-    manifest: BackupManifest,
-    sealer: ChunkSealer,
+    pub(super) files: PartFiles,
+    pub(super) manifest: BackupManifest,
 }
 
 impl Backup {
@@ -55,7 +55,7 @@ impl Backup {
     /// Opens a backup; its chunks are checked when they are read.
     pub fn open(dir: &Path, key: &BackupKey) -> Result<Self, BackupError> {
         let manifest = BackupManifest::load(dir, Some(key))?;
-        Ok(Self { dir: dir.into(), manifest, sealer: key.sealer() })
+        Ok(Self { files: PartFiles { dir: dir.into(), sealer: key.sealer() }, manifest })
     }
 
     pub fn manifest(&self) -> &BackupManifest {
@@ -66,15 +66,16 @@ impl Backup {
     pub fn cluster_key(&self) -> Result<ClusterKey, BackupError> {
         let what = |what: String| BackupError::Manifest { what };
         let sealed = parse_hex(&self.manifest.cluster_key).ok_or_else(|| what("the cluster key is not hex".into()))?;
-        let opened = self.sealer.open_cluster_key(self.manifest.backup, &sealed);
+        let opened = self.files.sealer.open_cluster_key(self.manifest.backup, &sealed);
         opened.map_err(|error| what(format!("the cluster key: {error}")))
     }
 
     /// Returns a reader of one shard, or none if the shard does not exist.
     pub fn shard(&self, shard: ShardId) -> Option<ShardReader<'_>> {
         let manifest = self.manifest.cuts.get(usize::from(shard.0))?;
-        let files = ChunkFiles { dir: &self.dir, backup: self.manifest.backup, sealer: &self.sealer };
-        Some(files.shard(manifest))
+        let files = ChunkFiles { dir: &self.files.dir, backup: self.manifest.backup, sealer: &self.files.sealer };
+        let parts = (self.manifest.format == SHARED_FORMAT).then(|| self.files.shard(shard.0, &self.manifest.parts));
+        Some(ShardReader { parts, ..files.shard(manifest) })
     }
 
     /// Passes on the pieces of the audit logs. Each is checked before.
@@ -85,14 +86,19 @@ impl Backup {
         for (number, (hash, len)) in (0..).zip(self.manifest.audit_chunks()?) {
             let file = chunk_name(AUDIT_PART, number);
             let damage = |what: String| FileDamage { file: file.clone(), what };
-            let sealed = read_chunk(&self.dir, &file, len)?;
+            let sealed = read_chunk(&self.files.dir, &file, len)?;
             if blake3::hash(&sealed) != hash {
                 return Err(damage(CHANGED.to_owned()).into());
             }
-            let plain = self.sealer.open(self.manifest.backup, AUDIT_PART, number, &sealed);
+            let plain = self.files.sealer.open(self.manifest.backup, AUDIT_PART, number, &sealed);
             let plain = plain.map_err(|error| damage(error.to_string()))?;
             let pieces: Vec<LogPiece> = record::decode(&plain).map_err(|error| damage(error.to_string()))?;
             pieces.into_iter().try_for_each(&mut take)?;
+        }
+        for part in self.manifest.parts.iter().filter(|part| part.shard == AUDIT_PART.0) {
+            for piece in self.files.items::<LogPiece>(part.shard, &part.chunks) {
+                take(piece?)?;
+            }
         }
         Ok(())
     }
@@ -127,7 +133,7 @@ pub(super) struct ChunkFiles<'b> {
 impl<'b> ChunkFiles<'b> {
     pub(super) fn shard(self, manifest: &'b ShardManifest) -> ShardReader<'b> {
         let content = ShardContent::new(ShardId(manifest.shard), manifest.index);
-        ShardReader { files: self, manifest, content, next_chunk: 0, frames: Bytes::new() }
+        ShardReader { files: self, manifest, content, next_chunk: 0, frames: Bytes::new(), parts: None }
     }
 }
 
@@ -139,6 +145,8 @@ pub struct ShardReader<'b> {
     next_chunk: u64,
     /// The remaining frames of the current chunk file.
     frames: Bytes,
+    /// Takes the place of numbered chunk files in format 2.
+    parts: Option<ChunkedItems<'b, SnapshotChunk>>,
 }
 
 impl ShardReader<'_> {
@@ -154,9 +162,26 @@ impl ShardReader<'_> {
 
     /// Returns the next piece. Returns none at the end, if the content matches the manifest.
     pub fn next_chunk(&mut self) -> Result<Option<SnapshotChunk>, BackupError> {
+        let chunk = match &mut self.parts {
+            Some(parts) => parts.next().transpose()?,
+            None => self.next_numbered()?,
+        };
+        let checked = match &chunk {
+            Some(chunk) => self.content.add(chunk),
+            None => self.content.compare(self.manifest),
+        };
+        checked.map_err(|what| self.damage(what))?;
+        Ok(chunk)
+    }
+
+    /// Returns the digest of the state that was read so far.
+    pub fn digest(&self) -> String {
+        hex(&self.content.digest.finish(None).digest)
+    }
+
+    fn next_numbered(&mut self) -> Result<Option<SnapshotChunk>, BackupError> {
         if self.frames.is_empty() {
             if self.next_chunk == self.manifest.chunks.len() as u64 {
-                self.content.compare(self.manifest).map_err(|what| self.damage(what))?;
                 return Ok(None);
             }
             self.frames = self.open_chunk()?;
@@ -164,7 +189,6 @@ impl ShardReader<'_> {
         }
         let piece = self.next_frame().ok_or_else(|| self.damage("the length of a piece is invalid".to_owned()))?;
         let chunk: SnapshotChunk = record::decode(&piece).map_err(|error| self.damage(error.to_string()))?;
-        self.content.add(&chunk).map_err(|what| self.damage(what))?;
         Ok(Some(chunk))
     }
 
@@ -192,27 +216,11 @@ impl ShardReader<'_> {
     }
 
     fn damage(&self, what: String) -> BackupError {
-        let file = chunk_name(ShardId(self.manifest.shard), self.next_chunk.saturating_sub(1));
+        let shard = ShardId(self.manifest.shard);
+        let file =
+            if self.parts.is_some() { shard_dir(shard) } else { chunk_name(shard, self.next_chunk.saturating_sub(1)) };
         FileDamage { file, what }.into()
     }
-}
-
-const CHANGED: &str = "it was changed: its checksum is wrong";
-
-/// Reads a chunk file. Fails if its length has changed.
-fn read_chunk(dir: &Path, file: &str, len: u64) -> Result<Vec<u8>, BackupError> {
-    let path = dir.join(file);
-    let damage = |what: String| FileDamage { file: file.to_owned(), what };
-    let found = match std::fs::metadata(&path) {
-        Err(error) if error.kind() == std::io::ErrorKind::NotFound => {
-            return Err(damage("it is missing".to_owned()).into());
-        }
-        found => found.map_err(io_error("cannot read", &path))?,
-    };
-    if found.len() != len {
-        return Err(damage(format!("it has {} bytes, {len} were written", found.len())).into());
-    }
-    std::fs::read(&path).map_err(io_error("cannot read", &path))
 }
 
 /// The chunk files that a manifest lists.
@@ -230,6 +238,9 @@ impl ListedChunks {
         }
         let audit = (0..).zip(manifest.audit_chunks()?);
         files.extend(audit.map(|(number, chunk)| (chunk_name(AUDIT_PART, number), chunk)));
+        for part in &manifest.parts {
+            files.extend(part.all_chunks().map(|chunk| (chunk.file(part.shard), (chunk.hash, chunk.len))));
+        }
         let by_hash = files.iter().map(|(file, (hash, _))| (*hash, file.clone())).collect();
         Ok(Self { files, by_hash })
     }
@@ -326,18 +337,13 @@ impl ShardContent {
     pub(super) fn compare(&self, manifest: &ShardManifest) -> Result<(), String> {
         let found = self.digest.finish(None);
         let shard = self.shard;
-        if (found.records, self.log_records) != (manifest.records, manifest.log_records) {
+        let has_digest = !manifest.digest.is_empty();
+        if self.log_records != manifest.log_records || (has_digest && found.records != manifest.records) {
             return Err(format!("shard {shard} has {} and {} records", found.records, self.log_records));
         }
-        if hex(&found.digest) != manifest.digest {
+        if has_digest && hex(&found.digest) != manifest.digest {
             return Err(format!("the state of shard {shard} has another digest than in the manifest"));
         }
         Ok(())
     }
-}
-
-fn parse_hex(text: &str) -> Option<Vec<u8>> {
-    let digits: Option<Vec<u8>> = text.chars().map(|c| c.to_digit(16).map(|digit| digit as u8)).collect();
-    let digits = digits.filter(|digits| digits.len().is_multiple_of(2))?;
-    Some(digits.chunks(2).map(|pair| pair[0] << 4 | pair[1]).collect())
 }

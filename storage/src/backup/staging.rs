@@ -15,12 +15,27 @@ pub struct Staging {
     target: PathBuf,
     dir: PathBuf,
     lock: Option<File>,
+    is_resumable: bool,
 }
 
 impl Staging {
     /// Begins a directory. `target` must not exist, or be an empty directory or volume.
     pub fn begin(target: &Path) -> Result<Self, BackupError> {
-        let dir = place::building(target, ".partial");
+        Self::open(target, Self::usual_dir(target), true)
+    }
+
+    /// As [`Self::begin`], but in `dir`, whose content outlasts an interruption. `afresh` removes earlier content.
+    pub fn resumable(target: &Path, dir: PathBuf, afresh: bool) -> Result<Self, BackupError> {
+        let mut staging = Self::open(target, dir, afresh)?;
+        staging.is_resumable = true;
+        Ok(staging)
+    }
+
+    pub(super) fn usual_dir(target: &Path) -> PathBuf {
+        place::building(target, ".partial")
+    }
+
+    fn open(target: &Path, dir: PathBuf, afresh: bool) -> Result<Self, BackupError> {
         if !place::is_free(target, &dir) {
             return Err(BackupError::Exists { dir: target.into() });
         }
@@ -28,11 +43,14 @@ impl Staging {
             fs::create_dir_all(parent).map_err(io_error("cannot make", parent))?;
         }
         if dir.exists() {
-            let _left = lock(&dir, target)?;
+            let left = lock(&dir, target)?;
+            if !afresh && !dir.is_symlink() {
+                return Ok(Self { target: target.into(), dir, lock: Some(left), is_resumable: true });
+            }
             fs::remove_dir_all(&dir).map_err(io_error("cannot remove", &dir))?;
         }
         DirBuilder::new().mode(0o700).create(&dir).map_err(io_error("cannot make", &dir))?;
-        let mut staging = Self { target: target.into(), dir, lock: None };
+        let mut staging = Self { target: target.into(), dir, lock: None, is_resumable: false };
         staging.lock = Some(lock(&staging.dir, target)?);
         Ok(staging)
     }
@@ -55,6 +73,10 @@ impl Staging {
 
 impl Drop for Staging {
     fn drop(&mut self) {
+        // The lock alone is not worth keeping.
+        if self.is_resumable && fs::read_dir(&self.dir).is_ok_and(|entries| entries.count() > 1) {
+            return;
+        }
         if self.lock.take().is_some()
             && let Err(error) = fs::remove_dir_all(&self.dir)
             && error.kind() != std::io::ErrorKind::NotFound

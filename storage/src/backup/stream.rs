@@ -1,17 +1,22 @@
 //! The stream in which a node sends a shard for a backup. It is sealed with the cluster's key, which the receiver must
 //! have anyway. So the admin token alone reads nothing.
 
+use std::io;
+use std::os::unix::fs::MetadataExt;
+use std::path::Path;
+
 use bytes::Bytes;
 use chat::ids::ShardId;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
+use super::parts::short_checksum;
 use super::{BackupError, chunk_context};
 use crate::audit::copies::LogPiece;
 use crate::cipher::{SealContext, ValueSealer};
 use crate::record::{self, SnapshotChunk};
 use crate::secret::ClusterKey;
-use crate::shard::ShardCut;
+use crate::shard::{LayerFrame, ShardCut};
 
 const CONTEXT: &str = "campanile 2026 backup stream v1";
 
@@ -31,6 +36,30 @@ pub enum StreamFrame {
     },
     /// The stream of the audit logs has these instead of a cut and chunks.
     Audit(LogPiece),
+    /// The answer to a [`crate::LayerRequest`] has these instead of a cut and chunks.
+    Layer(LayerFrame),
+    AuditFile(AuditFileStamp),
+}
+
+/// Names a file of an audit log as it is now on one node.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct AuditFileStamp {
+    pub(super) id: String,
+    /// The file system's time of the last change, which a repair moves, too.
+    pub(super) changed_ns: u64,
+    /// The pieces of the file come next.
+    pub follows: bool,
+}
+
+impl AuditFileStamp {
+    /// Describes the first `len` bytes of a file. They follow unless it was last changed before `since_ns`.
+    pub fn of(path: &Path, len: u64, since_ns: u64) -> io::Result<Self> {
+        let found = path.metadata()?;
+        let changed_ns = found.ctime().saturating_mul(1_000_000_000).saturating_add(found.ctime_nsec());
+        let changed_ns = u64::try_from(changed_ns).unwrap_or(0);
+        let id = short_checksum(format!("{} {} {len} {changed_ns}", path.display(), found.ino()).as_bytes());
+        Ok(Self { id, changed_ns, follows: changed_ns >= since_ns })
+    }
 }
 
 /// Seals and opens the frames of streams.

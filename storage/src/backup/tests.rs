@@ -13,6 +13,7 @@ use crate::secret::ClusterKey;
 use crate::shard::{PairHasher, ShardCut};
 
 mod gaps;
+mod incremental;
 
 const SHARDS: u16 = 2;
 
@@ -181,11 +182,11 @@ fn a_changed_manifest_another_key_and_a_stray_file_are_found() {
     let error = Backup::open(&dir, &key()).err().unwrap();
     assert!(matches!(error, BackupError::Manifest { .. }), "{error}");
 
-    let later = text.replacen("format = 1", "format = 2", 1);
+    let later = text.replacen("format = 1", "format = 3", 1);
     let (body, seal) = later.rsplit_once("# checksum").unwrap();
     let seal = seal.split_once('\n').unwrap().1;
     fs::write(&path, format!("{body}# checksum {}\n{seal}", blake3::hash(body.as_bytes()))).unwrap();
-    assert!(matches!(Backup::check_files(&dir), Err(BackupError::Format { found: 2, known: 1 })));
+    assert!(matches!(Backup::check_files(&dir), Err(BackupError::Format { found: 3, known: 2 })));
 
     fs::write(&path, &text).unwrap();
     fs::write(dir.join("shard-0001/note"), "x").unwrap();

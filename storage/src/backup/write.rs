@@ -1,8 +1,7 @@
-//! Writes a backup's directory.
+//! Writes a backup's directory in format 1, which earlier releases read.
 
-use std::fs::{DirBuilder, OpenOptions, remove_dir_all};
-use std::io::Write;
-use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
+use std::fs::{DirBuilder, remove_dir_all};
+use std::os::unix::fs::DirBuilderExt;
 use std::path::Path;
 
 use chat::ids::{NodeId, ShardId};
@@ -12,10 +11,10 @@ use super::error::{BackupError, io_error};
 use super::gaps::{BackupGap, FoundMessage, GapSearch};
 use super::key::ChunkSealer;
 use super::manifest::{FILE, FORMAT};
+use super::parts::write_synced;
 use super::read::{ChunkFiles, ShardContent};
 use super::staging::{self, Staging};
-use super::{AUDIT_PART, BackupKey, BackupManifest, ShardManifest, chunk_name};
-use crate::audit::copies::LogPiece;
+use super::{BackupKey, BackupManifest, ShardManifest, chunk_name};
 use crate::key::hex;
 use crate::limits::{BACKUP_CHUNK_BYTES, BACKUP_SEARCH_MESSAGES};
 use crate::record::{self, SnapshotChunk};
@@ -36,6 +35,29 @@ pub struct About {
     pub shards: u16,
 }
 
+impl About {
+    /// Returns a manifest without shards.
+    pub(super) fn into_manifest(self, key: &BackupKey, cluster: &ClusterKey) -> BackupManifest {
+        BackupManifest {
+            format: FORMAT,
+            backup: self.backup,
+            cluster: self.cluster,
+            campanile: self.campanile,
+            created: self.created,
+            node: self.node,
+            shards: self.shards,
+            one_moment: false,
+            key_check: key.check(),
+            cluster_key: hex(&key.sealer().seal_cluster_key(self.backup, cluster)),
+            audit: Vec::new(),
+            round: None,
+            reused_bytes: None,
+            cuts: Vec::new(),
+            parts: Vec::new(),
+        }
+    }
+}
+
 /// A backup that is being made. Shards are added in order, from the metadata group on. Dropping it before the end
 /// removes it.
 pub struct BackupWriter {
@@ -50,20 +72,7 @@ impl BackupWriter {
     pub fn begin(target: &Path, key: &BackupKey, cluster: &ClusterKey, about: About) -> Result<Self, BackupError> {
         let staging = Staging::begin(target)?;
         let sealer = key.sealer();
-        let manifest = BackupManifest {
-            format: FORMAT,
-            backup: about.backup,
-            cluster: about.cluster,
-            campanile: about.campanile,
-            created: about.created,
-            node: about.node,
-            shards: about.shards,
-            one_moment: false,
-            key_check: key.check(),
-            cluster_key: hex(&sealer.seal_cluster_key(about.backup, cluster)),
-            audit: Vec::new(),
-            cuts: Vec::new(),
-        };
+        let manifest = about.into_manifest(key, cluster);
         Ok(Self { staging, key: key.clone(), sealer, manifest })
     }
 
@@ -110,23 +119,9 @@ impl BackupWriter {
         Ok(ShardWriter { backup: self, manifest, content, search, with_files: 0, plain: Vec::new() })
     }
 
-    /// Begins the audit logs. Removes an earlier attempt.
-    pub fn audit_logs(&mut self) -> Result<AuditChunkWriter<'_>, BackupError> {
-        let dir = self.staging.dir().join("audit");
-        if dir.exists() {
-            remove_dir_all(&dir).map_err(io_error("cannot remove", &dir))?;
-        }
-        DirBuilder::new().mode(0o700).create(&dir).map_err(io_error("cannot make", &dir))?;
-        self.manifest.audit.clear();
-        Ok(AuditChunkWriter { backup: self, pieces: Vec::new(), bytes: 0 })
-    }
-
     /// Writes the manifest and renames the directory. The backup is complete on return.
     pub fn finish(self) -> Result<BackupManifest, BackupError> {
-        if self.manifest.cuts.len() != usize::from(self.manifest.shards) + 1 {
-            let what = "it is missing".to_owned();
-            return Err(BackupError::Content { shard: ShardId(self.manifest.cuts.len() as u16), what });
-        }
+        self.manifest.require_all_shards()?;
         write_synced(&self.staging.dir().join(FILE), self.manifest.to_text(&self.key)?.as_bytes())?;
         self.staging.commit()?;
         Ok(self.manifest)
@@ -217,46 +212,4 @@ impl ShardWriter<'_> {
         self.manifest.chunks.push(format!("{} {}", blake3::hash(&sealed), sealed.len()));
         Ok(())
     }
-}
-
-/// The audit logs of a backup that is being made.
-pub struct AuditChunkWriter<'b> {
-    backup: &'b mut BackupWriter,
-    /// The content of the next chunk file, and about its size.
-    pieces: Vec<LogPiece>,
-    bytes: usize,
-}
-
-impl AuditChunkWriter<'_> {
-    pub fn add(&mut self, piece: LogPiece) -> Result<(), BackupError> {
-        let bytes = piece.source.cluster.len() + piece.path.len() + piece.bytes.len();
-        if self.bytes + bytes > BACKUP_CHUNK_BYTES {
-            self.write_chunk()?;
-        }
-        self.bytes += bytes;
-        self.pieces.push(piece);
-        Ok(())
-    }
-
-    pub fn finish(mut self) -> Result<(), BackupError> {
-        self.write_chunk()?;
-        staging::sync_dir(&self.backup.staging.dir().join("audit"))
-    }
-
-    fn write_chunk(&mut self) -> Result<(), BackupError> {
-        let BackupWriter { staging, sealer, manifest, .. } = &mut *self.backup;
-        let number = manifest.audit.len() as u64;
-        let sealed = sealer.seal(manifest.backup, AUDIT_PART, number, &record::encode(&self.pieces));
-        self.pieces.clear();
-        self.bytes = 0;
-        write_synced(&staging.dir().join(chunk_name(AUDIT_PART, number)), &sealed)?;
-        manifest.audit.push(format!("{} {}", blake3::hash(&sealed), sealed.len()));
-        Ok(())
-    }
-}
-
-fn write_synced(path: &Path, bytes: &[u8]) -> Result<(), BackupError> {
-    let open = OpenOptions::new().write(true).create_new(true).mode(0o600).open(path);
-    open.and_then(|mut file| file.write_all(bytes).and_then(|()| file.sync_all()))
-        .map_err(io_error("cannot write", path))
 }

@@ -40,9 +40,9 @@ pub struct ShardCopy {
 
 /// A shard at one applied position, before it is copied. Later changes stay in memory meanwhile.
 pub struct PinnedShard {
-    state: Arc<StateShared>,
-    pinned: PinnedState,
-    copy_guard: CopyGuard,
+    pub(super) state: Arc<StateShared>,
+    pub(super) pinned: PinnedState,
+    pub(super) copy_guard: CopyGuard,
 }
 
 impl PinnedShard {

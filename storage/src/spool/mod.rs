@@ -11,6 +11,9 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
+use serde::Serialize;
+use serde::de::DeserializeOwned;
+
 use crate::cipher::{SealContext, ValueSealer};
 use crate::error::StorageError;
 use crate::limits::{SPOOL_BYTES, SPOOL_CHUNK_BYTES};
@@ -91,6 +94,10 @@ impl SpoolWriter {
 
     /// Appends a chunk. For the blocking pool.
     pub fn add(&mut self, chunk: &SnapshotChunk) -> Result<(), StorageError> {
+        self.add_item(chunk)
+    }
+
+    pub(crate) fn add_item(&mut self, chunk: &impl Serialize) -> Result<(), StorageError> {
         let sealed = self.sealer.seal(&SealContext::bytes(&self.chunks.to_be_bytes()), &record::encode(chunk));
         let len = u32::try_from(sealed.len()).map_err(|_| StorageError::TooLarge {
             what: "a snapshot chunk",
@@ -132,6 +139,10 @@ pub struct SpoolReader {
 impl SpoolReader {
     /// Returns the next chunk, or none after the last one. For the blocking pool.
     pub fn next_chunk(&mut self) -> Result<Option<SnapshotChunk>, StorageError> {
+        self.next_item()
+    }
+
+    pub(crate) fn next_item<T: DeserializeOwned>(&mut self) -> Result<Option<T>, StorageError> {
         if self.next == self.chunks {
             return Ok(None);
         }

@@ -3,54 +3,62 @@
 use std::path::Path;
 use std::time::Duration;
 
-use chat::level;
+use chat::ids::NodeId;
 use chat::state::memory::MemoryState;
 use chat::state::query;
 use node_base::clock::unix_ms;
+use node_control::backups::AuditFilesQuery;
 use node_control::client::AdminClient;
 use storage::audit::copies::LogCopies;
 use storage::audit::verify::{AuditTrust, Fault, verify};
 use storage::audit::{LogArchive, LogDirectory, LogName, origin};
-use storage::backup::{AUDIT_PART, Backup, BackupError, BackupWriter, StreamFrame, StreamSealer};
+use storage::backup::{
+    AUDIT_PART, AuditFileReceiver, Backup, BackupError, IncrementalWriter, StreamFrame, StreamSealer,
+};
 use uuid::Uuid;
 
 /// A day may expire while it is read, and the node may still be busy with the last shard.
 const ATTEMPTS: usize = 8;
 const PAUSE: Duration = Duration::from_secs(1);
 
-/// Adds the logs of all nodes, or says why it cannot. Below level 7 a backup stays one that earlier releases read.
+/// Adds the logs of all nodes as `node` has them, or says why it cannot.
 pub(super) async fn back_up_logs(
     admin: &AdminClient,
-    cluster_level: u16,
+    node: NodeId,
     sealer: &StreamSealer,
     backup: Uuid,
-    writer: &mut BackupWriter,
+    writer: &mut IncrementalWriter,
 ) -> Result<(), String> {
-    if cluster_level < level::PROMISES {
-        return Ok(());
-    }
-    for _ in 1..ATTEMPTS {
-        if copy(admin, sealer, backup, writer).await.is_ok() {
-            return Ok(());
+    let mut since_ns = AuditFileReceiver::new(writer, node).since_ns();
+    let mut reason = "their files keep changing".to_owned();
+    for _ in 0..ATTEMPTS {
+        match copy(admin, sealer, backup, since_ns, AuditFileReceiver::new(writer, node)).await {
+            Ok(None) => return Ok(()),
+            Ok(Some(earlier_ns)) => since_ns = earlier_ns,
+            Err(error) => {
+                reason = format!("{error:#}");
+                tokio::time::sleep(PAUSE).await;
+            }
         }
-        tokio::time::sleep(PAUSE).await;
     }
-    copy(admin, sealer, backup, writer).await.map_err(|error| format!("{error:#}"))
+    Err(reason)
 }
 
+/// Copies the files that were changed from `since_ns` on. Returns an earlier time if the backup lacks older ones.
 async fn copy(
     admin: &AdminClient,
     sealer: &StreamSealer,
     backup: Uuid,
-    writer: &mut BackupWriter,
-) -> anyhow::Result<()> {
-    let mut frames = admin.copy_audit_logs(&backup).frames().await?;
-    let mut logs = writer.audit_logs()?;
+    since_ns: u64,
+    mut logs: AuditFileReceiver<'_>,
+) -> anyhow::Result<Option<u64>> {
+    let mut frames = admin.copy_audit_logs(&backup, &AuditFilesQuery { since_ns: Some(since_ns) }).frames().await?;
     let mut number = 0;
     while let Some(frame) = frames.next().await? {
         match sealer.open(backup, AUDIT_PART, number, &frame)? {
+            StreamFrame::AuditFile(stamp) => logs.begin_file(stamp),
             StreamFrame::Audit(piece) => logs.add(piece)?,
-            StreamFrame::End { chunks } if chunks == number => return Ok(logs.finish()?),
+            StreamFrame::End { chunks } if chunks == number => return Ok(logs.finish()),
             StreamFrame::Failed { reason } => anyhow::bail!(reason),
             _ => break,
         }

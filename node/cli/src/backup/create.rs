@@ -1,17 +1,21 @@
 //! Creates a backup: cuts all shards at one moment, and copies one after the other from running nodes. If a node cannot
 //! give a complete shard, the backup begins again with other nodes, because no other node has the shard of that moment.
+//! From feature level 7 on it is incremental, so a new beginning keeps what was copied.
 
+use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::time::Duration;
 
 use chat::errors::ErrorCode;
 use chat::ids::{NodeId, ShardId};
+use chat::level;
 use cluster::{ClusterStatus, PeerStatus};
 use storage::backup::{
-    About, BackupError, BackupGap, BackupKey, BackupManifest, BackupWriter, StreamFrame, StreamSealer,
+    About, BackupError, BackupGap, BackupKey, BackupManifest, BackupReuse, BackupWriter, CheckedShard,
+    IncrementalWriter, LayerReceiver, StreamFrame, StreamSealer,
 };
-use storage::{ClusterKey, ShardCut};
+use storage::{ClusterKey, LayerFrame, ShardCut};
 use time::OffsetDateTime;
 use tokio::time::sleep;
 use uuid::Uuid;
@@ -79,8 +83,10 @@ pub(crate) struct CreatedBackup {
     pub(crate) manifest: BackupManifest,
     /// Messages whose texts no node had.
     pub(crate) gaps: Gaps,
-    /// Number of messages with a file. Files are copied separately.
-    pub(crate) with_files: u64,
+    /// Number of messages and edits, if the backup was checked after it was written.
+    pub(crate) messages: Option<u64>,
+    /// Number of messages with a file, if all were read. Files are copied separately.
+    pub(crate) with_files: Option<u64>,
 }
 
 /// Progress of a backup.
@@ -97,6 +103,7 @@ pub(crate) async fn create(
     cluster_key: &ClusterKey,
     key: &BackupKey,
     target: &Path,
+    reuse: BackupReuse<'_>,
     mut progress: impl FnMut(CreateProgress<'_>),
 ) -> Result<CreatedBackup, CreateError> {
     let status = admin.status().await?;
@@ -116,17 +123,29 @@ pub(crate) async fn create(
     };
     let mut source =
         BackupSource { admin, sealer: StreamSealer::new(cluster_key), backup, choice: SourceChoice::default() };
-    loop {
-        let writer = BackupWriter::begin(target, key, cluster_key, about.clone())?;
-        match Box::pin(source.attempt(shards, writer, &mut progress)).await {
-            Err(error) if error.is_temporary() && !source.choice.is_last_attempt() => {
-                progress(CreateProgress::Retry { error: &error });
+    if status.cluster.level < level::SEGMENTS {
+        loop {
+            let writer = BackupWriter::begin(target, key, cluster_key, about.clone())?;
+            match Box::pin(source.attempt(shards, writer, &mut progress)).await {
+                Ok(created) => return Ok(created),
+                Err(error) => source.choice.retry(error, &mut progress)?,
             }
-            result => return result,
+            sleep(PAUSE).await;
         }
-        source.choice.attempt += 1;
-        sleep(PAUSE).await;
     }
+    let mut writer = IncrementalWriter::begin(target, key, cluster_key, about, reuse)?;
+    let checked = loop {
+        match Box::pin(source.attempt_incremental(shards, &mut writer, &mut progress)).await {
+            Ok(checked) => break checked,
+            Err(error) => source.choice.retry(error, &mut progress)?,
+        }
+        sleep(PAUSE).await;
+    };
+    let messages = Some(checked.iter().map(|shard| shard.messages).sum());
+    let with_files = checked.iter().map(|shard| shard.with_files).sum();
+    let gaps = (0..=shards).map(ShardId).zip(checked.into_iter().map(|shard| shard.gaps));
+    let gaps = gaps.filter(|(_, gaps)| !gaps.is_empty()).collect();
+    Ok(CreatedBackup { manifest: writer.finish()?, gaps, messages, with_files })
 }
 
 /// A node that has the shard or will have it.
@@ -170,6 +189,16 @@ struct SourceChoice {
 impl SourceChoice {
     fn is_last_attempt(&self) -> bool {
         self.attempt + 1 == ATTEMPTS
+    }
+
+    /// Counts a failed attempt. Returns its error unless another one follows.
+    fn retry(&mut self, error: CreateError, progress: &mut impl FnMut(CreateProgress<'_>)) -> Result<(), CreateError> {
+        if !error.is_temporary() || self.is_last_attempt() {
+            return Err(error);
+        }
+        progress(CreateProgress::Retry { error: &error });
+        self.attempt += 1;
+        Ok(())
     }
 
     /// Remembers a node's error, and passes it on.
@@ -216,7 +245,7 @@ impl BackupSource<'_> {
         progress: &mut impl FnMut(CreateProgress<'_>),
     ) -> Result<CreatedBackup, CreateError> {
         let status = self.admin.status().await?.cluster;
-        let sources = self.sources(&status, shards)?;
+        let sources = self.sources(&status, shards, None)?;
         let moment = Box::pin(cut_at_one_moment(&sources, self.backup)).await;
         let moment = moment.map_err(|(node, error)| self.choice.note(node, error.into()))?;
         if moment.is_some() {
@@ -226,7 +255,7 @@ impl BackupSource<'_> {
         let mut gaps = Gaps::new();
         let mut with_files = 0;
         for shard in (0..=shards).map(ShardId) {
-            let source = sources.iter().find(|source| source.shards.contains(&shard)).expect("each shard has one");
+            let source = source_of(&sources, shard);
             let index = moment.as_ref().and_then(|moment| moment.get(&shard).copied());
             let copied = tokio::select! {
                 copied = Box::pin(self.copy(source, shard, index, &status, &mut writer)) => copied,
@@ -239,22 +268,88 @@ impl BackupSource<'_> {
             }
             progress(CreateProgress::Copied { shard, shards });
         }
-        let logs = back_up_logs(self.admin, status.level, &self.sealer, self.backup, &mut writer);
-        Box::pin(logs).await.map_err(CreateError::AuditLogs)?;
-        Ok(CreatedBackup { manifest: writer.finish()?, gaps, with_files })
+        Ok(CreatedBackup { manifest: writer.finish()?, gaps, messages: None, with_files: Some(with_files) })
     }
 
-    /// Chooses a node for each shard.
-    fn sources(&self, status: &ClusterStatus, shards: u16) -> Result<Vec<SourceNode>, CreateError> {
+    /// Cuts all shards, copies what `writer` lacks of them and of the audit logs, and checks the result.
+    async fn attempt_incremental(
+        &mut self,
+        shards: u16,
+        writer: &mut IncrementalWriter,
+        progress: &mut impl FnMut(CreateProgress<'_>),
+    ) -> Result<Vec<CheckedShard>, CreateError> {
+        let status = self.admin.status().await?.cluster;
+        let sources = self.sources(&status, shards, Some(&*writer))?;
+        let moment = Box::pin(cut_at_one_moment(&sources, self.backup)).await;
+        let moment = moment.map_err(|(node, error)| self.choice.note(node, error.into()))?;
+        writer.begin_cut(moment.is_some());
+        let mut renewing = Box::pin(keep_renewing(&sources, self.backup));
+        for shard in (0..=shards).map(ShardId) {
+            let source = source_of(&sources, shard);
+            let index = moment.as_ref().and_then(|moment| moment.get(&shard).copied());
+            let copied = tokio::select! {
+                copied = Box::pin(self.copy_layers(source, shard, index, &status, writer)) => copied,
+                never = &mut renewing => match never {},
+            };
+            copied.map_err(|error| self.choice.note(source.node, error))?;
+            progress(CreateProgress::Copied { shard, shards });
+        }
+        let logs = back_up_logs(self.admin, status.node, &self.sealer, self.backup, writer);
+        Box::pin(logs).await.map_err(CreateError::AuditLogs)?;
+        // The check comes last, because nothing renews the cut meanwhile.
+        let checked = writer.check()?;
+        let mut lack = None;
+        for (shard, found) in (0..=shards).map(ShardId).zip(&checked) {
+            let node = source_of(&sources, shard).node;
+            let messages = found.gaps.len();
+            if messages > 0 && !self.choice.accepts_gaps(node, shard, &holders(&status, shard)?) {
+                lack = Some(self.choice.note(node, CreateError::MissingTexts { node, shard, messages }));
+            }
+        }
+        lack.map_or(Ok(checked), Err)
+    }
+
+    /// As [`Self::copy`], for the parts of the shard that `writer` lacks.
+    async fn copy_layers(
+        &self,
+        source: &SourceNode,
+        shard: ShardId,
+        index: Option<u64>,
+        status: &ClusterStatus,
+        writer: &mut IncrementalWriter,
+    ) -> Result<(), CreateError> {
+        let node = source.node;
+        let mut receiver = LayerReceiver::new(writer, shard, node);
+        while let Some(request) = receiver.next_request() {
+            let frames = source.admin.copy_layers(&self.backup, &shard.0, &request).frames().await?;
+            let mut stream = ShardStream { frames, sealer: &self.sealer, backup: self.backup, node, shard, number: 0 };
+            while let Some(frame) = stream.layer().await? {
+                receiver.add(frame)?;
+            }
+            check_cut(node, shard, receiver.index(), index, status)?;
+        }
+        Ok(receiver.finish()?)
+    }
+
+    /// Chooses a node for each shard. Each replica has segments of its own, so one that gave `writer` some comes first.
+    fn sources(
+        &self,
+        status: &ClusterStatus,
+        shards: u16,
+        writer: Option<&IncrementalWriter>,
+    ) -> Result<Vec<SourceNode>, CreateError> {
         let mut sources: BTreeMap<NodeId, SourceNode> = BTreeMap::new();
         for shard in (0..=shards).map(ShardId) {
-            let best = self.choice.best(shard, holders(status, shard)?);
+            let mut holders = holders(status, shard)?;
+            holders.sort_by_key(|holder| Reverse(writer.map(|writer| writer.bytes_from(shard, holder.node))));
+            let best = self.choice.best(shard, holders);
             let ShardHolder { node, address } = best.expect("a shard without holders is an error");
             let admin = match address {
                 Some(address) => self.admin.for_node(&format!("https://{address}"))?,
                 None => self.admin.clone(),
             };
-            sources.entry(node).or_insert(SourceNode { node, admin, shards: BTreeSet::new() }).shards.insert(shard);
+            let source = SourceNode { node, admin, shards: BTreeSet::new(), layered: writer.is_some() };
+            sources.entry(node).or_insert(source).shards.insert(shard);
         }
         Ok(sources.into_values().collect())
     }
@@ -279,13 +374,7 @@ impl BackupSource<'_> {
         };
         let cut = stream.cut().await?;
         let found = cut.applied.position.map_or(0, |position| position.index);
-        let expected = status.shards.iter().find(|known| known.shard == shard).map_or(0, |known| known.applied);
-        if found < expected {
-            return Err(CreateError::Behind { node, shard, found, expected });
-        }
-        if index.is_some_and(|index| index != found) {
-            return Err(CreateError::CutLost { node, shard });
-        }
+        check_cut(node, shard, found, index, status)?;
         let mut shard_writer = writer.shard(&cut)?;
         while let Some(chunk) = stream.chunk().await? {
             // Writing takes some milliseconds every few megabytes, and no other task waits for this thread.
@@ -299,6 +388,28 @@ impl BackupSource<'_> {
         shard_writer.finish()?;
         Ok(CopiedShard { gaps, with_files })
     }
+}
+
+fn source_of(sources: &[SourceNode], shard: ShardId) -> &SourceNode {
+    sources.iter().find(|source| source.shards.contains(&shard)).expect("each shard has one")
+}
+
+/// Checks that a copy whose last entry is `found` has all that `status` shows, and is that of the cut at `index`.
+fn check_cut(
+    node: NodeId,
+    shard: ShardId,
+    found: u64,
+    index: Option<u64>,
+    status: &ClusterStatus,
+) -> Result<(), CreateError> {
+    let expected = status.shards.iter().find(|known| known.shard == shard).map_or(0, |known| known.applied);
+    if found < expected {
+        return Err(CreateError::Behind { node, shard, found, expected });
+    }
+    if index.is_some_and(|index| index != found) {
+        return Err(CreateError::CutLost { node, shard });
+    }
+    Ok(())
 }
 
 /// The frames of a shard from a node.
@@ -332,6 +443,16 @@ impl ShardStream<'_> {
     async fn cut(&mut self) -> Result<ShardCut, CreateError> {
         match self.next().await? {
             StreamFrame::Cut(cut) => Ok(cut),
+            _ => Err(self.out_of_order()),
+        }
+    }
+
+    /// Returns `None` at the end.
+    async fn layer(&mut self) -> Result<Option<LayerFrame>, CreateError> {
+        let received = self.number;
+        match self.next().await? {
+            StreamFrame::Layer(frame) => Ok(Some(frame)),
+            StreamFrame::End { chunks } if chunks == received => Ok(None),
             _ => Err(self.out_of_order()),
         }
     }

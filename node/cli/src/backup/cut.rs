@@ -26,6 +26,8 @@ pub(super) struct SourceNode {
     pub(super) node: NodeId,
     pub(super) admin: AdminClient,
     pub(super) shards: BTreeSet<ShardId>,
+    /// The backup is incremental.
+    pub(super) layered: bool,
 }
 
 impl SourceNode {
@@ -34,7 +36,7 @@ impl SourceNode {
     }
 
     fn keep(&self) -> CutSteps {
-        CutSteps { keep: self.shards.clone(), ..CutSteps::default() }
+        CutSteps { keep: self.shards.clone(), layered: self.layered, ..CutSteps::default() }
     }
 
     async fn renew(&self, backup: Uuid) -> Result<bool, (NodeId, AdminError)> {

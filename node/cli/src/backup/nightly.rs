@@ -11,7 +11,7 @@ use std::time::Duration;
 use node_base::config::{ConfigError, NodeConfig, NodeKeys, SecretError};
 use node_control::client::AdminClient;
 use node_control::saved_settings::SavedSettings;
-use storage::backup::{Backup, BackupError, BackupKey, BackupManifest, Staging, VerifiedBackup};
+use storage::backup::{Backup, BackupError, BackupKey, BackupManifest, BackupReuse, MESSAGES, Staging};
 use time::OffsetDateTime;
 use tokio::time::sleep;
 
@@ -55,13 +55,16 @@ pub(crate) struct NightlyOptions<'a> {
     pub(crate) keep: KeepRule,
     /// Also copy files whose content is in the S3 store.
     pub(crate) with_bucket: bool,
+    /// Copy everything from the nodes.
+    pub(crate) full: bool,
 }
 
 /// The new backup.
 pub(crate) struct NightlyBackup {
     pub(crate) dir: PathBuf,
     pub(crate) manifest: BackupManifest,
-    pub(crate) verified: VerifiedBackup,
+    pub(crate) messages: u64,
+    pub(crate) gaps: Gaps,
     pub(crate) files: Mirrored,
     /// Backups that are there now, this one included.
     pub(crate) kept: usize,
@@ -75,7 +78,7 @@ fn disk(path: &Path) -> impl FnOnce(io::Error) -> NightlyError {
 }
 
 /// Makes the backup. It is complete on return, and absent after an error or if the future is dropped. Older backups are
-/// only removed once the new one was read.
+/// only removed once the new one was checked. The next run goes on with what an unfinished one has copied.
 pub(crate) async fn back_up(
     options: &NightlyOptions<'_>,
     progress: impl FnMut(CreateProgress<'_>),
@@ -92,12 +95,19 @@ pub(crate) async fn back_up(
         made = OffsetDateTime::now_utc();
     }
     let new_dir = WholeBackup::new_dir(dir, made);
-    let staging = Staging::begin(&new_dir)?;
+    let staging = Staging::resumable(&new_dir, dir.join(format!("{cluster}.{UNFINISHED}")), options.full)?;
     let parts = NewParts::within(staging.dir());
-    let CreatedBackup { manifest, gaps, .. } =
-        create(admin, cluster, &keys.cluster, key, &parts.messages, progress).await?;
-    if let Some(newest) = earlier.first() {
-        link_files(&newest.files(), &parts.files).map_err(disk(&parts.files))?;
+    for stale in [&parts.people, &parts.settings, &parts.missing] {
+        remove_if_there(stale)?;
+    }
+    let CreatedBackup { manifest, gaps, messages, .. } =
+        Box::pin(copy_messages(options, earlier.first(), &parts.messages, progress)).await?;
+    let messages = messages.map_or_else(|| read_back(&parts.messages, key), Ok)?;
+    if let Some(newest) = earlier.first().filter(|_| !options.full && !parts.files.exists()) {
+        // Half of the links must not be taken for a copy.
+        let links = Staging::begin(&parts.files)?;
+        link_files(&newest.files(), links.dir()).map_err(disk(&parts.files))?;
+        links.commit()?;
     }
     let files = mirror(admin, &keys.cluster, &parts.files, options.with_bucket).await?;
     let settings = SavedSettings::read(options.config_file)?;
@@ -108,16 +118,51 @@ pub(crate) async fn back_up(
     if !gaps.is_empty() {
         fs::write(&parts.missing, missing_text(&gaps)).map_err(disk(&parts.missing))?;
     }
-    let verified = Backup::open(&parts.messages, key)?.verify()?;
-    if let Some(damage) = verified.damages.first() {
-        return Err(BackupError::Damaged(damage.clone()).into());
-    }
     staging.commit()?;
     let new = WholeBackup { made, dir: new_dir, key_check: manifest.key_check.clone() };
     let mut removed = Vec::new();
     let removal_error = remove_old(&new, &earlier, options.keep, &mut removed).err();
     let kept = earlier.len() + 1 - removed.len();
-    Ok(NightlyBackup { dir: new.dir, manifest, verified, files, kept, removed, removal_error })
+    Ok(NightlyBackup { dir: new.dir, manifest, messages, gaps, files, kept, removed, removal_error })
+}
+
+/// Copies the messages to `target`. If an interrupted run has completed them there, they are the best base.
+async fn copy_messages(
+    options: &NightlyOptions<'_>,
+    newest: Option<&WholeBackup>,
+    target: &Path,
+    progress: impl FnMut(CreateProgress<'_>),
+) -> Result<CreatedBackup, NightlyError> {
+    let NightlyOptions { admin, config, keys, key, .. } = *options;
+    let interrupted = target.with_extension("base");
+    if target.exists() {
+        remove_if_there(&interrupted)?;
+        fs::rename(target, &interrupted).map_err(disk(target))?;
+    }
+    let newest = newest.map(|newest| newest.dir.join(MESSAGES));
+    let reuse = match &newest {
+        _ if options.full => BackupReuse::Nothing,
+        _ if interrupted.exists() => BackupReuse::Base(&interrupted),
+        Some(newest) => BackupReuse::Base(newest),
+        None => BackupReuse::Unfinished,
+    };
+    let created = create(admin, &config.cluster.id, &keys.cluster, key, target, reuse, progress).await?;
+    remove_if_there(&interrupted)?;
+    Ok(created)
+}
+
+/// Reads a whole backup, and returns the number of its messages.
+fn read_back(dir: &Path, key: &BackupKey) -> Result<u64, BackupError> {
+    let verified = Backup::open(dir, key)?.verify()?;
+    verified.damages.first().map_or(Ok(verified.messages), |damage| Err(BackupError::Damaged(damage.clone())))
+}
+
+fn remove_if_there(path: &Path) -> Result<(), NightlyError> {
+    let removed = if path.is_dir() { fs::remove_dir_all(path) } else { fs::remove_file(path) };
+    match removed {
+        Err(error) if error.kind() != ErrorKind::NotFound => Err(disk(path)(error)),
+        _ => Ok(()),
+    }
 }
 
 /// Keeps other processes from making a backup in the same directory.

@@ -123,7 +123,10 @@ pub(crate) fn restore(
     let (vault, destroyed_keys) = destroy_erased_keys(&meta, options.vault.clone())?;
     let origin = Origin { cluster_key: backup.cluster_key()?, vault, apps: apps(&meta, options.new_app_keys)? };
     let staging = Staging::begin(&options.init.dir)?;
-    let created = init::create_from(staging.dir(), &options.init, &origin)?;
+    // The level gives the directories their format. Segments must wait for theirs, but encrypted keys need not.
+    let level = query::level(&meta).unwrap_or_else(|never| match never {});
+    let level = if level < chat::level::SEGMENTS { chat::level::LOG_PLACEHOLDERS } else { options.init.level };
+    let created = init::create_from(staging.dir(), &InitOptions { level, ..options.init.clone() }, &origin)?;
     let mut work = RestoreWork {
         backup,
         gaps,
@@ -386,7 +389,7 @@ impl RestoreWork<'_> {
             }
             let installed = installed?;
             let digest = hex(&installed.digest()?.digest);
-            if digest != reader.manifest().digest {
+            if digest != reader.digest() {
                 return Err(BackupRestoreError::Differs { node, shard, what: format!("its digest is {digest}") });
             }
             if let Some(gaps) = self.gaps.get(&shard) {

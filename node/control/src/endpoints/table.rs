@@ -18,11 +18,12 @@ use reqwest::Method;
 use security::incident::drafts::{DraftInfo, DraftText};
 use serde::de::IgnoredAny;
 use serde_json::Value;
+use storage::LayerRequest;
 
 use super::{Access, Audit, Endpoint};
 use crate::apps::{AddApiKey, AddScimKey, AppChanges, AppInfo, CreatedApiKey, NamedClient, NewApp, NewTokenKey};
 use crate::audit::{Agree, PersonSearch};
-use crate::backups::{BackupDone, CutIndexes, CutSteps};
+use crate::backups::{AuditFilesQuery, BackupDone, CutIndexes, CutSteps};
 use crate::claims::ClaimVerdict;
 use crate::client::{AdminCall, AdminClient, AdminRequest, Stream, url_encode};
 use crate::containments::{ActiveContainment, ContainmentChanged, NewContainment, Release};
@@ -117,8 +118,11 @@ endpoints! {
     /// a shard's data, encrypted with the cluster key; 429 during another backup. Command: `backup create`
     POST "/v1/backup/{backup}/{shard}" copy_shard(backup, shard) => Stream,
         [Operator], Change("backup.copy", "backup={backup} shard={shard}");
-    /// the audit logs of all nodes, encrypted with the cluster key; 429 during another backup. Command: `backup create`
-    POST "/v1/backups/{backup}/audit-logs" copy_audit_logs(backup) => Stream,
+    /// the `outline` of a shard that was cut as `layered`, or some of its `segments` and `log`, encrypted. Command: `backup create`
+    POST "/v1/backup/{backup}/{shard}/layers" copy_layers(backup, shard) body: LayerRequest => Stream,
+        [Operator], Change("backup.copy", "backup={backup} shard={shard}");
+    /// the audit logs of all nodes, or their files changed `since_ns`, encrypted with the cluster key; 429 during another backup. Command: `backup create`
+    POST "/v1/backups/{backup}/audit-logs" copy_audit_logs(backup) query: AuditFilesQuery => Stream,
         [Operator], Change("backup.copy_audit_logs", "backup={backup}");
     /// files whose ids end with these two digits. Command: `backup files`
     GET "/v1/files/{batch}" list_files(batch) => FileList, [Operator], None;

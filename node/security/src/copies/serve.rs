@@ -1,7 +1,7 @@
 //! Gives this node's logs and its copies to other nodes, and to backups.
 
 use std::io;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
@@ -36,11 +36,19 @@ impl LogKeeper {
         });
     }
 
-    /// Passes on all logs that this node has. Blocks on the disk.
-    pub fn read_all(&self, cluster: &Cluster, mut take: impl FnMut(LogPiece) -> io::Result<()>) -> io::Result<()> {
+    /// Passes on all logs that this node has, without the files whose path and length `is_wanted` refuses.
+    /// Blocks on the disk.
+    pub fn read_all(
+        &self,
+        cluster: &Cluster,
+        mut is_wanted: impl FnMut(&Path, u64) -> io::Result<bool>,
+        mut take: impl FnMut(LogPiece) -> io::Result<()>,
+    ) -> io::Result<()> {
         let own = source_of(cluster, cluster.node());
         for (source, _) in self.heads(&own) {
-            each_piece(&self.dir(&own, &source)?, &source, self.state(&own, &source)?, &mut take)?;
+            let dir = self.dir(&own, &source)?;
+            let state = self.state(&own, &source)?;
+            each_piece(&dir, &source, state, |path, len| is_wanted(&dir.join(path), len), &mut take)?;
         }
         Ok(())
     }

@@ -12,7 +12,7 @@ use futures_util::future::try_join_all;
 use node_base::operator_error::OperatorRefusal;
 use node_control::backups::{CutIndexes, CutSteps};
 use parking_lot::Mutex;
-use storage::{Engine, PinnedShard, ShardCopy, StorageError};
+use storage::{Engine, LayeredCopy, PinnedShard, ShardCopy, StorageError};
 use tokio::sync::oneshot;
 use tokio::time::{Instant, sleep};
 use uuid::Uuid;
@@ -23,7 +23,12 @@ const DROPPED_AFTER: Duration = Duration::from_millis(BACKUP_STALL_MS);
 /// Shards whose leaders are asked at once.
 const BARRIERS: usize = 128;
 
-type SpooledShard = Result<ShardCopy, StorageError>;
+pub(crate) enum SpooledCopy {
+    Whole(Box<ShardCopy>),
+    Layered(Box<LayeredCopy>),
+}
+
+pub(crate) type SpooledShard = Result<SpooledCopy, StorageError>;
 /// Gives the copy of a shard once its state is on the disk.
 pub(crate) type KeptShard = oneshot::Receiver<SpooledShard>;
 
@@ -64,7 +69,7 @@ impl CutKeeper {
         committed(cluster, &steps.keep).await?;
         let mut indexes = CutIndexes::default();
         if !steps.keep.is_empty() {
-            indexes.kept = self.keep(engine, backup, &steps.keep)?;
+            indexes.kept = self.keep(engine, backup, &steps.keep, steps.layered)?;
         }
         if steps.finish {
             indexes.committed = committed(cluster, &all).await?;
@@ -83,6 +88,7 @@ impl CutKeeper {
         engine: &Engine,
         backup: Uuid,
         shards: &BTreeSet<ShardId>,
+        layered: bool,
     ) -> Result<BTreeMap<ShardId, u64>, StorageError> {
         let mut cut = KeptCut { backup, renewed: Instant::now(), shards: BTreeMap::new() };
         let mut indexes = BTreeMap::new();
@@ -96,7 +102,7 @@ impl CutKeeper {
         }
         *self.0.lock() = Some(cut);
         let engine = engine.clone();
-        tokio::task::spawn_blocking(move || spool(&engine, pins));
+        tokio::task::spawn_blocking(move || spool(&engine, pins, layered));
         tokio::spawn(self.clone().expire());
         Ok(indexes)
     }
@@ -120,6 +126,13 @@ impl CutKeeper {
         true
     }
 
+    /// Hands a shard over until it comes back through `returned`.
+    pub(crate) fn lend(&self, backup: Uuid, shard: ShardId, returned: KeptShard) -> Option<KeptShard> {
+        let mut kept = self.0.lock();
+        let place = kept.as_mut().filter(|cut| cut.backup == backup)?.shards.get_mut(&shard)?;
+        Some(std::mem::replace(place, returned))
+    }
+
     /// Hands a shard over. The cut ends with its last one.
     pub(crate) fn take(&self, backup: Uuid, shard: ShardId) -> Option<KeptShard> {
         let mut kept = self.0.lock();
@@ -141,12 +154,16 @@ async fn committed(cluster: &Cluster, shards: &BTreeSet<ShardId>) -> Result<BTre
 }
 
 /// Writes the states to the disk without waiting for the reader, because later changes stay in memory until then.
-fn spool(engine: &Engine, mut pins: Vec<(PinnedShard, oneshot::Sender<SpooledShard>)>) {
+fn spool(engine: &Engine, mut pins: Vec<(PinnedShard, oneshot::Sender<SpooledShard>)>, layered: bool) {
     while !pins.is_empty() {
         let urgent = pins.iter().position(|(pinned, _)| pinned.delays_writes());
         let (pinned, sender) = pins.remove(urgent.unwrap_or(0));
         if !sender.is_closed() {
-            drop(sender.send(pinned.copy(&engine.spools())));
+            let copy = match layered {
+                true => pinned.copy_layers(&engine.spools()).map(Box::new).map(SpooledCopy::Layered),
+                false => pinned.copy(&engine.spools()).map(Box::new).map(SpooledCopy::Whole),
+            };
+            drop(sender.send(copy));
         }
     }
 }

@@ -1,6 +1,8 @@
 //! Streams the audit logs of all nodes to a backup, from this node's copies.
 
+use std::cell::Cell;
 use std::io;
+use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -8,7 +10,7 @@ use bytes::Bytes;
 use chat::limits::BACKUP_STALL_MS;
 use cluster::Cluster;
 use security::copies::LogKeeper;
-use storage::backup::{AUDIT_PART, StreamFrame, StreamSealer};
+use storage::backup::{AUDIT_PART, AuditFileStamp, StreamFrame, StreamSealer};
 use tokio::runtime::Handle;
 use tokio::sync::{OwnedSemaphorePermit, mpsc};
 use uuid::Uuid;
@@ -18,18 +20,25 @@ pub(super) struct LogsStream {
     pub(super) cluster: Cluster,
     pub(super) sealer: StreamSealer,
     pub(super) backup: Uuid,
+    /// Files that were last changed before this time are only named.
+    pub(super) since_ns: Option<u64>,
     pub(super) sender: mpsc::Sender<Bytes>,
 }
 
 impl LogsStream {
     /// Blocks on the disk and on the reader.
     pub(super) fn run(&self, permit: OwnedSemaphorePermit) {
-        let mut chunks = 0;
-        let sent = self.keeper.read_all(&self.cluster, |piece| {
-            self.send(chunks, &StreamFrame::Audit(piece))?;
-            chunks += 1;
-            Ok(())
-        });
+        let count = Cell::new(0);
+        let send = |frame: StreamFrame| self.send(count.replace(count.get() + 1), &frame);
+        let is_wanted = |path: &Path, len: u64| -> io::Result<bool> {
+            let Some(since_ns) = self.since_ns else { return Ok(true) };
+            let stamp = AuditFileStamp::of(path, len, since_ns)?;
+            let follows = stamp.follows;
+            send(StreamFrame::AuditFile(stamp))?;
+            Ok(follows)
+        };
+        let sent = self.keeper.read_all(&self.cluster, is_wanted, |piece| send(StreamFrame::Audit(piece)));
+        let chunks = count.get();
         drop(permit);
         let last = match sent {
             Ok(()) => StreamFrame::End { chunks },

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
+use chat::errors::ErrorCode;
 use chat::ids::ShardId;
 use chat::limits::{BACKUP_STALL_MS, BACKUPS};
 use cluster::Cluster;
@@ -13,12 +14,12 @@ use node_base::operator_error::OperatorRefusal;
 use node_control::backups::BackupDone;
 use security::copies::LogKeeper;
 use storage::backup::{StreamFrame, StreamSealer};
-use storage::{ClusterKey, Engine, ShardCopy, StorageError};
+use storage::{ClusterKey, Engine, LayerRequest, ShardCopy, StorageError};
 use tokio::runtime::Handle;
-use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc};
+use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc, oneshot};
 use uuid::Uuid;
 
-use crate::operators::backup_cut::{CutKeeper, KeptShard, busy};
+use crate::operators::backup_cut::{CutKeeper, KeptShard, SpooledCopy, SpooledShard, busy};
 use crate::operators::backup_logs::LogsStream;
 use crate::operators::backup_times::{BackupTimes, LastCopies};
 
@@ -68,11 +69,12 @@ impl BackupService {
         keeper: Arc<LogKeeper>,
         cluster: Cluster,
         backup: Uuid,
+        since_ns: Option<u64>,
     ) -> Result<mpsc::Receiver<Bytes>, OperatorRefusal> {
         keeper.refresh(&cluster).await;
         let permit = self.slots.clone().try_acquire_owned().map_err(|_| busy())?;
         let (sender, frames) = mpsc::channel(FRAME_QUEUE);
-        let stream = LogsStream { keeper, cluster, sealer: self.sealer.clone(), backup, sender };
+        let stream = LogsStream { keeper, cluster, sealer: self.sealer.clone(), backup, since_ns, sender };
         tokio::task::spawn_blocking(move || stream.run(permit));
         Ok(frames)
     }
@@ -88,13 +90,41 @@ impl BackupService {
     ) -> Result<mpsc::Receiver<Bytes>, OperatorRefusal> {
         let permit = self.slots.clone().try_acquire_owned().map_err(|_| busy())?;
         let kept = self.cuts.take(backup, shard);
+        let (mut stream, frames) = self.stream(backup, shard);
+        tokio::task::spawn_blocking(move || {
+            let sent = stream.open(&engine, kept, committed).and_then(|copy| stream.send_all(copy));
+            stream.end(sent, true, permit);
+        });
+        Ok(frames)
+    }
+
+    /// Starts to answer a request for parts of a shard that was cut in layers.
+    pub(crate) fn copy_layers(
+        &self,
+        backup: Uuid,
+        shard: ShardId,
+        request: LayerRequest,
+    ) -> Result<mpsc::Receiver<Bytes>, OperatorRefusal> {
+        let permit = self.slots.clone().try_acquire_owned().map_err(|_| busy())?;
+        let (back, returned) = oneshot::channel();
+        let kept = if request.last { self.cuts.take(backup, shard) } else { self.cuts.lend(backup, shard, returned) };
+        let lost =
+            || OperatorRefusal::new(ErrorCode::Unavailable, format!("shard {shard} is not kept for this backup"));
+        let kept = kept.ok_or_else(lost)?;
+        let (mut stream, frames) = self.stream(backup, shard);
+        tokio::task::spawn_blocking(move || {
+            let sent = stream.send_layers(kept, &request, back);
+            stream.end(sent, request.last, permit);
+        });
+        Ok(frames)
+    }
+
+    fn stream(&self, backup: Uuid, shard: ShardId) -> (BackupStream, mpsc::Receiver<Bytes>) {
         let (sender, frames) = mpsc::channel(FRAME_QUEUE);
         let sealer = self.sealer.clone();
         let backup_times = self.backup_times.clone();
         let runtime = Handle::current();
-        let mut stream = BackupStream { sealer, backup_times, backup, shard, committed, number: 0, sender, runtime };
-        tokio::task::spawn_blocking(move || stream.run(&engine, kept, permit));
-        Ok(frames)
+        (BackupStream { sealer, backup_times, backup, shard, number: 0, sender, runtime }, frames)
     }
 }
 
@@ -103,7 +133,6 @@ struct BackupStream {
     backup_times: BackupTimes,
     backup: Uuid,
     shard: ShardId,
-    committed: u64,
     number: u64,
     sender: mpsc::Sender<Bytes>,
     runtime: Handle,
@@ -116,14 +145,17 @@ enum NotSent {
     ReaderStopped,
     #[error("this node's replica is not complete: it has entry {applied}, and {committed} is committed")]
     Incomplete { applied: u64, committed: u64 },
+    #[error("the shard was cut for another kind of backup")]
+    OtherKind,
     #[error(transparent)]
     Storage(#[from] StorageError),
 }
 
 impl BackupStream {
-    fn run(&mut self, engine: &Engine, kept: Option<KeptShard>, permit: OwnedSemaphorePermit) {
+    /// Sends the last frame. `sent` has the number of chunks.
+    fn end(&mut self, sent: Result<u64, NotSent>, completes_shard: bool, permit: OwnedSemaphorePermit) {
         let shard = self.shard;
-        let last = match self.open(engine, kept).and_then(|copy| self.send_all(copy)) {
+        let last = match sent {
             Ok(chunks) => StreamFrame::End { chunks },
             Err(NotSent::ReaderStopped) => {
                 tracing::warn!(event = "backup_cut_short", %shard, "the reader stopped before the end of a backup");
@@ -142,19 +174,38 @@ impl BackupStream {
         // The reader asks for the next shard as soon as it has the last frame.
         drop(permit);
         // Without the last frame the reader knows that the stream was cut short.
-        if self.send(&last).is_ok() && matches!(last, StreamFrame::End { .. }) {
+        if self.send(&last).is_ok() && completes_shard && matches!(last, StreamFrame::End { .. }) {
             self.backup_times.add(self.shard, unix_ms());
         }
     }
 
-    fn open(&self, engine: &Engine, kept: Option<KeptShard>) -> Result<ShardCopy, NotSent> {
+    fn wait_for(&self, kept: KeptShard) -> SpooledShard {
+        self.runtime.block_on(kept).map_err(|_| StorageError::Closed)?
+    }
+
+    /// Sends an answer and returns the number of its frames.
+    fn send_layers(
+        &mut self,
+        kept: KeptShard,
+        request: &LayerRequest,
+        back: oneshot::Sender<SpooledShard>,
+    ) -> Result<u64, NotSent> {
+        let SpooledCopy::Layered(mut copy) = self.wait_for(kept)? else { return Err(NotSent::OtherKind) };
+        copy.answer(request, |frame| self.send(&StreamFrame::Layer(frame)))?;
+        // Nobody waits for the copy after the last request, so it ends here.
+        drop(back.send(Ok(SpooledCopy::Layered(copy))));
+        Ok(self.number)
+    }
+
+    fn open(&self, engine: &Engine, kept: Option<KeptShard>, committed: u64) -> Result<ShardCopy, NotSent> {
         if let Some(kept) = kept {
-            return Ok(self.runtime.block_on(kept).map_err(|_| StorageError::Closed)??);
+            let SpooledCopy::Whole(copy) = self.wait_for(kept)? else { return Err(NotSent::OtherKind) };
+            return Ok(*copy);
         }
         let copy = engine.state(self.shard)?.copy(&engine.spools())?;
         let applied = copy.cut().applied.position.map_or(0, |position| position.index);
-        if applied < self.committed {
-            return Err(NotSent::Incomplete { applied, committed: self.committed });
+        if applied < committed {
+            return Err(NotSent::Incomplete { applied, committed });
         }
         Ok(copy)
     }
@@ -219,7 +270,7 @@ mod tests {
         let copied: Vec<ShardId> = service.last_copies().shards.into_keys().collect();
         assert_eq!(copied, [shard], "only a whole copy counts");
 
-        assert_eq!(service.cuts.keep(&engine, backup, &[shard].into()).unwrap()[&shard], 40);
+        assert_eq!(service.cuts.keep(&engine, backup, &[shard].into(), false).unwrap()[&shard], 40);
         let later = LogPosition { index: 41, ..position };
         engine.log(shard).unwrap().purge(later).unwrap();
         let applied = AppliedPosition { position: Some(later), membership: Bytes::new() };

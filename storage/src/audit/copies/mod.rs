@@ -62,17 +62,22 @@ pub fn read_piece(dir: &Path, path: &str, offset: u64, end: u64) -> io::Result<B
     Ok(bytes.into())
 }
 
-/// Passes on the logs in `dir` as the pieces of a whole copy.
+/// Passes on the logs in `dir` as the pieces of a whole copy. `is_wanted` gets the path and the length of each file of a
+/// log before its pieces.
 pub fn each_piece(
     dir: &Path,
     source: &LogSource,
     mut state: LogCopyState,
+    mut is_wanted: impl FnMut(&str, u64) -> io::Result<bool>,
     mut take: impl FnMut(LogPiece) -> io::Result<()>,
 ) -> io::Result<()> {
     state.files = plan::unexpired(state.files, [Day(0); LogName::ALL.len()]);
     let encoded = record::encode(&state);
     let files = state.files.iter().map(|(path, len)| (path.as_str(), *len));
     for (path, len) in files.chain([(COPY_STATE, encoded.len() as u64)]) {
+        if len == 0 || (path != COPY_STATE && !is_wanted(path, len)?) {
+            continue;
+        }
         for offset in (0..len).step_by(AUDIT_PIECE_BYTES) {
             let end = len.min(offset + AUDIT_PIECE_BYTES as u64);
             let bytes = match path {

@@ -49,7 +49,7 @@ fn a_copy_verifies_after_a_broken_transfer_and_while_it_expires() {
     let source = LogSource { cluster: "c".to_owned(), node: 1 };
     let state = LogCopyState { files: logs.lengths().get(), ..LogCopyState::default() };
     let offset = state.files["login/keys"];
-    each_piece(original.path(), &source, state, |piece| copies.write(&piece)).unwrap();
+    each_piece(original.path(), &source, state, |_, _| Ok(true), |piece| copies.write(&piece)).unwrap();
     let path = "login/keys".to_owned();
     copies.write(&LogPiece { source: source.clone(), path, offset, bytes: "half".into(), is_last: false }).unwrap();
     let dir = copies.dir(&source).unwrap();

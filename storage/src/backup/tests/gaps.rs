@@ -29,7 +29,7 @@ fn talk(peer: &str) -> ConversationId {
     ConversationId::private(user("alice"), user(peer))
 }
 
-fn by_alice(peer: &str, command: ConversationCommand) -> Command {
+pub(super) fn by_alice(peer: &str, command: ConversationCommand) -> Command {
     Command::Conversation { app: AppId::new("main").unwrap(), conversation: talk(peer), actor: user("alice"), command }
 }
 
@@ -41,7 +41,7 @@ fn body() -> SealedBody {
     SealedBody { key_id: 1, kind: BodyKind::Text, bytes: Bytes::from("sealed") }
 }
 
-fn send(number: u64) -> ConversationCommand {
+pub(super) fn send(number: u64) -> ConversationCommand {
     ConversationCommand::Send { client_msg_id: id(number), digest: [1; 16], body: body(), relations: None }
 }
 

@@ -51,6 +51,7 @@ fn route(endpoint: &Endpoint) -> Option<Route> {
         Name::cut_shards => route.to(server::cut_shards),
         Name::keeps_cut => route.to(server::keeps_cut),
         Name::copy_shard => route.to(server::backup),
+        Name::copy_layers => route.to(server::backup_layers),
         Name::copy_audit_logs => route.to(server::backup_logs),
         Name::list_files => route.to(server::list_files),
         Name::copy_file => route.to(server::copy_file),

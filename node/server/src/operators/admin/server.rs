@@ -20,11 +20,12 @@ use node_base::config::ProxyProtocol;
 use node_base::net::connection::{AcceptedStream, tls_acceptor};
 use node_base::net::http::{AddressLimits, CHALLENGE, get_or_head, limit_requests, read_dot_names};
 use node_base::operator_error::OperatorRefusal;
-use node_control::backups::{BackupDone, CutSteps};
+use node_control::backups::{AuditFilesQuery, BackupDone, CutSteps};
 use node_control::status::{AdminProblem, ConfirmedTime, DrainRequest, NewUser, SPREAD_MS_MAX};
 use rustls::ServerConfig;
 use security::addresses::Proxies;
 use security::{SecurityLog, fingerprint};
+use storage::LayerRequest;
 use tokio::net::TcpStream;
 use tokio::sync::mpsc;
 use uuid::Uuid;
@@ -299,12 +300,29 @@ pub(super) async fn backup(node: web::Data<NodeParts>, asked: web::Path<(Uuid, u
     }
 }
 
+pub(super) async fn backup_layers(
+    node: web::Data<NodeParts>,
+    asked: web::Path<(Uuid, u16)>,
+    request: web::Json<LayerRequest>,
+) -> HttpResponse {
+    let (backup, shard) = asked.into_inner();
+    match node.backups.copy_layers(backup, ShardId(shard), request.into_inner()) {
+        Ok(frames) => stream_response(frames),
+        Err(refused) => refusal_response(&refused),
+    }
+}
+
 pub(super) async fn backup_logs(
     node: web::Data<NodeParts>,
     privacy: web::Data<PrivacyService>,
     backup: web::Path<Uuid>,
+    query: web::Query<AuditFilesQuery>,
 ) -> HttpResponse {
-    match node.backups.copy_logs(privacy.records().keeper().clone(), node.cluster.clone(), *backup).await {
+    match node
+        .backups
+        .copy_logs(privacy.records().keeper().clone(), node.cluster.clone(), *backup, query.since_ns)
+        .await
+    {
         Ok(frames) => stream_response(frames),
         Err(refused) => refusal_response(&refused),
     }
