@@ -86,6 +86,8 @@ pub(crate) const SEGMENTS_MERGED: usize = 4;
 /// ones, in milliseconds. Until then their files still have the records that it has replaced or removed.
 pub(crate) const SEGMENT_SEAL_MS: u64 = 24 * 60 * 60 * 1_000;
 pub(crate) const SEGMENT_MERGE_MS: u64 = 6 * SEGMENT_SEAL_MS;
+/// Pause after a failed merge, in milliseconds.
+pub(crate) const SEGMENT_MERGE_RETRY_MS: u64 = 10 * 60 * 1_000;
 /// Bytes of a segment that are written and synced at once.
 pub(crate) const SEGMENT_WRITE_BYTES: usize = 2 * 1024 * 1024;
 /// Keys that one request removes from sled. Commits wait meanwhile.

@@ -155,8 +155,9 @@ fn a_removed_state_record_has_left_the_files_after_a_week() {
 #[test]
 fn deleted_messages_change_only_their_segments() {
     let dir = tempfile::tempdir().unwrap();
-    let engine = create(dir.path());
-    let state = fill(&engine, 1_000, 0);
+    fill(&create(dir.path()), 1_000, 0);
+    let engine = open(dir.path());
+    let state = engine.state(SHARD).unwrap();
     let before = files(dir.path());
     let log = engine.log(SHARD).unwrap();
     let keep = |index| index >= 300 && index != 999;
@@ -178,8 +179,9 @@ fn deleted_messages_change_only_their_segments() {
 #[test]
 fn a_changed_a_short_and_a_lost_log_segment_are_found_and_repaired() {
     let dir = tempfile::tempdir().unwrap();
-    let engine = create(dir.path());
-    let state = fill(&engine, 500, 0);
+    fill(&create(dir.path()), 500, 0);
+    let engine = open(dir.path());
+    let state = engine.state(SHARD).unwrap();
     let before = files(dir.path());
     let bytes_before = file_bytes(dir.path());
     let mut bytes = std::fs::read(&before[0]).unwrap();
@@ -197,6 +199,20 @@ fn a_changed_a_short_and_a_lost_log_segment_are_found_and_repaired() {
     }
     assert!((0..500).all(|index| log.get(index).unwrap() == Some(record(1, index))));
     assert_eq!((scrub(&engine), file_bytes(dir.path())), (vec![], bytes_before));
+}
+
+#[test]
+fn a_log_segment_that_was_away_during_a_deletion_loses_nothing_else() {
+    let dir = tempfile::tempdir().unwrap();
+    fill(&create(dir.path()), 200, 0);
+    let engine = open(dir.path());
+    let log = engine.log(SHARD).unwrap();
+    let [file, away] = [files(dir.path()).remove(0), dir.path().join("away")];
+    std::fs::rename(&file, &away).unwrap();
+    assert_eq!(log.collect(0, u64::MAX, |index| index != 5).unwrap().removed, 1);
+    std::fs::rename(away, file).unwrap();
+    seal(&engine.state(SHARD).unwrap(), 0);
+    assert!((0..200).all(|index| log.get(index).unwrap() == (index != 5).then(|| record(1, index))));
 }
 
 #[test]

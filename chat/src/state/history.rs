@@ -4,7 +4,7 @@ use super::key::Space;
 
 /// A space never leaves this list: its records in segments would no longer be found. A new one needs a new format of the
 /// data directory.
-const SPACES: [Space; 13] = [
+const SPACES: &[Space] = &[
     Space::IndexPage,
     Space::Inline,
     Space::Dedupe,
@@ -14,7 +14,11 @@ const SPACES: [Space; 13] = [
     Space::MessageMentions,
     Space::Thread,
     Space::ThreadAnswer,
+    Space::ThreadOrder,
     Space::ThreadRun,
+    Space::ThreadFollower,
+    Space::Poll,
+    Space::Ballot,
     Space::FurtherReactions,
     Space::ReactorPage,
     Space::ImportedId,

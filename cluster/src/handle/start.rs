@@ -197,7 +197,9 @@ fn held_shards(options: &ClusterOptions, table: &MemberTable) -> Result<BTreeMap
     let mut held = BTreeMap::new();
     for shard in (0..=options.shards).map(ShardId) {
         let founds = !options.joined && !table.placements.contains_key(&shard);
-        let has_some = options.engine.log(shard)?.bounds().last.is_some();
+        let log = options.engine.log(shard)?;
+        // A copy that broke off has left records, too.
+        let has_some = log.bounds().last.is_some() || log.first_stored()?.is_some();
         if shard == ShardId::META || founds || has_some {
             held.insert(shard, founds);
         }

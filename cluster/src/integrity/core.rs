@@ -18,12 +18,15 @@ pub(super) struct DamageRegistry {
     pub(super) last: Option<String>,
     /// The reason for the last failed attempt, until one succeeds.
     pub(super) last_failure: Option<String>,
+    /// True if the last failed attempt was for a log record.
+    pub(super) has_log_failed: bool,
 }
 
 impl DamageRegistry {
     /// Returns whether the damage is new. Damage beyond the limit is found again by the next read.
     pub(super) fn report(&mut self, damage: Damage, what: String) -> bool {
-        if self.pending.len() >= REPAIR_DAMAGES || !self.pending.insert(damage) {
+        let is_beyond = matches!(damage, Damage::Log { .. }) && self.pending.len() >= REPAIR_DAMAGES;
+        if is_beyond || !self.pending.insert(damage) {
             return false;
         }
         self.found += 1;
@@ -31,8 +34,10 @@ impl DamageRegistry {
         true
     }
 
+    /// Returns the damage to repair next. Log and state take turns after a failure, because each repair may need the other.
     pub(super) fn next(&self) -> Option<Damage> {
-        self.pending.first().copied()
+        let other = self.pending.range(Damage::State..).next().filter(|_| self.has_log_failed);
+        other.or(self.pending.first()).copied()
     }
 
     pub(super) fn pending(&self) -> usize {

@@ -194,7 +194,7 @@ impl Health {
     }
 
     /// The damaged log records up to `through`.
-    pub(super) fn damaged_records(&self, through: u64) -> BTreeSet<u64> {
+    pub(crate) fn damaged_records(&self, through: u64) -> BTreeSet<u64> {
         self.damages.lock().records(through)
     }
 
@@ -208,6 +208,7 @@ impl Health {
     }
 
     pub(crate) fn failed(&self, damage: Damage, why: String) {
+        self.damages.lock().has_log_failed = matches!(damage, Damage::Log { .. });
         if self.damages.lock().failed(&why) {
             let shard = self.shard;
             tracing::warn!(event = "repair_failed", %shard, ?damage, why, "repair failed, will retry");

@@ -39,12 +39,14 @@ pub(super) async fn remove_unused(
     // Durable first, so that no replay after a crash restores an index of removed records.
     let durable = state.clone();
     blocking(move || durable.checkpoint()).await?;
-    for index in &unused {
+    let mut next = unused.first().copied();
+    while let Some(from) = next {
         let log = log.clone();
-        let index = *index;
-        blocking(move || log.collect(index, index, |_| false)).await?;
-        health.dropped(Damage::Log { index });
+        let dead = unused.clone();
+        let step = blocking(move || log.collect(from, purged, |index| !dead.contains(&index))).await?;
+        next = step.next.and_then(|next| unused.range(next..).next().copied());
     }
+    unused.iter().for_each(|index| health.dropped(Damage::Log { index: *index }));
     Ok(unused.contains(&index))
 }
 

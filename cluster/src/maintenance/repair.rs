@@ -13,8 +13,8 @@ use crate::context::ClusterInner;
 use crate::replica::Replica;
 
 const RETRY: Duration = Duration::from_millis(REPAIR_RETRY_MS);
-/// Indexes behind a repaired record that are checked. Old history has gaps where entries had no message.
-const NEIGHBOURS: u64 = 64;
+/// Indexes behind a repaired record that are checked.
+const NEIGHBOURS: u64 = 512;
 
 /// Repairs the damage of one replica until the node stops.
 pub(crate) async fn run(inner: Arc<ClusterInner>, replica: Arc<Replica>) {
@@ -36,11 +36,19 @@ async fn repair(inner: &Arc<ClusterInner>, replica: &Replica, damage: Damage) ->
     match damage {
         Damage::Log { index } => {
             replica.log_repair.repair(index).await.map_err(|error| error.to_string())?;
-            // Damaged records are often neighbours. This finds the next one before a reader does.
+            if !replica.health.damaged_records(u64::MAX).is_empty() {
+                return Ok(());
+            }
+            // Damaged records are often neighbours. This finds the next ones before a reader does.
             let log = replica.log.clone();
-            blocking(replica, move || (1..=NEIGHBOURS).try_for_each(|after| log.get(index + after).map(drop)))
-                .await
-                .or(Ok(()))
+            let health = replica.health.clone();
+            let check = move || {
+                (1..=NEIGHBOURS)
+                    .filter_map(|after| log.get(index + after).err())
+                    .for_each(|error| health.report(&error));
+                Ok(())
+            };
+            blocking(replica, check).await.or(Ok(()))
         }
         Damage::State => state_rebuild::rebuild(inner, replica).await.map_err(|error| error.to_string()),
         Damage::Meta => {

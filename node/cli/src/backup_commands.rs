@@ -223,10 +223,8 @@ pub(super) fn warn_of_moments(manifest: &BackupManifest) {
 
 pub(super) fn summary(manifest: &BackupManifest, dir: &Path) -> serde_json::Value {
     let cuts = manifest.cuts.iter().map(|cut| {
-        let digest = (!cut.digest.is_empty()).then_some(&cut.digest);
-        let records = digest.map(|_| cut.records);
         json!({
-            "shard": cut.shard, "index": cut.index, "term": cut.term, "digest": digest, "records": records,
+            "shard": cut.shard, "index": cut.index, "term": cut.term, "digest": cut.digest, "records": cut.records,
             "log_records": cut.log_records, "bytes": cut.bytes,
         })
     });

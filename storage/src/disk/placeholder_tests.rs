@@ -65,9 +65,9 @@ fn a_directory_gets_placeholders_only_after_its_upgrade_and_for_large_records() 
     assert_eq!(engine.log(SHARD).unwrap().read(0, 100, usize::MAX).unwrap().len(), 9);
     engine.close();
 
-    std::fs::write(&identity, stored().replace("format = 3", "format = 4")).unwrap();
+    std::fs::write(&identity, stored().replace("format = 3", "format = 99")).unwrap();
     let refused = Engine::open(options(dir.path())).err();
-    assert!(matches!(refused, Some(OpenError::Corrupt { what, .. }) if what.starts_with("unknown format 4")));
+    assert!(matches!(refused, Some(OpenError::Corrupt { what, .. }) if what.starts_with("unknown format 99")));
 }
 
 #[test]

@@ -17,7 +17,7 @@ use chat::limits::VALUE_BYTES;
 use crate::disk::{RawRecord, RecordDatabase, Write, corrupt, read_at};
 use crate::error::StorageError;
 use crate::key::{self, SegmentName};
-use crate::medium::File;
+use crate::medium::{File, remove_file};
 
 const ENTRY_BYTES: usize = 12;
 
@@ -28,7 +28,10 @@ pub(crate) struct LogSegment {
     shard: ShardId,
     name: SegmentName,
     pub(crate) span: Range<u64>,
+    /// The indexes in the file.
     bitmap: Vec<u8>,
+    /// Those that were removed while the file could not be written again. Usually empty. It is stored behind `bitmap`.
+    removed: Vec<u8>,
 }
 
 fn bitmap(span: &Range<u64>, indexes: impl Iterator<Item = u64>) -> Vec<u8> {
@@ -55,7 +58,13 @@ impl LogSegment {
             offset += sealed.len();
         }
         records.values().try_for_each(|sealed| file.append(sealed))?;
-        Ok(Self { shard, name: file.finish()?, bitmap: bitmap(&span, records.keys().copied()), span })
+        Ok(Self {
+            shard,
+            name: file.finish()?,
+            bitmap: bitmap(&span, records.keys().copied()),
+            span,
+            removed: Vec::new(),
+        })
     }
 
     /// Returns the segment that covers `index`, or else the next one.
@@ -72,7 +81,7 @@ impl LogSegment {
         let (Some(span), Some(name)) = (key::span_of(key), SegmentName::in_key(key)) else {
             return Err(corrupt(key, "the key names no segment".to_owned()));
         };
-        let bitmap = match disk.open_value(key, sealed) {
+        let mut bitmap = match disk.open_value(key, sealed) {
             Ok(bitmap) => bitmap,
             // Without the table, too, every index counts as damaged, and the repair finds out which ones are needed.
             Err(_) => match indexes_in_table(disk.segment_files.open(shard, name.id)?.as_ref(), &span) {
@@ -80,7 +89,8 @@ impl LogSegment {
                 Err(_) => bitmap(&span, span.clone()),
             },
         };
-        Ok(Self { shard, name, span, bitmap })
+        let removed = bitmap.split_off((span.end - span.start).div_ceil(8) as usize);
+        Ok(Self { shard, name, span, bitmap, removed })
     }
 
     fn key(&self) -> Vec<u8> {
@@ -88,7 +98,7 @@ impl LogSegment {
     }
 
     pub(crate) fn insertion(&self, disk: &RecordDatabase) -> Write {
-        disk.seal(self.key(), &self.bitmap)
+        disk.seal(self.key(), &[&self.bitmap[..], &self.removed].concat())
     }
 
     pub(crate) fn removal(&self) -> Write {
@@ -97,14 +107,32 @@ impl LogSegment {
 
     /// Returns the indexes in `range` that have a record, in order.
     pub(crate) fn indexes(&self, range: Range<u64>) -> impl Iterator<Item = u64> {
-        (range.start.max(self.span.start)..range.end.min(self.span.end)).filter(|index| {
-            let bit = (index - self.span.start) as usize;
-            self.bitmap[bit / 8] & (1 << (bit % 8)) != 0
-        })
+        self.in_file(range).filter(|index| !self.is_set(&self.removed, *index))
     }
 
-    /// Returns the sealed records in `range`, up to about `max_bytes`. One that cannot be read is empty, so it counts as
-    /// damaged wherever it is copied to.
+    fn in_file(&self, range: Range<u64>) -> impl Iterator<Item = u64> {
+        (range.start.max(self.span.start)..range.end.min(self.span.end))
+            .filter(|index| self.is_set(&self.bitmap, *index))
+    }
+
+    fn is_set(&self, bitmap: &[u8], index: u64) -> bool {
+        let bit = (index - self.span.start) as usize;
+        bitmap.get(bit / 8).is_some_and(|byte| byte & (1 << (bit % 8)) != 0)
+    }
+
+    /// Hides the records for which `keep` returns false, without a change of the file.
+    pub(crate) fn retain(&mut self, keep: impl Fn(u64) -> bool) {
+        let removed = self.span.clone().filter(|index| !keep(*index) || self.is_set(&self.removed, *index));
+        self.removed = bitmap(&self.span, removed);
+    }
+
+    /// For a segment whose removal is durable.
+    pub(crate) fn remove_file(&self, disk: &RecordDatabase) {
+        // The next sweep tries again, and reports an error.
+        let _ = remove_file(disk.segment_files.path(self.shard, self.name.id));
+    }
+
+    /// Returns the sealed records in `range`, up to about `max_bytes`. One that cannot be read is empty.
     pub(crate) fn read(
         &self,
         disk: &RecordDatabase,
@@ -114,7 +142,8 @@ impl LogSegment {
         let file = disk.segment_files.open(self.shard, self.name.id)?;
         let mut records = SealedRecords::new();
         let mut bytes = 0;
-        for (entry, index) in (self.count_before(range.start)..).zip(self.indexes(range)) {
+        let entries = (self.count_before(range.start)..).zip(self.in_file(range));
+        for (entry, index) in entries.filter(|(_, index)| !self.is_set(&self.removed, *index)) {
             let sealed = read_record(file.as_ref(), entry).unwrap_or_default();
             bytes += sealed.len();
             records.insert(index, sealed);
@@ -129,7 +158,7 @@ impl LogSegment {
         let (words, _) =
             self.bitmap[..(index.clamp(self.span.start, self.span.end) - self.span.start) as usize / 8].as_chunks();
         let in_words: u32 = words.iter().map(|word| u64::from_le_bytes(*word).count_ones()).sum();
-        in_words as usize + self.indexes(self.span.start + 64 * words.len() as u64..index).count()
+        in_words as usize + self.in_file(self.span.start + 64 * words.len() as u64..index).count()
     }
 }
 

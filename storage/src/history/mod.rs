@@ -13,7 +13,7 @@ mod state_writer;
 use bytes::Bytes;
 
 pub(crate) use merge::{MergedChanges, due_merge};
-pub(crate) use state::{SegmentAge, SegmentChanges, StateSegment};
+pub(crate) use state::{SegmentAge, StateSegment};
 pub(crate) use state_writer::StateSegmentWriter;
 
 use crate::error::StorageError;

@@ -188,8 +188,7 @@ fn new_records_go_where_they_stay_and_move_few_others() {
     let keys =
         |name: &str, count: usize| -> Vec<Bytes> { (0..count).map(|at| format!("{name}{at:03}").into()).collect() };
     let pairs = |keys: Vec<Bytes>| -> Vec<Change> { keys.into_iter().map(|key| (key, None)).collect() };
-    let splits =
-        |existing: &[Change], incoming: &[Bytes]| find_splits(existing, &incoming.iter().collect::<Vec<_>>());
+    let splits = |existing: &[Change], incoming: &[Bytes]| find_splits(existing, &incoming.iter().collect::<Vec<_>>());
     let first = |name: &str| Bytes::from(format!("{name}000"));
     // Keys behind all existing ones move nothing, whatever their number.
     let existing = pairs(keys("a", BUCKET_FILL));

@@ -36,11 +36,16 @@ impl LogStore {
         }
         let _segments = log.segments_lock.lock();
         let stop = match LogSegment::at_or_after(&log.shared.disk, log.shard, from)? {
-            Some(segment) if segment.span.contains(&from) => {
+            Some(mut segment) if segment.span.contains(&from) => {
                 let stop = segment.span.end.min(end);
-                let removed = log.stored_indexes(from..stop)?.into_iter().filter(|index| !keep(*index)).count();
-                if removed > 0 {
-                    log.rewrite_segment(&segment, |index| !(from..stop).contains(&index) || keep(index))?;
+                let keep = |index| !(from..stop).contains(&index) || keep(index);
+                let mut dead = log.stored_indexes(from..stop)?;
+                dead.retain(|index| !keep(*index));
+                let removed = dead.len();
+                if removed > 0 && !log.rewrite_segment(&segment, keep)? {
+                    segment.retain(keep);
+                    log.shared.write(vec![segment.insertion(&log.shared.disk)])?;
+                    log.evict(dead)?;
                 }
                 return Ok(Collected { removed, next: (stop < end).then_some(stop) });
             }

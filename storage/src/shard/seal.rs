@@ -21,8 +21,8 @@ use crate::history::{
 };
 use crate::key;
 use crate::limits::{
-    LOG_SEGMENT_BYTES, LOG_SEGMENT_SPAN, REMOVE_KEYS, SEGMENT_MERGE_MS, SEGMENT_SEAL_MS, STATE_SEGMENT_MAX_RECORDS,
-    STATE_SEGMENT_RECORDS,
+    LOG_SEGMENT_BYTES, LOG_SEGMENT_SPAN, REMOVE_KEYS, SEGMENT_MERGE_MS, SEGMENT_MERGE_RETRY_MS, SEGMENT_SEAL_MS,
+    STATE_SEGMENT_MAX_RECORDS, STATE_SEGMENT_RECORDS,
 };
 use crate::memory::StateLayout;
 use crate::writer::WriterWork;
@@ -78,23 +78,37 @@ impl LogShared {
     fn seal(&self, full_bytes: usize) -> Result<bool, StorageError> {
         let disk = &self.shared.disk;
         let Some(unpurged) = self.bounds().purged.map(|purged| purged.index + 1) else { return Ok(false) };
-        let first = disk.first_key(key::log_range(self.shard, 0..unpurged))?;
-        let Some(first) = first.and_then(|key| key::log_index(&key)) else { return Ok(false) };
-        let limit = match LogSegment::at_or_after(disk, self.shard, first)? {
-            Some(segment) if segment.span.contains(&first) => {
-                return self.rewrite_segment(&segment, |_| true).map(|()| true);
+        let mut from = 0;
+        while from < unpurged
+            && let Some(first) =
+                disk.first_key(key::log_range(self.shard, from..unpurged))?.and_then(|key| key::log_index(&key))
+        {
+            match LogSegment::at_or_after(disk, self.shard, first)? {
+                Some(segment) if segment.span.contains(&first) => {
+                    if self.rewrite_segment(&segment, |_| true)? {
+                        return Ok(true);
+                    }
+                    from = segment.span.end;
+                }
+                next => return self.seal_new(first..unpurged, next, full_bytes),
             }
-            next => next.map_or(u64::MAX, |next| next.span.start).min(first + LOG_SEGMENT_SPAN),
-        };
+        }
+        Ok(false)
+    }
+
+    /// Begins a segment with the first of `purged`, if there are enough records or `next` leaves no room for more.
+    fn seal_new(&self, purged: Range<u64>, next: Option<LogSegment>, full_bytes: usize) -> Result<bool, StorageError> {
+        let Range { start: first, end: unpurged } = purged;
+        let limit = next.map_or(u64::MAX, |next| next.span.start).min(first + LOG_SEGMENT_SPAN);
         // Counting reads the records, so it is not repeated while nothing is purged.
         let mut too_small = self.too_small_to_seal.lock();
-        if *too_small == (first..unpurged) {
+        if *too_small == purged {
             return Ok(false);
         }
-        let records = read_recent(disk, self.shard, first..limit.min(unpurged), full_bytes)?;
+        let records = read_recent(&self.shared.disk, self.shard, first..limit.min(unpurged), full_bytes)?;
         let is_full = limit <= unpurged || records.values().map(Vec::len).sum::<usize>() >= full_bytes;
         let Some((last, _)) = records.last_key_value().filter(|_| is_full) else {
-            *too_small = first..unpurged;
+            *too_small = purged;
             return Ok(false);
         };
         self.store_segment(first..last + 1, &records, None)?;
@@ -102,7 +116,8 @@ impl LogShared {
     }
 
     /// Writes a segment again, with the records for which `keep` returns true. Repaired ones come from sled.
-    pub(super) fn rewrite_segment(&self, old: &LogSegment, keep: impl Fn(u64) -> bool) -> Result<(), StorageError> {
+    /// Returns false and keeps the file if one cannot be read: it may be the only copy, and the error may pass.
+    pub(super) fn rewrite_segment(&self, old: &LogSegment, keep: impl Fn(u64) -> bool) -> Result<bool, StorageError> {
         let disk = &self.shared.disk;
         let unpurged = self.bounds().purged.map_or(0, |purged| purged.index + 1);
         let recent = read_recent(disk, self.shard, old.span.start..old.span.end.min(unpurged), usize::MAX)?;
@@ -111,8 +126,12 @@ impl LogShared {
         let mut records = if is_needed { old.read(disk, old.span.clone(), usize::MAX)? } else { SealedRecords::new() };
         records.extend(recent);
         records.retain(|index, _| keep(*index));
+        if records.values().any(Vec::is_empty) {
+            return Ok(false);
+        }
         self.store_segment(old.span.clone(), &records, Some(old))?;
-        self.evict(moved)
+        old.remove_file(disk);
+        self.evict(moved).map(|()| true)
     }
 
     /// Durable on return. The caller holds `segments_lock`.
@@ -132,7 +151,7 @@ impl LogShared {
         self.shared.submit_and_wait(WriterWork::Writes(writes))
     }
 
-    fn evict(&self, indexes: Vec<u64>) -> Result<(), StorageError> {
+    pub(super) fn evict(&self, indexes: Vec<u64>) -> Result<(), StorageError> {
         indexes.chunks(REMOVE_KEYS).try_for_each(|some| {
             let removals = some.iter().map(|index| Write::remove(key::log(self.shard, *index)));
             self.shared.submit_and_wait(WriterWork::Writes(removals.collect()))
@@ -147,9 +166,13 @@ impl StateShared {
         let sizes: Vec<u64> = segments.iter().map(|segment| segment.change_count()).collect();
         let hides_too_long =
             segments.iter().rev().skip(1).any(|newer| newer.age().oldest_ms.abs_diff(now_ms) >= SEGMENT_MERGE_MS);
-        if let Some(count) = hides_too_long.then_some(segments.len()).or_else(|| due_merge(&sizes, full_records as u64))
+        let due = hides_too_long.then_some(segments.len()).or_else(|| due_merge(&sizes, full_records as u64));
+        // A merge that lacks space or meets damage must not keep new history in sled.
+        let mut failed_ms = self.merge_failed_ms.lock();
+        if let Some(count) =
+            due.filter(|_| failed_ms.is_none_or(|failed_ms| failed_ms.abs_diff(now_ms) >= SEGMENT_MERGE_RETRY_MS))
         {
-            return self.merge(&segments, count).map(|()| true);
+            return self.merge(&segments, count).map(|()| true).inspect_err(|_| *failed_ms = Some(now_ms));
         }
         let newest = segments.first().map(|newest| newest.age());
         let is_late = newest.is_some_and(|newest| newest.newest_ms.abs_diff(now_ms) >= SEGMENT_SEAL_MS);

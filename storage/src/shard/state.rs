@@ -32,6 +32,8 @@ pub(crate) struct StateShared {
     pub(crate) copies: Mutex<RunningCopies>,
     /// The number of the next copy, which is in the keys of its chunks.
     pub(crate) next_copy: AtomicU32,
+    /// The time at which a merge of segments failed last.
+    pub(super) merge_failed_ms: Mutex<Option<u64>>,
 }
 
 /// The state at one moment, for reading all of it.
@@ -53,6 +55,7 @@ impl StateShared {
             installing: Mutex::default(),
             copies: Mutex::default(),
             next_copy: AtomicU32::new(1),
+            merge_failed_ms: Mutex::default(),
         })
     }
 
