@@ -1793,3 +1793,11 @@ fn imports() {
     let commands = commands.map(|command| Command::Import { app: app(), command }).to_vec();
     golden(Kind::Entry, "entry_imports", &EntryBatch { time_ms: TIME_MS, commands });
 }
+
+#[test]
+fn the_index_by_author() {
+    use chat::state::record::{AuthorEntry, AuthorIndexing};
+
+    state("author_entry", AuthorEntry {});
+    state("author_indexing", AuthorIndexing { log_index: 300, spaces_done: 1, after: Some("key".into()) });
+}

@@ -4,7 +4,7 @@ use super::key::Space;
 
 /// A space never leaves this list: its records in segments would no longer be found. A new one needs a new format of the
 /// data directory.
-const SPACES: [Space; 13] = [
+const SPACES: [Space; 14] = [
     Space::IndexPage,
     Space::Inline,
     Space::Dedupe,
@@ -18,6 +18,7 @@ const SPACES: [Space; 13] = [
     Space::FurtherReactions,
     Space::ReactorPage,
     Space::ImportedId,
+    Space::AuthorEntry,
 ];
 
 /// True if the record belongs to the history of a conversation.

@@ -9,6 +9,7 @@ use bytes::Bytes;
 use crate::ids::{AppId, ClientMsgId, ConversationId, DeviceId, NodeId, ShardId, UserId};
 
 mod app;
+pub(crate) mod authors;
 pub(crate) mod directory;
 mod disclosure;
 mod erasure;

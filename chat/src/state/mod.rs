@@ -9,6 +9,7 @@
 
 mod apply;
 pub mod apps;
+mod authors;
 mod cluster;
 mod counts;
 mod directory;

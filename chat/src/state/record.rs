@@ -21,6 +21,7 @@ use crate::stored;
 use crate::stored::StoredType;
 
 mod app;
+mod authors;
 mod deferred;
 mod directory;
 mod disclosure;
@@ -52,6 +53,7 @@ pub use app::{
     ApiKey, App, AppCounts, AppDirectory, AppFiles, AppIds, AppInbox, AppLogins, AppMailAddresses, AppReceipts,
     AppSpellings, Deactivated, KindOfAccount, Profiles, ReadsAll, TokenKey,
 };
+pub use authors::{AuthorEntry, AuthorIndexing};
 pub use deferred::{RestorePause, RetiredApiKey};
 pub use directory::{GroupOfName, LinkedAccount, LinkedGroup, LinkedStaff, PersonOfName, ScimKey};
 pub use disclosure::{DisclosedCopy, Disclosure, DisclosureHead};
@@ -518,6 +520,7 @@ pub(crate) const fn maps() -> &'static [&'static [StoredType]] {
         findable::MAPS,
         hold::MAPS,
         import::MAPS,
+        authors::MAPS,
         incident::MAPS,
         later::MAPS,
         ledger::MAPS,

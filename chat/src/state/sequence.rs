@@ -9,11 +9,11 @@ use crate::ids::{ConversationId, UserId};
 use crate::level::{APP_EDITS_IN_GROUPS, since};
 use crate::poll::PollCommand;
 use crate::state::key::{self, page_of};
-use crate::state::outbox;
 use crate::state::overlay::{ApplyError, ApplyResult, CommandScope, Overlay, require};
 use crate::state::record::{Conversation, Floor, InlineEvent, Member, Slot, chain_digest};
 use crate::state::threads::runs;
 use crate::state::view::View;
+use crate::state::{authors, outbox};
 
 pub(crate) fn conversation<V: View>(
     work: &Overlay<'_, V>,
@@ -131,7 +131,9 @@ pub(crate) fn append<V: View>(
         Event::Edited { .. } => Slot::Edit { log_index: work.log_index, position: work.position },
         _ => {
             let inline = InlineEvent { time_ms, event: event.clone() };
-            work.store(key::inline(scope.app, scope.conversation, seq), &inline);
+            let inline_key = key::inline(scope.app, scope.conversation, seq);
+            work.store(inline_key.clone(), &inline);
+            authors::add(work, scope, &inline_key)?;
             Slot::Inline
         }
     };
@@ -141,6 +143,7 @@ pub(crate) fn append<V: View>(
     conversation.head = seq;
     conversation.digest = chain_digest(&conversation.digest, seq, time_ms, &event);
     work.store(key::conversation(scope.app, scope.conversation), &conversation);
+    authors::catch_up(work, scope, seq)?;
     outbox::relist(work, scope, seq)?;
     runs::record_event(work, scope, seq, &event)?;
     let app = scope.app.clone();

@@ -259,7 +259,11 @@ impl ShardStateMachine {
                 Command::Retention(RetentionCommand::Purge { through }) => {
                     self.maintenance_hints.send_modify(|chores| chores.purge_through = *through);
                 }
-                Command::Retention(RetentionCommand::Trim { .. })
+                Command::Retention(
+                    RetentionCommand::Trim { .. }
+                    | RetentionCommand::TrimWithin { .. }
+                    | RetentionCommand::Expire { .. },
+                )
                 | Command::LegalHold(HoldCommand::Discard { .. })
                 | Command::Import { command: ImportCommand::Expire { .. }, .. }
                 | Command::Conversation { command: ConversationCommand::Recall { .. }, .. }

@@ -58,6 +58,8 @@ pub(crate) enum Space {
     Burning = 53,
     Deleted = 54,
     MessageMentions = 55,
+    AuthorEntry = 57,
+    AuthorIndexing = 58,
     Thread = 230,
     ThreadAnswer = 231,
     ThreadOrder = 232,

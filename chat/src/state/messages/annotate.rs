@@ -18,7 +18,7 @@ use crate::state::overlay::{ApplyError, ApplyResult, CommandScope, Overlay, done
 use crate::state::record::{Annotation, Conversation, Edit, InlineEvent, Member, Pins, Recall, Record, Slot};
 use crate::state::threads::{answers, runs};
 use crate::state::view::View;
-use crate::state::{hold, key, sequence};
+use crate::state::{authors, hold, key, sequence};
 use crate::{limits, text};
 
 /// The number of annotations to read at once.
@@ -304,8 +304,9 @@ fn replace<V: View>(
     let slot = page.slots.get_mut(slot_index).expect("a kept event has its slot");
     let removed = std::mem::replace(slot, Slot::Inline);
     hold::preserve_event(overlay, scope, author, seq, removed)?;
-    overlay.store(key::inline(scope.app, scope.conversation, seq), &event);
-    Ok(())
+    let inline_key = key::inline(scope.app, scope.conversation, seq);
+    overlay.store(inline_key.clone(), &event);
+    authors::add(overlay, scope, &inline_key)
 }
 
 /// Appends an event. If the actor had read everything before, the actor's own event also counts as read.

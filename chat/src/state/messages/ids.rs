@@ -8,6 +8,7 @@ use crate::command::Outcome;
 use crate::errors::ErrorCode;
 use crate::ids::ClientMsgId;
 use crate::level::since;
+use crate::state::authors;
 use crate::state::key::{self, StackKey};
 use crate::state::overlay::{ApplyResult, CommandScope, Overlay, require};
 use crate::state::record::Dedupe;
@@ -19,6 +20,7 @@ pub(crate) struct FirstUse {
     digest: [u8; 16],
     /// `None` if its pages are full, so that the id gets a record of its own.
     page_key: Option<StackKey>,
+    is_page_new: bool,
 }
 
 /// Looks up an id among those that the actor used in this conversation. A repetition returns the first outcome.
@@ -35,15 +37,17 @@ pub(crate) fn first_use<V: View>(
     let wide = overlay.ids(&wide_key)?;
     let in_wide = wide.find(id);
     let wide_has_room = fills_wide_pages && !wide.is_full();
+    let is_wide_new = wide.seqs().next().is_none();
     let narrow = overlay.ids(&narrow_key)?;
     let narrow_has_room = !narrow.is_full();
+    let is_page_new = if wide_has_room { is_wide_new } else { narrow.seqs().next().is_none() };
     let stored = match in_wide.or_else(|| narrow.find(id)) {
         None if !narrow_has_room => overlay.load::<Dedupe>(&key::dedupe(app, conversation, actor, id))?,
         known => known,
     };
     let Some(stored) = stored else {
         let page_key = if wide_has_room { Some(wide_key) } else { narrow_has_room.then_some(narrow_key) };
-        return Ok(Ok(FirstUse { id, digest, page_key }));
+        return Ok(Ok(FirstUse { id, digest, page_key, is_page_new }));
     };
     require(stored.digest == digest, ErrorCode::IdConflict)?;
     Ok(Err(Outcome::Applied { seq: stored.seq, duplicate: true }))
@@ -54,8 +58,17 @@ impl FirstUse {
     pub(crate) fn keep<V: View>(self, overlay: &mut Overlay<'_, V>, scope: &CommandScope<'_>, seq: u64) {
         let used = Dedupe { seq, digest: self.digest };
         match &self.page_key {
-            Some(page_key) => overlay.push_id(page_key, self.id, &used),
-            None => overlay.store(key::dedupe(scope.app, scope.conversation, scope.actor, self.id), &used),
+            Some(page_key) => {
+                if self.is_page_new {
+                    authors::add_ids(overlay, scope, page_key);
+                }
+                overlay.push_id(page_key, self.id, &used);
+            }
+            None => {
+                let key = key::dedupe(scope.app, scope.conversation, scope.actor, self.id);
+                authors::add_ids(overlay, scope, &key);
+                overlay.store(key, &used);
+            }
         }
     }
 }

@@ -14,7 +14,7 @@ use crate::state::overlay::{ApplyError, ApplyResult, Overlay, done, require};
 use crate::state::record::{App, Conversation, Dedupe, Floor, IdWindow, Slot};
 use crate::state::threads::answers;
 use crate::state::view::View;
-use crate::state::walk;
+use crate::state::{authors, walk};
 
 pub(crate) fn apply<V: View>(overlay: &mut Overlay<'_, V>, command: &RetentionCommand) -> ApplyResult<Outcome, V> {
     match command {
@@ -121,7 +121,11 @@ fn trim<V: View>(
             .filter(|(seq, slot)| *seq >= before && **slot == Slot::Inline)
             .map(|(seq, _)| seq)
             .collect();
-        inline.into_iter().for_each(|seq| overlay.remove(key::inline(app, conversation, seq)));
+        for seq in inline {
+            let key = key::inline(app, conversation, seq);
+            authors::remove(overlay, app, conversation, &key)?;
+            overlay.remove(key);
+        }
         // Keeps a page that has slots of remaining or future events.
         if first_seq + PAGE_SLOTS <= oldest_seq {
             overlay.remove_page(page_key);
@@ -157,6 +161,7 @@ fn forget<V: View>(
             _ => overlay.load::<Dedupe>(&key)?.map_or(0, |used| used.seq),
         };
         if newest_seq < below && !has_overflow_ids(overlay, app, conversation, &position, &key)? {
+            authors::remove(overlay, app, conversation, &key)?;
             overlay.remove_ids(key);
         }
     }

@@ -1,5 +1,5 @@
-//! Finds a user's events in a conversation without reading messages (ADR 144). No record is sorted by user, so this
-//! scans the small records that name the author of each event.
+//! Finds a user's events in a conversation without reading messages (ADR 144). What the index by author lacks
+//! is found by a scan of the small records that name the author of each event.
 
 use std::collections::BTreeSet;
 
@@ -14,7 +14,7 @@ use crate::ids::{AppId, ClientMsgId, ConversationId, UserId};
 use crate::import::is_imported;
 use crate::state::key::{self, PAGE_SLOTS, Space};
 use crate::state::record::{
-    Annotation, Dedupe, DedupePage, ImportedAuthor, ImportedId, IndexPage, InlineEvent, Record, Slot,
+    Annotation, AuthorIndexing, Dedupe, DedupePage, ImportedAuthor, ImportedId, IndexPage, InlineEvent, Record, Slot,
 };
 use crate::state::view::View;
 
@@ -49,7 +49,7 @@ pub fn seqs_of_user<V: View>(
         seqs.insert(seq);
     })?;
     // Inline events come last, because a recall turns a message and its edits into such events.
-    scan_all(view, &key::all_in(app, conversation, Space::Inline), LARGE_STEP, |key, value| {
+    for_each_candidate(view, app, conversation, user, Space::Inline, |key, value| {
         if InlineEvent::from_bytes(value).event.actor() == Some(user) {
             seqs.insert(last_number(key));
         }
@@ -66,12 +66,12 @@ fn for_each_sent<V: View>(
     author: &UserId,
     mut visit: impl FnMut(u64),
 ) -> Result<(), V::Error> {
-    for space in key::ID_SPACES {
-        let prefix = key::ids(app, conversation, space);
-        scan_all(view, &prefix, STEP, |key, value| {
-            if key::author_of_ids(key, &prefix, space) == Some(author.as_str()) {
+    for space in [Space::Dedupe, Space::DedupePage] {
+        let prefix = key::all_in(app, conversation, space);
+        for_each_candidate(view, app, conversation, author, space, |key, value| {
+            if key::author_of_ids(key, &prefix, space as u8) == Some(author.as_str()) {
                 match space {
-                    key::ID_PAGES => DedupePage::from_bytes(value).seqs().for_each(&mut visit),
+                    Space::DedupePage => DedupePage::from_bytes(value).seqs().for_each(&mut visit),
                     _ => visit(Dedupe::from_bytes(value).seq),
                 }
             }
@@ -79,6 +79,35 @@ fn for_each_sent<V: View>(
         })?;
     }
     Ok(())
+}
+
+/// Visits each of the user's records in `space` once. Where the index is incomplete, it also visits those of others.
+fn for_each_candidate<V: View>(
+    view: &V,
+    app: &AppId,
+    conversation: &ConversationId,
+    user: &UserId,
+    space: Space,
+    mut visit: impl FnMut(&[u8], &[u8]) -> Result<(), V::Error>,
+) -> Result<(), V::Error> {
+    let indexing: AuthorIndexing = load(view, &key::authors::indexing(app, conversation))?.unwrap_or_default();
+    let is_complete = key::authors::SPACES[..usize::from(indexing.spaces_done)].contains(&space);
+    let prefix = key::all_in(app, conversation, space);
+    let last_indexed = indexing.after.filter(|after| after.starts_with(&prefix));
+    let entries = key::authors::entry(app, conversation, user.as_str(), space as u8, &[]);
+    scan_all(view, &entries, STEP, |entry, _| {
+        let key = [&prefix[..], &entry[entries.len()..]].concat();
+        let is_covered = is_complete || last_indexed.as_deref().is_some_and(|last| key.as_slice() <= last);
+        if is_covered && let Some(value) = view.get(&key)? {
+            visit(&key, &value)?;
+        }
+        Ok(())
+    })?;
+    if is_complete {
+        return Ok(());
+    }
+    let step = if space == Space::Inline { LARGE_STEP } else { STEP };
+    scan_after(view, &prefix, last_indexed, step, visit)
 }
 
 fn imported_seqs<V: View>(
@@ -132,9 +161,18 @@ fn scan_all<V: View>(
     view: &V,
     prefix: &[u8],
     step: usize,
+    visit: impl FnMut(&[u8], &[u8]) -> Result<(), V::Error>,
+) -> Result<(), V::Error> {
+    scan_after(view, prefix, None, step, visit)
+}
+
+fn scan_after<V: View>(
+    view: &V,
+    prefix: &[u8],
+    mut after: Option<Bytes>,
+    step: usize,
     mut visit: impl FnMut(&[u8], &[u8]) -> Result<(), V::Error>,
 ) -> Result<(), V::Error> {
-    let mut after = None::<Bytes>;
     loop {
         let records = view.scan(prefix, after.as_deref(), step)?;
         for (key, value) in &records {
@@ -149,9 +187,78 @@ fn scan_all<V: View>(
 
 #[cfg(test)]
 mod tests {
+    use std::cell::Cell;
+
     use super::*;
-    use crate::command::ConversationCommand;
+    use crate::command::{Command, ConversationCommand, RetentionCommand};
+    use crate::state::memory::MemoryState;
     use crate::state::testing::{Shard, app, create, group, ok, send, user};
+    use crate::{level, limits};
+
+    struct RecordCounter<'a> {
+        state: &'a MemoryState,
+        reads: Cell<usize>,
+    }
+
+    impl View for RecordCounter<'_> {
+        type Error = <MemoryState as View>::Error;
+
+        fn get(&self, key: &[u8]) -> Result<Option<Bytes>, Self::Error> {
+            self.reads.set(self.reads.get() + 1);
+            View::get(self.state, key)
+        }
+
+        fn scan(&self, prefix: &[u8], after: Option<&[u8]>, limit: usize) -> Result<Vec<(Bytes, Bytes)>, Self::Error> {
+            let records = View::scan(self.state, prefix, after, limit)?;
+            self.reads.set(self.reads.get() + 1 + records.len());
+            Ok(records)
+        }
+    }
+
+    /// Checks the answers for Bob after each of his messages, and returns the reads of the last check.
+    fn reads_among(shard: &mut Shard, others: u64) -> usize {
+        let g = group(1);
+        let react = |seq| ConversationCommand::React { seq, reaction: "+1".to_owned(), on: true };
+        shard.act("alice", &g, create("g", &["bob"]));
+        shard.act("bob", &g, send(1, "x"));
+        shard.act("bob", &g, react(2));
+        for number in 1..=others {
+            shard.act("alice", &g, send(u128::from(number) << 96, "x"));
+            shard.act("alice", &g, react(2 * number + 2));
+        }
+        shard.one(Command::Upgrade { level: level::NEWEST });
+        let mut expected = BTreeSet::from([2, 3]);
+        let mut reads = 0;
+        for number in 1..=60_u64 {
+            shard.act("bob", &g, send(u128::from(number) << 101, "x"));
+            expected.insert(shard.head(&g));
+            let view = RecordCounter { state: &shard.state, reads: Cell::new(0) };
+            assert_eq!(seqs_of_user(&view, &app(), &g, &user("bob")).unwrap(), expected);
+            assert_eq!(count_messages_by(&view, &app(), &g, &user("bob")).unwrap(), number + 1);
+            reads = view.reads.get();
+        }
+        reads
+    }
+
+    #[test]
+    fn reads_do_not_grow_with_the_messages_of_others() {
+        let few = reads_among(&mut Shard::upgraded(), 3);
+        assert_eq!(reads_among(&mut Shard::upgraded(), 300), few);
+        assert_eq!(reads_among(&mut Shard::default(), 300), few, "old history is indexed too");
+    }
+
+    #[test]
+    fn retention_empties_the_index() {
+        let mut shard = Shard::upgraded();
+        reads_among(&mut shard, 3);
+        let prefix = key::all_in(&app(), &group(1), Space::AuthorEntry);
+        assert!(!View::scan(&shard.state, &prefix, None, 1).unwrap().is_empty());
+        let below = shard.head(&group(1)) + 1;
+        shard.one(Command::Retention(RetentionCommand::Trim { app: app(), conversation: group(1), oldest_seq: below }));
+        let forget = RetentionCommand::Forget { app: app(), conversation: group(1), below, after: None, through: None };
+        assert_eq!(shard.at(2 * limits::DEDUPE_WINDOW_MS, Command::Retention(forget)), ok(0));
+        assert!(View::scan(&shard.state, &prefix, None, 1).unwrap().is_empty());
+    }
 
     #[test]
     fn only_the_users_events_are_found_however_much_others_wrote() {
