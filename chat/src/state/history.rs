@@ -22,6 +22,7 @@ const SPACES: &[Space] = &[
     Space::FurtherReactions,
     Space::ReactorPage,
     Space::ImportedId,
+    Space::AuthorEntry,
 ];
 
 /// True if the record belongs to the history of a conversation.
