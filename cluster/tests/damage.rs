@@ -14,7 +14,7 @@ use chat::retention::Retention;
 use chat::state::{View, query};
 use cluster::Housekeeping;
 use storage::damage::StoredRecord;
-use storage::{Engine, EngineOptions, StorageError};
+use storage::{Engine, EngineOptions, SegmentSizes, StorageError};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn every_kind_of_record_is_repaired_from_the_other_members() {
@@ -208,5 +208,27 @@ async fn a_damaged_record_that_no_node_needs_any_more_is_removed() {
     let log = stage.nodes[2].engine.log(SHARD).unwrap();
     assert!(log.get(log_index).unwrap().is_some());
     assert!(indexes.clone().all(|index| log.get(index).unwrap().is_none()));
+    stage.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn lost_segments_are_fetched_from_the_other_members() {
+    let mut stage = Stage::start().await;
+    stage.send(40).await;
+    until("all is applied", || stage.status().applied >= 40).await;
+    stage.damaged().compact(SHARD).await.unwrap();
+    until("the entries are purged", || stage.status().purged >= 40).await;
+    stage.stop_damaged().await;
+    let engine = Engine::open(stage.engine_options(DAMAGED)).unwrap();
+    while engine.state(SHARD).unwrap().seal_history(SegmentSizes { log_bytes: 1_000, state_records: 1 }, 0).unwrap() {}
+    engine.close();
+    std::fs::remove_dir_all(stage.data_dir(DAMAGED).join("history")).unwrap();
+
+    stage.start_damaged().await;
+    stage.send(5).await;
+    stage.scrubbed_and_equal("lost segments").await;
+    assert!(stage.integrity().repaired > 30, "{:?}", stage.integrity());
+    let record = |node: usize, index| stage.nodes[node].engine.log(SHARD).unwrap().get(index).unwrap().unwrap();
+    assert!((1..=40).all(|index| record(2, index) == record(0, index)));
     stage.stop().await;
 }
