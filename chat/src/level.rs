@@ -205,7 +205,10 @@ pub const LEVELS: [FeatureLevel; NEWEST as usize] = [
                  nodes keep copies of each other's audit logs, and backups contain them; \
                  backups of a busy cluster are of one moment; \
                  overdue work waits after a restore, and a replaced API key can keep its work; \
-                 edits replace mentions, and all whom an answer is meant for follow its thread",
+                 edits replace mentions, and all whom an answer is meant for follow its thread; \
+                 imports appoint no deactivated owner; \
+                 old history moves into segment files, and backups are incremental; \
+                 the key file has pages, groups have an index by author, and the search keeps its signatures in files",
     },
 ];
 

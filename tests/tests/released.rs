@@ -7,11 +7,14 @@
 use std::path::Path;
 
 use anyhow::{Context, Error, Result, ensure};
+use chat::ids::ShardId;
 use flate2::read::GzDecoder;
+use node_base::config::NodeConfig;
 use node_control::local::LocalCluster;
 use serde_json::{Value, json};
 use sha2::{Digest, Sha256};
 use storage::damage::Database;
+use storage::{DirectoryFormat, Engine, SegmentSizes};
 use tempfile::TempDir;
 use tests::attachments::{address, ask, fetched};
 use tests::cli::done;
@@ -118,6 +121,25 @@ fn is_kept(before: &Value, now: &Value) -> bool {
     }
 }
 
+/// Does at once what a node does with much more history.
+async fn move_into_segments(stage: &mut TestStage) -> Result<()> {
+    ensure!(stage.cluster.stop(1, DEADLINE).await?);
+    let config = NodeConfig::load(Path::new(&stage.config_file(1)))?;
+    let options = config.storage_options(&config.load_keys()?);
+    let engine = Engine::open(options.clone())?;
+    engine.upgrade(DirectoryFormat::Segments)?;
+    for shard in (0..=config.cluster.shards).map(ShardId) {
+        let state = engine.state(shard)?;
+        engine.log(shard)?.purge(state.applied().position.context("an applied entry")?)?;
+        while state.seal_history(SegmentSizes { log_bytes: 500, state_records: 1 }, 0)? {}
+    }
+    engine.close();
+    ensure!(options.dir.join("history").exists());
+    until("the database is released", async || Ok(storage::damage::is_released(&options.dir))).await?;
+    stage.cluster.start(1)?;
+    Ok(stage.cluster.wait_ready(1, DEADLINE).await?)
+}
+
 /// Whether a key of the stopped node's database does.
 fn names_bob(home: &str) -> Result<bool> {
     let database = Database::open(&Path::new(home).join("node-1/data")).map_err(Error::msg)?;
@@ -164,11 +186,13 @@ async fn data_with_files_of_an_earlier_release_opens_whole() -> Result<()> {
 async fn data_with_threads_polls_and_folders_of_the_last_release_opens_whole() -> Result<()> {
     let (cluster, dir) = released(&LEVEL_6)?;
     let copies = cluster.dir().join("files").to_string_lossy().into_owned();
-    let stage = TestStage::of(cluster, dir).await?;
+    let mut stage = TestStage::of(cluster, dir).await?;
     all_is_there(&stage, &LEVEL_6).await?;
     let history = json!({"type": "history", "conversation": "p:alice:bob", "after": 7});
     let page = ask(&mut connected(&stage, "bob").await?, 2, history).await?;
     ensure!(page["events"][0]["body"]["text"] == "only in the write-ahead log", "{page}");
+    move_into_segments(&mut stage).await?;
+    all_is_there(&stage, &LEVEL_6).await?;
     its_backup_restores_whole(&stage, &LEVEL_6, &["--files", &copies]).await
 }
 
@@ -191,7 +215,7 @@ async fn data_of_format_2_keeps_its_format_until_the_upgrade_and_survives_a_cras
     ensure!(has_format(2)?, "the node can still return to its release");
 
     done(&["cluster", "upgrade", "--dir", &home, "--yes"]).await?;
-    until("the data directory has format 3", async || Ok(has_format(3)?)).await?;
+    until("the data directory has format 4", async || Ok(has_format(4)?)).await?;
     for (number, seq) in [(902, first_seq + 1), (903, first_seq + 2)] {
         let acked = ask(&mut connected(&stage, "bob").await?, 2, send(number)).await?;
         ensure!(acked["seq"] == seq, "{acked}");
