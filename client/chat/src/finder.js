@@ -28,14 +28,17 @@ async function findPeople(client, text) {
 export function makeFinder(client, found, look = findPeople) {
   let wanted = "";
   let waiting = false;
+  let failed = false;
   let timer;
   const answer = (text, people, error) => {
     if (text !== wanted) return;
     waiting = false;
+    failed = Boolean(error);
     found(people, text, error);
   };
   return function find(text) {
-    if (text === wanted) return waiting;
+    if (text === wanted && !failed) return waiting;
+    failed = false;
     wanted = text;
     waiting = Boolean(text);
     clearTimeout(timer);

@@ -80,7 +80,9 @@ export class Requests {
     if (!request.repeat || !frame.retryable || request.tries >= TRIES) {
       return request.done(undefined, serviceError(frame), frame);
     }
-    const pause_ms = pauseAfter(frame, request.tries++, this.#store.random);
+    // An election on busy nodes takes longer than all the pauses that the service names.
+    const factor = frame.name === "unavailable" ? request.tries + 1 : 1;
+    const pause_ms = factor * pauseAfter(frame, request.tries++, this.#store.random);
     request.again = true;
     request.at = this.#store.now + pause_ms;
     this.#queue.push(request);

@@ -255,3 +255,16 @@ test("names that mean something to JavaScript are names, and half an emoji is te
   assert.equal(list(talk).length, 5);
   assert.equal(talk.store.getPresence("valueOf"), undefined);
 });
+
+test("a request outlasts an election of fifteen seconds", () => {
+  const talk = new Talk();
+  talk.up([]);
+  talk.store.request({ type: "find_people", text: "ben" });
+  for (let waited = 0; waited < 15_000; waited += 500) {
+    for (const asked of talk.asked("find_people"))
+      talk.refuse(asked, "unavailable", { retryable: true, retry_after_ms: 500 });
+    talk.later(500);
+  }
+  talk.later(4_000);
+  assert.deepEqual([talk.take("settle").length, talk.asked("find_people").length], [0, 1]);
+});

@@ -8,6 +8,7 @@ import { deviceName } from "../../../chat/src/device-name.js";
 import { withEmoji } from "../../../chat/src/emoji/shortcodes.js";
 import { frameOf } from "../../../chat/src/files/about.js";
 import { lengthText, shortName, sizeText } from "../../../chat/src/files/labels.js";
+import { makeFinder } from "../../../chat/src/finder.js";
 import { findLinks } from "../../../chat/src/links.js";
 import { parse } from "../../../chat/src/markup.js";
 import { saidIn } from "../../../chat/src/message.js";
@@ -236,4 +237,24 @@ test("the mentions of a scheduled message follow its text", async () => {
   assert.deepEqual(await after("Hello @all and @stranger"), { users: ["cleo"], all: true });
   assert.deepEqual(await after("Hello"), { users: ["cleo"], all: false });
   assert.equal(await after("Good morning @Ann Lee"), undefined);
+});
+
+test("a search for people that failed is repeated for the same text", async () => {
+  const answers = [() => Promise.reject(new Error("no leader")), () => ["ben"]];
+  let tell;
+  const find = makeFinder(
+    {},
+    (people) => tell(people),
+    () => answers.shift()(),
+  );
+  for (const expected of [[], ["ben"]]) {
+    assert.ok(find("ben"));
+    assert.deepEqual(
+      await new Promise((resolve) => {
+        tell = resolve;
+      }),
+      expected,
+    );
+  }
+  assert.ok(!find("ben"));
 });
