@@ -8,6 +8,7 @@ use chat::ids::{ClientMsgId, ConversationId, ShardId};
 use chat::wire::{EventContent, WireEvent};
 use cluster::{Cluster, ShardStatus};
 use parking_lot::Mutex;
+use tokio::machine::{Machine, Process};
 use tokio::time::Instant;
 
 use crate::nodes::SimulatedNodes;
@@ -79,7 +80,8 @@ async fn equal(clusters: &[Cluster]) -> bool {
 /// Compares a node's copy of a conversation with the acks.
 fn missing(cluster: &Cluster, conversation: &ConversationId, shared: &SharedState) -> Vec<String> {
     let place = format!("{conversation} on node {}", cluster.node());
-    match read_all(cluster, conversation) {
+    // Segments are opened on the disk of the machine that reads.
+    match Process::on(Machine(cluster.node())).run(|| read_all(cluster, conversation)) {
         Ok(read) => compare_events(&place, conversation, &read, shared),
         Err(why) => vec![format!("{place}: {why:?}")],
     }

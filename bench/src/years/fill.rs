@@ -120,7 +120,9 @@ impl HistoryFill<'_> {
         let context = BodyContext { app, conversation, author, client_msg_id };
         let (digest, body) = self.seal(&context, &[], &text_of(number, false))?;
         let mut sent = entry(author, ConversationCommand::Send { client_msg_id, digest, body, relations: None });
-        if let Some(mut earlier) = batches.pop_if(|_| message.shares_entry) {
+        if let Some(mut earlier) =
+            batches.pop_if(|earlier| message.shares_entry && !earlier.commands.iter().any(is_edit))
+        {
             earlier.commands.append(&mut sent.commands);
             sent.commands = earlier.commands;
         }
@@ -187,6 +189,11 @@ impl HistoryFill<'_> {
         }
         Ok(())
     }
+}
+
+/// An edit would be too late in the entry of the next message.
+fn is_edit(command: &Command) -> bool {
+    matches!(command, Command::Conversation { command: ConversationCommand::Edit { .. }, .. })
 }
 
 fn entry_of_today(command: Command) -> EntryBatch {

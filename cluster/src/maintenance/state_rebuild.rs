@@ -126,6 +126,10 @@ async fn receive(
     replica: &Replica,
     node: NodeId,
 ) -> Result<(StagedState, StateDigest), RebuildError> {
+    // The wait for pieces would also block the simulation's only thread.
+    if cfg!(feature = "simulation") {
+        unreachable!("a state is damaged, although a simulated disk keeps all that was synced");
+    }
     let (applied, first) = request_part(inner, replica, node, 0).await?;
     let (pieces, mut waiting) = mpsc::channel(REPAIR_PARTS);
     let state = replica.state.clone();

@@ -101,7 +101,7 @@ fn answers_take_seqs_of_the_group_and_are_no_part_of_its_main_stream() {
     let delta = shard.entry(vec![by("bob", &group(1), answer(2)), by("bob", &group(1), answer(2))]);
     assert_eq!(delta.outcomes, [ok(3), duplicate(3)]);
     let delta = shard.entry(vec![by("dave", &group(1), send(3, "Lunch?"))]);
-    assert_eq!(delta.writes.len(), 3, "index page, page of ids and conversation, as without threads");
+    assert_eq!(delta.writes.len(), 4, "index page, page of ids, its author and conversation, as without threads");
     shard.entry((4..604).map(|id| by("carol", &group(1), answer(id))).collect());
     assert_eq!((shard.answers().len(), shard.main_stream()), (601, vec![1, 2, 4]));
     assert_eq!(query::last_main_message(&shard.state, &app(), &group(1), 605).unwrap(), Some(4));

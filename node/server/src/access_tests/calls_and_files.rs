@@ -181,12 +181,13 @@ const FILES: &[(&[&str], [&str; 4])] = &[
         &[
             "storage/disk/",
             "storage/wal/",
+            "storage/history/",
             "storage/engine/",
             "storage/spool/",
             "storage/place.rs",
             "storage/damage.rs",
         ],
-        ["the database and its logs", "the node", "record by record", "damage in the node's log"],
+        ["the database, its logs and its segments", "the node", "record by record", "damage in the node's log"],
     ),
     (
         &["storage/vault/", "storage/secret.rs"],
@@ -195,6 +196,10 @@ const FILES: &[(&[&str], [&str; 4])] = &[
     (
         &["storage/files/", "messaging/files/bucket.rs"],
         ["files of messages", "users and backends, by uploads", "part by part", "nothing"],
+    ),
+    (
+        &["storage/derived.rs"],
+        ["signatures for searches", "the node", "one file at a time", "errors in the node's log"],
     ),
     (&["storage/audit/"], ["audit logs", "the node", "record by record", "`log.read`, `log.search`"]),
     (
@@ -221,7 +226,12 @@ const FILES: &[(&[&str], [&str; 4])] = &[
     ),
     (&["control/local/"], ["logs and settings of local nodes", "these nodes", "only for the command line", "nothing"]),
     (
-        &["operators/admin/metrics/process.rs", "people/privacy/claims/sockets.rs", "security/addresses/gateways.rs"],
+        &[
+            "memory_limit.rs",
+            "operators/admin/metrics/process.rs",
+            "people/privacy/claims/sockets.rs",
+            "security/addresses/gateways.rs",
+        ],
         ["`/proc` and `/sys`", "the kernel", "read whole", "nothing"],
     ),
 ];
