@@ -23,7 +23,7 @@ async function findPeople(client, text) {
 
 /**
  * `found(people, text, error)` is called with what the service has for the newest text. Returns whether that is still to come.
- * With `look` it finds something else than people.
+ * With `look` it finds something else than people. `retry` repeats a search that has failed.
  */
 export function makeFinder(client, found, look = findPeople) {
   let wanted = "";
@@ -36,8 +36,8 @@ export function makeFinder(client, found, look = findPeople) {
     failed = Boolean(error);
     found(people, text, error);
   };
-  return function find(text) {
-    if (text === wanted && !failed) return waiting;
+  return function find(text, { retry = false } = {}) {
+    if (text === wanted && !(retry && failed)) return waiting;
     failed = false;
     wanted = text;
     waiting = Boolean(text);

@@ -68,7 +68,7 @@ export function peopleField(client, { label, choose, isChosen = () => false, atF
     else list.querySelector("button")?.focus();
   }
 
-  const look = () => find(field.value.trim().replace(/^@/, ""));
+  const look = () => find(field.value.trim().replace(/^@/, ""), { retry: true });
   field.addEventListener("input", () => {
     entered = false;
     look();

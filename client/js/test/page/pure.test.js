@@ -248,13 +248,13 @@ test("a search for people that failed is repeated for the same text", async () =
     () => answers.shift()(),
   );
   for (const expected of [[], ["ben"]]) {
-    assert.ok(find("ben"));
+    assert.ok(find("ben", { retry: true }));
     assert.deepEqual(
       await new Promise((resolve) => {
         tell = resolve;
       }),
       expected,
     );
+    assert.ok(!find("ben"), "drawing the answer asks nothing");
   }
-  assert.ok(!find("ben"));
 });

@@ -1,5 +1,5 @@
-import "./page/kit-L7FTLCRX.js";
-import "./page/chunk-IJFFCGNJ.js";
-import "./page/chunk-ZB2SKLEQ.js";
-import "./page/chunk-VEBA6CHF.js";
-import "./page/chunk-EZMZPZNU.js";
+import "./page/kit-Q24YVEIY.js";
+import "./page/chunk-MJUKKOW3.js";
+import "./page/chunk-6A3DMDE6.js";
+import "./page/chunk-WK6ZEXJO.js";
+import "./page/chunk-DOMAAKO6.js";
