@@ -348,13 +348,15 @@ impl Handler<RecordDurably> for SecurityActor {
 
     fn handle(&mut self, message: RecordDurably, context: &mut Self::Context) {
         self.append_gap();
+        // A backup makes many requests, one after the other, so waiting for further records only slows it down.
+        let is_urgent = matches!(&message.event, SecurityEvent::Administration(act) if act.verb.starts_with("backup."));
         if !self.append(message.time_ms, message.event, message.about) {
             // The caller may have gone.
             let _ = message.durable.send(Ok(()));
             return;
         }
         self.waiting.push(message.durable);
-        self.schedule_sync(context);
+        if is_urgent { self.sync() } else { self.schedule_sync(context) }
     }
 }
 
