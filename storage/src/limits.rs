@@ -51,8 +51,9 @@ pub(crate) const BACKUP_SEARCH_MESSAGES: usize = 2 * 1024 * 1024;
 /// Bytes of one sealed frame between a node and the program that makes a backup.
 pub const BACKUP_FRAME_BYTES: usize = 512 * 1024;
 
-/// Smallest database that is compacted automatically, in bytes. A node's setting overrides it.
-pub const COMPACT_MIN_BYTES: u64 = 256 * 1024 * 1024;
+/// Smallest database that is compacted automatically, in bytes. A node's setting overrides it. History passes through
+/// sled, so a busy node always has some hundred MiB that are mostly dead, and a restart would not free them for long.
+pub const COMPACT_MIN_BYTES: u64 = 1024 * 1024 * 1024;
 /// Smallest gain for which a compaction starts automatically, in percent of the database.
 pub(crate) const COMPACT_GAIN_PERCENT: u8 = 10;
 /// Bytes between two progress messages of a compaction.

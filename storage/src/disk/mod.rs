@@ -23,7 +23,7 @@ use zeroize::Zeroizing;
 use crate::cipher::{SealContext, ValueSealer};
 use crate::error::{FaultPoint, PlannedFaults, StorageError, WriterError};
 use crate::key;
-use crate::limits::{COMPACT_MIN_BYTES, SEGMENT_BYTES, SLED_FLUSH_MS};
+use crate::limits::{SEGMENT_BYTES, SLED_FLUSH_MS};
 use crate::medium::{File, sled};
 use crate::record;
 pub(crate) use live::LiveShards;
@@ -324,7 +324,7 @@ impl RecordDatabase {
     pub(crate) fn save_fresh_dead_percent(&self) -> Result<(), WriterError> {
         let space = self.space();
         // The segments of a small database have free space, which says nothing about its later state.
-        let dead = if space.disk_bytes < COMPACT_MIN_BYTES { 0 } else { space.dead_percent() };
+        let dead = if space.disk_bytes < 32 * SEGMENT_BYTES as u64 { 0 } else { space.dead_percent() };
         self.fresh_dead_percent.store(dead, Ordering::Relaxed);
         self.write(vec![self.seal(key::named(key::ENGINE, key::meta::FRESH), &record::encode(&dead))])?;
         self.commit()
