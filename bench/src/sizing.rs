@@ -72,7 +72,7 @@ impl Crowd {
         self.online * self.messages_per_hour / 3_600.0
     }
 
-    fn share(&self, nodes: u32, costs: &MeasuredCosts) -> NodeShare {
+    pub fn share(&self, nodes: u32, costs: &MeasuredCosts) -> NodeShare {
         let hearing = receiving_nodes(nodes, self.members);
         let rate = self.messages_per_second();
         let each = f64::from(nodes);
@@ -112,12 +112,18 @@ fn receiving_nodes(nodes: u32, members: u32) -> f64 {
 /// The fewest nodes that suffice, but at least three, to survive a failure. `None` if even the maximum is too few.
 pub fn nodes_for(crowd: &Crowd, costs: &MeasuredCosts, machine: &Machine) -> Option<NodeShare> {
     let mut shares = (3..=NODES_MAX as u32).map(|nodes| crowd.share(nodes, costs));
-    shares.find(|share| {
-        share.cores <= machine.cores * machine.used
-            && share.connections <= machine.connections * machine.used
-            && share.memory <= machine.memory * machine.used
-            && share.disk <= machine.disk * machine.used
-    })
+    shares.find(|share| lacking(share, machine).is_empty())
+}
+
+/// Returns the resources of which the machine has too little for a share.
+pub fn lacking(share: &NodeShare, machine: &Machine) -> Vec<&'static str> {
+    let resources = [
+        ("cores", share.cores, machine.cores),
+        ("connections", share.connections, machine.connections),
+        ("memory", share.memory, machine.memory),
+        ("disk", share.disk, machine.disk),
+    ];
+    resources.into_iter().filter(|(_, needed, has)| *needed > has * machine.used).map(|(name, ..)| name).collect()
 }
 
 impl fmt::Display for NodeShare {
@@ -125,7 +131,7 @@ impl fmt::Display for NodeShare {
         let gb = |bytes: f64| bytes / 1e9;
         write!(
             f,
-            "{} nodes, each with {:.0} connections, {:.1} cores, {:.1} GB of memory and {:.0} GB of disk in use; {:.1} nodes receive a message",
+            "{} nodes, each with {:.0} connections, {:.2} cores, {:.1} GB of memory and {:.0} GB of disk in use; {:.1} nodes receive a message",
             self.nodes,
             self.connections,
             self.cores,
@@ -173,6 +179,7 @@ mod tests {
     #[test]
     fn a_small_crowd_needs_three_nodes_and_one_that_is_too_large_is_said() {
         let machine = Machine { cores: 8.0, memory: 32e9, disk: 2e12, connections: 5e5, used: 0.5 };
+        assert_eq!(lacking(&crowd(1e3).share(3, &COSTS), &Machine { memory: 5e8, ..machine }), ["memory"]);
         assert_eq!(nodes_for(&crowd(1e3), &COSTS, &machine).unwrap().nodes, 3);
         let million = nodes_for(&crowd(1e6), &COSTS, &machine).unwrap();
         assert!((4..32).contains(&million.nodes), "{million:?}");

@@ -225,10 +225,30 @@ async fn lost_segments_are_fetched_from_the_other_members() {
     std::fs::remove_dir_all(stage.data_dir(DAMAGED).join("history")).unwrap();
 
     stage.start_damaged().await;
+    until("the loss is repaired without a read or a scrub", || stage.integrity().repaired > 30).await;
     stage.send(5).await;
     stage.scrubbed_and_equal("lost segments").await;
-    assert!(stage.integrity().repaired > 30, "{:?}", stage.integrity());
+    assert!(stage.integrity().same_file > 10, "{:?}", stage.integrity());
     let record = |node: usize, index| stage.nodes[node].engine.log(SHARD).unwrap().get(index).unwrap().unwrap();
     assert!((1..=40).all(|index| record(2, index) == record(0, index)));
+    stage.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn deleted_texts_leave_a_shard_in_which_nobody_writes() {
+    let often = Duration::from_millis(100);
+    let housekeeping =
+        Housekeeping { sweep_every: often, purge_every: NEVER, collect_every: often, ..Housekeeping::default() };
+    let mut stage = Stage::with(housekeeping).await;
+    stage.send(100).await;
+    let node = &stage.nodes[0];
+    node.cluster.read_barrier(SHARD).await.unwrap();
+    node.cluster.compact(SHARD).await.unwrap();
+    let first = || node.engine.log(SHARD).unwrap().first_stored().unwrap();
+    until("a first pass has removed the entries without a message", || first() > Some(0)).await;
+    let retention = Some(Retention { max_age_ms: None, max_count: Some(20) });
+    let keep = RetentionCommand::SetConversation { app: app(), conversation: conversation(), retention };
+    node.cluster.submit(SHARD, Command::Retention(keep)).await.unwrap();
+    until("the texts are removed", || first() > Some(64)).await;
     stage.stop().await;
 }

@@ -1,6 +1,6 @@
 //! `campanile-bench sizing`: the number of nodes that a load needs.
 
-use bench::sizing::{Crowd, Machine, MeasuredCosts, nodes_for};
+use bench::sizing::{Crowd, Machine, MeasuredCosts, lacking, nodes_for};
 use chat::limits::NODES_MAX;
 use clap::Args;
 use node_base::config::NodeConfig;
@@ -94,7 +94,8 @@ impl SizingArgs {
             match needed {
                 Some(needed) => print(&format!("calculated, not measured: {needed}")),
                 None => {
-                    print(&format!("more than {NODES_MAX} such nodes: use larger ones, or keep messages for less time"))
+                    let lacking = lacking(&crowd.share(NODES_MAX as u32, &costs), &machine).join(", ");
+                    print(&format!("more than {NODES_MAX} such nodes: each needs more {lacking}"));
                 }
             }
         }

@@ -11,6 +11,9 @@ pub(super) struct DamageRegistry {
     /// Damage that is not yet repaired, in the order of repair: what a later kind needs comes first.
     pending: BTreeSet<Damage>,
     pub(super) found: u64,
+    /// The segments that were lost, and how many of their records were found after each one's first.
+    pub(super) lost_files: BTreeSet<String>,
+    pub(super) same_file: u64,
     pub(super) repaired: u64,
     /// Records that were removed because they were no longer needed.
     pub(super) dropped: u64,

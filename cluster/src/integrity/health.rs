@@ -10,7 +10,7 @@ use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use storage::{Damage, StorageError};
 use tokio::sync::{Notify, watch};
-use tokio::time::timeout;
+use tokio::time::{Instant, timeout};
 
 use super::core::DamageRegistry;
 use crate::callbacks::ApplyListener;
@@ -20,6 +20,9 @@ use crate::callbacks::ApplyListener;
 pub struct Integrity {
     /// Damaged records. A state that differs from the others counts as one.
     pub found: u64,
+    /// Those of them that are in a file whose loss was known already.
+    #[serde(default)]
+    pub same_file: u64,
     pub repaired: u64,
     /// Log records that were removed instead, because they were no longer needed.
     #[serde(default)]
@@ -36,6 +39,22 @@ pub struct Integrity {
     pub stuck: Option<String>,
 }
 
+/// Limits the lines in the node's log, because one damaged segment has thousands of records.
+#[derive(Default)]
+struct LineBudget(Mutex<Vec<Instant>>);
+
+impl LineBudget {
+    const PER_MINUTE: usize = 20;
+
+    fn take(&self) -> bool {
+        let mut times = self.0.lock();
+        times.retain(|time| time.elapsed() < Duration::from_secs(60));
+        let is_allowed = times.len() < Self::PER_MINUTE;
+        times.extend(is_allowed.then(Instant::now));
+        is_allowed
+    }
+}
+
 pub(crate) struct Health {
     shard: ShardId,
     /// Held while an entry is applied, and while the state is replaced.
@@ -43,6 +62,8 @@ pub(crate) struct Health {
     listener: Arc<dyn ApplyListener>,
     applied: watch::Sender<u64>,
     damages: Mutex<DamageRegistry>,
+    found_lines: LineBudget,
+    handled_lines: LineBudget,
     quarantined: AtomicBool,
     /// The replica is being removed from this node.
     is_removed: AtomicBool,
@@ -65,6 +86,8 @@ impl Health {
             listener,
             applied,
             damages: Mutex::default(),
+            found_lines: LineBudget::default(),
+            handled_lines: LineBudget::default(),
             quarantined: AtomicBool::new(false),
             is_removed: AtomicBool::new(false),
             repairable: AtomicBool::new(false),
@@ -85,8 +108,13 @@ impl Health {
     /// Records the damage that an error reports. Other errors are ignored.
     pub(crate) fn report(&self, error: &StorageError) {
         let Some(damage) = error.damage() else { return };
-        if self.damages.lock().report(damage, error.to_string()) {
-            tracing::error!(event = "record_damaged", %error, "damaged record found: it is not served until it is repaired");
+        let mut damages = self.damages.lock();
+        if damages.report(damage, error.to_string()) {
+            if error.lost_file().is_some_and(|file| !damages.lost_files.insert(file.to_owned())) {
+                damages.same_file += 1;
+            } else if self.found_lines.take() {
+                tracing::error!(event = "record_damaged", %error, "damaged record found: it is not served until it is repaired");
+            }
         }
         self.damage_found.notify_one();
     }
@@ -162,12 +190,14 @@ impl Health {
         self.listener.jumped(self.shard, index);
     }
 
-    /// Returns once all known damage is repaired, or after `within`.
+    /// Returns once all known damage is repaired, or a node without peers has failed to, or after `within`.
     pub(crate) async fn wait_repaired(&self, within: Duration) {
         let repaired = async {
             loop {
                 let mended = self.damage_handled.notified();
-                if self.next_damage().is_none() {
+                let is_hopeless =
+                    !self.repairable.load(Ordering::Acquire) && self.damages.lock().last_failure.is_some();
+                if is_hopeless || self.next_damage().is_none() {
                     return;
                 }
                 mended.await;
@@ -186,7 +216,7 @@ impl Health {
     }
 
     pub(crate) fn repaired(&self, damage: Damage) {
-        if self.damages.lock().repaired(damage) {
+        if self.damages.lock().repaired(damage) && self.handled_lines.take() {
             let shard = self.shard;
             tracing::warn!(event = "record_repaired", %shard, ?damage, "damaged record repaired");
         }
@@ -200,7 +230,7 @@ impl Health {
 
     /// The damaged record was removed because it is no longer needed.
     pub(super) fn dropped(&self, damage: Damage) {
-        if self.damages.lock().dropped(damage) {
+        if self.damages.lock().dropped(damage) && self.handled_lines.take() {
             let shard = self.shard;
             tracing::warn!(event = "record_dropped", %shard, ?damage, "damaged record removed: it was no longer needed");
         }
@@ -219,6 +249,7 @@ impl Health {
         let book = self.damages.lock();
         Integrity {
             found: book.found,
+            same_file: book.same_file,
             repaired: book.repaired,
             dropped: book.dropped,
             pending: book.pending() as u64,

@@ -101,6 +101,9 @@ impl LogRepair {
                     sleep(RETRY_PAUSE).await;
                     continue;
                 }
+                RepairVerdict::Wait if self.peers.is_empty() => {
+                    "there is no other node: put a missing file back, or restore a backup".to_owned()
+                }
                 RepairVerdict::Wait => "too few members responded".to_owned(),
             };
             // If data for this decision is damaged itself, that is repaired first, and this is tried again.
@@ -108,8 +111,9 @@ impl LogRepair {
             {
                 return Ok(());
             }
-            self.health.failed(Damage::Log { index }, why.clone());
-            return Err(NotRepaired::Undecided { shard: self.shard, index, why });
+            let error = NotRepaired::Undecided { shard: self.shard, index, why };
+            self.health.failed(Damage::Log { index }, error.to_string());
+            return Err(error);
         }
     }
 

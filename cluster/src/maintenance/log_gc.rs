@@ -101,7 +101,9 @@ pub(crate) async fn run(inner: Arc<ClusterInner>, housekeeping: Housekeeping) {
 async fn collect_shard(replica: &Replica, mut done: CollectedThrough) -> Result<CollectedThrough, StorageError> {
     let purged = replica.log.bounds().purged.map_or(0, |position| position.index);
     let trimmed = replica.maintenance_hints().last_trim;
-    let worth = done.next > 0 || purged >= done.purged + PURGED_MIN;
+    // Deleted texts must also leave a shard in which nobody writes any more.
+    let has_deletions = purged >= PURGED_MIN && trimmed != done.last_trim;
+    let worth = done.next > 0 || has_deletions || purged >= done.purged + PURGED_MIN;
     let turn = done.next > 0 || done.marks.is_none() || trimmed != done.last_trim || done.idle >= IDLE_INTERVALS;
     if !worth || !turn || replica.state.is_copied() {
         done.idle += 1;

@@ -13,6 +13,12 @@ use crate::replica::Replica;
 use crate::storage_work::{PAUSE, blocking};
 
 pub(crate) async fn run(inner: Arc<ClusterInner>, housekeeping: Housekeeping) {
+    // Files are most often lost while a node is stopped, for example when it moves to another disk.
+    for replica in &inner.replicas() {
+        let state = replica.state.clone();
+        let lost = blocking(move || state.lost_segments()).await.unwrap_or_else(|error| vec![error]);
+        lost.iter().for_each(|error| replica.health.report(error));
+    }
     loop {
         // Shards take turns, so one with years to move does not hold up the others.
         let mut has_more = false;

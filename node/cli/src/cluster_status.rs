@@ -296,7 +296,7 @@ fn damage(answered: &[(&NodeAnswer, &NodeStatus)]) -> Option<String> {
     for (_, status) in answered {
         let node = status.cluster.node;
         for shard in &status.cluster.shards {
-            let Integrity { found, repaired, dropped, pending, quarantined, last, stuck } = &shard.integrity;
+            let Integrity { found, repaired, dropped, pending, quarantined, last, stuck, .. } = &shard.integrity;
             if *found == 0 {
                 continue;
             }

@@ -146,6 +146,7 @@ fn damage_and_scrubs_are_shown_once_there_are_any() {
     let status = answer.status.as_mut().unwrap();
     status.cluster.shards[1].integrity = Integrity {
         found: 3,
+        same_file: 0,
         repaired: 2,
         dropped: 0,
         pending: 1,

@@ -10,7 +10,7 @@ use crate::error::StorageError;
 use crate::history::log::{self, LogSegment};
 use crate::key::{self, ENGINE, STATE_SPACES};
 use crate::limits::SCRUB_DAMAGED;
-use crate::shard::StateShared;
+use crate::shard::{StateShared, StateStore};
 
 /// The position at which a scrub continues.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -73,6 +73,27 @@ impl Engine {
             }
         }
         Ok(piece)
+    }
+}
+
+impl StateStore {
+    /// Returns the first damage in each segment that is missing or cut short. Reads only the ends of the other files. For
+    /// the blocking pool.
+    pub fn lost_segments(&self) -> Result<Vec<StorageError>, StorageError> {
+        let state = &self.0;
+        let mut lost = Vec::new();
+        let mut from = 0;
+        while let Some(segment) = LogSegment::at_or_after(&state.shared.disk, state.shard, from)? {
+            state.shared.queue.check_open()?;
+            if !segment.has_file(&state.shared.disk)? {
+                lost.extend(scrub_log_segment(state, segment.span.start, u64::MAX)?.damaged.into_iter().next());
+            }
+            from = segment.span.end;
+        }
+        for segment in state.segments() {
+            lost.extend(scrub_state_segment(state, segment.age().number, usize::MAX).damaged);
+        }
+        Ok(lost)
     }
 }
 

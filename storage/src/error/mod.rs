@@ -65,6 +65,9 @@ pub enum Damage {
     Meta,
 }
 
+/// Follows the path of a segment in the description of its records' damage.
+pub(crate) const LOST_FILE: &str = " is missing, cut short or unreadable";
+
 impl StorageError {
     /// Returns the damaged record if the error reports one.
     pub fn damage(&self) -> Option<Damage> {
@@ -75,6 +78,12 @@ impl StorageError {
             "meta" => Some(Damage::Meta),
             _ => None,
         }
+    }
+
+    /// Returns the path of the segment whose loss has caused this error.
+    pub fn lost_file(&self) -> Option<&str> {
+        let Self::Corrupt { what, .. } = self else { return None };
+        what.strip_suffix(LOST_FILE)
     }
 
     /// True if the same read can succeed once the replica is repaired or another node responds.

@@ -15,7 +15,7 @@ use chat::ids::ShardId;
 use chat::limits::VALUE_BYTES;
 
 use crate::disk::{RawRecord, RecordDatabase, Write, corrupt, read_at};
-use crate::error::StorageError;
+use crate::error::{LOST_FILE, StorageError};
 use crate::key::{self, SegmentName};
 use crate::medium::{File, remove_file};
 
@@ -124,6 +124,12 @@ impl LogSegment {
     pub(crate) fn retain(&mut self, keep: impl Fn(u64) -> bool) {
         let removed = self.span.clone().filter(|index| !keep(*index) || self.is_set(&self.removed, *index));
         self.removed = bitmap(&self.span, removed);
+    }
+
+    /// True if the file exists in its full length.
+    pub(crate) fn has_file(&self, disk: &RecordDatabase) -> Result<bool, StorageError> {
+        let file = disk.segment_files.open(self.shard, self.name.id)?;
+        Ok(read_at(file.as_ref(), self.name.bytes.saturating_sub(1), 1).is_ok())
     }
 
     /// For a segment whose removal is durable.
@@ -274,8 +280,10 @@ pub(crate) fn get_in_segment(
 
 pub(crate) fn open(disk: &RecordDatabase, shard: ShardId, index: u64, sealed: &[u8]) -> Result<Vec<u8>, StorageError> {
     let key = key::log(shard, index);
-    if sealed.is_empty() {
-        return Err(corrupt(&key, "its file in `history` is missing, cut short or unreadable".to_owned()));
+    if sealed.is_empty()
+        && let Some(segment) = LogSegment::at_or_after(disk, shard, index)?.filter(|next| next.span.contains(&index))
+    {
+        return Err(corrupt(&key, format!("{}{LOST_FILE}", disk.segment_files.path(shard, segment.name.id).display())));
     }
     disk.open_value(&key, sealed)
 }

@@ -51,11 +51,13 @@ impl NodeHealth {
             }
             let health = self.shards.entry(shard_status.shard).or_default();
             let terms = if health.checks < SETTLING_CHECKS { 0 } else { shard_status.term.saturating_sub(health.term) };
-            let damages = shard_status.integrity.found.saturating_sub(health.damaged);
+            // One lost file is no sign of ransomware, however many records it had.
+            let damaged = shard_status.integrity.found - shard_status.integrity.same_file;
+            let damages = damaged.saturating_sub(health.damaged);
             let differs = shard_status.integrity.quarantined && shard_status.integrity.stuck.is_some();
             let stuck = if differs { health.stuck + 1 } else { 0 };
             let checks = health.checks.saturating_add(1);
-            *health = ShardHealth { checks, term: shard_status.term, damaged: shard_status.integrity.found, stuck };
+            *health = ShardHealth { checks, term: shard_status.term, damaged, stuck };
             let shard = shard_status.shard.to_string();
             let counted = [
                 (terms, Kind::RaftAnomaly, Some("term_jump")),
@@ -118,6 +120,7 @@ mod tests {
             [(Kind::LogProblem, 1), (Kind::RaftAnomaly, 2), (Kind::AeadFailure, 1)]
         );
         assert_eq!(check(68, damaged(4), true), []);
+        assert_eq!(check(68, Integrity { same_file: 900, ..damaged(904) }, true), [], "a lost file counts once");
         let stuck = || Integrity { quarantined: true, stuck: Some("no answer".to_owned()), ..damaged(4) };
         let all: Vec<_> = (0..2 * STUCK_CHECKS).flat_map(|_| check(68, stuck(), true)).collect();
         assert_eq!(all, [(Kind::RaftAnomaly, 1)]);
