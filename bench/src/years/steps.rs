@@ -31,6 +31,8 @@ const FIRST_BACKUP: &str = "scratch/first";
 const LAST_BACKUP: &str = "scratch/last";
 /// A retention pass is over once no shard has applied an entry for this long.
 const QUIET: Duration = Duration::from_millis(500);
+/// A node checks all conversations once after its start, which is no part of a nightly backup.
+const SETTLING: Duration = Duration::from_secs(2);
 
 pub(super) async fn run(step: YearsStep, data: &mut YearsData, table: &mut YearsTable) -> Result<()> {
     let measurement: LocalBoxFuture<'_, Result<()>> = match step {
@@ -111,6 +113,7 @@ async fn create_backup(data: &YearsData, to: &str, flags: &str) -> Result<Durati
         data.campanile(&format!("backup key new {BACKUP_KEY}")).await?;
     }
     let mut node = data.start(CLUSTER).await?;
+    tokio::time::sleep(SETTLING).await;
     let begun = Instant::now();
     data.campanile(&format!("backup create --config {CONFIG} --key {BACKUP_KEY} --to {to} {flags}")).await?;
     let took = begun.elapsed();

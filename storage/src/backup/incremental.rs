@@ -12,6 +12,7 @@ use super::gaps::BackupGap;
 use super::key::BackupKey;
 use super::log_plan::IndexBitmap;
 use super::manifest::{BackupManifest, FILE, SHARED_FORMAT};
+use super::parallel::map_in_parallel;
 use super::parts::{PartFiles, SharedPart, write_synced};
 use super::pool::PartPool;
 use super::read::Backup;
@@ -114,8 +115,13 @@ impl IncrementalWriter {
             self.note_digests()?;
         }
         let mut checked = Vec::new();
-        for (shard, indexes) in (0..).zip(&self.indexes) {
-            if has_base && let Some(messages) = self.count_messages(shard, indexes)? {
+        let shards: Vec<(u16, &IndexBitmap)> = (0..).zip(&self.indexes).collect();
+        let counts = map_in_parallel(
+            &shards,
+            |(shard, indexes)| if has_base { self.count_messages(*shard, indexes) } else { Ok(None) },
+        );
+        for (shard, count) in (0..).zip(counts) {
+            if let Some(messages) = count? {
                 checked.push(CheckedShard { gaps: Vec::new(), messages, with_files: None });
                 continue;
             }

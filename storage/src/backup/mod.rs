@@ -20,6 +20,7 @@ mod incremental;
 mod key;
 mod log_plan;
 mod manifest;
+mod parallel;
 mod parts;
 mod pool;
 mod read;

@@ -11,6 +11,7 @@ use chat::ids::ShardId;
 
 use super::error::{BackupError, io_error};
 use super::manifest::BackupManifest;
+use super::parallel::map_in_parallel;
 use super::parts::{ChunkEntry, PartFiles, SharedPart, parse_hex, write_synced};
 use super::staging::sync_dir;
 use super::{AUDIT_PART, shard_dir};
@@ -63,12 +64,12 @@ impl PartPool {
     /// Takes the parts of an earlier backup in `dir`. One that cannot be taken is left to the nodes.
     pub(super) fn adopt_base(&mut self, dir: &Path, base: BackupManifest) {
         let round = base.round.unwrap_or(0) % BACKUP_REREAD_ROUNDS;
-        for part in base.parts {
-            // A part that was copied again may replace a damaged one.
-            if part.id.is_empty() || self.get(part.shard, &part.id).is_some() {
-                continue;
-            }
-            let linked = part.all_chunks().try_for_each(|chunk| self.link(dir, part.shard, chunk, round));
+        let mut parts = base.parts;
+        // A part that was copied again may replace a damaged one.
+        let mut known: HashSet<(u16, String)> = self.parts.keys().cloned().collect();
+        parts.retain(|part| !part.id.is_empty() && known.insert((part.shard, part.id.clone())));
+        let link = |part: &SharedPart| part.all_chunks().try_for_each(|chunk| self.link(dir, part.shard, chunk, round));
+        for (linked, part) in map_in_parallel(&parts, link).into_iter().zip(parts) {
             match linked {
                 Ok(()) => self.adopt(part),
                 Err(error) => tracing::warn!(%error, "a part of the earlier backup is unusable, and is copied again"),
