@@ -36,15 +36,13 @@ async fn repair(inner: &Arc<ClusterInner>, replica: &Replica, damage: Damage) ->
     match damage {
         Damage::Log { index } => {
             replica.log_repair.repair(index).await.map_err(|error| error.to_string())?;
-            if !replica.health.damaged_records(u64::MAX).is_empty() {
-                return Ok(());
-            }
             // Damaged records are often neighbours. This finds the next ones before a reader does.
+            let next_known = replica.health.damaged_records(index + NEIGHBOURS).split_off(&(index + 1)).pop_first();
             let log = replica.log.clone();
             let health = replica.health.clone();
             let check = move || {
-                (1..=NEIGHBOURS)
-                    .filter_map(|after| log.get(index + after).err())
+                (index + 1..next_known.unwrap_or(index + NEIGHBOURS + 1))
+                    .filter_map(|later| log.get(later).err())
                     .for_each(|error| health.report(&error));
                 Ok(())
             };
