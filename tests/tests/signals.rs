@@ -25,7 +25,7 @@ async fn stage(nodes: u16) -> Result<TestStage> {
 
 /// How the rules found something that begin so, on any node.
 async fn standings(stage: &TestStage, rule: &str) -> Result<Vec<String>> {
-    of_alerts(stage, rule, "/standing").await
+    of_alerts(stage, rule, "/alert/standing").await
 }
 
 async fn of_alerts(stage: &TestStage, rule: &str, pointer: &str) -> Result<Vec<String>> {
@@ -33,7 +33,7 @@ async fn of_alerts(stage: &TestStage, rule: &str, pointer: &str) -> Result<Vec<S
     for node in stage.cluster.nodes() {
         let entries: Vec<Value> = stage.cluster.admin(node)?.get("/v1/security/log?limit=1000&reason=tests").await?;
         let alerts =
-            entries.iter().map(|entry| &entry["event"]["alert"]["alert"]).filter(|alert| alert["rule"] == rule);
+            entries.iter().map(|entry| &entry["event"]["alert"]).filter(|alert| alert["alert"]["rule"] == rule);
         found.extend(alerts.filter_map(|alert| alert.pointer(pointer)?.as_str().map(str::to_owned)));
     }
     Ok(found)
@@ -224,7 +224,7 @@ async fn a_desk_greets_all_who_wrote_while_it_was_away_and_a_stranger_may_not() 
     }
     finds(&stage, "B02").await?;
     // A second later, the coordinator finds what the node has found.
-    let mut accused = of_alerts(&stage, "B02", "/facts/subject").await?;
+    let mut accused = of_alerts(&stage, "B02", "/visit/user").await?;
     accused.dedup();
     assert_eq!(accused, ["eve"]);
     let sent = ask(&mut desk, 99, private("customer0", "Anything else?")).await?;
