@@ -18,6 +18,7 @@ const IDLE_MS = 1_000;
 const reloadLater = () => new Promise(() => setTimeout(() => location.reload(), RELOAD_MS));
 /** The first screen does not wait for them. */
 const elements = import("./kit.js").catch(reloadLater);
+import("#client/dial.js").catch(reloadLater);
 
 /** Another session has ended this one. */
 const ELSEWHERE = ["connected_again", "logged_in_elsewhere"];

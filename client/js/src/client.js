@@ -119,7 +119,7 @@ export function createClient(options) {
     request: (frame) => requested(engine, plain(frame)),
     async changePassword(password, next) {
       await requested(engine, { type: "change_password", password, new: next });
-      engine.login.changed(next);
+      engine.login?.changed(next);
     },
   };
 }

@@ -5,9 +5,7 @@
 
 import { serviceError } from "./core/link-error.js";
 import { Store } from "./core/store.js";
-import { Login } from "./credentials.js";
 import { Kept } from "./kept.js";
-import { Line } from "./line.js";
 import { browserStorage, memoryStorage } from "./storage.js";
 import { makeId } from "./uuid.js";
 
@@ -23,13 +21,9 @@ const LONGEST_TIMER_MS = 2 ** 31 - 1;
 const CLOSED = { name: "closed", message: "The chat was closed." };
 const LOGGED_OUT = { name: "logged_out", code: 4507, message: "You logged out." };
 
-/** What the user lets the app report about the device. @param {string[]} groups */
-async function agreedFeatures(groups) {
-  // Other groups have nothing that a browser knows, and everybody has C0 and C1.
-  if (!/C[25]/.test(groups.join())) return undefined;
-  // Without the code, the login succeeds all the same.
-  return import("./device.js").then(({ deviceFeatures }) => deviceFeatures(groups)).catch(() => undefined);
-}
+const loadDial = () => import("./dial.js").catch(() => undefined);
+// At once: by the time of `connect`, the network or this deployment of the app may be gone.
+if (globalThis.document) loadDial();
 
 /** It names what is stored, so it stays as `URL` has it. Older versions of React Native have no `host`. @param {string} url */
 function hostOf(url) {
@@ -50,8 +44,12 @@ export class Engine {
   handlers = new Map();
   /** Those that the app waits for. @type {Map<string, { resolve: (value: any) => void, reject: (error: Error) => void }>} */
   #promises = new Map();
-  /** What leads to the service. @type {Line | undefined} */
+  /** What leads to the service. @type {import("./line.js").Line | undefined} */
   #line;
+  /** From `connect` to the end. It settles when the line's code has come, or has failed to. @type {Promise<void> | undefined} */
+  #dialing;
+  /** It comes with the first line. @type {import("./credentials.js").Login | undefined} */
+  login;
   #acting = false;
   #telling = false;
   #toldVersion = 0;
@@ -60,7 +58,7 @@ export class Engine {
   #timer;
   #clockOffsetMs = 0;
   /** When this tab last resumed, by the service's clock. @type {number | undefined} */
-  #since;
+  since;
   /** What browsers subscribe to notifications with, if the app has any. @type {string | undefined} */
   pushKey;
   /** The address of the node that this client is connected to. */
@@ -72,12 +70,11 @@ export class Engine {
   /** @param {ClientOptions} options */
   constructor(options) {
     this.options = options;
-    this.#since = options.since;
+    this.since = options.since;
     this.url = [options.url].flat()[0];
     this.account = `campanile/${hostOf(this.url)}/${options.user}`;
     this.tab = makeId();
     this.kept = new Kept(this.#storage(), this.account, this.tab);
-    this.login = new Login(options, this.kept);
     this.store = this.#newStore();
   }
 
@@ -93,46 +90,27 @@ export class Engine {
   }
 
   connect() {
-    if (this.#line) return this.#line.wake();
-    this.#line = this.#makeLine();
-    this.#line.start();
+    if (this.#dialing) return this.#line?.wake();
+    if (!(this.options.WebSocket ?? globalThis.WebSocket))
+      throw new TypeError("WebSocket is missing: pass the class of the package ws as an option");
+    this.#dial();
+    this.#news({ state: { status: "connecting" } });
     for (const name of WAKING) globalThis.addEventListener?.(name, this.#wake);
     globalThis.document?.addEventListener("visibilitychange", this.#wake);
   }
 
-  #makeLine() {
-    const { options, kept, login, account: name, tab } = this;
-    const { user, shareTabs = true, platform = "web", deviceName = "" } = options;
-    const WebSocket = /** @type {typeof globalThis.WebSocket} */ (options.WebSocket ?? globalThis.WebSocket);
-    if (!WebSocket) throw new TypeError("WebSocket is missing: pass the class of the package ws as an option");
-    /** @type {import("./protocol.js").Device} */
-    const device = { id: "", platform, name: deviceName };
-    /** @type {import("./line.js").LineOptions["link"]} */
-    const link = {
-      urls: [options.url].flat(),
-      user,
-      device,
-      stay: options.stay ?? false,
-      threads: options.threads,
-      WebSocket,
-      random: Math.random,
-      positions: (epoch, now) => this.store.getPositions(epoch, now),
-      since: () => this.#since,
-      async getCredentials() {
-        device.id ||= await kept.deviceId(makeId);
-        const agreed = await agreedFeatures(await kept.agreed());
-        device.features = options.deviceFeatures ? { ...options.deviceFeatures, ...agreed } : agreed;
-        return login.credentials();
-      },
-      answered: (secret) => login.answered(secret),
-    };
-    // Only pages have tabs, and browsers before 2022 and pages without TLS have no locks.
-    const locks = shareTabs && globalThis.document ? navigator.locks : undefined;
+  #dial() {
     const inherit = (/** @type {string} */ from) => this.#inherit(from);
     const take = (/** @type {Act} */ act) => this.act(() => this.store.acts.take([act]));
     const catchUp = () => this.#catchUp();
-    const heirless = () => kept.tabs();
-    return new Line({ name, tab, locks, link, inherit, heirless, take, catchUp }, (news) => this.#news(news));
+    const dialing = loadDial().then((code) => {
+      if (dialing !== this.#dialing) return;
+      this.#line = code?.dial(this, { inherit, take, catchUp }, (news) => this.#news(news));
+      if (this.#line) return this.#line.start();
+      this.#news({ state: { status: "recovering", reason: "the client's code did not load" } });
+      setTimeout(() => dialing === this.#dialing && this.#dial(), LOAD_AGAIN_MS);
+    });
+    this.#dialing = dialing;
   }
 
   async #catchUp() {
@@ -152,9 +130,8 @@ export class Engine {
   }
 
   close() {
-    const line = this.#hangUp();
-    if (!line) return;
-    line.drop();
+    if (!this.#dialing) return;
+    this.#hangUp()?.drop();
     this.#news({ down: CLOSED });
     this.#news({ state: { status: "closed", reason: "closed by the app" } });
   }
@@ -162,8 +139,13 @@ export class Engine {
   /** For all tabs. */
   async logout() {
     if (this.store.online) await this.settled(() => this.store.request({ type: "logout" })).catch(() => {});
+    // Other tabs hear of it by the line.
+    if (this.#dialing && !this.#line) await this.#dialing;
     if (this.#line) this.#line.end(LOGGED_OUT);
-    else await this.#forget();
+    else {
+      this.close();
+      this.#forget();
+    }
     await this.kept.forget();
   }
 
@@ -233,11 +215,11 @@ export class Engine {
   #news(news) {
     this.act(() => {
       if ("up" in news) {
-        this.#since = news.up.time_ms;
+        this.since = news.up.time_ms;
         this.#clockOffsetMs = news.clockOffsetMs;
         this.url = news.url;
         this.pushKey = news.up.push_key ?? undefined;
-        this.login.online();
+        this.login?.online();
         this.store.acts.isSender = Boolean(this.#line?.sendsActs);
         this.store.up(news.up, news.resumed);
         this.#tellFiles("wake");
@@ -263,6 +245,7 @@ export class Engine {
   #hangUp() {
     const line = this.#line;
     this.#line = undefined;
+    this.#dialing = undefined;
     clearTimeout(this.#timer);
     for (const name of WAKING) globalThis.removeEventListener?.(name, this.#wake);
     globalThis.document?.removeEventListener("visibilitychange", this.#wake);
@@ -321,7 +304,7 @@ export class Engine {
   #planTick() {
     clearTimeout(this.#timer);
     const wakeAt = this.store.wakeAt();
-    if (!this.#line || wakeAt === Infinity) return;
+    if (!this.#dialing || wakeAt === Infinity) return;
     const waitMs = Math.min(Math.max(wakeAt - Date.now(), 0), LONGEST_TIMER_MS);
     this.#timer = setTimeout(() => this.act(() => this.store.tick()), waitMs);
   }

@@ -56,3 +56,7 @@ export function countBefore(row, isBefore) {
  * @param {Value} now
  */
 export const stable = (before, now) => (before && JSON.stringify(before) === JSON.stringify(now) ? before : now);
+
+/** How frames name a conversation or a thread. @param {import("./list.js").Entry} place */
+export const addressOf = ({ id, view: { conversation = id, thread } }) =>
+  thread ? { conversation, thread } : { conversation };

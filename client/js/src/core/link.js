@@ -1,6 +1,6 @@
 /** @import { AskFrame, Positions, TellFrame } from "../types.js" */
 /** @import { Challenge, Credentials, Device, Hello, Refusal, Refused, Resumed, State } from "./link-types.js" */
-import { refusalOf } from "./link-error.js";
+import { refusalOf } from "./link-ends.js";
 import { Live } from "./link-live.js";
 import { Requests } from "./link-requests.js";
 

@@ -1,6 +1,6 @@
 import { shelfOf } from "./folders.js";
 import { countBefore, peerOf, stable } from "./ids.js";
-import { changed, shown } from "./message.js";
+import { changed, RECOUNTED, shown } from "./message.js";
 
 /** @import { Conversation, ConversationList, Message } from "../types.js" */
 
@@ -8,8 +8,6 @@ const PAGE = 50;
 const MOST = 500;
 /** The service's list keeps this many, and its total counts no others. */
 const KEPT = 2_000;
-/** These events may change whether their message is unread, or whom it mentions. Only the service knows. */
-export const RECOUNTED = /^(recalled|expired|edited)$/;
 /** Between two looks at the newest conversations. */
 const LOOK_MS = 1_000;
 

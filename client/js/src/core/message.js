@@ -7,6 +7,9 @@ import { pollOf, recounted } from "./polls.js";
 const CHANGES =
   /^(group_created|joined|left|kicked|banned|unbanned|muted|unmuted|role_changed|nickname_changed|group_changed|findable_changed|dissolved)$/;
 
+/** These events may change whether their message is unread, or whom it mentions. Only the service knows. */
+export const RECOUNTED = /^(recalled|expired|edited)$/;
+
 /**
  * What a person reads of a body.
  * @param {any} body

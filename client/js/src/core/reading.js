@@ -1,6 +1,7 @@
 // How far users have read, and what an app loads to read on.
+
+import { addressOf } from "./ids.js";
 import { mark } from "./marks.js";
-import { addressOf } from "./threads.js";
 
 /** @import { Message, Target } from "../types.js" */
 /** @import { Store } from "./store.js" */

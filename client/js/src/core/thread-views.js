@@ -1,9 +1,9 @@
 // What the service says of threads: their answers, how far the user has read, and the list of those that the user follows.
 // This is loaded when it is first needed. Nothing is known of any thread before, so no event is missed.
+
+import { addressOf } from "./ids.js";
 import { serviceError } from "./link-error.js";
-import { RECOUNTED } from "./list.js";
-import { changed, shown } from "./message.js";
-import { addressOf } from "./threads.js";
+import { changed, RECOUNTED, shown } from "./message.js";
 
 /** @import { Conversation as View, Message, ServiceError, Thread, ThreadList } from "../types.js" */
 /** @import { Done } from "./requests.js" */

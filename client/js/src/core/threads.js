@@ -19,10 +19,6 @@ const inherited = ({ kind, peer, title, avatar, role, members, mutedUntil }) => 
   mutedUntil,
 });
 
-/** How frames name a conversation or a thread. @param {Conversation} place */
-export const addressOf = ({ id, view: { conversation = id, thread } }) =>
-  thread ? { conversation, thread } : { conversation };
-
 export class Threads {
   #store;
   /** Answers are kept out of their conversations. */

@@ -1,0 +1,49 @@
+// Makes a client's line. An app can draw and take messages without this code, so it is loaded beside the first paint.
+
+/** @import { LineOptions } from "./line.js" */
+import { Login } from "./credentials.js";
+import { Line } from "./line.js";
+
+/** What the user lets the app report about the device. @param {string[]} groups */
+async function agreedFeatures(groups) {
+  // Other groups have nothing that a browser knows, and everybody has C0 and C1.
+  if (!/C[25]/.test(groups.join())) return undefined;
+  // Without the code, the login succeeds all the same.
+  return import("./device.js").then(({ deviceFeatures }) => deviceFeatures(groups)).catch(() => undefined);
+}
+
+/**
+ * @param {import("./engine.js").Engine} engine
+ * @param {Pick<LineOptions, "inherit" | "take" | "catchUp">} hooks
+ * @param {(news: import("./connector.js").News) => void} tell
+ */
+export function dial(engine, hooks, tell) {
+  engine.login ??= new Login(engine.options, engine.kept);
+  const { options, kept, login, account: name, tab } = engine;
+  const { user, shareTabs = true, platform = "web", deviceName = "" } = options;
+  const WebSocket = /** @type {typeof globalThis.WebSocket} */ (options.WebSocket ?? globalThis.WebSocket);
+  /** @type {import("./protocol.js").Device} */
+  const device = { id: "", platform, name: deviceName };
+  /** @type {LineOptions["link"]} */
+  const link = {
+    urls: [options.url].flat(),
+    user,
+    device,
+    stay: options.stay ?? false,
+    threads: options.threads,
+    WebSocket,
+    random: Math.random,
+    positions: (epoch, now) => engine.store.getPositions(epoch, now),
+    since: () => engine.since,
+    async getCredentials() {
+      device.id ||= await kept.deviceId(engine.store.makeId);
+      const agreed = await agreedFeatures(await kept.agreed());
+      device.features = options.deviceFeatures ? { ...options.deviceFeatures, ...agreed } : agreed;
+      return login.credentials();
+    },
+    answered: (secret) => login.answered(secret),
+  };
+  // Only pages have tabs, and browsers before 2022 and pages without TLS have no locks.
+  const locks = shareTabs && globalThis.document ? navigator.locks : undefined;
+  return new Line({ name, tab, locks, link, heirless: () => kept.tabs(), ...hooks }, tell);
+}
