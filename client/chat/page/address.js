@@ -1,16 +1,20 @@
 // @ts-check
 // Each conversation has an address: `#chat=` and its id, and for a thread `&thread=` and its first message. The browser's way back
-// leads from a thread to its conversation, and from there to the list.
+// leads from a thread to its conversation, and from there to the list. `&at=` and a seq make it the address of a message.
 
 import { broughtBy } from "../src/account.js";
 import { isFramed } from "../src/framing.js";
 
 /** @typedef {ReturnType<typeof broughtBy>} Link */
 
-/** What of a link may stay in the address and in the browser's history: no password, no token. @param {Link} link */
-export function cleanAddress({ chat, thread, at, peer, group }) {
-  const kept = Object.entries({ chat, thread: chat && thread, at, peer, group }).flatMap(([name, value]) =>
-    value ? [[name, value]] : [],
+/**
+ * What of a link may stay in the address and in the browser's history: no password, no token.
+ * An invitation stays until sharing.js has taken it, so that it outlasts the login.
+ * @param {Link} link
+ */
+export function cleanAddress({ chat, thread, at, peer, group, name, invite }) {
+  const kept = Object.entries({ chat, thread: chat && thread, at, peer, group, name, invite }).flatMap(
+    ([key, value]) => (value ? [[key, value]] : []),
   );
   const hash = `${new URLSearchParams(kept)}`.replaceAll("%3A", ":");
   return location.pathname + location.search + (hash && `#${hash}`);

@@ -41,7 +41,8 @@ export function askForLogin(begin, back = {}) {
   const named = link.user && { user: link.user, app: link.app ?? "main" };
   const account = back.login ?? (named ? (stayingAs(named) ?? named) : known);
   prepareForm(begin, account, before && before.user === account?.user && !back.app);
-  if (back.app) screens.login.elements.app.value = back.app;
+  if (back.app ?? link.app) screens.login.elements.app.value = back.app ?? link.app;
+  if (link.invite) screens.login.querySelector("p").textContent = t("Log in to see your invitation.");
   screens.waiting.querySelector(".link").onclick = () => {
     tab.set("another", true);
     history.replaceState(null, "", location.pathname + location.search);

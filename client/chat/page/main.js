@@ -6,7 +6,7 @@ import { ending } from "../src/connection.js";
 import { at, make } from "../src/dom.js";
 import { isFramed } from "../src/framing.js";
 import { bestLanguage, number, setLanguage, translate } from "../src/language.js";
-import { forgetUser } from "../src/memory.js";
+import { deviceMemory, forgetUser } from "../src/memory.js";
 import { followAddress } from "./address.js";
 import { enterWith } from "./entry.js";
 import { askForLogin, beginAnew, loadLoginParts, remember, service } from "./login.js";
@@ -93,7 +93,8 @@ const loginParts = location.hash.startsWith("#campanile_") ? loadLoginParts().ca
 const brought = broughtBy(location.hash);
 // A reload would lose the secret of such a link, or the provider's ticket.
 if (!brought.password && !brought.reset && !loginParts) stayCurrent();
-setLanguage(bestLanguage(navigator.languages)).then(async () => {
+setLanguage(bestLanguage([deviceMemory("appearance").get("language") ?? "", ...navigator.languages])).then(async () => {
   translate(document.body);
+  document.documentElement.classList.remove("untranslated");
   askForLogin(enterWith(show), loginParts && (await loginParts).backFromProvider());
 });

@@ -6,7 +6,6 @@ import { makeConversation } from "./conversation.js";
 import { onceAFrame, set, tell, tellIn } from "./dom.js";
 import { makeIntake } from "./files/intake.js";
 import { makeHead } from "./head.js";
-import { joinOffer } from "./joining.js";
 import { t } from "./language.js";
 import { later } from "./later.js";
 import { makeList } from "./list.js";
@@ -53,7 +52,7 @@ export function startChat(client, { views, account, stored, only, emit, again, s
     if (signal.aborted || extras) return;
     const opened = { id: () => id, thread: () => thread, members: () => members };
     const chat = { act, at, account, stored, only, open, opened, list, compose, conversation, unanswered, signal };
-    extras = makeExtras(guarded, chat);
+    extras = makeExtras(guarded, { ...chat, isOurs });
     draw();
   }
   /** If they do not arrive, the next connection or the user's next need asks again. */
@@ -163,10 +162,13 @@ export function startChat(client, { views, account, stored, only, emit, again, s
       .catch((error) => ({ error }));
     if (group !== id || signal.aborted) return;
     if (answer.error?.name === "not_a_member") {
+      await preloadExtras();
+      if (group !== id || !extras) return;
       offer?.remove();
-      offer = joinOffer(guarded, group);
+      offer = extras.joinOffer(guarded, group);
       parts.composer.before(offer);
       parts.composer.hidden = true;
+      drawSoon();
     }
     if (answer.error) return;
     members = answer.members.map((member) => member.user);
@@ -180,6 +182,7 @@ export function startChat(client, { views, account, stored, only, emit, again, s
     unread = JSON.stringify(counts);
     if (!only) list.draw();
     drawOwn();
+    extras?.drawPersonal();
     extras?.threads.draw();
     if (!id) return;
     const { kind, members: count, title } = client.getConversation(id);

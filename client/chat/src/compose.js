@@ -107,7 +107,7 @@ export function makeCompose(client, { form, about, memory, members, wrote, withE
     if (!typed && !edits) set(field, "value", draft);
     const files = !edits && tray?.count();
     form.classList.toggle("editing", Boolean(edits));
-    const prompt = isPhone() ? t("Message") : t("Message to {title}", { title: titleIn({ peer, title }) });
+    const prompt = isPhone() ? t("Message") : t("Message to {title}", { title: titleIn({ id, peer, title }) });
     const usual = thread ? t("Answer in the thread") : prompt;
     set(field, "placeholder", files || isFile(edits?.body) ? t("Add a caption") : usual);
     const nothing = !field.value.trim() && !files && !isFile(edits?.body);

@@ -18,17 +18,26 @@ import folders from "./folders/folders.css";
 import { makeTabs } from "./folders/tabs.js";
 import forms from "./forms.css";
 import { isFramed } from "./framing.js";
+import { PATHS } from "./icons.js";
+import { joinOffer } from "./joining.js";
 import { t } from "./language.js";
 import { later } from "./later.js";
 import { makeMenu } from "./menu.js";
+import { MENU_PATHS } from "./menu-icons.js";
 import pending from "./pending/pending.css";
 import { makeWaiting, showPending } from "./pending/pending.js";
+import { returnToLanguage } from "./personal/appearance.js";
+import { makeBlockedBar } from "./personal/blocking.js";
+import personal from "./personal/personal.css";
+import { listenForShortcuts } from "./personal/shortcuts.js";
+import { makeStatusLine } from "./personal/status.js";
 import { offerPolls } from "./polls/new-poll.js";
 import polls from "./polls/polls.css";
 import { makePolls } from "./polls/polls.js";
 import { makePreviews } from "./previews.js";
 import { makeSchedule } from "./schedule/schedule.js";
 import { makeSearch } from "./search/search.js";
+import { makeSharing } from "./sharing/sharing.js";
 import { addStyles } from "./styles.js";
 import { makeSuggestions } from "./suggestions.js";
 import { makeThreads } from "./threads/threads.js";
@@ -48,10 +57,12 @@ import { makeThreads } from "./threads/threads.js";
  * @property {ReturnType<typeof import("./compose.js").makeCompose>} compose
  * @property {ReturnType<typeof import("./conversation.js").makeConversation>} conversation
  * @property {Set<Promise<unknown>>} unanswered See `refusingOffline`.
+ * @property {(event: Event) => boolean} isOurs Whether a key is meant for this chat.
  * @property {AbortSignal} signal
  */
 
-addStyles(forms + files + css + polls + folders + pending);
+Object.assign(PATHS, MENU_PATHS);
+addStyles(forms + files + css + personal + polls + folders + pending);
 
 /** Adds all of this to a chat. Returns what its buttons call. @param {ChatClient} client @param {Chat} chat */
 export function makeExtras(client, chat) {
@@ -90,8 +101,12 @@ export function makeExtras(client, chat) {
   }
   extend(chat);
   showPending(client, chat);
-  if (!only) makeTabs(client, { at, stored, list, signal });
-  const arranging = only ? undefined : makeArranging(client, { at, open, opened });
+  const drawers = [makeBlockedBar(client, chat), makeStatusLine(client, chat)];
+  if (!only) drawers.push(makeTabs(client, { at, stored, list, signal }));
+  if (!only) listenForShortcuts(client, chat);
+  const sharing = makeSharing(client, chat);
+  const moreActions = (/** @type {Message} */ message) => [...sharing.actions(message), ...actions(message)];
+  const arranging = only ? undefined : makeArranging(client, chat);
   const threads = makeThreads(client, { ...chat, extend, withExtras: (use) => use(extras) });
 
   const withApp = () => ({ ...account, app: /** @type {any} */ (client.getConnection()).app ?? account.app ?? "main" });
@@ -114,7 +129,11 @@ export function makeExtras(client, chat) {
     threads,
     pickEmoji,
     makeRecorder,
-    openMenu: makeMenu(client, { menu, dialog, compose, pickEmoji, threads, moreActions: actions }).open,
+    joinOffer,
+    drawPersonal() {
+      for (const draw of drawers) draw();
+    },
+    openMenu: makeMenu(client, { menu, dialog, compose, pickEmoji, threads, moreActions }).open,
     /** @param {Message} message @param {HTMLElement} source */
     view: (message, source) =>
       later(import("./files/viewer.js"), ({ makeViewer }) => {
@@ -131,6 +150,8 @@ export function makeExtras(client, chat) {
           jumpTo: conversation.jumpTo,
           pickEmoji,
           arranging,
+          showDetails: extras.showDetails,
+          showInvitations: sharing.showInvitations,
         });
     },
     async showOwn() {
@@ -138,6 +159,8 @@ export function makeExtras(client, chat) {
       if (!signal.aborted) own(client, dialog, { alerts, showFactors, account: { ...withApp(), policy } });
     },
   };
+  whenOnline(client, signal, sharing.followAddress);
+  returnToLanguage(dialog, extras.showOwn);
   return extras;
 }
 

@@ -2,7 +2,7 @@
 // The drawings, each one path on a grid of 24.
 
 /** @type {{ [name: string]: string }} */
-const PATHS = {
+export const PATHS = {
   plus: "M12 5v14M5 12h14",
   back: "M15 5l-7 7 7 7",
   more: "M5 12h.01M12 12h.01M19 12h.01",
@@ -11,15 +11,9 @@ const PATHS = {
   answer: "M9 6L4 11l5 5M4 11h10a6 6 0 0 1 6 6v2",
   thread: "M4 5h16v11h-9l-4.5 4v-4H4zM8 9h8M8 12.3h5",
   edit: "M4 20l1-4L16 5l3 3L8 19z",
-  search: "M10.5 4a6.5 6.5 0 1 0 .01 0M15.5 15.5L20 20",
-  bookmark: "M7 4h10v16l-5-4-5 4z",
   copy: "M9 9h11v11H9zM15 9V4H4v11h5",
   pin: "M9 4h6l-1 7 3 3H7l3-3zM12 14v6",
   poll: "M6 19v-7M12 19V5M18 19v-10",
-  folder: "M3.5 6h6l2 2.5h9V19h-17z",
-  archive: "M3.5 5h17v4h-17zM5 9v10h14V9M10 13h4",
-  hidden: "M3 12c4.5-8 13.5-8 18 0-4.5 8-13.5 8-18 0zM12 9.5a2.5 2.5 0 1 0 .01 0M5 4l14 16",
-  delete: "M5 7h14M10 7V4h4v3M7 7l1 13h8l1-13",
   muted: "M7 17V11a5 5 0 0 1 9-3M17 12v5M5 17h14M11 20h2M4 4l16 16",
   close: "M6 6l12 12M18 6L6 18",
   sending: "M12 7v5l3 2M12 4a8 8 0 1 0 .01 0",

@@ -94,7 +94,7 @@ export function makeList(client, { box, search, open, drawn, signal }) {
     const people = [...(entry.typing ?? []), ...peopleIn(entry.lastMessage ?? entry.message ?? {})];
     const isOpen = entry.id === selected;
     const drawn = [entry, presence, people.map((user) => nameOf(client, user)).join(), dayOf(now), isOpen];
-    drawn.push(searcher?.drawn(entry));
+    drawn.push(entry.mutedUntil > now, searcher?.drawn(entry));
     if (!row.drawn || drawn.some((value, place) => value !== row.drawn[place])) {
       const nodes = entry.kind ? contents(client, entry, { presence, isOpen, now }) : searcher.contents(entry, now);
       row.node.replaceChildren(...nodes);

@@ -40,6 +40,7 @@ export const actorName = (client, user) =>
 /** How a conversation is called. Only members learn a group's name. @param {{ id?: string, peer?: string, title: string }} conversation */
 export function titleIn({ id, peer, title }) {
   if (peer === SYSTEM && title === SYSTEM) return t("Notices");
+  if (id === `p:${peer}:${peer}`) return t("My notes");
   if (peer && title === DELETED_USER) return t("Deleted user");
   return !peer && title === id ? t("Group") : title;
 }

@@ -41,6 +41,7 @@ export function createClient(options) {
     getMessage: (target, seq) => store().getMessage(target, seq),
     getProfile: (user) => store().getProfile(user),
     getPresence: (user) => store().getPresence(user),
+    getBlocked: () => store().people.blocked,
     getUnread: () => store().getUnread(),
     getPositions: () => store().getPositions(),
     getServiceTime: () => engine.serviceTime(),
@@ -55,7 +56,7 @@ export function createClient(options) {
       engine.act(() => store().watchPresence(users));
       return once(() => engine.act(() => store().unwatchPresence(users)));
     },
-    loadProfiles: (users) => engine.act(() => store().loadProfiles(users)),
+    loadProfiles: (users, options) => engine.act(() => store().loadProfiles(users, options?.fresh)),
     loadEarlier: (target) => engine.settled(() => reading.loadEarlier(store(), target)),
     loadLater: (target) => engine.settled(() => reading.loadLater(store(), target)),
     loadAround: (target, seq) => engine.settled(() => reading.loadAround(store(), target, seq)),

@@ -497,8 +497,10 @@ export interface ChatClient {
   setDraft(target: Target, text: string): void;
   mark(target: Target, marks: { pinned?: boolean; mutedUntil?: number; unread?: boolean }): Promise<void>;
   setProfile(profile: Partial<Profile>): Promise<void>;
-  /** Names and pictures of people who are in no open conversation: `getProfile` has them soon. */
-  loadProfiles(users: string[]): void;
+  /** Names and pictures of people who are in no open conversation: `getProfile` has them soon. `fresh` reads known ones again. */
+  loadProfiles(users: string[], options?: { fresh?: boolean }): void;
+  /** The users whom this one has blocked, on any device. The requests `block` and `unblock` change it. */
+  getBlocked(): readonly string[];
   /** Whose presence is to be known from now on. Returns the end of it. */
   watchPresence(users: string[]): () => void;
 

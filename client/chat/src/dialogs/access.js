@@ -20,7 +20,7 @@ const joinOptions = () => ({
 const historyOptions = () => ({ all: t("All earlier messages too"), since_join: t("Only messages after they join") });
 
 /** @param {Options} options @param {string} chosen @returns {HTMLSelectElement} */
-const select = (options, chosen) =>
+export const select = (options, chosen) =>
   make(
     "select",
     {},

@@ -1,23 +1,24 @@
 // The details of a conversation: pin, mute, pinned messages; of a group also its name, picture and members.
 
 import { make, tell } from "../dom.js";
+import { muteField } from "../folders/marks.js";
 import { choice, form } from "../forms.js";
 import { t } from "../language.js";
 import { inShort } from "../message.js";
 import { face, isolated, nameOf, titleIn } from "../people.js";
+import { blocking } from "../personal/blocking.js";
+import { statusOf } from "../personal/status.js";
 import { refusal } from "../words.js";
 import { access } from "./access.js";
 import { withAnswer } from "./answers.js";
 import { show } from "./dialogs.js";
 import { peopleField } from "./find-people.js";
+import { groupInfo } from "./group-info.js";
 import { addMember, memberList, twoSteps } from "./members.js";
 
-/** Until the user unmutes it: the year 2100. */
-const FOREVER_MS = 4_102_444_800_000;
-
 /** `open` shows another conversation, if the page has others. `jumpTo` is called with the seq of a pinned message. */
-export function details(client, dialog, id, { open, jumpTo, pickEmoji, arranging }) {
-  const { kind, peer, pinned, mutedUntil, role } = client.getConversation(id);
+export function details(client, dialog, id, { open, jumpTo, pickEmoji, arranging, showDetails, showInvitations }) {
+  const { kind, peer, pinned, role } = client.getConversation(id);
   const group = kind === "group" ? id.slice(2) : undefined;
   const about = make("div", { className: "person large" });
   function drawAbout() {
@@ -34,9 +35,7 @@ export function details(client, dialog, id, { open, jumpTo, pickEmoji, arranging
   drawAbout();
   const contents = [
     open && choice(t("Keep at the top of the list"), pinned, (on) => client.mark(id, { pinned: on })),
-    choice(t("Mute: no sound, no notifications"), mutedUntil > Date.now(), (on) =>
-      client.mark(id, { mutedUntil: on ? FOREVER_MS : 0 }),
-    ),
+    muteField(client, id),
     arranging?.(id),
     group && access(client, id),
   ];
@@ -45,8 +44,12 @@ export function details(client, dialog, id, { open, jumpTo, pickEmoji, arranging
     dialog.close();
     jumpTo(seq);
   });
-  if (!group) return show(dialog, t("Details"), about, contents, pins);
+  if (!group) {
+    const status = make("p", { className: "description", dir: "auto" }, peer !== client.user && statusOf(client, peer));
+    return show(dialog, t("Details"), about, status, contents, pins, blocking(client, dialog, peer));
+  }
 
+  const { description, ways } = groupInfo(client, id, { dialog, showDetails, showInvitations });
   const members = memberList(client, id, open && ((user) => open({ user })));
   const add = async ({ user, name }) => {
     try {
@@ -77,7 +80,9 @@ export function details(client, dialog, id, { open, jumpTo, pickEmoji, arranging
     dialog,
     t("Details"),
     about,
+    description,
     settings,
+    ways,
     contents,
     pins,
     make("h3", {}, t("Members")),

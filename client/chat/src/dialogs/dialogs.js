@@ -5,6 +5,10 @@ import { icon, make, tell } from "../dom.js";
 import { choice, form, passwordForm, rename } from "../forms.js";
 import { t } from "../language.js";
 import { face, isolated, nameOf } from "../people.js";
+import { appearanceFields } from "../personal/appearance.js";
+import { blockedList } from "../personal/blocked-list.js";
+import { shortcutList } from "../personal/shortcut-list.js";
+import { statusForm } from "../personal/status.js";
 import { kindField } from "./access.js";
 import { withAnswer } from "./answers.js";
 import { peopleField } from "./find-people.js";
@@ -25,7 +29,13 @@ export function show(dialog, title, ...contents) {
     if (event.target === dialog) dialog.close();
   };
   if (!dialog.open) dialog.showModal();
+  // What had the focus is gone.
+  else close.focus();
 }
+
+/** A button that leads to another dialog. */
+export const way = (onclick, ...words) =>
+  make("button", { type: "button", onclick }, make("span", {}, words), icon("next"));
 
 /** Properties of a link to the page for one's own data. A user whom the site has logged in has no password, so a token goes along. */
 export function myDataLink(client, { app, service, getToken }) {
@@ -81,9 +91,12 @@ export function newConversation(client, dialog, open) {
     joining.node,
   );
   group.className = "group";
+  const toNotes = way(() => begin({ user: client.user }), t("My notes"), make("small", {}, t("Write to yourself")));
+  const notes = make("div", { className: "ways" }, toNotes);
 
   function draw() {
     group.hidden = !asGroup.checked;
+    notes.hidden = asGroup.checked;
     chosen.hidden = group.hidden || !members.size;
     const chips = [...members].map(([user, called]) => {
       const remove = () => {
@@ -102,13 +115,21 @@ export function newConversation(client, dialog, open) {
 
   draw();
   const toGroup = make("label", { className: "choice" }, asGroup, t("As a group"));
-  show(dialog, t("New conversation"), chosen, people.nodes, foundGroups(client, people.field, begin), toGroup, group);
+  show(
+    dialog,
+    t("New conversation"),
+    chosen,
+    people.nodes,
+    foundGroups(client, people.field, begin),
+    toGroup,
+    group,
+    notes,
+  );
   people.field.focus();
 }
 
 /** The buttons that lead to the password and to the second factor. The second one appears if the service has it. */
 function loginWays(client, dialog, showFactors) {
-  const way = (onclick, ...words) => make("button", { type: "button", onclick }, make("span", {}, words), icon("next"));
   const changePassword = () => {
     show(dialog, t("Change the password"), passwordForm(client));
     dialog.querySelector("form input:not([hidden])").focus();
@@ -175,6 +196,9 @@ export function own(client, dialog, { alerts, account, showFactors }) {
     make("h3", {}, t("Name")),
     nameForm,
     ownedName,
+    make("h3", {}, t("Status")),
+    statusForm(client),
+    account.isWholePage && appearanceFields(dialog.getRootNode().host),
     make("h3", {}, t("New messages")),
     choice(t("Play a sound"), alerts.settings().sound, (on) => alerts.change("sound", on)),
     notifications,
@@ -186,6 +210,8 @@ export function own(client, dialog, { alerts, account, showFactors }) {
         link(myDataLink(client, account), t("My data"), t("Devices, privacy, a copy of everything, deletion")),
       passwordWay,
       factorWay,
+      way(() => show(dialog, t("Blocked people"), blockedList(client)), t("Blocked people")),
+      way(() => show(dialog, t("Keyboard shortcuts"), shortcutList()), t("Keyboard shortcuts")),
       account.policy && link({ href: account.policy }, t("Privacy policy")),
     ),
     (account.hasPassword || account.provider) &&

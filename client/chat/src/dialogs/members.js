@@ -5,6 +5,7 @@ import { focused, iconButton, make, tell } from "../dom.js";
 import { withIds } from "../finder.js";
 import { t } from "../language.js";
 import { face, isolated, nameOf } from "../people.js";
+import { statusOf } from "../personal/status.js";
 import { refusal } from "../words.js";
 
 /** @import { ChatClient } from "@campanile/client" */
@@ -12,7 +13,7 @@ import { refusal } from "../words.js";
 
 const PAGE = 100;
 /** @type {{ [role: string]: number }} */
-const RANKS = { owner: 2, admin: 1, member: 0 };
+export const RANKS = { owner: 2, admin: 1, member: 0 };
 
 /** What cannot be taken back takes two presses. @param {string} label @param {string} question @param {() => unknown} act */
 export function twoSteps(label, question, act) {
@@ -72,7 +73,10 @@ export function memberList(client, id, chatWith) {
       );
       members = [...before, ...answer.members];
       hasMore = answer.more;
-      client.loadProfiles(members.map(({ user }) => user));
+      client.loadProfiles(
+        members.slice(before.length).map(({ user }) => user),
+        { fresh: true },
+      );
       draw();
     } catch (error) {
       node.replaceChildren(make("li", {}, refusal(error)));
@@ -105,7 +109,9 @@ export function memberList(client, id, chatWith) {
   function row(member, own) {
     const { user, role, name } = member;
     const isOther = user !== client.user;
-    const about = [member.about, role !== "member" && t(role), !isOther && t("you")].filter(Boolean).join(" · ");
+    const about = [member.about, role !== "member" && t(role), !isOther && t("you"), statusOf(client, user)]
+      .filter(Boolean)
+      .join(" · ");
     const contents = [
       face(user, name, client.getProfile(user)?.avatar),
       make("div", {}, isolated(name), make("small", {}, about)),
@@ -131,7 +137,7 @@ export function memberList(client, id, chatWith) {
   function draw() {
     const named = members.map((member) => ({ ...member, name: member.nickname ?? nameOf(client, member.user) }));
     const { role } = client.getConversation(id);
-    const shown = JSON.stringify([named, managed, role, isFixed]);
+    const shown = JSON.stringify([named, members.map(({ user }) => statusOf(client, user)), managed, role, isFixed]);
     if (shown === drawn) return;
     drawn = shown;
     const held = node.contains(focused()) && focused();

@@ -3,9 +3,9 @@
 import { make } from "../dom.js";
 import { t } from "../language.js";
 
-/** A line of text whose limit is in bytes. @param {number} most @param {Record<string, any>} properties */
-export function textField(most, properties) {
-  const field = make("input", { autocomplete: "off", dir: "auto", ...properties });
+/** A text whose limit is in bytes. @param {number} most @param {Record<string, any>} properties */
+export function textField(most, properties, tag = "input") {
+  const field = make(tag, { autocomplete: "off", dir: "auto", ...properties });
   field.addEventListener("input", () => {
     const long = new TextEncoder().encode(field.value.trim()).length;
     field.setCustomValidity(

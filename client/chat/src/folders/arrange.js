@@ -2,21 +2,23 @@
 // Puts one conversation away or into folders: in its details, and in the menu at its row.
 
 import { show } from "../dialogs/dialogs.js";
-import { focused, icon, make, placeAt, tell } from "../dom.js";
+import { make, tell } from "../dom.js";
 import { choice } from "../forms.js";
 import { t } from "../language.js";
 import { isolated } from "../people.js";
 import { refusal } from "../words.js";
 import { newFolderForm } from "./manage.js";
+import { markItems } from "./marks.js";
+import { makeRowMenu } from "./row-menu.js";
 
 /** @import { ChatClient, Shelf } from "@campanile/client" */
 
-/** @param {ChatClient} client @param {Pick<import("../extras.js").Chat, "at" | "open" | "opened">} chat */
-export function makeArranging(client, { at, open, opened }) {
+/** @param {ChatClient} client @param {Pick<import("../extras.js").Chat, "at" | "open" | "opened" | "signal">} chat */
+export function makeArranging(client, { at, open, opened, signal }) {
   const dialog = at("dialog");
 
   /** A conversation that has not begun has no place in the list. @param {string} id */
-  const canArrange = (id) => client.supports("folders") && client.getConversations().items.some((one) => one.id === id);
+  const isListed = (id) => client.getConversations().items.some((one) => one.id === id);
 
   /** @param {string} id @param {Shelf} shelf */
   async function move(id, shelf) {
@@ -60,7 +62,7 @@ export function makeArranging(client, { at, open, opened }) {
     fields.elements[0].focus();
   }
 
-  /** @param {string} id @returns {Item[]} */
+  /** @param {string} id @returns {import("./row-menu.js").Item[]} */
   const menuItems = (id) => [
     ...moves(id),
     ...client.getFolders().map(({ id: folder, name }) => {
@@ -70,11 +72,15 @@ export function makeArranging(client, { at, open, opened }) {
     }),
     { drawing: "plus", label: t("New folder"), act: () => newFolder(id) },
   ];
-  makeRowMenu(at, (id) => (canArrange(id) ? menuItems(id) : []));
+  makeRowMenu({ at, signal }, (id) =>
+    isListed(id)
+      ? [...markItems(client, id, { open, opened }), ...(client.supports("folders") ? menuItems(id) : [])]
+      : [],
+  );
 
   /** The part of a conversation's details. @param {string} id */
   return function section(id) {
-    if (!canArrange(id)) return undefined;
+    if (!client.supports("folders") || !isListed(id)) return undefined;
     const folders = client.getFolders();
     // By the boxes: the client does not know yet of a press a moment ago.
     const ticked = () => folders.filter((_, place) => boxes[place].firstChild.checked).map((folder) => folder.id);
@@ -94,54 +100,4 @@ export function makeArranging(client, { at, open, opened }) {
       make("div", { className: "buttons" }, buttons),
     );
   };
-}
-
-/** @typedef {{ drawing: string, label: string, checked?: boolean, act: () => unknown }} Item */
-
-/** By a right click, a long press, or the menu key. @param {(id: string) => any} at @param {(id: string) => Item[]} itemsOf */
-function makeRowMenu(at, itemsOf) {
-  const box = at("conversations");
-  const menu = make("div", { id: "row-menu", popover: "auto", role: "menu", "aria-label": t("Actions") });
-  at("dialog").after(menu);
-
-  function close() {
-    menu.hidePopover();
-    box.focus({ preventScroll: true });
-  }
-
-  /** @param {Item} item */
-  function button({ drawing, label, checked, act }) {
-    const onclick = () => {
-      close();
-      act();
-    };
-    const role =
-      checked === undefined ? { role: "menuitem" } : { role: "menuitemcheckbox", "aria-checked": `${checked}` };
-    return make("button", { ...role, tabIndex: -1, onclick }, icon(drawing), isolated(label), checked && icon("sent"));
-  }
-
-  box.addEventListener("contextmenu", (/** @type {any} */ event) => {
-    // The menu key is pressed in the list, which has the focus for its rows.
-    const isKey = event.target === box;
-    const row = isKey
-      ? (box.querySelector(".active") ?? box.querySelector("[aria-selected=true]"))
-      : event.target.closest("[role=option]");
-    const items = row ? itemsOf(row.dataset.id) : [];
-    if (!items.length) return;
-    event.preventDefault();
-    menu.replaceChildren(...items.map(button));
-    menu.showPopover();
-    const { left, bottom } = row.getBoundingClientRect();
-    placeAt(menu, isKey ? { x: left, y: bottom } : { x: event.clientX, y: event.clientY });
-    menu.firstChild.focus({ preventScroll: true });
-  });
-  menu.addEventListener("keydown", (/** @type {KeyboardEvent} */ event) => {
-    const all = [...menu.children];
-    const from = all.indexOf(focused());
-    const next = { ArrowDown: (from + 1) % all.length, ArrowUp: from - 1, Home: 0, End: -1 }[event.key];
-    if (next !== undefined) all.at(next).focus();
-    else if (event.key === "Escape" || event.key === "Tab") close();
-    else return;
-    event.preventDefault();
-  });
 }

@@ -12,6 +12,9 @@ export const filterOf = (key) => (isShelf(key) ? { shelf: key } : { folder: key 
 /** A folder has its archived conversations too, but no hidden ones. @param {Conversation} conversation */
 export const partsOf = ({ shelf, folders }) => (shelf === "hidden" ? [shelf] : [shelf, ...folders]);
 
+/** @param {Conversation} conversation @param {number} now */
+const isNew = ({ unread, mentions, mutedUntil }, now) => mentions > 0 || (unread > 0 && mutedUntil <= now);
+
 /**
  * How many conversations of each part are unread and not muted. Parts without conversations are missing.
  * @param {readonly Conversation[]} conversations @param {number} now
@@ -20,9 +23,17 @@ export function unreadByPart(conversations, now) {
   /** @type {Map<string, number>} */
   const counts = new Map();
   for (const conversation of conversations) {
-    const { unread, mentions, mutedUntil } = conversation;
-    const isNew = mentions > 0 || (unread > 0 && mutedUntil <= now);
-    for (const key of partsOf(conversation)) counts.set(key, (counts.get(key) ?? 0) + Number(isNew));
+    for (const key of partsOf(conversation)) counts.set(key, (counts.get(key) ?? 0) + Number(isNew(conversation, now)));
   }
   return counts;
+}
+
+/**
+ * The nearest other conversation below or above `from` that is unread and not muted. The list's ends are joined.
+ * @param {readonly Conversation[]} conversations @param {string | undefined} from @param {1 | -1} step @param {number} now
+ */
+export function nextUnread(conversations, from, step, now) {
+  const all = step > 0 ? conversations : conversations.toReversed();
+  const after = all.slice(all.findIndex(({ id }) => id === from) + 1);
+  return [...after, ...all].find((one) => one.id !== from && one.shelf !== "hidden" && isNew(one, now));
 }

@@ -1,7 +1,7 @@
 // @ts-check
 // The buttons above the list that choose a part of it. They appear with the first folder or archived conversation.
 
-import { focused, iconButton, make, onceAFrame, set } from "../dom.js";
+import { focused, iconButton, make, set } from "../dom.js";
 import { number, t } from "../language.js";
 import { isolated } from "../people.js";
 import { manageFolders } from "./manage.js";
@@ -9,7 +9,7 @@ import { filterOf, isShelf, partsOf, unreadByPart } from "./parts.js";
 
 /** @import { ChatClient, Conversation } from "@campanile/client" */
 
-/** @param {ChatClient} client @param {Pick<import("../extras.js").Chat, "at" | "stored" | "list" | "signal">} chat */
+/** Returns what draws them. @param {ChatClient} client @param {Pick<import("../extras.js").Chat, "at" | "stored" | "list" | "signal">} chat */
 export function makeTabs(client, { at, stored, list, signal }) {
   /** What the user chose. A folder may not be known yet, or be gone. @type {string} */
   let wanted = stored.get("part") ?? "main";
@@ -40,7 +40,9 @@ export function makeTabs(client, { at, stored, list, signal }) {
     const { items, hasMore, loading } = client.getConversations();
     const folders = client.getFolders();
     const isOffered = client.supports("folders");
-    const now = [items, folders, isOffered, wanted];
+    // A mute ends without a word from the service.
+    const muted = items.filter(({ mutedUntil }) => mutedUntil > Date.now()).length;
+    const now = [items, folders, isOffered, wanted, muted];
     if (now.every((value, place) => value === seen[place])) return;
     seen = now;
     show(isOffered && (isShelf(wanted) || folders.some(({ id }) => id === wanted)) ? wanted : "main", hasMore);
@@ -92,6 +94,5 @@ export function makeTabs(client, { at, stored, list, signal }) {
     if (held) (buttons.find(({ value }) => value === held) ?? buttons[0]).focus({ preventScroll: true });
   }
 
-  signal.addEventListener("abort", client.subscribe(onceAFrame(draw)));
-  draw();
+  return draw;
 }

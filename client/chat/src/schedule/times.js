@@ -34,3 +34,9 @@ export function usualTimes(now) {
     ...(toMonday > 1 ? [morning(t("Monday morning"), toMonday)] : []),
   ];
 }
+
+/** "8 hours", "7 days". @param {number} hours */
+export function durationText(hours) {
+  const format = { style: /** @type {const} */ ("unit"), unit: hours < 24 ? "hour" : "day" };
+  return (hours < 24 ? hours : hours / 24).toLocaleString(locale, { ...format, unitDisplay: "long" });
+}

@@ -1,4 +1,4 @@
-// What the service keeps the same on all devices of the user: marks of conversations, and the user's profile.
+// What the service keeps the same on all devices of the user: marks of conversations, blocked users, and the user's profile.
 import { keepFolders } from "./folders.js";
 
 /** @import { Profile, Target } from "../types.js" */
@@ -7,16 +7,25 @@ import { keepFolders } from "./folders.js";
 /** Asks what changed. @param {Store} store */
 export function sync(store, after = 0) {
   store.requests.ask({ type: "sync", after, limit: 200, list: true }, (answer) => {
+    // The service forgets old removals.
+    if (answer && !after) for (const user of store.people.blocked) setBlocked(store, user, false);
     keep(store, answer?.items ?? []);
     if (answer?.more) sync(store, answer.version);
   });
+}
+
+/** @param {Store} store @param {string} user @param {boolean} on */
+function setBlocked(store, user, on) {
+  store.people.blocked = store.people.blocked.filter((one) => one !== user).concat(on ? user : []);
+  store.version += 1;
 }
 
 /** @param {Store} store @param {any[]} items */
 export function keep(store, items) {
   keepFolders(store, items);
   let isMissing = false;
-  for (const { item, conversation: id, marks, profile } of items) {
+  for (const { item, conversation: id, marks, profile, user, since_ms } of items) {
+    if (item === "blocked") setBlocked(store, user, since_ms > 0);
     if (item === "profile") store.people.know(store.user, profile);
     if (item !== "marks") continue;
     const conversation = store.conversation(id);

@@ -27,6 +27,8 @@ export class People {
   #subscribed = new Set();
   /** @type {Map<string, Presence>} */
   presence = new Map();
+  /** @type {string[]} */
+  blocked = [];
 
   /** @param {import("./store.js").Store} store */
   constructor(store) {
@@ -58,10 +60,10 @@ export class People {
   }
 
   /** Somebody wants to see their names. @param {Iterable<string | undefined>} users */
-  want(users) {
+  want(users, fresh = false) {
     for (const user of users) {
       if (!user || user === DELETED_USER) continue;
-      if (!this.#asked.has(user)) this.#wanted.add(user);
+      if (fresh || !this.#asked.has(user)) this.#wanted.add(user);
       // A page that was read before the key was destroyed may arrive after the notice.
       this.#forgetErased(user);
     }

@@ -310,8 +310,8 @@ export class Store {
   }
 
   /** Loads the names and pictures of people that no open conversation has. @param {string[]} users */
-  loadProfiles(users) {
-    this.people.want(users);
+  loadProfiles(users, fresh = false) {
+    this.people.want(users, fresh);
   }
 
   // ---- what the app sees ----

@@ -424,6 +424,7 @@ export function createClient(options) {
       conversations = new Map([...conversations].filter(([id]) => id !== `g:${group}`));
       changed();
     },
+    getBlocked: () => [],
     request: async (frame) =>
       (await ask(frame)) ?? {
         events: frame.type === "pins" ? items(TEAM).filter((item) => item.pinned) : undefined,

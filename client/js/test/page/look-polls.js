@@ -30,7 +30,7 @@ export async function looksAtPollsAndFolders(browser, url) {
 
   // The menu at a row, by keyboard.
   await page.locator("#conversations").focus();
-  await keys("Home", "ContextMenu", "ArrowDown", "Enter");
+  await keys("Home", "ContextMenu", "End", "ArrowUp", "Enter");
   await page.locator('[role=option][data-id^="g:"]').waitFor({ state: "detached" });
   await keys("Home", "ContextMenu", "End", "Enter");
   await page.keyboard.type("Work\n");

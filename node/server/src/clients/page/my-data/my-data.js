@@ -7,6 +7,8 @@ import { at, tellIn } from "#chat/dom.js";
 import { frameRefusal, isFramed } from "#chat/framing.js";
 import { bestLanguage, setLanguage, t, translate } from "#chat/language.js";
 import { backFromProvider, offerProviders, providersOf } from "#chat/login/providers.js";
+import { deviceMemory } from "#chat/memory.js";
+import { blockedList } from "#chat/personal/blocked-list.js";
 import { socketAddress } from "#chat/service.js";
 import { directoryOutage, loginRefusal, refusal } from "#chat/words.js";
 import { copies } from "./copies.js";
@@ -16,7 +18,7 @@ import { consent, privacy } from "./privacy.js";
 import { password, profile, secondFactor } from "./profile.js";
 import { questions } from "./questions.js";
 import { corrections } from "./requests.js";
-import { askForFactor, returnTo, service, TOO_OLD, Visit } from "./visit.js";
+import { askForFactor, returnTo, section, service, TOO_OLD, Visit } from "./visit.js";
 
 /** @typedef {import("./visit.js").Login} Login */
 
@@ -141,6 +143,7 @@ async function show(visit) {
     factors?.available && secondFactor(visit),
     devices(visit),
     privacy(visit),
+    section(t("Blocked people"), blockedList(visit.client)),
     consent(visit),
     copies(visit),
     corrections(visit),
@@ -154,11 +157,15 @@ async function show(visit) {
 }
 
 async function begin() {
-  const language = bestLanguage(navigator.languages, ["en", "zh"]);
+  const language = bestLanguage(
+    [deviceMemory("appearance").get("language") ?? "", ...navigator.languages],
+    ["en", "zh"],
+  );
   const own = language === "zh" ? await import("./chinese.js").catch(() => undefined) : undefined;
   await setLanguage(own ? language : "en", own?.chinese);
   tellIn(at("toast"));
   translate(document.body);
+  document.documentElement.classList.remove("untranslated");
   document.title = t("My data");
   // In an app's frame the way back is the app's.
   at("back").hidden = isFramed();

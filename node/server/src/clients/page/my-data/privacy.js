@@ -10,8 +10,8 @@ import { filled, section } from "./visit.js";
 
 /** @type {Record<string, string>} */
 const AUDIENCES = { everyone: "Everybody", contacts: "My contacts", nobody: "Nobody" };
-/** @type {[string, string, string[]][]} */
-const CHOICES = [
+/** A function, because the language is not known when this file is loaded. @returns {[string, string, string[]][]} */
+const choices = () => [
   ["online", t("Who sees that I am online?"), ["everyone", "nobody"]],
   ["last_seen", t("Who sees when I was last here?"), ["everyone", "nobody"]],
   ["read", t("Who learns that I have read a message?"), ["everyone", "contacts", "nobody"]],
@@ -23,25 +23,27 @@ export function privacy(visit) {
   filled(box, async () => {
     let now = await visit.ask({ type: "get_privacy" });
     // What the service cannot do yet is not offered.
-    const rows = CHOICES.filter(([name]) => now[name]).map(([name, text, audiences]) => {
-      const line = answerLine();
-      const options = audiences.map((value) =>
-        make("option", { value, selected: now[name] === value }, t(AUDIENCES[value])),
-      );
-      const select = make("select", { name }, options);
-      select.onchange = async () => {
-        line.say();
-        try {
-          const { last_seen, online, read } = /** @type {any} */ ({ ...now, [name]: select.value });
-          now = await visit.ask({ type: "set_privacy", last_seen, online, ...(read && { read }) });
-          line.say(t("Saved"));
-        } catch (error) {
-          select.value = now[name];
-          line.refuse(error);
-        }
-      };
-      return make("div", {}, make("label", {}, text, select), line.nodes);
-    });
+    const rows = choices()
+      .filter(([name]) => now[name])
+      .map(([name, text, audiences]) => {
+        const line = answerLine();
+        const options = audiences.map((value) =>
+          make("option", { value, selected: now[name] === value }, t(AUDIENCES[value])),
+        );
+        const select = make("select", { name }, options);
+        select.onchange = async () => {
+          line.say();
+          try {
+            const { last_seen, online, read } = /** @type {any} */ ({ ...now, [name]: select.value });
+            now = await visit.ask({ type: "set_privacy", last_seen, online, ...(read && { read }) });
+            line.say(t("Saved"));
+          } catch (error) {
+            select.value = now[name];
+            line.refuse(error);
+          }
+        };
+        return make("div", {}, make("label", {}, text, select), line.nodes);
+      });
     box.replaceChildren(...rows);
   });
   return section(t("What others learn"), box);

@@ -1,0 +1,13 @@
+// @ts-check
+// The drawings that the first paint does not need.
+
+export const MENU_PATHS = {
+  search: "M10.5 4a6.5 6.5 0 1 0 .01 0M15.5 15.5L20 20",
+  bookmark: "M7 4h10v16l-5-4-5 4z",
+  folder: "M3.5 6h6l2 2.5h9V19h-17z",
+  archive: "M3.5 5h17v4h-17zM5 9v10h14V9M10 13h4",
+  hidden: "M3 12c4.5-8 13.5-8 18 0-4.5 8-13.5 8-18 0zM12 9.5a2.5 2.5 0 1 0 .01 0M5 4l14 16",
+  delete: "M5 7h14M10 7V4h4v3M7 7l1 13h8l1-13",
+  link: "M10 8H7a4 4 0 0 0 0 8h3M14 8h3a4 4 0 0 1 0 8h-3M8.5 12h7",
+  unread: "M12 6H4v13h15v-6M18.5 4a2.5 2.5 0 1 0 .01 0",
+};
