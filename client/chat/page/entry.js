@@ -7,8 +7,9 @@ import { deviceName } from "../src/device-name.js";
 import { at } from "../src/dom.js";
 import { frameRefusal } from "../src/framing.js";
 import { t } from "../src/language.js";
+import { loginRefusal } from "../src/refusals.js";
 import { socketAddress } from "../src/service.js";
-import { loginRefusal, refusal } from "../src/words.js";
+import { refusal } from "../src/words.js";
 import { askForFactor, chooseNew, refuse, remember, service, setUpFactor } from "./login.js";
 
 /** This page's own node first: a browser has accepted its certificate, perhaps no other's. */

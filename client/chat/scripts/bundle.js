@@ -84,7 +84,7 @@ const fewFiles = {
   name: "few files",
   setup(esbuild) {
     esbuild.onLoad(
-      { filter: /src.(extras|files.viewer|emoji.picker|login.index|push|core.thread-views)\.js$/ },
+      { filter: /src.(extras|site.site|files.viewer|emoji.picker|login.index|push|core.thread-views)\.js$/ },
       async ({ path }) => ({
         contents: `import "#chat/index.js";\n${await readFile(path, "utf8")}`,
       }),
@@ -133,7 +133,7 @@ export async function buildPackage() {
     ...COMMON,
     ...MODULES,
     entryPoints: ["src/index.js", "src/react.js", "src/vue.js"],
-    external: ["@campanile/client", "react", "vue"],
+    external: ["@campanile/client", "react", "react-dom", "vue"],
     outdir: "dist",
     write: false,
   });

@@ -1,5 +1,6 @@
 // What tells of new messages while one looks elsewhere: a sound and notifications. Both are the user's choice.
 
+import { isOn } from "./features.js";
 import { t } from "./language.js";
 import { deviceMemory } from "./memory.js";
 import { inShort } from "./message.js";
@@ -9,7 +10,7 @@ import { whereIs } from "./place.js";
 const RING_LOCK_MS = 5_000;
 
 /** `reminderIn(message)` is what a notice reminds of, if it is one. */
-export function makeAlerts(client, { said, isOpen, open, reminderIn, signal }) {
+export function makeAlerts(client, { said, only, isOpen, open, reminderIn, signal }) {
   const memory = deviceMemory("alerts");
   /** For browsers that keep nothing. */
   const chosen = { sound: true, notifications: false };
@@ -62,6 +63,7 @@ export function makeAlerts(client, { said, isOpen, open, reminderIn, signal }) {
   }
 
   const end = client.on("message", (message) => {
+    if (only && message.conversation !== only) return;
     const looking = !document.hidden && document.hasFocus();
     const { id, title, kind, mutedUntil } = client.getConversation(whereIs(client, message));
     const name = nameOf(client, message.from);
@@ -72,7 +74,8 @@ export function makeAlerts(client, { said, isOpen, open, reminderIn, signal }) {
     const named = message.mentions?.all || message.mentions?.users.includes(client.user);
     if (mutedUntil > Date.now() && !named) return;
     const { sound, notifications } = settings();
-    if (sound && navigator.userActivation?.hasBeenActive !== false) ringOnce(`${id} ${message.seq}`);
+    if (sound && isOn(client, "sound") && navigator.userActivation?.hasBeenActive !== false)
+      ringOnce(`${id} ${message.seq}`);
     if (looking || !notifications || Notification.permission !== "granted") return;
     const reminder = reminderIn(message);
     // The app's next message must not replace a reminder, or the notice that a scheduled message has failed.

@@ -4,6 +4,7 @@ import { isPhone, makeCompose } from "./compose.js";
 import { ending, makeConnectionLine } from "./connection.js";
 import { makeConversation } from "./conversation.js";
 import { onceAFrame, set, tell, tellIn } from "./dom.js";
+import { isOn } from "./features.js";
 import { makeIntake } from "./files/intake.js";
 import { makeHead } from "./head.js";
 import { t } from "./language.js";
@@ -19,6 +20,15 @@ const MINUTE_MS = 60_000;
 /** A connection that is there within this time needs no word. */
 const PATIENCE_MS = 1_500;
 const GROUP = /^g:[\da-f-]{36}$/;
+
+/** With `only`, the user could never clear the count of another conversation. */
+function unreadIn(client, only) {
+  const threads = client.hasThreads?.() ? client.getThreads() : { items: [], unread: 0 };
+  if (!only) return { ...client.getUnread(), threads: threads.unread };
+  const { unread, mentions } = client.getConversation(only);
+  const here = threads.items.filter((one) => one.conversation === only && one.unread);
+  return { messages: unread, mentions, conversations: unread ? 1 : 0, threads: here.length };
+}
 
 /**
  * `account`: {service, getToken; of the node's own page: hasPassword, usedRecoveryCode, isWholePage; provider, logout}. `stored` lasts over a reload. With `only` there
@@ -53,6 +63,7 @@ export function startChat(client, { views, account, stored, only, emit, again, s
     const opened = { id: () => id, thread: () => thread, members: () => members };
     const chat = { act, at, account, stored, only, open, opened, list, compose, conversation, unanswered, signal };
     extras = makeExtras(guarded, { ...chat, isOurs });
+    drawConnection();
     draw();
   }
   /** If they do not arrive, the next connection or the user's next need asks again. */
@@ -74,6 +85,7 @@ export function startChat(client, { views, account, stored, only, emit, again, s
   const head = { title: at("title"), state: at("state"), about: at("about"), typing: at("typing") };
   const drawHead = makeHead(client, head);
   const takesFiles = (event) => {
+    if (!isOn(client, "files")) return false;
     if (!id || at("chat").querySelector("dialog[open]") || extras?.threads.takes(event)) return false;
     return event.type === "paste" ? isOurs(event) : isInside(event, [parts.header, parts.conversation, parts.composer]);
   };
@@ -82,6 +94,7 @@ export function startChat(client, { views, account, stored, only, emit, again, s
     menu: (message, source, point) =>
       message.seq && message.body && withExtras(({ openMenu }) => openMenu(message, source, point)),
     react(message, { dataset: { reaction } }) {
+      if (!isOn(client, "reactions")) return;
       const mine = message.reactions.find((one) => one.reaction === reaction)?.mine;
       client.react(message.conversation, message.seq, reaction, !mine).catch((error) => tell(refusal(error)));
     },
@@ -177,7 +190,7 @@ export function startChat(client, { views, account, stored, only, emit, again, s
 
   function draw() {
     if (signal.aborted) return;
-    const counts = { ...client.getUnread(), threads: client.hasThreads?.() ? client.getThreads().unread : 0 };
+    const counts = unreadIn(client, only);
     if (JSON.stringify(counts) !== unread) emit("unread", counts);
     unread = JSON.stringify(counts);
     if (!only) list.draw();
@@ -273,7 +286,7 @@ export function startChat(client, { views, account, stored, only, emit, again, s
   function drawConnection() {
     const connection = client.getConnection();
     const isClosed = connection.status === "closed";
-    if (isClosed) set(at("connection"), "textContent", ending(connection));
+    if (isClosed) set(at("connection"), "textContent", ending(connection, Boolean(again)));
     else if (connection.status !== "connecting" || Date.now() >= patientUntil) drawLine();
     set(at("again"), "hidden", !isClosed || !again);
     // Also after a logout in another tab, or by the site.
@@ -299,6 +312,7 @@ export function startChat(client, { views, account, stored, only, emit, again, s
   });
   tellIn(at("toast"));
   views.chat.classList.toggle("only", Boolean(only));
+  at("details").hidden = at("about").disabled = !isOn(client, "details");
   turnTo(only);
   drawConnection();
   // Beside the login, so that they are usually there before the first messages.

@@ -3,6 +3,7 @@
 
 import { icon, make, set, tell } from "./dom.js";
 import { emoji, loadEmoji, mayHaveShortcode, withEmoji } from "./emoji/shortcodes.js";
+import { isOn } from "./features.js";
 import { isFile } from "./files/about.js";
 import { parts, t } from "./language.js";
 import { ALL, findMentions } from "./mentions.js";
@@ -22,7 +23,9 @@ const canRecord = () => Boolean(globalThis.MediaRecorder && navigator.mediaDevic
 export function makeCompose(client, { form, about, memory, members, wrote, withExtras, signal }) {
   const field = form.elements.text;
   const problem = form.querySelector(".problem");
-  const [, smile, speak, send] = form.querySelectorAll(".field button");
+  const [clip, smile, speak, send] = form.querySelectorAll(".field button");
+  clip.hidden = !isOn(client, "files");
+  smile.hidden = !isOn(client, "emoji");
   if (isPhone()) field.enterKeyHint = "enter";
   /** conversation → {text, typed: here, not elsewhere; answers, edits: message; before: the text that an edit put aside; picked: users} */
   const kept = Object.entries(memory.get("drafts") ?? {});
@@ -108,11 +111,11 @@ export function makeCompose(client, { form, about, memory, members, wrote, withE
     const files = !edits && tray?.count();
     form.classList.toggle("editing", Boolean(edits));
     const prompt = isPhone() ? t("Message") : t("Message to {title}", { title: titleIn({ id, peer, title }) });
-    const usual = thread ? t("Answer in the thread") : prompt;
+    const usual = thread ? t("Answer in the thread") : (client.site?.words.placeholder ?? prompt);
     set(field, "placeholder", files || isFile(edits?.body) ? t("Add a caption") : usual);
     const nothing = !field.value.trim() && !files && !isFile(edits?.body);
     set(send, "disabled", nothing);
-    set(speak, "hidden", !nothing || Boolean(edits) || !canRecord());
+    set(speak, "hidden", !nothing || Boolean(edits) || !canRecord() || !isOn(client, "voice"));
     set(send, "hidden", !speak.hidden);
     sendLater?.draw(id, !nothing && !edits && !files);
     fit();
@@ -309,6 +312,7 @@ export function makeCompose(client, { form, about, memory, members, wrote, withE
   });
 
   function attach(files) {
+    if (clip.hidden) return;
     if (desk().edits) stop();
     const where = id;
     withExtras(() => tray.add(files, where));
@@ -328,6 +332,7 @@ export function makeCompose(client, { form, about, memory, members, wrote, withE
 
 /** Of a file that is its caption. */
 export function canEdit(client, { type, from, seq, body, poll, time }) {
+  if (!isOn(client, "editing")) return false;
   const hasText = ["text", "action"].includes(body?.kind) || isFile(body);
   const isTooOld = client.getEditWindow && client.getServiceTime() - time > client.getEditWindow();
   return type === "message" && from === client.user && Boolean(seq) && hasText && !poll && !isTooOld;

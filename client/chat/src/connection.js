@@ -4,8 +4,14 @@ import { set } from "./dom.js";
 import { t } from "./language.js";
 import { directoryOutage, refusal } from "./words.js";
 
+/** With a site's token, its user can do nothing about these. */
+const MISTAKES_OF_A_SITE = /^(no_token|bad_credentials|wrong_user|client_not_registered)$/;
+
 /** Why it ended for good. */
-export const ending = ({ error }) => (error ? refusal(error) : t("There is no connection."));
+export function ending({ error }, hasToken = false) {
+  if (hasToken && MISTAKES_OF_A_SITE.test(error?.name)) return t("The chat is not available now.");
+  return error ? refusal(error) : t("There is no connection.");
+}
 
 /** Keeps `line` right. Returns what to call after each change. */
 export function makeConnectionLine(client, line) {

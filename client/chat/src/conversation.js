@@ -49,6 +49,7 @@ export function makeConversation(client, { scroller, list, newest, act, signal }
   /** These come with extras.js. */
   let files;
   let polls;
+  let cardOf;
   let previews;
   let waitingOf;
   let references;
@@ -163,6 +164,8 @@ export function makeConversation(client, { scroller, list, newest, act, signal }
     const waiting = (key) => put(key, [], (node) => note(node, key, t("Loading messages…")));
     const hasAbove = hasEarlier || !reach.first;
     if (hasAbove || (first && !items.length)) waiting("earlier");
+    else if (client.site?.greeting && !conversation.thread)
+      put("greeting", [], (node) => note(node, "greeting", client.site.greeting));
     // Not above the first one that is here if there are earlier ones.
     const lineIsHere = newAfter !== undefined && (!hasAbove || items[0]?.seq <= newAfter + 1);
     let previous;
@@ -194,7 +197,7 @@ export function makeConversation(client, { scroller, list, newest, act, signal }
         isInThread: Boolean(thread),
         read: item.from === client.user && conversation.peerRead >= item.seq,
         preview: references?.of(item) ?? previews?.of(item),
-        poll: polls?.of(item),
+        poll: polls?.of(item) ?? cardOf?.(item),
         pending: waitingOf?.(item),
         isGroup: conversation.kind === "group",
       };
@@ -424,8 +427,9 @@ export function makeConversation(client, { scroller, list, newest, act, signal }
     show,
     draw,
     jumpTo,
-    extend({ makeAttachments, makePreviews, makeWaiting, makePolls, makeReferences }) {
+    extend({ makeAttachments, makeCards, makePreviews, makeWaiting, makePolls, makeReferences }) {
       polls = makePolls();
+      cardOf = makeCards(client);
       files = makeAttachments(client, { scroller, messages: () => client.getMessages(id).items });
       previews = makePreviews(client, drawSoon);
       waitingOf = makeWaiting(client);

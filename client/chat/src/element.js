@@ -13,8 +13,20 @@ import { makeViews } from "./views.js";
 
 /** @import { ChatClient, Target } from "@campanile/client" */
 
+/** A chat with one of these waits for site/site.js. */
+const CHOICES = {
+  launcher: "launcher",
+  visitor: "visitor",
+  greeting: "greeting",
+  staff: "staff",
+  featuresOn: "features-on",
+  featuresOff: "features-off",
+  pictureOrigins: "picture-origins",
+};
 /** Properties, and the attributes that hold them. */
 const ATTRIBUTES = {
+  ...CHOICES,
+  expanded: "expanded",
   user: "user",
   token: "token",
   tokenUrl: "token-url",
@@ -26,20 +38,29 @@ const ATTRIBUTES = {
   conversation: "conversation",
   thread: "thread",
 };
+const SWITCHES = ["launcher", "visitor", "expanded"];
+/** Properties that hold more than a text. */
+const VALUES = ["getToken", "words", "renderCustom"];
 
 /** Those in the document: they speak one language. @type {Set<ChatElement>} */
 const connected = new Set();
 
 export class ChatElement extends Base {
-  static observedAttributes = [...Object.values(ATTRIBUTES), "lang"];
+  static observedAttributes = [...Object.values(ATTRIBUTES), "lang", "words"];
   /** For elements without the attribute `service`: where kit.js came from. @type {string | undefined} */
   static usualService;
 
   /** What the node's own page knows of the login: see `startChat`. @type {object | undefined} */
   account;
   #root = styledRoot(this);
-  /** @type {(() => string | Promise<string>) | undefined} */
-  #getToken;
+  /** Where the chat is drawn: the launcher has a box for it. */
+  #stage = this.#root;
+  /** @type {Record<string, any>} */
+  #values = {};
+  /** @type {ReturnType<typeof import("./site/site.js").joinSite> | undefined} */
+  #site;
+  /** @type {unknown} */
+  #latestToken;
   /** The site's own client. @type {ChatClient | undefined} */
   #given;
   /** The client that this element made, and of what. @type {{ client: ChatClient, login: string, token: string | null } | undefined} */
@@ -57,23 +78,25 @@ export class ChatElement extends Base {
     for (const [property, name] of Object.entries(ATTRIBUTES)) {
       Object.defineProperty(ChatElement.prototype, property, {
         get() {
-          return this.getAttribute(name) ?? "";
+          return SWITCHES.includes(name) ? this.hasAttribute(name) : (this.getAttribute(name) ?? "");
         },
         set(value) {
-          if (value === undefined || value === null) this.removeAttribute(name);
+          if (value === undefined || value === null || value === false) this.removeAttribute(name);
           else this.setAttribute(name, value);
         },
       });
     }
-  }
-
-  get getToken() {
-    return this.#getToken;
-  }
-
-  set getToken(getToken) {
-    this.#getToken = getToken;
-    this.#updateSoon();
+    for (const name of VALUES) {
+      Object.defineProperty(ChatElement.prototype, name, {
+        get() {
+          return this.#values[name];
+        },
+        set(value) {
+          this.#values[name] = value;
+          this.#updateSoon();
+        },
+      });
+    }
   }
 
   get client() {
@@ -88,12 +111,13 @@ export class ChatElement extends Base {
   /** Shows a conversation or a thread, and puts the focus there. @param {Target} target @param {number} [seq] of a message to show */
   open(target, seq) {
     this.#wanted = target ? { target, seq } : undefined;
+    if (target && this.hasAttribute("launcher")) this.toggleAttribute("expanded", true);
     this.#updateSoon();
   }
 
   connectedCallback() {
     // A property that was set before this class was loaded hides the class's own.
-    for (const name of [...Object.keys(ATTRIBUTES), "getToken", "client"].filter((one) => Object.hasOwn(this, one))) {
+    for (const name of [...Object.keys(ATTRIBUTES), ...VALUES, "client"].filter((one) => Object.hasOwn(this, one))) {
       const value = Reflect.get(this, name);
       Reflect.deleteProperty(this, name);
       Reflect.set(this, name, value);
@@ -134,20 +158,51 @@ export class ChatElement extends Base {
     });
   }
 
+  async #loadSite() {
+    const { joinSite } = await import("./site/site.js");
+    if (this.#site) return this.#site;
+    this.#site = joinSite(/** @type {any} */ (this), {
+      known: ChatElement.observedAttributes,
+      ask: (create) => this.#askForToken(create),
+      token: () => this.#latestToken,
+      emit: (name, detail) => this.#emit(name, detail),
+      changed: () => this.#updateSoon(),
+    });
+    this.#updateSoon();
+    return this.#site;
+  }
+
+  /** @param {string} name @param {unknown} detail */
+  #emit(name, detail) {
+    this.dispatchEvent(new CustomEvent(`campanile-${name}`, { detail, bubbles: true }));
+  }
+
   #update() {
+    if (!this.#site && !this.account && this.isConnected) {
+      this.#loadSite();
+      const { words, renderCustom } = this.#values;
+      if (words || renderCustom || [...Object.values(CHOICES), "words"].some((name) => this.hasAttribute(name))) return;
+    }
     const address = this.getAttribute("service") || ChatElement.usualService;
     const service = address && serviceAddress(address);
-    const outdated = this.#updateClient(service);
+    const { user, parts: site, stage = this.#root } = this.#site?.update(service, Boolean(this.#wanted)) ?? {};
+    this.#stage = stage;
+    const outdated = this.#updateClient(service, user ?? this.getAttribute("user"), !site?.off.has("threads"));
     this.#updateGate(service);
     const client = this.isConnected && this.#hasLanguage ? this.client : undefined;
     const peer = this.getAttribute("peer");
     const group = this.getAttribute("group");
     const only = peer ? client?.conversationId({ user: peer }) : group ? client?.conversationId({ group }) : undefined;
-    const shows = [client, only, language];
+    const shows = [client, only, language, site, stage];
     if (this.#running?.shows.some((value, place) => value !== shows[place])) this.#stop();
     outdated?.close();
-    if (!client) return this.#gated?.part?.draw(this.#root);
-    this.#running ??= this.#start(client, { service, only, shows });
+    this.#site?.watch(service, Boolean(this.#made));
+    if (!client) return this.#gated?.part?.draw(stage);
+    this.#running ??= this.#start(site ? /** @type {ChatClient} */ ({ ...client, site }) : client, {
+      service,
+      only,
+      shows,
+    });
     const { chat, stored } = this.#running;
     const open = this.getAttribute("conversation") ?? stored.get("open") ?? "";
     const thread = this.getAttribute("thread") ?? ((only ?? open) === stored.get("open") && stored.get("thread"));
@@ -156,27 +211,24 @@ export class ChatElement extends Base {
     this.#wanted = undefined;
   }
 
-  /** Returns the client that is no longer needed. @param {string | undefined} service */
-  #updateClient(service) {
-    const user = this.getAttribute("user");
+  /** Returns the client that is no longer needed. @param {string | undefined} service @param {string | null} user @param {boolean} threads */
+  #updateClient(service, user, threads) {
     const token = this.getAttribute("token");
-    const canLogIn = user && (token || this.#getToken || this.getAttribute("token-url"));
+    const canLogIn = user && (token || this.#values.getToken || this.getAttribute("token-url"));
     const isNeeded = canLogIn && this.isConnected && !this.#given;
-    const login = `${service} ${user}`;
+    const login = `${service} ${user} ${threads}`;
     const before = this.#made;
     // A client takes a new token when it needs one. After a refusal that takes a new client.
     const hasNewChance = before?.token !== token && before?.client.getConnection().status === "closed";
     if (isNeeded && before?.login === login && !hasNewChance) return undefined;
     this.#made = undefined;
-    if ((isNeeded || this.getAttribute("provider")) && !service && this.isConnected)
-      reportError(new TypeError("<campanile-chat> needs the attribute service, such as https://chat.example.org"));
     if (isNeeded && service) {
       const client = createClient({
         url: socketAddress(service),
         user,
         getToken: () => this.#token(),
         deviceName: deviceName(navigator.userAgent),
-        threads: true,
+        threads,
       });
       this.#made = { client, login, token };
       client.connect();
@@ -202,13 +254,26 @@ export class ChatElement extends Base {
     this.#updateSoon();
   }
 
-  async #token() {
-    if (this.#getToken) return this.#getToken();
+  /** Gives whatever comes: a text, a response that is not ok, or an error. @param {boolean} [create] a visitor */
+  async #askForToken(create = false) {
+    const { getToken } = this.#values;
     const url = this.getAttribute("token-url");
-    if (!url) return this.getAttribute("token") ?? "";
-    const answer = await fetch(url, { cache: "no-store" });
-    if (!answer.ok) throw new Error(`${url} answered with ${answer.status}`);
-    return (await answer.text()).trim();
+    try {
+      if (getToken) return await (this.hasAttribute("visitor") ? getToken({ create }) : getToken());
+      if (!url) return this.getAttribute("token");
+      const answer = await fetch(url, { method: create ? "POST" : "GET", cache: "no-store" });
+      return answer.ok ? await answer.text() : answer;
+    } catch (error) {
+      return error;
+    }
+  }
+
+  async #token() {
+    const found = await this.#askForToken();
+    const token = `${found}`.trim();
+    if (!/^[\w-]+\.[\w-]+\.[\w-]+$/.test(token)) throw (await this.#loadSite()).tokenError(found);
+    this.#latestToken = token;
+    return token;
   }
 
   /** @param {ChatClient} client @param {{ service?: string, only?: string, shows: unknown[] }} options */
@@ -223,15 +288,16 @@ export class ChatElement extends Base {
         if (this.hasAttribute("thread")) this.setAttribute("thread", detail.thread ?? "");
         if (this.hasAttribute("conversation")) this.setAttribute("conversation", detail.conversation);
       }
-      this.dispatchEvent(new CustomEvent(`campanile-${name}`, { detail, bubbles: true }));
+      this.#emit(name, detail);
     };
     const again = () => {
       if (this.#made) this.#made.login = "";
+      this.#site?.again();
       this.#updateSoon();
     };
     const own = this.#given ? {} : { getToken: () => this.#token() };
     const account = { service, ...own, ...this.#gated?.part?.gate.account, ...this.account };
-    this.#root.replaceChildren(views.chat);
+    this.#stage.replaceChildren(views.chat);
     setViews(this, views.parts);
     const chat = startChat(client, {
       views,
@@ -249,6 +315,6 @@ export class ChatElement extends Base {
     this.#running?.end.abort();
     this.#running = undefined;
     setViews(this, undefined);
-    this.#root.replaceChildren();
+    this.#stage.replaceChildren();
   }
 }

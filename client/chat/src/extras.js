@@ -2,6 +2,7 @@
 // What the first paint does not need, but most visits do. app.js asks for it right after the first paint, so it is there when the
 // network goes away. Without it, texts can be read and written.
 
+import "./refusals.js";
 import { appNotice } from "./account.js";
 import { makeAlerts } from "./alerts.js";
 import { ask } from "./dialogs/asks.js";
@@ -20,6 +21,7 @@ import forms from "./forms.css";
 import { isFramed } from "./framing.js";
 import { PATHS } from "./icons.js";
 import { joinOffer } from "./joining.js";
+import { makeCards } from "./kinds.js";
 import { t } from "./language.js";
 import { later } from "./later.js";
 import { makeMenu } from "./menu.js";
@@ -74,7 +76,8 @@ export function makeExtras(client, chat) {
   const said = make("p", { className: "unseen", "aria-live": "polite" });
   dialog.after(menu, viewerDialog, emojiDialog, said);
 
-  const isOpen = (/** @type {string} */ id) => id === opened.id() || id === threads.openId();
+  const isOpen = (/** @type {string} */ id) =>
+    !dialog.closest("[inert]") && (id === opened.id() || id === threads.openId());
   makeSuggestions(client, {
     field: at("compose").elements.text,
     box: at("suggestions"),
@@ -86,17 +89,21 @@ export function makeExtras(client, chat) {
       makeSearch(client, { at, only, open, opened, answered, signal }),
   });
   const { makeSendLater, makeReferences, actions, reminderIn } = makeSchedule(client, { at, only, open, signal });
-  const alerts = makeAlerts(client, { said, isOpen, open, reminderIn, signal });
+  const alerts = makeAlerts(client, { said, only, isOpen, open, reminderIn, signal });
   /** For the open conversation, and for the open thread. @param {Pick<Chat, "at" | "opened" | "compose" | "conversation">} parts */
   function extend({ at, opened, compose, conversation }) {
     compose.extend({ makeTray, makeSendLater });
     conversation.extend({
       makeAttachments,
+      makeCards,
       makePreviews,
       makeReferences,
       makeWaiting,
       makePolls: () => makePolls(client, { dialog, signal }),
     });
+    // This ends a recording: the microphone must not stay on in a closed box.
+    const box = /** @type {any} */ (client).site?.element;
+    box?.addEventListener("campanile-toggle", () => compose.show(opened.id()), { signal });
     offerPolls(client, { at, opened, conversation, signal });
   }
   extend(chat);

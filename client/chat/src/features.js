@@ -2,10 +2,7 @@
 // What a site has chosen for one chat. It travels with that chat's client, which every part has at hand.
 
 /** @import { ChatClient } from "@campanile/client" */
-/**
- * @typedef {"files" | "voice" | "emoji" | "reactions" | "replies" | "editing" | "deleting" | "previews" | "sound" | "polls" | "later"
- *   | "threads" | "forwarding" | "pins" | "reports" | "details" | "formatting" | "blocking" | "links"} Feature
- */
+/** @import { Feature } from "./index.js" */
 
 /** Whether the chat offers this. @param {ChatClient & { site?: { off: Set<string> } }} client @param {Feature} feature */
 export const isOn = (client, feature) => !client.site?.off.has(feature);

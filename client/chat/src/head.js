@@ -24,10 +24,10 @@ export function makeHead(client, { title, state, about, typing }) {
   return function draw(id) {
     const conversation = client.getConversation(id);
     const { peer } = conversation;
-    const name = titleIn(conversation);
+    const name = client.site?.words.title ?? titleIn(conversation);
     const presence = peer && client.getPresence(peer);
     set(title, "textContent", name);
-    set(state, "textContent", standing(conversation, presence));
+    set(state, "textContent", client.site?.words.subtitle ?? standing(conversation, presence));
     set(typing, "textContent", writing(conversation.typing));
     const drawn = [id, name, conversation.avatar, presence?.state].join(" ");
     if (about.dataset.drawn === drawn) return;

@@ -1,13 +1,72 @@
-import type { ChatClient, ServiceError, Target } from "@campanile/client";
+import type { ChatClient, Message, ServiceError, Target } from "@campanile/client";
 
-/** What a site tells the chat. Each is a property of the element, and but for `getToken` and `client` also an attribute. */
+/** The names in `featuresOn` and `featuresOff`. Those from `polls` on are off with `launcher`. */
+export type Feature =
+  | "files"
+  | "voice"
+  | "emoji"
+  | "reactions"
+  | "replies"
+  | "editing"
+  | "deleting"
+  | "previews"
+  | "sound"
+  | "polls"
+  | "later"
+  | "threads"
+  | "forwarding"
+  | "pins"
+  | "reports"
+  | "details"
+  | "formatting"
+  | "blocking"
+  | "links";
+
+export interface ChatWords {
+  /** In the head, in place of the conversation's name and of the line below it. */
+  title?: string;
+  subtitle?: string;
+  /** Of the empty message field. */
+  placeholder?: string;
+  /** The mark of the users in `staff`. */
+  staff?: string;
+  /** The launcher's label, while the box is closed and while it is open. */
+  launcher?: string;
+  close?: string;
+  /** Any English sentence of the chat. These hold for all chats of the page. */
+  [sentence: string]: string | undefined;
+}
+
+/** Every user can send any `data`: check `from` before you trust it. */
+export type CustomMessage = Omit<Message, "body"> & { body: { kind: "custom"; data: unknown } };
+
+export interface ChatProblem {
+  name:
+    | "unknown_attribute"
+    | "missing_attribute"
+    | "bad_attribute"
+    | "unknown_feature"
+    | "unknown_word"
+    | "not_logged_in"
+    | "no_token"
+    | "token_refused"
+    | "origin_not_allowed"
+    | "service_unreachable"
+    | "peer_not_found"
+    | "picture_origin"
+    | "render_failed";
+  /** For the developer: what is wrong, and the fix. */
+  message: string;
+}
+
+/** What a site tells the chat. Each is a property of the element, and but for `getToken`, `renderCustom` and `client` also an attribute. */
 export interface ChatOptions {
   /** `https://chat.example.org`. With kit.js it is where that came from. */
   service?: string;
   /** The user whom the site has logged in. */
   user?: string;
-  /** Gives a token for this user. Called again before each one ends. */
-  getToken?: () => string | Promise<string>;
+  /** Gives a token for this user. Called again before each one ends. `null`: nobody is logged in. Only with `visitor` it has an argument. */
+  getToken?: (visitor?: { create: boolean }) => string | null | Promise<string | null>;
   /** Instead of `getToken`: an address of the site that answers with a token. The attribute is `token-url`. */
   tokenUrl?: string;
   /** Instead of both. Set a new one before it ends. */
@@ -26,15 +85,38 @@ export interface ChatOptions {
   conversation?: string;
   /** The open thread of that conversation, by the seq of its first message; empty for none. Once it is set, it follows the user. */
   thread?: number | string;
+  /** Shows a button in the page's corner, which opens the chat as a box. */
+  launcher?: boolean;
+  /** Whether that box is open. It follows the user. */
+  expanded?: boolean;
+  /** Instead of `user`: a POST to `tokenUrl` makes an account when the chat is first shown. */
+  visitor?: boolean;
+  /** A text above the first message. It is neither sent nor stored. */
+  greeting?: string;
+  /** The ids of the users whose messages have a mark, with spaces between them. */
+  staff?: string;
+  /** The site's own wording. The attribute has it as JSON. */
+  words?: ChatWords;
+  /** Names of `Feature`, with spaces between them. The attributes are `features-off` and `features-on`. */
+  featuresOff?: string;
+  featuresOn?: string;
+  /** Other origins whose pictures of people and groups are shown. The attribute is `picture-origins`. */
+  pictureOrigins?: string;
+  /** Draws a `custom` message. If it returns nothing, the chat shows `data.text`. `signal` ends when the drawing is removed. */
+  renderCustom?: (message: CustomMessage, signal: AbortSignal) => Node | string | false | null | undefined;
 }
 
 /** The `detail` of each event. */
 export interface ChatEvents {
   open: { conversation: string; thread?: number };
-  /** `threads`: those that the user follows and that have unread answers. The other numbers are without answers. */
+  /** `threads`: those that the user follows and that have unread answers. The other numbers are without answers. With `peer` or `group`, only that conversation counts. */
   unread: { messages: number; mentions: number; conversations: number; threads: number };
   /** The connection has ended for good. */
   closed: { reason: string; error?: ServiceError };
+  /** The launcher's box was opened or closed. */
+  toggle: { expanded: boolean };
+  /** A mistake in the setup. The console has it as a warning. */
+  problem: ChatProblem;
 }
 
 export interface ChatElement extends HTMLElement, ChatOptions {
@@ -51,5 +133,7 @@ declare global {
     "campanile-open": CustomEvent<ChatEvents["open"]>;
     "campanile-unread": CustomEvent<ChatEvents["unread"]>;
     "campanile-closed": CustomEvent<ChatEvents["closed"]>;
+    "campanile-toggle": CustomEvent<ChatEvents["toggle"]>;
+    "campanile-problem": CustomEvent<ChatEvents["problem"]>;
   }
 }

@@ -21,6 +21,8 @@ export let locale = "en";
 let words = english;
 let numbers = new Intl.NumberFormat(locale);
 let latestChoice = 0;
+/** A site's own wording, in place of any language's. @type {Map<string, string>} */
+export const reworded = new Map();
 
 export const direction = () => (language === "ar" ? "rtl" : "ltr");
 
@@ -62,7 +64,7 @@ export const t = (sentence, values = {}) => parts(sentence, values).join("");
  * @returns {any[]}
  */
 export function parts(sentence, values) {
-  const forms = words[sentence] ?? sentence;
+  const forms = reworded.get(sentence) ?? words[sentence] ?? sentence;
   const text =
     typeof forms === "string" ? forms : (forms[new Intl.PluralRules(language).select(values.count)] ?? forms.other);
   const value = (/** @type {string} */ name) =>

@@ -3,6 +3,7 @@
 import { canEdit } from "./compose.js";
 import { forward } from "./dialogs/forward.js";
 import { focused, icon, make, placeAt, tell } from "./dom.js";
+import { isOn } from "./features.js";
 import { isFile } from "./files/about.js";
 import { save } from "./files/save.js";
 import { direction, t } from "./language.js";
@@ -17,6 +18,7 @@ export function makeMenu(client, { menu, dialog, compose, pickEmoji, threads, mo
   function open(message, source, point) {
     back = source;
     menu.replaceChildren(reactionRow(message), ...actions(message));
+    if (!menu.querySelector("button")) return;
     menu.showPopover();
     const from = source.getBoundingClientRect();
     placeAt(menu, point ?? { x: from.left, y: Math.min(from.bottom, innerHeight) });
@@ -31,6 +33,7 @@ export function makeMenu(client, { menu, dialog, compose, pickEmoji, threads, mo
   const run = (promise) => promise.catch((error) => tell(refusal(error)));
 
   function reactionRow(message) {
+    if (!isOn(client, "reactions")) return make("div", { hidden: true });
     const mine = new Set(message.reactions.filter((one) => one.mine).map((one) => one.reaction));
     const buttons = REACTIONS.map((reaction) => {
       const on = !mine.has(reaction);
@@ -69,20 +72,22 @@ export function makeMenu(client, { menu, dialog, compose, pickEmoji, threads, mo
     const rules = kind === "private" || role !== "member";
     const field = threads.composeAt(back) ?? compose;
     return [
-      item("answer", t("Answer"), () => {
-        close(null);
-        field.answer(message);
-      }),
+      isOn(client, "replies") &&
+        item("answer", t("Answer"), () => {
+          close(null);
+          field.answer(message);
+        }),
       field === compose &&
         threads.canBeginAt(message) &&
         item("thread", t("Answer in a thread"), () => {
           close();
           threads.openAt(message);
         }),
-      item("forward", t("Forward"), () => {
-        close(null);
-        forward(client, dialog, message);
-      }),
+      isOn(client, "forwarding") &&
+        item("forward", t("Forward"), () => {
+          close(null);
+          forward(client, dialog, message);
+        }),
       isFile(body) &&
         item("download", t("Download"), () => {
           close();
@@ -108,16 +113,20 @@ export function makeMenu(client, { menu, dialog, compose, pickEmoji, threads, mo
         }),
       ),
       rules &&
+        isOn(client, "pins") &&
         item("pin", t(message.pinned ? "Unpin" : "Pin"), () => {
           close();
           run(client.pin(conversation, seq, !message.pinned));
         }),
       message.from !== client.user &&
+        isOn(client, "reports") &&
         item("failed", t("Report"), () => {
           close();
           run(client.report(conversation, seq).then(() => tell(t("Reported. A moderator will look at it."))));
         }),
-      (message.from === client.user || (kind === "group" && role !== "member")) && remove(conversation, seq),
+      (message.from === client.user || (kind === "group" && role !== "member")) &&
+        isOn(client, "deleting") &&
+        remove(conversation, seq),
     ].filter(Boolean);
   }
 
@@ -147,7 +156,7 @@ export function makeMenu(client, { menu, dialog, compose, pickEmoji, threads, mo
       ArrowRight: from + ahead,
       ArrowLeft: from - ahead,
       ArrowDown: from < inRow ? inRow : from + 1,
-      ArrowUp: from === inRow ? 0 : from - 1,
+      ArrowUp: inRow && from === inRow ? 0 : from - 1,
       Home: 0,
       End: all.length - 1,
     };

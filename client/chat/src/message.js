@@ -24,7 +24,13 @@ function withoutMarks(client, message) {
 
 /** Of a file that is its caption, else "Photo" and the like. */
 export const saidIn = ({ body, text, poll }) =>
-  poll ? `📊 ${poll.question}` : isFile(body) ? body.text || fileLabel(body) : text;
+  poll ? `📊 ${poll.question}` : isFile(body) ? body.text || fileLabel(body) : (customText(body) ?? text);
+
+/** Only the app knows what its data means. It may add a `text` for all other readers. */
+function customText(body) {
+  if (body?.kind !== "custom") return undefined;
+  return (typeof body.data?.text === "string" && body.data.text) || t("This message cannot be shown here.");
+}
 
 const FILE_ICONS = { image: "photo", video: "film", audio: "microphone", file: "file" };
 /** Stands before what `saidIn` says of a file. */
@@ -60,10 +66,14 @@ export function messageContents(client, message, { grouped, quoted, read, isGrou
     { dateTime: new Date(message.time).toISOString(), title: inFull(message.time) },
     clock(message.time),
   );
+  const mark = client.site?.markOf(message.from);
   const bubble = make(
     "div",
     { className: "bubble" },
-    !grouped && isGroup && !own && make("div", { className: `from tone-${toneOf(message.from)}` }, isolated(name)),
+    !grouped &&
+      (isGroup || mark) &&
+      !own &&
+      make("div", { className: `from tone-${toneOf(message.from)}` }, isolated(name), mark),
     message.forwardedFrom &&
       make(
         "div",
@@ -76,7 +86,8 @@ export function messageContents(client, message, { grouped, quoted, read, isGrou
     make("div", { className: "line" }, poll ?? body(client, message), preview, foot(message, { own, read, time })),
   );
   // Screen readers hear who speaks, also where it is only seen from the place.
-  const speaker = (grouped || own || !isGroup) && make("span", { className: "unseen" }, `${own ? t("You") : name}: `);
+  const speaker =
+    (grouped || own || !(isGroup || mark)) && make("span", { className: "unseen" }, `${own ? t("You") : name}: `);
   return [
     isGroup &&
       !own &&
@@ -135,7 +146,7 @@ function body(client, message) {
   return make(
     "div",
     { className: "text other", dir: "auto" },
-    text || t("A newer version of this page can show this message"),
+    saidIn(message) || t("A newer version of this page can show this message"),
   );
 }
 

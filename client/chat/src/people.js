@@ -6,11 +6,22 @@ import { ALL } from "./mentions.js";
 import { initials, toneOf } from "./text.js";
 import { DELETED_USER } from "./words.js";
 
+/** A site may allow more hosts. site/site.js then replaces `allows`, and warns of those that were `asked` for before. */
+export const otherOrigins = {
+  asked: new Set(),
+  allows(origin) {
+    this.asked.add(origin);
+    return false;
+  },
+};
+
 function ownPicture(address) {
   if (!address) return undefined;
   try {
     const url = new URL(address, location.href);
-    return url.origin === location.origin || url.protocol === "data:" ? url.href : undefined;
+    return url.origin === location.origin || url.protocol === "data:" || otherOrigins.allows(url.origin)
+      ? url.href
+      : undefined;
   } catch {
     return undefined;
   }

@@ -2,6 +2,7 @@
 // Previews of links. The service fetches them, and is asked only for messages that come onto the screen.
 
 import { make } from "./dom.js";
+import { isOn } from "./features.js";
 import { parse } from "./markup.js";
 
 /** @import { ChatClient, LinkPreview, Message } from "@campanile/client" */
@@ -16,7 +17,7 @@ export function makePreviews(client, changed) {
     of: ({ body }) => body && (cards.get(body) ?? undefined),
     /** @param {Message} message */
     async ask({ body, seq }) {
-      if (body?.kind !== "text" || !seq || cards.has(body)) return;
+      if (body?.kind !== "text" || !seq || cards.has(body) || !isOn(client, "previews")) return;
       cards.set(body, null);
       const link = firstLink(parse(body.text));
       // A message is complete without its preview.

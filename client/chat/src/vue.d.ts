@@ -1,8 +1,8 @@
-import type { DefineSetupFnComponent } from "vue";
-import type { ChatEvents, ChatOptions } from "./index.js";
+import type { DefineSetupFnComponent, VNodeChild } from "vue";
+import type { ChatEvents, ChatOptions, CustomMessage } from "./index.js";
 
 /** A named slot replaces that part. */
 export const Chat: DefineSetupFnComponent<
-  ChatOptions,
+  Omit<ChatOptions, "renderCustom"> & { renderCustom?: (message: CustomMessage) => VNodeChild },
   { [Name in keyof ChatEvents]: (detail: ChatEvents[Name]) => void }
 >;

@@ -474,6 +474,11 @@ export default {
   "This message was deleted": "Diese Nachricht wurde gelöscht",
   "A newer version of this page can show this message":
     "Eine neuere Version dieser Seite kann diese Nachricht anzeigen",
+  "Open the chat": "Chat öffnen",
+  "Close the chat": "Chat schließen",
+  Staff: "Team",
+  "The chat is not available now.": "Der Chat ist gerade nicht verfügbar.",
+  "This message cannot be shown here.": "Diese Nachricht kann hier nicht angezeigt werden.",
   "An earlier message": "Eine frühere Nachricht",
   edited: "bearbeitet",
   imported: "importiert",

@@ -472,6 +472,11 @@ export default {
   "This message was deleted": "Se eliminó este mensaje",
   "A newer version of this page can show this message":
     "Una versión más reciente de esta página puede mostrar este mensaje",
+  "Open the chat": "Abrir el chat",
+  "Close the chat": "Cerrar el chat",
+  Staff: "Equipo",
+  "The chat is not available now.": "El chat no está disponible ahora.",
+  "This message cannot be shown here.": "Este mensaje no se puede mostrar aquí.",
   "An earlier message": "Un mensaje anterior",
   edited: "editado",
   imported: "importado",

@@ -475,6 +475,11 @@ export default {
   "This message was deleted": "Ce message a été supprimé",
   "A newer version of this page can show this message":
     "Une version plus récente de cette page peut afficher ce message",
+  "Open the chat": "Ouvrir le chat",
+  "Close the chat": "Fermer le chat",
+  Staff: "Équipe",
+  "The chat is not available now.": "Le chat n’est pas disponible pour le moment.",
+  "This message cannot be shown here.": "Ce message ne peut pas être affiché ici.",
   "An earlier message": "Un message précédent",
   edited: "modifié",
   imported: "importé",

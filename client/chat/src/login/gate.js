@@ -1,6 +1,7 @@
 // @ts-check
 // <campanile-chat provider="…">: the element logs its user in by itself. All elements of a page with the same provider share the login.
 
+import "../refusals.js";
 import { createClient } from "@campanile/client";
 import { setStaying, staying } from "../account.js";
 import { deviceName } from "../device-name.js";

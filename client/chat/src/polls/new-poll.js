@@ -4,6 +4,7 @@
 import { show } from "../dialogs/dialogs.js";
 import { textField } from "../dialogs/text-field.js";
 import { iconButton, make, set } from "../dom.js";
+import { isOn } from "../features.js";
 import { form } from "../forms.js";
 import { locale, t } from "../language.js";
 
@@ -39,7 +40,7 @@ export function offerPolls(client, { at, opened, conversation, signal }) {
     fields.elements.question.focus();
   };
   at("compose").elements.text.after(button);
-  const draw = () => set(button, "hidden", !client.supports("polls"));
+  const draw = () => set(button, "hidden", !client.supports("polls") || !isOn(client, "polls"));
   signal.addEventListener("abort", client.subscribe(draw));
   draw();
 }

@@ -3,6 +3,7 @@
 
 import { createLater, createSaved } from "@campanile/client";
 import { iconButton, make, set, tell } from "../dom.js";
+import { isOn } from "../features.js";
 import { number, t } from "../language.js";
 import { inShort } from "../message.js";
 import { addStyles } from "../styles.js";
@@ -59,7 +60,7 @@ export function makeSchedule(client, { at, only, open, signal }) {
       return () => void listeners.delete(listener);
     },
   };
-  if (!only) at("new").before(overviewButton(schedule));
+  if (!only && isOn(client, "later")) at("new").before(overviewButton(schedule));
   signal.addEventListener("abort", later.subscribe(changed));
 
   return {
@@ -74,7 +75,8 @@ export function makeSchedule(client, { at, only, open, signal }) {
       return [item.note, item.message && inShort(client, item.message)].filter(Boolean).join("\n");
     },
     /** For a message's menu. A chat without a list has no place where a reminder could arrive. @param {Message} message */
-    actions: (message) => (only || !later.get().available ? [] : actionsOf(client, schedule, message)),
+    actions: (message) =>
+      only || !isOn(client, "later") || !later.get().available ? [] : actionsOf(client, schedule, message),
   };
 }
 

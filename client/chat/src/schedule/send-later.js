@@ -2,6 +2,7 @@
 // The clock beside the field, and the line above it that tells of the conversation's scheduled messages.
 
 import { icon, iconButton, make, set, tell } from "../dom.js";
+import { isOn } from "../features.js";
 import { counted, t } from "../language.js";
 import { whereIs } from "../place.js";
 import { dueText } from "./times.js";
@@ -44,7 +45,7 @@ export function makeSendLater(client, schedule, { form, written }) {
     const placeOf = (/** @type {LaterItem} */ item) => client.conversationId(whereIs(client, item.message ?? item));
     const here = items.filter((item) => item.kind === "message" && placeOf(item) === id);
     const failed = here.some(({ state }) => state === "failed");
-    set(clock, "hidden", !available || !canSchedule);
+    set(clock, "hidden", !available || !canSchedule || !isOn(client, "later"));
     set(line, "hidden", !here.length);
     line.classList.toggle("problem", failed);
     const count = counted(here.length, "1 scheduled message", "{count} scheduled messages");

@@ -2,6 +2,7 @@
 // Threads in a chat: which one the panel shows, and the way to the list of them. Without threads in the service there is neither.
 
 import { focused, tell } from "../dom.js";
+import { isOn } from "../features.js";
 import { addStyles } from "../styles.js";
 import { refusal } from "../words.js";
 import { makeThreadList } from "./list.js";
@@ -68,7 +69,7 @@ export function makeThreads(client, chat) {
       draw();
     },
     /** @param {Message} message */
-    canBeginAt: (message) => client.hasThreads?.() && !message.threadless,
+    canBeginAt: (message) => isOn(client, "threads") && client.hasThreads?.() && !message.threadless,
     /** @param {Message} message */
     openAt: ({ conversation, seq }) => open({ conversation, thread: seq }),
     /** The thread's field, if this element is in the thread. @param {Node} node */

@@ -120,10 +120,11 @@ export class Link {
     }
   }
 
-  /** @param {Error} error @param {number} now */
+  /** With `isFinal` the app says that asking again would not help. @param {Error & { isFinal?: boolean }} error @param {number} now */
   credentialsFailed(error, now) {
-    if (this.#phase === "credentials") this.#lost(`no token: ${error.message}`, now);
-    else this.#renewAt = now + RENEW_AGAIN_MS;
+    if (this.#phase !== "credentials") this.#renewAt = now + RENEW_AGAIN_MS;
+    else if (error.isFinal) this.#end({ name: error.name, message: error.message });
+    else this.#lost(`no token: ${error.message}`, now);
   }
 
   /** @param {number} now */

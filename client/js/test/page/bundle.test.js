@@ -31,7 +31,11 @@ test("the first paint needs at most 61 kB", (t) => {
 test("no text becomes markup, and nothing comes from another host", () => {
   for (const [name, text] of built) {
     assert.doesNotMatch(text, /innerHTML|outerHTML|insertAdjacentHTML|document\.write|\beval\(/, name);
-    assert.doesNotMatch(text, /https?:\/\/(?!www\.w3\.org\/2000\/svg|chat\.example\.org)\w/, name);
+    assert.doesNotMatch(
+      text,
+      /https?:\/\/(?!www\.w3\.org\/2000\/svg|www\.openstreetmap\.org\/"|chat\.example\.org)\w/,
+      name,
+    );
     if (name.endsWith(".html")) assert.doesNotMatch(text, / (onclick|style)=| (src|href)="\//, name);
   }
 });

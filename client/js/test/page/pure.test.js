@@ -18,6 +18,7 @@ import { serviceAddress, socketAddress } from "../../../chat/src/service.js";
 import { initials, isBigEmoji, toneOf } from "../../../chat/src/text.js";
 import { dayName, lastSeen } from "../../../chat/src/time.js";
 import { changeParts, refusal } from "../../../chat/src/words.js";
+import "../../../chat/src/refusals.js";
 
 const cases = JSON.parse(readFileSync(new URL("../../../../tests/link-cases.json", import.meta.url), "utf8"));
 

@@ -5,6 +5,7 @@ import { readdir, readFile } from "node:fs/promises";
 import { test } from "node:test";
 import { bestLanguage, counted, setLanguage } from "../../../chat/src/language.js";
 import { refusal } from "../../../chat/src/words.js";
+import "../../../chat/src/refusals.js";
 
 const chat = new URL("../../../chat/", import.meta.url);
 const rust = new URL("../../../../node/server/src/", import.meta.url);

@@ -10,7 +10,8 @@ import { backFromProvider, offerProviders, providersOf } from "#chat/login/provi
 import { deviceMemory } from "#chat/memory.js";
 import { blockedList } from "#chat/personal/blocked-list.js";
 import { socketAddress } from "#chat/service.js";
-import { directoryOutage, loginRefusal, refusal } from "#chat/words.js";
+import { loginRefusal } from "#chat/refusals.js";
+import { directoryOutage, refusal } from "#chat/words.js";
 import { copies } from "./copies.js";
 import { deletion, leaving } from "./deletion.js";
 import { devices } from "./devices.js";

@@ -1,0 +1,51 @@
+// @ts-check
+// The rarer kinds of messages: docs/build/message-kinds.md. Until this is loaded, each shows its one line.
+
+import { make } from "./dom.js";
+import { t } from "./language.js";
+import { saidIn } from "./message.js";
+import { isolated } from "./people.js";
+import { textNodes } from "./text.js";
+
+/** @import { ChatClient, Message } from "@campanile/client" */
+
+/** Nothing is loaded from there: it is a link that the reader may follow. */
+const MAP = "https://www.openstreetmap.org/";
+
+const block = (/** @type {any[]} */ ...children) => make("div", { className: "text", dir: "auto" }, ...children);
+
+/** @param {any} body @returns {any} */
+function contentsOf(body) {
+  if (body.kind === "contact")
+    return ["👤 ", isolated(body.name), " ", make("small", { dir: "ltr" }, `(${body.user})`)];
+  if (body.kind !== "location")
+    return saidIn({ body, text: body.text ?? body.question ?? body.title, poll: undefined });
+  const { latitude, longitude, label } = body;
+  const href = `${MAP}?mlat=${latitude}&mlon=${longitude}#map=16/${latitude}/${longitude}`;
+  return textNodes([
+    "📍 ",
+    { tag: "a", href, host: "openstreetmap.org", children: [label || `${latitude}, ${longitude}`] },
+  ]);
+}
+
+/** The service does not check who wrote the items, so they look like the sender's quotes. @param {any} body */
+const merged = ({ title, items }) =>
+  block(
+    make("b", {}, title || t("Messages")),
+    items.map((/** @type {any} */ { from, body }) => make("blockquote", {}, isolated(from), ": ", contentsOf(body))),
+  );
+
+/** Returns what gives a message's card, if it has one. @param {ChatClient & { site?: any }} client */
+export function makeCards(client) {
+  /** By the body, which an edit replaces. @type {WeakMap<object, HTMLElement>} */
+  const cards = new WeakMap();
+  return (/** @type {Message} */ message) => {
+    const { body } = message;
+    if (!body || !/^(location|contact|merged|custom)$/.test(body.kind)) return undefined;
+    if (!cards.has(body)) {
+      const own = body.kind === "merged" ? merged(body) : block(contentsOf(body));
+      cards.set(body, body.kind === "custom" && client.site ? client.site.draw(message, own) : own);
+    }
+    return cards.get(body);
+  };
+}

@@ -1,0 +1,61 @@
+// @ts-check
+// The refusals of logins, dialogs and files. Reading and writing texts meets none of them, so the first paint goes without.
+
+import { addRefusals, refusal } from "./words.js";
+
+/** @type {Record<string, string>} */
+const REFUSALS = {
+  already_member: "They are members already.",
+  owner_must_stay: "Make another member the owner before you leave.",
+  bad_credentials: "The user or the password is wrong.",
+  weak_password: "This password is too short, or too easy to guess. Take at least 8 characters, best several words.",
+  password_change_required: "This password is good for one login alone. Choose a new one.",
+  device_logged_out:
+    "This device was logged out. Let it in again under “My data” on another device, or ask the people who run this chat.",
+  token_expired: "This login has ended. Open the chat from your app again.",
+  password_needed: "Please log in with your password.",
+  factor_required: "Please log in again.",
+  factor_setup_required: "This chat requires a second factor. Log in to the chat with your password to set one up.",
+  managed_by_directory: "Your organization manages this. It cannot be changed here.",
+  session_ended: "You were logged out from another device, or by the people who run this chat.",
+  logged_in_elsewhere: "You logged in on another device.",
+  connected_again: "The chat is open in another window.",
+  challenge_required: "The service is careful now. Try again in a moment.",
+  too_many_sessions: "You are logged in too often. Log out somewhere else first.",
+  account_exists: "There is an account that may be yours. Ask the people who run this chat to let you in.",
+  user_deactivated: "This account is deactivated.",
+  account_erasing: "This account is about to be deleted. Under “My data” you can still keep it.",
+  client_not_registered: "This app allows only its own clients.",
+  login_timeout: "No answer came in time. Try again.",
+  invite_invalid: "This invitation is no longer valid.",
+  not_switched_on: "This is not switched on here. Ask the people who run this chat.",
+  policy_outdated: "The privacy policy has changed. Reload the page to read it.",
+  wrong_factor: "This code is wrong, or it was used already.",
+  factor_locked: "That was too much at once. Wait a little.",
+  account_locked:
+    "Your account is locked for a while, because somebody else may have used it. Ask whoever runs this service.",
+  address_blocked:
+    "Many wrong passwords came from your network. For a while it only lets in devices that were used before. Use such a device or another network, such as that of your phone, or ask whoever runs this service.",
+  app_frozen: "Nobody can log in now. Please try again later.",
+  client_denied:
+    "This version of the app is not let in any more, because it is not safe. Please install the newest one.",
+  exports_paused:
+    "Copies of your data wait, because somebody else may have used your account. You get yours when that is settled.",
+  login_revoked: "You were logged out here. Please log in again.",
+  password_reset_required:
+    "Your password is no longer valid, because somebody else may know it. Ask whoever runs this service for a new one.",
+  poll_closed: "This poll is closed.",
+  already_voted: "Your vote cannot be changed.",
+  file_not_found: "The file is no longer there. Choose it again.",
+  file_too_large: "The file is larger than the service allows.",
+  file_unreadable: "The file cannot be read any more. Choose it again.",
+  files_full: "There is no room for more files.",
+};
+
+addRefusals(REFUSALS);
+
+/**
+ * A name that can be neither an id nor a mail address is as wrong as an unknown one.
+ * @param {any} error of a login with a password
+ */
+export const loginRefusal = (error) => refusal(error?.name === "invalid_field" ? { name: "bad_credentials" } : error);

@@ -1,0 +1,58 @@
+// @ts-check
+// The mistakes of a site that only the service can show.
+
+import { SYSTEM } from "../people.js";
+import { isUserId } from "./choices.js";
+import { loginProblem, originProblem } from "./tokens.js";
+
+/** @import { ChatClient } from "@campanile/client" */
+/** @import { ChatProblem } from "../index.js" */
+
+/**
+ * Returns what ends the watch. `login` is missing if the site connects the client itself.
+ * @param {ChatClient} client
+ * @param {{ peer?: string, login?: { service: string, app: () => string }, warn: (problem?: ChatProblem) => void }} chat
+ */
+export function watchClient(client, { peer, login, warn }) {
+  let wasOnline = false;
+  let hasProbed = false;
+  function check() {
+    const { status, reason, error, app } = /** @type {any} */ (client.getConnection());
+    if (status === "online" && !wasOnline) {
+      wasOnline = true;
+      if (peer) missingPeer(client, peer, app).then(warn, () => {});
+    }
+    if (!login) return;
+    if (error) warn(loginProblem(error, { origin: location.origin, app: login.app() }));
+    if (status !== "recovering" || wasOnline || hasProbed || !navigator.onLine || /^no token/.test(reason)) return;
+    hasProbed = true;
+    probe(login.service, login.app()).then(warn);
+  }
+  check();
+  return client.subscribe(check);
+}
+
+/** Every user can be found by the whole id. @param {ChatClient} client @param {string} peer @param {string} app @returns {Promise<ChatProblem | undefined>} */
+async function missingPeer(client, peer, app) {
+  if ([SYSTEM, client.user].includes(peer) || !isUserId(peer) || client.getConversation({ user: peer }).head) return;
+  const answer = await client.request({ type: "find_people", text: peer, limit: 50 });
+  if (answer.type !== "people") return;
+  const users = answer.people.map(({ user }) => user);
+  if (users.includes(peer)) return;
+  const near = users.find((user) => user.toLowerCase() === peer.toLowerCase());
+  const fix = near ? `Write "${near}".` : `Create it: campanile user add ${peer} --app ${app}`;
+  return { name: "peer_not_found", message: `The peer "${peer}" is no active user. ${fix}` };
+}
+
+/**
+ * A browser does not tell why a WebSocket was refused. But all sites may read kit.js, and only allowed ones the list of nodes.
+ * @param {string} service @param {string} app @returns {Promise<ChatProblem | undefined>}
+ */
+async function probe(service, app) {
+  const ask = (/** @type {string} */ path) => fetch(service + path, { cache: "no-store" }).catch(() => undefined);
+  const [kit, nodes] = await Promise.all([ask("kit.js"), ask("v1/nodes")]);
+  if (kit?.ok && /javascript/.test(`${kit.headers.get("content-type")}`))
+    return nodes ? undefined : originProblem(location.origin, app);
+  const message = `No service answers at ${service}. Check the attribute service, and connect-src of your Content-Security-Policy.`;
+  return { name: "service_unreachable", message };
+}
