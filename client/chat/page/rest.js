@@ -11,6 +11,7 @@ export const loadRest = () =>
     import("#client/device.js"),
     import("../src/emoji/picker.js"),
     import("emoji-list"),
+    import("../src/reading/colours.js"),
     import("../src/files/viewer.js"),
     import("../src/login/index.js"),
   ]);

@@ -69,7 +69,8 @@ export function startChat(client, { views, account, stored, only, emit, again, s
   /** If they do not arrive, the next connection or the user's next need asks again. */
   const preloadExtras = () => loadExtras().catch(() => {});
   const withExtras = (use) => (extras ? use(extras) : later(loadExtras(), () => extras && use(extras)));
-  const isInside = (event, roots) => event.composedPath().some((node) => roots.includes(node));
+  /** What the site has put into a slot is on the event's path, but is not contained. */
+  const isInside = (event, roots) => roots.some((root) => root.contains(event.composedPath()[0]));
   /** In the node's own page, keys and pastes are for the chat wherever the focus is. */
   const isOurs = (event) => account.isWholePage || isInside(event, [views.chat, ...Object.values(parts)]);
 

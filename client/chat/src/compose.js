@@ -1,15 +1,14 @@
 // The field. Each conversation has a desk of its own, with its text and what the text is for, and the field shows the one that is open:
 // both change in one step, so nothing typed to one person ever stands in front of another.
 
-import { icon, make, set, tell } from "./dom.js";
+import { set, tell } from "./dom.js";
 import { emoji, loadEmoji, mayHaveShortcode, withEmoji } from "./emoji/shortcodes.js";
 import { isOn } from "./features.js";
 import { isFile } from "./files/about.js";
-import { parts, t } from "./language.js";
+import { t } from "./language.js";
 import { ALL, findMentions } from "./mentions.js";
-import { inShort } from "./message.js";
 import { isOnline, OFFLINE } from "./offline.js";
-import { isolated, nameOf, titleIn } from "./people.js";
+import { nameOf, titleIn } from "./people.js";
 import { refusal } from "./words.js";
 
 /** As the service has it: docs/reference/limits.md. */
@@ -35,6 +34,7 @@ export function makeCompose(client, { form, about, memory, members, wrote, withE
   let tray;
   let sendLater;
   let recorder;
+  let writing;
   const recording = {
     box: form.querySelector(".recording"),
     changed(on) {
@@ -104,7 +104,7 @@ export function makeCompose(client, { form, about, memory, members, wrote, withE
 
   function draw() {
     if (!id) return;
-    const { answers, edits, typed } = desk();
+    const { edits, typed } = desk();
     const { peer, title, draft, thread } = client.getConversation(id);
     // Begun on another device.
     if (!typed && !edits) set(field, "value", draft);
@@ -119,29 +119,7 @@ export function makeCompose(client, { form, about, memory, members, wrote, withE
     set(send, "hidden", !speak.hidden);
     sendLater?.draw(id, !nothing && !edits && !files);
     fit();
-    const message = edits ?? answers;
-    set(about, "hidden", !message);
-    if (about.dataset.id === `${Boolean(edits)} ${message?.id}`) return;
-    about.dataset.id = `${Boolean(edits)} ${message?.id}`;
-    if (!message) return about.replaceChildren();
-    const name = message.from === client.user ? t("yourself") : nameOf(client, message.from);
-    const head = edits ? [t("Edit your message")] : parts("Answer to {name}", { name: isolated(name) });
-    const end = make(
-      "button",
-      {
-        className: "icon",
-        type: "button",
-        title: "Escape",
-        "aria-label": t(edits ? "End editing" : "End answering"),
-        onclick: stop,
-      },
-      icon("close"),
-    );
-    about.replaceChildren(
-      icon(edits ? "edit" : "answer"),
-      make("div", {}, make("b", {}, head), make("span", { dir: "auto" }, inShort(client, message))),
-      end,
-    );
+    writing?.draw();
   }
 
   function fit() {
@@ -269,18 +247,9 @@ export function makeCompose(client, { form, about, memory, members, wrote, withE
   function pressed(event) {
     // Safari ends a composition before the key event: only the key code tells that Enter was for the input method.
     if (event.isComposing || event.keyCode === 229) return;
-    if (event.key === "Enter" && !event.shiftKey && !event.altKey && !isPhone()) {
-      event.preventDefault();
-      submit();
-    } else if (event.key === "Escape" && (desk().edits || desk().answers)) {
-      event.preventDefault();
-      stop();
-    } else if (event.key === "ArrowUp" && !field.value && !desk().edits) {
-      const own = client.getMessages(id).items.findLast((item) => canEdit(client, item));
-      if (!own) return;
-      event.preventDefault();
-      edit(own);
-    }
+    if (writing?.pressed(event, id) || event.key !== "Enter" || event.shiftKey || event.altKey || isPhone()) return;
+    event.preventDefault();
+    submit();
   }
 
   field.addEventListener("keydown", pressed);
@@ -292,9 +261,8 @@ export function makeCompose(client, { form, about, memory, members, wrote, withE
     if (field.value) client.typing(id);
   });
   function insert(sign) {
-    field.setRangeText(sign, field.selectionStart, field.selectionEnd, "end");
-    field.dispatchEvent(new InputEvent("input"));
     focusUnlessPhone();
+    writing.insert(sign);
   }
   smile.addEventListener("click", () => withExtras(({ pickEmoji }) => pickEmoji(smile, insert)));
   // The microphone must not stay on when the chat leaves the page.
@@ -319,7 +287,8 @@ export function makeCompose(client, { form, about, memory, members, wrote, withE
     focusUnlessPhone();
   }
 
-  function extend({ makeTray, makeSendLater }) {
+  function extend({ makeTray, makeSendLater, makeWriting }) {
+    writing = makeWriting(client, { field, about, desk, edit, stop });
     sendLater = makeSendLater({ form, written });
     const refuse = (sentence) => set(problem, "textContent", sentence);
     tray = makeTray(client, { box: form.querySelector(".tray"), changed: draw, refuse });
@@ -328,12 +297,4 @@ export function makeCompose(client, { form, about, memory, members, wrote, withE
 
   const picked = (user) => change({ picked: [user, ...(desk().picked ?? [])] });
   return { show, draw, edit, answer, attach, extend, picked, focus: () => field.focus() };
-}
-
-/** Of a file that is its caption. */
-export function canEdit(client, { type, from, seq, body, poll, time }) {
-  if (!isOn(client, "editing")) return false;
-  const hasText = ["text", "action"].includes(body?.kind) || isFile(body);
-  const isTooOld = client.getEditWindow && client.getServiceTime() - time > client.getEditWindow();
-  return type === "message" && from === client.user && Boolean(seq) && hasText && !poll && !isTooOld;
 }

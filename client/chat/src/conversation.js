@@ -53,6 +53,7 @@ export function makeConversation(client, { scroller, list, newest, act, signal }
   let previews;
   let waitingOf;
   let references;
+  let reading;
 
   // In a narrow chat, a thread covers its conversation.
   const isCovered = () => getComputedStyle(scroller).visibility === "hidden";
@@ -66,6 +67,7 @@ export function makeConversation(client, { scroller, list, newest, act, signal }
     list.replaceChildren();
     polls?.clear();
     files?.clear();
+    reading?.show(id);
     newAfter = undefined;
     loading = false;
     moving = false;
@@ -203,11 +205,10 @@ export function makeConversation(client, { scroller, list, newest, act, signal }
       };
       // While its bytes flow, only what shows that is drawn: buttons stay under the finger.
       const shape = files?.shapeOnItsWay(item);
-      const file = item.attachment && files;
       const people = [client.getProfile(item.from), namesIn(item), context.quoted && namesIn(context.quoted)];
       put(
         item.id,
-        [shape || item, file, ...Object.values(context), ...people],
+        [shape || item, files, ...Object.values(context), ...people],
         (node) => message(node, item, context),
         item,
       );
@@ -250,6 +251,7 @@ export function makeConversation(client, { scroller, list, newest, act, signal }
     if (!node.hasAttribute("tabindex")) node.tabIndex = -1;
     const file = files ? files.node(item) : fileToCome(item);
     node.replaceChildren(...messageContents(client, item, { ...context, file }));
+    reading?.drawn(node, item);
     if (!held) return;
     const { act, reaction } = held.dataset;
     const same = [...node.querySelectorAll("[data-act]")].find(
@@ -269,6 +271,7 @@ export function makeConversation(client, { scroller, list, newest, act, signal }
       else list.insertBefore(row.node, at);
     }
     rows = next;
+    if (changed) reading?.placed(id);
     if (atEnd || !stop?.isConnected)
       stopUnlessInside([...rows.values()].findLast((row) => row.item?.type === "message")?.node);
     return changed;
@@ -322,6 +325,7 @@ export function makeConversation(client, { scroller, list, newest, act, signal }
     if (!node) return tell(t("This message is no longer here."));
     node.scrollIntoView({ block: "nearest" });
     scroller.scrollTop = node.offsetTop - Math.max(0, scroller.clientHeight - node.offsetHeight) / 2;
+    reading?.reveal(node);
     atEnd = isAtNewest(client.getMessages(id));
     focus(node);
     node.classList.add("found");
@@ -341,19 +345,10 @@ export function makeConversation(client, { scroller, list, newest, act, signal }
   }
 
   function pressed(event) {
-    const node = event.target.closest(".message");
-    if (!node || event.altKey || event.ctrlKey || event.metaKey) return;
-    const all = [...list.querySelectorAll(":scope > .message")];
-    const from = all.indexOf(node);
-    const places = { ArrowUp: from - 1, ArrowDown: from + 1, Home: 0 };
-    if (event.key === "End" && event.target === node) toNewest();
-    else if (event.key in places && event.target === node) {
-      const next = all[places[event.key]];
-      if (next) focus(next);
-      next?.scrollIntoView({ block: "nearest" });
-    } else if (event.target === node && (event.key === "Enter" || event.key === " ")) run(node, "menu", node);
-    else return;
+    const { target, key } = event;
+    if (target.parentNode !== list || (key !== "Enter" && key !== " ")) return;
     event.preventDefault();
+    run(target, "menu", target);
   }
 
   function run(node, name, source, point) {
@@ -427,7 +422,9 @@ export function makeConversation(client, { scroller, list, newest, act, signal }
     show,
     draw,
     jumpTo,
-    extend({ makeAttachments, makeCards, makePreviews, makeWaiting, makePolls, makeReferences }) {
+    extend({ makeAttachments, makeCards, makePreviews, makeWaiting, makePolls, makeReferences, makeReading }) {
+      reading = makeReading({ scroller, list, stopAt, toNewest, jumpTo, scrolled });
+      reading.show(id);
       polls = makePolls();
       cardOf = makeCards(client);
       files = makeAttachments(client, { scroller, messages: () => client.getMessages(id).items });

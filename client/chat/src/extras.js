@@ -37,12 +37,15 @@ import { offerPolls } from "./polls/new-poll.js";
 import polls from "./polls/polls.css";
 import { makePolls } from "./polls/polls.js";
 import { makePreviews } from "./previews.js";
+import { makeReading } from "./reading/reading.js";
 import { makeSchedule } from "./schedule/schedule.js";
 import { makeSearch } from "./search/search.js";
 import { makeSharing } from "./sharing/sharing.js";
 import { addStyles } from "./styles.js";
 import { makeSuggestions } from "./suggestions.js";
 import { makeThreads } from "./threads/threads.js";
+import { leadTypingToField } from "./writing/keys.js";
+import { makeWriting } from "./writing/writing.js";
 
 /** @import { ChatClient, Message, Target } from "@campanile/client" */
 /**
@@ -92,13 +95,14 @@ export function makeExtras(client, chat) {
   const alerts = makeAlerts(client, { said, only, isOpen, open, reminderIn, signal });
   /** For the open conversation, and for the open thread. @param {Pick<Chat, "at" | "opened" | "compose" | "conversation">} parts */
   function extend({ at, opened, compose, conversation }) {
-    compose.extend({ makeTray, makeSendLater });
+    compose.extend({ makeTray, makeSendLater, makeWriting });
     conversation.extend({
       makeAttachments,
       makeCards,
       makePreviews,
       makeReferences,
       makeWaiting,
+      makeReading: (/** @type {any} */ log) => makeReading(client, log, chat),
       makePolls: () => makePolls(client, { dialog, signal }),
     });
     // This ends a recording: the microphone must not stay on in a closed box.
@@ -107,6 +111,7 @@ export function makeExtras(client, chat) {
     offerPolls(client, { at, opened, conversation, signal });
   }
   extend(chat);
+  leadTypingToField(chat);
   showPending(client, chat);
   const drawers = [makeBlockedBar(client, chat), makeStatusLine(client, chat)];
   if (!only) drawers.push(makeTabs(client, { at, stored, list, signal }));

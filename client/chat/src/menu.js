@@ -1,13 +1,16 @@
 // What one can do with a message: by a click, a long press or the keyboard.
 
-import { canEdit } from "./compose.js";
 import { forward } from "./dialogs/forward.js";
 import { focused, icon, make, placeAt, tell } from "./dom.js";
 import { isOn } from "./features.js";
 import { isFile } from "./files/about.js";
 import { save } from "./files/save.js";
 import { direction, t } from "./language.js";
+import { copyText } from "./reading/code.js";
+import { hasReaders } from "./reading/readers.js";
+import { showReaders } from "./reading/readers-dialog.js";
 import { refusal } from "./words.js";
+import { canEdit } from "./writing/writing.js";
 
 const REACTIONS = ["👍", "❤️", "😂", "🎉", "😮", "😢", "🙏", "👀", "✅", "🔥", "👏"];
 
@@ -101,10 +104,12 @@ export function makeMenu(client, { menu, dialog, compose, pickEmoji, threads, mo
       text &&
         item("copy", t("Copy text"), () => {
           close();
-          navigator.clipboard?.writeText(text).then(
-            () => tell(t("Copied.")),
-            () => tell(t("The browser did not let the page copy.")),
-          );
+          copyText(text);
+        }),
+      hasReaders(client, message) &&
+        item("read", t("Read by"), () => {
+          close();
+          showReaders(client, dialog, message);
         }),
       ...moreActions(message).map(({ drawing, label, act }) =>
         item(drawing, label, () => {

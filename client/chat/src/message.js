@@ -154,7 +154,7 @@ function quote(client, seq, quoted) {
   const name = quoted && (quoted.from === client.user ? t("You") : nameOf(client, quoted.from));
   return make(
     "button",
-    { className: "quote", type: "button", tabIndex: -1, "data-act": "quote", "data-seq": seq },
+    { className: "quote", type: "button", "data-act": "quote", "data-seq": seq },
     quoted && make("b", {}, isolated(name)),
     make("span", { dir: "auto" }, quoted ? [fileIcon(quoted), inShort(client, quoted)] : t("An earlier message")),
   );

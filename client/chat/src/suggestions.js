@@ -6,6 +6,8 @@ import { withIds } from "./finder.js";
 import { t } from "./language.js";
 import { face, isolated, nameOf } from "./people.js";
 import { fold } from "./text.js";
+import { replaceIn } from "./writing/field.js";
+import { openFence } from "./writing/formats.js";
 
 const MOST = 6;
 const BEGUN = /(?<![\w.@/])@[\p{L}\p{N}._-]*(?: [\p{L}\p{N}]+)?$|^\/[\p{L}\p{N}_-]*$|(?<!\S):[a-z+][\w+-]+$/u;
@@ -44,6 +46,8 @@ export function makeSuggestions(client, { field, box, opened, picked }) {
 
   function find() {
     const word = fold(begun());
+    // In code, `@name` and `:name` are meant as they are, and Enter is a new line.
+    if (openFence(field.value.slice(0, field.selectionStart))) return [];
     if (word.startsWith("@")) return people(word.slice(1));
     if (word.startsWith("/")) {
       const fitting = commands().filter(([name]) => fold(name).startsWith(word));
@@ -81,8 +85,7 @@ export function makeSuggestions(client, { field, box, opened, picked }) {
   function take({ text, user }) {
     const end = field.selectionStart;
     const start = end - begun().length;
-    field.setRangeText(`${text} `, start, end, "end");
-    field.dispatchEvent(new InputEvent("input"));
+    replaceIn(field, { text: `${text} `, start, end });
     if (user) picked(user);
   }
 

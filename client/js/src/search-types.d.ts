@@ -8,7 +8,7 @@ export interface Watched<Value> {
   subscribe(listener: () => void): () => void;
 }
 
-/** Copies of the messages from `first` to `last` are out of date: they were edited, or are `gone` for this user. */
+/** Copies of the messages from `first` to `last` are out of date: they were edited, pinned or unpinned, or are `gone` for this user. */
 export interface Outdated {
   conversation: string;
   first: number;

@@ -4,10 +4,10 @@ import { make, tell } from "../dom.js";
 import { muteField } from "../folders/marks.js";
 import { choice, form } from "../forms.js";
 import { t } from "../language.js";
-import { inShort } from "../message.js";
 import { face, isolated, nameOf, titleIn } from "../people.js";
 import { blocking } from "../personal/blocking.js";
 import { statusOf } from "../personal/status.js";
+import { pinText } from "../reading/pin-bar.js";
 import { refusal } from "../words.js";
 import { access } from "./access.js";
 import { withAnswer } from "./answers.js";
@@ -152,13 +152,7 @@ async function fillPins(client, pins, id, jumpTo) {
   const rows = shown.map((event) => {
     if (!event.body) return emptyPin(client, id, event.seq);
     const name = event.from === client.user ? t("You") : nameOf(client, event.from);
-    const { text: own, label, name: called, title, kind } = event.body;
-    const text = inShort(client, {
-      ...event,
-      mentions: { users: [], ...event.mentions },
-      text: own ?? label ?? called ?? title ?? kind,
-    });
-    const said = make("span", { dir: "auto" }, text);
+    const said = make("span", { dir: "auto" }, pinText(client, event));
     return make(
       "button",
       { className: "quote", type: "button", onclick: () => jumpTo(event.seq) },

@@ -3,8 +3,7 @@
 
 import { make } from "../dom.js";
 import { t } from "../language.js";
-
-export const isApple = () => /Mac|iPhone|iPad/.test(navigator.platform);
+import { isApple } from "../writing/keys.js";
 
 export function shortcutList() {
   const [control, alt] = isApple() ? ["⌘", "⌥"] : ["Ctrl", "Alt"];

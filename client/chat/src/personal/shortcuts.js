@@ -6,7 +6,8 @@ import { focused, tell } from "../dom.js";
 import { nextUnread } from "../folders/parts.js";
 import { t } from "../language.js";
 import { isOnline } from "../offline.js";
-import { isApple, shortcutList } from "./shortcut-list.js";
+import { isApple } from "../writing/keys.js";
+import { shortcutList } from "./shortcut-list.js";
 
 /** @param {import("@campanile/client").ChatClient} client @param {import("../extras.js").Chat} chat */
 export function listenForShortcuts(client, { at, open, opened, isOurs, signal }) {

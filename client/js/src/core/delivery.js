@@ -100,8 +100,8 @@ export class Delivery {
     store.threads.event(conversation, event);
     store.outbox.seen(conversation, event);
     store.outbox.held(conversation);
-    if (/^(recalled|expired|edited)$/.test(event.event))
-      store.outdated(conversation, event.target, event.target, event.event !== "edited");
+    if (/^(recalled|expired|edited|pinned|unpinned)$/.test(event.event))
+      store.outdated(conversation, event.target, event.target, /^(recalled|expired)$/.test(event.event));
     if (event.event !== "message" || event.from === store.user || !event.body || !store.threads.belongs(event)) return;
     if (!event.imported) store.out.push({ emit: "message", value: shown(event, store.user) });
   }

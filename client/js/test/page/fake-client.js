@@ -135,7 +135,7 @@ export function createClient(options) {
   const { user } = options;
   const ask = makeAccount(wanted, PEOPLE);
   const listeners = new Set();
-  const events = { message: new Set(), stream: new Set() };
+  const events = { message: new Set(), stream: new Set(), outdated: new Set() };
   let connection = { status: "connecting" };
   const profiles = new Map(
     Object.entries({ ...PEOPLE, alice: "Alice Moreau" }).map(([id, name]) => [id, { name, avatar: "", fields: {} }]),
@@ -399,7 +399,10 @@ export function createClient(options) {
           ? [...item.reactions, reacted(reaction, [user])]
           : item.reactions.filter((one) => one.reaction !== reaction),
       })),
-    pin: (target, seq, on = true) => alter(idOf(target), seq, () => ({ pinned: on })),
+    async pin(target, seq, on = true) {
+      await alter(idOf(target), seq, () => ({ pinned: on }));
+      for (const tell of events.outdated) tell({ conversation: idOf(target), first: seq, last: seq, gone: false });
+    },
     markRead(target, seq = Infinity) {
       const { read, head } = client.getConversation(target);
       const now = Math.min(seq, head);
@@ -427,7 +430,7 @@ export function createClient(options) {
     getBlocked: () => [],
     request: async (frame) =>
       (await ask(frame)) ?? {
-        events: frame.type === "pins" ? items(TEAM).filter((item) => item.pinned) : undefined,
+        events: frame.type === "pins" ? items(frame.conversation).filter((item) => item.pinned) : undefined,
         type: "members",
         members: ["alice", ...Object.keys(PEOPLE)].map((one, index) => ({
           user: one,

@@ -7,7 +7,7 @@ import { newPage, PATIENCE_MS, PHONE, problemsOf } from "./browser.js";
 
 const DESK = { width: 1100, height: 700 };
 /** As WebDriver names them. */
-const KEYS = { Enter: "\uE007", Control: "\uE009", PageDown: "\uE00F" };
+const KEYS = { Tab: "\uE004", Enter: "\uE007", Control: "\uE009", PageDown: "\uE00F" };
 
 /** Runs in the page: the last visible element of this selector and with this text, in any shadow root. */
 function find(selector, text = "") {

@@ -1,0 +1,62 @@
+// @ts-check
+// What the rows of a conversation or a thread get after the first paint: albums, folded texts, code, keys and the bar of pins.
+
+import { isOn } from "../features.js";
+import { addStyles } from "../styles.js";
+import { tilesOf } from "./albums.js";
+import { finishCode } from "./code.js";
+import { makeFolding, rangeOf } from "./folding.js";
+import { addMoves } from "./moves.js";
+import { makePinBar } from "./pin-bar.js";
+import css from "./reading.css";
+
+/** @import { ChatClient, Message } from "@campanile/client" */
+/**
+ * The parts of conversation.js.
+ * @typedef {{ scroller: HTMLElement, list: HTMLElement, stopAt: (row: HTMLElement) => void, toNewest: () => void,
+ *   jumpTo: (seq: number) => void, scrolled: () => void }} Log
+ */
+
+addStyles(css);
+
+/** @param {ChatClient} client @param {Log} log @param {Pick<import("../extras.js").Chat, "at" | "signal">} chat */
+export function makeReading(client, log, { at, signal }) {
+  const { scroller, list } = log;
+  const folding = makeFolding(log.scrolled);
+  const pins = makePinBar(client, log, signal);
+  addMoves(log, signal);
+
+  return {
+    /** @param {string | undefined} id */
+    show(id) {
+      folding.clear();
+      pins.show(id && isOn(client, "pins") && !client.getConversation(id).thread ? id : undefined);
+    },
+    /** A row has new contents. @param {HTMLElement} row @param {Message} message */
+    drawn(row, message) {
+      folding.add(row, message);
+      for (const pre of row.querySelectorAll("pre")) if (pre.matches(".text > *")) finishCode(pre);
+    },
+    /** Rows have come, gone or changed. @param {string} id */
+    placed(id) {
+      const firstUnread = list.querySelector(".note.new + li")?.getAttribute("data-id") ?? undefined;
+      const tiles = tilesOf(client.getMessages(id).items, firstUnread);
+      for (const { dataset } of /** @type {HTMLCollectionOf<HTMLElement>} */ (list.children)) {
+        const tile = tiles.get(dataset.id ?? "");
+        if (!tile) delete dataset.tile;
+        else if (dataset.tile !== tile) dataset.tile = tile;
+      }
+      list.classList.toggle("with-albums", tiles.size > 0);
+    },
+    /** The user was led to this row. In a long text, what was searched for comes onto the screen. @param {HTMLElement} row */
+    reveal(row) {
+      const text = row.querySelector(".text:has(+ .fold)");
+      if (!text) return;
+      folding.unfold(row);
+      const found = rangeOf(text, at("search").value);
+      const top = (found ?? row).getBoundingClientRect().top - scroller.getBoundingClientRect().top;
+      scroller.scrollTop += top - (found ? scroller.clientHeight / 2 : 0);
+      CSS.highlights?.set("campanile-found", found ? new Highlight(found) : new Highlight());
+    },
+  };
+}

@@ -1,0 +1,104 @@
+// @ts-check
+// What the field can do beyond plain typing: formats, pasted links, and the line about the message that is answered or edited.
+
+import { icon, iconButton, make, set } from "../dom.js";
+import { isOn } from "../features.js";
+import { isFile } from "../files/about.js";
+import { parts, t } from "../language.js";
+import { inShort } from "../message.js";
+import { isolated, nameOf } from "../people.js";
+import { addStyles } from "../styles.js";
+import { replaceIn, selectedIn } from "./field.js";
+import { makeFormatBar } from "./format-bar.js";
+import { openFence } from "./formats.js";
+import { isApple } from "./keys.js";
+import { pasted } from "./pasted.js";
+import css from "./writing.css";
+
+/** @import { ChatClient, Message } from "@campanile/client" */
+/** @typedef {{ answers?: Message, edits?: Message }} Purpose */
+/** @typedef {{ field: HTMLTextAreaElement, about: HTMLElement, desk: () => Purpose, edit: (message: Message) => void, stop: () => void }} Composer */
+
+addStyles(css);
+
+/** Of a file that is its caption. @param {ChatClient} client @param {Message} message */
+export function canEdit(client, { type, from, seq, body, poll, time }) {
+  const hasText = body?.kind === "text" || body?.kind === "action" || isFile(body);
+  const isTooOld = client.getEditWindow && client.getServiceTime() - time > client.getEditWindow();
+  return (
+    isOn(client, "editing") &&
+    type === "message" &&
+    from === client.user &&
+    Boolean(seq) &&
+    hasText &&
+    !poll &&
+    !isTooOld
+  );
+}
+
+/** @param {ChatClient} client @param {Composer} composer */
+export function makeWriting(client, { field, about, desk, edit, stop }) {
+  const hint = make("p", { className: "hint in-code", "aria-live": "polite" });
+  field.parentElement?.before(hint);
+  const drawBar = isOn(client, "formatting") ? makeFormatBar(field) : undefined;
+  const isInCode = () => openFence(field.value.slice(0, field.selectionStart));
+
+  function draw() {
+    drawBar?.();
+    drawPurpose(client, about, desk(), stop);
+    const keys = isApple() ? "⌘+Enter" : "Ctrl+Enter";
+    set(hint, "textContent", isInCode() ? t("In a code block, Enter is a new line. {keys} sends.", { keys }) : "");
+  }
+
+  // Not all browsers tell of a field's selection in a shadow root.
+  for (const name of ["selectionchange", "select", "keyup", "click"]) field.addEventListener(name, draw);
+  field.addEventListener("paste", (event) => {
+    const read = (/** @type {string} */ type) => event.clipboardData?.getData(type).replace(/\r\n?/g, "\n") ?? "";
+    const plain = read("text/plain");
+    const text = pasted({ plain, html: read("text/html") }, selectedIn(field));
+    if (text === plain) return;
+    event.preventDefault();
+    replaceIn(field, { text });
+  });
+
+  return {
+    draw,
+    insert: (/** @type {string} */ text) => replaceIn(field, { text }),
+    /** Returns true for an Enter that must not send. @param {KeyboardEvent} event @param {string} id */
+    pressed(event, id) {
+      const { edits, answers } = desk();
+      if (event.key === "Escape" && (edits || answers)) {
+        event.preventDefault();
+        stop();
+      } else if (event.key === "ArrowUp" && !field.value && !edits) {
+        const own = /** @type {Message[]} */ (client.getMessages(id).items).findLast((item) => canEdit(client, item));
+        if (!own) return false;
+        event.preventDefault();
+        edit(own);
+      }
+      if (event.key !== "Enter" || !isInCode()) return false;
+      if (!event.ctrlKey && !event.metaKey) return true;
+      // Without its end, the block would be shown as backticks.
+      const { length } = field.value;
+      const fence = openFence(field.value);
+      if (fence) replaceIn(field, { text: `\n${fence}`, start: length, end: length });
+      return false;
+    },
+  };
+}
+
+/** @param {ChatClient} client @param {HTMLElement} about @param {Purpose} purpose @param {() => void} stop */
+function drawPurpose(client, about, { edits, answers }, stop) {
+  const message = edits ?? answers;
+  set(about, "hidden", !message);
+  if (about.dataset.id === `${Boolean(edits)} ${message?.id}`) return;
+  about.dataset.id = `${Boolean(edits)} ${message?.id}`;
+  if (!message) return about.replaceChildren();
+  const name = message.from === client.user ? t("yourself") : nameOf(client, message.from);
+  const head = edits ? [t("Edit your message")] : parts("Answer to {name}", { name: isolated(name) });
+  about.replaceChildren(
+    icon(edits ? "edit" : "answer"),
+    make("div", {}, make("b", {}, head), make("span", { dir: "auto" }, inShort(client, message))),
+    iconButton("close", t(edits ? "End editing" : "End answering"), { title: "Escape", onclick: stop }),
+  );
+}
