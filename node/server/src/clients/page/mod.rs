@@ -7,6 +7,7 @@
 
 mod assets;
 mod built;
+mod manifest;
 
 use std::net::IpAddr;
 
@@ -70,6 +71,10 @@ impl ChatPage {
                 .app_data(page)
                 .route("/kit.js", get_or_head().to(kit))
                 .route("/page/{file:.+}", get_or_head().to(file))
+                .route("/worker.js", get_or_head().to(worker))
+                .route("/push-worker.js", get_or_head().to(push_worker))
+                .route("/manifest.json", get_or_head().to(manifest::manifest))
+                .route("/icons/{file}", get_or_head().to(manifest::icon))
                 .route("/v1/nodes", get_or_head().to(nodes));
         }
     }
@@ -155,12 +160,21 @@ fn policy(nodes: &[NodeHint]) -> String {
     format!(
         "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self' data: blob:{files}; \
          media-src 'self' blob:{files}; connect-src 'self'{sockets}{files}; base-uri 'none'; form-action 'none'; \
-         frame-ancestors 'none'"
+         manifest-src 'self'; frame-ancestors 'none'"
     )
 }
 
 async fn kit(page: web::Data<ChatPage>, request: HttpRequest) -> HttpResponse {
     page.public_file(&request, "kit.js", KIT_CACHE_CONTROL)
+}
+
+/// It lies beside the page, because a service worker controls only what is below its own folder.
+async fn worker(page: web::Data<ChatPage>, request: HttpRequest) -> HttpResponse {
+    page.public_file(&request, "worker.js", "no-cache")
+}
+
+async fn push_worker(page: web::Data<ChatPage>, request: HttpRequest) -> HttpResponse {
+    page.public_file(&request, "push-worker.js", "no-cache")
 }
 
 async fn file(page: web::Data<ChatPage>, request: HttpRequest, name: web::Path<String>) -> HttpResponse {
