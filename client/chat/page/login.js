@@ -11,6 +11,12 @@ import { cleanAddress } from "./address.js";
 export const service = new URL(".", location.href).href;
 export const loadLoginParts = () => import("../src/login/index.js");
 
+/** Each app is installed by itself, and starts at `?app=`. */
+const startApp = new URLSearchParams(location.search).get("app") || undefined;
+/** @param {string} app */
+export const offerToInstall = (app) =>
+  at("manifest").setAttribute("href", `manifest.json?${new URLSearchParams({ app })}`);
+
 const tab = memory(location.pathname);
 /** One of them is in the page at a time: password managers would fill in the others, too. */
 const others = at("screens").content;
@@ -37,8 +43,8 @@ export function askForLogin(begin, back = {}) {
   const link = broughtBy(location.hash);
   const before = tab.get("login");
   const wantsAnother = taken("another");
-  const known = wantsAnother ? undefined : (before ?? staying()[0]);
-  const named = link.user && { user: link.user, app: link.app ?? "main" };
+  const known = wantsAnother ? undefined : (before ?? staying().find((one) => !startApp || one.app === startApp));
+  const named = link.user && { user: link.user, app: link.app ?? startApp ?? "main" };
   const account = back.login ?? (named ? (stayingAs(named) ?? named) : known);
   prepareForm(begin, account, before && before.user === account?.user && !back.app);
   if (back.app ?? link.app) screens.login.elements.app.value = back.app ?? link.app;
@@ -50,7 +56,7 @@ export function askForLogin(begin, back = {}) {
   };
   // The chat may have replaced this screen when the notice arrives.
   const policyLink = at("policy");
-  appNotice(account?.app ?? "main").then(({ policy }) => {
+  appNotice(account?.app ?? startApp ?? "main").then(({ policy }) => {
     policyLink.hidden = !policy;
     if (policy) policyLink.href = policy;
   });
@@ -132,7 +138,8 @@ function prepareForm(begin, account, isBack) {
   const { user, password, app, stay } = form.elements;
   // The user may have been quicker than this script.
   user.value ||= (!account?.provider && account?.user) || "";
-  app.value = account?.app ?? "main";
+  app.value = account?.app ?? startApp ?? "main";
+  offerToInstall(app.value);
   app.onchange = showWays;
   at("forgot").querySelector("button").onclick = () =>
     showStep(t("Forgot your password?"), (parts) =>

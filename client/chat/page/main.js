@@ -9,7 +9,7 @@ import { bestLanguage, number, setLanguage, translate } from "../src/language.js
 import { deviceMemory, forgetUser } from "../src/memory.js";
 import { followAddress } from "./address.js";
 import { enterWith } from "./entry.js";
-import { askForLogin, beginAnew, loadLoginParts, remember, service } from "./login.js";
+import { askForLogin, beginAnew, loadLoginParts, offerToInstall, remember, service } from "./login.js";
 import { stayCurrent } from "./version.js";
 
 const RELOAD_MS = 5_000;
@@ -19,6 +19,11 @@ const reloadLater = () => new Promise(() => setTimeout(() => location.reload(), 
 /** The first screen does not wait for them. */
 const elements = import("./kit.js").catch(reloadLater);
 import("#client/dial.js").catch(reloadLater);
+
+/** What a logout has not finished by then, the next visit does. */
+const FORGET_MS = 3_000;
+/** @param {"keepInstalled" | "forgetLoggedOut"} task */
+const asApp = (task) => import("./install.js").then((part) => part[task]()).catch(() => {});
 
 /** Another session has ended this one. */
 const ELSEWHERE = ["connected_again", "logged_in_elsewhere"];
@@ -31,6 +36,7 @@ const ELSEWHERE = ["connected_again", "logged_in_elsewhere"];
 async function show(client, login) {
   await elements;
   const { app, provider, usedRecoveryCode } = login;
+  const isApp = stays(login) && !login.token && !isFramed();
   let isLeaving = false;
   /** A page that is loaded anew keeps nothing of the user before. @param {string} reason */
   function end(reason, paused = false) {
@@ -44,6 +50,8 @@ async function show(client, login) {
     setStaying(login, false);
     await client.logout().catch(() => {});
     forgetUser(client.user);
+    navigator.clearAppBadge?.().catch(() => {});
+    if (isApp) await Promise.race([asApp("forgetLoggedOut"), new Promise((resolve) => setTimeout(resolve, FORGET_MS))]);
     const parts = provider && (await loadLoginParts().catch(() => undefined));
     const reason = parts ? await parts.leaveProvider({ service, app }, provider) : "";
     chat.remove();
@@ -53,6 +61,7 @@ async function show(client, login) {
   }
 
   const chat = make("campanile-chat", { client });
+  if (isApp) chat.setAttribute("worker", "push-worker.js");
   const way = login.token ? { getToken: () => login.token } : { hasPassword: !provider, provider, usedRecoveryCode };
   // In a frame it is the site that logs its users out.
   chat.account = { ...way, app, isWholePage: true, logout: isFramed() ? undefined : logout };
@@ -71,6 +80,8 @@ async function show(client, login) {
   // Password managers would find the fields of the first screen.
   at("welcome").replaceWith(make("main", {}, make("h1", { className: "unseen" }, "Campanile"), chat));
   loadRestSoon();
+  offerToInstall(app);
+  if (isApp) setTimeout(() => asApp("keepInstalled"), IDLE_MS);
 }
 
 /** After what the first conversation needs, and again until it has come. */
@@ -92,7 +103,8 @@ for (const name of ["dragover", "drop"]) {
 const loginParts = location.hash.startsWith("#campanile_") ? loadLoginParts().catch(reloadLater) : undefined;
 const brought = broughtBy(location.hash);
 // A reload would lose the secret of such a link, or the provider's ticket.
-if (!brought.password && !brought.reset && !loginParts) stayCurrent();
+stayCurrent(Boolean(brought.password || brought.reset || loginParts));
+if (navigator.serviceWorker?.controller) asApp("forgetLoggedOut");
 setLanguage(bestLanguage([deviceMemory("appearance").get("language") ?? "", ...navigator.languages])).then(async () => {
   translate(document.body);
   document.documentElement.classList.remove("untranslated");

@@ -1,6 +1,7 @@
 // @ts-check
 // Makes what is served and published of the sources: the files of a node, and the npm package.
 
+import { createHash } from "node:crypto";
 import { readFile } from "node:fs/promises";
 import { createRequire } from "node:module";
 import { basename, dirname, join } from "node:path";
@@ -83,8 +84,15 @@ const madeModules = {
 const fewFiles = {
   name: "few files",
   setup(esbuild) {
+    // Each of these two modules would be a small file of the first paint, because only one of the two pages needs it.
+    esbuild.onLoad({ filter: /(page.main|my-data)\.js$/ }, async ({ path }) => ({
+      contents: `import "#chat/time.js";\nimport "#chat/connection.js";\n${await readFile(path, "utf8")}`,
+    }));
     esbuild.onLoad(
-      { filter: /src.(extras|site.site|files.viewer|emoji.picker|login.index|push|core.thread-views)\.js$/ },
+      {
+        filter:
+          /page.install\.js$|src.(extras|site.site|files.viewer|emoji.picker|login.index|push|core.thread-views)\.js$/,
+      },
       async ({ path }) => ({
         contents: `import "#chat/index.js";\n${await readFile(path, "utf8")}`,
       }),
@@ -135,6 +143,25 @@ export async function buildPackage() {
     entryPoints: ["src/index.js", "src/react.js", "src/vue.js"],
     external: ["@campanile/client", "react", "react-dom", "vue"],
     outdir: "dist",
+    write: false,
+  });
+  return new Map(outputFiles.map(({ path, text }) => [basename(path), text]));
+}
+
+/** The service workers for the other files of a node. They are no modules, so that sites can import one. @param {Map<string, string>} others */
+export async function buildWorkers(others) {
+  const files = [...others.keys()].filter((name) => name.startsWith("page/")).sort();
+  const version = createHash("sha256")
+    .update(`${files} ${others.get("index.html")}`)
+    .digest("hex")
+    .slice(0, 16);
+  const { outputFiles } = await build({
+    ...COMMON,
+    entryPoints: ["page/worker.js", "page/push-worker.js"],
+    define: { "globalThis.BUNDLE": JSON.stringify({ version, files }) },
+    minify: true,
+    target: "es2022",
+    outdir: "workers",
     write: false,
   });
   return new Map(outputFiles.map(({ path, text }) => [basename(path), text]));
@@ -209,7 +236,7 @@ export async function buildNodeFiles(client = "../js/src/client.js") {
       );
     files.set(dirname(source) === myData ? "my-data.html" : "index.html", html);
   }
-  return new Map([...files].sort(([a], [b]) => (a < b ? -1 : 1)));
+  return new Map([...files, ...(await buildWorkers(files))].sort(([a], [b]) => (a < b ? -1 : 1)));
 }
 
 /** The Rust module that puts the files into the program. @param {Iterable<string>} paths */

@@ -4,18 +4,15 @@ import { isOn } from "./features.js";
 import { t } from "./language.js";
 import { deviceMemory } from "./memory.js";
 import { inShort } from "./message.js";
+import { isQuiet } from "./notifications/quiet.js";
+import { makeShown } from "./notifications/shown.js";
+import { makeSubscription } from "./notifications/subscription.js";
 import { nameOf } from "./people.js";
 import { whereIs } from "./place.js";
 
 const RING_LOCK_MS = 5_000;
 
-/** `reminderIn(message)` is what a notice reminds of, if it is one. */
-export function makeAlerts(client, { said, only, isOpen, open, reminderIn, signal }) {
-  const memory = deviceMemory("alerts");
-  /** For browsers that keep nothing. */
-  const chosen = { sound: true, notifications: false };
-  /** Another tab may have changed them. */
-  const settings = () => ({ ...chosen, ...memory.get("settings") });
+function makeBell(client, signal) {
   let audio;
 
   /** Two short tones of a bell. There is no file to load. */
@@ -49,20 +46,34 @@ export function makeAlerts(client, { said, only, isOpen, open, reminderIn, signa
       .catch(() => {});
   }
 
-  function notify(id, title, body, tag = id) {
-    try {
-      const note = new Notification(title, { body, tag });
-      note.onclick = () => {
-        window.focus();
-        open(id);
-        note.close();
-      };
-    } catch {
-      // Phones allow this only to apps that are installed.
-    }
-  }
+  signal.addEventListener("abort", () => audio?.close());
+  return { ring, ringOnce };
+}
 
-  const end = client.on("message", (message) => {
+/** `reminderIn(message)` is what a notice reminds of, if it is one. */
+export function makeAlerts(client, { said, only, isOpen, account, reminderIn, signal }) {
+  const memory = deviceMemory("alerts");
+  /** For browsers that keep nothing. */
+  const chosen = { sound: true, notifications: false };
+  /** Another tab may have changed them. @returns {import("./notifications/subscription.js").AlertSettings} */
+  function settings() {
+    const all = { ...chosen, ...memory.get("settings") };
+    return {
+      ...all,
+      sound: all.sound && isOn(client, "sound"),
+      notifications: all.notifications && window.Notification?.permission === "granted",
+    };
+  }
+  const show = (notified) => notified.conversation && account.element.open(whereIs(client, notified), notified.seq);
+  const { worker } = account.element;
+  const script = worker && navigator.serviceWorker && new URL(worker, document.baseURI).href;
+  const push = script ? makeSubscription(client, { script, account, settings, show, signal }) : undefined;
+  const registration = () => push?.registration();
+  const shown = makeShown(client, { registration, hasBadge: account.isWholePage, show, signal });
+  push?.state().then(shown.tidySoon);
+  const { ring, ringOnce } = makeBell(client, signal);
+
+  const end = client.on("message", async (message) => {
     if (only && message.conversation !== only) return;
     const looking = !document.hidden && document.hasFocus();
     const { id, title, kind, mutedUntil } = client.getConversation(whereIs(client, message));
@@ -73,30 +84,34 @@ export function makeAlerts(client, { said, only, isOpen, open, reminderIn, signa
     }
     const named = message.mentions?.all || message.mentions?.users.includes(client.user);
     if (mutedUntil > Date.now() && !named) return;
-    const { sound, notifications } = settings();
-    if (sound && isOn(client, "sound") && navigator.userActivation?.hasBeenActive !== false)
-      ringOnce(`${id} ${message.seq}`);
-    if (looking || !notifications || Notification.permission !== "granted") return;
+    const { sound, notifications, quiet } = settings();
+    const isQuietNow = isQuiet(quiet, new Date());
+    const data = { conversation: message.conversation, thread: message.thread, seq: message.seq };
+    if ((isQuietNow && !named) || (await shown.has(data))) return;
+    const silent = isQuietNow || !sound;
+    if (!silent && navigator.userActivation?.hasBeenActive !== false) ringOnce(`${id} ${message.seq}`);
+    if (looking || !notifications) return;
     const reminder = reminderIn(message);
     // The app's next message must not replace a reminder, or the notice that a scheduled message has failed.
-    const tag = named && message.from === "system" ? `${id} ${message.seq}` : id;
-    if (reminder) return notify(id, t("Reminder"), reminder, tag);
-    notify(id, kind === "group" ? t("{name} in {title}", { name, title }) : name, inShort(client, message), tag);
+    const tag = named && message.from === "system" ? `${id} ${message.seq}` : message.conversation;
+    const heading = reminder ? t("Reminder") : kind === "group" ? t("{name} in {title}", { name, title }) : name;
+    // Phones refuse this without a service worker.
+    shown.add(heading, { body: reminder || inShort(client, message), tag, data, silent }).catch(() => {});
   });
 
-  signal.addEventListener("abort", () => {
-    end();
-    audio?.close();
-  });
+  signal.addEventListener("abort", end);
 
   return {
     settings,
+    /** Whether notifications arrive while the page is closed, or why not. */
+    reach: async () => push?.state() ?? (account.isWholePage && !worker ? "notStaying" : "noWorker"),
     /** Returns whether it is so now: the browser asks the user before the first notification. */
     async change(name, on) {
       const allowed = name !== "notifications" || !on || (await Notification.requestPermission()) === "granted";
-      chosen[name] = on && allowed;
+      chosen[name] = allowed && on;
       memory.set("settings", { ...settings(), [name]: chosen[name] });
       if (name === "sound" && on) ring();
+      push?.renew();
       return chosen[name];
     },
   };

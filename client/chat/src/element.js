@@ -37,6 +37,7 @@ const ATTRIBUTES = {
   group: "group",
   conversation: "conversation",
   thread: "thread",
+  worker: "worker",
 };
 const SWITCHES = ["launcher", "visitor", "expanded"];
 /** Properties that hold more than a text. */
@@ -296,7 +297,7 @@ export class ChatElement extends Base {
       this.#updateSoon();
     };
     const own = this.#given ? {} : { getToken: () => this.#token() };
-    const account = { service, ...own, ...this.#gated?.part?.gate.account, ...this.account };
+    const account = { element: this, service, ...own, ...this.#gated?.part?.gate.account, ...this.account };
     this.#stage.replaceChildren(views.chat);
     setViews(this, views.parts);
     const chat = startChat(client, {

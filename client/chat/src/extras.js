@@ -92,7 +92,7 @@ export function makeExtras(client, chat) {
       makeSearch(client, { at, only, open, opened, answered, signal }),
   });
   const { makeSendLater, makeReferences, actions, reminderIn } = makeSchedule(client, { at, only, open, signal });
-  const alerts = makeAlerts(client, { said, only, isOpen, open, reminderIn, signal });
+  const alerts = makeAlerts(client, { ...chat, said, isOpen, reminderIn });
   /** For the open conversation, and for the open thread. @param {Pick<Chat, "at" | "opened" | "compose" | "conversation">} parts */
   function extend({ at, opened, compose, conversation }) {
     compose.extend({ makeTray, makeSendLater, makeWriting });

@@ -71,6 +71,8 @@ export interface ChatOptions {
   tokenUrl?: string;
   /** Instead of both. Set a new one before it ends. */
   token?: string;
+  /** The address of the site's service worker for notifications while it is closed: docs/build/push.md. */
+  worker?: string;
   /** Instead of `user` and a token: the id of a provider, with which the chat logs its user in. */
   provider?: string;
   /** With `provider`. `main` if it is missing. */

@@ -4,17 +4,17 @@
 import { serviceError } from "./core/link-error.js";
 
 /** @param {Engine} engine @param {PushOptions} [options] */
-export async function enablePush(engine, { serviceWorker, quiet } = {}) {
+export async function enablePush(engine, { serviceWorker, quiet, keepShown } = {}) {
   const { Notification, navigator, PushManager } = globalThis;
   if (!Notification || !PushManager || !navigator.serviceWorker) {
     throw serviceError({ name: "push_unsupported", message: "This browser has no notifications for this page." });
   }
   // First: browsers ask only while they remember that somebody pressed a button.
-  if ((await Notification.requestPermission()) !== "granted") return false;
+  if (Notification.permission !== "granted" && (await Notification.requestPermission()) !== "granted") return false;
   const key = engine.pushKey;
   if (!key) throw serviceError({ name: "push_unavailable", message: "The service sends browsers no notifications." });
   const registration = serviceWorker ?? (await navigator.serviceWorker.ready);
-  closeWhenVisible(registration);
+  if (!keepShown) closeWhenVisible(registration);
   const { pushManager } = registration;
   const options = { userVisibleOnly: true, applicationServerKey: key };
   const subscription = await pushManager.subscribe(options).catch(async (error) => {

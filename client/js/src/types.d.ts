@@ -349,6 +349,8 @@ export interface PushOptions {
   serviceWorker?: ServiceWorkerRegistration;
   /** Every day no notification comes between these, but for mentions. Minutes since midnight, UTC. */
   quiet?: { from: number; to: number };
+  /** The app closes its notifications itself. Otherwise all close once the page is visible. */
+  keepShown?: boolean;
 }
 
 export interface ClientEvents {

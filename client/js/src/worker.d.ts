@@ -21,13 +21,17 @@ export interface PushContent {
   quiet?: boolean;
 }
 
+export type OwnNotification = NotificationOptions & { title?: string };
+
 export interface WorkerOptions {
   /** What a click on a notification opens; "/" unless it is given. */
   url?: (conversation: string | undefined) => string;
   /** What a click on the notification of an answer in a thread opens; `url` unless it is given. */
   threadUrl?: (answer: { conversation: string; thread: number; seq?: number }) => string;
   /** What is to be otherwise in a notification: other words, an icon. */
-  notification?: (content: PushContent) => NotificationOptions & { title?: string };
+  notification?: (content: PushContent) => OwnNotification | Promise<OwnNotification>;
+  /** What a click does, instead of opening `url`. It gets the notification's `data`. */
+  click?: (data: Notification["data"]) => unknown;
 }
 
 /** Call it in your service worker: it shows what the service tells while the app is closed. */

@@ -9,17 +9,18 @@
 const worker = /** @type {Worker_} */ (/** @type {unknown} */ (globalThis));
 
 /** @param {WorkerOptions} [options] */
-export function showNotifications({ url = () => "/", threadUrl, notification = () => ({}) } = {}) {
+export function showNotifications({ url = () => "/", threadUrl, notification = () => ({}), click } = {}) {
   worker.addEventListener("push", (event) => {
     const content = contentOf(event);
     const { conversation, thread, seq } = content;
     const answerUrl = conversation && thread && threadUrl?.({ conversation, thread, seq });
-    event.waitUntil(receive(content, { ...(answerUrl && { data: { answerUrl } }), ...notification(content) }));
+    const usual = answerUrl ? { data: { answerUrl } } : {};
+    event.waitUntil(Promise.resolve(notification(content)).then((own) => receive(content, { ...usual, ...own })));
   });
   worker.addEventListener("notificationclick", (event) => {
     event.notification.close();
     const { data } = event.notification;
-    event.waitUntil(open(new URL(data?.answerUrl ?? url(data), worker.registration.scope).href));
+    event.waitUntil(click ? click(data) : open(new URL(data?.answerUrl ?? url(data), worker.registration.scope).href));
   });
 }
 
@@ -53,7 +54,7 @@ async function show({ type, conversation, from, name, text, badge, quiet, later_
   const renotify = conversation !== undefined && !silent;
   const shown = { body, tag: later_id ?? conversation, renotify, silent, data: conversation, ...options };
   await worker.registration.showNotification(title ?? name ?? from ?? "Chat", shown);
-  if (badge !== undefined) await worker.navigator.setAppBadge?.(badge);
+  if (badge !== undefined) await worker.navigator.setAppBadge?.(badge).catch(() => {});
 }
 
 /** @param {(tag: string) => boolean} isOld */

@@ -19,4 +19,17 @@ const QUIET = [
   "--disable-sync",
 ];
 
+const wholeChromium = NAMES.slice(1)
+  .flatMap((name) => folders.map((folder) => join(folder, name)))
+  .find(existsSync);
+export const noWholeBrowser = wholeChromium ? false : "no chromium on PATH, other than its headless shell";
+
+/** Only the whole browser with a profile on disk installs apps and shows notifications. It reaches only this machine. */
+export const launchProfile = (options) =>
+  chromium.launchPersistentContext("", {
+    ...options,
+    executablePath: wholeChromium,
+    args: [...QUIET, "--no-proxy-server", "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1"],
+  });
+
 export const launch = () => chromium.launch({ executablePath, args: QUIET });

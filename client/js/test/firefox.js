@@ -69,7 +69,7 @@ export async function launchFirefox(preferences) {
       asked.set(last, { resolve, reject });
       socket.send(JSON.stringify({ id: last, method, params }));
     });
-  await ask("session.new", { capabilities: {} });
+  await ask("session.new", { capabilities: { alwaysMatch: { acceptInsecureCerts: true } } });
   const { contexts } = await ask("browsingContext.getTree", {});
   const [{ context }] = contexts;
   return {

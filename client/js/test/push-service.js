@@ -2,7 +2,8 @@
 import { createServer } from "node:http";
 import { WebSocketServer } from "ws";
 
-export async function startPushService() {
+/** `deliver(body, channel)` hands them to another browser. */
+export async function startPushService(deliver) {
   const calls = [];
   let browser;
   const http = createServer(async (request, response) => {
@@ -12,7 +13,8 @@ export async function startPushService() {
     const headers = { encoding: request.headers["content-encoding"] };
     const message = { messageType: "notification", channelID, version: `${calls.length}`, headers };
     browser?.send(JSON.stringify({ ...message, data: data.toString("base64url") }));
-    response.writeHead(browser ? 201 : 404).end();
+    deliver?.(data, channelID);
+    response.writeHead(browser || deliver ? 201 : 404).end();
   });
   await new Promise((resolve) => http.listen(0, "127.0.0.1", () => resolve(undefined)));
   const { port } = /** @type {import("node:net").AddressInfo} */ (http.address());
@@ -31,7 +33,18 @@ export async function startPushService() {
   });
   return {
     calls,
-    url: `ws://127.0.0.1:${port}/`,
+    host: `127.0.0.1:${port}`,
+    /** For Firefox. */
+    preferences: {
+      // There may be no desktop that shows them.
+      "alerts.useSystemBackend": false,
+      "dom.push.enabled": true,
+      "dom.push.connection.enabled": true,
+      "dom.push.serverURL": `ws://127.0.0.1:${port}/`,
+      "dom.push.testing.allowInsecureServerURL": true,
+      "dom.serviceWorkers.enabled": true,
+      "permissions.default.desktop-notification": 1,
+    },
     close() {
       browser?.terminate();
       http.close();

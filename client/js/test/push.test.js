@@ -38,16 +38,7 @@ test("Firefox shows a message while the app is closed, until the next one or the
   skip: noNode || noFirefox,
 }, async (t) => {
   const [node, push, app] = await Promise.all([startNode(), startPushService(), serveApp()]);
-  const firefox = await launchFirefox({
-    // There may be no desktop that shows them.
-    "alerts.useSystemBackend": false,
-    "dom.push.enabled": true,
-    "dom.push.connection.enabled": true,
-    "dom.push.serverURL": push.url,
-    "dom.push.testing.allowInsecureServerURL": true,
-    "dom.serviceWorkers.enabled": true,
-    "permissions.default.desktop-notification": 1,
-  });
+  const firefox = await launchFirefox(push.preferences);
   t.after(async () => {
     await firefox.close();
     app.close();

@@ -2,8 +2,9 @@
 
 import { myDataAddress, stays } from "../account.js";
 import { icon, make, tell } from "../dom.js";
-import { choice, form, passwordForm, rename } from "../forms.js";
+import { form, passwordForm, rename } from "../forms.js";
 import { t } from "../language.js";
+import { alertChoices } from "../notifications/settings.js";
 import { face, isolated, nameOf } from "../people.js";
 import { appearanceFields } from "../personal/appearance.js";
 import { blockedList } from "../personal/blocked-list.js";
@@ -157,17 +158,6 @@ export function own(client, dialog, { alerts, account, showFactors }) {
     field,
   );
   nameForm.className = "row";
-  const notifications =
-    "Notification" in window &&
-    choice(
-      t("Show notifications"),
-      alerts.settings().notifications && Notification.permission === "granted",
-      async (on) => {
-        const now = await alerts.change("notifications", on);
-        if (on && !now) tell(t("The browser does not let this page show notifications."));
-        return now;
-      },
-    );
   const ownedName = make("small", { hidden: true }, t("Your organization manages this. It cannot be changed here."));
   const [passwordWay, factorWay] = account.hasPassword ? loginWays(client, dialog, showFactors) : [];
   if (account.hasPassword || account.provider)
@@ -200,8 +190,7 @@ export function own(client, dialog, { alerts, account, showFactors }) {
     statusForm(client),
     account.isWholePage && appearanceFields(dialog.getRootNode().host),
     make("h3", {}, t("New messages")),
-    choice(t("Play a sound"), alerts.settings().sound, (on) => alerts.change("sound", on)),
-    notifications,
+    alertChoices(alerts),
     make("h3", {}, t("Account")),
     make(
       "div",

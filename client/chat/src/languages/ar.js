@@ -286,6 +286,28 @@ export default {
   "New conversation": "محادثة جديدة",
   "Your name": "اسمك",
   "Others see your new name.": "يرى الآخرون اسمك الجديد.",
+  "New message": "رسالة جديدة",
+  "New message in a group": "رسالة جديدة في مجموعة",
+  "This message has expired": "انتهت صلاحية هذه الرسالة",
+  "Notifications work.": "الإشعارات تعمل.",
+  "Also while this page is closed.": "حتى عندما تكون هذه الصفحة مغلقة.",
+  "Only while this page is open.": "فقط ما دامت هذه الصفحة مفتوحة.",
+  "Only while this page is open. The people who run this chat have not switched on push notifications.":
+    "فقط ما دامت هذه الصفحة مفتوحة. لم يفعّل القائمون على هذه الدردشة الإشعارات الفورية.",
+  "Only while this page is open. This browser could not set up push notifications.":
+    "فقط ما دامت هذه الصفحة مفتوحة. تعذّر على هذا المتصفح إعداد الإشعارات الفورية.",
+  "Only while this page is open, because you do not stay logged in here.":
+    "فقط ما دامت هذه الصفحة مفتوحة، لأن تسجيل دخولك لا يُحفظ هنا.",
+  "For notifications, add this page to your Home Screen and open it there.":
+    "لتلقي الإشعارات، أضف هذه الصفحة إلى الشاشة الرئيسية وافتحها من هناك.",
+  "Quiet hours": "ساعات الهدوء",
+  "Quiet from": "الهدوء من",
+  "Quiet until": "الهدوء حتى",
+  "No sounds on this device. Only mentions and reminders are shown.":
+    "لا أصوات على هذا الجهاز. تظهر الإشارات والتذكيرات فقط.",
+  "Choose two different times.": "اختر وقتين مختلفين.",
+  "A new version is ready.": "إصدار جديد جاهز.",
+  Reload: "إعادة التحميل",
   "Show notifications": "إظهار الإشعارات",
   "The browser does not let this page show notifications.": "لا يسمح المتصفح لهذه الصفحة بإظهار الإشعارات.",
   "Change the password": "تغيير كلمة المرور",

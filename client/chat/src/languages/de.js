@@ -293,6 +293,28 @@ export default {
   "New conversation": "Neuer Chat",
   "Your name": "Ihr Name",
   "Others see your new name.": "Andere sehen Ihren neuen Namen.",
+  "New message": "Neue Nachricht",
+  "New message in a group": "Neue Nachricht in einer Gruppe",
+  "This message has expired": "Diese Nachricht ist abgelaufen",
+  "Notifications work.": "Benachrichtigungen funktionieren.",
+  "Also while this page is closed.": "Auch wenn diese Seite geschlossen ist.",
+  "Only while this page is open.": "Nur solange diese Seite geöffnet ist.",
+  "Only while this page is open. The people who run this chat have not switched on push notifications.":
+    "Nur solange diese Seite geöffnet ist. Die Betreiber dieses Chats haben Push-Benachrichtigungen nicht eingeschaltet.",
+  "Only while this page is open. This browser could not set up push notifications.":
+    "Nur solange diese Seite geöffnet ist. Dieser Browser konnte Push-Benachrichtigungen nicht einrichten.",
+  "Only while this page is open, because you do not stay logged in here.":
+    "Nur solange diese Seite geöffnet ist, weil Sie hier nicht angemeldet bleiben.",
+  "For notifications, add this page to your Home Screen and open it there.":
+    "Für Benachrichtigungen fügen Sie diese Seite zum Home-Bildschirm hinzu und öffnen sie dort.",
+  "Quiet hours": "Ruhezeit",
+  "Quiet from": "Ruhe ab",
+  "Quiet until": "Ruhe bis",
+  "No sounds on this device. Only mentions and reminders are shown.":
+    "Keine Töne auf diesem Gerät. Nur Erwähnungen und Erinnerungen werden angezeigt.",
+  "Choose two different times.": "Wählen Sie zwei verschiedene Uhrzeiten.",
+  "A new version is ready.": "Eine neue Version ist bereit.",
+  Reload: "Neu laden",
   "Show notifications": "Benachrichtigungen anzeigen",
   "The browser does not let this page show notifications.":
     "Der Browser erlaubt dieser Seite keine Benachrichtigungen.",

@@ -290,6 +290,28 @@ export default {
   "New conversation": "New conversation",
   "Your name": "Your name",
   "Others see your new name.": "Others see your new name.",
+  "New message": "New message",
+  "New message in a group": "New message in a group",
+  "This message has expired": "This message has expired",
+  "Notifications work.": "Notifications work.",
+  "Also while this page is closed.": "Also while this page is closed.",
+  "Only while this page is open.": "Only while this page is open.",
+  "Only while this page is open. The people who run this chat have not switched on push notifications.":
+    "Only while this page is open. The people who run this chat have not switched on push notifications.",
+  "Only while this page is open. This browser could not set up push notifications.":
+    "Only while this page is open. This browser could not set up push notifications.",
+  "Only while this page is open, because you do not stay logged in here.":
+    "Only while this page is open, because you do not stay logged in here.",
+  "For notifications, add this page to your Home Screen and open it there.":
+    "For notifications, add this page to your Home Screen and open it there.",
+  "Quiet hours": "Quiet hours",
+  "Quiet from": "Quiet from",
+  "Quiet until": "Quiet until",
+  "No sounds on this device. Only mentions and reminders are shown.":
+    "No sounds on this device. Only mentions and reminders are shown.",
+  "Choose two different times.": "Choose two different times.",
+  "A new version is ready.": "A new version is ready.",
+  Reload: "Reload",
   "Show notifications": "Show notifications",
   "The browser does not let this page show notifications.": "The browser does not let this page show notifications.",
   "Change the password": "Change the password",

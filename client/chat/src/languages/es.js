@@ -294,6 +294,28 @@ export default {
   "New conversation": "Nueva conversación",
   "Your name": "Tu nombre",
   "Others see your new name.": "Los demás ven tu nuevo nombre.",
+  "New message": "Mensaje nuevo",
+  "New message in a group": "Mensaje nuevo en un grupo",
+  "This message has expired": "Este mensaje ha caducado",
+  "Notifications work.": "Las notificaciones funcionan.",
+  "Also while this page is closed.": "También cuando esta página esté cerrada.",
+  "Only while this page is open.": "Solo mientras esta página esté abierta.",
+  "Only while this page is open. The people who run this chat have not switched on push notifications.":
+    "Solo mientras esta página esté abierta. Los responsables de este chat no han activado las notificaciones push.",
+  "Only while this page is open. This browser could not set up push notifications.":
+    "Solo mientras esta página esté abierta. Este navegador no ha podido configurar las notificaciones push.",
+  "Only while this page is open, because you do not stay logged in here.":
+    "Solo mientras esta página esté abierta, porque aquí no se mantiene la sesión.",
+  "For notifications, add this page to your Home Screen and open it there.":
+    "Para recibir notificaciones hay que añadir esta página a la pantalla de inicio y abrirla desde allí.",
+  "Quiet hours": "Horas de silencio",
+  "Quiet from": "Silencio desde",
+  "Quiet until": "Silencio hasta",
+  "No sounds on this device. Only mentions and reminders are shown.":
+    "Sin sonidos en este dispositivo. Solo se muestran menciones y recordatorios.",
+  "Choose two different times.": "Las dos horas deben ser distintas.",
+  "A new version is ready.": "Hay una versión nueva.",
+  Reload: "Recargar",
   "Show notifications": "Mostrar notificaciones",
   "The browser does not let this page show notifications.": "El navegador no permite notificaciones de esta página.",
   "Change the password": "Cambiar la contraseña",

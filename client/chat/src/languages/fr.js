@@ -291,6 +291,28 @@ export default {
   "New conversation": "Nouvelle conversation",
   "Your name": "Votre nom",
   "Others see your new name.": "Les autres voient votre nouveau nom.",
+  "New message": "Nouveau message",
+  "New message in a group": "Nouveau message dans un groupe",
+  "This message has expired": "Ce message a expiré",
+  "Notifications work.": "Les notifications fonctionnent.",
+  "Also while this page is closed.": "Même quand cette page est fermée.",
+  "Only while this page is open.": "Seulement tant que cette page est ouverte.",
+  "Only while this page is open. The people who run this chat have not switched on push notifications.":
+    "Seulement tant que cette page est ouverte. Les responsables de ce service n’ont pas activé les notifications push.",
+  "Only while this page is open. This browser could not set up push notifications.":
+    "Seulement tant que cette page est ouverte. Ce navigateur n’a pas pu configurer les notifications push.",
+  "Only while this page is open, because you do not stay logged in here.":
+    "Seulement tant que cette page est ouverte, car votre session n’est pas conservée ici.",
+  "For notifications, add this page to your Home Screen and open it there.":
+    "Pour les notifications, ajoutez cette page à l’écran d’accueil et ouvrez-la depuis celui-ci.",
+  "Quiet hours": "Heures calmes",
+  "Quiet from": "À partir de",
+  "Quiet until": "Jusqu’à",
+  "No sounds on this device. Only mentions and reminders are shown.":
+    "Aucun son sur cet appareil. Seuls les mentions et les rappels s’affichent.",
+  "Choose two different times.": "Choisissez deux heures différentes.",
+  "A new version is ready.": "Une nouvelle version est prête.",
+  Reload: "Recharger",
   "Show notifications": "Afficher les notifications",
   "The browser does not let this page show notifications.":
     "Le navigateur n’autorise pas les notifications de cette page.",

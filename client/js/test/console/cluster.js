@@ -2,7 +2,7 @@
 
 import { execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
-import { appendFile, mkdtemp, readFile, rm } from "node:fs/promises";
+import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
 import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -43,8 +43,8 @@ async function freePort(nodes) {
   }
 }
 
-/** @param {string} binary @param {number} count @param {string} [settings] They continue the section `[notify]`. */
-export async function startCluster(binary, count, settings = "") {
+/** @param {string} binary @param {number} count @param {string} [settings] They continue the section `[notify]`. `client` has lines for `[client]`. */
+export async function startCluster(binary, count, settings = "", client = "") {
   const dir = await mkdtemp(join(tmpdir(), "campanile-console-"));
   const port = await freePort(count);
   const cluster = join(dir, "cluster");
@@ -63,9 +63,10 @@ export async function startCluster(binary, count, settings = "") {
   const config = (/** @type {number} */ node) => join(cluster, `node-${node}`, "campanile.toml");
   const nodes = await Promise.all(
     Array.from({ length: count }, async (_, place) => {
-      await appendFile(
+      const made = (await readFile(config(place + 1), "utf8")).replace(/^\[client\]\n/m, `$&${client}\n`);
+      await writeFile(
         config(place + 1),
-        `\n[notify]\nservice = "Bell"\noperator = "Bell Inc."\ncontact = "security@bell.example"\n${settings}\n`,
+        `${made}\n[notify]\nservice = "Bell"\noperator = "Bell Inc."\ncontact = "security@bell.example"\n${settings}\n`,
       );
       const node = spawn(binary, ["node", "start", "--config", config(place + 1)], {
         stdio: ["ignore", "pipe", "ignore"],

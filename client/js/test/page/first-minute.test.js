@@ -206,6 +206,7 @@ test("notifications stay on in a new tab, and a reminder says what it is about",
       constructor(title, { body }) {
         window.notified = { title, body };
       }
+      close() {}
     };
   });
   const openSettings = async (page) => {

@@ -9,7 +9,7 @@ import { buildNodeFiles } from "../../../chat/scripts/bundle.js";
 /** @type {Record<string, string>} */
 const TYPES = { ".js": "text/javascript", ".css": "text/css", ".html": "text/html; charset=utf-8" };
 const POLICY =
-  "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self' data: blob:; media-src 'self' blob:; connect-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'";
+  "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self' data: blob:; media-src 'self' blob:; connect-src 'self'; base-uri 'none'; form-action 'none'; manifest-src 'self'; frame-ancestors 'none'";
 const NOTICE = { policy: "https://example.org/privacy/3", cooling_off_ms: 7 * 86_400_000 };
 
 /** @param {import("node:http").RequestListener} answer */

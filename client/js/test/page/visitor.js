@@ -18,8 +18,9 @@ function find(selector, text = "") {
   );
 }
 
-async function chromium(browser, isPhone) {
-  const page = await newPage(browser, isPhone ? PHONE : { viewport: DESK });
+const chromium = async (browser, isPhone) => chromiumTab(await newPage(browser, isPhone ? PHONE : { viewport: DESK }));
+
+export function chromiumTab(page) {
   const problems = problemsOf(page);
   const frame = () => page.frames().at(-1);
   return {
@@ -44,6 +45,10 @@ async function firefox(isPhone) {
     "ui.primaryPointerCapabilities": pointer,
     "ui.allPointerCapabilities": pointer,
   });
+  return { ...(await firefoxTab(ask, isPhone)), close };
+}
+
+export async function firefoxTab(ask, isPhone) {
   // In the first tab the focus stays in the address bar.
   const { context } = await ask("browsingContext.create", { type: "tab" });
   await ask("browsingContext.setViewport", { context, viewport: isPhone ? PHONE.viewport : DESK });
@@ -64,9 +69,9 @@ async function firefox(isPhone) {
   ];
   async function run(expression) {
     const how = {
-      expression: `JSON.stringify(${expression} ?? null)`,
+      expression: `Promise.resolve(${expression}).then((value) => JSON.stringify(value ?? null))`,
       target: { context: await frame() },
-      awaitPromise: false,
+      awaitPromise: true,
     };
     const { result, exceptionDetails } = await ask("script.evaluate", how);
     if (exceptionDetails) throw new Error(exceptionDetails.text);
@@ -87,13 +92,16 @@ async function firefox(isPhone) {
       return act({ type: "pointer", id: "finger", actions });
     },
     problems: async () => [await run('sessionStorage.getItem("problem")')].filter(Boolean),
-    close,
+    close: () => ask("browsingContext.close", { context }),
   };
 }
 
 /** @param {import("playwright-core").Browser | "Firefox"} browser @param {boolean} isPhone */
 export async function visit(browser, isPhone) {
-  const driver = await (browser === "Firefox" ? firefox(isPhone) : chromium(browser, isPhone));
+  return visitorAt(await (browser === "Firefox" ? firefox(isPhone) : chromium(browser, isPhone)), isPhone);
+}
+
+export function visitorAt(driver, isPhone = false) {
   /** Waits for an element, and returns what `look` says of it in the page. */
   async function see(selector, text, look = () => true) {
     const expression = `((node) => node && [(${look})(node)])((${find})(${JSON.stringify(selector)}, ${JSON.stringify(text)}))`;

@@ -1,0 +1,38 @@
+// @ts-check
+// What a push becomes on the screen, and where a click on it leads.
+
+import { isQuiet } from "./quiet.js";
+
+/** @import { PushContent } from "@campanile/client/worker" */
+/** @import { Notified, Recipient } from "./recipients.js" */
+
+/** In a site's address, so that its own parameters are not taken for the chat's. */
+export const SITE_LINK = "campanile-chat";
+
+/** The service words a reminder in English or Chinese, and puts the user's note behind a colon. @param {string} text */
+const noteIn = (text) => text.replace(/^[^:]*:? ?/, "");
+
+/** @param {PushContent} content @param {Recipient} recipient @param {Date} now @param {Notified[]} shown */
+export function notificationOf(content, { words, language, service, isWholePage, sound, quiet }, now, shown) {
+  const { type, conversation, thread, seq, from, name, text } = content;
+  const withoutText = conversation?.startsWith("g:") ? words.inGroup : words.message;
+  // The open page may have told of it before its connection broke.
+  const isKnown = seq && shown.some((one) => one?.conversation === conversation && one.seq === seq);
+  return {
+    title: from === "system" ? words.system : (name ?? from ?? words.chat),
+    body: type === "message" ? (text ?? withoutText) : (words[type] ?? words.message),
+    lang: language,
+    ...(content.later_id && text?.startsWith("⏰") && { title: words.reminder, body: noteIn(text) }),
+    ...(content.later_id && text?.startsWith("⚠") && { title: words.unsent, body: noteIn(text) }),
+    ...(isWholePage && { icon: `${service}icons/192.png`, badge: `${service}icons/badge.png` }),
+    data: { conversation, thread, seq },
+    ...((isKnown || !sound || isQuiet(quiet, now)) && { silent: true, renotify: false }),
+  };
+}
+
+/** @param {Notified} notified @param {Recipient} recipient */
+export function addressOf({ conversation, thread, seq }, { page, isWholePage, user, app }) {
+  const where = isWholePage ? { user, app, chat: conversation } : { [SITE_LINK]: conversation };
+  const given = Object.entries({ ...where, thread, at: seq }).filter(([, value]) => value);
+  return `${page}#${new URLSearchParams(given.map(([name, value]) => [name, `${value}`]))}`;
+}
