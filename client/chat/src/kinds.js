@@ -44,6 +44,8 @@ export function makeCards(client) {
     if (!body || !/^(location|contact|merged|custom)$/.test(body.kind)) return undefined;
     if (!cards.has(body)) {
       const own = body.kind === "merged" ? merged(body) : block(contentsOf(body));
+      // The chat's own notice must not read like the sender's words.
+      own.classList.toggle("other", own.textContent === t("This message cannot be shown here."));
       cards.set(body, body.kind === "custom" && client.site ? client.site.draw(message, own) : own);
     }
     return cards.get(body);

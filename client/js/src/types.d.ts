@@ -46,7 +46,7 @@ export interface ClientOptions {
   url: string | string[];
   /** Who uses the app. */
   user: string;
-  /** A token for this user from your backend. Called again before each one ends, and when one is refused. */
+  /** A token for this user from your backend. Called again before each one ends, and when one is refused. An error with `isFinal: true` ends the login. */
   getToken?: () => string | Promise<string>;
   /** Instead of `getToken`, for accounts with passwords. */
   password?: string;

@@ -3,7 +3,7 @@
 
 import { SYSTEM } from "../people.js";
 import { isUserId } from "./choices.js";
-import { loginProblem, originProblem } from "./tokens.js";
+import { loginProblem } from "./tokens.js";
 
 /** @import { ChatClient } from "@campanile/client" */
 /** @import { ChatProblem } from "../index.js" */
@@ -26,7 +26,7 @@ export function watchClient(client, { peer, login, warn }) {
     if (error) warn(loginProblem(error, { origin: location.origin, app: login.app() }));
     if (status !== "recovering" || wasOnline || hasProbed || !navigator.onLine || /^no token/.test(reason)) return;
     hasProbed = true;
-    probe(login.service, login.app()).then(warn);
+    probe(login.service).then(warn);
   }
   check();
   return client.subscribe(check);
@@ -44,15 +44,10 @@ async function missingPeer(client, peer, app) {
   return { name: "peer_not_found", message: `The peer "${peer}" is no active user. ${fix}` };
 }
 
-/**
- * A browser does not tell why a WebSocket was refused. But all sites may read kit.js, and only allowed ones the list of nodes.
- * @param {string} service @param {string} app @returns {Promise<ChatProblem | undefined>}
- */
-async function probe(service, app) {
-  const ask = (/** @type {string} */ path) => fetch(service + path, { cache: "no-store" }).catch(() => undefined);
-  const [kit, nodes] = await Promise.all([ask("kit.js"), ask("v1/nodes")]);
-  if (kit?.ok && /javascript/.test(`${kit.headers.get("content-type")}`))
-    return nodes ? undefined : originProblem(location.origin, app);
+/** A browser does not tell why a connection has failed. But all sites may read kit.js. @param {string} service @returns {Promise<ChatProblem | undefined>} */
+async function probe(service) {
+  const kit = await fetch(`${service}kit.js`, { cache: "no-store" }).catch(() => undefined);
+  if (kit?.ok && /javascript/.test(`${kit.headers.get("content-type")}`)) return undefined;
   const message = `No service answers at ${service}. Check the attribute service, and connect-src of your Content-Security-Policy.`;
   return { name: "service_unreachable", message };
 }

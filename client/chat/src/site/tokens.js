@@ -50,7 +50,7 @@ export function tokenProblem(found, { url, hasFunction, isVisitor }) {
 }
 
 /** @param {string} origin @param {string} app @returns {ChatProblem} */
-export const originProblem = (origin, app) => ({
+const originProblem = (origin, app) => ({
   name: "origin_not_allowed",
   message: `The service does not allow this site. Run: campanile app client add ${app} ${origin}`,
 });
@@ -60,7 +60,8 @@ export const originProblem = (origin, app) => ({
  * @param {ServiceError} error @param {{ origin: string, app: string }} login @returns {ChatProblem | undefined}
  */
 export function loginProblem({ name, user }, { origin, app }) {
-  if (name === "client_not_registered") return originProblem(origin, app);
+  // An origin that no app lists is forbidden before the login.
+  if (name === "forbidden" || name === "client_not_registered") return originProblem(origin, app);
   const message = {
     wrong_user: `The token is for "${user}". Give the attribute user and the claim "sub" the same id.`,
     token_expired: 'The token has expired. Sign a new one for each request, with "exp" in seconds.',
