@@ -106,7 +106,8 @@ export function makeMenu(client, { menu, dialog, compose, pickEmoji, threads, mo
           close();
           copyText(text);
         }),
-      hasReaders(client, message) &&
+      isOn(client, "details") &&
+        hasReaders(client, message) &&
         item("read", t("Read by"), () => {
           close();
           showReaders(client, dialog, message);
