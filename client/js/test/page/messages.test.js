@@ -22,7 +22,8 @@ async function keys(page, ...names) {
 }
 
 async function choose(message, ...names) {
-  await message.locator(".bubble").click({ button: "right" });
+  // At the edge, because a link has the browser's own menu.
+  await message.locator(".bubble").click({ button: "right", position: { x: 6, y: 16 } });
   for (const name of names) await message.page().locator("#menu").getByText(name, { exact: true }).click();
 }
 
