@@ -24,7 +24,7 @@ export async function managesWhatIsPutOff(browser, url) {
   await button("Done").waitFor({ state: "detached" });
   await page.getByRole("dialog").getByText("Fetch the key").waitFor();
   await button("Close").click();
-  await row(page, "alice").click();
+  await row(page, "My notes").click();
   await page.locator(".reference .quote", { hasText: "The plan of the tower" }).click();
   await page.locator(".message:focus", { hasText: "The plan of the tower" }).waitFor();
 
