@@ -10,13 +10,16 @@ import { t } from "../src/language.js";
 import { loginRefusal } from "../src/refusals.js";
 import { socketAddress } from "../src/service.js";
 import { refusal } from "../src/words.js";
-import { askForFactor, chooseNew, refuse, remember, service, setUpFactor } from "./login.js";
+import { askForFactor, chooseNew, forgetLogin, isLogout, refuse, remember, service, setUpFactor } from "./login.js";
+
+/** A network may swallow requests. Who has an offline copy waits no longer than this for each step. */
+const PATIENCE_MS = 3_000;
 
 /** This page's own node first: a browser has accepted its certificate, perhaps no other's. */
-async function addresses() {
+async function addresses(signal) {
   const own = socketAddress(service);
   try {
-    const { nodes } = await (await fetch("v1/nodes")).json();
+    const { nodes } = await (await fetch("v1/nodes", { signal })).json();
     const others = nodes
       .map((node) => node.url)
       .filter((url) => location.protocol === "http:" || url.startsWith("wss:"));
@@ -41,7 +44,8 @@ async function begin(login, chat, start) {
   if (problem) return refuse(problem);
   remember(account);
   const client = createClient({
-    url: await addresses(),
+    url: await addresses(stay && !password && !ticket ? AbortSignal.timeout(PATIENCE_MS) : undefined),
+    offline: Boolean(stay && !token),
     user,
     app,
     deviceName: deviceName(navigator.userAgent),
@@ -49,16 +53,24 @@ async function begin(login, chat, start) {
     ...(token ? { getToken: () => account.token } : { password, newPassword, factor, secret, ticket, verifier, stay }),
   });
   const drawConnection = makeConnectionLine(client, at("login-state"));
-  const unsubscribe = client.subscribe(() => {
+  let isSlow = false;
+  const patience = setTimeout(() => {
+    isSlow = true;
+    check();
+  }, PATIENCE_MS);
+  const unsubscribe = client.subscribe(check);
+  function check() {
     drawConnection();
     const connection = client.getConnection();
     if (connection.status === "online") {
       if (!token) setStaying(account, Boolean(stay));
       admit(client, Object.assign(account, { app: connection.app ?? app }), chat);
     } else if (connection.status === "closed") refused(login, connection, start);
+    else if (client.getConversations().stored && (isSlow || connection.status === "recovering")) chat(client, account);
     else return;
+    clearTimeout(patience);
     unsubscribe();
-  });
+  }
   client.connect();
 }
 
@@ -92,6 +104,7 @@ function refused({ factor, wrongFactor, usedRecoveryCode, ...login }, connection
   if (login.token) return refuse(ending(connection));
   // What lasted on this device is over.
   const isOver = ["password_needed", "bad_credentials", "token_expired"].includes(name);
-  if (isOver || ["device_logged_out", "factor_setup_required"].includes(name)) setStaying(login, false);
+  if (isOver || name === "factor_setup_required") setStaying(login, false);
+  if (isLogout(connection.error)) forgetLogin(login);
   refuse(isOver ? undefined : ending(connection));
 }

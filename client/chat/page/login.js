@@ -1,10 +1,10 @@
 // The first screen: who logs in, and how. A login can last on this device: then the client keeps a secret for it, never the password.
 
-import { appNotice, broughtBy, staying, stayingAs, stays } from "../src/account.js";
+import { appNotice, broughtBy, setStaying, staying, stayingAs, stays } from "../src/account.js";
 import { at, make } from "../src/dom.js";
 import { isFramed } from "../src/framing.js";
 import { t, translate } from "../src/language.js";
-import { memory } from "../src/memory.js";
+import { forgetUser, memory } from "../src/memory.js";
 import { cleanAddress } from "./address.js";
 
 /** It may live under a path. */
@@ -46,7 +46,7 @@ export function askForLogin(begin, back = {}) {
   const known = wantsAnother ? undefined : (before ?? staying().find((one) => !startApp || one.app === startApp));
   const named = link.user && { user: link.user, app: link.app ?? startApp ?? "main" };
   const account = back.login ?? (named ? (stayingAs(named) ?? named) : known);
-  prepareForm(begin, account, before && before.user === account?.user && !back.app);
+  prepareForm(begin, account, before?.user && before.user === account?.user && !back.app);
   if (back.app ?? link.app) screens.login.elements.app.value = back.app ?? link.app;
   if (link.invite) screens.login.querySelector("p").textContent = t("Log in to see your invitation.");
   screens.waiting.querySelector(".link").onclick = () => {
@@ -256,6 +256,16 @@ export function refuse(reason, isNew = false) {
 /** Whom a reload of this tab is for. @param {import("../src/account.js").Account & { token?: string }} login */
 export const remember = ({ user, app, token, provider }) =>
   tab.set("login", { user, app, token, provider, byApp: Boolean(token) });
+
+/** After these the device is no longer the user's. @param {{ name: string }} [error] */
+export const isLogout = (error) => /^((device_)?logged_out|account_erasing|user_erased)$/.test(error?.name ?? "");
+
+/** Not even the user's id stays. @param {import("../src/account.js").Account & { token?: string }} login */
+export function forgetLogin(login) {
+  setStaying(login, false);
+  forgetUser(login.user);
+  tab.set("login", { app: login.app, byApp: Boolean(login.token) });
+}
 
 function forgetToken() {
   const login = tab.get("login");

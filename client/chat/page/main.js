@@ -9,7 +9,16 @@ import { bestLanguage, number, setLanguage, translate } from "../src/language.js
 import { deviceMemory, forgetUser } from "../src/memory.js";
 import { followAddress } from "./address.js";
 import { enterWith } from "./entry.js";
-import { askForLogin, beginAnew, loadLoginParts, offerToInstall, remember, service } from "./login.js";
+import {
+  askForLogin,
+  beginAnew,
+  forgetLogin,
+  isLogout,
+  loadLoginParts,
+  offerToInstall,
+  remember,
+  service,
+} from "./login.js";
 import { stayCurrent } from "./version.js";
 
 const RELOAD_MS = 5_000;
@@ -45,11 +54,16 @@ async function show(client, login) {
     if (!stays(login)) address.forget();
     beginAnew(reason, paused);
   }
+  function forget() {
+    forgetLogin(login);
+    // The chat notes what is open until it has stopped.
+    addEventListener("pagehide", () => forgetUser(login.user));
+  }
   async function logout() {
     isLeaving = true;
     setStaying(login, false);
     await client.logout().catch(() => {});
-    forgetUser(client.user);
+    forget();
     navigator.clearAppBadge?.().catch(() => {});
     if (isApp) await Promise.race([asApp("forgetLoggedOut"), new Promise((resolve) => setTimeout(resolve, FORGET_MS))]);
     const parts = provider && (await loadLoginParts().catch(() => undefined));
@@ -75,6 +89,7 @@ async function show(client, login) {
     document.title = messages ? `(${messages > 999 ? `${number(999)}+` : number(messages)}) Campanile` : "Campanile";
   });
   chat.addEventListener("campanile-closed", (/** @type {CustomEvent} */ { detail }) => {
+    if (isLogout(detail.error)) forget();
     if (!isLeaving) end(ending(detail), ELSEWHERE.includes(detail.error?.name));
   });
   // Password managers would find the fields of the first screen.

@@ -91,7 +91,7 @@ const fewFiles = {
     esbuild.onLoad(
       {
         filter:
-          /page.install\.js$|src.(extras|site.site|files.viewer|emoji.picker|login.index|push|core.thread-views)\.js$/,
+          /page.install\.js$|src.(extras|site.site|files.viewer|emoji.picker|login.index|push|offline.keeper|core.thread-views)\.js$/,
       },
       async ({ path }) => ({
         contents: `import "#chat/index.js";\n${await readFile(path, "utf8")}`,

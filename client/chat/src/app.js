@@ -317,7 +317,7 @@ export function startChat(client, { views, account, stored, only, emit, again, s
   turnTo(only);
   drawConnection();
   // Beside the login, so that they are usually there before the first messages.
-  if (navigator.onLine) preloadExtras();
+  if (navigator.onLine || account.isWholePage) preloadExtras();
 
   return {
     open,

@@ -58,6 +58,7 @@ export function makeConversation(client, { scroller, list, newest, act, signal }
   // In a narrow chat, a thread covers its conversation.
   const isCovered = () => getComputedStyle(scroller).visibility === "hidden";
   const looking = () => inView && !document.hidden && document.hasFocus() && !isCovered();
+  const isOffline = () => client.getConnection().status === "recovering" || client.getConversations().stored;
   const itemOf = (node) => rows.get(node?.dataset.id)?.item;
   const isAfter = (seq) => (item) => item.type === "message" && item.seq > seq && item.from !== client.user;
 
@@ -163,7 +164,10 @@ export function makeConversation(client, { scroller, list, newest, act, signal }
       build(row.node);
       return next.set(key, row);
     };
-    const waiting = (key) => put(key, [], (node) => note(node, key, t("Loading messages…")));
+    const missing = !isOffline()
+      ? t("Loading messages…")
+      : t(all[0]?.seq ? "More messages need a connection." : "These messages are not stored on this device.");
+    const waiting = (key) => put(key, [missing], (node) => note(node, key, missing));
     const hasAbove = hasEarlier || !reach.first;
     if (hasAbove || (first && !items.length)) waiting("earlier");
     else if (client.site?.greeting && !conversation.thread)
@@ -319,6 +323,7 @@ export function makeConversation(client, { scroller, list, newest, act, signal }
 
   async function jumpTo(seq) {
     const find = () => client.getMessages(id).items.find((item) => item.seq === seq);
+    if (!find() && client.getConnection().status === "recovering") return tell(t("This message needs a connection."));
     if (!find() && client.hasThreads?.() && (await leavesFor(seq))) return;
     if (!(await moveTo(seq, !find() && client.loadAround(id, seq)))) return;
     const node = rows.get(find()?.id)?.node;

@@ -32,6 +32,7 @@ const ATTRIBUTES = {
   tokenUrl: "token-url",
   provider: "provider",
   app: "app",
+  offline: "offline",
   service: "service",
   peer: "peer",
   group: "group",
@@ -217,7 +218,8 @@ export class ChatElement extends Base {
     const token = this.getAttribute("token");
     const canLogIn = user && (token || this.#values.getToken || this.getAttribute("token-url"));
     const isNeeded = canLogIn && this.isConnected && !this.#given;
-    const login = `${service} ${user} ${threads}`;
+    const offline = /^(|true)$/.test(this.getAttribute("offline") ?? "false");
+    const login = `${service} ${user} ${threads} ${offline}`;
     const before = this.#made;
     // A client takes a new token when it needs one. After a refusal that takes a new client.
     const hasNewChance = before?.token !== token && before?.client.getConnection().status === "closed";
@@ -230,6 +232,8 @@ export class ChatElement extends Base {
         getToken: () => this.#token(),
         deviceName: deviceName(navigator.userAgent),
         threads,
+        offline,
+        app: this.getAttribute("app") || undefined,
       });
       this.#made = { client, login, token };
       client.connect();

@@ -77,6 +77,8 @@ export interface ChatOptions {
   provider?: string;
   /** With `provider`. `main` if it is missing. */
   app?: string;
+  /** With a token: stores the list and the newest messages in the browser, until `client.logout()`. */
+  offline?: boolean | string;
   /** A client that the site connects and closes itself, instead of `user` and a token. */
   client?: ChatClient;
   /** Shows only the private conversation with this user, without the list. */

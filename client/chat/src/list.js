@@ -82,7 +82,7 @@ export function makeList(client, { box, search, open, drawn, signal }) {
     if (last === shown.length) searcher?.reachedEnd();
     const more = client.getConversations();
     const isNear = last >= shown.length - SPARE && (!inPart || search.value);
-    if (more.hasMore && !more.loading && isNear) client.loadMoreConversations().catch(() => {});
+    if (more.hasMore && !more.loading && !more.stored && isNear) client.loadMoreConversations().catch(() => {});
     drawn();
   }
 

@@ -126,6 +126,7 @@ export function messageContents(client, message, { grouped, quoted, read, isGrou
 function body(client, message) {
   const { body } = message;
   const text = isFile(body) ? (body.text ?? "") : message.text;
+  if (message.notStored) return make("div", { className: "text gone" }, t("This message needs a connection."));
   if (!body) {
     const words = t(message.recalledBy === client.user ? "You deleted this message" : "This message was deleted");
     return make("div", { className: "text gone" }, words);

@@ -43,6 +43,7 @@ export const Chat = defineComponent(
       "token",
       "provider",
       "app",
+      "offline",
       "client",
       "peer",
       "group",

@@ -20,6 +20,8 @@ const WAKING = ["online", "offline", "pageshow"];
 const LONGEST_TIMER_MS = 2 ** 31 - 1;
 const CLOSED = { name: "closed", message: "The chat was closed." };
 const LOGGED_OUT = { name: "logged_out", code: 4507, message: "You logged out." };
+/** The device is no longer the user's. */
+const DISOWNED = /^(device_logged_out|account_erasing|user_erased)$/;
 
 const loadDial = () => import("./dial.js").catch(() => undefined);
 // At once: by the time of `connect`, the network or this deployment of the app may be gone.
@@ -66,6 +68,10 @@ export class Engine {
   /** What is needed for files comes with the first one. @type {Promise<import("./files.js").Files> | undefined} */
   #files;
   #loadFailures = 0;
+  /** Ends the care for the offline copy. @type {AbortController | undefined} */
+  #keeping;
+  /** Apps reload when they hear of the end, so they hear of it after this. @type {Promise<unknown> | undefined} */
+  #wiping;
 
   /** @param {ClientOptions} options */
   constructor(options) {
@@ -74,7 +80,7 @@ export class Engine {
     this.url = [options.url].flat()[0];
     this.account = `campanile/${hostOf(this.url)}/${options.user}`;
     this.tab = makeId();
-    this.kept = new Kept(this.#storage(), this.account, this.tab);
+    this.kept = new Kept(this.#storage(), this.account, this.tab, options.offline);
     this.store = this.#newStore();
   }
 
@@ -95,8 +101,16 @@ export class Engine {
       throw new TypeError("WebSocket is missing: pass the class of the package ws as an option");
     this.#dial();
     this.#news({ state: { status: "connecting" } });
+    if (this.options.offline) this.#keepCopy();
     for (const name of WAKING) globalThis.addEventListener?.(name, this.#wake);
     globalThis.document?.addEventListener("visibilitychange", this.#wake);
+  }
+
+  async #keepCopy() {
+    this.#keeping = new AbortController();
+    const { signal } = this.#keeping;
+    const code = await import("./offline/keeper.js").catch(() => undefined);
+    if (!signal.aborted) code?.keepCopy(this, signal);
   }
 
   #dial() {
@@ -214,7 +228,12 @@ export class Engine {
   /** @param {News} news */
   #news(news) {
     this.act(() => {
+      const { copy } = this.store;
+      if ("down" in news) copy?.flush();
+      if ("frame" in news) copy?.frame(news.frame);
       if ("up" in news) {
+        const { app, epoch } = news.up;
+        copy?.up({ app, epoch, clockOffsetMs: news.clockOffsetMs }, news.resumed.conversations);
         this.since = news.up.time_ms;
         this.#clockOffsetMs = news.clockOffsetMs;
         this.url = news.url;
@@ -237,8 +256,15 @@ export class Engine {
   /** @param {Refused | undefined} refusal */
   #ended(refusal) {
     this.#hangUp()?.retire();
-    if (refusal?.name === LOGGED_OUT.name) this.#forget();
-    else if (refusal && refusal.name !== "password_needed") console.error(`Campanile: ${refusal.message}`);
+    if (!refusal) return;
+    const { name, message } = refusal;
+    const { offline, app } = this.options;
+    if (name !== LOGGED_OUT.name && name !== "password_needed") console.error(`Campanile: ${message}`);
+    if (name === "connected_again") return;
+    this.act(() => this.store.copy?.clear());
+    const isForgotten = name === LOGGED_OUT.name || (offline && DISOWNED.test(name));
+    const wiped = isForgotten ? this.#forget() : this.kept.dropCopy(app);
+    if (offline) this.#wiping = wiped;
   }
 
   /** Nothing more comes from outside. */
@@ -246,6 +272,7 @@ export class Engine {
     const line = this.#line;
     this.#line = undefined;
     this.#dialing = undefined;
+    this.#keeping?.abort();
     clearTimeout(this.#timer);
     for (const name of WAKING) globalThis.removeEventListener?.(name, this.#wake);
     globalThis.document?.removeEventListener("visibilitychange", this.#wake);
@@ -317,7 +344,8 @@ export class Engine {
     else queueMicrotask(this.#tell);
   }
 
-  #tell = () => {
+  #tell = async () => {
+    if (this.#wiping) await this.#wiping;
     this.#telling = false;
     this.#toldAt = Date.now();
     this.#toldVersion = this.store.version;

@@ -10,13 +10,20 @@ export class Kept {
   #written = Promise.resolve();
   /** Messages whose files are in the storage. @type {Set<string>} */
   #saved = new Set();
+  /** The storage, once it encrypts. @type {KeyValueStorage | undefined} */
+  sealed;
+  #hasTriedSealing = false;
 
   /**
    * @param {KeyValueStorage} storage
    * @param {string} account One user of one service.
    * @param {string} tab
+   * @param {boolean} [seals] What the user writes is to be encrypted.
    */
-  constructor(storage, account, tab) {
+  constructor(storage, account, tab, seals) {
+    this.account = account;
+    this.seals = seals;
+    this.copies = `${account}/copy/`;
     this.storage = storage;
     this.outbox = `${account}/outbox/`;
     // Older clients would take them for messages if they were in the outbox.
@@ -28,68 +35,86 @@ export class Kept {
   }
 
   /** Without a storage that works, everything goes on without it. @template Value @param {() => Promise<Value>} access */
-  #then(access) {
-    const done = this.#written.then(access).catch(() => undefined);
+  queued(access) {
+    const done = this.#written
+      .then(() => this.#seal())
+      .catch(() => {})
+      .then(access)
+      .catch(() => undefined);
     this.#written = done;
     return done;
   }
 
+  /** Also if only another client of this user encrypts: this one may have to send what that one leaves. */
+  async #seal() {
+    if (this.#hasTriedSealing || !(this.seals || (await this.storage.get(`${this.account}/sealed/key`)))) return;
+    const { sealedStorage } = await import("./offline/sealed.js");
+    this.#hasTriedSealing = true;
+    this.sealed = await sealedStorage(this.storage, this.account);
+    this.storage = this.sealed ?? this.storage;
+  }
+
   /** The same for everybody on this device. @param {() => string} makeId */
   async deviceId(makeId) {
-    const known = await this.#then(() => this.storage.get(DEVICE));
+    const known = await this.queued(() => this.storage.get(DEVICE));
     if (typeof known === "string") return known;
     const id = makeId();
-    await this.#then(() => this.storage.set(DEVICE, id));
+    await this.queued(() => this.storage.set(DEVICE, id));
     return id;
   }
 
   /** Of a login that lasts: with it the user needs no password on this device. @param {string} app */
   async secret(app) {
-    const secret = await this.#then(() => this.storage.get(this.secrets + app));
+    const secret = await this.queued(() => this.storage.get(this.secrets + app));
     return typeof secret === "string" ? secret : undefined;
   }
 
   /** @param {string} app @param {string | null | undefined} secret */
   keepSecret(app, secret) {
     const key = this.secrets + app;
-    return this.#then(() => (secret ? this.storage.set(key, secret) : this.storage.delete(key)));
+    if (!secret) this.dropCopy(app);
+    return this.queued(() => (secret ? this.storage.set(key, secret) : this.storage.delete(key)));
+  }
+
+  dropCopy(app = "main") {
+    return this.queued(() => this.storage.delete(this.copies + app));
   }
 
   /** The groups of device data that the user agreed to. @returns {Promise<string[]>} */
   async agreed() {
-    const groups = await this.#then(() => this.storage.get(this.consent));
+    const groups = await this.queued(() => this.storage.get(this.consent));
     return Array.isArray(groups) ? groups : [];
   }
 
   /** @param {string[]} groups */
   keepAgreed(groups) {
-    return this.#then(() => this.storage.set(this.consent, groups));
+    return this.queued(() => this.storage.set(this.consent, groups));
   }
 
   /** A file lies beside its message, so that it is written once. @param {Stored} entry */
   save({ file, ...entry }) {
     const { id } = entry;
-    this.#then(() => this.storage.set(`${this.outbox}${this.tab}/${id}`, entry));
+    this.queued(() => this.storage.set(`${this.outbox}${this.tab}/${id}`, entry));
     if (!file || this.#saved.has(id)) return;
     this.#saved.add(id);
-    this.#then(() => this.storage.set(this.files + id, file));
+    this.queued(() => this.storage.set(this.files + id, file));
   }
 
   /** @param {string} id */
   drop(id) {
-    if (this.#saved.delete(id)) this.#then(() => this.storage.delete(this.files + id));
-    this.#then(() => this.storage.delete(`${this.outbox}${this.tab}/${id}`));
+    if (this.#saved.delete(id)) this.queued(() => this.storage.delete(this.files + id));
+    this.queued(() => this.storage.delete(`${this.outbox}${this.tab}/${id}`));
   }
 
   /** @param {Act} act */
   keepAct(act) {
     const key = this.acts + act.id;
-    return this.#then(() => (act.over ? this.storage.delete(key) : this.storage.set(key, act)));
+    return this.queued(() => (act.over ? this.storage.delete(key) : this.storage.set(key, act)));
   }
 
   /** Of all tabs. */
   allActs() {
-    return this.#then(async () => {
+    return this.queued(async () => {
       const acts = await Promise.all((await this.storage.keys(this.acts)).map((key) => this.storage.get(key)));
       return /** @type {Act[]} */ (acts.filter(Boolean));
     });
@@ -97,7 +122,7 @@ export class Kept {
 
   /** Tabs that have messages on their way, without this one. */
   async tabs() {
-    const keys = (await this.#then(() => this.storage.keys(this.outbox))) ?? [];
+    const keys = (await this.queued(() => this.storage.keys(this.outbox))) ?? [];
     const tabs = new Set(keys.map((key) => key.slice(this.outbox.length).split("/")[0]));
     tabs.delete(this.tab);
     return [...tabs];
@@ -105,7 +130,7 @@ export class Kept {
 
   /** Takes over what a tab that is gone left. @param {string} tab */
   inherit(tab) {
-    return this.#then(async () => {
+    return this.queued(async () => {
       const entries = [];
       for (const key of await this.storage.keys(`${this.outbox}${tab}/`)) {
         const entry = /** @type {Stored | undefined} */ (await this.storage.get(key));
@@ -124,8 +149,16 @@ export class Kept {
 
   /** Nothing of this user stays. */
   forget() {
-    return this.#then(async () => {
-      for (const prefix of [this.outbox, this.acts, this.files, this.secrets, this.consent]) {
+    return this.queued(async () => {
+      for (const prefix of [
+        this.copies,
+        `${this.account}/sealed/`,
+        this.outbox,
+        this.acts,
+        this.files,
+        this.secrets,
+        this.consent,
+      ]) {
         for (const key of await this.storage.keys(prefix)) await this.storage.delete(key);
       }
     });

@@ -11,6 +11,7 @@ const TYPES = {
   ticket: "string",
   verifier: "string",
   stay: "boolean",
+  offline: "boolean",
   app: "string",
   deviceName: "string",
   deviceFeatures: "object",
@@ -39,5 +40,6 @@ export function checkOptions({ url, storage, ...options }) {
   demand(options.user, "user is missing");
   const ways = [options.getToken, options.password, options.ticket].filter(Boolean).length;
   demand(ways === 1 || (!ways && options.stay), "either getToken or password is needed");
+  demand(!options.offline || options.getToken || options.stay, "offline needs getToken or stay");
   demand(!options.ticket || options.verifier, "verifier is missing");
 }

@@ -47,7 +47,14 @@ export function browserStorage(factory) {
   const use = async (mode, access) => {
     opening ??= open();
     const database = await opening;
-    return result(access(database.transaction("values", mode).objectStore("values")));
+    const transaction = database.transaction("values", mode);
+    const request = access(transaction.objectStore("values"));
+    // A full disk shows only at the end of the transaction.
+    await new Promise((resolve, reject) => {
+      transaction.oncomplete = resolve;
+      transaction.onabort = () => reject(transaction.error);
+    });
+    return request.result;
   };
 
   return {

@@ -64,7 +64,12 @@ export interface ClientOptions {
    * neither. If there is no such login, the connection is closed with the error `password_needed`.
    */
   stay?: boolean;
-  /** Only without `getToken`. `main` if it is missing. */
+  /**
+   * The list and the newest messages are stored, and shown from `connect()` on until the service answers. They are encrypted, and
+   * unsent messages too. Needs `getToken` or `stay`. Only for a device that is the user's own: docs/build/read-offline.md.
+   */
+  offline?: boolean;
+  /** `main` if it is missing. With `getToken` it only keeps the offline copies of several apps apart. */
   app?: string;
   /** What a list of devices shows: "Firefox on Linux". */
   deviceName?: string;
@@ -106,6 +111,8 @@ export interface KeyValueStorage {
   set(key: string, value: unknown): Promise<void>;
   delete(key: string): Promise<void>;
   keys(prefix: string): Promise<string[]>;
+  /** It encrypts by itself. The option `offline` needs this where there is no WebCrypto, or values must be JSON. */
+  encrypted?: boolean;
 }
 
 /**
@@ -176,6 +183,8 @@ export interface ConversationList {
   hasMore: boolean;
   /** Nothing has come yet. */
   loading: boolean;
+  /** The items are those of the offline copy. */
+  stored?: boolean;
 }
 
 export interface Message {
@@ -214,6 +223,8 @@ export interface Message {
   forwardedFrom?: string;
   /** Staff imported it from another service. It is never unread, and may be older than the message before it. */
   imported?: boolean;
+  /** The offline copy lacks its body, because it is deleted once it is read. */
+  notStored?: boolean;
 }
 
 /** Made by `send` with a body of the kind `poll`. Options are named by their places, from 0. */
@@ -296,6 +307,8 @@ export interface MessageList {
   /** The items end before the newest message. Only after `loadAround`, or `open` with `at`. */
   hasLater: boolean;
   loading: boolean;
+  /** The items are those of the offline copy. */
+  stored?: boolean;
 }
 
 /** What a web page says of itself. All of it is a stranger's text: show it as text. */

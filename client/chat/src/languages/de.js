@@ -177,6 +177,10 @@ export default {
   "Your last step has no answer yet. Keep this page open.":
     "Ihr letzter Schritt ist noch unbestätigt. Lassen Sie diese Seite offen.",
   "There is no connection.": "Keine Verbindung.",
+  "More messages need a connection.": "Für weitere Nachrichten ist eine Verbindung nötig.",
+  "These messages are not stored on this device.": "Diese Nachrichten sind auf diesem Gerät nicht gespeichert.",
+  "This message needs a connection.": "Für diese Nachricht ist eine Verbindung nötig.",
+  "Only recent texts are stored here.": "Hier sind nur neuere Texte gespeichert.",
   "You are offline.": "Sie sind offline.",
   "Device: model, system, screen": "Gerät: Modell, System, Bildschirm",
   "Device: fonts, storage, name": "Gerät: Schriften, Speicher, Name",

@@ -178,6 +178,10 @@ export default {
   "Your last step has no answer yet. Keep this page open.":
     "La última acción aún no tiene respuesta. Esta página debe seguir abierta.",
   "There is no connection.": "No hay conexión.",
+  "More messages need a connection.": "Hace falta conexión para ver más mensajes.",
+  "These messages are not stored on this device.": "Estos mensajes no están guardados en este dispositivo.",
+  "This message needs a connection.": "Hace falta conexión para ver este mensaje.",
+  "Only recent texts are stored here.": "Aquí solo se guardan los textos recientes.",
   "You are offline.": "Estás sin conexión.",
   "Device: model, system, screen": "Dispositivo: modelo, sistema, pantalla",
   "Device: fonts, storage, name": "Dispositivo: fuentes, almacenamiento, nombre",

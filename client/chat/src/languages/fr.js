@@ -176,6 +176,10 @@ export default {
   "Your last step has no answer yet. Keep this page open.":
     "Votre dernière action attend une réponse. Gardez cette page ouverte.",
   "There is no connection.": "Pas de connexion.",
+  "More messages need a connection.": "Une connexion est nécessaire pour voir plus de messages.",
+  "These messages are not stored on this device.": "Ces messages ne sont pas enregistrés sur cet appareil.",
+  "This message needs a connection.": "Une connexion est nécessaire pour voir ce message.",
+  "Only recent texts are stored here.": "Seuls les textes récents sont enregistrés ici.",
   "You are offline.": "Vous êtes hors ligne.",
   "Device: model, system, screen": "Appareil : modèle, système, écran",
   "Device: fonts, storage, name": "Appareil : polices, stockage, nom",

@@ -71,7 +71,17 @@ class Gate {
     const { user, app, ticket, verifier, provider, stay = false } = login;
     const url = socketAddress(this.#address.service);
     const name = deviceName(navigator.userAgent);
-    const client = createClient({ url, user, app, ticket, verifier, stay, deviceName: name, threads: true });
+    const client = createClient({
+      url,
+      user,
+      app,
+      ticket,
+      verifier,
+      stay,
+      offline: stay,
+      deviceName: name,
+      threads: true,
+    });
     let status = "";
     const unsubscribe = client.subscribe(() => {
       const connection = client.getConnection();

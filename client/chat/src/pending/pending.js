@@ -95,6 +95,9 @@ export function showPending(client, { at, only, open, unanswered, signal }) {
     const refused = changes.filter(({ error }) => error);
     const waiting = changes.length - refused.length;
     const sentences = [
+      client.getConversations().stored &&
+        client.getConnection().status === "recovering" &&
+        t("Only recent texts are stored here."),
       waiting && t("Waiting changes: {count}.", { count: waiting }),
       unanswered.size &&
         client.getConnection().status === "recovering" &&

@@ -44,7 +44,7 @@ export function makeThreadList(client, { beside, dialog, open }) {
     set(button, "ariaLabel", unread ? counted(unread, "Threads: 1 unread", "Threads: {count} unread") : t("Threads"));
     if (!dialog.open || !list.isConnected) return;
     const hint = loading
-      ? t("Loading…")
+      ? t(client.getConversations().stored ? "These messages are not stored on this device." : "Loading…")
       : t("Threads that you answer in, are mentioned in or follow will appear here.");
     set(none, "textContent", items.length ? "" : hint);
     set(list, "hidden", !items.length);

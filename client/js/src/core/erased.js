@@ -42,6 +42,7 @@ function without(before, user) {
 
 /** @param {Store} store @param {string} user */
 export function forgetUser(store, user) {
+  store.copy?.erase((view) => without(view, user));
   for (const conversation of store.list.all.values()) {
     for (const place of [conversation, ...conversation.threads.values()]) {
       const { timeline, last, view } = place;

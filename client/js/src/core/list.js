@@ -101,6 +101,8 @@ export class List {
   #view;
   loading = true;
   hasMore = false;
+  /** It is that of the offline copy. */
+  stored = false;
   /** @type {import("../types.js").Folder[]} */
   folders = [];
   /** @type {string | undefined} */
@@ -321,7 +323,12 @@ export class List {
 
   /** @returns {ConversationList} */
   shown() {
-    this.#view ??= { items: this.order.map(({ view }) => view), hasMore: this.hasMore, loading: this.loading };
+    this.#view ??= {
+      items: this.order.map(({ view }) => view),
+      hasMore: this.hasMore,
+      loading: this.loading,
+      ...(this.stored && { stored: true }),
+    };
     return this.#view;
   }
 }

@@ -79,16 +79,23 @@ export class People {
 
   /** The people of an open conversation. @param {Conversation} conversation */
   met(conversation) {
-    const users = new Set(conversation.id.startsWith("p:") ? conversation.id.split(":").slice(1) : []);
+    const users = conversation.id.startsWith("p:") ? conversation.id.split(":").slice(1) : [];
     const { timeline } = conversation;
-    for (const { view } of timeline ? [...timeline.lines, ...timeline.quotes.values()] : []) {
+    this.want([...users, ...this.in(timeline ? [...timeline.lines, ...timeline.quotes.values()] : [])]);
+  }
+
+  /** Those whom these messages and changes name. @param {{ view?: any }[]} lines @returns {Set<string>} */
+  in(lines) {
+    const users = new Set();
+    for (const { view } of lines) {
       const said = /** @type {any} */ (view?.type === "change" ? view.event : (view ?? {}));
       for (const one of [said.from, said.by, said.user, said.forwardedFrom, said.answers?.lastFrom]) users.add(one);
       for (const part of [said, said.mentions, ...(said.reactions ?? [])]) {
         for (const one of part?.users ?? []) users.add(one);
       }
     }
-    this.want(users);
+    users.delete(undefined);
+    return users;
   }
 
   /** So many more look at them. @param {string[]} users @param {number} more */

@@ -23,7 +23,8 @@ export class Quotes {
 
   /** @param {Conversation} conversation @param {number} seq */
   get(conversation, seq) {
-    const view = this.#store.timelines.line(conversation, seq)?.view;
+    const { timelines, copy } = this.#store;
+    const view = (timelines.line(conversation, seq) ?? copy?.line(conversation, seq))?.view;
     return view?.type === "message" ? view : conversation.timeline?.quotes.get(seq)?.view;
   }
 

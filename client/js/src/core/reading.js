@@ -18,7 +18,7 @@ export function markRead(store, target, seq = Infinity) {
     store.list.update(conversation);
     mark(store, target, { unread: false });
   }
-  const upTo = Math.min(store.timelines.readWith(conversation, seq), head);
+  const upTo = Math.min(store.timelines.readWith(conversation, seq), head, store.copy?.readable(conversation) ?? head);
   if (!(upTo > read)) return;
   store.list.readUpTo(conversation, upTo);
   const type = thread ? "read_thread" : "read";

@@ -55,6 +55,8 @@ export class Store {
   /** @type {Map<unknown, { at: number, action: () => void }>} */
   timers = new Map();
   #lastPromise = 0;
+  /** With the option `offline`, once its code is here. @type {import("../offline/copy.js").OfflineCopy | undefined} */
+  copy;
 
   /**
    * @param {{ user: string, makeId: () => string, random?: () => number, outbox?: import("./outbox.js").Stored[],

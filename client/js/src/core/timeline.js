@@ -295,7 +295,7 @@ export class Timelines {
     const pending = () =>
       this.#store.find(id).pending.filter((one) => this.#store.threads.belongs(one.view, view.thread));
     const hasLater = Boolean(timeline?.last);
-    conversation.messages ??= {
+    conversation.messages ??= this.#store.copy?.messages(conversation, pending()) ?? {
       items: [...(timeline?.lines ?? []), ...(hasLater ? [] : pending())].map(({ view }) => view),
       hasEarlier: timeline?.hasEarlier ?? false,
       hasLater,

@@ -5,6 +5,7 @@ import { at, make } from "#chat/dom.js";
 import { answerLine, form, idField, passwordField } from "#chat/forms.js";
 import { counted, t } from "#chat/language.js";
 import { providerButton } from "#chat/login/providers.js";
+import { forgetUser } from "#chat/memory.js";
 import { inFull } from "#chat/time.js";
 import { prove } from "#client/proof.js";
 import { askForFactor, freshAuth, section, service, TOO_OLD } from "./visit.js";
@@ -48,6 +49,9 @@ export function deletion(visit, { cooling_off_ms: coolingOffMs }, open) {
         if (end) localStorage.setItem(keyOf(login), String(end));
         setStaying(login, false);
         visit.client.close();
+        // The device forgets what it has stored of the user.
+        await visit.client.logout();
+        forgetUser(user);
         leaving(login, open);
       });
     },

@@ -5,6 +5,7 @@ import { at, make } from "#chat/dom.js";
 import { answerLine, run } from "#chat/forms.js";
 import { t } from "#chat/language.js";
 import { leaveProvider } from "#chat/login/providers.js";
+import { forgetUser } from "#chat/memory.js";
 import { dayName } from "#chat/time.js";
 import { filled, section, service } from "./visit.js";
 
@@ -77,6 +78,7 @@ export function devices(visit) {
   async function leave() {
     setStaying(visit.login, false);
     await visit.client.logout();
+    forgetUser(visit.login.user);
     const { app, provider } = visit.login;
     const problem = provider ? await leaveProvider({ service, app }, provider) : "";
     if (problem) at("problem").textContent = problem;
