@@ -98,7 +98,13 @@ DELETE /v1/apps/{app}/users/{user}/factors     security app_admin
 POST   /v1/apps/{app}/users/{user}/deactivate  security app_admin
 POST   /v1/apps/{app}/users/{user}/activate    security app_admin
 POST   /v1/apps/{app}/users/{user}/revoke-logins  security app_admin
+GET    /v1/apps/{app}/usage                    operator security privacy auditor app_admin
+POST   /v1/apps/{app}/users/preview            app_admin
 GET    /v1/apps/{app}/groups                   security privacy auditor app_admin
+POST   /v1/apps/{app}/groups                   app_admin
+PATCH  /v1/apps/{app}/groups/{group}           app_admin
+POST   /v1/apps/{app}/groups/{group}/members   app_admin
+DELETE /v1/apps/{app}/groups/{group}/members/{user}  security app_admin
 GET    /v1/apps/{app}/groups/{group}           security privacy app_admin
 DELETE /v1/apps/{app}/groups/{group}           security app_admin
 GET    /v1/apps/{app}/groups/{group}/members   security privacy app_admin

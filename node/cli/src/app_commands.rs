@@ -9,7 +9,7 @@ use super::at::AdminTarget;
 use super::cluster_status::bytes;
 use super::deferred::work_of_key;
 use super::output::{eprint, table};
-use super::{Code, CommandFailure, Exit, read_text_file};
+use super::{Code, CommandFailure, Exit, app_usage, read_text_file};
 use node_base::app_key::{self, StoredKey};
 use node_control::apps::{AddApiKey, AddScimKey, AppInfo, NamedClient, NewApp, NewTokenKey};
 
@@ -24,6 +24,7 @@ pub(super) async fn run(command: AppSubcommand) -> Result<(), CommandFailure> {
             at.print(&apps, || format!("{}\nnext: campanile app show --help", overview(&apps)))
         }
         AppSubcommand::Show { at, app } => show(&at, at.client()?.app(&app).await),
+        AppSubcommand::Usage { at, app, days } => app_usage::show(&at, &app, days).await,
         AppSubcommand::Set { at, app, settings } => show(&at, at.client()?.set_app(&app, settings.changes()).await),
         AppSubcommand::Key(command) => token_key(command).await,
         AppSubcommand::ApiKey(command) => api_key(command).await,

@@ -24,6 +24,7 @@ use super::erase_args::{EraseArgs, ErasedArgs, UserTarget};
 use super::evidence_args::EvidenceCommand;
 use super::export::ExportSubcommand;
 use super::filter_args::FilterSubcommand;
+use super::group_args::GroupSubcommand;
 use super::hooks_args::HooksSubcommand;
 use super::identity_commands::IdentitySubcommand;
 use super::import::ImportSubcommand;
@@ -137,6 +138,9 @@ pub(crate) enum CliCommand {
     /// Administer users
     #[command(subcommand)]
     User(UserSubcommand),
+    /// Create groups, and manage their members
+    #[command(subcommand)]
+    Group(GroupSubcommand),
     /// Bring users, groups and their history from another service
     #[command(subcommand)]
     Import(ImportSubcommand),
@@ -488,6 +492,12 @@ Examples:
         app: AppId,
         /// Id of the user
         user: UserId,
+        /// Name that other users see
+        #[arg(long)]
+        name: Option<String>,
+        /// Mail address of the user
+        #[arg(long, value_name = "ADDRESS")]
+        mail_address: Option<String>,
         /// File with the password, readable only by its owner
         #[arg(long, value_name = "FILE")]
         password_file: Option<PathBuf>,

@@ -41,6 +41,16 @@ Example:
         /// Id of the app
         app: AppId,
     },
+    /// Show an app's active users, messages and storage by day
+    Usage {
+        #[command(flatten)]
+        at: AdminTarget,
+        /// Id of the app
+        app: AppId,
+        /// Number of days, up to 400
+        #[arg(long, default_value_t = 30)]
+        days: u64,
+    },
     /// Change an app's settings
     #[command(after_help = "\
 Examples:

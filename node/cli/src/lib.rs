@@ -3,6 +3,7 @@
 
 mod api_key_id;
 mod app_commands;
+mod app_usage;
 mod args;
 mod args_apps;
 mod args_nodes;
@@ -47,6 +48,8 @@ mod factor_commands;
 mod failure;
 mod filter_args;
 mod filter_commands;
+mod group_args;
+mod group_commands;
 mod help;
 mod hooks_args;
 mod hooks_commands;
@@ -134,6 +137,7 @@ pub(crate) use failure::{Code, CommandFailure};
 use futures_util::future::LocalBoxFuture;
 use node_base::config::{ConfigError, NodeConfig, NodeKeys};
 use node_control::exit::Exit;
+use node_control::spreadsheets::READ_LIST_ARGUMENT;
 use node_control::status::TriedService;
 use retention_args::RetentionSubcommand;
 use security::text_files::read_text;
@@ -153,6 +157,10 @@ type TriedServices = Result<Vec<TriedService>, String>;
 /// Runs the command in `arguments`, which begin with the program's name, and returns the exit code.
 pub fn run(arguments: impl IntoIterator<Item = OsString>, server: Server) -> ExitCode {
     let arguments: Vec<OsString> = arguments.into_iter().collect();
+    if arguments.get(1).is_some_and(|first| first == READ_LIST_ARGUMENT) {
+        user_import::print_list(arguments.get(2).map(|sheet| sheet.to_string_lossy().into_owned()));
+        return ExitCode::SUCCESS;
+    }
     let cli = match installed::parse(arguments.clone(), installed::config().as_deref()) {
         Ok(cli) => cli,
         Err(error) => {
@@ -207,9 +215,9 @@ fn dispatch(command: CliCommand, server: Server) -> Result<(), CommandFailure> {
             config_commands::default();
             Ok(())
         }
-        CliCommand::User(UserSubcommand::Add { at, app, user, password_file }) => {
+        CliCommand::User(UserSubcommand::Add { at, app, user, name, mail_address, password_file }) => {
             let password = password::read_password(password_file.as_deref())?;
-            block_on(user_commands::add(&at, app, user, password))
+            block_on(user_commands::add(&at, app, user, name, mail_address, password))
         }
         CliCommand::User(UserSubcommand::Import(args)) => block_on(user_import::run(args)),
         CliCommand::User(UserSubcommand::List { at, app, after, search: None }) => {
@@ -238,6 +246,7 @@ fn dispatch(command: CliCommand, server: Server) -> Result<(), CommandFailure> {
         CliCommand::User(UserSubcommand::Erase(args)) => block_on(erase_commands::erase(args)),
         CliCommand::User(UserSubcommand::Erased(args)) => block_on(erase_commands::erased(args)),
         CliCommand::User(UserSubcommand::Keep(target)) => block_on(erase_commands::keep(target)),
+        CliCommand::Group(command) => block_on(group_commands::run(command)),
         CliCommand::Import(command) => import::run(command),
         CliCommand::Export(command) => block_on(export::run(command)),
         CliCommand::App(command) => block_on(app_commands::run(command)),

@@ -6,15 +6,16 @@ use chat::limits;
 use node_base::quoting::shell_quoted;
 use node_control::client::{AdminClient, AdminError};
 use node_control::status::NewUser;
+use node_control::users::{ListedAccount, ListedUser, UserList};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 use zeroize::Zeroizing;
 
-use super::CommandFailure;
 use super::at::AdminTarget;
 use super::erase_args::UserTarget;
 use super::output::table;
 use super::when::day;
+use super::{Code, CommandFailure, Exit};
 
 /// Users that one command lists. Reading very many rows is reported as a possible theft of data.
 const LISTED: usize = 1_000;
@@ -48,11 +49,22 @@ pub(super) async fn add(
     at: &AdminTarget,
     app: AppId,
     user: UserId,
+    name: Option<String>,
+    mail_address: Option<String>,
     password: Zeroizing<String>,
 ) -> Result<(), CommandFailure> {
     let admin = at.client()?;
     let new = NewUser { app: app.clone(), user: user.clone(), password: Some(password.as_str().to_owned()) };
-    if let Err(error) = admin.add_user(&new).await {
+    let is_named = name.is_some() || mail_address.is_some();
+    let list =
+        UserList { users: vec![ListedUser { user: user.clone(), name, mail_address, password: new.password.clone() }] };
+    // An import would complete an account that exists. The other request refuses it, and says why.
+    if is_named && admin.compare_users(&app, &list).await? == [ListedAccount::None] {
+        let imported = admin.import_users(&app, &list).await?;
+        if let Some(problem) = imported.results.into_iter().find_map(|result| result.problem) {
+            return Err(CommandFailure::new(Code::UserList, Exit::Failed, problem.message));
+        }
+    } else if let Err(error) = admin.add_user(&new).await {
         let exists =
             matches!(&error, AdminError::Refused { problem } if problem.name == ErrorCode::AccountExists.name());
         let failure = CommandFailure::from(error);

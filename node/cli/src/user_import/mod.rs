@@ -2,12 +2,13 @@
 //!
 //! - `core`: reads the list. `bounded`: limits the cost of that. `plan`: compares it with the accounts that exist.
 //! - `first_passwords`: passwords to hand out. `transfer`: sends the users to the node.
-//! - `report`: what the command prints.
+//! - `report`: what the command prints. `for_console`: the same reader, for a node.
 
 mod args;
 mod bounded;
 mod core;
 mod first_passwords;
+mod for_console;
 #[cfg(test)]
 mod mangled_tests;
 mod plan;
@@ -19,13 +20,15 @@ use std::path::Path;
 use std::time::{Duration, Instant};
 
 use node_control::client::AdminClient;
+use node_control::spreadsheets::PlannedChange;
 use node_control::users::ListedUser;
 
 pub(super) use self::core::decode;
 use self::core::{ListError, ListForm, PeopleList, RowNote};
 pub(crate) use args::UserImportArgs;
 use first_passwords::PasswordFile;
-use plan::{PlannedChange, PlannedUser};
+pub(super) use for_console::print_list;
+use plan::PlannedUser;
 use report::{ImportReport, UserResult};
 use transfer::ImportEnd;
 
@@ -67,7 +70,11 @@ pub(super) async fn run(args: UserImportArgs) -> Result<(), CommandFailure> {
 
 fn unreadable(file: &Path, error: &ListError) -> CommandFailure {
     let failure = CommandFailure::new(Code::UserList, Exit::Configuration, format!("{}: {error}", file.display()));
-    failure.next(match error {
+    failure.next(advice(error))
+}
+
+fn advice(error: &ListError) -> &'static str {
+    match error {
         ListError::NoColumns { .. } => {
             "name the columns in the first row of the table: user, name, mail address, password"
         }
@@ -82,7 +89,7 @@ fn unreadable(file: &Path, error: &ListError) -> CommandFailure {
         ListError::Empty | ListError::Kind(_) | ListError::Workbook(_) | ListError::Damaged(_) => {
             "open the list in your spreadsheet program, and save it as CSV UTF-8 (.csv)"
         }
-    })
+    }
 }
 
 fn open_passwords(path: &Path, list_file: &Path, list: &PeopleList) -> Result<PasswordFile, CommandFailure> {

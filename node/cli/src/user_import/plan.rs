@@ -4,28 +4,11 @@ use chat::ids::AppId;
 use chat::limits;
 use futures_util::{StreamExt, TryStreamExt, stream};
 use node_control::client::{AdminClient, AdminError};
+use node_control::spreadsheets::{PlannedChange, ReadPerson};
 use node_control::users::{ListedAccount, ListedUser, UserList};
 
 use super::core::{IdSource, Person, RowNote};
 use super::transfer::{AT_ONCE, batches};
-
-/// The change that the import makes for a user of the list.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum PlannedChange {
-    /// A new account.
-    Create,
-    /// The account exists, and gets what it lacks. `password` says whether it gets its first one.
-    Complete { password: bool },
-    /// The account exists, and stays as it is.
-    Keep,
-}
-
-impl PlannedChange {
-    /// The user gets the list's password, or a generated one.
-    pub(super) fn gives_password(self) -> bool {
-        matches!(self, Self::Create | Self::Complete { password: true })
-    }
-}
 
 #[derive(Debug)]
 pub(super) struct PlannedUser {
@@ -47,6 +30,12 @@ impl From<&Person> for ListedUser {
     }
 }
 
+impl From<&Person> for ReadPerson {
+    fn from(person: &Person) -> Self {
+        Self { row: person.row, listed: person.into(), has_id_of_address: person.id_from == IdSource::MailAddress }
+    }
+}
+
 /// Asks which of the people have accounts. People who cannot have one are added to `problems`.
 pub(super) async fn plan(
     admin: &AdminClient,
@@ -65,7 +54,7 @@ pub(super) async fn plan(
     let mut planned = Vec::with_capacity(people.len());
     for (person, account) in people.into_iter().zip(accounts.into_iter().flatten()) {
         let has_password = matches!(account, ListedAccount::Exists { has_password: true, .. });
-        match change(&person, account, makes_passwords) {
+        match ReadPerson::from(&person).change(account, makes_passwords) {
             Ok(change) => {
                 planned.push(PlannedUser { person, change, has_password });
             }
@@ -73,28 +62,6 @@ pub(super) async fn plan(
         }
     }
     Ok(planned)
-}
-
-fn change(person: &Person, account: ListedAccount, makes_passwords: bool) -> Result<PlannedChange, String> {
-    let user = &person.user;
-    match account {
-        ListedAccount::None => Ok(PlannedChange::Create),
-        ListedAccount::Erased => Err(format!(
-            "user {user} was erased, and the id cannot be used again: add another one in a column \"user\""
-        )),
-        ListedAccount::OtherSpelling(existing) => Err(format!(
-            "user {user} exists as {existing}: ids that differ in capitals alone are one person. Write {existing}, or add another id in a column \"user\""
-        )),
-        // People change their names themselves, but not their mail addresses.
-        ListedAccount::Exists { differs: true, .. } if person.id_from == IdSource::MailAddress => Err(format!(
-            "user {user} exists, with another name or mail address: if this is another person, add an id in a column \"user\""
-        )),
-        ListedAccount::Exists { has_password, is_complete, .. } => {
-            let password = !has_password && (makes_passwords || person.password.is_some());
-            let lacks_something = password || !is_complete;
-            Ok(if lacks_something { PlannedChange::Complete { password } } else { PlannedChange::Keep })
-        }
-    }
 }
 
 #[cfg(test)]
@@ -114,13 +81,16 @@ mod tests {
             password: None,
         };
         let exists = |has_password, is_complete, differs| ListedAccount::Exists { has_password, is_complete, differs };
-        let of_list = |account, makes_passwords| change(&person(IdSource::List), account, makes_passwords).unwrap();
+        let of_list = |account, makes_passwords| {
+            ReadPerson::from(&person(IdSource::List)).change(account, makes_passwords).unwrap()
+        };
         assert_eq!(of_list(ListedAccount::None, false), PlannedChange::Create);
         assert_eq!(of_list(exists(true, true, true), true), PlannedChange::Keep);
         assert_eq!(of_list(exists(false, true, false), false), PlannedChange::Keep);
         assert_eq!(of_list(exists(false, true, false), true), PlannedChange::Complete { password: true });
         assert_eq!(of_list(exists(true, false, false), true), PlannedChange::Complete { password: false });
-        let other = change(&person(IdSource::MailAddress), exists(true, true, true), false).unwrap_err();
+        let other =
+            ReadPerson::from(&person(IdSource::MailAddress)).change(exists(true, true, true), false).unwrap_err();
         assert!(other.contains("another person"), "{other}");
     }
 }

@@ -4,10 +4,11 @@ use std::path::PathBuf;
 
 use chat::ids::AppId;
 use node_base::quoting::shell_quoted;
+use node_control::spreadsheets::PlannedChange;
 use serde_json::{Value, json};
 
 use super::core::{Field, IdSource, ListForm, PeopleList, quoted_list};
-use super::plan::{PlannedChange, PlannedUser};
+use super::plan::PlannedUser;
 use super::transfer::ImportOutcome;
 use super::{RowNote, UserImportArgs};
 use crate::at::AdminTarget;

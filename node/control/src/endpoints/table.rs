@@ -54,6 +54,7 @@ use crate::staff::{
     FinishProviderLogin, LdapStaffLogin, Me, NewRootToken, OwnFactors, StaffInfo, StaffPass, StaffPerson,
 };
 use crate::status::{ConfirmedTime, DrainRequest, NewUser, NodeStatus, TriedService};
+use crate::usage::{AppUsage, UsageQuery};
 use crate::users::{ListedAccount, ListedUserResults, UserList};
 use crate::webhooks::{AddWebhook, CallResult, CreatedWebhook, Delivery, Replay, WebhookInfo};
 
@@ -138,6 +139,8 @@ endpoints! {
     POST "/v1/apps" create_app() body: NewApp => AppInfo, [Operator], Change("app.create", ".app .name");
     /// one app. Command: `app show`
     GET "/v1/apps/{app}" app(app) => AppInfo, [Operator, Security, Privacy, Auditor, AppAdmin], None;
+    /// its usage in the last `days`. Command: `app usage`
+    GET "/v1/apps/{app}/usage" app_usage(app) query: UsageQuery => AppUsage, [Operator, Security, Privacy, Auditor, AppAdmin], None;
     /// changes settings, all or none: `{"changes": [{"login_policy": "newest_wins"}]}`. Command: `app set`
     PATCH "/v1/apps/{app}" change_app(app) body: AppChanges => AppInfo, [Operator, AppAdmin], Change("app.set", "app={app} .changes");
     // Keys of both kinds open the data of the app's users, which operators may not read.
@@ -277,6 +280,8 @@ endpoints! {
     /// shows which of them exist. Command: `user import --dry-run`
     POST "/v1/apps/{app}/users/compare" compare_users(app) body: UserList => Vec<ListedAccount>,
         [AppAdmin], Change("user.compare", "app={app} .users");
+    /// reads a spreadsheet: `sheet`, `passwords`
+    POST "/v1/apps/{app}/users/preview" preview_users(app) query: Value, bytes: [u8] => Value, [AppAdmin], Upload("user.preview", "app={app}");
 
     "Users, groups and reviews":
     // Auditors may find people, because a search of the audit logs needs a person's id.
@@ -337,19 +342,31 @@ endpoints! {
     /// removes them. Command: `user reset-factors`
     DELETE "/v1/apps/{app}/users/{user}/factors" reset_user_factors(app, user) => Value,
         [Security, AppAdmin], Change("user.factor.reset", "app={app} user={user}");
-    /// all groups
+    /// all groups. Command: `group list`
     GET "/v1/apps/{app}/groups" list_groups(app) query: Value => Value,
         [Security, Privacy, Auditor, AppAdmin], Read("group.list", "app={app}");
+    /// creates one. Command: `group create`
+    POST "/v1/apps/{app}/groups" create_group(app) json: Value => Value, [AppAdmin], Change("group.create", "app={app} .group .kind");
     /// one group
     GET "/v1/apps/{app}/groups/{group}" group(app, group) => Value,
         [Security, Privacy, AppAdmin], Read("group.read", "app={app} group={group}");
-    /// dissolves it
+    // A new member reads the group, and a change can let users in. So both need the role that makes API keys.
+    /// changes it. Command: `group rename`
+    PATCH "/v1/apps/{app}/groups/{group}" change_group(app, group) json: Value => Value,
+        [AppAdmin], Change("group.change", "app={app} group={group} .change");
+    /// dissolves it. Command: `group dissolve`
     DELETE "/v1/apps/{app}/groups/{group}" dissolve_group(app, group) => Value,
         [Security, AppAdmin], Change("group.dissolve", "app={app} group={group}");
-    /// its members
+    /// its members. Command: `group members`
     GET "/v1/apps/{app}/groups/{group}/members" list_members(app, group) query: Value => Value,
         [Security, Privacy, AppAdmin], Read("group.read", "app={app} group={group}");
-    /// sets a role
+    /// adds `users`. Command: `group add`
+    POST "/v1/apps/{app}/groups/{group}/members" add_members(app, group) json: Value => Value,
+        [AppAdmin], Change("group.add", "app={app} group={group} .users");
+    /// removes one. Command: `group remove`
+    DELETE "/v1/apps/{app}/groups/{group}/members/{user}" remove_member(app, group, user) => Value,
+        [Security, AppAdmin], Change("group.remove", "app={app} group={group} user={user}");
+    /// sets a role. Command: `group role`
     PUT "/v1/apps/{app}/groups/{group}/members/{user}/role" set_role(app, group, user) json: Value => Value,
         [Security, AppAdmin], Change("group.role", "app={app} group={group} user={user} .role");
     /// held and reported messages

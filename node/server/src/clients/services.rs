@@ -25,6 +25,7 @@ use crate::messaging::presence::PresenceHandle;
 use crate::messaging::rates::RateLimits;
 use crate::messaging::router::Router;
 use crate::messaging::search::MessageSearch;
+use crate::messaging::usage::UsageCounts;
 use crate::people::actions::questions::LoginQuestions;
 use crate::people::containment::Containments;
 use crate::people::later::LaterService;
@@ -36,6 +37,7 @@ use crate::providers::ProviderService;
 /// Shared by all listeners for clients.
 pub(crate) struct Services {
     pub(crate) metrics: Arc<ClientMetrics>,
+    pub(crate) usage: Arc<UsageCounts>,
     pub cluster: Cluster,
     pub router: Router,
     pub history: HistoryReader,

@@ -21,3 +21,4 @@ pub mod rates;
 pub mod router;
 pub(crate) mod search;
 pub(crate) mod shard_level;
+pub(crate) mod usage;

@@ -3,7 +3,7 @@
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
-use chat::ids::NodeId;
+use chat::ids::{AppId, NodeId};
 use chat::limits;
 use cluster::pending_calls::Questions;
 use futures_util::future::BoxFuture;
@@ -12,7 +12,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::peers::Topic;
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) enum ReportKind {
     /// JSON.
     Status,
@@ -22,6 +22,8 @@ pub(crate) enum ReportKind {
     Claims,
     /// JSON. Earlier releases do not answer it.
     History,
+    /// JSON. Only for clusters at feature level 7.
+    Usage(AppId),
 }
 
 /// Messages between nodes. The order of variants is part of the format.
@@ -62,7 +64,7 @@ impl NodeReports {
             return self.read_local(kind).await;
         }
         let within = Duration::from_millis(limits::PEER_TIMEOUT_MS);
-        let send = |number| match Topic::Reports.try_encode(&ReportMessage::Ask { number, look: kind }) {
+        let send = |number| match Topic::Reports.try_encode(&ReportMessage::Ask { number, look: kind.clone() }) {
             Some(message) => cluster.send_message(node, message),
             None => Ok(()),
         };

@@ -8,6 +8,7 @@ use chat::limits;
 use node_auth::password;
 use node_base::mail_address;
 use node_base::names::{NamedBy, profile_name};
+pub(crate) use node_control::spreadsheets::RowNote;
 use zeroize::Zeroizing;
 
 use super::headers::Header;
@@ -34,13 +35,6 @@ pub(crate) struct Person {
     pub(crate) name: Option<String>,
     pub(crate) mail_address: Option<String>,
     pub(crate) password: Option<Zeroizing<String>>,
-}
-
-/// A sentence about a row.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct RowNote {
-    pub(crate) row: u64,
-    pub(crate) text: String,
 }
 
 #[derive(Debug, Default)]

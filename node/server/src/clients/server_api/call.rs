@@ -82,7 +82,7 @@ pub(crate) struct ApiCall {
     pub(super) app_record: Arc<App>,
     pub(super) key: KeyId,
     /// The caller's name in the audit log, if it is a member of staff.
-    staff: Option<Arc<str>>,
+    pub(super) staff: Option<Arc<str>>,
     /// The request's slot, which [`admit`] holds.
     slot: Weak<Mutex<FairSlot<AppId>>>,
     scopes: Arc<[Scope]>,

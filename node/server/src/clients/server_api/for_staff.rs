@@ -60,6 +60,8 @@ pub(crate) fn serve_staff(scope: Scope) -> Scope {
     let scope = scope.service(memberships::user_groups);
     let scope = scope.service(profiles::get_profile).service(profiles::set_profile).service(profiles::set_mail_address);
     let scope = scope.service(groups::list_groups).service(groups::get_group).service(groups::dissolve_group);
+    let scope = scope.service(groups::create_group).service(groups::change_group);
+    let scope = scope.service(groups::add_members).service(groups::remove_member);
     let scope = scope.service(groups::list_members).service(groups::set_role);
     scope.service(reviews::list_reviews).service(reviews::approve_message).service(reviews::end_review)
 }

@@ -13,6 +13,7 @@ use chat::permission::PermissionSet;
 use chat::state::{apps, query};
 use chat::wire::group::GroupInfo;
 use cluster::{Cluster, ShardView};
+use futures_util::future::try_join_all;
 use node_base::apps::group_info::group_info;
 use node_base::clock::unix_ms;
 use node_base::names::{NamedBy, display_name};
@@ -31,6 +32,8 @@ use crate::messaging::history::{ErasedUsers, nickname};
 
 /// Number of groups that a search reads at once.
 const GROUPS_READ: usize = 500;
+/// Audit records that share a write to the disk.
+const RECORDS_AT_ONCE: usize = 32;
 
 #[derive(Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
@@ -47,7 +50,7 @@ pub(crate) struct NewGroup {
     members: Vec<UserId>,
     #[serde(default, deserialize_with = "null_as_default")]
     #[schema(value_type = Kind, required = false)]
-    kind: GroupKind,
+    kind: Option<GroupKind>,
 }
 
 #[derive(Serialize, ToSchema)]
@@ -77,10 +80,26 @@ pub(super) async fn create_group(
     }
     let group = group.unwrap_or_else(|| GroupId(Uuid::now_v7()));
     let conversation = ConversationId::from(group);
+    // Backends rely on the protocol's default, which is open to all.
+    let kind = kind.unwrap_or(if call.staff.is_some() { GroupKind::Work } else { GroupKind::Public });
+    record_new_members(&call, group, &[std::slice::from_ref(&owner), members.as_slice()].concat()).await?;
     let action = ConversationAction::CreateGroup { name, members: members.clone(), kind };
     let done = call.run_action(conversation.clone(), owner, action).await;
     let done = name_unknown_users(&call, members, done).await?;
     Ok(web::Json(CreatedGroup { group, conversation, duplicate: done.duplicate }))
+}
+
+/// Records each user to whom staff is about to open a group. The request's own record has the result, but no room for names.
+async fn record_new_members(call: &ApiCall, group: GroupId, users: &[UserId]) -> Result<(), ApiProblem> {
+    if call.staff.is_none() {
+        return Ok(());
+    }
+    let app: &AppId = &call.app;
+    let subjects: Vec<String> = users.iter().map(|user| format!("app={app} group={} user={user}", group.0)).collect();
+    for subjects in subjects.chunks(RECORDS_AT_ONCE) {
+        try_join_all(subjects.iter().map(|subject| call.write_audit_record("group.member", subject))).await?;
+    }
+    Ok(())
 }
 
 /// Adds to the error which of the users do not exist.
@@ -449,6 +468,7 @@ pub(super) async fn add_members(
 ) -> Result<web::Json<Done>, ApiProblem> {
     let NewMembers { users } = body.into_inner();
     check_user_count(&users)?;
+    record_new_members(&call, *group, &users).await?;
     let done = run_as_app(&call, group.into_inner(), ConversationAction::Invite { users: users.clone() }).await;
     name_unknown_users(&call, users, done).await
 }

@@ -95,6 +95,7 @@ pub(super) async fn login(
     };
     let outcome = LoginOutcome::Accepted { identity, session: &session.simple().to_string() };
     credentials::record_login(&services, &visitor, &auth, outcome).await?;
+    services.usage.add_user(identity);
     let mut stay = match &auth {
         Credentials::Stay { secret, .. } => {
             kept::renew(&services.cluster, identity, &device, secret, login.kept_ms.unwrap_or_default()).await;

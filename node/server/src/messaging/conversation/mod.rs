@@ -21,13 +21,13 @@ use std::time::Duration;
 
 use actix::{Actor, ActorContext, ActorFutureExt, AsyncContext, Context, Handler, WrapFuture};
 use chat::app::{AppSettings, GroupMessages};
-use chat::command::{Command, ConversationAction, ConversationCommand, Original, PlainBody, SealTexts};
+use chat::command::{Command, ConversationAction, ConversationCommand, Original, Outcome, PlainBody, SealTexts};
 use chat::errors::ErrorCode;
 use chat::event::SealedBody;
 use chat::ids::{AppId, ClientMsgId, ConversationId, ShardId, UserId};
 use chat::sealed::SealedText;
 use chat::{level, limits};
-use cluster::{Cluster, Fence, ProposeError};
+use cluster::{Cluster, Fence, ProposeError, Proposed};
 use node_base::apps;
 use node_base::clock::now_ms;
 use storage::vault::Destroyed;
@@ -41,6 +41,7 @@ use crate::messaging::filters::MessageFilters;
 use crate::messaging::history::{EventEncoder, HistoryReader};
 use crate::messaging::rates::RateLimits;
 use crate::messaging::shard_level;
+use crate::messaging::usage::MessageCounter;
 use crate::poll_eagerly::poll_eagerly;
 pub(crate) use attach::FileResolver;
 pub(crate) use checks::first_unknown_user;
@@ -68,6 +69,8 @@ pub(crate) trait Registry: Send + Sync {
     fn release(&self, key: &ConversationKey, generation: u64);
 
     fn is_current(&self, key: &ConversationKey, generation: u64) -> bool;
+
+    fn message_counter(&self, app: &AppId) -> Arc<MessageCounter>;
 }
 
 pub(crate) struct ConversationActor {
@@ -81,6 +84,7 @@ pub(crate) struct ConversationActor {
     preparer: MessagePreparer,
     preparing: PreparingRequests<PreparedRequest>,
     registry: Arc<dyn Registry>,
+    message_counter: Arc<MessageCounter>,
     core: ConversationCore<AnswerSender>,
     /// The owner of the key that seals new messages. The idle check updates it.
     owner: Owner,
@@ -114,6 +118,7 @@ impl ConversationActor {
             key: key.clone(),
         };
         Self {
+            message_counter: registry.message_counter(&key.app),
             key,
             shard,
             generation,
@@ -207,13 +212,25 @@ impl ConversationActor {
         self.propose_level(fence)?;
         let command = self.command(&actor, action, digest, original).ok_or(ProposeError::Unavailable)?;
         let ConversationKey { app, conversation } = self.key.clone();
+        let message = match &command {
+            ConversationCommand::Send { body, .. } => Some((self.message_counter.clone(), body.bytes.len())),
+            _ => None,
+        };
         let has_text = command.client_msg_id().is_some();
         let command = match from_backend && has_text && self.cluster.level() >= level::FROM_BACKEND {
             true => Command::FromBackend { app, conversation, actor, command },
             false => Command::Conversation { app, conversation, actor, command },
         };
         let address = context.address();
-        let on_outcome = move |outcome| address.do_send(Decided { ticket, outcome });
+        let on_outcome = move |outcome: Result<Proposed, ProposeError>| {
+            // Only the node that proposed a message counts it, so replicas and replays of the log do not.
+            if let Some((counter, bytes)) = message
+                && matches!(outcome, Ok(Proposed { outcome: Outcome::Applied { duplicate: false, .. }, .. }))
+            {
+                counter.add(bytes);
+            }
+            address.do_send(Decided { ticket, outcome });
+        };
         self.cluster.propose_then(self.shard, fence, command, Box::new(on_outcome))
     }
 

@@ -7,7 +7,7 @@ use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 use actix::dev::channel::channel;
 use actix::prelude::SendError;
 use actix::{Addr, ArbiterHandle, Context};
-use chat::ids::ShardId;
+use chat::ids::{AppId, ShardId};
 use chat::limits;
 use cluster::Cluster;
 use node_base::started_cluster::StartedCluster;
@@ -22,6 +22,7 @@ use crate::messaging::conversation::{
 use crate::messaging::files::FileService;
 use crate::messaging::filters::MessageFilters;
 use crate::messaging::rates::RateLimits;
+use crate::messaging::usage::{MessageCounter, UsageCounts};
 
 struct RegisteredActor {
     /// Shared, not cloned: actix gives every clone of an address a slot beyond the mailbox's limit.
@@ -36,6 +37,7 @@ pub struct ConversationRegistry {
     rates: Arc<RateLimits>,
     files: FileService,
     filters: MessageFilters,
+    usage: Arc<UsageCounts>,
     cluster: StartedCluster,
     conversations: Mutex<HashMap<ConversationKey, RegisteredActor>>,
     max_actors: usize,
@@ -52,11 +54,12 @@ pub struct DirectoryState {
 
 impl ConversationRegistry {
     /// `arbiters` must not be empty: conversation actors run on them.
-    pub fn new(
+    pub(crate) fn new(
         arbiters: Vec<ArbiterHandle>,
         sealer: BodySealer,
         rates: Arc<RateLimits>,
         (files, filters): (FileService, MessageFilters),
+        usage: Arc<UsageCounts>,
         cluster: StartedCluster,
         max_connections: usize,
     ) -> Arc<Self> {
@@ -67,6 +70,7 @@ impl ConversationRegistry {
             rates,
             files,
             filters,
+            usage,
             cluster,
             conversations: Mutex::default(),
             max_actors: max_connections.saturating_mul(limits::NODE_GROUPS_PER_CONNECTION).max(limits::NODE_GROUPS),
@@ -163,6 +167,10 @@ impl ConversationRegistry {
 }
 
 impl Registry for ConversationRegistry {
+    fn message_counter(&self, app: &AppId) -> Arc<MessageCounter> {
+        self.usage.message_counter(app)
+    }
+
     fn release(&self, key: &ConversationKey, generation: u64) {
         let mut conversations = self.conversations.lock();
         if conversations.get(key).is_some_and(|registered| registered.generation == generation) {

@@ -347,6 +347,10 @@ impl SessionRegistry {
         }
     }
 
+    pub(crate) fn connected_users(&self) -> Vec<Identity> {
+        self.0.users.lock().keys().cloned().collect()
+    }
+
     /// Open connections.
     pub fn connections(&self) -> usize {
         self.0.connections.load(Ordering::Relaxed)
@@ -368,7 +372,7 @@ impl SessionRegistry {
 impl KeyDependent for SessionRegistry {
     fn on_keys_gone(&self, gone: &KeysGone<'_>) {
         // The ids are copied, so that logins do not wait while each one is hashed.
-        let connected: Vec<Identity> = self.0.users.lock().keys().cloned().collect();
+        let connected = self.connected_users();
         for Identity { app, user } in connected.into_iter().filter(|who| gone.covers(&who.app, &who.user)) {
             self.end_logins(&app, &LoginScope::User(user), u64::MAX);
         }

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use chat::errors::ErrorCode;
-use chat::ids::ShardId;
+use chat::ids::{AppId, ShardId, UserId};
 use chat::level;
 use chat::limits::{FILE_COPIES, FILE_UNNAMED_MS, USER_UNNAMED_FILES};
 use chat::state::apps;
@@ -112,6 +112,26 @@ impl FileService {
             }
         }
         files.len()
+    }
+
+    /// Returns the space that the app's files take. `None` unless all nodes respond, because the sum would be too small.
+    pub(crate) async fn app_bytes(&self, app: &AppId) -> Option<u64> {
+        if self.cluster().ok()?.level() < level::FILES {
+            return None;
+        }
+        let request = FileRequest::Used { app: app.clone(), owner: UserId::new(chat::app::SYSTEM).ok()? };
+        let mut of_nodes = Vec::new();
+        for (_, answer) in self.request_all(request).await {
+            if let FileResponse::Used(used) = answer {
+                of_nodes.push(used.app);
+            }
+        }
+        let members = self.members().ok()?;
+        of_nodes
+            .iter()
+            .sum::<u64>()
+            .checked_div(members.copies() as u64)
+            .filter(|_| of_nodes.len() == members.all.len())
     }
 
     /// Returns the space that the user's and the app's files take. Adds up all copies and divides by their number.

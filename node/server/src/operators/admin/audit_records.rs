@@ -14,6 +14,7 @@ use actix_web::http::header::USER_AGENT;
 use actix_web::middleware::Next;
 use actix_web::{Error, HttpMessage, HttpRequest, web};
 use chat::errors::ErrorCode;
+use chat::group::GroupChange;
 use chat::ids::{AppId, UserId};
 use chat::limits;
 use chat::wire::FactorChange;
@@ -83,7 +84,12 @@ fn field(body: &Value, name: &str) -> Option<String> {
         "urls" => Some(body[name].as_array()?.iter().map(server_of).collect::<Vec<_>>().join(",")),
         // A list of users has their passwords, and a change of factors their secrets.
         "users" => Some(body[name].as_array().map_or(0, Vec::len).to_string()),
-        "change" => Some(FactorChange::deserialize(&body[name]).ok()?.name().to_owned()),
+        "change" => match GroupChange::deserialize(&body[name]) {
+            // These decide who can read a group. Other changes may hold texts.
+            Ok(GroupChange::Join(_) | GroupChange::History(_)) => text(),
+            Ok(_) => body[name].as_object()?.keys().next().cloned(),
+            Err(_) => Some(FactorChange::deserialize(&body[name]).ok()?.name().to_owned()),
+        },
         _ => text(),
     }
 }
@@ -175,6 +181,7 @@ fn unlisted_read(endpoint: &Endpoint) -> Option<AuditedAction> {
         | Name::revoke_logins
         | Name::allow_device
         | Name::reset_user_factors
+        | Name::remove_member
         | Name::set_role
         | Name::approve_review => return None,
         // Their handlers record the copy with its purpose.

@@ -33,8 +33,10 @@ mod routes;
 mod rules;
 mod server;
 mod serving;
+mod spreadsheets;
 mod staff;
 mod targets;
+mod usage;
 mod user_lists;
 mod webhooks;
 

@@ -30,6 +30,7 @@ use crate::messaging::drain::DrainControl;
 use crate::messaging::files::FileService;
 use crate::messaging::presence::PresenceHandle;
 use crate::messaging::search::MessageSearch;
+use crate::messaging::usage::UsageCounts;
 use crate::operators::backup_source::BackupService;
 use crate::operators::compaction::CompactionWatch;
 use crate::operators::disk_space::DiskSpaceWatch;
@@ -56,6 +57,7 @@ pub struct NodeParts {
     pub proxies: Proxies,
     pub(crate) connection_limit: ConnectionLimit,
     pub(crate) metrics: Arc<ClientMetrics>,
+    pub(crate) usage: Arc<UsageCounts>,
     pub(crate) message_search: MessageSearch,
     pub(crate) imports: ImportService,
     pub(crate) later: LaterService,

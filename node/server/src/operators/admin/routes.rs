@@ -18,7 +18,7 @@ use super::staff::{AdminCaller, accounts, authenticate, factors, ldap_login, pro
 use super::{
     app_people, apps, case_files, containments, deferred, directories, disclosures, evidence, exports, filters,
     identities, imports, incidents, keys, ldap, node_queries, nodes, opened, privacy, providers, push, requests,
-    retention, rules, user_lists, webhooks,
+    retention, rules, spreadsheets, usage, user_lists, webhooks,
 };
 use crate::clients::server_api::serve_staff;
 
@@ -59,6 +59,7 @@ fn route(endpoint: &Endpoint) -> Option<Route> {
         Name::list_apps => route.to(apps::get_all),
         Name::create_app => route.to(apps::create),
         Name::app => route.to(apps::get_one),
+        Name::app_usage => route.to(usage::show),
         Name::change_app => route.to(apps::set),
         Name::add_token_key => route.to(apps::add_key),
         Name::remove_token_key => route.to(apps::remove_key),
@@ -109,6 +110,7 @@ fn route(endpoint: &Endpoint) -> Option<Route> {
         Name::add_user => route.to(server::add_user),
         Name::import_users => route.to(user_lists::import),
         Name::compare_users => route.to(user_lists::compare),
+        Name::preview_users => route.to(spreadsheets::preview),
         Name::list_incidents => route.to(incidents::list),
         Name::incident => route.to(incidents::show),
         Name::declare_incident => route.to(incidents::declare),
@@ -230,6 +232,10 @@ fn route(endpoint: &Endpoint) -> Option<Route> {
         | Name::group
         | Name::dissolve_group
         | Name::list_members
+        | Name::create_group
+        | Name::change_group
+        | Name::add_members
+        | Name::remove_member
         | Name::set_role
         | Name::list_reviews
         | Name::approve_review

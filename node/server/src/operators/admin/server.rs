@@ -39,7 +39,7 @@ use super::node_parts::NodeParts;
 use super::opened::OpenedRecords;
 use super::staff::StaffService;
 use super::staff::root::RootTokens;
-use super::{console, node_queries};
+use super::{console, node_queries, usage};
 use crate::backends::push::PushNotifier;
 use crate::backends::webhooks::WebhookService;
 use crate::clients::server_api::{self, StaffApi, WrongKeys};
@@ -124,6 +124,8 @@ impl AdminServices {
         let history = FigureHistory::default();
         actix_web::rt::spawn(history.clone().run(node.clone()));
         self.node_reports.set_local_report(node_queries::answer_peers(node.clone(), history));
+        actix_web::rt::spawn(usage::keep_saved(node.clone()));
+        actix_web::rt::spawn(usage::exchange(node.clone(), self.node_reports.clone()));
         let node_reports = web::Data::new(self.node_reports);
         let staff_api = web::Data::new(self.staff_api);
         move |config| {

@@ -262,6 +262,8 @@ async fn stop(node: RunningNode) -> anyhow::Result<NodeEnd> {
     replicas.health_check.abort();
     log_level::silence_raft();
     replicas.cluster.shutdown().await;
+    let usage = replicas.usage.clone();
+    web::block(move || usage.save()).await?;
     web::block(move || stored.engine.close()).await?;
     tracing::info!(event = "node_stopped", "stopped");
     Ok(NodeEnd::Stopped)

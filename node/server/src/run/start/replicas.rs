@@ -43,6 +43,7 @@ use crate::messaging::presence::PresenceHandle;
 use crate::messaging::rates::RateLimits;
 use crate::messaging::router::RequestForwarding;
 use crate::messaging::search::{MessageSearch, SignatureFiles};
+use crate::messaging::usage::UsageCounts;
 use crate::operators::node_reports::NodeReports;
 use crate::peers::{PeerMessages, Topic};
 use crate::people::actions::RemoteActions;
@@ -61,6 +62,7 @@ pub(super) struct Replicas {
     pub(super) security: SecurityLog,
     pub(super) delivery: DeliveryHandle,
     pub(super) metrics: Arc<ClientMetrics>,
+    pub(super) usage: Arc<UsageCounts>,
     pub(super) sessions: SessionRegistry,
     pub(super) connection_limit: ConnectionLimit,
     pub(super) presence: PresenceHandle,
@@ -151,12 +153,14 @@ pub(super) async fn start(config: &NodeConfig, stored: &Stored) -> anyhow::Resul
     let encoder = EventEncoder::new(sealer.clone());
     let reads = security.backend_reads().clone();
     let filters = MessageFilters::new(started_cluster.clone(), outbound.clone(), WordSealer::new(&keys.cluster), reads);
+    let usage = Arc::new(UsageCounts::open(&config.node.data_dir, config.node.id, &keys.cluster));
     let before = (files.clone(), filters.clone());
     let directory = ConversationRegistry::new(
         arbiters,
         sealer,
         rate_limits.clone(),
         before,
+        usage.clone(),
         started_cluster.clone(),
         max_connections,
     );
@@ -254,6 +258,7 @@ pub(super) async fn start(config: &NodeConfig, stored: &Stored) -> anyhow::Resul
         security,
         delivery,
         metrics,
+        usage,
         sessions,
         connection_limit,
         presence,
