@@ -49,19 +49,26 @@ test("everything that staff does has words in both languages", async () => {
 test("the sentences that the console recognizes are still those of the nodes", async () => {
   const { ofResults } = await import(new URL("chinese/results.js", sources).href);
   const { ofEvidence } = await import(new URL("chinese/evidence.js", sources).href);
+  const { ofLists } = await import(new URL("chinese/lists.js", sources).href);
   let code = "";
-  for (const folder of ["server/src/people/", "server/src/operators/admin/", "security/src/"]) {
+  for (const folder of [
+    "server/src/people/",
+    "server/src/operators/admin/",
+    "security/src/",
+    "cli/src/user_import/",
+    "control/src/",
+  ]) {
     for (const name of await readdir(new URL(folder, root), { recursive: true }))
       if (name.endsWith(".rs")) code += await readFile(new URL(folder + name, root), "utf8");
   }
   // Nodes put these together from single words.
   const composed = /lets in all|in force on|released on|days of at most/;
-  const parts = Object.keys({ ...ofResults, ...ofEvidence })
+  const parts = Object.keys({ ...ofResults, ...ofEvidence, ...ofLists })
     .filter((sentence) => !composed.test(sentence))
     .flatMap((sentence) => sentence.split(/\{\w+\}/))
     .map((part) => part.replace(/^\W+|\W+$/g, ""));
   assert.deepEqual(
-    parts.filter((part) => !code.includes(part)),
+    parts.filter((part) => !code.includes(part.replaceAll('"', '\\"'))),
     [],
   );
 });

@@ -28,11 +28,14 @@ export class Refusal extends Error {
  * @param {unknown} [body]
  */
 async function answerOf(method, path, body) {
-  const headers = { "x-campanile-console": localStorage.getItem(SECRET) ?? "", "content-type": "application/json" };
+  const headers = {
+    "x-campanile-console": localStorage.getItem(SECRET) ?? "",
+    "content-type": body instanceof Blob ? "application/octet-stream" : "application/json",
+  };
   const response = await fetch(`/v1${path}`, {
     method,
     headers,
-    body: body === undefined ? null : JSON.stringify(body),
+    body: body === undefined ? null : body instanceof Blob ? body : JSON.stringify(body),
   });
   if (response.ok) return response;
   const problem = await response.json().catch(() => ({}));

@@ -2,8 +2,9 @@
 
 import { ask, get, may, part, who } from "./api.js";
 import { connections } from "./apps/connections.js";
-import { reviews, users } from "./apps/people.js";
+import { reviews } from "./apps/reviews.js";
 import { settings } from "./apps/settings.js";
+import { usage } from "./apps/usage.js";
 import { badge, make, section, table } from "./dom.js";
 import { deed, field, fold, quoted } from "./forms.js";
 import { ago, number, t, time } from "./words.js";
@@ -68,9 +69,11 @@ export async function draw([id], redraw) {
   const named = id ?? who().account?.app;
   if (!named) return all(redraw);
   const app = await get(`/apps/${part(named)}`);
+  const linked = (/** @type {string} */ page, /** @type {string} */ text) =>
+    may("GET", "/apps/{app}/users") ? make("a", { href: `#/${page}/${part(app.app)}` }, text) : text;
   const figures = [
-    [t("Users"), number(app.users)],
-    [t("Groups"), number(app.groups)],
+    [linked("people", t("Users")), number(app.users)],
+    [linked("groups", t("Groups")), number(app.groups)],
     [t("Made"), ago(app.created_ms)],
   ].map(([name, value]) => make("div", null, make("dt", null, name), make("dd", null, value)));
   const nodes = [
@@ -81,9 +84,9 @@ export async function draw([id], redraw) {
       badge(app.frozen ? t("locked") : t("open"), app.frozen ? "bad" : "good"),
     ),
     section(t("Figures"), make("dl", { className: "figures" }, ...figures)),
+    await usage(app.app),
   ];
   if (may("GET", "/apps/{app}/reviews")) nodes.push(await reviews(app.app, redraw));
-  if (may("GET", "/apps/{app}/users")) nodes.push(await users(app.app));
   nodes.push(await connections(app, redraw), settings(app, redraw));
   if (may("POST", "/apps/{app}/freeze")) nodes.push(section(t("In an emergency"), lock(app, redraw)));
   return nodes;

@@ -2,8 +2,10 @@
 
 import { ofEvidence } from "./chinese/evidence.js";
 import { ofFactor } from "./chinese/factor.js";
+import { ofFirstDay } from "./chinese/first-day.js";
 import { ofIdentities } from "./chinese/identities.js";
 import { ofIncidents } from "./chinese/incidents.js";
+import { ofLists } from "./chinese/lists.js";
 import { ofNotices } from "./chinese/notices.js";
 import { ofOfficers } from "./chinese/officers.js";
 import { ofPages } from "./chinese/pages.js";
@@ -16,6 +18,8 @@ import { ofTitles } from "./chinese/titles.js";
 /** @type {Record<string, string>} */
 export const chinese = {
   ...ofFactor,
+  ...ofFirstDay,
+  ...ofLists,
   ...ofIdentities,
   ...ofPages,
   ...ofServer,

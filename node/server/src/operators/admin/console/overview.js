@@ -1,6 +1,7 @@
 // Is everything well? What the cluster survives, what it does now, and what is due.
 
 import { get, may, scoped, text } from "./api.js";
+import { welcome } from "./apps/setup.js";
 import { curve } from "./charts.js";
 import { badge, make, section, table } from "./dom.js";
 import { mayRead, minutes } from "./history.js";
@@ -296,7 +297,7 @@ export const nodesTable = (nodes) =>
   );
 
 export async function draw() {
-  const [{ status, nodes }, { urgent, all }] = await Promise.all([cluster(), due()]);
+  const [{ status, nodes }, { urgent, all }, firstSteps] = await Promise.all([cluster(), due(), welcome()]);
   const past = mayRead() ? await minutes(nodes.filter(({ status }) => status).map(({ peer }) => peer.node)) : [];
   const complaints = [...ofCluster(status, nodes), ...urgent, ...ofCare(nodes)];
   const soonest = all.slice(0, 12).map(({ at, what, href }) => {
@@ -311,6 +312,7 @@ export async function draw() {
   return [
     make("h1", null, t("Overview")),
     verdict(complaints, status, nodes),
+    firstSteps,
     may("GET", "/nodes/{node}/metrics") && section(t("Now"), figures(nodes, past)),
     section(t("Due"), owed),
     section(t("Nodes"), nodesTable(nodes)),

@@ -1,6 +1,7 @@
 // Sentences that nodes make, in the reader's language. Nodes store and send them in English, so they are recognized here.
 
 import { ofEvidence } from "./chinese/evidence.js";
+import { ofLists } from "./chinese/lists.js";
 import { ofResults } from "./chinese/results.js";
 import { english } from "./english.js";
 import { language, number, t } from "./words.js";
@@ -15,7 +16,7 @@ function pattern(place) {
   return place === "name" || place === "term" ? "([^\\s,;]+)" : "(.+?)";
 }
 
-const SENTENCES = Object.keys({ ...ofEvidence, ...ofResults }).map((sentence) => {
+const SENTENCES = Object.keys({ ...ofLists, ...ofEvidence, ...ofResults }).map((sentence) => {
   const parts = sentence.split(/\{(\w+)\}/);
   const source = parts.map((part, at) => (at % 2 ? pattern(part) : part.replace(/[$()*+.?[\\\]^|]/g, "\\$&")));
   return { sentence, places: parts.filter((_, at) => at % 2), matcher: new RegExp(`^${source.join("")}$`) };

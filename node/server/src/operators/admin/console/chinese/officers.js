@@ -36,7 +36,6 @@ export const ofOfficers = {
   "All groups": "全部群组",
   "Dissolve the group": "解散群组",
   End: "解散",
-  "Find a group": "查找群组",
   "Give the group to another member": "转让群组",
   Group: "群组",
   "Make this person the owner": "设为群主",
@@ -75,7 +74,6 @@ export const ofOfficers = {
   "Every session ends. The person gets a first password, and has to choose a new one with it.":
     "所有会话都会结束。此人会得到一个初始密码，并须用它设置新密码。",
   Find: "查找",
-  "Find a user": "查找人员",
   "Last login": "最近登录",
   "Let it in again": "重新允许登录",
   "Log out": "登出",

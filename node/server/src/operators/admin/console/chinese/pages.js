@@ -244,7 +244,6 @@ export const ofPages = {
   "Several with commas": "多个用逗号分隔",
   Shard: "分片",
   Shards: "分片",
-  "Show users": "显示用户",
   "Sign in": "登录",
   "Sign out {name}": "退出 {name}",
   Since: "时间",

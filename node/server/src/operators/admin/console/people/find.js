@@ -5,7 +5,7 @@ import { make } from "../dom.js";
 import { field } from "../forms.js";
 import { t } from "../words.js";
 
-/** @typedef {{ user: string, name?: string, active?: boolean, last_seen_ms?: number, whole?: boolean }} Found */
+/** @typedef {{ user: string, name?: string, active?: boolean, kind?: string, last_seen_ms?: number, whole?: boolean }} Found */
 
 /** The apps that this account may look into. @returns {Promise<string[]>} */
 export async function apps() {
@@ -23,12 +23,27 @@ export const appField = (all, value = all[0]) =>
     ? make("input", { type: "hidden", name: "app", value: all[0] })
     : field(t("App"), { name: "app", options: all.map((app) => [app, app]), value });
 
-/** @param {string} app @param {string} text @param {number} [limit] @returns {Promise<{ users: Found[], more: boolean }>} */
-export const findPeople = (app, text, limit = 50) =>
-  get(`/apps/${part(app)}/users?search=${part(text.trim())}&limit=${limit}`);
+/** Opens a page for another app. @param {string} page @param {string[]} all @param {string} app */
+export function appChoice(page, all, app) {
+  const onchange = (/** @type {{ target: HTMLSelectElement }} */ { target }) =>
+    location.assign(`#/${page}/${part(target.value)}`);
+  return all.length > 1 && make("div", { className: "row", onchange }, appField(all, app));
+}
 
-/** @param {string} app @param {string} text @returns {Promise<{ groups: any[], more: boolean }>} */
-export const findGroups = (app, text) => get(`/apps/${part(app)}/groups?search=${part(text.trim())}&limit=50`);
+/** The part of a query that continues a list. @param {string} [id] */
+export const after = (id) => (id ? `&after=${part(id)}` : "");
+
+/**
+ * Without a text, these are the users behind `last`.
+ * @param {string} app @param {string} text @param {number} [limit] @param {string} [last]
+ * @returns {Promise<{ users: Found[], more: boolean }>}
+ */
+export const findPeople = (app, text, limit = 25, last) =>
+  get(`/apps/${part(app)}/users?search=${part(text.trim())}&limit=${limit}${after(last)}`);
+
+/** @param {string} app @param {string} text @param {string} [last] @returns {Promise<{ groups: any[], more: boolean }>} */
+export const findGroups = (app, text, last) =>
+  get(`/apps/${part(app)}/groups?search=${part(text.trim())}&limit=50${after(last)}`);
 
 /** Name and id, in a sentence. @param {Found} one */
 export const called = ({ user, name }) => (name ? `${name} (${user})` : user);

@@ -29,6 +29,17 @@ const optional = (isAllowed, path) =>
       })
     : undefined;
 
+/** @param {any} answer Of a reset. */
+export const firstPassword = ({ password, until_ms, link }) =>
+  make(
+    "div",
+    { className: "secret" },
+    make("p", null, t("The first password. It is shown this once, and good until {time}:", { time: time(until_ms) })),
+    command(password),
+    link && make("p", null, t("Or this link, with which the person chooses a password at once:")),
+    link && command(link),
+  );
+
 /** The first password is shown this once. @param {Whose} whose @param {any} account */
 function reset({ at, app, user }, account) {
   const shown = make("div", { "aria-live": "polite" });
@@ -43,25 +54,7 @@ function reset({ at, app, user }, account) {
       make("p", null, t("Every session ends. The person gets a first password, and has to choose a new one with it.")),
       byMail,
     ],
-    (result) => {
-      const { password, until_ms, link } = /** @type {{ password: string, until_ms: number, link?: string }} */ (
-        result
-      );
-      shown.replaceChildren(
-        make(
-          "div",
-          { className: "secret" },
-          make(
-            "p",
-            null,
-            t("The first password. It is shown this once, and good until {time}:", { time: time(until_ms) }),
-          ),
-          command(password),
-          link && make("p", null, t("Or this link, with which the person chooses a password at once:")),
-          link && command(link),
-        ),
-      );
-    },
+    (result) => shown.replaceChildren(firstPassword(result)),
   );
   return fold(t("Reset the password"), form, shown);
 }

@@ -1,10 +1,10 @@
-// An app's users, and messages that staff has to look at.
+// Messages that staff has to look at.
 
 import { ask, get, part } from "../api.js";
-import { badge, make, section, table } from "../dom.js";
-import { deed, fold } from "../forms.js";
+import { make, section, table } from "../dom.js";
+import { deed } from "../forms.js";
 import { personLink } from "../people/find.js";
-import { ago, t, time } from "../words.js";
+import { ago, t } from "../words.js";
 
 /** @typedef {() => Promise<void>} Redraw */
 
@@ -53,28 +53,4 @@ export async function reviews(app, redraw, after) {
   /** @type {HTMLElement} */
   const page = section(t("Messages to look at"), shown, next);
   return page;
-}
-
-/** @param {string} app */
-export async function users(app) {
-  const body = make("div", null);
-  const load = async (/** @type {string | undefined} */ after) => {
-    const { users: all, more } = await get(`/apps/${part(app)}/users?limit=50${after ? `&after=${part(after)}` : ""}`);
-    const rows = all.map((/** @type {any} */ user) => [
-      personLink(app, user),
-      user.active ? badge(t("active"), "good") : badge(t("deactivated"), "warn"),
-      t(user.kind),
-      time(user.created_ms),
-      user.last_seen_ms ? ago(user.last_seen_ms) : "",
-    ]);
-    const next =
-      more && make("button", { type: "button", className: "plain", onclick: () => load(all.at(-1).user) }, t("More"));
-    body.replaceChildren(
-      table(t("Users"), [t("User"), t("State"), t("Kind"), t("Since"), t("Last seen")], rows),
-      next || "",
-    );
-  };
-  const shown = fold(t("Show users"), body);
-  shown.addEventListener("toggle", () => shown.open && !body.hasChildNodes() && load(undefined));
-  return section(t("Users"), shown);
 }

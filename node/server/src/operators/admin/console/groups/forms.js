@@ -1,0 +1,143 @@
+// Making a group, and changing its name, its access and its members.
+
+import { ask, may, part } from "../api.js";
+import { make } from "../dom.js";
+import { deed, field, fold, quoted } from "../forms.js";
+import { called } from "../people/find.js";
+import { picker } from "../people/picker.js";
+import { t } from "../words.js";
+
+/** A group on the screen. `at` is its path, `named` its words in a command. @typedef {{ app: string, at: string, named: string, group: any, redraw: () => Promise<void> }} ShownGroup */
+
+/** @type {Record<string, string>} */
+export const ACCESS = {
+  invite: t("By invitation only"),
+  approval: t("By invitation, or with an admin's approval"),
+  open: t("Open to every user who knows its id"),
+};
+
+/** @param {string} title @param {ReturnType<typeof picker>} people @param {HTMLFormElement} form */
+function foldWith(title, people, form) {
+  const shown = fold(title, form);
+  shown.addEventListener("toggle", people.load, { once: true });
+  return shown;
+}
+
+/** @param {string} app */
+export function newGroup(app) {
+  // If an answer is lost, the next press makes no second group.
+  const group = crypto.randomUUID();
+  const people = picker(app);
+  const ownerField = field(t("Owner"), { name: "owner", options: [] }, t("One of the people whom you chose"));
+  const owners = /** @type {HTMLSelectElement} */ (ownerField.querySelector("select"));
+  people.element.addEventListener("input", () => {
+    const options = [...people.chosen.values()].map(
+      (one) => new Option(called(one), one.user, false, one.user === owners.value),
+    );
+    owners.replaceChildren(...options);
+  });
+  const others = (/** @type {string} */ owner) => [...people.chosen.keys()].filter((user) => user !== owner);
+  const form = deed(
+    {
+      verb: t("Make the group"),
+      run: ({ name, owner, join }) => {
+        if (!owner) throw new Error(t("Choose at least one person."));
+        return ask("POST", `/apps/${part(app)}/groups`, {
+          group,
+          name,
+          owner,
+          members: others(owner),
+          kind: join === "open" ? "public" : "work",
+        });
+      },
+      command: ({ name, owner = "USER", join }) =>
+        `campanile group create --app ${app} ${quoted(name || "NAME")} --owner ${[owner, ...others(owner)].map(quoted).join(" ")}${join === "open" ? " --open" : ""}`,
+    },
+    [
+      field(t("Name of the group"), { name: "name", required: true }),
+      people.element,
+      make(
+        "div",
+        { className: "side" },
+        ownerField,
+        field(t("Who may join"), { name: "join", options: ["invite", "open"].map((join) => [join, ACCESS[join]]) }),
+      ),
+    ],
+    () => location.assign(`#/groups/${part(app)}/${group}`),
+  );
+  return foldWith(t("New group"), people, form);
+}
+
+/** @param {ShownGroup} shown @param {string[]} members */
+export function addMembers({ app, at, named, group, redraw }, members) {
+  const people = picker(app, members);
+  const users = () => [...people.chosen.keys()];
+  const effect =
+    group.history === "all"
+      ? t("New members can read all earlier messages.")
+      : t("New members can read messages from now on.");
+  const form = deed(
+    {
+      verb: t("Add to the group"),
+      run: () => {
+        if (!people.chosen.size) throw new Error(t("Choose at least one person."));
+        return ask("POST", `${at}/members`, { users: users() });
+      },
+      command: () => `campanile group add ${named} ${users().map(quoted).join(" ") || "USER"}`,
+      done: t("Saved"),
+    },
+    [
+      people.element,
+      make("p", { className: "effects" }, effect, " ", t("The group sees who was added, and the audit log names you.")),
+    ],
+    redraw,
+  );
+  return foldWith(t("Add members"), people, form);
+}
+
+/** The owner stays until another member has the group. @param {ShownGroup} shown @param {{ user: string, role: string }} member */
+export function changeMember({ at, named, group, redraw }, member) {
+  const { user } = member;
+  if (group.dissolved || member.role === "owner" || !may("PUT", "/apps/{app}/groups/{group}/members/{user}/role"))
+    return null;
+  const role = member.role === "admin" ? "member" : "admin";
+  const setRole = {
+    verb: role === "admin" ? t("Make an admin") : t("Make an ordinary member"),
+    run: () => ask("PUT", `${at}/members/${part(user)}/role`, { role }),
+    command: () => `campanile group role ${named} ${quoted(user)} ${role}`,
+    done: t("Saved"),
+  };
+  const remove = {
+    verb: t("Remove from the group"),
+    danger: true,
+    run: () => ask("DELETE", `${at}/members/${part(user)}`),
+    command: () => `campanile group remove ${named} ${quoted(user)}`,
+    done: t("Saved"),
+  };
+  const warning = group.join === "open" && make("p", null, t("The group is open, so this person can join again."));
+  return fold(t("Change or remove"), deed(setRole, [], redraw), !group.directory && deed(remove, [warning], redraw));
+}
+
+/** @param {ShownGroup} shown */
+export function groupSettings({ at, named, group, redraw }) {
+  /** @param {string} title @param {string} verb Of the command. @param {HTMLElement} input */
+  function setting(title, verb, input) {
+    const run = (/** @type {object} */ change) => ask("PATCH", at, { change });
+    const command = (/** @type {object} */ change) =>
+      `campanile group ${verb} ${named} ${quoted(Object.values(change)[0])}`;
+    return fold(title, deed({ verb: t("Save"), run, command, done: t("Saved") }, [input], redraw));
+  }
+  return [
+    !group.directory &&
+      setting(
+        t("Rename the group"),
+        "rename",
+        field(t("Name of the group"), { name: "name", required: true, value: group.name }),
+      ),
+    setting(
+      t("Change who may join"),
+      "access",
+      field(t("Who may join"), { name: "join", options: Object.entries(ACCESS), value: group.join }),
+    ),
+  ];
+}
