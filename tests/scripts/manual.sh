@@ -89,6 +89,8 @@ follow operate/app-keys
 follow operate/admins
 printf 'user,name\ncarol,Carol\ndesk,Help desk\neve,Eve\n' >staff.csv
 follow operate/users
+follow operate/groups
+follow operate/usage
 follow operate/scim
 follow operate/directory
 follow operate/identities

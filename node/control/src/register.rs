@@ -19,7 +19,7 @@ pub struct StoredElsewhere {
     fields: fn() -> Value,
 }
 
-pub const STORED_ELSEWHERE: [StoredElsewhere; 5] = [
+pub const STORED_ELSEWHERE: [StoredElsewhere; 6] = [
     StoredElsewhere {
         name: "Messages",
         grade: Grade::G4,
@@ -33,6 +33,28 @@ pub const STORED_ELSEWHERE: [StoredElsewhere; 5] = [
         used: Use { retention: "up to an hour longer than their messages", ..datamap::uses::MESSAGE },
         lifecycle: Lifecycle { erasure: Unreadable, backup: Absent, restore: NotRestored, ..BOOKKEEPING },
         fields: || json!([{ "name": "hashes of words", "grade": Grade::G4 }, { "name": "authors", "grade": Grade::G3 }]),
+    },
+    StoredElsewhere {
+        name: "Daily usage",
+        grade: Grade::G2,
+        used: Use {
+            purpose: "counting an app's active users, messages and storage",
+            impact: Impact {
+                basis: "legitimate interest: the capacity of the service is planned",
+                harm: "whoever has the cluster's key can test whether a user was connected today or yesterday",
+                guard: "sealed, short hashes that differ from day to day, only totals are shown",
+            },
+            retention: "hashes until the end of the next day, totals for 400 days",
+            subject: "a keyed hash of the user and the day",
+            is_about_users: true,
+        },
+        lifecycle: Lifecycle {
+            remains: Content("a hash in the count of active users, until the end of the next day"),
+            backup: Absent,
+            restore: NotRestored,
+            ..BOOKKEEPING
+        },
+        fields: || json!([{ "name": "hashes of users", "grade": Grade::G2 }, { "name": "totals", "grade": Grade::G1 }]),
     },
     StoredElsewhere {
         name: "Audit logs",

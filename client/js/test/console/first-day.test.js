@@ -1,0 +1,196 @@
+// An administrator's first day on an empty cluster of three, and what its counts show.
+
+import assert from "node:assert/strict";
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { readFile } from "node:fs/promises";
+import { request } from "node:https";
+import { createRequire } from "node:module";
+import { join } from "node:path";
+import { test } from "node:test";
+import { launch, noBrowser } from "../chromium.js";
+import { isFullSize } from "../node.js";
+import { logIn, startCluster } from "./cluster.js";
+import { DESKS } from "./officer.js";
+
+/** @typedef {Awaited<ReturnType<typeof startCluster>>} Cluster */
+/** @typedef {import("./officer.js").Desk & { page: import("playwright-core").Page, cluster: Cluster, check: (moment: string) => Promise<void> }} Day */
+
+const binary = process.env.CAMPANILE_BIN ?? "";
+const skip = binary ? noBrowser : "CAMPANILE_BIN names no campanile";
+const PATIENCE_MS = 120_000;
+const FILE_BYTES = 1 << 20;
+const STAFF = [
+  "Name;E-Mail",
+  "Jürgen Müller;jm@bell.example",
+  "Bo Lind;bo@bell.example",
+  "Eve Park;eve@",
+  "Cy Tan;cy@bell.example",
+  "Di Roy;di@bell.example",
+];
+
+/** @param {Day} day @returns {Promise<Record<string, string>>} The passwords. */
+async function addPeople({ page, say, part, unfold, submit, check }) {
+  await page.getByRole("link", { name: say("Add people") }).click();
+  const one = await unfold(page, "Add a person");
+  const ann = { "Full name": "Ann Berg", "Mail address": "ann@bell.example" };
+  await submit(one, ann, "Add the person");
+  await one.getByText(say("{who} can log in", { who: "Ann Berg (ann)" })).waitFor();
+  // A second press must not reset her password.
+  await submit(one, ann, "Add the person");
+  await one.getByRole("alert").getByText("ann").waitFor();
+  assert.equal(await one.locator(".secret").count(), 1);
+
+  const many = await unfold(page, "Add people from a spreadsheet");
+  const buffer = Buffer.from(STAFF.join("\r\n"), "latin1");
+  await many.locator("[type=file]").setInputFiles({ name: "staff.csv", mimeType: "text/csv", buffer });
+  await submit(many, {}, "Preview");
+  assert.match(await many.getByText(say("Row {row}", { row: 4 })).innerText(), /eve@/);
+  await check("a preview");
+  const add = many.getByRole("button", { name: say("Add {n} people", { n: 4 }) });
+  const [download] = await Promise.all([page.waitForEvent("download"), add.click()]);
+  await part(page, "Users").getByRole("link", { name: "Jürgen Müller" }).waitFor();
+  await submit(many, {}, "Preview");
+  await many.getByText(say("There are no new people in this file.")).waitFor();
+
+  await submit(await unfold(page, "Let colleagues find each other"), {}, "Switch on");
+  await page.getByText(say("People can find each other by name.")).waitFor();
+  await submit(
+    await unfold(page, "Notify people while the chat is closed"),
+    { "Your mail address": "it@bell.example" },
+    "Switch on",
+  );
+  await page.getByText(say("Web Push is on. Each person allows notifications on the chat page.")).waitFor();
+  const rows = (await readFile(await download.path(), "utf8"))
+    .replaceAll('"', "")
+    .split("\n")
+    .map((line) => line.split(";"));
+  return Object.fromEntries(rows.map((cells) => [cells[0], cells[3]]));
+}
+
+/** @param {Day} day @returns {Promise<string>} The group's id. */
+async function makeGroup({ page, cluster, say, go, unfold, submit, check }) {
+  await go(page, "Groups");
+  const form = await unfold(page, "New group");
+  for (const name of ["Bo Lind", "Cy Tan"]) await form.getByRole("checkbox", { name }).check();
+  await check("a new group");
+  await submit(form, { "Name of the group": "Sale" }, "Make the group");
+  const adding = await unfold(page, "Add members");
+  await adding.getByRole("checkbox", { name: "Jürgen" }).check();
+  await check("members");
+  await submit(adding, {}, "Add to the group");
+  const row = (/** @type {string} */ hasText) => page.locator("tr", { hasText });
+  await submit(await unfold(row("Jürgen"), "Change or remove"), {}, "Make an admin");
+  await row("Jürgen").getByText(say("group admin"), { exact: true }).waitFor();
+  await submit(await unfold(row("Cy Tan"), "Change or remove"), {}, "Remove from the group");
+  await row("Cy Tan").waitFor({ state: "detached" });
+  await submit(await unfold(page, "Rename the group"), { "Name of the group": "Sales" }, "Save");
+  await page.getByRole("heading", { name: "Sales" }).waitFor();
+  assert.match(cluster.run(["group", "members", "sales"]), /ROLE\nbo .* owner\njm .* admin\n$/);
+  return page.url().slice(-36);
+}
+
+/** Two users connect, one of them to all nodes, who sends twelve messages twice. @param {Cluster} cluster @param {Record<string, string>} passwords @param {string} group */
+async function talk(cluster, passwords, group) {
+  const removed = await logIn(cluster.clients, "cy", passwords.cy);
+  await assert.rejects(removed.ask({ type: "join", group }), /invit/);
+  const { url } = await removed.ask({ type: "upload", size: FILE_BYTES });
+  const headers = { "upload-offset": 0, "content-type": "application/offset+octet-stream" };
+  const upload = request(new URL(url, cluster.clients.replace("wss", "https")), {
+    method: "PATCH",
+    headers,
+    rejectUnauthorized: false,
+  });
+  assert.equal((await once(upload.end(Buffer.alloc(FILE_BYTES)), "response"))[0].resume().statusCode, 204);
+  removed.close();
+  for (const node of [0, 1, 2]) {
+    const bo = await logIn(
+      cluster.clients.replace(/:(\d+)/, (_, port) => `:${Number(port) + 10 * node}`),
+      "bo",
+      passwords.bo,
+    );
+    for (const to of [{ group }, { user: "ann" }, { user: "di" }, { user: "jm" }]) {
+      const message = { type: "send", to, client_msg_id: crypto.randomUUID(), body: { kind: "text", text: "hello" } };
+      await bo.ask(message);
+      assert.ok((await bo.ask(message)).duplicate);
+    }
+    bo.close();
+  }
+}
+
+/** @param {Cluster} cluster */
+function checkCounts(cluster) {
+  /** @type {{ days: Record<string, number>[] }} */
+  const { days } = JSON.parse(cluster.run(["app", "usage", "main", "--json"]));
+  assert.equal(
+    days.reduce((sum, day) => sum + day.messages, 0),
+    12,
+  );
+  // A test that runs over midnight has its users on either day, or on both.
+  if (days.length === 1) assert.deepEqual([days[0].active_users, days[0].file_bytes], [2, FILE_BYTES]);
+}
+
+/** All nodes are down at once, so that only their disks have the counts. @param {Cluster} cluster */
+async function restart({ nodes, dir }) {
+  await Promise.all(nodes.map((node) => node.kill() && once(node, "exit")));
+  const started = nodes.map((_, place) => {
+    const config = join(dir, "cluster", `node-${place + 1}`, "campanile.toml");
+    nodes[place] = spawn(binary, ["node", "start", "--config", config], { stdio: ["ignore", "pipe", "ignore"] });
+    return once(nodes[place].stdout, "data");
+  });
+  await Promise.all(started);
+}
+
+for (const desk of DESKS.slice(0, isFullSize ? 2 : 1)) {
+  test(`five people and a group without a terminal, counted once: ${desk.name}`, {
+    skip,
+    timeout: 600_000,
+  }, async (t) => {
+    const cluster = await startCluster(binary, 3);
+    t.after(cluster.stop);
+    const browser = await launch();
+    t.after(() => browser.close());
+    const page = await browser.newPage({ ignoreHTTPSErrors: true, ...desk.options });
+    page.setDefaultTimeout(PATIENCE_MS);
+    page.on("pageerror", (error) => desk.flaws.push(String(error)));
+    await page.goto(`${cluster.console(1)}/#token=${cluster.token}`);
+    await page.locator("#pages a").first().waitFor();
+    await page.evaluate(await readFile(createRequire(import.meta.url).resolve("axe-core/axe.min.js"), "utf8"));
+    const check = async (/** @type {string} */ moment) => {
+      await desk.look(page, moment);
+      const found =
+        "axe.run({ resultTypes: ['violations'] }).then((all) => all.violations.map((one) => one.id + one.nodes[0].html))";
+      desk.flaws.push(.../** @type {string[]} */ (await page.evaluate(found)));
+    };
+    const day = { ...desk, page, cluster, check };
+    const passwords = await addPeople(day);
+    const group = await makeGroup(day);
+    assert.match(
+      cluster.run(["audit", "search", "--log", "admin"]),
+      new RegExp(`group\\.member.*group=${group} user=jm`),
+    );
+
+    await talk(cluster, passwords, group);
+    checkCounts(cluster);
+    await page.goto(`${cluster.console(1)}/#/apps/main`);
+    await page.getByRole("img", { name: desk.say("Active users") }).waitFor();
+    await desk.unfold(page, "Show the numbers");
+    await check("usage");
+    await page.close();
+    await restart(cluster);
+    checkCounts(cluster);
+    assert.deepEqual(desk.flaws, []);
+  });
+}
+
+test("an import whose answer was lost keeps its passwords, and a name is no formula", async () => {
+  const lists = new URL("../../../../node/server/src/operators/admin/console/people/lists.js", import.meta.url);
+  const { resultOf, passwordFile } = await import(lists.href);
+  const exists = { created: false, problem: { name: "account_exists" } };
+  assert.equal(resultOf({ result: "new", wasSent: true }, exists), "created");
+  assert.equal(resultOf({ result: "new" }, exists), "kept");
+  assert.equal(resultOf({ result: "new" }, { problem: { name: "overloaded", retryable: true } }), "new");
+  const listed = { user: "al", name: '=A1;"', password: "p" };
+  const rows = ["created", "kept", "failed"].map((result) => ({ result, listed, password_made: true }));
+  assert.equal(passwordFile(rows, ";"), `\ufeffuser;name;mail address;password\n"al";"'=A1;""";"";"p"\n`);
+});
