@@ -128,9 +128,18 @@ export class People {
     for (let from = 0; from < users.length; from += BATCH) {
       const frame = { type, users: users.slice(from, from + BATCH) };
       this.#store.requests.ask(frame, (answer) => {
-        for (const { user, ...profile } of answer?.profiles ?? []) this.know(user, { fields: {}, ...profile });
+        if (answer?.profiles) this.#take(frame.users, answer.profiles);
         this.seen(answer?.users ?? []);
       });
+    }
+  }
+
+  /** A profile that has lost its last field is missing in the answer. @param {string[]} asked @param {any[]} profiles */
+  #take(asked, profiles) {
+    for (const { user, ...profile } of profiles) this.know(user, { fields: {}, ...profile });
+    for (const user of asked) {
+      const known = this.profiles.get(user);
+      if (known && !profiles.some((one) => one.user === user)) this.know(user, { ...known, fields: {} });
     }
   }
 

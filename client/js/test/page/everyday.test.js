@@ -191,7 +191,7 @@ async function showStatusAndBlock({ hers, his, omar }) {
   await press(hers, "Block this person?");
   await see(hers, "You have blocked omar.");
   await look(hers, "a blocked chat");
-  await assert.rejects(omar.send({ user: "nina" }, "Still there?"), { name: "not_accepted" });
+  assert.equal((await omar.send({ user: "nina" }, "Still there?")).error?.name, "not_accepted");
   await hers.locator("#me").click();
   const [data] = await Promise.all([
     hers.context().waitForEvent("page"),
@@ -206,6 +206,7 @@ async function showStatusAndBlock({ hers, his, omar }) {
   await see(hers, "You have blocked nobody.");
   await hers.locator("#compose textarea").waitFor();
   await omar.send({ user: "nina" }, "Thank you");
+  await see(hers.locator("#messages"), "Thank you");
 }
 
 async function chooseAppearance({ his, dev }) {
@@ -247,7 +248,8 @@ test("two new users invite, link, mute, block and choose their look", { skip: no
   await backend.setPassword("omar", PASSWORD);
   const tokenOf = (user) => signToken({ key: readFileSync(dev.token_key_file, "utf8"), app: "main", user });
   const [nina, omar] = ["nina", "omar"].map((user) => {
-    const client = createClient({ url: dev.client, user, getToken: () => tokenOf(user), WebSocket });
+    const login = user === "omar" ? { app: "main", password: PASSWORD } : { getToken: () => tokenOf(user) };
+    const client = createClient({ url: dev.client, user, ...login, WebSocket });
     client.connect();
     t.after(() => client.close());
     return client;
