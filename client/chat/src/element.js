@@ -30,6 +30,7 @@ const ATTRIBUTES = {
   user: "user",
   token: "token",
   tokenUrl: "token-url",
+  linkUrl: "link-url",
   provider: "provider",
   app: "app",
   offline: "offline",

@@ -69,6 +69,8 @@ export interface ChatOptions {
   getToken?: (visitor?: { create: boolean }) => string | null | Promise<string | null>;
   /** Instead of `getToken`: an address of the site that answers with a token. The attribute is `token-url`. */
   tokenUrl?: string;
+  /** The page that invitation links and links to messages lead to. The default is this one. The attribute is `link-url`. */
+  linkUrl?: string;
   /** Instead of both. Set a new one before it ends. */
   token?: string;
   /** The address of the site's service worker for notifications while it is closed: docs/build/push.md. */

@@ -31,6 +31,7 @@ export const Chat = forwardRef(function Chat(/** @type {any} */ props, ref) {
 const inHtml = ({
   className,
   tokenUrl,
+  linkUrl,
   featuresOn,
   featuresOff,
   pictureOrigins,
@@ -41,6 +42,7 @@ const inHtml = ({
 }) => ({
   class: className,
   "token-url": tokenUrl,
+  "link-url": linkUrl,
   "features-on": featuresOn,
   "features-off": featuresOff,
   "picture-origins": pictureOrigins,

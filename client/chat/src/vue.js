@@ -40,6 +40,7 @@ export const Chat = defineComponent(
       "user",
       "getToken",
       "tokenUrl",
+      "linkUrl",
       "token",
       "provider",
       "app",

@@ -3,6 +3,7 @@
 
 import { make } from "../dom.js";
 import { t } from "../language.js";
+import { tools } from "../writing/format-bar.js";
 import { isApple } from "../writing/keys.js";
 
 export function shortcutList() {
@@ -15,9 +16,7 @@ export function shortcutList() {
     [t("Send, or open a message's menu"), "Enter"],
     [t("New line"), "Shift", "Enter"],
     [t("Edit your last message"), "↑"],
-    [t("Bold"), control, "B"],
-    [t("Italic"), control, "I"],
-    [t("Inline code"), control, "E"],
+    ...tools().flatMap(({ label, keys }) => (keys ? [[label, control, ...keys.split("+")]] : [])),
     [t("Close"), "Esc"],
     [t("Keyboard shortcuts"), control, "/"],
   ].map(([label, ...keys]) =>

@@ -32,8 +32,9 @@ export function listenForShortcuts(client, { at, open, opened, isOurs, signal })
     if (!(control || altKey) || !isOurs(event) || at("chat").querySelector("dialog[open]")) return;
     // On a Mac these keys select text, if there is any.
     const isStep = altKey && shiftKey && !control && !(isApple() && focused()?.value);
-    // Many keyboards need Shift for the slash.
-    if (key === "/" && !altKey) show(at("dialog"), t("Keyboard shortcuts"), shortcutList());
+    // Many keyboards need Shift for the slash. Where it is Shift+7, it makes a numbered list in the message field.
+    const isFormat = event.code === "Digit7" && focused()?.localName === "textarea";
+    if (key === "/" && !altKey && !isFormat) show(at("dialog"), t("Keyboard shortcuts"), shortcutList());
     else if (isStep && key === "ArrowDown") openUnread(1);
     else if (isStep && key === "ArrowUp") openUnread(-1);
     else return;

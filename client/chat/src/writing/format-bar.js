@@ -10,7 +10,7 @@ import { isApple, shortcutOf } from "./keys.js";
 /** @import { Format } from "./formats.js" */
 
 /** @returns {{ format: Format, label: string, keys?: string, path: string }[]} */
-const tools = () => [
+export const tools = () => [
   { format: "strong", label: t("Bold"), keys: "B", path: "M7 12h6.5a3.5 3.5 0 0 1 0 7H7V5h5.5a3.5 3.5 0 0 1 0 7" },
   { format: "em", label: t("Italic"), keys: "I", path: "M10 5h8M6 19h8M14 5l-4 14" },
   {
