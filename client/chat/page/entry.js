@@ -10,7 +10,17 @@ import { t } from "../src/language.js";
 import { loginRefusal } from "../src/refusals.js";
 import { socketAddress } from "../src/service.js";
 import { refusal } from "../src/words.js";
-import { askForFactor, chooseNew, forgetLogin, isLogout, refuse, remember, service, setUpFactor } from "./login.js";
+import {
+  askForFactor,
+  chooseNew,
+  deletionNotice,
+  forgetLogin,
+  isLogout,
+  refuse,
+  remember,
+  service,
+  setUpFactor,
+} from "./login.js";
 
 /** A network may swallow requests. Who has an offline copy waits no longer than this for each step. */
 const PATIENCE_MS = 3_000;
@@ -106,5 +116,5 @@ function refused({ factor, wrongFactor, usedRecoveryCode, ...login }, connection
   const isOver = ["password_needed", "bad_credentials", "token_expired"].includes(name);
   if (isOver || name === "factor_setup_required") setStaying(login, false);
   if (isLogout(connection.error)) forgetLogin(login);
-  refuse(isOver ? undefined : ending(connection));
+  refuse(isOver ? deletionNotice(login) : ending(connection));
 }

@@ -5,6 +5,7 @@ import { at, make } from "../src/dom.js";
 import { isFramed } from "../src/framing.js";
 import { t, translate } from "../src/language.js";
 import { forgetUser, memory } from "../src/memory.js";
+import { refusal } from "../src/words.js";
 import { cleanAddress } from "./address.js";
 
 /** It may live under a path. */
@@ -41,6 +42,7 @@ function taken(name) {
 export function askForLogin(begin, back = {}) {
   translate(others);
   const link = broughtBy(location.hash);
+  const deletion = tab.get("reason") && deletionNotice(tab.get("login"));
   const before = tab.get("login");
   const wantsAnother = taken("another");
   const known = wantsAnother ? undefined : (before ?? staying().find((one) => !startApp || one.app === startApp));
@@ -66,7 +68,7 @@ export function askForLogin(begin, back = {}) {
   const goBack = before?.byApp && !token && t("This login has ended. Open the chat from your app again.");
   const reason = taken("reason") || back.problem || goBack || "";
   const mustAsk = taken("paused");
-  say(screens.login, reason);
+  say(screens.login, deletion || reason);
 
   // They must not stay in the address or in the browser's history.
   if (link.password || link.token || link.reset) history.replaceState(history.state, "", cleanAddress(link));
@@ -265,6 +267,21 @@ export function forgetLogin(login) {
   setStaying(login, false);
   forgetUser(login.user);
   tab.set("login", { app: login.app, byApp: Boolean(login.token) });
+}
+
+/** "My data" in another tab has asked for the deletion and removed the secret, so the service cannot be asked why the session ended. */
+export function deletionNotice(login) {
+  if (!login || stays(login) || leavesAt(login) <= Date.now()) return undefined;
+  forgetLogin(login);
+  return refusal({ name: "account_erasing" });
+}
+
+function leavesAt({ app, user }) {
+  try {
+    return Number(localStorage.getItem(`campanile/leaving/${app}/${user}`));
+  } catch {
+    return 0;
+  }
 }
 
 function forgetToken() {
