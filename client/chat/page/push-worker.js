@@ -10,12 +10,20 @@ const { registration, clients } = /** @type {any} */ (globalThis);
 
 const ownRecipient = async () => (await recipients().catch(() => [])).find(({ scope }) => scope === registration.scope);
 
-/** The window that had the focus last, of those that show this account. @param {string} key */
+/** Windows of other accounts do not answer, nor do frozen ones. */
+const ANSWER_MS = 500;
+
+/** A window that shows this account. @param {string} key @returns {Promise<any>} */
 async function windowOf(key) {
-  const { held = [] } = await navigator.locks.query();
-  /** @type {any[]} */
   const windows = await clients.matchAll({ type: "window", includeUncontrolled: true });
-  return windows.find(({ id }) => held.some(({ name, clientId }) => name === key && clientId?.includes(id)));
+  return new Promise((resolve) => {
+    setTimeout(resolve, windows.length ? ANSWER_MS : 0);
+    for (const window of windows) {
+      const { port1, port2 } = new MessageChannel();
+      port1.onmessage = () => resolve(window);
+      window.postMessage({ key }, [port2]);
+    }
+  });
 }
 
 showNotifications({

@@ -78,9 +78,13 @@ export class Engine {
     this.options = options;
     this.since = options.since;
     this.url = [options.url].flat()[0];
-    this.account = `campanile/${hostOf(this.url)}/${options.user}`;
+    const shared = `campanile/${hostOf(this.url)}/${options.user}`;
+    // Two apps may each have a user with this id. The app of a token is not known yet.
+    const app = !options.getToken && options.app !== "main" && options.app;
+    this.account = app ? `${shared}:${app}` : shared;
     this.tab = makeId();
     this.kept = new Kept(this.#storage(), this.account, this.tab, options.offline);
+    if (app) this.kept.moveFrom(shared, app);
     this.store = this.#newStore();
   }
 

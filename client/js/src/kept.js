@@ -54,6 +54,24 @@ export class Kept {
     this.storage = this.sealed ?? this.storage;
   }
 
+  /**
+   * Older clients kept all apps' users of one id in one place. Their messages stay there if another app's login may own them.
+   * @param {string} shared @param {string} app
+   */
+  moveFrom(shared, app) {
+    const { storage } = this;
+    this.#written = (async () => {
+      const keys = await storage.keys(`${shared}/`);
+      const secret = `${shared}/stay/${app}`;
+      const isAlone = keys.every((key) => key === secret || !/^\/(stay|sealed)\//.test(key.slice(shared.length)));
+      for (const key of keys.filter((key) => isAlone || key === secret)) {
+        const value = await storage.get(key);
+        if (value) await storage.set(this.account + key.slice(shared.length), value);
+        await storage.delete(key);
+      }
+    })().catch(() => {});
+  }
+
   /** The same for everybody on this device. @param {() => string} makeId */
   async deviceId(makeId) {
     const known = await this.queued(() => this.storage.get(DEVICE));

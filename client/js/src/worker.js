@@ -15,7 +15,9 @@ export function showNotifications({ url = () => "/", threadUrl, notification = (
     const { conversation, thread, seq } = content;
     const answerUrl = conversation && thread && threadUrl?.({ conversation, thread, seq });
     const usual = answerUrl ? { data: { answerUrl } } : {};
-    event.waitUntil(Promise.resolve(notification(content)).then((own) => receive(content, { ...usual, ...own })));
+    const handle = async () => receive(content, { ...usual, ...(await notification(content)) });
+    // Chromium loses track of a notification if the list is read while that one is being shown.
+    event.waitUntil(worker.navigator?.locks?.request("campanile-notifications", handle) ?? handle());
   });
   worker.addEventListener("notificationclick", (event) => {
     event.notification.close();

@@ -21,8 +21,8 @@ const STORE = "recipients";
 /** In the scope of a registration that serves no page. */
 export const PUSH_SCOPE = "campanile-push/";
 
-/** Also the name of the lock that each open chat of the account holds. @param {Pick<Recipient, "service" | "app" | "user">} account */
-export const accountKey = ({ service, app, user }) => `campanile-open ${service} ${app} ${user}`;
+/** @param {Pick<Recipient, "service" | "app" | "user">} account */
+export const accountKey = ({ service, app, user }) => `${service} ${app} ${user}`;
 
 /** @template Value @param {(store: IDBObjectStore) => IDBRequest<Value>} ask @returns {Promise<Value>} */
 const inStore = (ask) =>

@@ -8,6 +8,9 @@ import { whereIs } from "../place.js";
 
 const TIDY_MS = 300;
 
+/** Under the lock of the client's worker.js, which says why. @template Value @param {() => Promise<Value>} act */
+const inTurn = (act) => navigator.locks.request("campanile-notifications", act);
+
 /** It was read, here or elsewhere, or its message is gone. @param {ChatClient} client @param {Notified} notified */
 function isOutdated(client, { conversation, thread, seq }) {
   if (!conversation || !seq) return false;
@@ -23,7 +26,10 @@ function isOutdated(client, { conversation, thread, seq }) {
 export function makeShown(client, { registration, hasBadge, show, signal }) {
   /** Those without a service worker, by their tags. @type {Map<string, Notification>} */
   const own = new Map();
-  const all = async () => [...own.values(), ...((await registration()?.getNotifications()) ?? [])];
+  async function all() {
+    const worker = registration();
+    return [...own.values(), ...(worker ? await inTurn(() => worker.getNotifications()) : [])];
+  }
   /** @type {ReturnType<typeof setTimeout> | undefined} */
   let timer;
 
@@ -58,7 +64,7 @@ export function makeShown(client, { registration, hasBadge, show, signal }) {
     /** Phones show only a worker's notifications. @param {string} title @param {NotificationOptions & { tag: string }} options */
     async add(title, options) {
       const worker = registration();
-      if (worker) return worker.showNotification(title, options).then(tidySoon);
+      if (worker) return inTurn(() => worker.showNotification(title, options)).then(tidySoon);
       const note = new Notification(title, options);
       own.set(options.tag, note);
       note.onclick = () => {

@@ -13,7 +13,7 @@ import { SITE_LINK } from "./wording.js";
 
 /** The clocks may have changed, or the time zone. */
 const RENEW_MS = 3_600_000;
-const LOGGED_OUT = ["logged_out", "device_logged_out", "user_erased"];
+const LOGGED_OUT = ["logged_out", "device_logged_out", "account_erasing", "user_erased"];
 
 const words = () => ({
   chat: t("Chat"),
@@ -42,9 +42,13 @@ async function claim(script, recipient) {
 
 /** A click on a notification arrives from the worker, or in a site's address. @param {string} key @param {(notified: Notified) => void} show @param {AbortSignal} signal */
 function takeClicks(key, show, signal) {
-  const hold = () => signal.aborted || new Promise((resolve) => signal.addEventListener("abort", resolve));
-  navigator.locks.request(key, { mode: "shared" }, hold);
-  navigator.serviceWorker.addEventListener("message", ({ data }) => data?.key === key && show(data), { signal });
+  /** The worker first asks who shows the account. @param {MessageEvent} event */
+  function hear({ data, ports: [answer] }) {
+    if (data?.key !== key) return;
+    if (answer) answer.postMessage(true);
+    else show(data);
+  }
+  navigator.serviceWorker.addEventListener("message", hear, { signal });
   const link = Object.fromEntries(new URLSearchParams(location.hash.slice(1)));
   if (!link[SITE_LINK]) return;
   history.replaceState(history.state, "", location.pathname + location.search);

@@ -82,19 +82,22 @@ export async function chromiumDevice(t, options) {
       return visitorAt({ ...chromiumTab(page), page, close: () => page.close() });
     },
     /** No program can click a notification, and only a real click may open a window. Returns the address that would open, if any. */
-    click: (script) =>
+    click: (script, isOpen) =>
       context
         .serviceWorkers()
         .findLast((worker) => worker.url().endsWith(script))
-        .evaluate(async () => {
+        .evaluate(async (isOpen) => {
           self.clients.openWindow = (address) => Object.assign(opened, { address });
+          // A loaded machine may take longer than the worker waits for its windows.
+          self.wait ??= setTimeout;
+          self.setTimeout = (act, ms) => isOpen || self.wait(act, ms);
           WindowClient.prototype.focus = () => {};
           const opened = {};
           const [notification] = await self.registration.getNotifications();
           const event = new NotificationEvent("notificationclick", { notification });
           await new Promise((waitUntil) => dispatchEvent(Object.assign(event, { waitUntil })));
           return opened.address;
-        }),
+        }, isOpen),
   };
 }
 
@@ -121,7 +124,7 @@ const ofRegistrations = (tab, act) =>
 
 export async function notificationsAt(tab) {
   const read = async (one) =>
-    (await one.getNotifications()).map(({ title, body, silent }) => `${title}: ${body}${silent ? " (silent)" : ""}`);
+    (await navigator.locks.request("campanile-notifications", () => one.getNotifications())).map(({ title, body, silent }) => `${title}: ${body}${silent ? " (silent)" : ""}`);
   return (await ofRegistrations(tab, read)).flat().sort();
 }
 

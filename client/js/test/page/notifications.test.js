@@ -66,6 +66,15 @@ async function shows(tab, ...wanted) {
   assert.deepEqual(await notificationsAt(tab), wanted);
 }
 
+/** Only a device without a connection gets a push. */
+async function bobLeaves(tab, { alice, bob }) {
+  bob.close();
+  await tab.close();
+  const end = alice.watchPresence(["bob"]);
+  await until(() => alice.getPresence("bob")?.state === "offline", "he has left", PATIENCE_MS);
+  end();
+}
+
 async function logIn(device, url, user, password) {
   const tab = await device.tab(url);
   await tab.see("#login button:enabled");
@@ -96,11 +105,10 @@ test("accounts of two apps are notified in their language, under a path", { skip
   await until(() => screen.run("localStorage.badge === '0'"), "no badge");
   await alice.send({ user: "bob" }, "Zwei");
   await shows(screen, "alice: Zwei");
-  assert.equal(await device.click("/worker.js"), undefined);
+  assert.equal(await device.click("/worker.js", true), undefined);
   await tab.see(".message", "Zwei");
   assert.equal(device.push.calls.length, 0);
-  bob.close();
-  await tab.close();
+  await bobLeaves(tab, { alice, bob });
 
   // Another app, whose operator switches push on late.
   run("app create shop");
@@ -145,7 +153,7 @@ test("accounts of two apps are notified in their language, under a path", { skip
 });
 
 test("a site with the kit notifies by a worker of one line", { skip }, async (t) => {
-  const { device, dev, alice } = await begin(t);
+  const { device, dev, alice, bob } = await begin(t);
   const html = `<script type="module" src="${new URL("kit.js", dev.page)}"></script>
     <campanile-chat user="bob" token="${dev.users.bob.token}" worker="/chat-worker.js"></campanile-chat>`;
   const worker = `importScripts("${new URL("push-worker.js", dev.page)}");`;
@@ -157,7 +165,7 @@ test("a site with the kit notifies by a worker of one line", { skip }, async (t)
   await tab.press("#me");
   await tab.page.getByLabel("Show notifications").check();
   await tab.see("small", "Also while this page is closed.");
-  await tab.close();
+  await bobLeaves(tab, { alice, bob });
 
   await alice.send({ user: "bob" }, "Your parcel is here");
   await shows(screen, "alice: New message");
