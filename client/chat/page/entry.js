@@ -11,6 +11,7 @@ import { loginRefusal } from "../src/refusals.js";
 import { socketAddress } from "../src/service.js";
 import { refusal } from "../src/words.js";
 import {
+  asApp,
   askForFactor,
   chooseNew,
   deletionNotice,
@@ -116,5 +117,6 @@ function refused({ factor, wrongFactor, usedRecoveryCode, ...login }, connection
   const isOver = ["password_needed", "bad_credentials", "token_expired"].includes(name);
   if (isOver || name === "factor_setup_required") setStaying(login, false);
   if (isLogout(connection.error)) forgetLogin(login);
+  if (navigator.serviceWorker?.controller) asApp("forgetLoggedOut");
   refuse(isOver ? deletionNotice(login) : ending(connection));
 }

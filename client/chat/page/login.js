@@ -12,6 +12,9 @@ import { cleanAddress } from "./address.js";
 export const service = new URL(".", location.href).href;
 export const loadLoginParts = () => import("../src/login/index.js");
 
+/** @param {"keepInstalled" | "forgetLoggedOut"} task */
+export const asApp = (task) => import("./install.js").then((part) => part[task]()).catch(() => {});
+
 /** Each app is installed by itself, and starts at `?app=`. */
 const startApp = new URLSearchParams(location.search).get("app") || undefined;
 /** @param {string} app */

@@ -10,6 +10,7 @@ import { deviceMemory, forgetUser } from "../src/memory.js";
 import { followAddress } from "./address.js";
 import { enterWith } from "./entry.js";
 import {
+  asApp,
   askForLogin,
   beginAnew,
   forgetLogin,
@@ -31,8 +32,6 @@ import("#client/dial.js").catch(reloadLater);
 
 /** What a logout has not finished by then, the next visit does. */
 const FORGET_MS = 3_000;
-/** @param {"keepInstalled" | "forgetLoggedOut"} task */
-const asApp = (task) => import("./install.js").then((part) => part[task]()).catch(() => {});
 
 /** Another session has ended this one. */
 const ELSEWHERE = ["connected_again", "logged_in_elsewhere"];

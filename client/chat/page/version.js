@@ -8,7 +8,7 @@ import { t } from "../src/language.js";
 /** The service worker answers this, if there is one: a version counts once all of it is there. */
 async function isOutdated() {
   const answer = await fetch(location.pathname + location.search, { cache: "no-cache" }).catch(() => undefined);
-  const named = (answer?.ok && (await answer.text()).match(/"page\/[\w.-]+"/g)) || [];
+  const named = (answer?.ok && (await answer.text()).match(/"page\/[\w./-]+"/g)) || [];
   return named.some((name) => !document.querySelector(`[src=${name}], [href=${name}]`));
 }
 
@@ -19,8 +19,12 @@ function offerReload() {
     "div",
     { id: "update", role: "status" },
     t("A new version is ready."),
-    button(t("Reload"), () => location.reload()),
-    button(t("Not now"), () => offer.remove()),
+    make(
+      "div",
+      { className: "links" },
+      button(t("Reload"), () => location.reload()),
+      button(t("Not now"), () => offer.remove()),
+    ),
   );
   document.body.append(offer);
 }

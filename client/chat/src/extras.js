@@ -8,7 +8,7 @@ import { makeAlerts } from "./alerts.js";
 import { ask } from "./dialogs/asks.js";
 import { details } from "./dialogs/details.js";
 import { newConversation, own, show } from "./dialogs/dialogs.js";
-import { make } from "./dom.js";
+import { iconButton, make } from "./dom.js";
 import css from "./extras.css";
 import { makeAttachments } from "./files/attachments.js";
 import files from "./files/files.css";
@@ -26,6 +26,7 @@ import { t } from "./language.js";
 import { later } from "./later.js";
 import { makeMenu } from "./menu.js";
 import { MENU_PATHS } from "./menu-icons.js";
+import { alertChoices } from "./notifications/settings.js";
 import pending from "./pending/pending.css";
 import { makeWaiting, showPending } from "./pending/pending.js";
 import { returnToLanguage } from "./personal/appearance.js";
@@ -93,6 +94,11 @@ export function makeExtras(client, chat) {
   });
   const { makeSendLater, makeReferences, actions, reminderIn } = makeSchedule(client, { at, only, open, signal });
   const alerts = makeAlerts(client, { ...chat, said, isOpen, reminderIn });
+  // Without the list there is no other way to these choices.
+  if (only && account.element.worker) {
+    const onclick = () => show(dialog, t("New messages"), alertChoices(alerts));
+    at("details").before(iconButton("bell", t("Show notifications"), { id: "alerts", onclick }));
+  }
   /** For the open conversation, and for the open thread. @param {Pick<Chat, "at" | "opened" | "compose" | "conversation">} parts */
   function extend({ at, opened, compose, conversation }) {
     compose.extend({ makeTray, makeSendLater, makeWriting });

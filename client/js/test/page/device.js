@@ -124,7 +124,9 @@ const ofRegistrations = (tab, act) =>
 
 export async function notificationsAt(tab) {
   const read = async (one) =>
-    (await navigator.locks.request("campanile-notifications", () => one.getNotifications())).map(({ title, body, silent }) => `${title}: ${body}${silent ? " (silent)" : ""}`);
+    (await navigator.locks.request("campanile-notifications", () => one.getNotifications())).map(
+      ({ title, body, silent }) => `${title}: ${body}${silent ? " (silent)" : ""}`,
+    );
   return (await ofRegistrations(tab, read)).flat().sort();
 }
 

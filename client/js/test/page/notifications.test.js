@@ -162,8 +162,9 @@ test("a site with the kit notifies by a worker of one line", { skip }, async (t)
   t.after(() => site.close());
   const screen = await device.tab(site.url);
   let tab = await device.tab(`${site.url}/inbox`);
-  await tab.press("#me");
-  await tab.page.getByLabel("Show notifications").check();
+  await tab.run('document.querySelector("campanile-chat").setAttribute("peer", "alice")');
+  await tab.press("#alerts");
+  await tab.page.getByRole("checkbox", { name: "Show notifications" }).check();
   await tab.see("small", "Also while this page is closed.");
   await bobLeaves(tab, { alice, bob });
 
