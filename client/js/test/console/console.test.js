@@ -215,6 +215,7 @@ task("an officer finds a person by name, holds an address back, answers a court 
   const { page, problems } = await signIn(hire("olga", "security", "privacy"), options);
   await go(page, "People");
   await submit(page, { "Name, mail address or id": "nuñez" }, "Find");
+  await desk.part(page, "Users").getByRole("link", { name: "bob" }).waitFor({ state: "detached" });
   await page.getByRole("link", { name: /Carola Ñuñez/ }).click();
   await page.getByRole("heading", { name: "Carola Ñuñez" }).waitFor();
   await submit(await unfold(page, "Reset the password"), {}, "Reset the password");
@@ -311,6 +312,7 @@ task("a leak pauses a copy that waited, and users get the notice that two office
   await go(page, "People");
   await page.getByText(say("No request waits for an answer.")).waitFor();
   await submit(page, { "Name, mail address or id": "dora" }, "Find");
+  await desk.part(page, "Users").getByRole("link", { name: "bob" }).waitFor({ state: "detached" });
   await page.getByRole("link", { name: "dora" }).click();
   await page.getByText(say("waits for the user to fetch it")).waitFor();
 

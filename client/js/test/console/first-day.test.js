@@ -33,7 +33,7 @@ const STAFF = [
 async function addPeople({ page, say, part, unfold, submit, check }) {
   await page.getByRole("link", { name: say("Add people") }).click();
   const one = await unfold(page, "Add a person");
-  const ann = { "Full name": "Ann Berg", "Mail address": "ann@bell.example" };
+  const ann = { "Full name": "Berg, Ann", "Mail address": "ann@bell.example" };
   await submit(one, ann, "Add the person");
   await one.getByText(say("{who} can log in", { who: "Ann Berg (ann)" })).waitFor();
   // A second press must not reset her password.
@@ -93,7 +93,7 @@ async function makeGroup({ page, cluster, say, go, unfold, submit, check }) {
 /** Two users connect, one of them to all nodes, who sends twelve messages twice. @param {Cluster} cluster @param {Record<string, string>} passwords @param {string} group */
 async function talk(cluster, passwords, group) {
   const removed = await logIn(cluster.clients, "cy", passwords.cy);
-  await assert.rejects(removed.ask({ type: "join", group }), /invit/);
+  await assert.rejects(removed.ask({ type: "join", group }), /not_a_member/);
   const { url } = await removed.ask({ type: "upload", size: FILE_BYTES });
   const headers = { "upload-offset": 0, "content-type": "application/offset+octet-stream" };
   const upload = request(new URL(url, cluster.clients.replace("wss", "https")), {
@@ -165,10 +165,9 @@ for (const desk of DESKS.slice(0, isFullSize ? 2 : 1)) {
     const day = { ...desk, page, cluster, check };
     const passwords = await addPeople(day);
     const group = await makeGroup(day);
-    assert.match(
-      cluster.run(["audit", "search", "--log", "admin"]),
-      new RegExp(`group\\.member.*group=${group} user=jm`),
-    );
+    const headers = { authorization: `Bearer ${cluster.token}` };
+    const records = await page.request.get(`${cluster.console(1)}/v1/security/log?limit=100&reason=test`, { headers });
+    assert.match(await records.text(), new RegExp(`"group.member","subject":"app=main group=${group} user=jm"`));
 
     await talk(cluster, passwords, group);
     checkCounts(cluster);
@@ -176,6 +175,11 @@ for (const desk of DESKS.slice(0, isFullSize ? 2 : 1)) {
     await page.getByRole("img", { name: desk.say("Active users") }).waitFor();
     await desk.unfold(page, "Show the numbers");
     await check("usage");
+    await page.goBack();
+    const ending = await desk.unfold(page, "Dissolve the group");
+    await ending.getByRole("textbox").fill("Sales");
+    await desk.submit(ending, {}, "Dissolve the group");
+    await page.getByText(desk.say("dissolved"), { exact: true }).waitFor();
     await page.close();
     await restart(cluster);
     checkCounts(cluster);

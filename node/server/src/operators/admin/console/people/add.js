@@ -13,7 +13,7 @@ import { firstPassword } from "./person.js";
  * @param {string} at @param {Record<string, string>} values
  */
 async function preview(at, { user, name, address }) {
-  const columns = Object.entries({ user, name, "mail address": address }).filter(([, value]) => value.trim());
+  const columns = Object.entries({ user, name, "mail address": address });
   const row = (/** @type {number} */ side) => columns.map((one) => `"${one[side].replaceAll('"', '""')}"`).join();
   const { users, problems } = await ask("POST", `${at}/users/preview`, new Blob([`${row(0)}\n${row(1)}\n`]));
   if (problems.length) throw new Error(said(problems[0].text.replace(' in a column "user"', "")));
