@@ -316,6 +316,10 @@ pub enum UserCommand {
     Arrange {
         command: ArrangeCommand,
     },
+    /// Feature level 7: stores the user's picture, and makes the profile refer to it.
+    SetPicture {
+        picture: SealedText,
+    },
 }
 
 /// Changes of a user's marks on a conversation. Fields that are none stay unchanged.
@@ -430,6 +434,7 @@ impl Command {
                 | UserCommand::Erase { .. } => 16,
                 UserCommand::Login { command } => command.size_bound(),
                 UserCommand::Arrange { command } => command.size_bound(),
+                UserCommand::SetPicture { picture } => picture.len(),
                 UserCommand::SetProfile { profile } => {
                     let fields = profile.fields.iter().map(|(key, value)| key.len() + value.len() + 8);
                     profile.name.len() + profile.avatar.len() + fields.sum::<usize>()
@@ -463,6 +468,7 @@ impl Command {
                 ConversationCommand::CreateGroup { name, members, .. } => name.len() + users(members),
                 ConversationCommand::Join { text, .. }
                 | ConversationCommand::AskContact { text }
+                | ConversationCommand::SetPicture { picture: text }
                 | ConversationCommand::Report { text, .. } => text.len(),
                 ConversationCommand::ChangeGroup { change } => change.text_bytes(),
                 ConversationCommand::SetNickname { nickname } => nickname.as_ref().map_or(0, SealedText::len),

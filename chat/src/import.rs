@@ -32,6 +32,14 @@ pub enum ImportCommand {
     /// The conversation's shard: retention removes these messages of the run that begins at `first`, and is done with
     /// its events below `kept_from`.
     Expire { conversation: ConversationId, first: u64, kept_from: u64, originals: Vec<Original> },
+    /// Feature level 7: like `Account`.
+    AccountWithPicture {
+        user: UserId,
+        profile: Profile<SealedText>,
+        mail_address: Option<SealedText>,
+        is_active: bool,
+        picture: SealedText,
+    },
 }
 
 /// One thing that an import adds to a conversation.
@@ -102,6 +110,10 @@ pub enum ImportContent {
         is_dissolved: bool,
         permissions: BTreeMap<String, PermissionSet>,
     },
+    /// Feature level 7: the picture of a new group.
+    Picture {
+        picture: SealedText,
+    },
 }
 
 /// The id of an item that has none in the source. `parts` say what it is, and `of` is its message or group.
@@ -116,6 +128,15 @@ pub fn item_id(of: Uuid, parts: &[&[u8]]) -> ClientMsgId {
 }
 
 impl ImportCommand {
+    pub(crate) fn has_picture(&self) -> bool {
+        match self {
+            Self::History { items, .. } => {
+                items.iter().any(|item| matches!(item.content, ImportContent::Picture { .. }))
+            }
+            other => matches!(other, Self::AccountWithPicture { .. }),
+        }
+    }
+
     pub(crate) fn size_bound(&self) -> usize {
         match self {
             Self::History { items, .. } => items.iter().map(ImportItem::size_bound).sum(),

@@ -122,6 +122,9 @@ pub const IDENTITIES: u16 = 7;
 /// From this level on, holds, erasures, audit logs and deferred work have the records that their promises need.
 pub const PROMISES: u16 = 7;
 
+/// From this level on, users upload pictures of themselves and of groups.
+pub const PICTURES: u16 = 7;
+
 /// A feature level.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct FeatureLevel {
@@ -207,6 +210,7 @@ pub const LEVELS: [FeatureLevel; NEWEST as usize] = [
                  overdue work waits after a restore, and a replaced API key can keep its work; \
                  edits replace mentions, and all whom an answer is meant for follow its thread; \
                  imports appoint no deactivated owner; \
+                 pictures of users and groups; \
                  old history moves into segment files, and backups are incremental; \
                  the key file has pages, groups have an index by author, and the search keeps its signatures in files",
     },
@@ -258,6 +262,7 @@ pub fn required_to_forward(action: &ConversationAction) -> u16 {
         ConversationAction::Send { body, .. } | ConversationAction::Edit { body, .. } if body.kind.is_poll() => POLLS,
         ConversationAction::Poll { .. } => POLLS,
         ConversationAction::EditWithMentions { .. } => ADDRESSEES,
+        ConversationAction::SetPicture { .. } => PICTURES,
         ConversationAction::ChangeGroup { change: GroupChange::Findable(_) } => FINDABLE_GROUPS,
         _ if action.is_about_thread() => THREADS,
         _ => OLDEST,
@@ -351,8 +356,8 @@ pub fn required_level(command: &Command) -> u16 {
             | UserCommand::SetPush { .. }
             | UserCommand::Mailed { .. } => 5,
             UserCommand::Login { command } => command.required_level(),
-            UserCommand::SetReadPrivacy { .. } => 6,
-            UserCommand::Arrange { .. } => 6,
+            UserCommand::SetReadPrivacy { .. } | UserCommand::Arrange { .. } => 6,
+            UserCommand::SetPicture { .. } => PICTURES,
         },
         Command::Conversation { command, .. } => required_level_in_conversation(command),
         Command::FromBackend { command, .. } => required_level_in_conversation(command).max(6),
@@ -379,6 +384,7 @@ pub fn required_level(command: &Command) -> u16 {
             | DirectoryCommand::Index { .. } => IDENTITIES,
             _ => DIRECTORIES,
         },
+        Command::Import { command, .. } if command.has_picture() => PICTURES,
         Command::Import { .. } => IMPORTS,
         Command::Security(_) => 4,
         Command::LegalHold(_) => PROMISES,
@@ -404,6 +410,7 @@ fn required_level_in_conversation(command: &ConversationCommand) -> u16 {
         | ConversationCommand::ForgetMember => 4,
         ConversationCommand::Thread { .. } => THREADS,
         ConversationCommand::EditWithMentions { .. } => ADDRESSEES,
+        ConversationCommand::SetPicture { .. } => PICTURES,
         ConversationCommand::Send { .. } | ConversationCommand::Hold { .. } if command.is_about_thread() => THREADS,
         ConversationCommand::ChangeGroup { change: GroupChange::Findable(_) } => FINDABLE_GROUPS,
         ConversationCommand::Poll { .. } => POLLS,

@@ -61,6 +61,7 @@ mod mangled;
 pub mod muting;
 pub mod notice;
 mod original;
+pub mod picture;
 pub mod poll;
 pub mod privacy;
 pub mod provider;

@@ -232,6 +232,10 @@ pub mod uses {
         "reveals private notes and contacts",
         "sealed with the user's key",
     );
+    pub const PICTURE: Use =
+        new_use("showing pictures of users and groups", "until it is replaced or removed", "the user in the key")
+            .with_impact("the user provides it", "reveals what a user looks like", "sealed with the user's key");
+    pub const GROUP_PICTURE: Use = Use { subject: "by", ..PICTURE };
     pub const LIST: Use = new_use("showing users their conversations", ACCOUNT_LIFE, "the user in the key")
         .with_impact(
             "contract: users find their conversations",

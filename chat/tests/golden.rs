@@ -1662,6 +1662,31 @@ fn folders_and_findable_groups() {
 }
 
 #[test]
+fn pictures() {
+    use chat::import::{ImportCommand, ImportContent};
+    use chat::state::record::{GroupPicture, PreservedContent, UserPicture};
+    let picture = || sealed("picture");
+    state("user_picture", UserPicture { picture: picture() });
+    state("group_picture", GroupPicture { by: user("bob"), picture: picture() });
+    state("preserved_picture", PreservedContent::Picture(picture()));
+    golden(Kind::Entry, "imported_picture", &ImportContent::Picture { picture: picture() });
+    let account = ImportCommand::AccountWithPicture {
+        user: user("bob"),
+        profile: profile(),
+        mail_address: None,
+        is_active: true,
+        picture: picture(),
+    };
+    let command = ConversationCommand::SetPicture { picture: picture() };
+    let commands = vec![
+        Command::User { app: app(), user: user("bob"), command: UserCommand::SetPicture { picture: picture() } },
+        Command::Conversation { app: app(), conversation: group(), actor: user("bob"), command },
+        Command::Import { app: app(), command: account },
+    ];
+    golden(Kind::Entry, "entry_pictures", &EntryBatch { time_ms: TIME_MS, commands });
+}
+
+#[test]
 fn filters_and_reviews() {
     let texts = |texts: &[&str]| texts.iter().map(|text| (*text).to_owned()).collect::<Vec<_>>();
     let hook = FilterRule::Hook {

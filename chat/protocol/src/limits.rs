@@ -320,6 +320,13 @@ pub const ITEMS_PAGE: usize = 200;
 /// Fields of a profile, with the limits of a group's attributes; and bytes of the avatar's address.
 pub const PROFILE_FIELDS: usize = 16;
 pub const PROFILE_AVATAR_BYTES: usize = 512;
+/// Bytes and pixels of the picture of a user or a group. Encoded and sealed, it still fits into one log entry.
+pub const PICTURE_BYTES: usize = 24 * 1024;
+pub const PICTURE_PIXELS: u64 = 512 * 512;
+/// Bytes of such a picture as a `data:` URL.
+pub const PICTURE_URL_BYTES: usize = PICTURE_BYTES / 3 * 4 + 32;
+/// Such pictures that a user can upload in a minute, on each node.
+pub const PICTURES_PER_MINUTE: u32 = 10;
 /// Users in one `profiles` request.
 pub const PROFILES: usize = 100;
 /// Checks per request of whether a user whose profile is requested shares a group with the caller.

@@ -235,6 +235,10 @@ pub enum ConversationCommand<F: Form = SealedForm> {
         body: F::Body,
         mentions: Box<Mentions>,
     },
+    /// Feature level 7: stores the group's picture, and makes its attribute `avatar` refer to it.
+    SetPicture {
+        picture: F::Text,
+    },
 }
 
 /// A change of a member's part in a thread.
@@ -257,6 +261,7 @@ impl<F: Form> ConversationCommand<F> {
                 | Self::CreateGroup { .. }
                 | Self::MarkRead { .. }
                 | Self::ChangeGroup { .. }
+                | Self::SetPicture { .. }
                 | Self::Poll { .. }
                 | Self::Unban { .. }
                 | Self::Unmute { .. }
@@ -367,6 +372,7 @@ pub trait SealTexts {
     /// Seals a text for the users who decide about a request.
     fn seal_request(&self, text: &str) -> Option<SealedText>;
     fn seal_nickname(&self, text: &str) -> Option<SealedText>;
+    fn seal_picture(&self, url: &str) -> Option<SealedText>;
 }
 
 impl ConversationAction {
@@ -442,6 +448,7 @@ impl ConversationAction {
                 C::SetNickname { nickname: Some(sealer.seal_nickname(&name)?) }
             }
             Self::CreateGroup { name, members, kind } => C::CreateGroup { name, members, kind },
+            Self::SetPicture { picture } => C::SetPicture { picture: sealer.seal_picture(&picture)? },
             Self::Leave => C::Leave,
             Self::Invite { users } => C::Invite { users },
             Self::Kick { user } => C::Kick { user },

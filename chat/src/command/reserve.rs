@@ -52,6 +52,7 @@ fn of_user(command: &UserCommand) -> bool {
         | UserCommand::SeeUser { .. }
         | UserCommand::SetPrivacy { .. }
         | UserCommand::SetProfile { .. }
+        | UserCommand::SetPicture { .. }
         | UserCommand::SetSettings { .. }
         | UserCommand::DescribeContact { .. }
         | UserCommand::Mark { .. }
@@ -125,6 +126,7 @@ fn of_conversation(command: &ConversationCommand) -> bool {
         | ConversationCommand::Invite { .. }
         | ConversationCommand::MarkRead { .. }
         | ConversationCommand::ChangeGroup { .. }
+        | ConversationCommand::SetPicture { .. }
         | ConversationCommand::Unban { .. }
         | ConversationCommand::Unmute { .. }
         | ConversationCommand::SetNickname { .. }

@@ -90,6 +90,8 @@ pub const USER_ITEMS: Lifecycle = Lifecycle {
     export: Lacks("contacts, blocks, drafts, folders and mutes"),
     ..ACCOUNT
 };
+pub const USER_PICTURES: Lifecycle = Lifecycle { restore: AsItWas, ..ACCOUNT };
+pub const GROUP_PICTURES: Lifecycle = Lifecycle { erasure: ByOwnRule, copy: Part("groups"), ..USER_PICTURES };
 pub const PAIRS: Lifecycle = USER_ITEMS.erased(ByOwnRule);
 pub const CONSENTS: Lifecycle = Lifecycle {
     erasure: ByUserPrefix,

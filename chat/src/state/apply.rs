@@ -104,6 +104,7 @@ fn apply_to_conversation<V: View>(
         ConversationCommand::MarkReadFor { seq, viewers } => read::mark_for(overlay, scope, *seq, viewers),
         ConversationCommand::Thread { thread, change } => following::change(overlay, scope, *thread, *change),
         ConversationCommand::ChangeGroup { change } => group::change(overlay, scope, change),
+        ConversationCommand::SetPicture { picture } => group::set_picture(overlay, scope, picture),
         ConversationCommand::Ban { user, duration_ms } => moderation::ban(overlay, scope, user, *duration_ms),
         ConversationCommand::Unban { user } => moderation::unban(overlay, scope, user),
         ConversationCommand::Mute { user, duration_ms } => moderation::mute(overlay, scope, user, *duration_ms),

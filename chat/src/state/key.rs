@@ -160,6 +160,14 @@ pub(crate) fn group_settings(app: &AppId, conversation: &ConversationId) -> Byte
     of_app(app, Space::GroupSettings, &[], ConversationPart::new(conversation).get())
 }
 
+pub(crate) fn user_picture(app: &AppId, user: &UserId) -> Bytes {
+    of_app(app, Space::UserPicture, &[], user.as_str().as_bytes())
+}
+
+pub(crate) fn group_picture(app: &AppId, group: &ConversationId) -> Bytes {
+    of_app(app, Space::GroupPicture, &[], ConversationPart::new(group).get())
+}
+
 pub(crate) fn nickname(app: &AppId, conversation: &ConversationId, user: &UserId) -> Bytes {
     of_app(app, Space::Nickname, &[ConversationPart::new(conversation).get()], user.as_str().as_bytes())
 }

@@ -25,6 +25,7 @@ pub mod memory;
 mod messages;
 mod outbox;
 mod overlay;
+pub mod pictures;
 mod privacy;
 pub mod query;
 pub mod record;

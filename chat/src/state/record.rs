@@ -37,6 +37,7 @@ mod ledger;
 mod list;
 mod login;
 mod notice;
+mod picture;
 mod poll;
 mod privacy;
 mod provider;
@@ -71,6 +72,7 @@ pub use login::{
     AskedLogin, DevicePlace, FirstPassword, LoggedOutDevice, ReadPrivacy, ResetLink, ResetLinks, Spelling,
 };
 pub use notice::{DraftPart, MailAddress, Notice, NoticeCount};
+pub use picture::{GroupPicture, UserPicture};
 pub use poll::{Ballot, PollDue, StoredPoll};
 pub use privacy::{
     Agreement, ArchiveLink, Consent, ConsentLine, GroupKey, Policies, PublishedPolicy, RequestDue, RequestStep,
@@ -527,6 +529,7 @@ pub(crate) const fn maps() -> &'static [&'static [StoredType]] {
         list::MAPS,
         login::MAPS,
         notice::MAPS,
+        picture::MAPS,
         poll::MAPS,
         privacy::MAPS,
         provider::MAPS,

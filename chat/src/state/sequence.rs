@@ -66,6 +66,7 @@ pub(crate) fn require_allowed_for_app<E>(
         | ConversationCommand::Kick { .. }
         | ConversationCommand::SetRole { .. }
         | ConversationCommand::ChangeGroup { .. }
+        | ConversationCommand::SetPicture { .. }
         | ConversationCommand::Ban { .. }
         | ConversationCommand::Unban { .. }
         | ConversationCommand::Mute { .. }

@@ -432,6 +432,7 @@ impl Twin {
             // Items of users are not part of the model.
             (
                 UserCommand::SetProfile { .. }
+                | UserCommand::SetPicture { .. }
                 | UserCommand::SetSettings { .. }
                 | UserCommand::DescribeContact { .. }
                 | UserCommand::SetPush { .. }

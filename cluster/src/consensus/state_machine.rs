@@ -7,7 +7,7 @@ use std::sync::atomic::Ordering;
 
 use bytes::Bytes;
 use chat::codec::{self, Kind};
-use chat::command::{Command, ConversationCommand, EntryBatch, RetentionCommand};
+use chat::command::{Command, ConversationCommand, EntryBatch, RetentionCommand, UserCommand};
 use chat::hold::HoldCommand;
 use chat::ids::ShardId;
 use chat::import::ImportCommand;
@@ -268,6 +268,11 @@ impl ShardStateMachine {
                 | Command::Import { command: ImportCommand::Expire { .. }, .. }
                 | Command::Conversation { command: ConversationCommand::Recall { .. }, .. }
                 | Command::FromBackend { command: ConversationCommand::Recall { .. }, .. } => {
+                    self.maintenance_hints.send_modify(|chores| chores.last_trim = index);
+                }
+                // The state has the picture. Its copy in the log must not outlive it.
+                Command::User { command: UserCommand::SetPicture { .. }, .. }
+                | Command::Conversation { command: ConversationCommand::SetPicture { .. }, .. } => {
                     self.maintenance_hints.send_modify(|chores| chores.last_trim = index);
                 }
                 _ => {}

@@ -22,6 +22,7 @@ pub mod metadata;
 pub mod names;
 pub mod net;
 pub mod operator_error;
+pub mod picture;
 pub mod public_key;
 pub mod quoting;
 pub mod refusal_log;

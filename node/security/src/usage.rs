@@ -68,11 +68,13 @@ fn operation_record(request: &Request) -> Option<OperationRecord> {
             record(RecordedOperation::AdministerGroup, &group.0, 1)
         }
         R::AnswerJoin { group, .. } => record(RecordedOperation::AdministerGroup, &group.0, 1),
-        R::ChangeGroup { group, .. } | R::Dissolve { group } => record(RecordedOperation::AdministerGroup, &group.0, 0),
+        R::ChangeGroup { group, .. } | R::SetGroupPicture { group, .. } | R::Dissolve { group } => {
+            record(RecordedOperation::AdministerGroup, &group.0, 0)
+        }
         R::AddInvite { group, .. } | R::RevokeInvite { group, .. } => {
             record(RecordedOperation::AdministerGroup, &group.0, 0)
         }
-        R::SetProfile { .. } => record(RecordedOperation::ChangeProfile, &"", 0),
+        R::SetProfile { .. } | R::SetPicture { .. } => record(RecordedOperation::ChangeProfile, &"", 0),
         R::SetPrivacy { .. } => record(RecordedOperation::ChangePrivacy, &"", 0),
         R::RevokeLogins { .. } => record(RecordedOperation::RevokeLogins, &"", 0),
         R::Consent { .. } | R::WithdrawConsent { .. } => record(RecordedOperation::ChangeConsent, &"", 0),

@@ -4,8 +4,9 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD_NO_PAD;
 use chat::app::{deleted_user, is_reserved};
 use chat::ids::{AppId, ConversationId, DeviceId, UserId};
+use chat::picture::{AVATAR, is_reference};
 use chat::sealed::SealedText;
-use chat::state::{View, query};
+use chat::state::{View, pictures, query};
 use chat::user::{ItemKey, ItemValue};
 use uuid::Uuid;
 
@@ -48,13 +49,22 @@ pub enum TextKind<'a> {
     QuestionPlace(Uuid),
     /// What a directory says about the user.
     Directory,
+    /// The picture that the user gave to this group, or else the user's own.
+    Picture(Option<&'a ConversationId>),
 }
 
 impl TextKind<'_> {
+    /// The reference to a picture is not sealed. Shards must recognize it under every generation of keys.
+    fn stays_plain(self, text: &str) -> bool {
+        text.is_empty() || self == Self::Profile(AVATAR) && is_reference(text)
+    }
+
     fn context(self) -> String {
         match self {
             Self::Profile(name) => format!("text profile {name}"),
             Self::Asked(conversation) => format!("text asked {conversation}"),
+            Self::Picture(None) => "text picture".to_owned(),
+            Self::Picture(Some(group)) => format!("text picture {group}"),
             Self::Remark => "text remark".to_owned(),
             Self::Tag => "text tag".to_owned(),
             Self::Draft(conversation) => format!("text draft {conversation}"),
@@ -105,16 +115,16 @@ impl Texts {
     /// Seals a text. An empty one stays empty.
     pub fn seal(&self, app: &AppId, user: &UserId, kind: TextKind<'_>, plain: &str) -> Result<SealedText, Destroyed> {
         let keys = self.0.subject(app, user)?;
-        if plain.is_empty() {
-            return Ok(SealedText::default());
+        if kind.stays_plain(plain) {
+            return Ok(SealedText::new(plain));
         }
         Ok(SealedText::new(STANDARD_NO_PAD.encode(keys.seal_same(&kind.context(), plain.as_bytes()))))
     }
 
     /// Opens a text. Returns an empty one if it can no longer be read.
     pub fn open(&self, app: &AppId, user: &UserId, kind: TextKind<'_>, sealed: &SealedText) -> String {
-        if sealed.is_empty() {
-            return String::new();
+        if kind.stays_plain(sealed.as_str()) {
+            return sealed.as_str().to_owned();
         }
         match self.try_open(app, user, kind, sealed) {
             Ok(plain) => plain,
@@ -133,6 +143,25 @@ impl Texts {
         };
         let name = self.open(app, user, TextKind::Profile("name"), &profile.name);
         Ok(Some(name).filter(|name| !name.is_empty()))
+    }
+
+    /// The user's uploaded picture as a `data:` URL, if it can still be read.
+    pub fn user_picture<V: View>(&self, home: &V, app: &AppId, user: &UserId) -> Result<Option<String>, V::Error> {
+        let url =
+            pictures::of_user(home, app, user)?.map(|sealed| self.open(app, user, TextKind::Picture(None), &sealed));
+        Ok(url.filter(|url| !url.is_empty()))
+    }
+
+    /// The same for a group.
+    pub fn group_picture<V: View>(
+        &self,
+        view: &V,
+        app: &AppId,
+        group: &ConversationId,
+    ) -> Result<Option<String>, V::Error> {
+        let stored = pictures::of_group(view, app, group)?;
+        let url = stored.map(|stored| self.open(app, &stored.by, TextKind::Picture(Some(group)), &stored.picture));
+        Ok(url.filter(|url| !url.is_empty()))
     }
 
     /// True if the text belongs to this user. A mismatch is neither logged nor counted.

@@ -284,6 +284,12 @@ server_frames! {
     },
     /// The response to `find_groups`, the best match first.
     Groups { re: u64, groups: Vec<group::FoundGroup> },
+    /// The response to `get_picture`: a `data:` URL, or nothing if there is no picture that the user may see.
+    Picture {
+        re: u64,
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        picture: Option<String>,
+    },
     /// The response to `get_poll`. A secret poll has no `votes`.
     Poll { re: u64, conversation: ConversationId, seq: u64, poll: Box<ShownPoll>, votes: Vec<PollVote>, more: bool },
     /// The counts of the poll at `seq` have changed. In large groups not every change is sent.

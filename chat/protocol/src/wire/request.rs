@@ -534,6 +534,13 @@ requests! {
         #[serde(default, skip_serializing_if = "Option::is_none")]
         limit: Option<usize>,
     },
+    /// Sets the user's picture: a JPEG, PNG or WebP as a `data:` URL. The profile's `avatar` then refers to it, and any
+    /// other `avatar` removes it.
+    SetPicture = "set_picture" -> "done", Account { picture: String },
+    /// Sets a group's picture in the same way. The group's attribute `avatar` then refers to it.
+    SetGroupPicture = "set_group_picture" -> "ack", Groups { group: GroupId, picture: String },
+    /// Returns the uploaded picture of a user or a group.
+    GetPicture = "get_picture" -> "picture", Account { of: Target },
 }
 
 pub(super) fn is_default<T: Default + PartialEq>(value: &T) -> bool {

@@ -14,7 +14,7 @@ use crate::state::privacy::erasing;
 use crate::state::record::{Account, Deactivated, LinkedAccount};
 use crate::state::users::{account, items};
 use crate::state::view::View;
-use crate::user::{ItemKey, ItemValue, Profile};
+use crate::user::Profile;
 
 pub(super) fn link<V: View>(
     overlay: &mut Overlay<'_, V>,
@@ -73,17 +73,6 @@ fn require_link<V: View>(
     link.filter(|link| link.directory == *name).ok_or(ApplyError::Rejected(ErrorCode::UserNotFound))
 }
 
-fn stored_profile<V: View>(
-    overlay: &Overlay<'_, V>,
-    app: &AppId,
-    user: &UserId,
-) -> ApplyResult<Profile<SealedText>, V> {
-    Ok(match items::load_value(overlay, app, user, &ItemKey::Profile)? {
-        Some(ItemValue::Profile(profile)) => profile,
-        _ => Profile::default(),
-    })
-}
-
 /// A text that the directory no longer supplies is removed. One that it never supplied stays.
 pub(super) fn describe<V: View>(
     overlay: &mut Overlay<'_, V>,
@@ -95,7 +84,7 @@ pub(super) fn describe<V: View>(
     let link = require_link(overlay, directory, user)?;
     let address = owned.mail_address.as_ref();
     require(address.is_none_or(|address| address.len() <= limits::SEALED_ADDRESS_BYTES), ErrorCode::InvalidField)?;
-    let mut profile = stored_profile(overlay, app, user)?;
+    let mut profile = items::stored_profile(overlay, app, user)?;
     if owned.name.is_some() || link.owns_name {
         profile.name = owned.name.clone().unwrap_or_default();
     }
@@ -159,7 +148,10 @@ pub(crate) fn apply_local_command<V: View>(
     let may_be_owned = sets_password
         || matches!(
             command,
-            UserCommand::SetProfile { .. } | UserCommand::SetMailAddress { .. } | UserCommand::SetActive { .. }
+            UserCommand::SetProfile { .. }
+                | UserCommand::SetPicture { .. }
+                | UserCommand::SetMailAddress { .. }
+                | UserCommand::SetActive { .. }
         );
     // Other commands, such as those of a login, read nothing more.
     let link: Option<LinkedAccount> =
@@ -167,13 +159,14 @@ pub(crate) fn apply_local_command<V: View>(
     let Some(link) = link else { return account::apply(overlay, app, user, command) };
     let is_owned = match command {
         UserCommand::SetMailAddress { .. } => link.owns_mail_address,
+        UserCommand::SetPicture { .. } => link.owns_picture,
         UserCommand::SetActive { active } => *active && link.is_disabled,
         _ => sets_password,
     };
     require(!is_owned, ErrorCode::ManagedByDirectory)?;
     // Sealed texts cannot be compared here, so the proposer reports an attempt to change them.
     let UserCommand::SetProfile { profile } = command else { return account::apply(overlay, app, user, command) };
-    let stored = stored_profile(overlay, app, user)?;
+    let stored = items::stored_profile(overlay, app, user)?;
     let profile = Profile {
         name: if link.owns_name { stored.name } else { profile.name.clone() },
         avatar: if link.owns_picture { stored.avatar } else { profile.avatar.clone() },

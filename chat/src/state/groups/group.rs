@@ -9,11 +9,12 @@ use crate::event::{Event, Role};
 use crate::group::{GroupChange, GroupKind, GroupSettings};
 use crate::ids::{ConversationId, UserId};
 use crate::permission::Permission;
+use crate::sealed::SealedText;
 use crate::state::overlay::{ApplyError, ApplyResult, CommandScope, Overlay, done, made, require};
 use crate::state::record::{Conversation, Member};
 use crate::state::view::View;
-use crate::state::{counts, key, outbox, sequence};
-use crate::{limits, text};
+use crate::state::{counts, key, outbox, pictures, sequence};
+use crate::{limits, picture, text};
 
 /// Rejects the command for private conversations.
 pub(crate) fn require_group<E>(scope: &CommandScope<'_>) -> Result<(), ApplyError<E>> {
@@ -132,6 +133,9 @@ pub(crate) fn change<V: View>(
     match change {
         GroupChange::Findable(on) => changed = findable::set(overlay, scope, &conversation, &settings, *on)?,
         GroupChange::Name(_) | GroupChange::Join(_) => findable::update(overlay, scope, &conversation, &settings)?,
+        GroupChange::Attribute { key, .. } if changed && key == picture::AVATAR => {
+            pictures::remove_of_group(overlay, scope, &mut settings)?;
+        }
         _ => {}
     }
     if !changed {
@@ -141,6 +145,18 @@ pub(crate) fn change<V: View>(
     store_settings(overlay, scope, &settings);
     let event = Event::GroupChanged { change: change.clone(), by: scope.actor.clone() };
     sequence::append(overlay, scope, conversation, event).map(made)
+}
+
+/// It needs the same right as a change of the attribute, and has the same event.
+pub(crate) fn set_picture<V: View>(
+    overlay: &mut Overlay<'_, V>,
+    scope: &CommandScope<'_>,
+    picture: &SealedText,
+) -> ApplyResult<Outcome, V> {
+    require(picture::fits(picture), ErrorCode::InvalidField)?;
+    let outcome = change(overlay, scope, &pictures::change_to(picture))?;
+    pictures::store_of_group(overlay, scope, picture);
+    Ok(outcome)
 }
 
 /// The owner dissolves the group. Members can still read it and leave.
@@ -154,6 +170,7 @@ pub(crate) fn dissolve<V: View>(overlay: &mut Overlay<'_, V>, scope: &CommandSco
     }
     settings.dissolved = true;
     findable::remove(overlay, scope)?;
+    pictures::remove_of_group(overlay, scope, &mut settings)?;
     conversation.guarded = true;
     store_settings(overlay, scope, &settings);
     sequence::append(overlay, scope, conversation, Event::Dissolved { by: scope.actor.clone() }).map(made)

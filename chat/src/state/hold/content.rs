@@ -8,8 +8,8 @@ use crate::ids::{ClientMsgId, DeviceId, UserId};
 use crate::privacy::Right;
 use crate::state::key::{self, hold::PreservedKind};
 use crate::state::record::{
-    Device, DevicePlace, HeldMessage, JoinRequest, MailAddress, MessageReport, Nickname, Preserved, PreservedContent,
-    PushRegistration, Record, RightRequest, StoredItem, StoredLater,
+    Device, DevicePlace, GroupPicture, HeldMessage, JoinRequest, MailAddress, MessageReport, Nickname, Preserved,
+    PreservedContent, PushRegistration, Record, RightRequest, StoredItem, StoredLater, UserPicture,
 };
 
 /// Returns the content of a record, without a time. None if it has no text.
@@ -66,6 +66,13 @@ pub(super) fn of(key: &[u8], value: &[u8]) -> Option<Preserved> {
         }
         PreservedKind::MailAddress => {
             of_account(rest, PreservedContent::MailAddress(MailAddress::from_bytes(value).address))
+        }
+        PreservedKind::UserPicture => {
+            of_account(rest, PreservedContent::Picture(UserPicture::from_bytes(value).picture))
+        }
+        PreservedKind::GroupPicture => {
+            let GroupPicture { by, picture } = GroupPicture::from_bytes(value);
+            in_conversation(rest, by.as_str().as_bytes(), PreservedContent::Picture(picture))
         }
         PreservedKind::Factors => {
             let passkeys = StoredFactors::from_bytes(value).passkeys;

@@ -16,7 +16,7 @@ use crate::state::groups::{findable, group, members, moderation};
 use crate::state::overlay::{ApplyError, ApplyResult, CommandScope, Overlay, require};
 use crate::state::record::{Ban, Conversation, Member, Nickname};
 use crate::state::view::View;
-use crate::state::{counts, key, query, sequence};
+use crate::state::{counts, key, pictures, query, sequence};
 use crate::{limits, text};
 
 pub(super) fn change<V: View>(
@@ -36,6 +36,15 @@ pub(super) fn change<V: View>(
             add_member(overlay, progress, &item.user, (*role, *muted_until_ms), nickname.as_ref())
         }
         ImportContent::Ban { until_ms } => ban(overlay, progress, &item.user, *until_ms),
+        ImportContent::Picture { picture } if !progress.history.is_open => {
+            require(crate::picture::fits(picture), ErrorCode::InvalidField)?;
+            let mut settings = group::settings(overlay, &scope)?;
+            settings.change(&pictures::change_to(picture), 0);
+            require(is_valid(&settings), ErrorCode::LimitReached)?;
+            group::store_settings(overlay, &scope, &settings);
+            pictures::store_of_group(overlay, &scope, picture);
+            Ok(())
+        }
         ImportContent::Open { is_findable, is_dissolved, permissions } => {
             open(overlay, progress, &item.user, permissions, (*is_findable, *is_dissolved))
         }
@@ -186,6 +195,9 @@ fn open<V: View>(
     }
     let dissolves = is_dissolved && !settings.dissolved;
     settings.dissolved |= is_dissolved;
+    if dissolves {
+        pictures::remove_of_group(overlay, &scope, &mut settings)?;
+    }
     group::store_settings(overlay, &scope, &settings);
     conversation.guarded = settings.restricts_messages();
     overlay.store(key::conversation(scope.app, scope.conversation), &conversation);

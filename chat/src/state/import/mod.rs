@@ -21,7 +21,7 @@ use crate::state::messages::annotate;
 use crate::state::overlay::{ApplyError, ApplyResult, CommandScope, Overlay, done, require};
 use crate::state::privacy::erasing;
 use crate::state::record::{Account, Deactivated, ImportedHistory, ImportedId, ImportedPerson};
-use crate::state::users::account;
+use crate::state::users::{account, items};
 use crate::state::view::View;
 use crate::state::{key, query};
 use crate::user::{Profile, check_profile};
@@ -34,6 +34,14 @@ pub(crate) fn apply<V: View>(
     match command {
         ImportCommand::Account { user, profile, mail_address, is_active } => {
             create_account(overlay, (app, user), profile, mail_address.as_ref(), *is_active)
+        }
+        ImportCommand::AccountWithPicture { user, profile, mail_address, is_active, picture } => {
+            require(crate::picture::fits(picture), ErrorCode::InvalidField)?;
+            let outcome = create_account(overlay, (app, user), profile, mail_address.as_ref(), *is_active)?;
+            if outcome == done(false) {
+                items::set_picture(overlay, app, user, picture)?;
+            }
+            Ok(outcome)
         }
         ImportCommand::Person { source_id, subject, user } => {
             let key = key::imported_person(app, *source_id);
@@ -115,6 +123,7 @@ fn add_item<V: View>(
         ImportContent::Group { .. }
         | ImportContent::Member { .. }
         | ImportContent::Ban { .. }
+        | ImportContent::Picture { .. }
         | ImportContent::Open { .. } => {
             groups::change(overlay, progress, item)?;
             return Ok(Some(ImportedId::default()));

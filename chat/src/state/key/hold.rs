@@ -32,6 +32,8 @@ pub(crate) enum PreservedKind {
     Factors,
     Directory,
     Request,
+    UserPicture,
+    GroupPicture,
 }
 
 /// By the number of the key space. It is a table because every write looks here.
@@ -50,6 +52,8 @@ static KINDS: [Option<PreservedKind>; 256] = {
     kinds[Space::Factors as usize] = Some(PreservedKind::Factors);
     kinds[Space::DirectoryPerson as usize] = Some(PreservedKind::Directory);
     kinds[Space::RightRequest as usize] = Some(PreservedKind::Request);
+    kinds[Space::UserPicture as usize] = Some(PreservedKind::UserPicture);
+    kinds[Space::GroupPicture as usize] = Some(PreservedKind::GroupPicture);
     kinds
 };
 

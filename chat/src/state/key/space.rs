@@ -77,6 +77,8 @@ pub(crate) enum Space {
     UserItemsHead = 61,
     UserItem = 62,
     UserChange = 63,
+    UserPicture = 66,
+    GroupPicture = 67,
     ApiKey = 80,
     AppCounts = 81,
     Deactivated = 82,

@@ -20,7 +20,7 @@ use crate::state::record::{Conversation, Erasure, Member, Record, RightRequest};
 use crate::state::threads::following;
 use crate::state::users::{account, later};
 use crate::state::view::View;
-use crate::state::{counts, key, outbox, sequence};
+use crate::state::{counts, key, outbox, pictures, sequence};
 
 pub(crate) fn apply<V: View>(
     overlay: &mut Overlay<'_, V>,
@@ -175,6 +175,15 @@ fn remove_traces<V: View>(work: &mut Overlay<'_, V>, scope: &CommandScope<'_>) -
     let mut removed = outbox::remove_unlisted(work, scope, actor)? | review::remove_all_of(work, scope, actor)?;
     removed |= following::leave_all(work, scope, actor)?;
     removed |= poll::forget_voter(work, scope)?;
+    if pictures::of_group(&*work, app, conversation)
+        .map_err(ApplyError::View)?
+        .is_some_and(|stored| stored.by == **actor)
+    {
+        let mut settings = group::settings(work, scope)?;
+        pictures::remove_of_group(work, scope, &mut settings)?;
+        group::store_settings(work, scope, &settings);
+        removed = true;
+    }
     for key in declared::member_keys(app, conversation, actor) {
         if View::get(work, &key).map_err(ApplyError::View)?.is_some() {
             work.remove(key);

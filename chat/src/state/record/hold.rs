@@ -68,6 +68,8 @@ pub enum PreservedContent {
         id: Uuid,
         text: SealedText,
     },
+    /// The author's own picture, or the conversation's.
+    Picture(SealedText),
 }
 
 /// The time when the last hold ended (metadata shard). Deletions that waited for it are not late at once.

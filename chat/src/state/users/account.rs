@@ -37,6 +37,7 @@ pub(crate) fn apply<V: View>(
         UserCommand::SeeUser { at_ms } => presence::see_user(work, app, user, *at_ms),
         UserCommand::SetPrivacy { privacy } => presence::set_privacy(work, app, user, *privacy),
         UserCommand::SetProfile { profile } => items::set_profile(work, app, user, profile),
+        UserCommand::SetPicture { picture } => items::set_picture(work, app, user, picture),
         UserCommand::SetSettings { settings } => items::set_settings(work, app, user, *settings),
         UserCommand::DescribeContact { user: of, remark, tags } => {
             items::describe_contact(work, app, user, of, remark, tags)

@@ -8,14 +8,14 @@ use crate::command::{MarksChange, Outcome, PairNews};
 use crate::errors::ErrorCode;
 use crate::event::Committed;
 use crate::ids::{AppId, ConversationId, UserId};
-use crate::limits;
 use crate::sealed::SealedText;
-use crate::state::key;
 use crate::state::overlay::{ApplyError, ApplyResult, Overlay, done, require};
 use crate::state::privacy::erasing;
-use crate::state::record::{ItemPlace, ItemsHead, ListEntry, Record, StoredItem};
+use crate::state::record::{ItemPlace, ItemsHead, ListEntry, Record, StoredItem, UserPicture};
 use crate::state::view::View;
+use crate::state::{key, pictures};
 use crate::user::{self, Contact, Item, ItemKey, ItemValue, Marks, Profile, UserSettings};
+use crate::{limits, picture};
 
 /// The number of changes to read at once while searching for a removed item.
 const FORGET_STEP: usize = 256;
@@ -27,8 +27,34 @@ pub(crate) fn set_profile<V: View>(
     profile: &Profile<SealedText>,
 ) -> ApplyResult<Outcome, V> {
     require(user::check_profile(profile).is_ok(), ErrorCode::InvalidField)?;
-    let value = (*profile != Profile::default()).then(|| ItemValue::Profile(profile.clone()));
+    let profile =
+        Profile { avatar: pictures::keep_or_remove_of_user(work, app, user, &profile.avatar)?, ..profile.clone() };
+    let value = (profile != Profile::default()).then_some(ItemValue::Profile(profile));
     set(work, app, user, ItemKey::Profile, value)
+}
+
+pub(crate) fn set_picture<V: View>(
+    work: &mut Overlay<'_, V>,
+    app: &AppId,
+    user: &UserId,
+    picture: &SealedText,
+) -> ApplyResult<Outcome, V> {
+    require(picture::fits(picture), ErrorCode::InvalidField)?;
+    let profile = Profile { avatar: SealedText::new(picture::reference(picture)), ..stored_profile(work, app, user)? };
+    let outcome = set(work, app, user, ItemKey::Profile, Some(ItemValue::Profile(profile)))?;
+    work.store(key::user_picture(app, user), &UserPicture { picture: picture.clone() });
+    Ok(outcome)
+}
+
+pub(crate) fn stored_profile<V: View>(
+    overlay: &Overlay<'_, V>,
+    app: &AppId,
+    user: &UserId,
+) -> ApplyResult<Profile<SealedText>, V> {
+    Ok(match load_value(overlay, app, user, &ItemKey::Profile)? {
+        Some(ItemValue::Profile(profile)) => profile,
+        _ => Profile::default(),
+    })
 }
 
 pub(crate) fn set_settings<V: View>(

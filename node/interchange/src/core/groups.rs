@@ -63,6 +63,10 @@ impl LineChecker {
             ..usual
         };
         for (key, value) in line.attributes.iter().filter(|(_, value)| !value.is_empty()) {
+            if key == chat::picture::AVATAR && node_base::picture::is_imported(value) {
+                settings.attributes.insert(key.clone(), value.clone());
+                continue;
+            }
             let field = format!("attributes.{key}");
             let value = self.fitted(value, texts::fit_text(value, limits::ATTRIBUTE_VALUE_BYTES), &field);
             let change = GroupChange::Attribute { key: key.clone(), value: Some(value.clone()) };

@@ -182,7 +182,9 @@ impl LineChecker {
         }
         let profile = Profile {
             name: self.fit_line(&line.name, "name"),
-            avatar: if line.avatar.len() <= limits::PROFILE_AVATAR_BYTES {
+            avatar: if line.avatar.len() <= limits::PROFILE_AVATAR_BYTES
+                || node_base::picture::is_imported(&line.avatar)
+            {
                 line.avatar
             } else {
                 self.dropped("avatar")

@@ -97,6 +97,7 @@ pub struct RateLimits {
     /// Web pages that are fetched for users' previews of links.
     previews: PerKey<(AppId, UserId)>,
     searches: PerKey<(AppId, UserId)>,
+    pictures: PerKey<(AppId, UserId)>,
     /// Attempts at the directory password of staff, by login name.
     staff_passwords: PerKey<UserId>,
     apps: AppRates,
@@ -171,6 +172,7 @@ impl RateLimits {
             ephemeral_kib: PerKey::new(limits::ASIDE_KIB_PER_S),
             previews: PerKey::per_minute(limits::PREVIEWS_PER_MINUTE),
             searches: PerKey::new(limits::SEARCHES_PER_S),
+            pictures: PerKey::per_minute(limits::PICTURES_PER_MINUTE),
             staff_passwords: PerKey::per_minute(limits::LDAP_STAFF_TRIES_PER_MINUTE),
             apps: AppRates::new(config.messages_per_app),
             per_device: config.requests_per_device,
@@ -218,6 +220,10 @@ impl RateLimits {
         self.previews.check(&(app.clone(), user.clone()))
     }
 
+    pub(crate) fn picture(&self, app: &AppId, user: &UserId) -> Result<(), RateExceeded> {
+        self.pictures.check(&(app.clone(), user.clone()))
+    }
+
     pub(crate) fn search(&self, app: &AppId, user: &UserId) -> Result<(), RateExceeded> {
         self.searches.check(&(app.clone(), user.clone()))
     }
@@ -252,6 +258,7 @@ impl RateLimits {
             self.ephemeral_kib.remove_unused();
             self.previews.remove_unused();
             self.searches.remove_unused();
+            self.pictures.remove_unused();
             self.staff_passwords.remove_unused();
         }
     }

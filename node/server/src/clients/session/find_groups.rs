@@ -4,6 +4,7 @@ use bytestring::ByteString;
 use chat::errors::ErrorCode;
 use chat::group::JoinMode;
 use chat::ids::{ConversationId, GroupId, ShardId};
+use chat::picture::AVATAR;
 use chat::state::query;
 use chat::wire::ServerFrame;
 use chat::wire::group::FoundGroup;
@@ -12,7 +13,6 @@ use node_auth::Identity;
 use node_base::net::frames::encode;
 
 use super::reads::{SessionReader, await_barriers, internal, read_all};
-use super::recent::AVATAR;
 use super::work::{Checked, PageRead, page_limit};
 
 pub(super) fn find(text: String, limit: Option<usize>) -> Checked<PageRead> {
@@ -45,7 +45,7 @@ impl SessionReader {
     }
 
     /// What every user may know of the group. None if that has changed a moment ago.
-    fn found_group(&self, group: GroupId) -> Result<Option<FoundGroup>, ErrorCode> {
+    pub(super) fn found_group(&self, group: GroupId) -> Result<Option<FoundGroup>, ErrorCode> {
         let Identity { app, user } = &*self.caller;
         let conversation = ConversationId::from(group);
         let view = self.view(self.shard(&conversation))?;

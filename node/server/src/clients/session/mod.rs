@@ -27,6 +27,7 @@ pub(crate) mod message;
 mod order_tests;
 mod passwords;
 mod people;
+mod pictures;
 mod polls;
 mod privacy;
 mod proofs;

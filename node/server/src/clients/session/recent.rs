@@ -4,6 +4,7 @@ use chat::arrangement::Shelf;
 use chat::errors::ErrorCode;
 use chat::ids::{AppId, ConversationId, ShardId, UserId};
 use chat::limits;
+use chat::picture::AVATAR;
 use chat::state::query;
 use chat::wire::{ReadMode, RecentConversation, ServerFrame};
 use cluster::Cluster;
@@ -16,9 +17,6 @@ use super::shelves::ListFilter;
 use super::work::{Checked, PageRead, page_limit, page_start};
 use crate::messaging::history::{HistoryError, ShownEvent};
 use crate::messaging::lists::{ListPosition, newest, read_listed, read_listed_without_threads};
-
-/// An attribute of a group that clients show as its picture.
-pub(super) const AVATAR: &str = "avatar";
 
 /// Encodes the position after which the next page begins.
 fn cursor(position: &ListPosition) -> String {

@@ -14,7 +14,7 @@ use super::core::ephemeral::{EphemeralMessage, StreamedText};
 use super::reads::SessionReader;
 use super::work::{Checked, PageRead, SessionTask};
 use super::{account, factors, files, find_groups, groups, later, passwords, people, polls, privacy, reads};
-use super::{recent, search, threads, user_data, user_reads};
+use super::{pictures, recent, search, threads, user_data, user_reads};
 use crate::messaging::conversation::ActionFailure;
 
 /// A request, by the part of the server that handles it.
@@ -204,6 +204,10 @@ pub(super) fn route(caller: &UserId, request: Request) -> Checked<Route> {
         R::DescribeContact { user, remark, tags } => Task(user_data::describe_contact(user, remark, tags)),
         R::FindPeople { text, limit } => Page(people::find(text, limit)?),
         R::Profiles { users } => Page(user_reads::profiles(users)),
+
+        R::SetPicture { picture } => Task(pictures::set_own(picture)?),
+        R::SetGroupPicture { group, picture } => act(group, pictures::set_of_group(picture)?),
+        R::GetPicture { of } => Page(pictures::get(of)),
 
         R::Sync { after, limit, list } => Page(user_reads::sync(after, limit, list)?),
         R::SetProfile { profile } => Task(user_data::set_profile(profile)?),

@@ -100,7 +100,7 @@ impl SessionReader {
 
     /// Those of `users` who are neither contacts of the reader nor share a conversation with the reader, as far as this
     /// node knows.
-    fn strangers(&self, users: &[UserId]) -> Result<Vec<UserId>, ErrorCode> {
+    pub(super) fn strangers(&self, users: &[UserId]) -> Result<Vec<UserId>, ErrorCode> {
         let Identity { app, user: reader } = &*self.caller;
         let home = self.view(self.cluster.home_shard(app, reader))?;
         let others = read_all(users.iter().filter(|user| *user != reader), |user| {
@@ -127,7 +127,7 @@ impl SessionReader {
         missed.map_or(strangers, Err)
     }
 
-    fn report_stranger(&self, stranger: &UserId) {
+    pub(super) fn report_stranger(&self, stranger: &UserId) {
         let read = self.signal(Kind::ProfileRead);
         let facts = SignalFacts { object: Some(stranger.as_str().into()), ..read.facts };
         self.services.detector.observe(Signal { facts, ..read });

@@ -398,6 +398,11 @@ impl ConversationActor {
         {
             return reply.send(Err(too_often));
         }
+        if matches!(action, ConversationAction::SetPicture { .. })
+            && let Err(early) = self.preparer.rates.picture(&self.key.app, &actor)
+        {
+            return reply.send(Err(ActionFailure::TooOften { retry_after_ms: early.retry_after_ms }));
+        }
         let Some(fence) = self.cluster.fence(self.shard) else { return reply.send(Err(ActionFailure::Unavailable)) };
         let view = self.cluster.view_here(self.shard);
         if let Some(view) = &view {
@@ -473,6 +478,10 @@ impl SealTexts for AuthorSealer<'_> {
 
     fn seal_request(&self, text: &str) -> Option<SealedText> {
         self.text(TextKind::Asked(&self.actor.key.conversation), text)
+    }
+
+    fn seal_picture(&self, url: &str) -> Option<SealedText> {
+        self.text(TextKind::Picture(Some(&self.actor.key.conversation)), url)
     }
 
     fn seal_nickname(&self, text: &str) -> Option<SealedText> {

@@ -10,9 +10,11 @@ use chat::event::{Forwarded, Life, Relations};
 use chat::files::NamedBy;
 use chat::ids::{ClientMsgId, UserId};
 use chat::import::{ImportContent, ImportItem};
+use chat::picture::AVATAR;
 use chat::wire::{Attachment, Body};
 use chat::{limits, text};
 use node_base::clock::unix_ms;
+use node_base::picture;
 use node_control::imports::{HistoryPart, ImportCounts, PartLine};
 use node_interchange::{CheckedGroup, CheckedMembership, CheckedMessage};
 use storage::vault::Destroyed;
@@ -46,6 +48,8 @@ pub(super) struct ItemSealer {
     pub(super) sealer: BodySealer,
     pub(super) owner: Owner,
     pub(super) files: FileService,
+    /// The cluster's feature level allows pictures of groups.
+    pub(super) has_pictures: bool,
 }
 
 fn reserved_user(id: &str) -> UserId {
@@ -70,6 +74,11 @@ impl ItemSealer {
                 }
                 (PartLine::Membership(membership), LineChoice::Membership { .. }) => {
                     self.add_membership(&mut sealed, membership)
+                }
+                (PartLine::Open(group), LineChoice::Open) => {
+                    let added = self.add_picture(&mut sealed, group);
+                    add_plain(&mut sealed, line, LineChoice::Open, (&selection.present, now_ms));
+                    added
                 }
                 (line, choice) => {
                     add_plain(&mut sealed, line, choice, (&selection.present, now_ms));
@@ -124,6 +133,16 @@ impl ItemSealer {
                 .names
                 .push((file, NamedBy { conversation, author: author.clone(), message: message.id, at_ms: now_ms }));
         }
+        Ok(())
+    }
+
+    fn add_picture(&self, sealed: &mut PartItems, group: &CheckedGroup) -> Result<(), Destroyed> {
+        let avatar = group.settings.attributes.get(AVATAR);
+        let Some(url) = avatar.filter(|url| self.has_pictures && picture::is_imported(url)) else { return Ok(()) };
+        let system = reserved_user(SYSTEM);
+        let kind = TextKind::Picture(Some(&self.key.conversation));
+        let picture = self.sealer.texts().seal(&self.key.app, &system, kind, url)?;
+        sealed.push(ids::of_group(group.group, "picture"), &system, 0, ImportContent::Picture { picture });
         Ok(())
     }
 
@@ -193,6 +212,7 @@ fn add_plain(sealed: &mut PartItems, line: &PartLine, choice: LineChoice, (prese
             };
             let mut settings = Box::new(settings.clone());
             settings.permissions.clear();
+            settings.attributes.retain(|_, value| !picture::is_imported(value));
             let content = ImportContent::Group { name: name.clone(), settings };
             sealed.push(
                 ids::of_group(group.group, "group"),

@@ -297,7 +297,9 @@ impl ImportService {
     async fn create(&self, app: &AppId, plan: &PersonPlan) -> Result<PersonFate, OperatorRefusal> {
         let person = &plan.person;
         let user = &person.user;
-        if is_forbidden_for_new(user) || check_profile(&person.profile).is_err() {
+        let mut profile = person.profile.clone();
+        let picture = node_base::picture::is_imported(&profile.avatar).then(|| std::mem::take(&mut profile.avatar));
+        if is_forbidden_for_new(user) || check_profile(&profile).is_err() {
             return Ok(PersonFate::Refused);
         }
         if quota::users_left(&self.cluster, app).map_err(unreadable)? == 0 {
@@ -306,7 +308,7 @@ impl ImportService {
         }
         let texts = Texts::new(self.vault.clone());
         let name = profile_name(&person.profile.name, NamedBy::App).unwrap_or_default();
-        let profile = Profile { name, ..person.profile.clone() };
+        let profile = Profile { name, ..profile };
         let profile = profile.try_map(|name, text| texts.seal(app, user, TextKind::Profile(name), &text));
         let mail_address = person.email.as_deref().and_then(|text| node_base::mail_address::read(text).ok());
         let mail_address = mail_address.map(|valid| address::seal(&texts, app, user, &valid)).transpose();
@@ -320,7 +322,13 @@ impl ImportService {
         let note = PersonNote { creating_ms: Some(unix_ms()), ..plan.note.clone() };
         self.add_note(app, plan.note_id, user, &note).await?;
         let is_active = !person.deactivated;
-        let command = ImportCommand::Account { user: user.clone(), profile, mail_address, is_active };
+        let picture = picture.filter(|_| self.cluster.level() >= level::PICTURES);
+        let command = match picture.and_then(|url| texts.seal(app, user, TextKind::Picture(None), &url).ok()) {
+            Some(picture) => {
+                ImportCommand::AccountWithPicture { user: user.clone(), profile, mail_address, is_active, picture }
+            }
+            None => ImportCommand::Account { user: user.clone(), profile, mail_address, is_active },
+        };
         let home = self.cluster.home_shard(app, user);
         Ok(match self.cluster.submit(home, Command::Import { app: app.clone(), command }).await?.outcome {
             Outcome::Applied { duplicate: false, .. } => PersonFate::Created,

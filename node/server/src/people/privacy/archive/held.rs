@@ -25,7 +25,7 @@ use super::parts::conversations;
 use super::steps::{SentFile, blocking, to_json_lines};
 use super::tables::{TableEntry, TablePages};
 use super::writer::{ArchiveAborted, ArchiveWriter, NumberedFile};
-use super::{Archives, CopyOrder, Recipient};
+use super::{Archives, CopyOrder, Recipient, pictures};
 use crate::messaging::history::{HistoryError, ShownEvent};
 use crate::people::later::LaterContent;
 
@@ -68,6 +68,7 @@ pub(super) async fn write(
     let mut sources = sources(archives, &order.identity).await?;
     let mut file: Option<NumberedFile> = None;
     let mut names = FileNames::default();
+    let mut picture_count = 0;
     let mut pages = TablePages::new("held", "Kept by a legal hold", order.language);
     while let Some(source) = sources.pop() {
         let read = move |archives: &Archives, identity: &Identity| page(archives, identity, source);
@@ -80,6 +81,13 @@ pub(super) async fn write(
             }
             if let Some(sent) = &line.file {
                 line.json["archived_file"] = sent.write(archives, archive, &mut names, "held/").await?.into();
+            }
+            if line.json["kind"] == "picture" {
+                picture_count += 1;
+                let stem = format!("held/pictures/{picture_count}");
+                let url = line.json["content"].take();
+                line.json["archived_file"] =
+                    pictures::write(archive, &stem, url.as_str().unwrap_or_default()).await?.into();
             }
             let bytes = to_json_lines(&[&line.json]);
             file.get_or_insert_with(|| NumberedFile::new("held", "ndjson")).add(archive, bytes).await?;
@@ -272,6 +280,10 @@ fn preserved_line(archives: &Archives, identity: &Identity, record: Preserved) -
         PreservedContent::Directory(text) => {
             let details = serde_json::from_str(&open(TextKind::Directory, &text)).unwrap_or_default();
             HeldLine::new(ArchivePart::Profile, "directory", details)
+        }
+        PreservedContent::Picture(url) => {
+            let part = if place.is_some() { ArchivePart::Groups } else { ArchivePart::Profile };
+            HeldLine::new(part, "picture", open(TextKind::Picture(place.as_ref()), &url).into())
         }
         PreservedContent::Request { id, text } => {
             HeldLine::new(ArchivePart::Requests, "request", open(TextKind::Request(id), &text).into())

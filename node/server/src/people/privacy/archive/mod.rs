@@ -14,6 +14,7 @@ mod later;
 mod names;
 mod own_events;
 mod parts;
+mod pictures;
 mod reading;
 mod steps;
 mod tables;

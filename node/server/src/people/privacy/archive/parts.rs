@@ -30,7 +30,7 @@ use super::reading::{self, Chapter, PageWriter};
 use super::steps::{SentFile, blocking, to_json_lines};
 use super::tables::{TableEntry, TablePages, record_facts};
 use super::writer::{ArchiveAborted, ArchiveWriter, NumberedFile};
-use super::{Archives, CopyOrder};
+use super::{Archives, CopyOrder, pictures};
 use crate::messaging::history::{HistoryError, HistoryReader, ShownEvent, Viewer, nickname};
 
 /// Data for the pages at the end of the archive.
@@ -68,7 +68,11 @@ pub(super) async fn write_part(
     let lines = fresh_lines(archives, &order.identity, read).await?;
     let path = archive.data_path(&format!("{}.ndjson", part.name()));
     archive.add_file(&path, to_json_lines(&lines)).await?;
+    if part == ArchivePart::Groups {
+        Box::pin(pictures::write_of_groups(archives, &order.identity, archive)).await?;
+    }
     if part == ArchivePart::Profile {
+        Box::pin(pictures::write_own(archives, &order.identity, archive)).await?;
         summary.profile = lines.iter().map(|line| record_facts(line, order.language)).collect();
         return Ok(());
     }

@@ -10,6 +10,7 @@ use chat::group::{GroupSettings, Role};
 use chat::ids::{AppId, ConversationId, GroupId, ShardId, UserId};
 use chat::limits;
 use chat::permission::PermissionSet;
+use chat::picture::{AVATAR, is_reference};
 use chat::state::query::{self, Page};
 use chat::state::record::Conversation;
 use chat::state::{apps, factors};
@@ -261,6 +262,8 @@ impl AppWalk {
         self.left_out.accounts_linked_to_directories += u64::from(link.is_some());
         self.left_out.scheduled_messages_and_reminders += self.reader.later_count(user)?;
         let email = email.unwrap_or_default();
+        let picture = self.reader.read(home, |view| archives.texts.user_picture(view, app, user))?;
+        let avatar = if is_reference(&avatar) { picture.unwrap_or_default() } else { avatar };
         self.write(UserLine { id: user.to_string(), user: None, name, email, avatar, fields, deactivated })
     }
 
@@ -317,7 +320,10 @@ impl AppWalk {
         let conversation = ConversationId::Group(group);
         let shard = self.reader.shard_of(&conversation);
         let settings = self.reader.read(shard, |view| query::group_settings(view, app, &conversation))?;
-        let settings = settings.unwrap_or_else(|| GroupSettings::new(Default::default()));
+        let mut settings = settings.unwrap_or_else(|| GroupSettings::new(Default::default()));
+        let picture =
+            self.reader.read(shard, |view| self.reader.archives.texts.group_picture(view, app, &conversation))?;
+        settings.attributes.extend(picture.map(|url| (AVATAR.to_owned(), url)));
         let directory = self.reader.read(shard, |view| query::directory_of_group(view, app, &conversation))?;
         self.left_out.groups_linked_to_directories += u64::from(directory.is_some());
         let usual = GroupSettings::new(settings.kind);
