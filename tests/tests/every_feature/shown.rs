@@ -88,6 +88,7 @@ pub(super) async fn read_as_user(scene: &Scene, name: &str) -> Result<Answers> {
     let mut answers = Answers::new();
     let mut requests: Vec<Value> = OF_USER.split(' ').map(|kind| json!({"type": kind})).collect();
     requests.push(json!({"type": "profiles", "users": READERS}));
+    requests.extend(READERS.iter().map(|user| json!({"type": "get_picture", "of": {"user": user}})));
     requests.extend(["find_people", "find_groups"].map(|kind| json!({"type": kind, "text": PREFIX})));
     for request in requests {
         answers.insert(request.to_string(), user.does(request).await?);
@@ -114,6 +115,7 @@ async fn read_conversation(scene: &Scene, user: &mut SceneUser<'_>, at: &str, an
     let history = user.does(json!({"type": "history", "conversation": at, "limit": 200})).await?;
     let mut requests = vec![json!({"type": "pins", "conversation": at})];
     if let Some(group) = at.strip_prefix("g:") {
+        requests.push(json!({"type": "get_picture", "of": {"group": group}}));
         requests
             .extend(["group", "members", "bans", "join_requests"].map(|kind| json!({"type": kind, "group": group})));
     }

@@ -4,6 +4,8 @@ use anyhow::Result;
 use chat::ids::ConversationId;
 use chat::limits;
 use node_base::clock::unix_ms;
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
 use serde_json::{Value, json};
 use tests::attachments::ask_all;
 use tests::user;
@@ -69,6 +71,7 @@ pub(super) async fn parties(scene: &Scene) -> Result<()> {
         let mut user = scene.user_on(party.name, device).await?;
         account(&mut user).await?;
         own_group(&mut user, party).await?;
+        pictures(scene, &mut user, party).await?;
         bodies(&mut user, party).await?;
         in_group(scene, &mut user, party).await?;
         in_private(scene, &mut user, party).await?;
@@ -88,8 +91,7 @@ pub(super) async fn parties(scene: &Scene) -> Result<()> {
 async fn account(user: &mut SceneUser<'_>) -> Result<()> {
     let auth = user.auth()?;
     let profile = json!({
-        "name": "<StoredItem>", "avatar": "https://bell.example/<StoredItem>",
-        "fields": {"<StoredItem>": "<StoredItem>"},
+        "name": "<StoredItem>", "fields": {"<StoredItem>": "<StoredItem>"},
     });
     user.does_all(json!([
         {"type": "set_profile", "profile": profile},
@@ -117,6 +119,23 @@ async fn own_group(user: &mut SceneUser<'_>, party: &Party) -> Result<()> {
         change(json!({"permissions": {"set": "<GroupSettings>", "may": ["invite"], "users": [WITNESS]}})),
         change(json!({"findable": true})),
         {"type": "add_invite", "group": group, "code": "<Invite>0123456789abcdef", "life_ms": 86_400_000, "uses": 9},
+    ]))
+    .await
+}
+
+async fn pictures(scene: &Scene, user: &mut SceneUser<'_>, party: &Party) -> Result<()> {
+    // Copies have the bytes, and frames and exports have base64. So the word is in both.
+    let picture = |mark: &str| {
+        let word = scene.mark(party.name, true, "picture", mark.into());
+        let word = word.as_str().unwrap_or_default();
+        let mut bytes = b"\x89PNG\r\n\x1a\n\0\0\0\rIHDR\0\0\0\x01\0\0\0\x01".to_vec();
+        bytes.extend(word.bytes());
+        bytes.resize(600, 0);
+        format!("data:image/png;base64,{}{word}", STANDARD.encode(bytes))
+    };
+    user.does_all(json!([
+        {"type": "set_picture", "picture": picture("<UserPicture>")},
+        {"type": "set_group_picture", "group": party.own_group, "picture": picture("<GroupPicture>")},
     ]))
     .await
 }
