@@ -104,6 +104,7 @@ const fewFiles = {
 const CLIENT_PARTS = {
   "pictures.js": ["preview.js"],
   "search.js": ["search.js"],
+  "uploaded.js": ["pictures.js"],
   "schedule.js": ["later.js", "saved.js"],
   "providers.js": ["providers.js"],
   "factor-step.js": ["passkeys.js"],

@@ -61,7 +61,21 @@ export function startChat(client, { views, account, stored, only, emit, again, s
     const { makeExtras } = await import("./extras.js");
     if (signal.aborted || extras) return;
     const opened = { id: () => id, thread: () => thread, members: () => members };
-    const chat = { act, at, account, stored, only, open, opened, list, compose, conversation, unanswered, signal };
+    const chat = {
+      act,
+      at,
+      account,
+      stored,
+      only,
+      open,
+      opened,
+      list,
+      compose,
+      conversation,
+      unanswered,
+      views,
+      signal,
+    };
     extras = makeExtras(guarded, { ...chat, isOurs });
     drawConnection();
     draw();

@@ -10,6 +10,7 @@ import { details } from "./dialogs/details.js";
 import { newConversation, own, show } from "./dialogs/dialogs.js";
 import { iconButton, make } from "./dom.js";
 import css from "./extras.css";
+import { showUploaded } from "./faces/uploaded.js";
 import { makeAttachments } from "./files/attachments.js";
 import files from "./files/files.css";
 import { makeRecorder } from "./files/recorder.js";
@@ -54,6 +55,7 @@ import { makeWriting } from "./writing/writing.js";
  * @typedef {object} Chat
  * @property {(name: string, message: Message, source?: HTMLElement) => void} act What the buttons of a message do.
  * @property {(id: string) => any} at The elements of views.js.
+ * @property {{ chat: HTMLElement, parts: Record<string, HTMLElement> }} views
  * @property {any} account
  * @property {ReturnType<typeof import("./memory.js").memory>} stored
  * @property {string | undefined} only
@@ -119,6 +121,7 @@ export function makeExtras(client, chat) {
   extend(chat);
   leadTypingToField(chat);
   showPending(client, chat);
+  const pictures = showUploaded(client, [chat.views.chat, ...Object.values(chat.views.parts)], signal);
   const drawers = [makeBlockedBar(client, chat), makeStatusLine(client, chat)];
   if (!only) drawers.push(makeTabs(client, { at, stored, list, signal }));
   if (!only) listenForShortcuts(client, chat);
@@ -166,6 +169,7 @@ export function makeExtras(client, chat) {
         details(client, dialog, id, {
           open: only ? undefined : open,
           jumpTo: conversation.jumpTo,
+          pictures,
           pickEmoji,
           arranging,
           showDetails: extras.showDetails,
@@ -174,7 +178,7 @@ export function makeExtras(client, chat) {
     },
     async showOwn() {
       const policy = account.service && (await appNotice(withApp().app, account.service)).policy;
-      if (!signal.aborted) own(client, dialog, { alerts, showFactors, account: { ...withApp(), policy } });
+      if (!signal.aborted) own(client, dialog, { alerts, pictures, showFactors, account: { ...withApp(), policy } });
     },
   };
   whenOnline(client, signal, sharing.followAddress);

@@ -32,7 +32,13 @@ export function face(id, name, picture, presence) {
   const address = ownPicture(picture);
   const inner = address ? make("img", { src: address, alt: "", loading: "lazy" }) : initials(name);
   const dot = presence && presence !== "offline" && make("span", { className: `dot ${presence}` });
-  return make("span", { className: `face tone-${toneOf(id)}`, "aria-hidden": "true" }, inner, dot);
+  // faces/uploaded.js finds it by its data.
+  return make(
+    "span",
+    { className: `face tone-${toneOf(id)}`, "aria-hidden": "true", "data-owner": id, "data-avatar": picture },
+    inner,
+    dot,
+  );
 }
 
 /** The app itself, which sends reminders. It is no person, and has a name only if the app gave it one. */

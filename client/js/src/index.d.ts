@@ -12,7 +12,7 @@ import type {
   ProviderRequest,
   ProviderService,
 } from "./login-types.js";
-import type { Change, ChatClient, ClientOptions, Later, Saved, Search } from "./types.js";
+import type { Change, ChatClient, ClientOptions, Later, Pictures, Saved, Search } from "./types.js";
 
 export * from "./types.js";
 
@@ -30,6 +30,9 @@ export declare function createLater(client: ChatClient): Later;
 
 /** The messages that the user has saved. The list is read while it has listeners. */
 export declare function createSaved(client: ChatClient): Saved;
+
+/** Uploads and loads the pictures of users and groups. */
+export declare function createPictures(client: ChatClient): Pictures;
 
 /** The providers that users of an app can log in with. Empty with an older service. */
 export declare function listProviders(service: ProviderService): Promise<Provider[]>;

@@ -6,6 +6,7 @@ import type { ThreadFields, ThreadList } from "./thread-types.js";
 
 export * from "./later-types.js";
 export * from "./login-types.js";
+export * from "./picture-types.js";
 export type { AskFrame, Body, TellFrame, WireEvent } from "./protocol.js";
 export * from "./search-types.js";
 export type { Thread, ThreadList } from "./thread-types.js";

@@ -1,6 +1,7 @@
 // The details of a conversation: pin, mute, pinned messages; of a group also its name, picture and members.
 
 import { make, tell } from "../dom.js";
+import { pictureButtons } from "../faces/buttons.js";
 import { muteField } from "../folders/marks.js";
 import { choice, form } from "../forms.js";
 import { t } from "../language.js";
@@ -17,7 +18,12 @@ import { groupInfo } from "./group-info.js";
 import { addMember, memberList, twoSteps } from "./members.js";
 
 /** `open` shows another conversation, if the page has others. `jumpTo` is called with the seq of a pinned message. */
-export function details(client, dialog, id, { open, jumpTo, pickEmoji, arranging, showDetails, showInvitations }) {
+export function details(
+  client,
+  dialog,
+  id,
+  { open, jumpTo, pickEmoji, pictures, arranging, showDetails, showInvitations },
+) {
   const { kind, peer, pinned, role } = client.getConversation(id);
   const group = kind === "group" ? id.slice(2) : undefined;
   const about = make("div", { className: "person large" });
@@ -68,7 +74,7 @@ export function details(client, dialog, id, { open, jumpTo, pickEmoji, arranging
       (error) => tell(refusal(error)),
     ),
   );
-  const settings = role !== "member" && groupSettings(client, id, pickEmoji);
+  const settings = role !== "member" && groupSettings(client, id, pickEmoji, pictures);
   const owned = make("small", { hidden: true }, t("Your organization manages the name and the members of this group."));
   withAnswer(client, { type: "group", group }, ({ directory }) => {
     if (!directory) return;
@@ -105,7 +111,7 @@ function emojiPicture(sign) {
   return `data:image/svg+xml,<svg xmlns='http://www.w3.org/2000/svg' viewBox='0 0 32 32'>${text}</svg>`;
 }
 
-function groupSettings(client, id, pickEmoji) {
+function groupSettings(client, id, pickEmoji, pictures) {
   const change = (what) => client.request({ type: "change_group", group: id.slice(2), change: what });
   const value = client.getConversation(id).title;
   const name = make("input", {
@@ -119,17 +125,9 @@ function groupSettings(client, id, pickEmoji) {
   rename.className = "row";
   const setPicture = (address) =>
     change({ attribute: { key: "avatar", value: address } }).catch((error) => tell(refusal(error)));
-  const link = (label, onclick) => make("button", { className: "quiet", type: "button", onclick }, label);
-  const choose = link(t("Choose a picture"), () => pickEmoji(choose, (sign) => setPicture(emojiPicture(sign))));
-  return [
-    rename,
-    make(
-      "div",
-      { className: "buttons picture-buttons" },
-      choose,
-      link(t("Remove the picture"), () => setPicture(undefined)),
-    ),
-  ];
+  const onclick = () => pickEmoji(emoji, (sign) => setPicture(emojiPicture(sign)));
+  const emoji = make("button", { className: "quiet", type: "button", onclick }, t("Choose an emoji"));
+  return [rename, pictureButtons(pictures, id.slice(2), emoji)];
 }
 
 /** The message of an erased author has no menu, but its pin still takes one of few places. */

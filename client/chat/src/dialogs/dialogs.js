@@ -2,10 +2,11 @@
 
 import { myDataAddress, stays } from "../account.js";
 import { icon, make, tell } from "../dom.js";
+import { ownFace, pictureButtons } from "../faces/buttons.js";
 import { form, passwordForm, rename } from "../forms.js";
 import { t } from "../language.js";
 import { alertChoices } from "../notifications/settings.js";
-import { face, isolated, nameOf } from "../people.js";
+import { isolated, nameOf } from "../people.js";
 import { appearanceFields } from "../personal/appearance.js";
 import { blockedList } from "../personal/blocked-list.js";
 import { shortcutList } from "../personal/shortcut-list.js";
@@ -146,7 +147,7 @@ function loginWays(client, dialog, showFactors) {
 }
 
 /** The user's own name, what may ring, the account, and the way out. `account`: {app, service, policy, hasPassword, provider, getToken, logout}. */
-export function own(client, dialog, { alerts, account, showFactors }) {
+export function own(client, dialog, { alerts, pictures, account, showFactors }) {
   const name = nameOf(client, client.user);
   const field = make("input", { name: "name", maxLength: 100, value: name, dir: "auto", "aria-label": t("Your name") });
   const nameForm = form(
@@ -158,12 +159,14 @@ export function own(client, dialog, { alerts, account, showFactors }) {
     field,
   );
   nameForm.className = "row";
+  const pictureChoice = pictureButtons(pictures);
   const ownedName = make("small", { hidden: true }, t("Your organization manages this. It cannot be changed here."));
   const [passwordWay, factorWay] = account.hasPassword ? loginWays(client, dialog, showFactors) : [];
   if (account.hasPassword || account.provider)
     withAnswer(client, { type: "get_account" }, ({ directory }) => {
       const owned = directory?.owns ?? [];
       nameForm.hidden = owned.includes("name");
+      pictureChoice.hidden = owned.includes("picture");
       ownedName.hidden = !nameForm.hidden;
       if (passwordWay) passwordWay.hidden = owned.includes("password");
     });
@@ -177,12 +180,8 @@ export function own(client, dialog, { alerts, account, showFactors }) {
   show(
     dialog,
     t("You"),
-    make(
-      "div",
-      { className: "person large" },
-      face(client.user, name, client.getProfile(client.user)?.avatar),
-      make("div", {}, isolated(name), account.hasPassword && make("small", {}, client.user)),
-    ),
+    ownFace(client, account.hasPassword),
+    pictureChoice,
     make("h3", {}, t("Name")),
     nameForm,
     ownedName,

@@ -137,7 +137,15 @@ export function memberList(client, id, chatWith) {
   function draw() {
     const named = members.map((member) => ({ ...member, name: member.nickname ?? nameOf(client, member.user) }));
     const { role } = client.getConversation(id);
-    const shown = JSON.stringify([named, members.map(({ user }) => statusOf(client, user)), managed, role, isFixed]);
+    const avatars = members.map(({ user }) => client.getProfile(user)?.avatar);
+    const shown = JSON.stringify([
+      named,
+      avatars,
+      members.map(({ user }) => statusOf(client, user)),
+      managed,
+      role,
+      isFixed,
+    ]);
     if (shown === drawn) return;
     drawn = shown;
     const held = node.contains(focused()) && focused();

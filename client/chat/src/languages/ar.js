@@ -217,6 +217,9 @@ export default {
   "Name of the group": "اسم المجموعة",
   Rename: "تغيير الاسم",
   "Choose a picture": "اختيار صورة",
+  "Choose an emoji": "اختيار رمز تعبيري",
+  "This file cannot be read as a picture. Choose a JPEG, PNG or WebP.":
+    "تعذّرت قراءة هذا الملف كصورة. اختر ملف JPEG أو PNG أو WebP.",
   "Remove the picture": "إزالة الصورة",
   You: "أنت",
   "Pinned messages": "الرسائل المثبتة",

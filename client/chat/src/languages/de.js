@@ -221,6 +221,9 @@ export default {
   "Name of the group": "Name der Gruppe",
   Rename: "Umbenennen",
   "Choose a picture": "Bild wählen",
+  "Choose an emoji": "Emoji wählen",
+  "This file cannot be read as a picture. Choose a JPEG, PNG or WebP.":
+    "Diese Datei lässt sich nicht als Bild lesen. Wählen Sie ein JPEG, PNG oder WebP.",
   "Remove the picture": "Bild entfernen",
   You: "Sie",
   "Pinned messages": "Angeheftete Nachrichten",

@@ -218,6 +218,9 @@ export default {
   "Name of the group": "Name of the group",
   Rename: "Rename",
   "Choose a picture": "Choose a picture",
+  "Choose an emoji": "Choose an emoji",
+  "This file cannot be read as a picture. Choose a JPEG, PNG or WebP.":
+    "This file cannot be read as a picture. Choose a JPEG, PNG or WebP.",
   "Remove the picture": "Remove the picture",
   You: "You",
   "Pinned messages": "Pinned messages",

@@ -222,6 +222,9 @@ export default {
   "Name of the group": "Nombre del grupo",
   Rename: "Renombrar",
   "Choose a picture": "Elegir una imagen",
+  "Choose an emoji": "Elegir un emoji",
+  "This file cannot be read as a picture. Choose a JPEG, PNG or WebP.":
+    "Este archivo no se puede leer como imagen. Elige un JPEG, PNG o WebP.",
   "Remove the picture": "Quitar la imagen",
   You: "Tú",
   "Pinned messages": "Mensajes fijados",

@@ -220,6 +220,9 @@ export default {
   "Name of the group": "Nom du groupe",
   Rename: "Renommer",
   "Choose a picture": "Choisir une image",
+  "Choose an emoji": "Choisir un emoji",
+  "This file cannot be read as a picture. Choose a JPEG, PNG or WebP.":
+    "Ce fichier ne peut pas être lu comme une image. Choisissez un JPEG, un PNG ou un WebP.",
   "Remove the picture": "Retirer l’image",
   You: "Vous",
   "Pinned messages": "Messages épinglés",

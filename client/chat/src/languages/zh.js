@@ -209,6 +209,9 @@ export default {
   "Name of the group": "群组名称",
   Rename: "重命名",
   "Choose a picture": "选择头像",
+  "Choose an emoji": "选择表情",
+  "This file cannot be read as a picture. Choose a JPEG, PNG or WebP.":
+    "无法将此文件读取为图片。请选择 JPEG、PNG 或 WebP 文件。",
   "Remove the picture": "移除头像",
   You: "您",
   "Pinned messages": "置顶消息",

@@ -134,12 +134,12 @@ export class People {
     }
   }
 
-  /** A profile that has lost its last field is missing in the answer. @param {string[]} asked @param {any[]} profiles */
+  /** A profile that has lost its last field or its picture is missing in the answer. @param {string[]} asked @param {any[]} profiles */
   #take(asked, profiles) {
     for (const { user, ...profile } of profiles) this.know(user, { fields: {}, ...profile });
     for (const user of asked) {
       const known = this.profiles.get(user);
-      if (known && !profiles.some((one) => one.user === user)) this.know(user, { ...known, fields: {} });
+      if (known && !profiles.some((one) => one.user === user)) this.know(user, { ...known, avatar: "", fields: {} });
     }
   }
 

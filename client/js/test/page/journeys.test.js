@@ -395,7 +395,7 @@ test("two people chat, send files, and run a group", { skip }, async (t) => {
   await button("Details of the conversation").click();
   await page.getByLabel("Name of the group").fill("Tower");
   await button("Rename").click();
-  await button("Choose a picture").click();
+  await button("Choose an emoji").click();
   await page.getByRole("dialog", { name: "Emoji" }).getByTitle(":smile:").click();
   await row(bob.page, "Tower")
     .locator("img")

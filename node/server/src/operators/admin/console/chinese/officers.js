@@ -80,6 +80,7 @@ export const ofOfficers = {
   Login: "登录",
   "Mail address": "邮箱",
   "Name and mail address": "姓名和邮箱",
+  "Remove the picture": "移除头像",
   "Name, mail address or id": "姓名、邮箱或标识",
   "No device has logged in yet.": "还没有设备登录过。",
   "No staff member has.": "没有人查看过。",

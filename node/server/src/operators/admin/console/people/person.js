@@ -174,10 +174,21 @@ function details({ at }, account, profile, redraw) {
     ],
     redraw,
   );
+  const picture = deed(
+    {
+      verb: t("Remove the picture"),
+      run: () => ask("PUT", `${at}/profile`, { ...profile, avatar: "" }),
+      command: () => `PUT /v1${at}/profile`,
+      done: t("Saved"),
+    },
+    [],
+    redraw,
+  );
   return section(
     t("Name and mail address"),
     fold(t("Correct the name"), name),
     fold(t("Change the mail address"), mail),
+    Boolean(profile?.avatar) && fold(t("Remove the picture"), picture),
   );
 }
 
