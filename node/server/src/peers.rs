@@ -38,10 +38,12 @@ pub(crate) enum Topic {
     MessageSearch,
     /// Only for clusters at feature level 7.
     AuditCopies,
+    /// Only for nodes that support feature level 7.
+    LongPolling,
 }
 
 impl Topic {
-    const COUNT: usize = Self::AuditCopies as usize + 1;
+    const COUNT: usize = Self::LongPolling as usize + 1;
 
     /// Encodes a message for other nodes.
     pub(crate) fn encode(self, message: &impl Serialize) -> Bytes {

@@ -14,6 +14,9 @@ pub(crate) struct ClientMetrics {
     requests: AtomicU64,
     deliveries: AtomicU64,
     resumes: AtomicU64,
+    polling_connections: AtomicU64,
+    local_polls: AtomicU64,
+    forwarded_polls: AtomicU64,
     /// Time from a request that changes something to its ack.
     pub(crate) acks: Durations,
     /// Time from the proposal of a message to its delivery to this node's sessions.
@@ -52,6 +55,27 @@ impl ClientMetrics {
     /// The node closed a connection.
     pub(crate) fn closed(&self, code: CloseCode) {
         *self.closes.lock().entry(code as u16).or_default() += 1;
+    }
+
+    pub(crate) fn set_polling_connections(&self, connections: usize) {
+        self.polling_connections.store(connections as u64, Ordering::Relaxed);
+    }
+
+    /// Counts a request of long polling.
+    pub(crate) fn polled(&self, is_forwarded: bool) {
+        let counter = if is_forwarded { &self.forwarded_polls } else { &self.local_polls };
+        counter.fetch_add(1, Ordering::Relaxed);
+    }
+
+    pub(crate) fn polling_connections(&self) -> u64 {
+        self.polling_connections.load(Ordering::Relaxed)
+    }
+
+    pub(crate) fn polling_requests(&self) -> [(&'static str, u64); 2] {
+        [
+            ("local", self.local_polls.load(Ordering::Relaxed)),
+            ("forwarded", self.forwarded_polls.load(Ordering::Relaxed)),
+        ]
     }
 
     pub(crate) fn requests(&self) -> u64 {

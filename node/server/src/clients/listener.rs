@@ -1,8 +1,9 @@
-//! The listener for clients: the chat page over HTTP, and connections that become WebSockets.
+//! The listener for clients: the chat page over HTTP, and connections that become WebSockets or use long polling.
 
 mod cors;
 mod health;
 mod my_data;
+mod polling;
 mod providers;
 mod refused;
 mod unsubscribe;
@@ -19,7 +20,7 @@ use actix_service::{Service, ServiceFactoryExt, apply_fn_factory, fn_service, ma
 use actix_tls::accept::rustls_0_23::TlsStream;
 use actix_web::dev::{AppConfig, Server};
 use actix_web::error::InternalError;
-use actix_web::http::StatusCode;
+use actix_web::http::Method;
 use actix_web::middleware::{Condition, from_fn};
 use actix_web::{App, HttpResponse, web};
 use anyhow::Context;
@@ -35,7 +36,7 @@ use security::record::Tls;
 use tokio::net::TcpStream;
 
 use crate::clients::listener::refused::{ConnectionRefusal, RefusalCounter};
-use crate::clients::listener::upgrade::{WebSocketEndpoint, resolve_client_address};
+use crate::clients::listener::upgrade::{ConnectEndpoint, check_request_rate, resolve_client_address};
 use crate::clients::page::ChatPage;
 use crate::clients::server_api::{self, Api};
 use crate::clients::services::Services;
@@ -79,7 +80,7 @@ pub(crate) fn serve_clients(
     let accepting_proxies = (proxies.clone(), config.client.proxy_protocol);
     let address_limits = AddressLimits::paced(limits::GUESTS_PER_ADDRESS, per_second);
     // Called once on each worker thread.
-    let endpoint = move || WebSocketEndpoint {
+    let endpoint = move || ConnectEndpoint {
         services: services.clone(),
         worker: worker(),
         page: Rc::new(page.clone()),
@@ -89,14 +90,16 @@ pub(crate) fn serve_clients(
     };
     macro_rules! http {
         ($endpoint:expr, $connected:expr) => {{
-            let endpoint: WebSocketEndpoint = $endpoint;
+            let endpoint: ConnectEndpoint = $endpoint;
             let origins = Origins { page: ChatPage::clone(&endpoint.page), services: endpoint.services.clone() };
             let app = App::new()
                 .app_data(web::Data::new(origins))
+                .app_data(web::Data::new(endpoint.clone()))
                 .wrap(from_fn(cors::add_cors_headers))
                 .wrap(Condition::new(refusal_log::is_enabled(), from_fn(refused::log_refused_requests)))
                 .wrap(from_fn(limit_requests))
                 .route(PATH, web::get().to(not_a_websocket))
+                .configure(polling::routes)
                 .configure(endpoint.page.routes())
                 .configure(my_data::routes)
                 .configure(providers::routes)
@@ -109,7 +112,7 @@ pub(crate) fn serve_clients(
             let app = apply_fn_factory(map_config(app, |()| AppConfig::default()), move |mut request: Request, app| {
                 read_dot_names(request.uri_mut());
                 let admitted =
-                    resolve_client_address(&mut request, &proxies).and_then(|_| check_request_rate(&request, &rates));
+                    resolve_client_address(&mut request, &proxies).and_then(|_| count_request(&request, &rates));
                 let answer = admitted.map(|()| app.call(request));
                 async move {
                     match answer {
@@ -175,15 +178,10 @@ fn insert_tls(stream: &TlsStream<AcceptedStream>, data: &mut Extensions) {
     data.insert(Tls { version, suite: name(suite.map(|suite| format!("{:?}", suite.suite()))) });
 }
 
-/// Counts requests of an address like its connections, because each request may open one.
-fn check_request_rate(request: &Request, rates: &RateLimits) -> Result<(), ConnectionRefusal> {
-    let Some(from) = request.peer_addr() else { return Ok(()) };
-    rates.http_request(from.ip()).map_err(|early| {
-        let message = "too many requests from your address";
-        let mut refused = ConnectionRefusal::new(StatusCode::TOO_MANY_REQUESTS, ErrorCode::RateLimited, message);
-        refused.error.retry_after_ms = Some(early.retry_after_ms);
-        refused
-    })
+/// Requests of long polling are counted by their handlers, which know whether a user has logged in.
+fn count_request(request: &Request, rates: &RateLimits) -> Result<(), ConnectionRefusal> {
+    let is_polling = request.method() == Method::POST && polling::is_polling_path(request.path());
+    request.peer_addr().filter(|_| !is_polling).map_or(Ok(()), |from| check_request_rate(from.ip(), rates))
 }
 
 /// The error response, in the same form as those of other resources.

@@ -1,6 +1,7 @@
 //! The listener for clients: sessions, the server API, file transfers and the chat page.
 //!
-//! Each WebSocket connection has a `session` actor. Backends call `server_api` over HTTP on the same listener.
+//! Each connection, by WebSocket or by `long_polling`, has a `session` actor.
+//! Backends call `server_api` over HTTP on the same listener.
 //! `credentials` checks logins, `transfers` serves uploads and downloads, and `page` serves the chat page.
 //!
 //! Imports: `backends`, `people`, `messaging`, and the modules at the crate's root. Never `operators` or `run`.
@@ -13,6 +14,7 @@ pub(crate) mod credentials;
 mod file_holders;
 pub(crate) mod link_previews;
 pub(crate) mod listener;
+pub(crate) mod long_polling;
 pub mod page;
 pub(crate) mod page_reads;
 pub(crate) mod server_api;

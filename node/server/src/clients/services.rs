@@ -16,6 +16,7 @@ use crate::backends::consumers::PollingBackends;
 use crate::backends::push::ConnectedDevices;
 use crate::clients::client_metrics::ClientMetrics;
 use crate::clients::link_previews::LinkPreviews;
+use crate::clients::long_polling::LongPolling;
 use crate::clients::page_reads::PageLimiter;
 use crate::messaging::directory::SessionRegistry;
 use crate::messaging::files::FileService;
@@ -47,6 +48,7 @@ pub(crate) struct Services {
     pub(crate) providers: ProviderService,
     pub security: SecurityLog,
     pub sessions: SessionRegistry,
+    pub(crate) long_polling: Arc<LongPolling>,
     pub pages: PageLimiter,
     pub presence: PresenceHandle,
     pub rate_limits: Arc<RateLimits>,

@@ -1,4 +1,4 @@
-//! The client's WebSocket connection. It moves bytes and makes no decisions.
+//! The client's connection. It moves bytes and makes no decisions.
 //!
 //! - [`accept`]: finds the client's address behind a proxy. `plain_http`: answers HTTP on a port with TLS.
 //! - `tls_handshake`: limits the time and the number of TLS handshakes.
@@ -7,6 +7,7 @@
 //! - [`guard`]: rejects frames that are too large.
 //! - [`packed`]: converts frames to MessagePack.
 //! - [`pump`]: the actix-web-actors actor. It passes text to the session and writes the outgoing queue ([`pipe`]).
+//! - [`polled`]: takes the pump's place where WebSockets are blocked.
 //! - `echo`: an echo server, for tests only.
 
 mod accept;
@@ -16,6 +17,9 @@ mod guard;
 pub mod packed;
 mod pipe;
 mod plain_http;
+pub mod polled;
+#[cfg(test)]
+mod polled_tests;
 pub mod pump;
 mod read_ahead;
 mod tls_handshake;

@@ -44,6 +44,7 @@ struct QueueState {
     notify_session: bool,
     /// The session has ended: unwritten frames are dropped.
     aborted: bool,
+    is_authenticated: bool,
     pump_waker: Option<Waker>,
     /// The pump was woken and has not run yet, so more frames need no further wake-up.
     pump_woken: bool,
@@ -90,6 +91,15 @@ impl OutgoingQueue {
         // The pump may have been woken long ago and be blocked since then: wake it again.
         state.pump_woken = false;
         state.wake();
+    }
+
+    /// A user has logged in on this connection.
+    pub fn mark_authenticated(&self) {
+        self.0.borrow_mut().is_authenticated = true;
+    }
+
+    pub(crate) fn is_authenticated(&self) -> bool {
+        self.0.borrow().is_authenticated
     }
 
     pub(crate) fn is_aborted(&self) -> bool {

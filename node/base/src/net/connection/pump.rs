@@ -231,7 +231,7 @@ fn close_reason(code: CloseCode) -> CloseReason {
 }
 
 /// The answer to a request that does not fit into the session's mailbox.
-fn overloaded_error(text: &str) -> ByteString {
+pub(super) fn overloaded_error(text: &str) -> ByteString {
     let re = frame_id(text);
     let mut error = WireError::new(ErrorCode::Overloaded, "requests arrive faster than they are processed", "");
     error.retry_after_ms = Some(100);

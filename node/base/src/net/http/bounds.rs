@@ -25,7 +25,7 @@ pub async fn limit_requests(
     mut request: ServiceRequest,
     next: Next<impl MessageBody + 'static>,
 ) -> Result<ServiceResponse<BoxBody>, Error> {
-    let is_crowded = request.conn_data::<Arc<AddressSlot>>().is_some_and(|guest| guest.is_crowded());
+    let crowded_slot = request.conn_data::<Arc<AddressSlot>>().filter(|guest| guest.is_crowded()).cloned();
     // A file may take long, and its handler checks the progress.
     let is_file = request.path().starts_with(FILES_PATH);
     match request.take_payload() {
@@ -33,7 +33,8 @@ pub async fn limit_requests(
         payload => request.set_payload(payload),
     }
     let mut response = next.call(request).await?.map_into_boxed_body();
-    if is_crowded {
+    // The handler may have found that the connection belongs to a user.
+    if crowded_slot.is_some_and(|slot| slot.is_counted()) {
         response.response_mut().head_mut().set_connection_type(ConnectionType::Close);
     }
     Ok(response)

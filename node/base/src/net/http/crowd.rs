@@ -4,8 +4,7 @@
 
 use std::collections::HashMap;
 use std::net::IpAddr;
-use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Weak};
 use std::time::{Duration, Instant};
 
 use parking_lot::Mutex;
@@ -40,8 +39,18 @@ pub struct AddressSlot {
     ip: IpAddr,
     /// Time to wait before the connection is served.
     pub delay: Duration,
-    is_counted: AtomicBool,
+    state: Mutex<AddressSlotState>,
 }
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum AddressSlotState {
+    Counted,
+    Exempt,
+    Released,
+}
+
+/// While it exists, a slot does not count for its address.
+pub struct SlotExemption(Weak<AddressSlot>);
 
 impl AddressLimits {
     /// Limits the number of connections, not their rate.
@@ -62,6 +71,10 @@ impl AddressLimits {
 
     /// `None` if the address has too many connections.
     pub fn acquire(&self, ip: IpAddr) -> Option<AddressSlot> {
+        self.acquire_paced(ip, self.0.min_interval)
+    }
+
+    fn acquire_paced(&self, ip: IpAddr, interval: Duration) -> Option<AddressSlot> {
         let subscriber_ip = subscriber_prefix(ip);
         let now = Instant::now();
         let mut addresses = self.0.addresses.lock();
@@ -75,9 +88,14 @@ impl AddressLimits {
             return None;
         }
         address.connections += 1;
-        address.busy_until = address.busy_until.max(now) + self.0.min_interval;
+        address.busy_until = address.busy_until.max(now) + interval;
         let delay = (address.busy_until - now).saturating_sub(BURST);
-        Some(AddressSlot { limits: self.clone(), ip: subscriber_ip, delay, is_counted: AtomicBool::new(true) })
+        Some(AddressSlot {
+            limits: self.clone(),
+            ip: subscriber_ip,
+            delay,
+            state: Mutex::new(AddressSlotState::Counted),
+        })
     }
 
     fn warn_refused(&self) {
@@ -107,17 +125,52 @@ impl AddressSlot {
             .is_some_and(|address| address.connections > self.limits.0.max_per_address / 4)
     }
 
+    pub(crate) fn is_counted(&self) -> bool {
+        *self.state.lock() == AddressSlotState::Counted
+    }
+
+    /// A further slot of the same address, for a connection that needs no handshake. `None` if it has too many.
+    pub fn another(&self) -> Option<Self> {
+        self.limits.acquire_paced(self.ip, Duration::ZERO)
+    }
+
+    /// Frees the slot for a time. `None` if it is free already.
+    pub fn exempt(self: &Arc<Self>) -> Option<SlotExemption> {
+        let mut state = self.state.lock();
+        if *state != AddressSlotState::Counted {
+            return None;
+        }
+        *state = AddressSlotState::Exempt;
+        self.subtract();
+        Some(SlotExemption(Arc::downgrade(self)))
+    }
+
     /// Frees the slot. Called when the client is authenticated or disconnected.
     pub fn release(&self) {
-        if !self.is_counted.swap(false, Ordering::Relaxed) {
-            return;
+        if std::mem::replace(&mut *self.state.lock(), AddressSlotState::Released) == AddressSlotState::Counted {
+            self.subtract();
         }
+    }
+
+    fn subtract(&self) {
         let mut addresses = self.limits.0.addresses.lock();
         if let Some(address) = addresses.get_mut(&self.ip) {
             address.connections -= 1;
             if !address.is_active(Instant::now()) {
                 addresses.remove(&self.ip);
             }
+        }
+    }
+}
+
+impl Drop for SlotExemption {
+    fn drop(&mut self) {
+        let Some(slot) = self.0.upgrade() else { return };
+        let mut state = slot.state.lock();
+        if *state == AddressSlotState::Exempt {
+            *state = AddressSlotState::Counted;
+            let mut addresses = slot.limits.0.addresses.lock();
+            addresses.entry(slot.ip).or_insert(Address { connections: 0, busy_until: Instant::now() }).connections += 1;
         }
     }
 }
@@ -161,5 +214,20 @@ mod tests {
         assert!((700..=1_000).contains(&waited[299]), "{waited:?}");
         assert_eq!(waits(10)[0], 0, "others do not wait for it");
         assert!(limits.0.addresses.lock().values().all(|address| address.connections == 0));
+    }
+
+    #[test]
+    fn a_slot_counts_again_after_its_exemption_unless_it_was_released() {
+        let limits = AddressLimits::new(1);
+        let slot = Arc::new(limits.acquire(IpAddr::from([192, 0, 2, 1])).unwrap());
+        let exemption = slot.exempt().unwrap();
+        assert!(slot.exempt().is_none() && slot.another().is_some());
+        drop(exemption);
+        assert!(slot.another().is_none());
+
+        let exemption = slot.exempt().unwrap();
+        slot.release();
+        drop(exemption);
+        assert!(slot.another().is_some());
     }
 }

@@ -15,7 +15,7 @@ use futures_util::stream;
 use serde::Deserialize;
 
 pub use bounds::limit_requests;
-pub use crowd::{AddressLimits, AddressSlot};
+pub use crowd::{AddressLimits, AddressSlot, SlotExemption};
 pub use forwarded::{ConflictingHeaders, client_address, names_client};
 pub use range::{RequestedRange, requested_range};
 

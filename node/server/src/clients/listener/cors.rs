@@ -15,6 +15,7 @@ use actix_web::http::header::{
 use actix_web::middleware::Next;
 use actix_web::{Error, HttpResponse, web};
 
+use super::polling;
 use crate::clients::page::ChatPage;
 use crate::clients::services::Services;
 use chat::app_client::is_web_view_origin;
@@ -66,8 +67,13 @@ pub(crate) async fn add_cors_headers(
     let mut response = match &origin {
         Some(_) if is_preflight => {
             let mut allowed = HttpResponse::NoContent();
-            let (methods, headers) =
-                if is_file { FILE_METHODS_AND_HEADERS } else { ("GET, HEAD, POST", "content-type") };
+            let (methods, headers) = if is_file {
+                FILE_METHODS_AND_HEADERS
+            } else if polling::is_polling_path(request.path()) {
+                polling::METHODS_AND_HEADERS
+            } else {
+                ("GET, HEAD, POST", "content-type")
+            };
             allowed.insert_header((ACCESS_CONTROL_ALLOW_METHODS, methods));
             allowed.insert_header((ACCESS_CONTROL_ALLOW_HEADERS, headers));
             allowed.insert_header((ACCESS_CONTROL_MAX_AGE, MAX_AGE_S));

@@ -52,7 +52,7 @@ impl ConnectionRefusal {
     }
 
     /// The close code shows the client if it should connect again.
-    fn close_code(&self) -> CloseCode {
+    pub(crate) fn close_code(&self) -> CloseCode {
         match self.code {
             ErrorCode::Unavailable => CloseCode::GoingAway,
             code if code.retryable() => CloseCode::Overloaded,

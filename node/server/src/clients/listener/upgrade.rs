@@ -1,15 +1,16 @@
-//! Accepts or rejects requests for a WebSocket.
+//! Accepts or rejects requests for a WebSocket. Long polling uses the same checks.
 
 use std::convert::Infallible;
+use std::net::IpAddr;
 use std::pin::Pin;
 use std::rc::Rc;
 use std::sync::Arc;
 
-use actix::Actor;
+use actix::{Actor, Recipient};
 use actix_codec::{AsyncRead, AsyncWrite, Framed};
 use actix_http::body::BodySize;
 use actix_http::header::{HOST, HeaderMap, HeaderName, ORIGIN, SEC_WEBSOCKET_PROTOCOL, USER_AGENT, X_FORWARDED_HOST};
-use actix_http::{HttpMessage, Request, Response, StatusCode, h1, ws};
+use actix_http::{HttpMessage, Request, RequestHead, Response, StatusCode, h1, ws};
 use chat::app_client::is_web_view_origin;
 use chat::errors::ErrorCode;
 use chat::limits;
@@ -17,7 +18,7 @@ use chat::wire::{PATH, SUBPROTOCOL, SUBPROTOCOL_PACKED};
 use futures_util::SinkExt;
 use node_base::clock::now_ms;
 use node_base::net::connection::pump::MessageFormat;
-use node_base::net::connection::{ClientConnection, OutgoingQueue, RemoteClient, serve_websocket};
+use node_base::net::connection::{ClientConnection, Inbound, OutgoingQueue, RemoteClient, serve_websocket};
 use node_base::net::http::{self, AddressSlot, ConflictingHeaders};
 use security::addresses::Proxies;
 use security::detect::Kind;
@@ -30,12 +31,13 @@ use crate::clients::server_api::Api;
 use crate::clients::services::Services;
 use crate::clients::session::{SessionActor, WorkerContext};
 use crate::messaging::directory::ConnectionSlot;
+use crate::messaging::rates::RateLimits;
 
 type Served = Pin<Box<dyn Future<Output = Result<(), Infallible>>>>;
 
 /// State that the connections of one worker thread share.
 #[derive(Clone)]
-pub(crate) struct WebSocketEndpoint {
+pub(crate) struct ConnectEndpoint {
     pub(crate) services: Arc<Services>,
     pub(crate) worker: WorkerContext,
     pub(crate) page: Rc<ChatPage>,
@@ -44,7 +46,7 @@ pub(crate) struct WebSocketEndpoint {
     pub(crate) refusals: RefusalCounter,
 }
 
-impl WebSocketEndpoint {
+impl ConnectEndpoint {
     /// Answers a request for a WebSocket. The connection is served by a task of its own, so that the memory for HTTP
     /// and the handshake is freed.
     pub(crate) fn serve<Io>(self, (mut request, framed): (Request, Framed<Io, h1::Codec>)) -> Served
@@ -83,16 +85,7 @@ impl WebSocketEndpoint {
             return Err(ConnectionRefusal::new(StatusCode::NOT_FOUND, ErrorCode::InvalidField, message));
         }
         let is_proxied = resolve_client_address(request, &self.proxies)?;
-        let host = header(request.headers(), &HOST);
-        let is_known = |origin: &str| {
-            self.page.is_allowed_origin(origin)
-                || self.page.is_page_of_host(origin, host)
-                || self.services.has_origin(origin)
-        };
-        let is_own_host = |host: &str| self.page.is_own_host(host);
-        let format = admit(request.headers(), is_proxied, is_known, is_own_host)?;
-        let has_own_origin = comes_from_host(request.headers(), is_proxied, is_own_host)
-            || header(request.headers(), &ORIGIN).is_some_and(|origin| self.page.is_allowed_origin(origin));
+        let format = require_format(request.headers())?;
         let invalid = |error: ws::HandshakeError| {
             ConnectionRefusal::new(
                 StatusCode::BAD_REQUEST,
@@ -101,7 +94,30 @@ impl WebSocketEndpoint {
             )
         };
         let mut response = ws::handshake(request.head()).map_err(invalid)?;
-        let Some(address) = request.peer_addr() else {
+        let (client, mut slot) = self.admit_client(request.head(), is_proxied, request.conn_data::<Tls>())?;
+        slot.address_slot = request.conn_data::<Arc<AddressSlot>>().cloned();
+        let response = response.insert_header((SEC_WEBSOCKET_PROTOCOL, format.subprotocol())).finish().drop_body();
+        Ok(AdmittedUpgrade { response, client, slot, format })
+    }
+
+    /// The checks of a new connection that do not depend on its transport.
+    pub(super) fn admit_client(
+        &self,
+        request: &RequestHead,
+        is_proxied: bool,
+        tls: Option<&Tls>,
+    ) -> Result<(RemoteClient, ConnectionSlot), ConnectionRefusal> {
+        let host = header(request.headers(), &HOST);
+        let is_known = |origin: &str| {
+            self.page.is_allowed_origin(origin)
+                || self.page.is_page_of_host(origin, host)
+                || self.services.has_origin(origin)
+        };
+        let is_own_host = |host: &str| self.page.is_own_host(host);
+        check_origin(request.headers(), is_proxied, is_known, is_own_host)?;
+        let has_own_origin = comes_from_host(request.headers(), is_proxied, is_own_host)
+            || header(request.headers(), &ORIGIN).is_some_and(|origin| self.page.is_allowed_origin(origin));
+        let Some(address) = request.peer_addr else {
             return Err(ConnectionRefusal::new(
                 StatusCode::BAD_REQUEST,
                 ErrorCode::Internal,
@@ -112,35 +128,48 @@ impl WebSocketEndpoint {
             let message = "this node accepts no connections now: connect to another one";
             return Err(ConnectionRefusal::new(StatusCode::SERVICE_UNAVAILABLE, ErrorCode::Unavailable, message));
         }
-        if self.services.containments.blocks(address.ip(), true) {
-            let message = "your address is blocked for now";
-            let mut refused = ConnectionRefusal::new(StatusCode::FORBIDDEN, ErrorCode::AddressBlocked, message);
-            refused.error.retry_after_ms =
-                self.services.containments.refused_for_ms(ErrorCode::AddressBlocked, address.ip(), None);
-            return Err(refused);
-        }
+        self.check_blocked(address.ip())?;
         if let Err(early) = self.services.rate_limits.connection(address.ip()) {
             let message = "too many connections from your address";
             let mut refused = ConnectionRefusal::new(StatusCode::TOO_MANY_REQUESTS, ErrorCode::RateLimited, message);
             refused.error.retry_after_ms = Some(early.retry_after_ms);
             return Err(refused);
         }
-        let Some(mut slot) = self.services.sessions.acquire_connection(address.ip()) else {
+        let Some(slot) = self.services.sessions.acquire_connection(address.ip()) else {
             let message = "this node has reached its limit of connections";
             return Err(ConnectionRefusal::new(StatusCode::SERVICE_UNAVAILABLE, ErrorCode::TooManySessions, message));
         };
-        slot.address_slot = request.conn_data::<Arc<AddressSlot>>().cloned();
         let opened =
             signals::of_address(Kind::ConnectionOpened, address.ip(), slot.unauthenticated_from_ip as u64, None);
         self.services.detector.observe(opened);
-        let tls = request.conn_data::<Tls>().cloned();
+        let tls = tls.cloned();
         let ip = address.ip();
         let port = address.port();
         let page = header(request.headers(), &ORIGIN).map(str::to_owned);
         let client =
             RemoteClient { ip, port, user_agent: user_agent(request.headers()), tls, origin: page, has_own_origin };
-        let response = response.insert_header((SEC_WEBSOCKET_PROTOCOL, format.subprotocol())).finish().drop_body();
-        Ok(AdmittedUpgrade { response, client, slot, format })
+        Ok((client, slot))
+    }
+
+    pub(super) fn check_blocked(&self, ip: IpAddr) -> Result<(), ConnectionRefusal> {
+        if self.services.containments.blocks(ip, true) {
+            let message = "your address is blocked for now";
+            let mut refused = ConnectionRefusal::new(StatusCode::FORBIDDEN, ErrorCode::AddressBlocked, message);
+            refused.error.retry_after_ms =
+                self.services.containments.refused_for_ms(ErrorCode::AddressBlocked, ip, None);
+            return Err(refused);
+        }
+        Ok(())
+    }
+
+    pub(super) fn start_session(
+        &self,
+        client: RemoteClient,
+        queue: OutgoingQueue,
+        slot: ConnectionSlot,
+    ) -> Recipient<Inbound> {
+        let connection = ClientConnection { client, queue };
+        SessionActor::new(self.services.clone(), &self.worker, connection, slot).start().recipient()
     }
 
     fn run_session<Io>(
@@ -154,10 +183,7 @@ impl WebSocketEndpoint {
         Io: AsyncRead + AsyncWrite + Unpin + 'static,
     {
         let queue = OutgoingQueue::new(now_ms());
-        let connection = ClientConnection { client, queue: queue.clone() };
-        let open =
-            Box::new(move || SessionActor::new(self.services, &self.worker, connection, slot).start().recipient());
-        serve_websocket(framed, queue, format, open)
+        serve_websocket(framed, queue.clone(), format, Box::new(move || self.start_session(client, queue, slot)))
     }
 }
 
@@ -179,22 +205,25 @@ fn offered_format(headers: &HeaderMap) -> Option<MessageFormat> {
     lines.flat_map(|line| line.split(',')).find_map(known)
 }
 
-/// Checks the subprotocol and the origin. A browser's page must come from this host, from the chat page of another node
+fn require_format(headers: &HeaderMap) -> Result<MessageFormat, ConnectionRefusal> {
+    offered_format(headers).ok_or_else(|| {
+        let message = format!("offer the WebSocket subprotocol {SUBPROTOCOL} or {SUBPROTOCOL_PACKED}");
+        ConnectionRefusal::new(StatusCode::BAD_REQUEST, ErrorCode::InvalidField, message)
+    })
+}
+
+/// A browser's page must come from this host, from the chat page of another node
 /// of the cluster, which connects here if its own node fails, or from an origin that is registered for an app. The web
 /// view of an installed app is judged at its login. `is_proxied`: the request came through a proxy, which knows the host's public name.
-fn admit(
+fn check_origin(
     headers: &HeaderMap,
     is_proxied: bool,
     is_known: impl Fn(&str) -> bool,
     is_own_host: impl Fn(&str) -> bool,
-) -> Result<MessageFormat, ConnectionRefusal> {
-    let Some(format) = offered_format(headers) else {
-        let message = format!("offer the WebSocket subprotocol {SUBPROTOCOL} or {SUBPROTOCOL_PACKED}");
-        return Err(ConnectionRefusal::new(StatusCode::BAD_REQUEST, ErrorCode::InvalidField, message));
-    };
-    let Some(origin) = header(headers, &ORIGIN) else { return Ok(format) };
+) -> Result<(), ConnectionRefusal> {
+    let Some(origin) = header(headers, &ORIGIN) else { return Ok(()) };
     if comes_from_host(headers, is_proxied, is_own_host) || is_web_view_origin(origin) || is_known(origin) {
-        return Ok(format);
+        return Ok(());
     }
     let message = "this origin is not registered for an app: use `campanile app client add`, or set [client] url if it is the \
                    service's own";
@@ -210,6 +239,9 @@ fn comes_from_host(headers: &HeaderMap, is_proxied: bool, is_own_host: impl Fn(&
     page.is_some() && (page == host || page == forwarded)
 }
 
+/// Marks a request that a proxy has sent.
+pub(super) struct ViaProxy;
+
 /// Replaces the request's peer address by that of the client, if a proxy has sent the request. Returns true if one has.
 pub(crate) fn resolve_client_address(request: &mut Request, proxies: &Proxies) -> Result<bool, ConnectionRefusal> {
     let Some(peer) = request.peer_addr() else { return Ok(false) };
@@ -219,7 +251,21 @@ pub(crate) fn resolve_client_address(request: &mut Request, proxies: &Proxies) -
         ConnectionRefusal::new(StatusCode::BAD_REQUEST, ErrorCode::InvalidField, message)
     })?;
     request.head_mut().peer_addr = Some(client_address);
-    Ok(proxies.contains(peer.ip()))
+    let is_proxied = proxies.contains(peer.ip());
+    if is_proxied {
+        request.extensions_mut().insert(ViaProxy);
+    }
+    Ok(is_proxied)
+}
+
+/// Counts requests of an address like its connections, because each request may open one.
+pub(super) fn check_request_rate(ip: IpAddr, rates: &RateLimits) -> Result<(), ConnectionRefusal> {
+    rates.http_request(ip).map_err(|early| {
+        let message = "too many requests from your address";
+        let mut refused = ConnectionRefusal::new(StatusCode::TOO_MANY_REQUESTS, ErrorCode::RateLimited, message);
+        refused.error.retry_after_ms = Some(early.retry_after_ms);
+        refused
+    })
 }
 
 /// The handshake for a rejected client, so that it can receive the reason.
@@ -253,15 +299,13 @@ mod tests {
 
     #[test]
     fn the_subprotocol_is_required() {
-        let offered = |text| {
-            admit(&headers(&[(SEC_WEBSOCKET_PROTOCOL, text)]), false, |_| false, |_| true)
-                .map_err(|refused| refused.code)
-        };
+        let offered =
+            |text| require_format(&headers(&[(SEC_WEBSOCKET_PROTOCOL, text)])).map_err(|refused| refused.code);
         assert_eq!(offered("campanile.v1.json"), Ok(MessageFormat::Json));
         assert_eq!(offered("mqtt, campanile.v1.json"), Ok(MessageFormat::Json));
         assert_eq!(offered("campanile.v1.msgpack, campanile.v1.json"), Ok(MessageFormat::MessagePack));
         assert_eq!(offered("campanile.v2.json"), Err(ErrorCode::InvalidField));
-        assert!(admit(&HeaderMap::new(), false, |_| true, |_| true).is_err());
+        assert!(require_format(&HeaderMap::new()).is_err());
         let lines = ["mqtt", SUBPROTOCOL_PACKED, SUBPROTOCOL].map(|line| (SEC_WEBSOCKET_PROTOCOL, line));
         assert_eq!(offered_format(&headers(&lines)), Some(MessageFormat::MessagePack));
     }
@@ -269,8 +313,9 @@ mod tests {
     #[test]
     fn a_page_of_another_host_is_refused() {
         let lines = |origin| [(SEC_WEBSOCKET_PROTOCOL, SUBPROTOCOL), (HOST, "chat.example:7411"), (ORIGIN, origin)];
-        let from =
-            |origin| admit(&headers(&lines(origin)), false, |origin| origin == "https://app.example", |_| true).is_ok();
+        let from = |origin| {
+            check_origin(&headers(&lines(origin)), false, |origin| origin == "https://app.example", |_| true).is_ok()
+        };
         assert!(from("https://chat.example:7411") && from("https://app.example"));
         assert!(from("capacitor://localhost") && from("file://"));
         for bad in ["https://evil.example", "https://chat.example:7411.evil.example", "https://chat.example", "null"] {
@@ -279,7 +324,7 @@ mod tests {
         // A proxy that uses another name for this host also sends the name that the page uses.
         let is_accepted = |brought| {
             let [subprotocol, host, origin] = lines("https://www.example");
-            admit(
+            check_origin(
                 &headers(&[subprotocol, host, origin, (X_FORWARDED_HOST, "www.example")]),
                 brought,
                 |_| false,
@@ -298,7 +343,7 @@ mod tests {
             let page = ChatPage::new(&config);
             let origin = format!("http://{host}");
             let lines = [(SEC_WEBSOCKET_PROTOCOL, SUBPROTOCOL), (HOST, host), (ORIGIN, origin.as_str())];
-            admit(&headers(&lines), false, |_| false, |host| page.is_own_host(host)).is_ok()
+            check_origin(&headers(&lines), false, |_| false, |host| page.is_own_host(host)).is_ok()
         };
         for host in ["localhost:7411", "shop.localhost:7411", "127.0.0.1:7411", "[::1]:7411", "192.168.1.5:7411"] {
             assert!(is_accepted(true, host), "{host}");

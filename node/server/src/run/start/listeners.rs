@@ -121,6 +121,7 @@ impl NodeListeners {
             providers: parts.logins.providers.clone(),
             sessions: replicas.sessions.clone(),
             usage: replicas.usage.clone(),
+            long_polling: replicas.long_polling.clone(),
             pages: PageLimiter::default(),
             presence: replicas.presence.clone(),
             rate_limits: replicas.rate_limits.clone(),

@@ -34,6 +34,7 @@ use super::{descriptors, renewing, threads, watching};
 use crate::backends::app_events::EventNotifier;
 use crate::backends::push::{ConnectedDevices, NotifiedKey, NotifiedUsers};
 use crate::clients::client_metrics::ClientMetrics;
+use crate::clients::long_polling::LongPolling;
 use crate::messaging::delivery::DeliveryHandle;
 use crate::messaging::directory::{ConversationRegistry, SessionRegistry};
 use crate::messaging::files::{Bucket, FileService};
@@ -64,6 +65,7 @@ pub(super) struct Replicas {
     pub(super) metrics: Arc<ClientMetrics>,
     pub(super) usage: Arc<UsageCounts>,
     pub(super) sessions: SessionRegistry,
+    pub(super) long_polling: Arc<LongPolling>,
     pub(super) connection_limit: ConnectionLimit,
     pub(super) presence: PresenceHandle,
     pub(super) containments: Containments,
@@ -212,6 +214,7 @@ pub(super) async fn start(config: &NodeConfig, stored: &Stored) -> anyhow::Resul
     });
     let mut peers = PeerMessages::default();
     let forwarding = RequestForwarding::new(directory, delivery.clone(), &mut peers);
+    let long_polling = LongPolling::new(started_cluster.clone(), metrics.clone(), &mut peers);
     let services = PeerServices {
         presence: presence.clone(),
         security: security.clone(),
@@ -260,6 +263,7 @@ pub(super) async fn start(config: &NodeConfig, stored: &Stored) -> anyhow::Resul
         metrics,
         usage,
         sessions,
+        long_polling,
         connection_limit,
         presence,
         containments,

@@ -138,6 +138,7 @@ impl SessionContext {
         let facts = SignalFacts { amount: open_sessions as u64, flags, ..opened.facts };
         self.services.detector.observe(Signal { facts, ..opened });
         self.slot.mark_authenticated();
+        self.connection.queue.mark_authenticated();
         let since_ms = now_ms();
         *self.user.borrow_mut() =
             Some(LoggedInUser { identity, since_ms, device: id, is_new_device: first_sync, flags, token, slot });

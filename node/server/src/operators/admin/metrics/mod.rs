@@ -198,6 +198,10 @@ impl NodeReadings {
             None,
             [(("cause", cause.name().to_owned()), connections)],
         )?;
+        let help = "Connections of clients that use long polling";
+        writer.gauge("campanile_polling_connections", help, None, clients.polling_connections())?;
+        let polls = clients.polling_requests().into_iter().map(|(route, times)| (("route", route.to_owned()), times));
+        writer.counters("campanile_polling_requests", "Requests of long polling: `local` or `forwarded`", polls)?;
         writer.gauge("campanile_sessions", "Sessions that are logged in", None, status.presence.sessions)?;
         writer.counter("campanile_requests", "Requests of clients", None, clients.requests())?;
         writer.counter("campanile_deliveries", "Events delivered to sessions", None, clients.deliveries())?;
