@@ -8,6 +8,7 @@ export const loadRest = () =>
     import("#client/core/thread-views.js"),
     import("#client/link-previews.js"),
     import("#client/proof.js"),
+    import("#client/polling/fallback.js"),
     import("#client/device.js"),
     import("../src/emoji/picker.js"),
     import("emoji-list"),

@@ -4,6 +4,8 @@
 import { Link } from "./core/link.js";
 
 const LONGEST_TIMER_MS = 20_000;
+/** A socket that is silent for so long may be blocked. */
+const SILENCE_MS = 3_000;
 
 /**
  * What a connection tells those who use it.
@@ -16,6 +18,10 @@ export class Connector {
   #socket;
   /** @type {ReturnType<typeof setTimeout> | undefined} */
   #timer;
+  /** @type {ReturnType<typeof setTimeout> | undefined} */
+  #silence;
+  /** Makes the connections once a socket has failed. @type {ReturnType<typeof import("./polling/fallback.js").withFallback> | undefined} */
+  #fallback;
   #acting = false;
   #dropped = false;
   #lastTime = 0;
@@ -23,7 +29,7 @@ export class Connector {
   state = { status: "connecting" };
 
   /**
-   * @param {LinkOptions & { WebSocket: typeof WebSocket, getCredentials: () => Promise<Credentials | undefined>, answered: (secret: import("./core/link.js").Secret) => void }} options
+   * @param {LinkOptions & { WebSocket: typeof WebSocket, longPolling: boolean, getCredentials: () => Promise<Credentials | undefined>, answered: (secret: import("./core/link.js").Secret) => void }} options
    * @param {(news: News) => void} tell
    */
   constructor(options, tell) {
@@ -94,32 +100,45 @@ export class Connector {
     else this.tell(effect);
   };
 
-  /** @param {string} url */
-  #open(url) {
-    const closed = (/** @type {number} */ code) => {
-      if (this.#socket !== socket) return;
-      this.#socket = undefined;
-      this.#input((now) => this.link.closed(code, now));
-    };
+  #dial = (/** @type {string} */ url) => new this.options.WebSocket(url, "campanile.v1.json");
+
+  /** @param {string} url @param {WebSocket} [unopened] A socket that the fallback takes over. */
+  #open(url, unopened) {
     /** @type {WebSocket | undefined} */
     let socket;
+    let isOpen = false;
+    let mayBeBlocked = this.options.longPolling && !this.#fallback;
+    const input = (/** @type {(now: number) => void} */ step) => this.#socket === socket && this.#input(step);
+    const closed = (/** @type {number} */ code) => input((now) => this.link.closed(code, now));
+    const fallBack = async () => {
+      if (!mayBeBlocked || this.#socket !== socket) return;
+      const code = await import("./polling/fallback.js").catch(() => {});
+      this.#fallback ??= code?.withFallback(this.#dial, () => isOpen && mayBeBlocked);
+      if (code && !isOpen) input(() => this.#open(url, socket));
+    };
     try {
-      socket = new this.options.WebSocket(url, "campanile.v1.json");
+      socket = (this.#fallback ?? this.#dial)(url, unopened);
     } catch {
       // Such as ws:// on a page that came over https://.
       queueMicrotask(() => closed(1006));
       return;
     }
     this.#socket = socket;
-    socket.onopen = () => this.#socket === socket && this.#input((now) => this.link.opened(now));
-    socket.onmessage = ({ data }) => {
-      if (this.#socket === socket) this.#input((now) => this.link.received(JSON.parse(data), now));
+    if (mayBeBlocked) this.#silence = setTimeout(fallBack, SILENCE_MS);
+    socket.onopen = () => {
+      isOpen = true;
+      input((now) => this.link.opened(now));
     };
-    socket.onclose = ({ code }) => closed(code);
+    socket.onmessage = ({ data }) => {
+      mayBeBlocked = false;
+      input((now) => this.link.received(JSON.parse(data), now));
+    };
+    socket.onclose = ({ code }) => fallBack().then(() => closed(code));
     socket.onerror = () => {};
   }
 
   #shut() {
+    clearTimeout(this.#silence);
     const socket = this.#socket;
     this.#socket = undefined;
     socket?.close();

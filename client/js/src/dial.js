@@ -32,6 +32,8 @@ export function dial(engine, hooks, tell) {
     stay: options.stay ?? false,
     threads: options.threads,
     WebSocket,
+    // A class of the app's own may pin a certificate or use a proxy, and `fetch` would go around that.
+    longPolling: options.longPolling ?? WebSocket === globalThis.WebSocket,
     random: Math.random,
     positions: (epoch, now) => engine.store.getPositions(epoch, now),
     since: () => engine.since,

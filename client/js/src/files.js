@@ -3,6 +3,7 @@
 /** @import { Way } from "./upload/upload.js" */
 /** @typedef {import("./core/uploads.js").Place} Place */
 /** @typedef {Extract<import("./protocol.js").Body, { kind: "image" }>} FileBody */
+import { baseOf } from "./address.js";
 
 /** An address is asked for anew so long before it ends. */
 const RENEW_MS = 60_000;
@@ -12,15 +13,6 @@ const LOAD_AGAIN_MS = 5_000;
 
 /** Files of messages that everybody has are named by an id, those on their way by an address. @param {any} body */
 const isTold = (body) => /^[^/]/.test(body?.file ?? "");
-
-/**
- * Where the service's paths begin: before `/v1/connect`, else at the host. Without `URL`, of which React Native has only a part.
- * @param {string} url
- */
-function baseOf(url) {
-  const [, secure, host, path = ""] = url.match(/^ws(s?):\/\/(?:[^/?#]*@)?([^/?#]*)(?:([^?#]*)\/v1\/connect)?/) ?? [];
-  return `http${secure}://${host}${path}`;
-}
 
 /** Brings files to the service, and knows where those of messages are. */
 export class Files {

@@ -19,6 +19,7 @@ const TYPES = {
   shareTabs: "boolean",
   threads: "boolean",
   WebSocket: "function",
+  longPolling: "boolean",
   positions: "object",
   since: "number",
   epoch: "number",

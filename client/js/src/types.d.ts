@@ -92,6 +92,8 @@ export interface ClientOptions {
   threads?: boolean;
   /** For Node before version 22: the class of the package `ws`. */
   WebSocket?: unknown;
+  /** Where WebSockets are blocked, the client uses long polling by `fetch`. `true` if it is missing, unless you pass a `WebSocket` class of your own. */
+  longPolling?: boolean;
   /** For programs that must see every event: where an earlier run stopped, as `getPositions()` said. */
   positions?: Positions;
   /** The service's time, in milliseconds, of that earlier run's end: conversations that began later are read from their beginning. */

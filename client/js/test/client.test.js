@@ -93,22 +93,28 @@ test("shows a message at once, delivers it, and tells listeners once a turn", { 
   unsubscribe();
 });
 
-test("sends once what was said while the connection was cut", { skip: noNode }, async (t) => {
-  const [alice, bob] = [client(t, "alice"), client(t, "bob")];
-  const heard = [];
-  bob.on("message", ({ text }) => heard.push(text));
-  for (const chat of [alice, bob]) chat.connect();
-  await Promise.all([isOnline(alice), isOnline(bob)]);
-  const texts = Array.from({ length: 100 }, (_, count) => `message ${count}`);
-  const sent = texts.map((text, count) => {
-    if (count % 30 === 10) setImmediate(() => way.cut());
-    return alice.send({ user: "bob" }, text);
+for (const upgrades of ["passed", "refused"]) {
+  test(`sends once what was said while the connection was cut, with WebSockets ${upgrades}`, {
+    skip: noNode,
+  }, async (t) => {
+    const way = await startWay(node.client, upgrades);
+    t.after(() => way.close());
+    const [alice, bob] = ["alice", "bob"].map((user) => client(t, user, { url: way.url, longPolling: true }));
+    const heard = [];
+    bob.on("message", ({ text }) => heard.push(text));
+    for (const chat of [alice, bob]) chat.connect();
+    await Promise.all([isOnline(alice), isOnline(bob)]);
+    const texts = Array.from({ length: 100 }, (_, count) => `message ${count}`);
+    const sent = texts.map((text, count) => {
+      if (count % 30 === 10) setImmediate(() => way.cut());
+      return alice.send({ user: "bob" }, text);
+    });
+    const results = await Promise.all(sent);
+    assert.ok(results.every(({ status }) => status === "acked"));
+    await until(() => heard.length >= texts.length, "bob hears all");
+    assert.deepEqual(heard, texts);
   });
-  const results = await Promise.all(sent);
-  assert.ok(results.every(({ status }) => status === "acked"));
-  await until(() => heard.length >= texts.length, "bob hears all");
-  assert.deepEqual(heard, texts);
-});
+}
 
 /** What bob's program hears of alice after a break in which she did `deeds`. */
 async function hearAfterBreak(t, deeds, count) {

@@ -45,9 +45,12 @@ export async function startNode({ directory, options: more = [], settings } = {}
   };
 }
 
-/** Leads to the address that it was given last, counts connections, and can be cut. */
-export async function startWay(url) {
-  const way = { url: "", target: url, open: new Set(), blocked: false };
+/**
+ * Leads to the address that it was given last, counts connections, and can be cut. While its `upgrades` is `refused`,
+ * `ignored` or `muted` (after the handshake), WebSockets do not pass.
+ */
+export async function startWay(url, upgrades = "passed") {
+  const way = { url: "", target: url, open: new Set(), blocked: false, upgrades };
   const server = createServer((client) => {
     if (way.blocked) return client.destroy();
     const { hostname, port } = new URL(way.target);
@@ -59,7 +62,13 @@ export async function startWay(url) {
       node.destroy();
     };
     for (const socket of [client, node]) socket.on("close", end).on("error", end);
-    client.pipe(node).pipe(client);
+    client.once("data", (request) => {
+      const fate = /^upgrade: websocket/im.test(request) ? way.upgrades : "passed";
+      if (fate === "refused") end();
+      else if (fate !== "ignored") node.write(request);
+      if (fate === "muted") node.once("data", (handshake) => client.write(handshake));
+      if (fate === "passed") client.pipe(node).pipe(client);
+    });
   });
   await new Promise((resolve) => server.listen(0, "127.0.0.1", () => resolve(undefined)));
   const address = new URL(url);

@@ -45,12 +45,12 @@ async function fallSilent() {
   }
 }
 
-/** @param {{ sends: number, kills?: number, closes?: number, log?: (line: string) => void }} options */
-export async function soak({ sends, kills = 3, closes = 3, log = () => {} }) {
+/** @param {{ sends: number, kills?: number, closes?: number, upgrades?: string, log?: (line: string) => void }} options */
+export async function soak({ sends, kills = 3, closes = 3, upgrades, log = () => {} }) {
   const pages = await servePages();
   const browser = await launch();
   let node = await startNode();
-  const way = await startWay(node.client);
+  const way = await startWay(node.client, upgrades);
   const { users } = node;
   const speakers = [];
   const people = await Promise.all([browser.newContext(), browser.newContext()]);
@@ -83,7 +83,7 @@ export async function soak({ sends, kills = 3, closes = 3, log = () => {} }) {
   };
 
   const getToken = () => users.alice.token;
-  const reader = createClient({ url: way.url, user: "alice", getToken, WebSocket, storage: false });
+  const reader = createClient({ url: way.url, user: "alice", getToken, longPolling: true, WebSocket, storage: false });
   try {
     for (const [index, context] of [...people, ...people].entries()) {
       await speak(context, index % 2 ? "bob" : "alice", Math.ceil(sends / 4));

@@ -31,6 +31,7 @@ async function network(context) {
   await context.routeWebSocket(/v1\/connect/, (socket) =>
     isUp ? sockets.push(socket, socket.connectToServer()) : socket.close(),
   );
+  await context.route(/polling\/v1/, (route) => route.abort());
   return async (on) => {
     isUp = on;
     for (const socket of sockets.splice(0)) await socket.close();
