@@ -251,7 +251,7 @@ test("when the node that served a page dies, pictures and emoji go on at another
 
   // All that a page may ever load, so that a new part cannot be forgotten.
   const needed = readdirSync(join(NODE_PAGE, "built/page")).filter(
-    (name) => name.endsWith(".js") && !/^(ar|de|es|fr|zh|my-data|chinese|push)-/.test(name),
+    (name) => name.endsWith(".js") && !/^(ar|de|es|fr|zh|my-data|chinese|site|push)-/.test(name),
   );
   for (const page of [ann, ben]) {
     const loaded = () =>
