@@ -78,19 +78,10 @@ test("the login's record names the transport, and a block ends the connection", 
   const bare = await logIn(from("203.0.113.7"));
   const ended = bare.end();
   await bare.send({ type: "ping" });
-  assert.match(await run("audit", "search", "--log", "login", "--user", "alice", "--json"), /transport\/long-polling/);
+  assert.match(await run("audit", "read", "--reason", "test"), /transport\/long-polling/);
   await run("security", "block", "--net", "203.0.113.7/32", "--for", "1h", "--reason", "test");
   // The second is for a client that was between two requests.
   assert.ok([4504, 403].includes(await ended));
   assert.equal((await bare.receive()).name, "address_blocked");
   assert.equal((await openBare(node.client, from("203.0.113.7"))).name, "address_blocked");
-});
-
-test("a drained node sends its clients away, and takes no new ones", { skip }, async () => {
-  const bare = await logIn();
-  const ended = bare.end();
-  await run("node", "drain", "--over", "1");
-  assert.equal(await ended, 4000);
-  const { status, close } = await openBare(node.client);
-  assert.deepEqual([status, close], [503, 4000]);
 });

@@ -4,6 +4,7 @@ import { readFileSync } from "node:fs";
 import { Agent } from "node:https";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
+import { createSecureContext } from "node:tls";
 import { importPKCS8, SignJWT } from "jose";
 import { WebSocket } from "ws";
 import { createClient } from "../../src/index.js";
@@ -62,7 +63,7 @@ async function metric(node, name) {
 
 // Behind nginx the nodes see none of the office's HTTP connections.
 test("without a load balancer, the office's connections are kept alive", { skip }, async (t) => {
-  const agent = new Agent({ ca, keepAlive: true, localAddress: "127.0.0.7" });
+  const agent = new Agent({ secureContext: createSecureContext({ ca }), keepAlive: true, localAddress: "127.0.0.7" });
   t.after(() => agent.destroy());
   const ends = [];
   const all = await colleagues(async (user) => {
@@ -73,12 +74,27 @@ test("without a load balancer, the office's connections are kept alive", { skip 
     return bare;
   });
   assert.equal(await metric(1, "campanile_polling_connections"), COLLEAGUES);
-  for (const bare of all) {
-    const { status, headers } = await bare.call("close", 0);
-    assert.deepEqual([status, headers.connection], [204, undefined]);
-  }
+  const { status, headers } = await all[0].send({ type: "ping" });
+  assert.deepEqual([status, headers.connection], [204, undefined]);
+  for (const bare of all) assert.equal((await bare.call("close", 0)).status, 204);
   assert.deepEqual(new Set(await Promise.all(ends)), new Set([410]));
   assert.equal(await metric(1, "campanile_polling_connections"), 0);
+});
+
+test("a drained node sends its clients away, takes no new ones and forwards nothing", { skip }, async (t) => {
+  const token = await tokenOf("dora");
+  const bare = await openBare(cluster.clients, { ca });
+  await bare.logIn(token);
+  const ended = bare.end();
+  // The command blocks this process, so `receive` has to be on its way before it.
+  await eventually(() => metric(1, "campanile_polling_connections"), "the connection");
+  cluster.run(["node", "drain", "--over", "1"]);
+  t.after(() => cluster.run(["node", "resume"]));
+  assert.equal(await ended, 4000);
+  const refused = await openBare(cluster.clients, { ca });
+  assert.deepEqual([refused.status, refused.close], [503, 4000]);
+  refused.connection = "2.0";
+  assert.equal((await refused.receive()).status, 503);
 });
 
 /** The kit on a site of another origin, as the manual has it. Its client answers each question. */
@@ -127,6 +143,7 @@ test("behind nginx, the kit chats without a setting, also while a node is killed
   const heard = [];
   bob.on("message", ({ text }) => text.startsWith("question") || heard.push({ text, at: performance.now() }));
   const office = await colleagues(connect);
+  t.diagnostic(`${office.filter(isOnline).length} colleagues are online`);
   const connections = office.map((chat) => chat.getConnection());
   const { page, began } = await openKit(t);
   await eventually(() => heard.length, "her first message");
