@@ -4,7 +4,7 @@ import { appNotice, broughtBy, setStaying, staying, stayingAs, stays } from "../
 import { at, make } from "../src/dom.js";
 import { isFramed } from "../src/framing.js";
 import { t, translate } from "../src/language.js";
-import { forgetUser, memory } from "../src/memory.js";
+import { deviceMemory, forgetUser, memory } from "../src/memory.js";
 import { refusal } from "../src/words.js";
 import { cleanAddress } from "./address.js";
 
@@ -270,6 +270,8 @@ export function forgetLogin(login) {
   setStaying(login, false);
   forgetUser(login.user);
   tab.set("login", { app: login.app, byApp: Boolean(login.token) });
+  // The next person has chosen neither notifications nor quiet hours.
+  if (!staying().length) deviceMemory("alerts").clear();
 }
 
 /** "My data" in another tab has asked for the deletion and removed the secret, so the service cannot be asked why the session ended. */

@@ -9,6 +9,7 @@ import { alertChoices } from "../notifications/settings.js";
 import { isolated, nameOf } from "../people.js";
 import { appearanceFields } from "../personal/appearance.js";
 import { blockedList } from "../personal/blocked-list.js";
+import { logoutButton } from "../personal/logout.js";
 import { shortcutList } from "../personal/shortcut-list.js";
 import { statusForm } from "../personal/status.js";
 import { kindField } from "./access.js";
@@ -205,6 +206,6 @@ export function own(client, dialog, { alerts, pictures, account, showFactors }) 
     (account.hasPassword || account.provider) &&
       stays({ user: client.user, app: account.app }) &&
       make("small", {}, t("You stay logged in on this device until you log out.")),
-    account.logout && make("button", { className: "danger", type: "button", onclick: account.logout }, t("Log out")),
+    account.logout && logoutButton(client, account.logout),
   );
 }

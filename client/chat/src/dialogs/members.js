@@ -135,6 +135,8 @@ export function memberList(client, id, chatWith) {
 
   /** Names arrive later than the list. */
   function draw() {
+    // The reason why there is no list stays.
+    if (!members.length) return;
     const named = members.map((member) => ({ ...member, name: member.nickname ?? nameOf(client, member.user) }));
     const { role } = client.getConversation(id);
     const avatars = members.map(({ user }) => client.getProfile(user)?.avatar);

@@ -323,6 +323,10 @@ export default {
   Account: "الحساب",
   "Devices, privacy, a copy of everything, deletion": "الأجهزة والخصوصية ونسخة البيانات والحذف",
   "You stay logged in on this device until you log out.": "تبقى مسجّلًا على هذا الجهاز حتى تسجّل الخروج.",
+  "A logout deletes everything that this device has not sent yet.":
+    "يؤدي تسجيل الخروج إلى حذف كل ما لم يرسله هذا الجهاز بعد.",
+  "Log out anyway": "تسجيل الخروج على أي حال",
+  "New members can also read all earlier messages.": "يمكن للأعضاء الجدد قراءة كل الرسائل السابقة أيضًا.",
   "Log out": "تسجيل الخروج",
   "Name or mail address": "الاسم أو البريد الإلكتروني",
   People: "الأشخاص",

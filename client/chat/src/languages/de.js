@@ -332,6 +332,10 @@ export default {
   "Devices, privacy, a copy of everything, deletion": "Geräte, Privatsphäre, Datenkopie, Löschung",
   "You stay logged in on this device until you log out.":
     "Sie bleiben auf diesem Gerät angemeldet, bis Sie sich abmelden.",
+  "A logout deletes everything that this device has not sent yet.":
+    "Beim Abmelden wird alles gelöscht, was dieses Gerät noch nicht gesendet hat.",
+  "Log out anyway": "Trotzdem abmelden",
+  "New members can also read all earlier messages.": "Neue Mitglieder können auch alle früheren Nachrichten lesen.",
   "Log out": "Abmelden",
   "Name or mail address": "Name oder E-Mail-Adresse",
   People: "Personen",

@@ -327,6 +327,10 @@ export default {
   Account: "Account",
   "Devices, privacy, a copy of everything, deletion": "Devices, privacy, a copy of everything, deletion",
   "You stay logged in on this device until you log out.": "You stay logged in on this device until you log out.",
+  "A logout deletes everything that this device has not sent yet.":
+    "A logout deletes everything that this device has not sent yet.",
+  "Log out anyway": "Log out anyway",
+  "New members can also read all earlier messages.": "New members can also read all earlier messages.",
   "Log out": "Log out",
   "Name or mail address": "Name or mail address",
   People: "People",

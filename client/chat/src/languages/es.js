@@ -332,6 +332,11 @@ export default {
   "Devices, privacy, a copy of everything, deletion": "Dispositivos, privacidad, copia de todo, eliminación",
   "You stay logged in on this device until you log out.":
     "La sesión sigue abierta en este dispositivo hasta que la cierres.",
+  "A logout deletes everything that this device has not sent yet.":
+    "Al cerrar sesión se elimina todo lo que este dispositivo aún no ha enviado.",
+  "Log out anyway": "Cerrar sesión de todos modos",
+  "New members can also read all earlier messages.":
+    "Los nuevos miembros también pueden leer todos los mensajes anteriores.",
   "Log out": "Cerrar sesión",
   "Name or mail address": "Nombre o correo electrónico",
   People: "Personas",

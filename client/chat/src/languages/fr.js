@@ -330,6 +330,11 @@ export default {
   "Devices, privacy, a copy of everything, deletion": "Appareils, vie privée, copie des données, suppression",
   "You stay logged in on this device until you log out.":
     "Votre session reste ouverte sur cet appareil jusqu’à la déconnexion.",
+  "A logout deletes everything that this device has not sent yet.":
+    "La déconnexion supprime tout ce que cet appareil n’a pas encore envoyé.",
+  "Log out anyway": "Se déconnecter quand même",
+  "New members can also read all earlier messages.":
+    "Les nouveaux membres peuvent aussi lire tous les messages précédents.",
   "Log out": "Se déconnecter",
   "Name or mail address": "Nom ou adresse e-mail",
   People: "Personnes",

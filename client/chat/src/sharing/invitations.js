@@ -2,6 +2,7 @@
 // Makes and revokes a group's invitation links. The service keeps only hashes of their codes, so this device remembers the links.
 
 import { select } from "../dialogs/access.js";
+import { withAnswer } from "../dialogs/answers.js";
 import { show } from "../dialogs/dialogs.js";
 import { twoSteps } from "../dialogs/members.js";
 import { make, tell } from "../dom.js";
@@ -89,11 +90,16 @@ export function showInvitations(client, id, { dialog, base, kept }) {
   }
 
   update((all) => all);
+  const earlier = make("p", { hidden: true }, t("New members can also read all earlier messages."));
+  withAnswer(client, { type: "group", group }, ({ history }) => {
+    earlier.hidden = history !== "all";
+  });
   const limits = [make("label", {}, t("Valid for"), life), make("label", {}, t("Number of uses"), most)];
   show(
     dialog,
     t("Invitation links"),
     make("p", {}, t("Everybody who has the link and an account here can join.")),
+    earlier,
     form(add, t("Make a link"), make("div", { className: "side-by-side" }, limits)),
     list,
     make("small", {}, t("Only this browser lists your links, while you are logged in.")),

@@ -18,6 +18,8 @@ const LINES = { ul: /^[-*•] /, ol: /^\d+\. /, blockquote: /^> / };
 const LINE_MARK = /^(?:[-*•>]|\d+\.|#{1,6}) /;
 /** Marks inside a word are no format, but in scripts without spaces. */
 const IN_WORD = /(?![\u0e00-\u109f\u1780-\u17ff\u3001-\u9fff\uac00-\ud7a3])[\p{L}\p{M}\p{N}]/u;
+/** Single marks are no format between the letters of any script. */
+const LETTER = /[\p{L}\p{M}\p{N}]/u;
 const FENCE = "```";
 
 /** The backticks of a code block that this text begins and does not end, else nothing. @param {string} text */
@@ -39,7 +41,10 @@ export function toggled(format, selected) {
   if (format === "a") return link(selected);
   if (format === "ul" || format === "ol" || format === "blockquote") return lines(format, selected);
   if (format === "pre" || (format === "code" && text.slice(start, end).trim().includes("\n"))) return block(selected);
-  return (start === end && atCaret(INLINE[format].marks[0], text, start)) || inline(format, wholeWords(selected));
+  return (
+    (start === end && atCaret(INLINE[format].marks[0], text, start)) ||
+    inline(format, wholeWords(selected, format === "em" ? LETTER : IN_WORD))
+  );
 }
 
 /** The key, some words, and the key again. Undefined if the caret is at a word that has no mark. @param {string} mark @param {string} text @param {number} at @returns {Replacement | undefined} */
@@ -62,11 +67,11 @@ function trimmed({ text, start, end }) {
   return { text, start, end };
 }
 
-/** @param {Selected} selected @returns {Selected} */
-function wholeWords(selected) {
+/** @param {Selected} selected @param {RegExp} inWord @returns {Selected} */
+function wholeWords(selected, inWord) {
   let { text, start, end } = trimmed(selected);
-  while (IN_WORD.test(text[start - 1] ?? "")) start--;
-  while (IN_WORD.test(text[end] ?? "")) end++;
+  while (inWord.test(text[start - 1] ?? "")) start--;
+  while (inWord.test(text[end] ?? "")) end++;
   return { text, start, end };
 }
 
@@ -86,6 +91,8 @@ function inline(tag, { text, start, end }) {
   const around = [...text.matchAll(pair)].find(({ 0: found, index }) => index <= start && index + found.length >= end);
   if (around) return selecting(around.index, around.index + around[0].length, around[2]);
   const chosen = text.slice(start, end);
+  // Backticks may be a part of the code, and a block keeps them.
+  if (tag === "code" && chosen.includes("`")) return block({ text, start, end });
   const bare = chosen.replace(pair, "$2");
   // A format ends with its line, and begins behind the mark of a list.
   const marked = (/** @type {string} */ mark) =>

@@ -12,7 +12,7 @@ import { removeRow, rowOf, showRow, yieldRow } from "./rows.js";
 /** @import { StoredPage } from "./pages.js" */
 /**
  * @typedef {{ rows: import("./rows.js").StoredRow[], hasMore: boolean, folders: Folder[], profiles: [string, Profile][],
- *   limits: Store["limits"] }} StoredList
+ *   blocked: string[], limits: Store["limits"] }} StoredList
  */
 /** Whose data it is, and how far that service's clock is ahead. @typedef {{ app?: string, epoch?: number, clockOffsetMs: number }} CopySource */
 /** @typedef {{ version: number, at: number, source: CopySource, list: StoredList, pages: [string, StoredPage][] }} CopyRecord */
@@ -73,6 +73,7 @@ export class OfflineCopy {
     if (!this.#upAt && store.list.loading) {
       store.epoch ??= record.source.epoch;
       store.limits = list.limits;
+      store.people.blocked = list.blocked;
       Object.assign(store.list, { loading: false, stored: true, hasMore: list.hasMore, folders: list.folders });
       for (const [user, profile] of list.profiles) store.people.know(user, profile);
       for (const row of list.rows) showRow(store, row, acts);
@@ -147,6 +148,7 @@ export class OfflineCopy {
     if (store.list.stored) {
       for (const [user] of this.#list?.profiles ?? []) store.people.know(user, undefined);
       store.list.folders = [];
+      store.people.blocked = [];
     }
     for (const row of this.#rows) removeRow(store, row);
     this.#yield();
@@ -299,10 +301,10 @@ export class OfflineCopy {
     /** @type {StoredList["profiles"]} */
     const profiles = users.flatMap((one) => {
       const profile = people.profiles.get(one) ?? known.get(one);
-      return profile ? [[one, { ...profile, fields: {} }]] : [];
+      return profile ? [[one, one === user ? profile : { ...profile, fields: {} }]] : [];
     });
     const hasMore = list.hasMore || list.order.length > ROWS;
-    this.#list = stable(before, { rows, hasMore, folders: list.folders, profiles, limits });
+    this.#list = stable(before, { rows, hasMore, folders: list.folders, profiles, blocked: people.blocked, limits });
     return this.#list !== before;
   }
 

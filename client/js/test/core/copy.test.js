@@ -63,6 +63,23 @@ test("a conversation that was never opened stands in until the service answers",
   assert.deepEqual(device.texts, ["fresh"]);
 });
 
+test("the copy has the user's blocks and own status", () => {
+  const online = filled();
+  const profile = { name: "Al", avatar: "", fields: { status_text: "Away" } };
+  online.say({
+    type: "items_changed",
+    items: [
+      { item: "blocked", user: "eve", since_ms: 1 },
+      { item: "profile", profile },
+    ],
+  });
+  online.store.copy.flush();
+  const { store } = new Device(online.saved);
+  assert.deepEqual([store.people.blocked, store.getProfile(store.user)], [["eve"], profile]);
+  store.copy.clear();
+  assert.deepEqual(store.people.blocked, []);
+});
+
 for (const [cause, frame] of Object.entries({
   "a recall": change(3, "recalled", 1),
   "a recall behind a gap": change(9, "recalled", 1),

@@ -77,6 +77,7 @@ async function inviteByLink({ hers, his, nina, omar }) {
   await see(hers.locator(".description"), "Bring <b>gloves</b>.");
   await look(hers, "a description");
   await press(hers, "Invitation links");
+  await see(hers, "New members can also read all earlier messages.");
   await press(hers, "Make a link");
   const revoked = await hers.locator(".invitations input").inputValue();
   await hers.getByText("Revoke another link").click();

@@ -34,6 +34,8 @@ test("a format is given, and taken away by a second press", () => {
     ["em", "**«a»**", "**_«a»_**"],
     ["em", "«Note»: this", "*«Note»*: this"],
     ["em", "«snake_case_name»", "_«snake_case_name»_"],
+    ["em", "好，今天«开会»了。", "好，_«今天开会了»_。", "好，«今天开会了»。"],
+    ["code", "«echo `date`»", "```\n«echo `date`»\n```"],
     ["s", "«no»", "~~«no»~~"],
     ["code", "`a` «b» `c`", "`a` `«b»` `c`"],
     ["code", "«a\n b»", "```\n«a\n b»\n```"],

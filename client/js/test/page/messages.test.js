@@ -45,6 +45,16 @@ async function writes({ page }) {
   await keys(page, "Enter");
   await page.locator(".own blockquote strong").waitFor();
 
+  const inputs = await field(page).evaluateHandle((node) => {
+    const values = [];
+    node.value = "a\nb\nc";
+    node.addEventListener("input", () => values.push(node.value));
+    return values;
+  });
+  await keys(page, "Control+a", "Control+e");
+  assert.deepEqual(await inputs.jsonValue(), ["```\na\nb\nc\n```"], "many lines are one change");
+  await field(page).clear();
+
   await page.keyboard.type("```js\n");
   await page.keyboard.insertText(CODE);
   await keys(page, "Control+Enter");

@@ -95,9 +95,15 @@ test("the page starts without a network, an answer arrives once, and a logout le
 
   way.block();
   await two.getByText("There is no connection.").waitFor();
+  await two.locator("#details").click();
+  await field(two).evaluate((node) => Object.assign(node, { value: "A thought" }).dispatchEvent(new Event("input")));
+  await two.locator(".members", { hasText: "This needs a connection." }).waitFor();
+  await two.keyboard.press("Escape");
   await two.locator("#me").click();
+  await two.getByLabel("Quiet hours").check();
   await two.getByRole("button", { name: "Log out" }).click();
+  await two.getByRole("button", { name: "Log out anyway" }).click();
   for (const page of [one, two]) await page.locator("#login button.main:enabled").waitFor();
   for (const page of [one, two])
-    assert.doesNotMatch((await page.evaluate(storage)).raw, /alice|bob|g:|thought|sealed|copy/i);
+    assert.doesNotMatch((await page.evaluate(storage)).raw, /alice|bob|g:|thought|sealed|copy|quiet/i);
 });
