@@ -270,6 +270,8 @@ export function forgetLogin(login) {
   setStaying(login, false);
   forgetUser(login.user);
   tab.set("login", { app: login.app, byApp: Boolean(login.token) });
+  // The greeting may have promised drafts and unsent messages.
+  screens.login.querySelector("p").textContent = t("Log in to chat.");
   // The next person has chosen neither notifications nor quiet hours.
   if (!staying().length) deviceMemory("alerts").clear();
 }

@@ -141,7 +141,8 @@ export function startChat(client, { views, account, stored, only, emit, again, s
     const next = place?.conversation ?? place?.id;
     // Only the connection tells whether the service has threads.
     const inside = status !== "online" || client.hasThreads?.() ? place?.thread : undefined;
-    if ((only && next !== only) || (seq && !canOpen(next))) return;
+    if (only && next !== only) return;
+    if (seq && !canOpen(next)) return tell(refusal({ name: "not_a_member" }));
     at("dialog").close();
     if (next !== id || inside !== thread) {
       thread = inside;

@@ -8,7 +8,7 @@ import { t } from "../language.js";
 
 /** Without a connection, drafts, threads and other tabs may have something too. @param {ChatClient} client */
 function mayHaveUnsent(client) {
-  if (client.getConnection().status !== "online" || client.getPendingChanges?.().length) return true;
+  if (client.getConnection().status === "recovering" || client.getPendingChanges?.().length) return true;
   const items = client.getConversations().items.flatMap(({ id }) => client.getMessages(id).items);
   return items.some((item) => item.type === "message" && (item.status === "sending" || item.status === "failed"));
 }

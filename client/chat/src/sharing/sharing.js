@@ -10,7 +10,6 @@ import { joinRefusal } from "../joining.js";
 import { parts, t } from "../language.js";
 import { memory, userMemory } from "../memory.js";
 import { isolated, nameOf } from "../people.js";
-import { refusal } from "../words.js";
 import { fieldsOf, invitationIn, messageIn, messageLink } from "./addresses.js";
 import { copyLink } from "./copy-link.js";
 import { showInvitations } from "./invitations.js";
@@ -46,9 +45,7 @@ export function makeSharing(client, { at, account, only, open, signal }) {
     const place = messageIn(link);
     if (!place || (only && only !== place.conversation)) return false;
     const { conversation, thread, seq } = place;
-    const [kind, ...users] = conversation.split(":");
-    if (kind === "p" && !users.includes(client.user)) tell(refusal({ name: "not_a_member" }));
-    else open({ conversation, thread }, seq);
+    open({ conversation, thread }, seq);
     return true;
   }
 

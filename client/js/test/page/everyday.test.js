@@ -124,6 +124,9 @@ async function linkToMessage({ hers, his }) {
   await keys(hers, "Enter");
   await hers.locator(".message a").click();
   await his.goto("about:blank");
+  await his.goto(link.replace(/#.*/, "#chat=p:alice:bob&at=1"));
+  await see(his, "You are not a member of this conversation.");
+  await his.goto("about:blank");
   await his.goto(link);
   for (const page of [hers, his]) await page.locator(".message:focus", { hasText: "the rope" }).waitFor();
   assert.equal(hers.context().pages().length, 1);

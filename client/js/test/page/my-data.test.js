@@ -93,6 +93,7 @@ test("a forgotten password, a lost phone, a copy, a new name, and the end", { sk
   await data.getByRole("button", { name: "Delete my account" }).click();
   await data.getByText("You can change your mind until").waitFor();
   await page.getByText("This account is about to be deleted.").waitFor();
+  await page.getByText("Log in to chat.").waitFor();
   await data.getByRole("button", { name: "Keep my account after all" }).click();
   await data.getByRole("heading", { name: "Where I am logged in" }).waitFor();
   assert.deepEqual(problems, []);

@@ -187,6 +187,7 @@ async function journey(t, device) {
       .map(({ text }) => text);
   await eventually(() => hers().includes("Back again"), "her answers");
   assert.deepEqual(hers(), [ANSWER, "Back again"]);
+  await tab.see(".message:has([data-icon=sent])", "Back again");
 
   await tab.press("#me");
   await tab.press("button", "Log out");
