@@ -35,9 +35,9 @@ export class Kept {
   }
 
   /** Without a storage that works, everything goes on without it. @template Value @param {() => Promise<Value>} access */
-  queued(access) {
+  queued(access, maySeal = true) {
     const done = this.#written
-      .then(() => this.#seal())
+      .then(() => (maySeal ? this.#seal() : undefined))
       .catch(() => {})
       .then(access)
       .catch(() => undefined);
@@ -112,7 +112,8 @@ export class Kept {
   /** A file lies beside its message, so that it is written once. @param {Stored} entry */
   save({ file, ...entry }) {
     const { id } = entry;
-    this.queued(() => this.storage.set(`${this.outbox}${this.tab}/${id}`, entry));
+    // The user may be leaving the page: there is no time to look for another client's key first.
+    this.queued(() => this.storage.set(`${this.outbox}${this.tab}/${id}`, entry), !!this.seals);
     if (!file || this.#saved.has(id)) return;
     this.#saved.add(id);
     this.queued(() => this.storage.set(this.files + id, file));

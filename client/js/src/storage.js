@@ -49,6 +49,8 @@ export function browserStorage(factory) {
     const database = await opening;
     const transaction = database.transaction("values", mode);
     const request = access(transaction.objectStore("values"));
+    // Otherwise the browser undoes the write if the user leaves the page before its result.
+    transaction.commit?.();
     // A full disk shows only at the end of the transaction.
     await new Promise((resolve, reject) => {
       transaction.oncomplete = resolve;

@@ -108,3 +108,10 @@ test("a phone reads offline until another device logs it out", { skip: noNode },
   await desk.request({ type: "revoke_logins", which: { device: await storage.get("campanile/device") } });
   await until(async () => (await storage.keys("")).length === 1, "only the device's id stays");
 });
+
+test("a message is stored without waiting for a read, which a page that is left never gets", async () => {
+  const storage = { ...memoryStorage(), get: () => new Promise(() => {}) };
+  new Kept(storage, "alice", "tab").save({ id: "1" });
+  await new Promise(setImmediate);
+  assert.deepEqual(await storage.keys(""), ["alice/outbox/tab/1"]);
+});

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
+import { browserStorage } from "../src/storage.js";
 import { isReady, openTab, send, servePages, shown, startChat, status } from "./browser.js";
 import { launch, noBrowser } from "./chromium.js";
 import { noNode, startNode, startWay, until } from "./node.js";
@@ -41,6 +42,18 @@ const all = async (tabs, wanted) => {
   for (const tab of tabs) await until(async () => String(await texts(tab)) === String(wanted), wanted).catch(() => {});
   for (const tab of tabs) assert.deepEqual(await texts(tab), wanted);
 };
+
+test("what is stored while the user leaves the page is there on the next one", { skip }, async (t) => {
+  const tab = await (await newContext(t)).newPage();
+  await tab.addInitScript(`globalThis.storage = (${browserStorage})(indexedDB)`);
+  await tab.goto(pages.url);
+  await tab.evaluate(async () => {
+    await globalThis.storage.set("message", "none");
+    addEventListener("pagehide", () => globalThis.storage.set("message", "unsent"));
+  });
+  await tab.reload();
+  assert.equal(await tab.evaluate(() => globalThis.storage.get("message")), "unsent");
+});
 
 test("four tabs share one connection, and go on when the one that has it is closed", { skip }, async (t) => {
   const context = await newContext(t);

@@ -183,6 +183,16 @@ test("a visitor asks, is answered, comes back, and is erased", { skip }, async (
   await launcher.click();
   await page.getByText("Hello! How can we help?").waitFor();
   assert.deepEqual([(await visitors()).length, await page.locator(".message").count(), warnings], [1, 0, []]);
+
+  // A visitor who is erased while the box is open cannot write what would never be sent.
+  const field = page.getByPlaceholder("Your question");
+  await field.waitFor();
+  campanile(`campanile user erase --yes ${(await visitors())[0]}`);
+  await field.waitFor({ state: "hidden" });
+  await page.getByRole("button", { name: "Try again" }).click();
+  await field.fill("Hello again");
+  await field.press("Enter");
+  await page.getByRole("img", { name: "sent", exact: true }).waitFor();
 });
 
 if (isFullSize) {
