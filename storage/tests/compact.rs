@@ -83,6 +83,18 @@ fn a_small_or_full_database_is_left_alone() {
 }
 
 #[test]
+fn the_start_after_a_crash_leaves_the_compaction_to_the_next_one() {
+    let dir = tempfile::tempdir().unwrap();
+    create(dir.path()).close();
+    let mut writer = Writer::start(dir.path());
+    writer.wait_for(10);
+    writer.kill();
+    let automatic = Compaction::WhenDead { percent: 0, min_bytes: 0 };
+    let is_compacted = || Engine::open_compacted(options(dir.path()), automatic).unwrap().1.is_some();
+    assert_eq!([is_compacted(), is_compacted()], [false, true]);
+}
+
+#[test]
 fn a_damaged_record_is_not_copied_away() {
     let dir = tempfile::tempdir().unwrap();
     let engine = create(dir.path());

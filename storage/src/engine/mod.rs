@@ -37,6 +37,8 @@ pub use scrub::{ScrubCursor, ScrubbedPiece};
 
 const CREATING: &str = "db.creating";
 const LOCK: &str = "lock";
+/// The lock file is empty once the engine is closed. Its length is only a hint, so it is not synced.
+const LOCK_BYTES_WHILE_OPEN: u64 = 1;
 /// Longest wait for the lock of the directory, and the interval between two attempts.
 const LOCK_WAIT: Duration = Duration::from_secs(1);
 const LOCK_RETRY: Duration = Duration::from_millis(10);
@@ -134,6 +136,10 @@ impl Engine {
         let dir = &options.dir;
         let format = identity::check(dir, &options.identity, &options.node_key)?;
         let lock = lock(dir)?;
+        // After a crash users wait for this node, and the bytes in use are only an estimate.
+        let has_crashed = lock.metadata().is_ok_and(|lock| lock.len() == LOCK_BYTES_WHILE_OPEN);
+        let is_put_off = has_crashed && matches!(compaction, Compaction::WhenDead { .. });
+        let compaction = if is_put_off { Compaction::Never } else { compaction };
         let database = dir.join(DATABASE);
         compact::finish_interrupted(dir).map_err(|error| compact_failed(&database, error))?;
         recover::remove_unfinished_files(&database).map_err(io_error("reading", &database))?;
@@ -149,6 +155,7 @@ impl Engine {
         let (disk, compacted) = compact_if_needed(dir, disk, compaction, open)?;
         let engine_records = load_engine_records(&disk).map_err(|error| corrupt(&database, error.to_string()))?;
         let spools = Spools::in_dir(dir).map_err(io_error("emptying the spools of", dir))?;
+        lock.set_len(LOCK_BYTES_WHILE_OPEN).map_err(io_error("writing in", dir))?;
         let started = Self::start(dir, EngineShared::new(disk, lock, format), wal, engine_records, spools);
         started.map(|engine| (engine, compacted)).map_err(io_error("starting the storage thread of", dir))
     }
@@ -283,6 +290,7 @@ impl RunningEngine {
         let _ = self.shared.write(committed);
         self.shared.queue.close();
         thread.join();
+        drop(self.shared.lock.set_len(0));
     }
 }
 
@@ -300,7 +308,7 @@ pub(crate) fn sealer(key: &NodeKey) -> ValueSealer {
 /// that is just being started and has all open files until it runs its own program.
 fn lock(dir: &Path) -> Result<File, OpenError> {
     let path = dir.join(LOCK);
-    let file = File::create(&path).map_err(io_error("opening", &path))?;
+    let file = File::options().create(true).append(true).open(&path).map_err(io_error("opening", &path))?;
     let begun = Instant::now();
     loop {
         match file.try_lock() {

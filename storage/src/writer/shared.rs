@@ -25,7 +25,7 @@ pub(crate) struct EngineShared {
     #[cfg(feature = "simulation")]
     pub(super) slot: WriterSlot,
     /// Locks the directory against other processes and other engines, as long as sled is open.
-    _lock: File,
+    pub(crate) lock: File,
 }
 
 impl EngineShared {
@@ -38,7 +38,7 @@ impl EngineShared {
             format: Mutex::new(format),
             #[cfg(feature = "simulation")]
             slot: WriterSlot::default(),
-            _lock: lock,
+            lock,
         }
     }
 
