@@ -38,6 +38,8 @@ const VERIFY_TIMEOUT: Duration =
 /// Limits for requests that make the node call other servers, and for creating downloads.
 const CALL_TIMEOUT: Duration = Duration::from_millis(2 * chat::limits::NOTIFY_DEADLINE_MS);
 const DOWNLOAD_TIMEOUT: Duration = Duration::from_secs(300);
+/// A node closes an idle connection after five seconds, which no request may run into.
+const IDLE_TIMEOUT: Duration = Duration::from_secs(1);
 /// Limit for a response. A joining node gets the keys of all users: some kilobytes for each one that was destroyed.
 const RESPONSE_BYTES: usize = 1 << 30;
 
@@ -80,6 +82,7 @@ impl AdminError {
 #[derive(Clone)]
 pub struct AdminClient {
     http: Client,
+    ca_pem: Bytes,
     /// `host:port`.
     address: String,
     token: Zeroizing<String>,
@@ -91,13 +94,19 @@ impl AdminClient {
     /// [`AdminClient::ready`] is used.
     pub fn new(url: &str, ca_pem: &[u8], token: &str) -> Result<Self, AdminError> {
         let address = address(url)?;
-        let http = http_client(ca_pem).ok_or(AdminError::Ca)?;
-        Ok(Self { http, address, token: Zeroizing::new(token.to_owned()), timeout: TIMEOUT })
+        let http = http_client(ca_pem, 0).ok_or(AdminError::Ca)?;
+        let ca_pem = Bytes::copy_from_slice(ca_pem);
+        Ok(Self { http, ca_pem, address, token: Zeroizing::new(token.to_owned()), timeout: TIMEOUT })
     }
 
     /// A client for another node of the cluster, with the same token.
     pub fn for_node(&self, url: &str) -> Result<Self, AdminError> {
         Ok(Self { address: address(url)?, ..self.clone() })
+    }
+
+    /// The same client for many requests in a row, which share a connection.
+    pub fn keeping_alive(&self) -> Result<Self, AdminError> {
+        Ok(Self { http: http_client(&self.ca_pem, 1).ok_or(AdminError::Ca)?, ..self.clone() })
     }
 
     /// The same client for requests that make the node call other servers, which may take longer.
@@ -398,10 +407,11 @@ fn address(url: &str) -> Result<String, AdminError> {
 }
 
 /// Trusts only the cluster's own authority. `None` if `ca_pem` has no valid certificate.
-fn http_client(ca_pem: &[u8]) -> Option<Client> {
+fn http_client(ca_pem: &[u8], idle_connections: usize) -> Option<Client> {
     let authorities = Certificate::from_pem_bundle(ca_pem).ok().filter(|found| !found.is_empty())?;
     let client = Client::builder().tls_certs_only(authorities).tls_version_min(Version::TLS_1_3).http1_only();
-    client.no_proxy().redirect(Policy::none()).pool_max_idle_per_host(0).build().ok()
+    let client = client.pool_max_idle_per_host(idle_connections).pool_idle_timeout(IDLE_TIMEOUT);
+    client.no_proxy().redirect(Policy::none()).build().ok()
 }
 
 /// Writes the names `.` and `..` in a path as `:.` and `:..`, because URLs cannot have such segments.

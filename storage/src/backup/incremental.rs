@@ -92,6 +92,7 @@ impl IncrementalWriter {
     /// Reads the new chunks again, and looks for messages without a log record. Without a base, it reads everything and
     /// notes the digests. After [`BackupError::Content`], another cut copies the damaged part again.
     pub fn check(&mut self) -> Result<Vec<CheckedShard>, BackupError> {
+        self.pool.syncer.wait()?;
         let damage = match self.check_all() {
             Err(BackupError::Damaged(damage)) => damage,
             checked => return checked,
@@ -192,7 +193,8 @@ impl IncrementalWriter {
 
     /// Writes the manifest and renames the directory. The backup is complete on return.
     pub fn finish(self) -> Result<BackupManifest, BackupError> {
-        let Self { staging, key, pool, mut manifest, .. } = self;
+        let Self { staging, key, mut pool, mut manifest, .. } = self;
+        pool.syncer.wait()?;
         manifest.require_all_shards()?;
         let chunks = manifest.parts.iter().flat_map(|part| part.all_chunks());
         let reused_bytes: u64 = chunks.filter(|chunk| pool.is_adopted(chunk)).map(|chunk| chunk.len).sum();

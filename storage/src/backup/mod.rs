@@ -27,6 +27,7 @@ mod read;
 mod receive;
 mod staging;
 mod stream;
+mod syncer;
 mod verify;
 mod write;
 

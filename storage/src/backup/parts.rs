@@ -1,7 +1,7 @@
 //! The parts of an incremental backup, and their chunk files. A chunk is named after its checksum, and bound to its
 //! place only by the sealed manifest, so that several backups can share it.
 
-use std::fs::OpenOptions;
+use std::fs::{File, OpenOptions};
 use std::io::Write;
 use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
@@ -110,13 +110,6 @@ pub(super) struct PartFiles {
 }
 
 impl PartFiles {
-    pub(super) fn write<T: Serialize>(&self, shard: u16, items: &[T]) -> Result<ChunkEntry, BackupError> {
-        let sealed = record::encode_with(&items, |plain| self.sealer.seal(Uuid::nil(), ShardId(shard), 0, plain));
-        let chunk = ChunkEntry { hash: blake3::hash(&sealed), len: sealed.len() as u64 };
-        write_synced(&self.dir.join(chunk.file(shard)), &sealed)?;
-        Ok(chunk)
-    }
-
     fn open<T: DeserializeOwned>(&self, shard: u16, chunk: &ChunkEntry) -> Result<Vec<T>, BackupError> {
         let damage = |what: String| BackupError::Damaged(FileDamage { file: chunk.file(shard), what });
         let plain = self.sealer.open(Uuid::nil(), ShardId(shard), 0, &chunk.read(&self.dir, shard)?);
@@ -173,10 +166,13 @@ pub(super) fn parse_chunk(text: &str) -> Option<(blake3::Hash, u64)> {
     Some((blake3::Hash::from_hex(hash).ok()?, len.parse().ok()?))
 }
 
-pub(super) fn write_synced(path: &Path, bytes: &[u8]) -> Result<(), BackupError> {
+pub(super) fn write_new(path: &Path, bytes: &[u8]) -> Result<File, BackupError> {
     let open = OpenOptions::new().write(true).create_new(true).mode(0o600).open(path);
-    open.and_then(|mut file| file.write_all(bytes).and_then(|()| file.sync_all()))
-        .map_err(io_error("cannot write", path))
+    open.and_then(|mut file| file.write_all(bytes).map(|()| file)).map_err(io_error("cannot write", path))
+}
+
+pub(super) fn write_synced(path: &Path, bytes: &[u8]) -> Result<(), BackupError> {
+    write_new(path, bytes)?.sync_all().map_err(io_error("cannot write", path))
 }
 
 /// Reads a chunk file. Fails if its length has changed.

@@ -8,21 +8,26 @@ use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
 
 use chat::ids::ShardId;
+use serde::Serialize;
+use uuid::Uuid;
 
 use super::error::{BackupError, io_error};
 use super::manifest::BackupManifest;
 use super::parallel::map_in_parallel;
-use super::parts::{ChunkEntry, PartFiles, SharedPart, parse_hex, write_synced};
+use super::parts::{ChunkEntry, PartFiles, SharedPart, parse_hex, write_new, write_synced};
 use super::staging::sync_dir;
+use super::syncer::FileSyncer;
 use super::{AUDIT_PART, shard_dir};
 use crate::key::hex;
 use crate::limits::BACKUP_REREAD_ROUNDS;
+use crate::record;
 
 /// Lists the copied parts, one sealed part in each line. It is not synced: a lost line costs only its part.
 const JOURNAL: &str = "journal";
 
 pub(super) struct PartPool {
     pub(super) files: PartFiles,
+    pub(super) syncer: FileSyncer,
     cluster: String,
     journal: File,
     /// By shard and id.
@@ -43,7 +48,14 @@ impl PartPool {
         let journal = journal.map_err(io_error("cannot write", &path))?;
         let lines = fs::read(&path).map_err(io_error("cannot read", &path))?;
         let cluster = manifest.cluster.clone();
-        let mut pool = Self { files, cluster, journal, parts: BTreeMap::new(), adopted: HashSet::new() };
+        let mut pool = Self {
+            files,
+            syncer: FileSyncer::start(),
+            cluster,
+            journal,
+            parts: BTreeMap::new(),
+            adopted: HashSet::new(),
+        };
         for line in String::from_utf8_lossy(&lines).lines() {
             if let Some(part) = pool.intact_part(line) {
                 pool.adopt(part);
@@ -57,7 +69,10 @@ impl PartPool {
     fn intact_part(&self, line: &str) -> Option<SharedPart> {
         let plain = self.files.sealer.open_journal(&self.cluster, &parse_hex(line)?).ok()?;
         let part: SharedPart = toml::from_str(std::str::from_utf8(&plain).ok()?).ok()?;
-        let is_intact = part.all_chunks().all(|chunk| chunk.read(&self.files.dir, part.shard).is_ok());
+        let dir = &self.files.dir;
+        // The earlier run may have ended before it synced them.
+        let sync = |chunk: &ChunkEntry| File::open(dir.join(chunk.file(part.shard)))?.sync_all();
+        let is_intact = part.all_chunks().all(|chunk| chunk.read(dir, part.shard).is_ok() && sync(chunk).is_ok());
         is_intact.then_some(part)
     }
 
@@ -106,6 +121,15 @@ impl PartPool {
         self.parts.range((shard, String::new())..).map(|(_, part)| part).take_while(move |part| part.shard == shard)
     }
 
+    pub(super) fn write<T: Serialize>(&self, shard: u16, items: &[T]) -> Result<ChunkEntry, BackupError> {
+        let sealed = record::encode_with(&items, |plain| self.files.sealer.seal(Uuid::nil(), ShardId(shard), 0, plain));
+        let chunk = ChunkEntry { hash: blake3::hash(&sealed), len: sealed.len() as u64 };
+        let path = self.files.dir.join(chunk.file(shard));
+        let file = write_new(&path, &sealed)?;
+        self.syncer.add(path, file);
+        Ok(chunk)
+    }
+
     /// Adds a part whose chunks were just written.
     pub(super) fn add(&mut self, part: &SharedPart) -> Result<(), BackupError> {
         if part.id.is_empty() {
@@ -128,7 +152,7 @@ impl PartPool {
     /// Leaves exactly the chunks of `used` in the directory.
     pub(super) fn close(self, used: &[SharedPart]) -> Result<(), BackupError> {
         self.remove_other_chunks(used.iter())?;
-        self.chunk_dirs()?.iter().try_for_each(|dir| sync_dir(dir))?;
+        map_in_parallel(&self.chunk_dirs()?, |dir| sync_dir(dir)).into_iter().collect::<Result<(), _>>()?;
         let path = self.files.dir.join(JOURNAL);
         drop(self.journal);
         fs::remove_file(&path).map_err(io_error("cannot remove", &path))

@@ -12,7 +12,8 @@ use super::error::BackupError;
 use super::incremental::IncrementalWriter;
 use super::log_plan::{IndexBitmap, plan_log, range_id};
 use super::manifest::ShardManifest;
-use super::parts::{ChunkEntry, PartFiles, PartRange, SharedPart, short_checksum};
+use super::parts::{ChunkEntry, PartRange, SharedPart, short_checksum};
+use super::pool::PartPool;
 use super::stream::AuditFileStamp;
 use crate::audit::copies::LogPiece;
 use crate::history::Change;
@@ -39,9 +40,9 @@ impl<T: Serialize> ChunkSeries<T> {
     }
 
     /// Writes a chunk if at least `min_bytes` have gathered.
-    fn flush(&mut self, files: &PartFiles, min_bytes: usize) -> Result<(), BackupError> {
+    fn flush(&mut self, pool: &PartPool, min_bytes: usize) -> Result<(), BackupError> {
         if self.bytes >= min_bytes && !self.items.is_empty() {
-            self.chunks.push(files.write(self.shard, &self.items)?);
+            self.chunks.push(pool.write(self.shard, &self.items)?);
             self.items.clear();
             self.bytes = 0;
         }
@@ -49,8 +50,8 @@ impl<T: Serialize> ChunkSeries<T> {
     }
 
     /// Returns the list, and begins another one.
-    fn finish(&mut self, files: &PartFiles) -> Result<Vec<ChunkEntry>, BackupError> {
-        self.flush(files, 0)?;
+    fn finish(&mut self, pool: &PartPool) -> Result<Vec<ChunkEntry>, BackupError> {
+        self.flush(pool, 0)?;
         Ok(take(&mut self.chunks))
     }
 }
@@ -205,16 +206,16 @@ impl<'w> LayerReceiver<'w> {
             &mut self.others
         };
         series.push(change_bytes(&change), change);
-        series.flush(&self.writer.pool.files, BACKUP_LAYER_CHUNK_BYTES)
+        series.flush(&self.writer.pool, BACKUP_LAYER_CHUNK_BYTES)
     }
 
     fn end_layer(&mut self) -> Result<(), BackupError> {
         let id = self.awaited.pop_front().unwrap_or_default();
         let mut part = self.part(id);
-        let files = &self.writer.pool.files;
-        part.floors = self.floors.finish(files)?;
-        part.pages = self.pages.finish(files)?;
-        part.chunks = self.others.finish(files)?;
+        let pool = &self.writer.pool;
+        part.floors = self.floors.finish(pool)?;
+        part.pages = self.pages.finish(pool)?;
+        part.chunks = self.others.finish(pool)?;
         if self.recent.is_some() {
             return self.writer.pool.add(&part);
         }
@@ -238,7 +239,7 @@ impl<'w> LayerReceiver<'w> {
         let last_checksum = record_checksum(last);
         part.log = Some(PartRange { first: first.position.index, last: last.position.index, last_checksum });
         self.log_records += records.len() as u64;
-        part.chunks = self.records.finish(&self.writer.pool.files)?;
+        part.chunks = self.records.finish(&self.writer.pool)?;
         self.writer.pool.add(&part)?;
         self.ranges.push(part);
         Ok(())
@@ -290,7 +291,7 @@ impl<'w> AuditFileReceiver<'w> {
         let is_last = piece.is_last;
         if !self.is_known {
             self.pieces.push(piece.bytes.len(), piece);
-            self.pieces.flush(&self.writer.pool.files, BACKUP_CHUNK_BYTES)?;
+            self.pieces.flush(&self.writer.pool, BACKUP_CHUNK_BYTES)?;
         }
         if is_last { self.end_file() } else { Ok(()) }
     }
@@ -305,7 +306,7 @@ impl<'w> AuditFileReceiver<'w> {
             node: self.node,
             changed_ns: stamp.as_ref().map(|stamp| stamp.changed_ns),
             id: stamp.map(|stamp| stamp.id).unwrap_or_default(),
-            chunks: self.pieces.finish(&self.writer.pool.files)?,
+            chunks: self.pieces.finish(&self.writer.pool)?,
             ..SharedPart::default()
         };
         self.writer.pool.add(&part)?;

@@ -13,6 +13,7 @@ use crate::history::{Change, StateSegment};
 use crate::limits::{BACKUP_FRAME_INDEXES, CHUNK_BYTES, RECORDS_CHUNK_BYTES};
 use crate::record::{LogPosition, LogRecord};
 use crate::spool::{SpoolReader, Spools};
+use crate::writer::WriterWork;
 
 /// What a backup asks of a copy. It is answered in the order of the fields.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -117,7 +118,7 @@ impl LayeredCopy {
     ) -> Result<(), E> {
         let mut recent = self.recent.take().ok_or_else(|| unavailable("second outline"))?;
         // A follower may have applied entries that are not durable in its own log yet.
-        self.state.checkpoint()?;
+        self.state.shared.submit_and_wait(WriterWork::Writes(Vec::new()))?;
         let segments = self.segments.iter().map(|segment| segment.id()).collect();
         send(LayerFrame::Outline { position: self.position, segments })?;
         for start in (0..=self.position.index).step_by(BACKUP_FRAME_INDEXES) {

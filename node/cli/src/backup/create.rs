@@ -106,6 +106,7 @@ pub(crate) async fn create(
     reuse: BackupReuse<'_>,
     mut progress: impl FnMut(CreateProgress<'_>),
 ) -> Result<CreatedBackup, CreateError> {
+    let admin = &admin.keeping_alive()?;
     let status = admin.status().await?;
     if status.cluster.cluster != cluster {
         return Err(CreateError::OtherCluster { found: status.cluster.cluster, expected: cluster.to_owned() });
@@ -452,7 +453,8 @@ impl ShardStream<'_> {
         let received = self.number;
         match self.next().await? {
             StreamFrame::Layer(frame) => Ok(Some(frame)),
-            StreamFrame::End { chunks } if chunks == received => Ok(None),
+            // The connection serves the next request only if the response was read to its end.
+            StreamFrame::End { chunks } if chunks == received && self.frames.next().await?.is_none() => Ok(None),
             _ => Err(self.out_of_order()),
         }
     }
