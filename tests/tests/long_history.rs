@@ -16,6 +16,7 @@ async fn a_filled_node_serves_its_history_and_a_second_run_goes_on_with_it() -> 
         users: 20,
         shards: 2,
         level: chat::level::NEWEST,
+        through_sled: 1_000,
         timeout: Duration::from_secs(120),
     };
     let table = years::run(&options, Progress::Silent).await?;

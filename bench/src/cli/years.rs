@@ -35,6 +35,9 @@ pub(super) struct YearsArgs {
     /// The cluster's feature level. An earlier release in CAMPANILE_BIN needs its own.
     #[arg(long, default_value_t = level::NEWEST, value_parser = value_parser!(u16).range(6..=i64::from(level::NEWEST)))]
     level: u16,
+    /// The newest messages of each fill that pass through sled, as on a node. Older ones go straight into segments.
+    #[arg(long, value_name = "COUNT", default_value = "1m", value_parser = count)]
+    through_sled: u64,
     /// The time after which a step fails.
     #[arg(long, default_value = "30m", value_parser = args::duration)]
     timeout: Duration,
@@ -57,6 +60,7 @@ impl YearsArgs {
             users: self.users.into(),
             shards: self.shards,
             level: self.level,
+            through_sled: self.through_sled,
             timeout: self.timeout,
         };
         let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build().map_err(anyhow::Error::from)?;

@@ -46,6 +46,7 @@ pub(super) struct YearsData {
     pub(super) dir: PathBuf,
     pub(super) population: YearsPopulation,
     pub(super) filled: FilledSoFar,
+    through_sled: u64,
     progress: Progress,
 }
 
@@ -61,7 +62,13 @@ impl YearsData {
         } else {
             serde_json::from_slice(&fs::read(dir.join(FILLED))?)?
         };
-        let data = Self { dir, population: YearsPopulation::new(filled.users)?, filled, progress };
+        let data = Self {
+            dir,
+            population: YearsPopulation::new(filled.users)?,
+            filled,
+            through_sled: options.through_sled,
+            progress,
+        };
         if is_new {
             data.create(options.shards).await?;
         }
@@ -113,6 +120,7 @@ impl YearsData {
             population: &self.population,
             erased: self.filled.erased,
             level: self.filled.level,
+            through_sled: self.through_sled,
             numbers: self.filled.messages..messages,
             times_ms: self.filled.next_ms..next_ms,
         };

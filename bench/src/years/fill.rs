@@ -12,15 +12,17 @@ use chat::group::GroupKind;
 use chat::ids::{AppId, ClientMsgId, ConversationId, ShardId, UserId};
 use chat::state::query;
 use node_base::config::NodeConfig;
-use storage::{BodyContext, BodySealer, Engine, Owner};
+use storage::{BodyContext, BodySealer, DirectoryFormat, Engine, Owner};
 
 use super::population::{YearsPopulation, text_of, uuid_of};
-use super::shard::OfflineShard;
+use super::shard::{BulkWrites, OfflineShard};
 use crate::progress::Progress;
 use crate::target::unix_ms;
 
 /// Messages of a shard between two rounds of its maintenance.
 const ROUND_MESSAGES: u64 = 16_384;
+/// The same for messages that go straight into segments.
+const BULK_ROUND_MESSAGES: u64 = 8 * ROUND_MESSAGES;
 /// Entries that are appended at once.
 const APPEND_ENTRIES: usize = 256;
 
@@ -31,6 +33,7 @@ pub(super) struct HistoryFill<'a> {
     pub(super) population: &'a YearsPopulation,
     pub(super) erased: usize,
     pub(super) level: u16,
+    pub(super) through_sled: u64,
     /// The numbers of the new messages, which are spread evenly over `times_ms`.
     pub(super) numbers: Range<u64>,
     pub(super) times_ms: Range<u64>,
@@ -47,9 +50,17 @@ impl HistoryFill<'_> {
             }
             shards.push(shard);
         }
-        let round = ROUND_MESSAGES * shards.len() as u64;
-        for first in self.numbers.clone().step_by(round as usize) {
-            let end = self.numbers.end.min(first + round);
+        let has_segments = engine.format() >= DirectoryFormat::Segments;
+        let bulk_end = if has_segments { self.numbers.end.saturating_sub(self.through_sled) } else { 0 };
+        let mut end = self.numbers.start;
+        while end < self.numbers.end {
+            let first = end;
+            if first < bulk_end {
+                end = bulk_end.min(first + BULK_ROUND_MESSAGES * shards.len() as u64);
+                shards.iter_mut().for_each(|shard| shard.bulk = Some(BulkWrites::default()));
+            } else {
+                end = self.numbers.end.min(first + ROUND_MESSAGES * shards.len() as u64);
+            }
             self.fill_round(&mut shards, first..end)?;
             progress.print_line(&format!("filled {end}/{} after {:.1?}", self.numbers.end, begun.elapsed()));
         }

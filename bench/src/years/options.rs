@@ -40,6 +40,8 @@ pub struct YearsOptions {
     pub users: usize,
     pub shards: u16,
     pub level: u16,
+    /// The newest messages of each fill that pass through sled. Older ones go straight into segments.
+    pub through_sled: u64,
     /// The time limit of each step.
     pub timeout: Duration,
 }

@@ -1,6 +1,8 @@
 //! Writes entries into a shard of a stopped node, as its leader would have done. The node is the only voter, so every
 //! entry in its log is committed.
 
+use std::collections::BTreeMap;
+use std::ops::Bound::{Excluded, Included, Unbounded};
 use std::sync::Arc;
 
 use anyhow::{Context, Result, bail, ensure};
@@ -24,17 +26,32 @@ pub(super) struct OfflineShard {
     membership: Bytes,
     /// Indexes of the entries without a message that are not collected yet, in order.
     garbage: Vec<u64>,
+    /// While it is set, writes gather here, and the next maintenance puts them straight into segments.
+    pub(super) bulk: Option<BulkWrites>,
+}
+
+#[derive(Default)]
+pub(super) struct BulkWrites {
+    records: Vec<LogRecord>,
+    changes: BTreeMap<Bytes, Option<Bytes>>,
 }
 
 impl View for OfflineShard {
     type Error = StorageError;
 
     fn get(&self, key: &[u8]) -> Result<Option<Bytes>, StorageError> {
-        self.state.get(key)
+        self.bulk.as_ref().and_then(|bulk| bulk.changes.get(key).cloned()).map_or_else(|| self.state.get(key), Ok)
     }
 
     fn scan(&self, prefix: &[u8], after: Option<&[u8]>, limit: usize) -> Result<Vec<(Bytes, Bytes)>, StorageError> {
-        self.state.scan(prefix, after, limit)
+        let Some(bulk) = &self.bulk else { return self.state.scan(prefix, after, limit) };
+        let from = after.filter(|after| *after >= prefix).map_or(Included(prefix), Excluded);
+        let newer = bulk.changes.range::<[u8], _>((from, Unbounded)).take_while(|(key, _)| key.starts_with(prefix));
+        let removals = newer.clone().filter(|(_, value)| value.is_none()).count();
+        let stored = self.state.scan(prefix, after, limit.saturating_add(removals))?;
+        let mut pairs: BTreeMap<_, _> = stored.into_iter().map(|(key, value)| (key, Some(value))).collect();
+        pairs.extend(newer.map(|(key, value)| (key.clone(), value.clone())));
+        Ok(pairs.into_iter().filter_map(|(key, value)| Some((key, value?))).take(limit).collect())
     }
 }
 
@@ -45,7 +62,7 @@ impl OfflineShard {
         let state = engine.state(id)?;
         let AppliedPosition { position, membership } = state.applied();
         let last = position.with_context(|| format!("shard {id} has never run"))?;
-        let mut shard = Self { id, log, state, last, membership, garbage: Vec::new() };
+        let mut shard = Self { id, log, state, last, membership, garbage: Vec::new(), bulk: None };
         while let Some(record) = shard.log.get(shard.last.index + 1)? {
             let batch: EntryBatch = match &record.payload {
                 LogPayload::Blank => EntryBatch { time_ms: 0, commands: Vec::new() },
@@ -65,10 +82,13 @@ impl OfflineShard {
         let mut records = Vec::with_capacity(batches.len());
         for (index, batch) in (self.last.index + 1..).zip(batches) {
             let payload = LogPayload::Batch(codec::encode(Kind::Entry, batch)?);
-            records.push(Arc::new(LogRecord { position: LogPosition { index, ..self.last }, payload }));
+            records.push(LogRecord { position: LogPosition { index, ..self.last }, payload });
         }
-        // A failed write also fails the next checkpoint.
-        self.log.append(records, Box::new(|_| ()))?;
+        match &mut self.bulk {
+            Some(bulk) => bulk.records.append(&mut records),
+            // A failed write also fails the next checkpoint.
+            None => self.log.append(records.into_iter().map(Arc::new).collect(), Box::new(|_| ()))?,
+        }
         for batch in batches {
             let position = LogPosition { index: self.last.index + 1, ..self.last };
             for (outcome, command) in self.apply(position, batch)?.iter().zip(&batch.commands) {
@@ -83,14 +103,25 @@ impl OfflineShard {
 
     fn apply(&mut self, position: LogPosition, batch: &EntryBatch) -> Result<Vec<Outcome>> {
         let delta = chat::state::apply(&*self, position.index, batch)?;
-        let applied = AppliedPosition { position: Some(position), membership: self.membership.clone() };
-        self.state.apply(delta.writes, applied)?;
         self.last = position;
+        match &mut self.bulk {
+            Some(bulk) => bulk.changes.extend(delta.writes),
+            None => self.state.apply(delta.writes, self.applied())?,
+        }
         Ok(delta.outcomes)
+    }
+
+    fn applied(&self) -> AppliedPosition {
+        AppliedPosition { position: Some(self.last), membership: self.membership.clone() }
     }
 
     /// Does the work of a node's background tasks: purges the log, collects its garbage and seals segments.
     pub(super) fn maintain(&mut self) -> Result<()> {
+        if let Some(BulkWrites { mut records, changes }) = self.bulk.take() {
+            let garbage = std::mem::take(&mut self.garbage);
+            records.retain(|record| garbage.binary_search(&record.position.index).is_err());
+            self.state.bulk_load(&records, changes, self.applied(), unix_ms())?;
+        }
         self.log.save_committed(Some(self.last))?;
         self.state.checkpoint()?;
         self.log.purge(self.last)?;

@@ -200,6 +200,10 @@ impl StateMemory {
         }
     }
 
+    pub(crate) fn clear_cache(&self) {
+        self.contents.lock().cache.clear();
+    }
+
     /// Returns up to `limit` pairs with a key that starts with `prefix` and is greater than `after`, in order.
     pub(crate) fn scan(
         &self,

@@ -1,6 +1,7 @@
 //! The data of one shard on a node: its log ([`LogStore`]) and its state ([`StateStore`]). Copies of both go to other
 //! nodes and into backups, and replace the data of this node.
 
+mod bulk;
 mod collect;
 mod copies;
 mod copy;

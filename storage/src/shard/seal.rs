@@ -180,26 +180,29 @@ impl StateShared {
         if self.memory.has_plain_keys() || self.memory.layout.read().history_writes < full_records {
             return Ok(false);
         }
+        // Many writes replace a record, so fewer records than writes are enough.
+        self.seal_recent(full_records.div_ceil(2), now_ms).map(|_| true)
+    }
+
+    /// As [`Self::move_history`], while it keeps track of the writes that arrive meanwhile.
+    pub(super) fn seal_recent(&self, min_records: usize, now_ms: u64) -> Result<usize, StorageError> {
         self.change_layout(|layout, _| {
             layout.written_while_moving = Some(BTreeSet::new());
             layout.history_writes = 0;
             Ok(())
         })?;
-        let age =
-            SegmentAge { number: newest.map_or(0, |newest| newest.number + 1), oldest_ms: now_ms, newest_ms: now_ms };
-        // Many writes replace a record, so fewer records than writes are enough.
-        let moved = self.move_history(full_records.div_ceil(2), age);
+        let moved = self.move_history(min_records, now_ms);
         let left = moved.clone().unwrap_or(usize::MAX);
         self.change_layout(move |layout, _| {
             layout.written_while_moving = None;
             layout.history_writes = layout.history_writes.saturating_add(left);
             Ok(())
         })?;
-        moved.map(|_| true)
+        moved
     }
 
     /// Moves history into a new segment if sled has `min_records` of it. Returns how many records may be left.
-    fn move_history(&self, min_records: usize, age: SegmentAge) -> Result<usize, StorageError> {
+    fn move_history(&self, min_records: usize, now_ms: u64) -> Result<usize, StorageError> {
         let mut changes: Vec<Change> = Vec::new();
         let mut next = Some(Bytes::new());
         while let Some(from) = next.take_if(|_| changes.len() < STATE_SEGMENT_MAX_RECORDS) {
@@ -210,17 +213,24 @@ impl StateShared {
         if next.is_none() && changes.len() < min_records {
             return Ok(changes.len());
         }
-        let segment = self.write_segment(changes.iter().cloned().map(Ok), age)?;
-        self.change_layout(move |layout, disk| {
-            disk.write(vec![segment.insertion(disk)])?;
-            layout.segments.insert(0, segment);
-            Ok(())
-        })?;
+        self.add_segment(&changes, now_ms)?;
         for some in changes.chunks(REMOVE_KEYS) {
             let keys = some.iter().map(|(key, _)| key.clone()).collect();
             self.change_layout(move |layout, disk| layout.evict(disk, keys))?;
         }
         Ok(if next.is_some() { usize::MAX } else { 0 })
+    }
+
+    /// Writes the newest segment.
+    pub(super) fn add_segment(&self, changes: &[Change], now_ms: u64) -> Result<(), StorageError> {
+        let number = self.segments().first().map_or(0, |newest| newest.age().number + 1);
+        let age = SegmentAge { number, oldest_ms: now_ms, newest_ms: now_ms };
+        let segment = self.write_segment(changes.iter().cloned().map(Ok), age)?;
+        self.change_layout(move |layout, disk| {
+            disk.write(vec![segment.insertion(disk)])?;
+            layout.segments.insert(0, segment);
+            Ok(())
+        })
     }
 
     /// Replaces the `count` newest segments by one.
