@@ -178,6 +178,7 @@ pub fn run(arguments: impl IntoIterator<Item = OsString>, server: Server) -> Exi
     }
 }
 
+/// Long because it has an arm for each command.
 fn dispatch(command: CliCommand, server: Server) -> Result<(), CommandFailure> {
     match command {
         CliCommand::Demo(args) => block_on(crate::demo::run(args)),

@@ -75,10 +75,14 @@ fn header_row(rows: &[TableRow]) -> Option<(usize, BTreeMap<Field, usize>)> {
 
 /// Tells how much a table looks like a list of people: known titles, then mail addresses, then rows with several cells.
 pub(super) fn score(rows: &[TableRow]) -> (usize, usize, usize) {
-    let titles = header_row(rows).map_or(0, |(_, columns)| columns.len());
+    let header = header_row(rows);
+    let titles = header.as_ref().map_or(0, |(_, columns)| columns.len());
     let sample = &rows[..rows.len().min(SAMPLE)];
     let addresses = sample.iter().flat_map(TableRow::filled).filter(|cell| is_address(cell)).count();
-    (titles, addresses, sample.iter().filter(|row| row.filled().count() > 1).count())
+    let divided = sample.iter().filter(|row| row.filled().count() > 1).count();
+    // Under a single title, "Berg, Ann" is one cell. A separator that divides the titles too still scores higher.
+    let has_one_column = header.is_some_and(|(place, _)| rows[place].cells.len() == 1);
+    (titles, addresses, if has_one_column { usize::from(divided == 0) } else { divided + 1 })
 }
 
 /// Two to four words of letters, or a single one if that is enough.

@@ -116,3 +116,10 @@ fn a_file_without_people_says_what_it_is() {
     assert_eq!(error("Name;E-Mail\n"), "the table has titles, but no people");
     assert!(error("Department,Phone\nSales,12\n").ends_with("the first row is \"Department\", \"Phone\""));
 }
+
+#[test]
+fn a_single_column_keeps_names_with_commas_whole() {
+    for text in ["Name\n\"Berg, Ann\"", "Name\nBerg, Ann"] {
+        assert_eq!(people(text), ["2 ann.berg|Ann Berg|"], "{text}");
+    }
+}
