@@ -31,7 +31,8 @@ pub(super) fn set_own(url: String) -> Checked<SessionTask> {
         login::submit_command(reader.services.clone(), reader.caller.clone(), command).await?;
         Ok(None)
     });
-    Ok(SessionTask { is_visible_to_others: true, ..task })
+    let explain = |code| (code == ErrorCode::RateLimited).then_some("too many pictures in a minute");
+    Ok(SessionTask { explain, is_visible_to_others: true, ..task })
 }
 
 pub(super) fn set_of_group(picture: String) -> Checked<ConversationAction> {
