@@ -64,6 +64,7 @@ pub(super) async fn replace_node(scene: &mut Scene) -> Result<()> {
     scene.node = 3;
     scene.run("user show wren --token-file @nosy.token").await;
     the_look_is_known(scene).await;
+    let counted = counted_messages(scene).await?;
     let joined = scene.stage.cluster.join("", None).await?;
     configure(&scene.stage.cluster, joined, &scene.settings)?;
     scene.stage.cluster.start(joined)?;
@@ -74,8 +75,14 @@ pub(super) async fn replace_node(scene: &mut Scene) -> Result<()> {
     scene.node = joined;
     is_unchanged(scene).await?;
     the_look_is_known(scene).await;
+    scene.check((1..=counted_messages(scene).await?).contains(&counted), "the daily usage has lost messages");
     scene.node = 1;
     Ok(())
+}
+
+async fn counted_messages(scene: &Scene) -> Result<u64> {
+    let usage: Value = scene.stage.cluster.admin(scene.node)?.get("/v1/apps/main/usage").await?;
+    Ok(items(&usage["days"]).filter_map(|day| day["messages"].as_u64()).sum())
 }
 
 async fn the_look_is_known(scene: &Scene) {
@@ -100,6 +107,7 @@ pub(super) async fn back_up_drill_and_restore(scene: &mut Scene) -> Result<()> {
     std::fs::write(&config, std::fs::read_to_string(&config)? + &places)?;
     scene.stage = TestStage::of(LocalCluster::open(&scene.path("restored"))?, tempfile::tempdir()?).await?;
     census::take(scene).await?;
+    scene.check(counted_messages(scene).await? == 0, "a backup has the daily usage");
     scene.run("deferred resume").await;
     is_unchanged(scene).await?;
     the_look_is_known(scene).await;
