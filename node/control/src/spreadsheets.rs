@@ -42,6 +42,8 @@ pub struct ReadPerson {
     pub listed: ListedUser,
     /// The id was made of the mail address.
     pub has_id_of_address: bool,
+    /// The id was made of the name.
+    pub has_id_of_name: bool,
 }
 
 impl ReadPerson {
@@ -60,8 +62,14 @@ impl ReadPerson {
             ListedAccount::Exists { differs: true, .. } if self.has_id_of_address => Err(format!(
                 "user {user} exists, with another name or mail address: if this is another person, add an id in a column \"user\""
             )),
-            ListedAccount::Exists { has_password, is_complete, .. } => {
+            ListedAccount::Exists { has_password, is_complete, differs } => {
                 let password = !has_password && (makes_passwords || self.listed.password.is_some());
+                // An equal id that nobody chose must not give a stranger the account's password or its reset by mail.
+                if (self.has_id_of_address || self.has_id_of_name) && (!is_complete || differs && password) {
+                    return Err(format!(
+                        "user {user} exists, and may be another person: add a column \"user\", with {user} for the same person or else another id"
+                    ));
+                }
                 let lacks_something = password || !is_complete;
                 Ok(if lacks_something { PlannedChange::Complete { password } } else { PlannedChange::Keep })
             }

@@ -32,7 +32,12 @@ impl From<&Person> for ListedUser {
 
 impl From<&Person> for ReadPerson {
     fn from(person: &Person) -> Self {
-        Self { row: person.row, listed: person.into(), has_id_of_address: person.id_from == IdSource::MailAddress }
+        Self {
+            row: person.row,
+            listed: person.into(),
+            has_id_of_address: person.id_from == IdSource::MailAddress,
+            has_id_of_name: person.id_from == IdSource::Name,
+        }
     }
 }
 
@@ -92,5 +97,10 @@ mod tests {
         let other =
             ReadPerson::from(&person(IdSource::MailAddress)).change(exists(true, true, true), false).unwrap_err();
         assert!(other.contains("another person"), "{other}");
+        for id_from in [IdSource::MailAddress, IdSource::Name] {
+            let change = |account| ReadPerson::from(&person(id_from)).change(account, true);
+            assert!(change(exists(true, false, false)).is_err() && change(exists(false, true, true)).is_err());
+            assert_eq!(change(exists(false, true, false)), Ok(PlannedChange::Complete { password: true }));
+        }
     }
 }
