@@ -39,6 +39,8 @@ pub struct CheckedGroup {
     pub name: String,
     pub created_ms: Option<u64>,
     pub created_by: Option<UserId>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub picture_by: Option<UserId>,
     /// Who owns the group if no membership has that role; the deleted user stands for nobody. The import sets it once
     /// it has all members. Without it, the shard chooses.
     #[serde(default, skip_serializing_if = "Option::is_none")]

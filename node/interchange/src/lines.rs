@@ -73,6 +73,9 @@ pub struct GroupLine {
     pub created: Option<LineTime>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub created_by: Option<String>,
+    /// Who uploaded the picture in the attribute `avatar`. It is erased with this user.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub picture_by: Option<String>,
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub announcement: String,
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]

@@ -12,7 +12,7 @@ pub(crate) const FIELDS: [(&str, &str); 6] = [
     ("user", "id user name email avatar fields deactivated"),
     (
         "group",
-        "id name kind created created_by announcement attributes findable dissolved join history rights mute_all \
+        "id name kind created created_by picture_by announcement attributes findable dissolved join history rights mute_all \
          slow_mode_ms permissions",
     ),
     ("membership", "group user role nickname muted_until banned_until"),
@@ -27,7 +27,7 @@ pub(crate) const FIELDS: [(&str, &str); 6] = [
 
 /// Fields with an id or a list of ids.
 const ID_FIELDS: &str =
-    "id user users group private from files thread reply_to message created_by forwarded_from only_to";
+    "id user users group private from files thread reply_to message created_by picture_by forwarded_from only_to";
 
 pub(crate) struct ParsedLine {
     pub(crate) line: FormatLine,

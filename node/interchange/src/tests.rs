@@ -157,6 +157,15 @@ fn erased_and_expired_content_is_withheld_with_its_files() {
 }
 
 #[test]
+fn a_groups_picture_is_withheld_with_its_uploader() {
+    let group = |by: &str| json!({ "type": "group", "id": by, "name": "Team", "picture_by": by, "attributes": { "avatar": format!("of {by}") } });
+    let dir = with_lines(&[group("U1"), group("U2")]);
+    std::fs::write(dir.path().join("erased.txt"), "bob").unwrap();
+    let text = serde_json::to_string(&read(dir.path()).0).unwrap();
+    assert!(text.contains("of U1") && text.contains(r#""picture_by":"alice""#) && !text.contains("of U2"), "{text}");
+}
+
+#[test]
 fn two_users_never_share_an_id_and_a_group_has_one_owner() {
     let owner = |user: &str| json!({ "type": "membership", "group": "C1", "user": user, "role": "owner" });
     let lines = [json!({ "type": "user", "id": "U3", "user": "Alice" }), owner("U1"), owner("U3")];

@@ -1,11 +1,11 @@
 //! What users and the app's backend write. Each party has a marked word in every field.
 
 use anyhow::Result;
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
 use chat::ids::ConversationId;
 use chat::limits;
 use node_base::clock::unix_ms;
-use base64::Engine;
-use base64::engine::general_purpose::STANDARD;
 use serde_json::{Value, json};
 use tests::attachments::ask_all;
 use tests::user;

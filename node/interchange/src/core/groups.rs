@@ -23,7 +23,7 @@ pub(super) struct DefinedGroup {
 }
 
 impl LineChecker {
-    pub(super) fn group(&mut self, line: GroupLine) -> Result<(), LineRefusal> {
+    pub(super) fn group(&mut self, mut line: GroupLine) -> Result<(), LineRefusal> {
         check_id(&line.id)?;
         if self.groups.contains_key(&line.id) {
             return Err(LineRefusal::repeated(&line.id));
@@ -34,11 +34,16 @@ impl LineChecker {
             name =
                 Some(texts::fit_line(&line.id, limits::NAME_BYTES)).filter(|id| !id.is_empty()).unwrap_or("#".into());
         }
+        let picture_by = line.picture_by.as_deref().map(|id| self.optional_user(id));
+        if picture_by == Some(None) {
+            line.attributes.remove(chat::picture::AVATAR);
+        }
         let group = CheckedGroup {
             group: self.ids.group(&line.id),
             name,
             created_ms: line.created.map(|time| time.0.min(self.now_ms)),
             created_by: line.created_by.as_deref().and_then(|id| self.optional_user(id)),
+            picture_by: picture_by.flatten(),
             default_owner: None,
             findable: line.findable,
             settings: self.settings(&line),

@@ -228,8 +228,9 @@ fn rename_users(line: &mut CheckedLine, renamed: &HashMap<UserId, UserId>) {
     match line {
         CheckedLine::User(_) | CheckedLine::File(_) => {}
         CheckedLine::Group(group) => {
-            let CheckedGroup { created_by, settings, .. } = &mut **group;
+            let CheckedGroup { created_by, picture_by, settings, .. } = &mut **group;
             users.extend(created_by);
+            users.extend(picture_by);
             for set in settings.permissions.values_mut() {
                 set.users = set.users.iter().map(account).collect();
             }
@@ -294,6 +295,7 @@ mod tests {
             name,
             created_ms: None,
             created_by: None,
+            picture_by: None,
             default_owner: None,
             findable: false,
             settings,

@@ -76,7 +76,7 @@ impl ItemSealer {
                     self.add_membership(&mut sealed, membership)
                 }
                 (PartLine::Open(group), LineChoice::Open) => {
-                    let added = self.add_picture(&mut sealed, group);
+                    let added = self.add_picture(&mut sealed, group, &selection.present);
                     add_plain(&mut sealed, line, LineChoice::Open, (&selection.present, now_ms));
                     added
                 }
@@ -136,13 +136,21 @@ impl ItemSealer {
         Ok(())
     }
 
-    fn add_picture(&self, sealed: &mut PartItems, group: &CheckedGroup) -> Result<(), Destroyed> {
+    fn add_picture(
+        &self,
+        sealed: &mut PartItems,
+        group: &CheckedGroup,
+        present: &BTreeSet<UserId>,
+    ) -> Result<(), Destroyed> {
         let avatar = group.settings.attributes.get(AVATAR);
         let Some(url) = avatar.filter(|url| self.has_pictures && picture::is_imported(url)) else { return Ok(()) };
-        let system = reserved_user(SYSTEM);
+        let uploader = match &group.picture_by {
+            Some(user) => present.get(user).ok_or(Destroyed)?.clone(),
+            None => reserved_user(SYSTEM),
+        };
         let kind = TextKind::Picture(Some(&self.key.conversation));
-        let picture = self.sealer.texts().seal(&self.key.app, &system, kind, url)?;
-        sealed.push(ids::of_group(group.group, "picture"), &system, 0, ImportContent::Picture { picture });
+        let picture = self.sealer.texts().seal(&self.key.app, &uploader, kind, url)?;
+        sealed.push(ids::of_group(group.group, "picture"), &uploader, 0, ImportContent::Picture { picture });
         Ok(())
     }
 

@@ -124,7 +124,7 @@ pub(super) fn users_of(conversation: &ConversationId, part: &HistoryPart) -> BTr
             }
             PartLine::Reaction(reaction) => users.extend(&reaction.users),
             PartLine::Membership(membership) => users.extend([&membership.user]),
-            PartLine::Open(_) => {}
+            PartLine::Open(group) => users.extend(&group.picture_by),
         }
     }
     users.into_iter().cloned().collect()

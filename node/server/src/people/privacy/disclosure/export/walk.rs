@@ -13,7 +13,7 @@ use chat::permission::PermissionSet;
 use chat::picture::{AVATAR, is_reference};
 use chat::state::query::{self, Page};
 use chat::state::record::Conversation;
-use chat::state::{apps, factors};
+use chat::state::{apps, factors, pictures};
 use chat::user::{ItemValue, Profile};
 use cluster::ShardView;
 use node_base::clock::unix_ms;
@@ -323,7 +323,9 @@ impl AppWalk {
         let mut settings = settings.unwrap_or_else(|| GroupSettings::new(Default::default()));
         let picture =
             self.reader.read(shard, |view| self.reader.archives.texts.group_picture(view, app, &conversation))?;
-        settings.attributes.extend(picture.map(|url| (AVATAR.to_owned(), url)));
+        let stored = self.reader.read(shard, |view| pictures::of_group(view, app, &conversation))?;
+        let picture_by = stored.and_then(|stored| self.known([&stored.by]).pop());
+        settings.attributes.extend(picture.filter(|_| picture_by.is_some()).map(|url| (AVATAR.to_owned(), url)));
         let directory = self.reader.read(shard, |view| query::directory_of_group(view, app, &conversation))?;
         self.left_out.groups_linked_to_directories += u64::from(directory.is_some());
         let usual = GroupSettings::new(settings.kind);
@@ -338,6 +340,7 @@ impl AppWalk {
             created: Some(LineTime(record.created_ms)),
             // An import names the app as the creator if the line has none.
             created_by: self.known([&record.created_by]).pop().filter(|_| !is_system(&record.created_by)),
+            picture_by: picture_by.filter(|user| user != SYSTEM),
             announcement: settings.announcement,
             attributes: settings.attributes,
             findable: self.reader.read(shard, |view| query::is_findable(view, app, &conversation))?,
