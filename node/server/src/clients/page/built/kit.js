@@ -1,5 +1,3 @@
-import "./page/kit-Q24YVEIY.js";
-import "./page/chunk-MJUKKOW3.js";
-import "./page/chunk-6A3DMDE6.js";
-import "./page/chunk-WK6ZEXJO.js";
-import "./page/chunk-DOMAAKO6.js";
+import "./page/kit-2CPM3T2N.js";
+import "./page/chunk-5QJPXRCQ.js";
+import "./page/chunk-5ES5WSCU.js";
