@@ -209,7 +209,7 @@ const HANDLERS: &[(&str, usize, usize)] = &[
     ("clients/listener/polling.rs", 2, 0),
     ("clients/listener/providers.rs", 5, 0),
     ("clients/listener/unsubscribe.rs", 2, 0),
-    ("clients/page/mod.rs", 3, 0),
+    ("clients/page/mod.rs", 7, 0),
     ("clients/server_api/mod.rs", 9, 1),
     ("clients/server_api/scim/mod.rs", 0, 1),
     ("clients/transfers/mod.rs", 2, 0),
