@@ -41,6 +41,7 @@ test("a link from the office leads to an own password, and straight into the cha
   await other.locator("#chat").waitFor();
   await other.locator("#me").click();
   await other.getByRole("button", { name: "Log out" }).click();
+  await other.getByRole("button", { name: "Log out anyway" }).click();
   await other.getByRole("button", { name: "Log in" }).waitFor();
   await page.goto(server.url);
   await page.getByRole("button", { name: "Log in" }).waitFor();

@@ -266,6 +266,9 @@ test("when the node that served a page dies, pictures and emoji go on at another
     assert.deepEqual(await missing(), []);
   }
   cluster.nodes[0].kill("SIGKILL");
+  // Between two connections, a dialog's search is refused.
+  const hasMoved = () => ann.locator("campanile-chat").evaluate(({ client }) => client.getConnection().node > 1);
+  await until(hasMoved, "another node", PATIENCE_MS);
 
   await ann.locator("#new").click();
   await ann.getByLabel("With whom?").fill("ben");

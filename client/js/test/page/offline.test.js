@@ -117,7 +117,7 @@ test("what is done offline waits visibly and outlives its tab, or is refused at 
   assert.equal(await next.getByRole("menuitem", { name: "Edit" }).count(), 0);
   await next.getByRole("menuitem", { name: "Pin" }).click();
   await see(next, "Waiting: Pin");
-  for (const button of ["#back", "#me", "text=Log out"]) await next.locator(button).click();
+  for (const button of ["#back", "#me", "text=Log out", "text=Log out anyway"]) await next.locator(button).click();
   await next.locator("#welcome").waitFor();
   assert.equal(await next.evaluate(storedActs), 0);
 });
