@@ -2,6 +2,7 @@
 import http from "node:http";
 import https from "node:https";
 import { text } from "node:stream/consumers";
+import { setTimeout } from "node:timers/promises";
 
 export const addressOf = (url, step) => new URL(`/polling/v1/${step}`, url.replace(/^ws/, "http")).href;
 
@@ -49,4 +50,35 @@ export async function openBare(url, options = {}) {
     logIn: (token) => bare.ask({ type: "login", auth: { token }, device: { id: "desk", platform: "web" } }),
   };
   return bare;
+}
+
+/**
+ * A user who logs in, resumes and listens, and comes back with the client's pauses. Real clients would do the same, but one
+ * thread cannot run hundreds of them within the time that a login may take.
+ */
+export function stayConnected(url, token, options) {
+  let state = { status: "connecting" };
+  let failures = 0;
+  let isClosed = false;
+  async function session() {
+    const bare = await openBare(url, options);
+    if (!bare.connection || (await bare.logIn(token))?.type !== "hello") return;
+    if (!(await bare.ask({ type: "resume", have: [] }))) return;
+    state = { status: "online" };
+    failures = 0;
+    while ((await bare.end()) === 502 && !isClosed);
+  }
+  (async () => {
+    while (!isClosed) {
+      await session().catch(() => {});
+      state = { status: "recovering" };
+      await setTimeout(Math.random() * Math.min(500 * 2 ** failures++, 30_000), undefined, { ref: false });
+    }
+  })();
+  return {
+    getConnection: () => state,
+    close() {
+      isClosed = true;
+    },
+  };
 }

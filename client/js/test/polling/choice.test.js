@@ -136,10 +136,10 @@ test("it settles on a slow socket", async (t) => {
   assert.deepEqual(await start(t, { handshakeMs: 5_000 }).pass(120_000), ["polling", "socket"]);
 });
 
-test("it remembers that sockets are blocked, and passes over old and drained nodes", async (t) => {
-  const { network, connector, pass } = start(t, { sockets: "ignored", statuses: [404, 503, 404] });
+test("it remembers that sockets are blocked, and passes over old, dead and drained nodes", async (t) => {
+  const { network, connector, pass } = start(t, { sockets: "ignored", statuses: [404, 503, 502] });
   assert.deepEqual(await pass(3_500), ["polling"]);
-  network.statuses.push(502);
+  network.statuses.push(500);
   connector.wake();
   assert.deepEqual(await pass(1_000), ["polling", "polling"]);
 });

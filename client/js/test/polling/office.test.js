@@ -1,6 +1,7 @@
 // An office at one address, whose way to three nodes lets no WebSocket through.
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
+import http from "node:http";
 import { Agent } from "node:https";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
@@ -13,12 +14,14 @@ import { launch, noBrowser } from "../chromium.js";
 import { startCluster } from "../console/cluster.js";
 import { isFullSize, noNode, until } from "../node.js";
 import { newPage, PATIENCE_MS } from "../page/browser.js";
-import { openBare, post } from "./bare.js";
+import { openBare, post, stayConnected } from "./bare.js";
 import { noNginx, startNginx } from "./nginx.js";
 
 const skip = noNode || noBrowser || noNginx;
 const MESSAGES = isFullSize ? 1_000 : 40;
 const COLLEAGUES = isFullSize ? 1_500 : 6;
+/** Colleagues who use the JavaScript client. */
+const WITH_CLIENT = isFullSize ? 50 : 3;
 
 let cluster, nginx, key, ca;
 before(async () => {
@@ -142,9 +145,17 @@ test("behind nginx, the kit chats without a setting, also while a node is killed
   const bob = await connect("bob", { positions: {} });
   const heard = [];
   bob.on("message", ({ text }) => text.startsWith("question") || heard.push({ text, at: performance.now() }));
-  const office = await colleagues(connect);
+  const agent = new http.Agent({ keepAlive: true });
+  const office = await colleagues(async (user) => {
+    if (clients.length <= WITH_CLIENT) return connect(user);
+    const chat = stayConnected(url, await tokenOf(user), { agent });
+    clients.push(chat);
+    await eventually(() => isOnline(chat), `${user} is online`);
+    return chat;
+  });
   t.diagnostic(`${office.filter(isOnline).length} colleagues are online`);
   const connections = office.map((chat) => chat.getConnection());
+  const cut = () => office.filter((chat, at) => chat.getConnection() !== connections[at]).length;
   const { page, began } = await openKit(t);
   await eventually(() => heard.length, "her first message");
   t.diagnostic(`from opening the kit to the arrival of her first message: ${Math.round(heard.pop().at - began)} ms`);
@@ -155,8 +166,7 @@ test("behind nginx, the kit chats without a setting, also while a node is killed
     const sentAt = performance.now();
     bob.send({ user: "alice" }, `question ${number}`);
     if (number === numbers.length / 2) {
-      const cut = office.filter((chat, at) => chat.getConnection() !== connections[at]);
-      t.diagnostic(`colleagues who had to connect again before the kill: ${cut.length} of ${COLLEAGUES}`);
+      t.diagnostic(`colleagues who had to connect again before the kill: ${cut()} of ${COLLEAGUES}`);
       cluster.nodes[(await page.evaluate(() => window.client.getConnection().node)) - 1].kill("SIGKILL");
     }
     delays.push(((await eventually(() => heard[number], `answer ${number}`)).at - sentAt) / 2);
@@ -177,6 +187,7 @@ test("behind nginx, the kit chats without a setting, also while a node is killed
     .first()
     .waitFor();
   await eventually(() => office.every(isOnline), "all colleagues are online");
+  t.diagnostic(`after the kill: ${cut()} connected again, and an answer took ${Math.round(2 * delays.at(-1))} ms`);
   assert.ok(await metric(bob.getConnection().node, 'campanile_polling_requests_total{route="forwarded"}'));
 
   const { devices } = await page.evaluate(() => window.client.request({ type: "devices" }));

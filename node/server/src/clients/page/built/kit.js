@@ -1,3 +1,3 @@
-import "./page/kit-2CPM3T2N.js";
-import "./page/chunk-5QJPXRCQ.js";
-import "./page/chunk-5ES5WSCU.js";
+import "./page/kit-NKSJK4L5.js";
+import "./page/chunk-VKTAZ543.js";
+import "./page/chunk-5HXTJDKT.js";
