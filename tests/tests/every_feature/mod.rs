@@ -57,6 +57,7 @@ async fn story(scene: &mut Scene) -> Result<()> {
         operations::upgrade,
         accounts::forgotten_password,
         talk::deferred_by_backend,
+        talk::pictures,
         office::level_7,
         shown::remember,
         operations::kill_leader,

@@ -61,10 +61,11 @@ pub(super) async fn wait_for_erasure(scene: &Scene, user: &str, stage: &str) {
 }
 
 pub(super) async fn replace_node(scene: &mut Scene) -> Result<()> {
+    // Node 1 copies the counts of the others now, which it otherwise does once a minute.
+    let counted = counted_messages(scene).await?;
     scene.node = 3;
     scene.run("user show wren --token-file @nosy.token").await;
     the_look_is_known(scene).await;
-    let counted = counted_messages(scene).await?;
     let joined = scene.stage.cluster.join("", None).await?;
     configure(&scene.stage.cluster, joined, &scene.settings)?;
     scene.stage.cluster.start(joined)?;

@@ -71,7 +71,6 @@ pub(super) async fn parties(scene: &Scene) -> Result<()> {
         let mut user = scene.user_on(party.name, device).await?;
         account(&mut user).await?;
         own_group(&mut user, party).await?;
-        pictures(scene, &mut user, party).await?;
         bodies(&mut user, party).await?;
         in_group(scene, &mut user, party).await?;
         in_private(scene, &mut user, party).await?;
@@ -123,7 +122,15 @@ async fn own_group(user: &mut SceneUser<'_>, party: &Party) -> Result<()> {
     .await
 }
 
-async fn pictures(scene: &Scene, user: &mut SceneUser<'_>, party: &Party) -> Result<()> {
+/// They need feature level 7.
+pub(super) async fn pictures(scene: &Scene) -> Result<()> {
+    for party in &PARTIES {
+        set_pictures(scene, &mut scene.user(party.name).await?, party).await?;
+    }
+    Ok(())
+}
+
+async fn set_pictures(scene: &Scene, user: &mut SceneUser<'_>, party: &Party) -> Result<()> {
     // Copies have the bytes, and frames and exports have base64. So the word is in both.
     let picture = |mark: &str| {
         let word = scene.mark(party.name, true, "picture", mark.into());
