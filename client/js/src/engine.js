@@ -72,6 +72,8 @@ export class Engine {
   #keeping;
   /** Apps reload when they hear of the end, so they hear of it after this. @type {Promise<unknown> | undefined} */
   #wiping;
+  /** Until the next `connect` nothing is stored: views that close after a logout still hand in their drafts. */
+  #isForgotten = false;
 
   /** @param {ClientOptions} options */
   constructor(options) {
@@ -103,6 +105,7 @@ export class Engine {
     if (this.#dialing) return this.#line?.wake();
     if (!(this.options.WebSocket ?? globalThis.WebSocket))
       throw new TypeError("WebSocket is missing: pass the class of the package ws as an option");
+    this.#isForgotten = false;
     this.#dial();
     this.#news({ state: { status: "connecting" } });
     if (this.options.offline) this.#keepCopy();
@@ -225,8 +228,9 @@ export class Engine {
 
   /** @param {string} tab */
   async #inherit(tab) {
+    const { store } = this;
     const entries = await this.kept.inherit(tab);
-    if (entries?.length) this.act(() => this.store.adopt(entries));
+    if (entries?.length && store === this.store) this.act(() => store.adopt(entries));
   }
 
   /** @param {News} news */
@@ -286,6 +290,7 @@ export class Engine {
   /** Nothing of the user stays, here and in the storage. */
   #forget() {
     const { version } = this.store;
+    this.#isForgotten = true;
     this.#tellFiles("end");
     this.store = this.#newStore();
     this.store.version = version + 1;
@@ -313,6 +318,7 @@ export class Engine {
 
   /** @param {import("./core/store.js").Effect} effect */
   #do(effect) {
+    if (this.#isForgotten && ("save" in effect || "act" in effect)) return;
     if ("ask" in effect) this.#line?.ask(effect.ask);
     else if ("save" in effect) this.kept.save(effect.save);
     else if ("act" in effect) this.#keep(effect.act);
