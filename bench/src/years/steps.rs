@@ -31,8 +31,8 @@ const FIRST_BACKUP: &str = "scratch/first";
 const LAST_BACKUP: &str = "scratch/last";
 /// A retention pass is over once no shard has applied an entry for this long.
 const QUIET: Duration = Duration::from_millis(500);
-/// A node checks all conversations once after its start, which is no part of a nightly backup.
-const SETTLING: Duration = Duration::from_secs(2);
+/// A node is idle if it takes less than a tenth of a core for this long.
+const IDLE: Duration = Duration::from_secs(1);
 
 pub(super) async fn run(step: YearsStep, data: &mut YearsData, table: &mut YearsTable) -> Result<()> {
     let measurement: LocalBoxFuture<'_, Result<()>> = match step {
@@ -113,13 +113,24 @@ async fn create_backup(data: &YearsData, to: &str, flags: &str) -> Result<Durati
         data.campanile(&format!("backup key new {BACKUP_KEY}")).await?;
     }
     let mut node = data.start(CLUSTER).await?;
-    tokio::time::sleep(SETTLING).await;
+    settle(&node).await?;
     let begun = Instant::now();
     data.campanile(&format!("backup create --config {CONFIG} --key {BACKUP_KEY} --to {to} {flags}")).await?;
     let took = begun.elapsed();
     data.campanile(&format!("keys copy --config {CONFIG} --key {BACKUP_KEY} {USER_KEYS}")).await?;
     node.stop().await?;
     Ok(took)
+}
+
+/// A node checks all conversations and collects garbage once after its start, which is no part of a nightly backup.
+async fn settle(node: &YearsNode) -> Result<()> {
+    loop {
+        let before_us = node.usage()?.cpu_us;
+        tokio::time::sleep(IDLE).await;
+        if Duration::from_micros(node.usage()?.cpu_us.saturating_sub(before_us)) < IDLE / 10 {
+            return Ok(());
+        }
+    }
 }
 
 async fn restore(data: &YearsData, table: &mut YearsTable) -> Result<()> {

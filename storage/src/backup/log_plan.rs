@@ -57,7 +57,10 @@ pub(super) fn plan_log<'a>(known: impl Iterator<Item = &'a SharedPart>, stored: 
         plan.reused.push(part.clone());
         next = range.last + 1;
     }
-    plan.wanted.push((next, end));
+    // The garbage collection has passed the last missing record, and has yet to remove some behind it. In a chunk of
+    // their own, these do not make the next backup copy older ones again.
+    let uncollected = (next..end).rfind(|index| !stored.contains(*index)).unwrap_or(next);
+    plan.wanted.extend([(next, uncollected), (uncollected, end)]);
     plan.wanted.retain(|&(start, end)| stored.within(start..end).next().is_some());
     plan
 }

@@ -126,6 +126,31 @@ fn one_percent_more_messages_cost_under_five_percent_and_the_base_can_go() {
 }
 
 #[test]
+fn garbage_at_the_end_of_the_log_costs_no_older_records() {
+    let mut node = BackedUpNode::new("bob", 2_000);
+    let log = node.engine.log(SHARD).unwrap();
+    let state = node.engine.state(SHARD).unwrap();
+    let collect = |index| {
+        state.checkpoint().unwrap();
+        log.purge(position(index)).unwrap();
+        log.collect(index, index, |_| false).unwrap();
+        state.checkpoint().unwrap();
+        assert!(log.get(index).unwrap().is_none());
+    };
+    for index in [2_001, 2_003] {
+        let blank = Arc::new(LogRecord { position: position(index), payload: LogPayload::Blank });
+        log.append(vec![blank], Box::new(|done| done.unwrap())).unwrap();
+        node.talk("bob", index + 1..index + 2);
+    }
+    collect(2_001);
+    let (first, _) = node.back_up("first", BackupReuse::Unfinished);
+    collect(2_003);
+    let (second, _) = node.back_up("second", BackupReuse::Base(&node.path("first")));
+    assert!(second * 20 < first, "{second} bytes after {first}");
+    node.assert_complete("second", 2_002);
+}
+
+#[test]
 fn an_interrupted_backup_resumes_unless_it_is_to_be_full() {
     let node = BackedUpNode::new("bob", 200);
     let first = node.copy(&mut node.begin("backup", BackupReuse::Unfinished)).unwrap();
