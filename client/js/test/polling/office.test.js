@@ -123,6 +123,17 @@ async function openKit(t) {
   return { page, began };
 }
 
+/** Others who send 300 messages in three minutes count as spammers. */
+async function markAsStaff(users) {
+  const made = cluster.run(["app", "api-key", "create", "main", "--name", "staff", "--all-scopes", "--json"]);
+  const headers = { authorization: `Bearer ${JSON.parse(made).key}`, "content-type": "application/json" };
+  for (const user of users) {
+    const url = `https://${new URL(cluster.clients).host}/v1/users/${user}/kind`;
+    const { status, text } = await post(url, { method: "PUT", ca, headers }, '{"kind": "staff"}');
+    assert.ok(status < 300, text);
+  }
+}
+
 test("behind nginx, the kit chats without a setting, also while a node is killed", { skip }, async (t) => {
   const clients = [];
   t.after(() => clients.map((chat) => chat.close()));
@@ -160,6 +171,7 @@ test("behind nginx, the kit chats without a setting, also while a node is killed
   await eventually(() => heard.length, "her first message");
   t.diagnostic(`from opening the kit to the arrival of her first message: ${Math.round(heard.pop().at - began)} ms`);
 
+  await markAsStaff(["alice", "bob"]);
   const numbers = Array.from({ length: MESSAGES / 2 }, (_, number) => number);
   const delays = [];
   for (const number of numbers) {

@@ -1,3 +1,3 @@
-import "./page/kit-NKSJK4L5.js";
-import "./page/chunk-VKTAZ543.js";
-import "./page/chunk-5HXTJDKT.js";
+import "./page/kit-LR3RFHHK.js";
+import "./page/chunk-NKL4FCAF.js";
+import "./page/chunk-JISFR62F.js";
