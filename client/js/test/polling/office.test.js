@@ -127,9 +127,10 @@ async function openKit(t) {
 async function markAsStaff(users) {
   const made = cluster.run(["app", "api-key", "create", "main", "--name", "staff", "--all-scopes", "--json"]);
   const headers = { authorization: `Bearer ${JSON.parse(made).key}`, "content-type": "application/json" };
+  const url = `https://${new URL(cluster.clients).host}/v1/users`;
+  await post(`${url}/import`, { ca, headers }, JSON.stringify({ users: users.map((user) => ({ user })) }));
   for (const user of users) {
-    const url = `https://${new URL(cluster.clients).host}/v1/users/${user}/kind`;
-    const { status, text } = await post(url, { method: "PUT", ca, headers }, '{"kind": "staff"}');
+    const { status, text } = await post(`${url}/${user}/kind`, { method: "PUT", ca, headers }, '{"kind": "staff"}');
     assert.ok(status < 300, text);
   }
 }
@@ -153,6 +154,7 @@ test("behind nginx, the kit chats without a setting, also while a node is killed
     await eventually(() => isOnline(chat), `${user} is online`);
     return chat;
   }
+  await markAsStaff(["alice", "bob"]);
   const bob = await connect("bob", { positions: {} });
   const heard = [];
   bob.on("message", ({ text }) => text.startsWith("question") || heard.push({ text, at: performance.now() }));
@@ -171,7 +173,6 @@ test("behind nginx, the kit chats without a setting, also while a node is killed
   await eventually(() => heard.length, "her first message");
   t.diagnostic(`from opening the kit to the arrival of her first message: ${Math.round(heard.pop().at - began)} ms`);
 
-  await markAsStaff(["alice", "bob"]);
   const numbers = Array.from({ length: MESSAGES / 2 }, (_, number) => number);
   const delays = [];
   for (const number of numbers) {
