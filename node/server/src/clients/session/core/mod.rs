@@ -447,7 +447,7 @@ impl SessionCore {
             Err(code) => {
                 let message = match code {
                     ErrorCode::RateLimited => "too many searches: try again in a moment",
-                    _ => "the page cannot be read",
+                    _ => code.message(),
                 };
                 self.send_error(Some(re), code, message, None);
                 if code == ErrorCode::NotAMember && self.page_may_be_missing {
