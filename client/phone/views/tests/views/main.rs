@@ -1,0 +1,7 @@
+//! The views through their public interface.
+#![cfg(test)]
+
+mod comparison;
+mod offline;
+mod outbox;
+mod phone;
