@@ -1,0 +1,24 @@
+package campanile
+
+import kotlinx.coroutines.Dispatchers
+import kotlinx.coroutines.withContext
+import java.io.File
+import java.util.Base64
+
+/**
+ * The encrypted copy of one user's chat.
+ *
+ * @param file On Android, put it into `noBackupFilesDir`.
+ * @param key 32 random bytes, which the app protects with the Keystore.
+ * @param destroyKey Deletes that key and the [NotificationKeys]. It is called after a logout or an erasure.
+ */
+class ChatStore(val file: File, private val key: ByteArray, internal val destroyKey: () -> Unit = {}) {
+    internal fun toJson() = jsonOf("path" to file.absolutePath, "key" to Base64.getEncoder().encodeToString(key))
+
+    companion object {
+        /** Deletes a store that is not open, with its unsent messages. */
+        suspend fun delete(file: File) {
+            withContext(Dispatchers.IO) { Library.call(jsonOf("type" to "delete_store", "path" to file.absolutePath)) }
+        }
+    }
+}
