@@ -1,0 +1,81 @@
+// Plays the story through the driver that the arguments name. README.md says how.
+import assert from "node:assert/strict";
+import { randomBytes } from "node:crypto";
+import { mkdtempSync, rmSync, statSync } from "node:fs";
+import { join } from "node:path";
+import { isFullSize } from "../../js/test/node.js";
+import { assertUnreadable, PATIENCE_MS } from "./checks.js";
+import * as faults from "./faults.js";
+import * as features from "./features.js";
+import { Phone } from "./phone.js";
+import * as removal from "./removal.js";
+import { startService } from "./service.js";
+
+const size = isFullSize
+  ? { conversations: 50, events: 5_000, burst: 100, fileBytes: 20_000_000 }
+  : { conversations: 5, events: 120, burst: 10, fileBytes: 300_000 };
+
+function weighLibrary() {
+  if (!isFullSize) return "skipped: only at full size";
+  const bytes = statSync(process.env.CAMPANILE_LIBRARY).size;
+  assert.ok(bytes < 3_000_000, `the library has ${bytes} bytes`);
+  return `${bytes} bytes`;
+}
+
+/** Each step begins where the one before has ended. It may return a figure. */
+const STORY = {
+  "the list and its unread counts equal the web client's": features.logIn,
+  "messages are sent, edited, reacted to and recalled": features.changeMessages,
+  "receipts, typing and presence are shown": features.readAndType,
+  "a thread has its own messages and unread count": features.answerInThread,
+  "a file is uploaded and downloaded": features.sendFile,
+  "equipment is reported only with consent": features.reportDevice,
+  "a notification is decrypted without the store": features.decryptNotification,
+  "the example chats": features.runExample,
+  "a wrong key or user, a damaged store and a full disk are named, and lose nothing": faults.refuseStores,
+  "a message expires without a network": removal.expire,
+  "retention reaches the store": removal.retain,
+  "an author's erasure reaches the store": removal.eraseAuthor,
+  "messages arrive once and in order when the node is killed": faults.killNode,
+  "messages arrive once and in order when the app is killed": faults.killApp,
+  "the list is shown without a network": faults.startOffline,
+  "a refused message stays, as failed": faults.keepRefused,
+  "no file has a readable word": ({ phone }) => assertUnreadable(phone),
+  "logout empties the store": removal.logOut,
+  "the user's erasure empties the store": removal.eraseUser,
+  "nothing keeps a closed app running": async ({ phone }) => assert.equal(await phone.end(), 0),
+  "the library is under 3 MB": weighLibrary,
+};
+
+const driver = process.argv.slice(2);
+assert.ok(driver.length && process.env.CAMPANILE_BIN, "usage: CAMPANILE_BIN=SERVER node run.js DRIVER [ARGUMENT...]");
+for (const signal of ["SIGINT", "SIGTERM"]) process.on(signal, () => process.exit(1));
+const service = await startService();
+const phone = new Phone(driver, {
+  urls: service.gateways.map(({ url }) => url),
+  user: "alice",
+  token: await service.token("alice"),
+  directory: mkdtempSync(join(service.dir, "phone ü-")),
+  key: randomBytes(32).toString("base64"),
+  ca: service.ca,
+});
+process.on("exit", () => rmSync(service.dir, { recursive: true, force: true, maxRetries: 5 }));
+phone.start();
+// The first login makes her account.
+const laptop = service.web("alice");
+await laptop.request({ type: "devices" });
+laptop.close();
+
+const stage = { service, phone, size, bob: service.web("bob") };
+for (const [name, step] of Object.entries(STORY)) {
+  const fail = (error) => {
+    console.error(`FAILED ${name}\n`, error, phone.views.connection, phone.items("bob").slice(-3));
+    process.exit(1);
+  };
+  const began = performance.now();
+  const deadline = setTimeout(fail, (isFullSize ? 10 : 2) * PATIENCE_MS, "The step did not end.");
+  const figure = await Promise.resolve(stage).then(step).catch(fail);
+  clearTimeout(deadline);
+  console.log(`ok ${name} (${((performance.now() - began) / 1000).toFixed(1)} s)${figure ? `: ${figure}` : ""}`);
+}
+process.exit();

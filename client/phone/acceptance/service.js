@@ -1,0 +1,71 @@
+// Three real nodes, their web clients, and the backend that gets notifications.
+import { once } from "node:events";
+import { readFileSync } from "node:fs";
+import { createServer } from "node:http";
+import { join } from "node:path";
+import { json } from "node:stream/consumers";
+import { importPKCS8, SignJWT } from "jose";
+import { WebSocket } from "ws";
+import { createClient } from "../../js/src/index.js";
+import { startCluster } from "../../js/test/console/cluster.js";
+import { startGateway } from "./gateway.js";
+
+const SETTINGS = 'private = ["127.0.0.1/32"]\n[retention]\nsweep_every = "1s"';
+
+async function startPushBackend(notifications) {
+  const server = createServer(async (request, response) => {
+    notifications.push((await json(request)).data);
+    response.end();
+  });
+  await once(server.listen(0, "127.0.0.1").unref(), "listening");
+  return `http://127.0.0.1:${server.address().port}/`;
+}
+
+export async function startService() {
+  const cluster = await startCluster(process.env.CAMPANILE_BIN, 3, SETTINGS);
+  process.on("exit", () => cluster.nodes.map((node) => node.kill("SIGKILL")));
+  const path = (name) => join(cluster.dir, "cluster", name);
+  const read = (name) => readFileSync(path(name), "utf8");
+  const ca = read("ca.pem");
+  const tokenKey = await importPKCS8(read("apps/main.key"), "EdDSA");
+  const ports = [0, 10, 20].map((offset) => Number(new URL(cluster.clients).port) + offset);
+  const identity = !process.env.ACCEPTANCE_PLAIN && { cert: read("node-1/node.pem"), key: read("node-1/node.key") };
+  const frames = [];
+  const gateways = await Promise.all(ports.map((port) => startGateway({ port, ca, identity, frames })));
+  const notifications = [];
+  cluster.run(["push", "backend", "main", await startPushBackend(notifications)]);
+  cluster.run(["push", "texts", "main", "on"]);
+  cluster.run(["app", "set", "main", "--cooling-off", "0"]);
+  // Bob writes faster than a person can, which looks like spam.
+  for (const rule of ["B01", "B02"]) {
+    cluster.run(["security", "mute", rule, "--for", "2h", "--reason", "load-test"]);
+  }
+
+  class TrustingSocket extends WebSocket {
+    constructor(url, protocols) {
+      super(url, protocols, { ca });
+    }
+  }
+  const token = (sub) =>
+    new SignJWT({ sub, aud: "main" })
+      .setIssuedAt()
+      .setExpirationTime("1h")
+      .setProtectedHeader({ alg: "EdDSA" })
+      .sign(tokenKey);
+  return {
+    ...cluster,
+    ca: identity ? path("ca.pem") : undefined,
+    frames,
+    gateways,
+    notifications,
+    token,
+    plainUrl: (await startGateway({ port: ports[0], ca })).url,
+    network: (state) => gateways.map((gateway) => gateway.set(state)),
+    web(user) {
+      const options = { url: cluster.clients, user, WebSocket: TrustingSocket, storage: false, threads: true };
+      const client = createClient({ ...options, getToken: () => token(user) });
+      client.connect();
+      return client;
+    },
+  };
+}
