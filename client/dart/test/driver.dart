@@ -1,0 +1,178 @@
+// The driver of client/phone/acceptance, whose README.md has the protocol.
+import 'dart:convert';
+import 'dart:io';
+
+import 'package:campanile/campanile.dart';
+
+typedef Json = Map<String, Object?>;
+
+ChatClient? opened;
+ChatClient get chat => opened!;
+
+Future<void> main() => stdin
+    .transform(utf8.decoder)
+    .transform(const LineSplitter())
+    .forEach((line) => answer(jsonDecode(line) as Json))
+    .whenComplete(() => opened?.close());
+
+void say(Json line) => stdout.add(utf8.encode('${jsonEncode(line)}\n'));
+
+Future<void> show<T>(
+  String view,
+  Stream<T> values,
+  Object? Function(T) project,
+) async {
+  values.listen((value) => say({'view': view, 'value': project(value)}));
+}
+
+Future<void> answer(Json command) async {
+  try {
+    say({
+      're': command['id'],
+      'ok': await (perform(command) as Future<Object?>?),
+    });
+  } on ChatException catch (error) {
+    say({'re': command['id'], 'error': error.name, 'message': error.message});
+  }
+}
+
+Object? perform(Json command) {
+  String text(String name) => command[name] as String;
+  late final to = text('conversation');
+  late final seq = command['seq'] as int;
+  late final file = File(text('path'));
+  final thread = command['thread'] as int?;
+  return switch (command['do']) {
+    'open' => open(command),
+    'close' => opened?.close(),
+    'logout' => chat.logout(),
+    'watch' => show(text('view'), chat.messages(to, thread: thread), messages),
+    'watch_threads' => show('threads', chat.threads, threads),
+    'watch_presence' => show(
+      'presence',
+      chat.presence(text('user')),
+      (presence) => presence?.state.name,
+    ),
+    'load_earlier' => chat.loadEarlier(to, thread: thread),
+    'mark_read' => chat.markRead(to, thread: thread),
+    'typing' => chat.typing(to),
+    'send' => chat.sendText(to, text('text'), thread: thread),
+    'send_file' =>
+      chat
+          .sendFile(
+            to,
+            LocalFile(
+              path: file.path,
+              size: file.lengthSync(),
+              name: text('name'),
+              type: text('type'),
+            ),
+          )
+          .then(chat.waitSent),
+    'download' =>
+      chat.download(to, seq).pipe(file.openWrite()).then((_) => null),
+    'edit' => chat.edit(to, seq, TextBody(text: text('text'))),
+    'recall' => chat.recall(to, seq),
+    'react' => chat.react(to, seq, text('reaction'), on: true),
+    'enable_push' => enablePush(text('token')),
+    'decrypt' => decrypt(command['keys'] as Json, text('sealed')),
+    'request' => chat.request(command['frame'] as Json),
+    final other => throw ArgumentError.value(other, 'do'),
+  };
+}
+
+Future<void> open(Json options) async {
+  final trust = SecurityContext();
+  if (options['ca'] case final String path) trust.setTrustedCertificates(path);
+  opened = await ChatClient.open(
+    urls: (options['urls'] as List<Object?>).cast(),
+    user: options['user'] as String,
+    getToken: () => options['token'] as String,
+    store: ChatStore(
+      '${options['directory']}/chat',
+      key: options['key'] as String,
+    ),
+    device: Reporter(),
+    threads: true,
+    httpClient: () => HttpClient(context: trust),
+  );
+  await show('connection', chat.connection, connection);
+  await show('list', chat.conversations, conversations);
+  await show('unread', chat.unread, (unread) => unread.messages);
+  await chat.connect(login: const TokenLogin());
+}
+
+Future<NotificationKeys> enablePush(String token) async {
+  final keys = await makeNotificationKeys();
+  await chat.setPush(
+    push: PushTarget(
+      carrier: PushCarrier.backend,
+      token: token,
+      keys: keys.publicKeys,
+    ),
+  );
+  return keys;
+}
+
+Future<Json> decrypt(Json keys, String sealed) async {
+  final push = await NotificationKeys.fromJson(keys).decrypt(sealed);
+  return {
+    'conversation': push.conversation,
+    'from': push.from,
+    'text': push.text,
+  };
+}
+
+Json connection(Connection state) => switch (state) {
+  OnlineConnection(:final node) => {'status': 'online', 'node': node},
+  ClosedConnection(:final error) => {'status': 'closed', 'error': error?.name},
+  _ => state.toJson() as Json,
+};
+
+List<Json> conversations(ConversationList list) => [
+  for (final row in list.items)
+    {
+      'id': row.id,
+      'title': row.title,
+      'unread': row.unread,
+      'peer_read': row.peerRead,
+      'typing': row.typing,
+      'last': row.lastMessage?.text,
+    },
+];
+
+List<Json> threads(ThreadList list) => [
+  for (final Conversation(:conversation, :thread, :unread) in list.items)
+    {'conversation': conversation, 'thread': thread, 'unread': unread},
+];
+
+Json messages(MessageList list) => {
+  'has_earlier': list.hasEarlier,
+  'items': [
+    for (final item in list.messages)
+      {
+        'seq': item.seq,
+        'from': item.from,
+        'text': item.text,
+        'status': item.status.name,
+        'edited': item.edited,
+        'recalled': item.recalledBy != null,
+        'reactions': {
+          for (final one in item.reactions) one.reaction: one.count,
+        },
+        'answers': item.answers?.count,
+      },
+  ],
+};
+
+/// It offers the model unasked, which must not leave without consent.
+final class Reporter implements DeviceReporter {
+  @override
+  final appId = 'org.example.driver';
+  @override
+  final appVersion = '1.2.3';
+  @override
+  final appSignature = 'ab12';
+  @override
+  Map<String, String> describe(Set<String> fields) => {'model': 'Driver 9'};
+}
