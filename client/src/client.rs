@@ -2,6 +2,10 @@
 
 use std::time::Duration;
 
+use campanile_core::encode;
+use campanile_core::requests::Message;
+use campanile_core::session::{Session, Stats};
+use campanile_core::standing::LastingEffect;
 use protocol::errors::ErrorCode;
 use protocol::group::{GroupKind, Role};
 use protocol::ids::{ClientMsgId, ConversationId, GroupId, UserId};
@@ -14,13 +18,9 @@ use tokio::time::Instant;
 use uuid::Uuid;
 
 use crate::connection::{Command, Connection, TaskChannels};
-use crate::core::encode;
-use crate::core::requests::Message;
-use crate::core::standing::LastingEffect;
 use crate::error::{ConnectError, RequestError, SendError};
 use crate::event::Events;
 use crate::options::ClientOptions;
-use crate::session::{Session, Stats};
 use crate::socket::Rotation;
 
 /// Queues between the handles and the client's task. Further items wait in the core, which is bounded too.

@@ -3,6 +3,12 @@
 use std::pin::Pin;
 use std::time::Duration;
 
+use campanile_core::backoff::{Backoff, Random};
+use campanile_core::event::ClientEvent;
+use campanile_core::requests::{Failure, Message};
+use campanile_core::session::{Session, Stats};
+use campanile_core::standing::LastingEffect;
+use campanile_core::{Core, Effect, Purpose};
 use protocol::errors::{CloseCode, ErrorCode};
 use protocol::proof::Challenge;
 use protocol::wire::{Credentials, ServerFrame, WireError};
@@ -10,14 +16,8 @@ use tokio::sync::{mpsc, oneshot, watch};
 use tokio::task::JoinHandle;
 use tokio::time::{Instant, Sleep};
 
-use crate::core::backoff::{Backoff, Random};
-use crate::core::requests::{Failure, Message};
-use crate::core::standing::LastingEffect;
-use crate::core::{Core, Effect, Purpose};
 use crate::error::ConnectError;
-use crate::event::ClientEvent;
 use crate::options::{Auth, ClientOptions};
-use crate::session::{Session, Stats};
 use crate::socket::{Incoming, Rotation, Socket};
 
 /// Limits of the pause between two connection attempts, in milliseconds.
@@ -268,7 +268,7 @@ impl Connection {
             Incoming::Text(text) => {
                 self.core.on_input(now_ms);
                 match serde_json::from_str::<ServerFrame>(&text) {
-                    Ok(frame) => self.core.on_frame(frame, now_ms, self.random.next()),
+                    Ok(frame) => self.core.on_frame(frame, now_ms, self.random.draw()),
                     // Frames of a later version are ignored.
                     Err(error) => tracing::debug!(%error, "ignored an unknown frame"),
                 }
@@ -362,7 +362,7 @@ impl Connection {
         self.core.disconnected(&why);
         self.last_failure = why;
         self.rotation.advance();
-        self.link = Link::wait(self.backoff.after_failure(self.random.next()));
+        self.link = Link::wait(self.backoff.after_failure(self.random.draw()));
     }
 
     fn fail_first_login(&mut self, error: ConnectError) {

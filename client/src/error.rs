@@ -1,9 +1,8 @@
 //! The errors of a client. They show whether a request may have been executed.
 
+use campanile_core::requests::Failure;
 use protocol::ids::ClientMsgId;
 use protocol::wire::WireError;
-
-use crate::core::requests::Failure;
 
 /// The reason why the client could not connect.
 #[derive(Debug, thiserror::Error)]

@@ -18,17 +18,6 @@ mod story;
 mod strikes;
 mod wire;
 
-// The client's core, from its own source.
-#[allow(dead_code, unreachable_pub, reason = "the client's own crate uses all of it")]
-#[path = "../../../client/src/core/mod.rs"]
-mod core;
-#[allow(dead_code, unreachable_pub, reason = "the client's own crate uses all of it")]
-#[path = "../../../client/src/event.rs"]
-mod event;
-#[allow(dead_code, unreachable_pub, reason = "the client's own crate uses all of it")]
-#[path = "../../../client/src/session.rs"]
-mod session;
-
 pub use cluster_of_three::acked_apart;
 pub use faults::InjectedFaults;
 pub use outcome::SimulationResult;

@@ -5,6 +5,10 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use campanile_core::backoff::Backoff;
+use campanile_core::event::ClientEvent;
+use campanile_core::requests::{Failure, Message};
+use campanile_core::{Core, Effect, Purpose, encode};
 use chat::errors::ErrorCode;
 use chat::ids::{ClientMsgId, ConversationId, DeviceId, NodeId, UserId};
 use chat::wire::{
@@ -19,10 +23,6 @@ use tokio::time::{Instant, sleep, timeout};
 use tokio::{chance, select, spawn};
 use uuid::Uuid;
 
-use crate::core::backoff::Backoff;
-use crate::core::requests::{Failure, Message};
-use crate::core::{Core, Effect, Purpose, encode};
-use crate::event::ClientEvent;
 use crate::history::{Broken, MemberOrder, OrderPosition as Place};
 use crate::node::{NODES, client_address};
 use crate::wire;

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::fs;
 use std::path::Path;
 
-use chat::wire::Limits;
+use protocol::wire::Limits;
 use serde_json::{Value, json};
 use uuid::Uuid;
 
@@ -163,7 +163,7 @@ fn matches_value(expected: &Value, came: &Value, known: &mut BTreeMap<String, Va
 
 #[test]
 fn the_client_keeps_to_every_script() {
-    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../tests/scripts/client");
+    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../tests/scripts/client");
     let files = fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().path());
     let scripts: Vec<_> = files.filter(|path| path.extension().is_some_and(|ending| ending == "script")).collect();
     assert!(!scripts.is_empty());

@@ -3,20 +3,20 @@
 
 use std::collections::BTreeSet;
 
-use chat::ids::UserId;
-use chat::limits;
-use chat::wire::{Appearance, Request};
+use protocol::ids::UserId;
+use protocol::limits;
+use protocol::wire::{Appearance, Request};
 
 /// The lasting effect of a successful request.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) enum LastingEffect {
+pub enum LastingEffect {
     Subscribed(Vec<UserId>),
     Unsubscribed(Vec<UserId>),
     Presence(Appearance),
 }
 
 impl LastingEffect {
-    pub(crate) fn of(request: &Request) -> Option<Self> {
+    pub fn of(request: &Request) -> Option<Self> {
         match request {
             Request::SubscribePresence { users } => Some(Self::Subscribed(users.clone())),
             Request::UnsubscribePresence { users } => Some(Self::Unsubscribed(users.clone())),
@@ -27,13 +27,13 @@ impl LastingEffect {
 }
 
 #[derive(Debug, Default)]
-pub(crate) struct LastingRequests {
+pub struct LastingRequests {
     subscribed: BTreeSet<UserId>,
     appearance: Appearance,
 }
 
 impl LastingRequests {
-    pub(crate) fn record(&mut self, lasting: LastingEffect) {
+    pub fn record(&mut self, lasting: LastingEffect) {
         match lasting {
             LastingEffect::Subscribed(users) => self.subscribed.extend(users),
             LastingEffect::Unsubscribed(users) => users.iter().for_each(|user| _ = self.subscribed.remove(user)),
@@ -43,7 +43,7 @@ impl LastingRequests {
 
     /// The requests for a new connection. The user's own presence comes first, so that other users never see a wrong
     /// one.
-    pub(crate) fn requests(&self) -> Vec<Request> {
+    pub fn requests(&self) -> Vec<Request> {
         let appearance = (self.appearance != Appearance::default()).then_some(self.appearance);
         let appears = appearance.map(|state| Request::SetPresence { state });
         let users: Vec<UserId> = self.subscribed.iter().cloned().collect();

@@ -1,15 +1,21 @@
 //! The client's decisions, without a socket, a clock or random numbers. Every input comes with the time of the client's
 //! clock in milliseconds, and the results are [`Effect`]s.
+//!
+//! The Rust client runs [`Core`]. The client for phones uses its parts: [`requests`], [`delivery`] and [`backoff`].
+//! Programs use one of these clients: only what they export of this crate is a stable interface.
 
-pub(crate) mod backoff;
-pub(crate) mod delivery;
-pub(crate) mod requests;
-pub(crate) mod standing;
+pub mod backoff;
+pub mod delivery;
+pub mod event;
+pub mod raw;
+pub mod requests;
+pub mod session;
+pub mod standing;
 
 use std::collections::VecDeque;
 
-use chat::limits;
-use chat::wire::{
+use protocol::limits;
+use protocol::wire::{
     ClientFrame, Credentials, Device, FactorProof, Position, ReadMode, Request, ResyncReason, ServerFrame, WireError,
 };
 
@@ -28,7 +34,7 @@ const RESUME_BYTES: usize = limits::FRAME_BYTES - 1_024;
 
 /// The receiver of a response: a caller with its ticket, or the core itself.
 #[derive(Debug)]
-pub(crate) enum Purpose<T> {
+pub enum Purpose<T> {
     /// If the request succeeds, its lasting effect is repeated on later connections.
     Caller(T, Option<LastingEffect>),
     Backfill(Page),
@@ -38,7 +44,7 @@ pub(crate) enum Purpose<T> {
 
 /// An action for the shell.
 #[derive(Debug)]
-pub(crate) enum Effect<T> {
+pub enum Effect<T> {
     Transmit(String),
     Answer(T, Result<Box<ServerFrame>, Failure>),
     /// Login and resume have succeeded.
@@ -57,7 +63,7 @@ enum Phase {
     Online,
 }
 
-pub(crate) struct Core<T> {
+pub struct Core<T> {
     phase: Phase,
     next_id: u64,
     requests: Requests<Purpose<T>>,
@@ -71,15 +77,15 @@ pub(crate) struct Core<T> {
     leave_ms: Option<u64>,
     connections: u64,
     /// Asks for a secret for later logins.
-    pub(crate) stay: bool,
+    pub stay: bool,
     /// Says at each login that the program shows threads.
-    pub(crate) threads: bool,
+    pub threads: bool,
     /// The second factor, until a login has used it.
-    pub(crate) factor: Option<FactorProof>,
+    pub factor: Option<FactorProof>,
 }
 
 impl<T> Core<T> {
-    pub(crate) fn new(have: Vec<Position>) -> Self {
+    pub fn new(have: Vec<Position>) -> Self {
         Self {
             phase: Phase::Offline,
             next_id: 1,
@@ -97,11 +103,11 @@ impl<T> Core<T> {
         }
     }
 
-    pub(crate) fn poll_effect(&mut self) -> Option<Effect<T>> {
+    pub fn poll_effect(&mut self) -> Option<Effect<T>> {
         self.effects.pop_front()
     }
 
-    pub(crate) fn poll_event(&mut self, now_ms: u64) -> Option<ClientEvent> {
+    pub fn poll_event(&mut self, now_ms: u64) -> Option<ClientEvent> {
         let event = self.delivery.pop();
         if event.is_some() {
             self.send_ready(now_ms);
@@ -109,21 +115,21 @@ impl<T> Core<T> {
         event
     }
 
-    pub(crate) fn has_event(&self) -> bool {
+    pub fn has_event(&self) -> bool {
         self.delivery.has_ready()
     }
 
     /// Returns whether [`Self::request`] accepts another request.
-    pub(crate) fn accepts(&self) -> bool {
+    pub fn accepts(&self) -> bool {
         self.requests.waiting() < WAITING_REQUESTS
     }
 
     /// Returns whether the connection must not be read at the moment.
-    pub(crate) fn congested(&self) -> bool {
+    pub fn congested(&self) -> bool {
         self.delivery.congested()
     }
 
-    pub(crate) fn request(
+    pub fn request(
         &mut self,
         json: String,
         message: Option<Message>,
@@ -137,12 +143,12 @@ impl<T> Core<T> {
     }
 
     /// The connection is established: logs in.
-    pub(crate) fn connected(&mut self, auth: Credentials, device: Device, now_ms: u64) {
+    pub fn connected(&mut self, auth: Credentials, device: Device, now_ms: u64) {
         self.log_in(auth, device, None, now_ms);
     }
 
     /// Logs in, also a second time on the same connection with the requested proof of work.
-    pub(crate) fn log_in(&mut self, auth: Credentials, device: Device, proof: Option<String>, now_ms: u64) {
+    pub fn log_in(&mut self, auth: Credentials, device: Device, proof: Option<String>, now_ms: u64) {
         let id = self.take_id();
         let stay = self.stay
             && matches!(
@@ -158,7 +164,7 @@ impl<T> Core<T> {
     }
 
     /// The connection is lost.
-    pub(crate) fn disconnected(&mut self, why: &str) {
+    pub fn disconnected(&mut self, why: &str) {
         if self.phase == Phase::Online {
             self.delivery.add_notice(ClientEvent::Disconnected { why: why.to_owned() });
         }
@@ -171,7 +177,7 @@ impl<T> Core<T> {
     }
 
     /// The client has stopped and does not connect again.
-    pub(crate) fn closed(&mut self, code: u16, why: &str) {
+    pub fn closed(&mut self, code: u16, why: &str) {
         self.disconnected(why);
         for (purpose, failure) in self.requests.abandon() {
             self.answer(purpose, Err(failure));
@@ -180,12 +186,12 @@ impl<T> Core<T> {
     }
 
     /// The node has sent something, possibly only a ping.
-    pub(crate) fn on_input(&mut self, now_ms: u64) {
+    pub fn on_input(&mut self, now_ms: u64) {
         self.last_input_ms = now_ms;
     }
 
     /// Receives a frame from the node.
-    pub(crate) fn on_frame(&mut self, frame: ServerFrame, now_ms: u64, random: u64) {
+    pub fn on_frame(&mut self, frame: ServerFrame, now_ms: u64, random: u64) {
         match frame {
             ServerFrame::Event { event } => self.delivery.on_event(event),
             ServerFrame::ReadMoved { conversation, user, seq } => {
@@ -252,7 +258,7 @@ impl<T> Core<T> {
     }
 
     /// Handles the passing of time.
-    pub(crate) fn tick(&mut self, now_ms: u64) {
+    pub fn tick(&mut self, now_ms: u64) {
         for (purpose, failure) in self.requests.expire(now_ms) {
             self.answer(purpose, Err(failure));
         }
@@ -266,13 +272,13 @@ impl<T> Core<T> {
     }
 
     /// The time at which [`Self::tick`] must be called next.
-    pub(crate) fn next_wakeup_ms(&self) -> Option<u64> {
+    pub fn next_wakeup_ms(&self) -> Option<u64> {
         let connection = (self.phase != Phase::Offline).then(|| self.connection_deadline()).flatten();
         let requests = self.requests.next_wakeup_ms(self.phase == Phase::Online);
         connection.map(|(at_ms, _)| at_ms).into_iter().chain(requests).min()
     }
 
-    pub(crate) fn stats(&self) -> Stats {
+    pub fn stats(&self) -> Stats {
         Stats {
             connections: self.connections,
             retries: self.requests.retries,
@@ -396,7 +402,7 @@ impl<T> Core<T> {
 }
 
 /// Encodes a frame or a request as JSON.
-pub(crate) fn encode<F: serde::Serialize>(frame: &F) -> String {
+pub fn encode<F: serde::Serialize>(frame: &F) -> String {
     serde_json::to_string(frame).expect("frames have text keys and no fallible fields")
 }
 

@@ -1,7 +1,9 @@
-use chat::errors::ErrorCode;
-use chat::event::Mentions;
-use chat::ids::{AppId, ClientMsgId, ConversationId, DeviceId, GroupId, UserId};
-use chat::wire::{Appearance, Body, EventContent, Limits, PresenceState, Resumption, Target, UserPresence, WireEvent};
+use protocol::errors::ErrorCode;
+use protocol::ids::{AppId, ClientMsgId, ConversationId, DeviceId, GroupId, UserId};
+use protocol::wire::Mentions;
+use protocol::wire::{
+    Appearance, Body, EventContent, Limits, PresenceState, Resumption, Target, UserPresence, WireEvent,
+};
 use uuid::Uuid;
 
 use super::*;

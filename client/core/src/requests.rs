@@ -3,9 +3,9 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
-use chat::errors::{Effect, ErrorCode};
-use chat::ids::ClientMsgId;
-use chat::wire::{Request, ServerFrame, Target, WireError};
+use protocol::errors::{Effect, ErrorCode};
+use protocol::ids::ClientMsgId;
+use protocol::wire::{Request, ServerFrame, Target, WireError};
 
 use super::backoff::jittered;
 
@@ -15,7 +15,7 @@ const RETRY_CAP_MS: u64 = 2_000;
 
 /// The reason why a request did not succeed.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) enum Failure {
+pub enum Failure {
     /// The service refused the request. `repeated` is set if an earlier attempt may have been executed.
     Rejected { error: WireError, repeated: bool },
     /// The request may or may not have been executed.
@@ -26,13 +26,13 @@ pub(crate) enum Failure {
 
 /// Identifies a message. Messages to the same user or group are sent in the order of the calls.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Message {
+pub struct Message {
     to: Target,
     id: ClientMsgId,
 }
 
 impl Message {
-    pub(crate) fn of(request: &Request) -> Option<Self> {
+    pub fn of(request: &Request) -> Option<Self> {
         match request {
             Request::Send { to, client_msg_id, .. } => Some(Self { to: to.clone(), id: *client_msg_id }),
             _ => None,
@@ -42,15 +42,15 @@ impl Message {
 
 /// One request, in all of its attempts.
 #[derive(Debug)]
-pub(crate) struct Pending<P> {
+pub struct Pending<P> {
     /// The request's JSON object without `id`.
-    pub(crate) json: String,
+    pub json: String,
     /// The receiver of the response.
-    pub(crate) purpose: P,
+    pub purpose: P,
     /// The request fails after this time, in milliseconds of the client's clock.
-    pub(crate) deadline_ms: u64,
+    pub deadline_ms: u64,
     /// Set if the request may be sent again after an attempt with an unknown outcome.
-    pub(crate) repeatable: bool,
+    pub repeatable: bool,
     message: Option<Message>,
     /// The position in the order of all calls. 0 for the core's own requests, which are sent first.
     number: u64,
@@ -62,7 +62,7 @@ pub(crate) struct Pending<P> {
 }
 
 impl<P> Pending<P> {
-    pub(crate) fn new(json: String, purpose: P, deadline_ms: u64, repeatable: bool) -> Self {
+    pub fn new(json: String, purpose: P, deadline_ms: u64, repeatable: bool) -> Self {
         Self {
             json,
             purpose,
@@ -77,7 +77,7 @@ impl<P> Pending<P> {
         }
     }
 
-    pub(crate) fn with_message(self, message: Option<Message>) -> Self {
+    pub fn with_message(self, message: Option<Message>) -> Self {
         Self { message, ..self }
     }
 
@@ -98,7 +98,7 @@ struct Flight<P> {
 
 /// The result of a response.
 #[derive(Debug)]
-pub(crate) enum Settled<P> {
+pub enum Settled<P> {
     Done(P, Box<ServerFrame>),
     Failed(P, Failure),
     /// The request will be sent again.
@@ -108,37 +108,37 @@ pub(crate) enum Settled<P> {
 }
 
 #[derive(Debug)]
-pub(crate) struct Requests<P> {
+pub struct Requests<P> {
     /// Sorted by number.
     waiting: VecDeque<Pending<P>>,
     last_number: u64,
     flight: BTreeMap<u64, Flight<P>>,
     window: usize,
     /// Repeated attempts since the client was created.
-    pub(crate) retries: u64,
+    pub retries: u64,
 }
 
 impl<P> Requests<P> {
-    pub(crate) fn new(window: usize) -> Self {
+    pub fn new(window: usize) -> Self {
         Self { waiting: VecDeque::new(), last_number: 0, flight: BTreeMap::new(), window, retries: 0 }
     }
 
     /// Sets the server's window, from `hello`.
-    pub(crate) fn set_window(&mut self, window: usize) {
+    pub fn set_window(&mut self, window: usize) {
         self.window = window.max(1);
     }
 
-    pub(crate) fn waiting(&self) -> usize {
+    pub fn waiting(&self) -> usize {
         self.waiting.len()
     }
 
-    pub(crate) fn push(&mut self, pending: Pending<P>) {
+    pub fn push(&mut self, pending: Pending<P>) {
         self.last_number += 1;
         self.waiting.push_back(Pending { number: self.last_number, ..pending });
     }
 
     /// Adds one of the core's own requests before all others.
-    pub(crate) fn push_front(&mut self, pending: Pending<P>) {
+    pub fn push_front(&mut self, pending: Pending<P>) {
         self.waiting.push_front(pending);
     }
 
@@ -171,7 +171,7 @@ impl<P> Requests<P> {
     }
 
     /// Returns the next request that may be sent now, as frame `id`.
-    pub(crate) fn transmit(&mut self, id: u64, now_ms: u64) -> Option<String> {
+    pub fn transmit(&mut self, id: u64, now_ms: u64) -> Option<String> {
         if self.flight.len() >= self.window {
             return None;
         }
@@ -187,15 +187,22 @@ impl<P> Requests<P> {
     }
 
     /// Receives a response with `re: id` that is no error.
-    pub(crate) fn answered(&mut self, id: u64, frame: ServerFrame) -> Settled<P> {
-        match self.flight.remove(&id) {
-            Some(flight) => Settled::Done(flight.pending.purpose, Box::new(frame)),
-            None => Settled::Unmatched,
-        }
+    pub fn answered(&mut self, id: u64, frame: ServerFrame) -> Settled<P> {
+        self.take(id).map_or(Settled::Unmatched, |purpose| Settled::Done(purpose, Box::new(frame)))
+    }
+
+    /// Ends the request in flight with this id, for a caller that reads the response itself.
+    pub fn take(&mut self, id: u64) -> Option<P> {
+        self.flight.remove(&id).map(|flight| flight.pending.purpose)
+    }
+
+    /// Returns the request in flight with this id.
+    pub fn in_flight(&mut self, id: u64) -> Option<&mut Pending<P>> {
+        self.flight.get_mut(&id).map(|flight| &mut flight.pending)
     }
 
     /// Receives an error with `re: id`.
-    pub(crate) fn refused(&mut self, id: u64, error: WireError, now_ms: u64, random: u64) -> Settled<P> {
+    pub fn refused(&mut self, id: u64, error: WireError, now_ms: u64, random: u64) -> Settled<P> {
         let Some(Flight { mut pending, .. }) = self.flight.remove(&id) else { return Settled::Unmatched };
         let repeated = pending.uncertain;
         pending.uncertain |= error.effect == Effect::Unknown;
@@ -222,7 +229,7 @@ impl<P> Requests<P> {
 
     /// The connection is lost. The outcome of requests in flight is unknown, and they are sent first on the next
     /// connection, in the order of the calls. Returns the requests that must not be repeated.
-    pub(crate) fn disconnected(&mut self) -> Vec<(P, Failure)> {
+    pub fn disconnected(&mut self) -> Vec<(P, Failure)> {
         let mut lost = Vec::new();
         for (_, flight) in std::mem::take(&mut self.flight) {
             let mut pending = flight.pending;
@@ -236,7 +243,7 @@ impl<P> Requests<P> {
     }
 
     /// Removes and returns requests whose deadline has passed.
-    pub(crate) fn expire(&mut self, now_ms: u64) -> Vec<(P, Failure)> {
+    pub fn expire(&mut self, now_ms: u64) -> Vec<(P, Failure)> {
         let mut expired = Vec::new();
         while let Some(index) = self.waiting.iter().position(|p| p.deadline_ms <= now_ms) {
             expired.extend(self.waiting.remove(index).map(Pending::give_up));
@@ -253,7 +260,7 @@ impl<P> Requests<P> {
     }
 
     /// Removes and returns all requests, because the client does not connect again.
-    pub(crate) fn abandon(&mut self) -> Vec<(P, Failure)> {
+    pub fn abandon(&mut self) -> Vec<(P, Failure)> {
         let mut left = Vec::new();
         for (_, Flight { mut pending, .. }) in std::mem::take(&mut self.flight) {
             pending.uncertain = true;
@@ -264,12 +271,12 @@ impl<P> Requests<P> {
     }
 
     /// The time at which the oldest request in flight was sent.
-    pub(crate) fn oldest_flight_ms(&self) -> Option<u64> {
+    pub fn oldest_flight_ms(&self) -> Option<u64> {
         self.flight.values().map(|f| f.since_ms).min()
     }
 
     /// The time at which [`Self::expire`], or with `online` also [`Self::transmit`], must be called next.
-    pub(crate) fn next_wakeup_ms(&self, online: bool) -> Option<u64> {
+    pub fn next_wakeup_ms(&self, online: bool) -> Option<u64> {
         let has_capacity = online && self.flight.len() < self.window;
         let waiting = self.waiting.iter().zip(self.ready_ms());
         let waiting =
@@ -278,7 +285,7 @@ impl<P> Requests<P> {
     }
 
     /// Removes all requests whose purpose does not match `keep`.
-    pub(crate) fn retain(&mut self, keep: impl Fn(&P) -> bool) {
+    pub fn retain(&mut self, keep: impl Fn(&P) -> bool) {
         self.waiting.retain(|p| keep(&p.purpose));
         self.flight.retain(|_, f| keep(&f.pending.purpose));
     }
@@ -286,8 +293,8 @@ impl<P> Requests<P> {
 
 #[cfg(test)]
 mod tests {
-    use chat::errors::ErrorCode;
-    use chat::ids::UserId;
+    use protocol::errors::ErrorCode;
+    use protocol::ids::UserId;
     use uuid::Uuid;
 
     use super::*;

@@ -1,7 +1,7 @@
 //! The data of a session, and the client's counters.
 
-use chat::ids::{AppId, NodeId, UserId};
-use chat::wire::Limits;
+use protocol::ids::{AppId, NodeId, UserId};
+use protocol::wire::Limits;
 
 /// The current or last session, as the node has reported it.
 #[derive(Debug, Clone, PartialEq, Eq)]
