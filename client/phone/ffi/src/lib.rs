@@ -1,0 +1,14 @@
+//! The library that phones load: the engine and its store behind the functions of `include/campanile.h`.
+
+#[cfg(panic = "abort")]
+compile_error!("with `panic = \"abort\"`, a bug in this library would end the app");
+
+mod calls;
+mod client;
+mod errors;
+mod exports;
+mod handles;
+mod push;
+mod surrogates;
+#[cfg(test)]
+mod tests;

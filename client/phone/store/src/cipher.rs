@@ -1,0 +1,44 @@
+//! Encrypts records. A row's key is a keyed BLAKE3 hash of the record's name. Its value is a random nonce, and then
+//! `[length of the name, u64 little-endian][name][value]` sealed with XChaCha20-Poly1305.
+
+use std::io;
+
+use chacha20poly1305::XChaCha20Poly1305;
+use chacha20poly1305::aead::{Aead, KeyInit};
+
+const NONCE_BYTES: usize = 24;
+
+pub(crate) struct Cipher {
+    names: [u8; 32],
+    values: XChaCha20Poly1305,
+}
+
+impl Cipher {
+    pub(crate) fn new(key: &[u8; 32]) -> Self {
+        Self {
+            names: blake3::derive_key("campanile phone store 1 names", key),
+            values: XChaCha20Poly1305::new(&blake3::derive_key("campanile phone store 1 values", key).into()),
+        }
+    }
+
+    pub(crate) fn row_key(&self, name: &str) -> Vec<u8> {
+        blake3::keyed_hash(&self.names, name.as_bytes()).as_bytes().to_vec()
+    }
+
+    pub(crate) fn seal(&self, name: &str, value: &[u8]) -> io::Result<Vec<u8>> {
+        let mut nonce = [0; NONCE_BYTES];
+        getrandom::fill(&mut nonce).map_err(io::Error::other)?;
+        let plain = [&(name.len() as u64).to_le_bytes(), name.as_bytes(), value].concat();
+        let sealed = self.values.encrypt(&nonce.into(), &plain[..]).expect("a record is smaller than 256 GiB");
+        Ok([&nonce[..], &sealed].concat())
+    }
+
+    /// Returns the name and the value, unless another key has sealed them or they were changed.
+    pub(crate) fn open(&self, row: &[u8]) -> Option<(String, Vec<u8>)> {
+        let (nonce, sealed) = row.split_first_chunk::<NONCE_BYTES>()?;
+        let plain = self.values.decrypt(nonce.into(), sealed).ok()?;
+        let (length, rest) = plain.split_first_chunk()?;
+        let (name, value) = rest.split_at_checked(u64::from_le_bytes(*length).try_into().ok()?)?;
+        Some((str::from_utf8(name).ok()?.to_owned(), value.to_vec()))
+    }
+}
