@@ -8,6 +8,7 @@ verify: lint
 lint:
     cargo fmt --all --check
     RUSTC_WORKSPACE_WRAPPER="$PWD/.ci/rustc" cargo check --workspace --lib --bins --tests --examples
+    cd client/phone && cargo fmt --check && cargo clippy --all-targets -- -Dwarnings
 
 # The tests of one package, and those of the source text.
 quick CRATE:
@@ -17,6 +18,7 @@ quick CRATE:
 fix:
     cargo clippy --workspace --all-targets --fix --allow-dirty --allow-staged
     cargo fmt --all
+    cd client/phone && cargo clippy --all-targets --fix --allow-dirty --allow-staged && cargo fmt
 
 # All tests, or those whose name contains FILTER.
 test FILTER="":
@@ -52,3 +54,4 @@ demo:
 # Licences, sources, advisories, and each package in its one home (needs cargo-deny 0.20).
 deny:
     cargo deny check
+    cd client/phone && cargo deny check

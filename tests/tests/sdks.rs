@@ -178,3 +178,19 @@ fn the_python_package_does_what_it_promises() -> Result<()> {
     ensure!(!said.contains("(skipped="), "these tests have all that they need, and skip nothing: {said}");
     Ok(())
 }
+
+#[test]
+fn phones_chat_through_one_library() -> Result<()> {
+    if skip::without(&["npm"])? {
+        return Ok(());
+    }
+    let client = client();
+    if !client.join("../target/tools/phone/bin/dart").exists() && skip::without(&["kotlinc", "dart"])? {
+        return Ok(());
+    }
+    install_javascript_packages(&client)?;
+    let said = run(&mut Command::new(client.join("phone/check")))?;
+    // The report of a run looks for skips in it.
+    println!("{said}");
+    announce_skips(&said)
+}

@@ -46,6 +46,7 @@ const ARROWS: &[(&str, &[&str])] = &[
     ("storage/", &["cluster", "node", "campanile_client", "bench"]),
     ("cluster/", &["node", "campanile_client", "bench"]),
     ("client/", &["storage", "cluster", "node", "bench"]),
+    ("client/core/", &["campanile_client"]),
     ("chat/protocol/", &["chat"]),
     ("node/security/", &["node", "campanile_client", "bench"]),
     ("node/server/", &["campanile_client"]),
@@ -60,13 +61,16 @@ const ARROWS: &[(&str, &[&str])] = &[
 const SIMULATION: &str = "bench/simulation/";
 /// It measures the given packages without Campanile.
 const FLOOR: &str = "bench/floor/";
+/// It is no part of the server, and seals its own records.
+const PHONE_STORE: &str = "client/phone/store/";
 
 #[test]
 fn each_given_package_has_one_home() {
     let sources = sources();
     let mut findings = Vec::new();
     for (package, home) in HOMES {
-        let outside = sources.iter().filter(|source| !source.path.starts_with(home) && !source.path.starts_with(FLOOR));
+        let allowed = [home, FLOOR, PHONE_STORE];
+        let outside = sources.iter().filter(|source| !allowed.iter().any(|folder| source.path.starts_with(folder)));
         let outside = outside.filter(|source| source.mentions(package));
         let path = format!("{package}::");
         let import = format!("use {package}");
@@ -81,9 +85,11 @@ fn every_package_is_on_the_page_of_dependencies() {
     let page = read("docs/internals/dependencies.md");
     let used = page.split("## Packages that were rejected").next().unwrap_or_default();
     let words: Vec<&str> = used.split(|c: char| !c.is_ascii_alphanumeric() && c != '-' && c != '_').collect();
-    let manifest = read("Cargo.toml");
-    let table = manifest.lines().skip_while(|line| *line != "[workspace.dependencies]").skip(1);
-    let entries = table.take_while(|line| !line.starts_with('[')).filter(|line| !line.starts_with(['#', ' ']));
+    let manifests = ["Cargo.toml", "client/phone/Cargo.toml"].map(read);
+    let entries = manifests.iter().flat_map(|manifest| {
+        let table = manifest.lines().skip_while(|line| *line != "[workspace.dependencies]").skip(1);
+        table.take_while(|line| !line.starts_with('[')).filter(|line| !line.starts_with(['#', ' ']))
+    });
     let foreign = entries.filter(|line| !line.contains("path = \""));
     let packages: Vec<&str> = foreign.filter_map(|line| Some(line.split_once(" = ")?.0)).collect();
     assert!(packages.len() > 50, "the packages are declared in another way than this test reads");
@@ -120,7 +126,8 @@ fn cores_are_pure() {
     let sources = sources();
     let core = |source: &&Source| {
         let path = source.path.as_str();
-        path.starts_with("chat/src/") || path.ends_with("/core.rs") || path.contains("/core/")
+        let crates = ["chat/src/", "client/phone/engine/src/", "client/phone/views/src/"];
+        crates.iter().any(|folder| path.starts_with(folder)) || path.ends_with("/core.rs") || path.contains("/core/")
     };
     let impure = |line: &str, test: bool| {
         let words = ["SystemTime::now", "Instant::now", "std::fs", "std::net::Tcp", "tokio::", "getrandom::"];
