@@ -1,0 +1,143 @@
+//! The app's commands, and the answers to requests. Most commands are those of the views.
+
+use serde_json::{Value, json};
+
+use super::{Engine, Life};
+use crate::asks::{Ask, Asker, Reply};
+use crate::error::{ChatError, invalid_input, logged_out};
+use crate::input::{field, text, without_nulls};
+use crate::link::Loss;
+use crate::uploads::body_and_upload;
+
+/// The connection would no longer be in the state that the engine assumes.
+const OWN_REQUESTS: [&str; 4] = ["login", "resume", "refresh", "logout"];
+
+impl Engine {
+    pub(super) fn run(&mut self, id: u64, mut command: Value) -> Result<(), ChatError> {
+        match field::<String>(&command, "type")?.as_str() {
+            // Shells pass this before they close, also after a logout.
+            "disconnect" => self.disconnect(id),
+            _ if self.life != Life::Active => return Err(logged_out()),
+            "connect" => {
+                self.link.connect(field(&command, "login")?, &mut self.shell);
+                self.settle(id, Ok(Value::Null));
+            }
+            "logout" => self.begin_logout(id),
+            "request" => self.ask(id, Reply::Frame, checked_request(command["frame"].take())?),
+            "set_push" => self.ask(id, Reply::Nothing, command),
+            "file_url" => {
+                self.ask(id, Reply::FileUrl { download: command["download"] == true }, self.download(&command)?)
+            }
+            "edit" if command["body"]["kind"] == "text" => self.edit_text(id, command)?,
+            _ => self.pass_to_views(id, for_views(command)?),
+        }
+        Ok(())
+    }
+
+    fn pass_to_views(&mut self, id: u64, command: Value) {
+        match serde_json::from_value(command) {
+            Ok(command) => self.views.command(id, command, self.shell.wall_ms),
+            Err(why) => self.settle(id, Err(invalid_input(why))),
+        }
+    }
+
+    /// For a message with a file, the text is the new caption.
+    fn edit_text(&mut self, id: u64, mut edit: Value) -> Result<(), ChatError> {
+        let mut body = self.views.message(text(&edit, "conversation"), field(&edit, "seq")?)["body"].take();
+        if body["file"].is_string() {
+            body["text"] = json!(edit["body"]["text"].as_str().filter(|caption| !caption.trim().is_empty()));
+            edit["body"] = without_nulls(body);
+        }
+        self.address_part(id, edit, "file");
+        Ok(())
+    }
+
+    /// Events name files by their ids, but a new body must name them by addresses.
+    fn address_part(&mut self, id: u64, edit: Value, part: &'static str) {
+        let Some(file) = edit["body"][part].as_str() else { return self.pass_to_views(id, edit) };
+        let frame = json!({"type": "download", "conversation": edit["conversation"], "seq": edit["seq"], "file": file});
+        self.ask(id, Reply::Caption { edit, part }, frame);
+    }
+
+    fn disconnect(&mut self, id: u64) {
+        self.settle(id, Ok(Value::Null));
+        self.finish_logout(false);
+        // This stores the newest views. The end of a connection does so by itself.
+        if !self.link.is_online() {
+            self.views.down(self.shell.wall_ms);
+        }
+        self.link.disconnect(&mut self.shell);
+    }
+
+    fn ask(&mut self, id: u64, reply: Reply, frame: Value) {
+        self.asks.push(Asker::Command { id, reply }, frame, &self.shell);
+    }
+
+    /// The request for the address of a message's file.
+    fn download(&self, command: &Value) -> Result<Value, ChatError> {
+        let conversation: String = field(command, "conversation")?;
+        let seq: u64 = field(command, "seq")?;
+        let body = &self.views.message(&conversation, seq)["body"];
+        let thumbnail = body["thumbnail"].as_str().filter(|_| command["thumbnail"] == true);
+        let missing = || ChatError::new("file_not_found", 0, "The message is not loaded, or has no file.");
+        let file = thumbnail.or(body["file"].as_str()).ok_or_else(missing)?;
+        Ok(json!({"type": "download", "conversation": conversation, "seq": seq, "file": file}))
+    }
+
+    pub(super) fn on_answer(&mut self, ask: Ask, answer: Value) {
+        let is_error = answer["type"] == "error";
+        match ask.asker {
+            Asker::Views { ticket, .. } => self.views.answered(ticket, &answer, self.shell.wall_ms),
+            Asker::Upload { id } => self.uploads.on_address(id, &answer, &mut self.shell),
+            Asker::Logout => self.finish_logout(!is_error),
+            Asker::Connection => {}
+            Asker::Command { id, .. } if is_error => self.settle(id, Err(ChatError::of(&answer))),
+            Asker::Command { id, reply: Reply::Caption { mut edit, part } } => {
+                edit["body"][part] = answer["url"].clone();
+                if part == "file" { self.address_part(id, edit, "thumbnail") } else { self.pass_to_views(id, edit) }
+            }
+            Asker::Command { id, reply: Reply::Frame } => self.settle(id, Ok(answer.clone())),
+            Asker::Command { id, reply: Reply::Nothing } => self.settle(id, Ok(Value::Null)),
+            Asker::Command { id, reply: Reply::FileUrl { download } } => {
+                let query = if download { "?download" } else { "" };
+                self.settle(id, Ok(json!(format!("{}{}{query}", self.link.url().http_base, text(&answer, "url")))));
+            }
+        }
+        if !is_error {
+            self.learn(ask.frame, &answer);
+        }
+    }
+
+    /// Some requests of the app change what the engine itself must do.
+    fn learn(&mut self, request: Value, answer: &Value) {
+        match text(answer, "type") {
+            "consent" => self.link.device.groups = field(answer, "collected").unwrap_or_default(),
+            // The close code that follows does not say that the account is being erased.
+            "right" if answer["certificate"].is_string() => {
+                let error = ChatError::new("account_erasing", 1532, "The account is being erased.");
+                self.link.end(error, Loss::Everything, &mut self.shell);
+            }
+            _ if request["type"] == "set_presence" => self.appearance = Some(request),
+            _ => {}
+        }
+    }
+}
+
+fn checked_request(mut frame: Value) -> Result<Value, ChatError> {
+    let kind: String = field(&frame, "type")?;
+    if OWN_REQUESTS.contains(&kind.as_str()) {
+        return Err(invalid_input(format!("the client sends {kind} itself")));
+    }
+    frame["id"] = Value::Null;
+    Ok(without_nulls(frame))
+}
+
+fn for_views(mut command: Value) -> Result<Value, ChatError> {
+    if command["type"] == "send_file" {
+        let (body, upload) = body_and_upload(&command["file"])?;
+        command["type"] = json!("send");
+        command["body"] = body;
+        command["upload"] = upload;
+    }
+    Ok(command)
+}

@@ -1,0 +1,20 @@
+//! The client for phones, without a socket, a clock or a disk: docs/reference/c-interface.md describes its steps.
+//!
+//! [`Engine`] joins the connection (`link`, `login`, `device`), requests (`asks`), files (`uploads`) and what the app
+//! shows (`watches`, and the crate `campanile-views`). Frames stay JSON, so that what a newer node adds passes through.
+
+mod asks;
+mod device;
+mod engine;
+mod error;
+mod input;
+mod link;
+mod login;
+mod options;
+mod shell;
+mod uploads;
+mod watches;
+
+pub use crate::engine::{Engine, StoreChanges};
+pub use crate::error::ChatError;
+pub use crate::options::EngineOptions;
