@@ -75,21 +75,31 @@ export async function killApp({ phone, bob, service, size }) {
   await phone.kill();
   assertUnreadable(phone);
 
+  let last = performance.now();
+  function lap() {
+    const began = last;
+    last = performance.now();
+    return `${((last - began) / 1000).toFixed(1)} s`;
+  }
   await bob.recall(conversation, seq);
   const news = numbered("meanwhile", size.events - 1);
+  const newest = news.at(-1);
   while (news.length) await Promise.all(news.splice(0, 50).map((text) => say(bob, conversation, text)));
+  const written = `${size.events} events written in ${lap()}`;
   phone.start();
   await openApp(phone);
   await becomes(() => unsent(phone), texts);
   service.network("up");
+  await becomes(() => [unsent(phone), phone.texts("bob").includes(newest)], [[], true]);
+  const restarted = `restarted and up to date in ${lap()}`;
   await assertArrived({ phone, service }, texts);
   assert.ok(phone.items("bob").find((item) => item.seq === seq).recalled);
-  const compared = phone.items("bob").length;
+  const compared = `${phone.items("bob").length} messages loaded and compared in ${lap()}`;
   await reopenOffline({ phone, service });
   assert.ok(!phone.texts("bob").includes(regret));
   service.network("up");
   await isOnline(phone);
-  return `${size.events} events missed, ${compared} messages compared`;
+  return [written, restarted, compared].join(", ");
 }
 
 export async function killNode({ phone, bob, service, size }) {
