@@ -9,8 +9,8 @@ final class Network {
 
   final HttpClient Function() _newClient;
 
-  /// Passes an input to the core, and completes when it has room for more.
-  final Future<void> Function(Json input) _tell;
+  /// Passes an input to the core. If too many wait, it returns when to go on.
+  final Future<void>? Function(Json input) _tell;
 
   /// Each has a client of its own: closing that is the only way to cancel it.
   final _opening = <int, HttpClient>{};
@@ -33,10 +33,16 @@ final class Network {
       final client = _opening.remove(id)?..close();
       if (client == null) return;
       _sockets[id] = socket;
-      await _tell({'type': 'socket_opened', 'socket': id});
-      await for (final text in socket.where((message) => message is String)) {
-        await _tell({'type': 'socket_text', 'socket': id, 'text': text});
-      }
+      unawaited(_tell({'type': 'socket_opened', 'socket': id}));
+      // `await for` would pause at each message, and dart:io may never release
+      // a socket that the other side closes during a pause.
+      final messages = socket.listen(null);
+      messages.onData((Object? text) {
+        if (text is! String) return;
+        final room = _tell({'type': 'socket_text', 'socket': id, 'text': text});
+        if (room != null) messages.pause(room);
+      });
+      await messages.asFuture<void>();
     } catch (error) {
       reason = '$error';
     } finally {

@@ -91,9 +91,9 @@ final class Session {
     _wake();
   }
 
-  Future<void> _tell(Json input) async {
+  Future<void>? _tell(Json input) {
     _queue(input);
-    if (_inputs.length >= _stepInputs) await _steps;
+    return _inputs.length >= _stepInputs ? _steps : null;
   }
 
   void _wake() => _steps ??= Future.microtask(_drain);
