@@ -68,6 +68,10 @@ laptop.close();
 
 const stage = { service, phone, size, bob: service.web("bob") };
 for (const [name, step] of Object.entries(STORY)) {
+  if (step === removal.eraseUser && process.env.ACCEPTANCE_NO_CLOSE_CODES) {
+    console.log(`SKIPPED (machine): ${name} (this system's WebSocket loses close codes)`);
+    continue;
+  }
   const fail = (error) => {
     console.error(`FAILED ${name}\n`, error, phone.views.connection, phone.items("bob").slice(-3));
     process.exit(1);
