@@ -1,4 +1,5 @@
 import 'dart:async';
+import 'dart:convert';
 import 'dart:io';
 
 import 'json.dart';
@@ -73,8 +74,6 @@ final class Network {
     Json outcome;
     try {
       outcome = {'type': 'http_done', ...await _exchange(id, effect)};
-    } on FileSystemException catch (error) {
-      outcome = {'type': 'file_unreadable', 'message': '$error'};
     } catch (_) {
       outcome = {'type': 'http_done', 'status': 0};
     }
@@ -83,9 +82,7 @@ final class Network {
   }
 
   Future<Json> _exchange(int id, Json effect) async {
-    final piece = effect['body'] as Json?;
-    final body = piece == null ? <int>[] : await _read(piece);
-    if (!_requests.containsKey(id)) return {'status': 0};
+    final body = base64Decode(effect['body'] as String? ?? '');
     final url = Uri.parse(effect['url'] as String);
     final http = _http ??= _newClient();
     final request = await http.openUrl(effect['method'] as String, url);
@@ -109,17 +106,5 @@ final class Network {
     [..._opening.keys, ..._sockets.keys].forEach(closeSocket);
     _requests.clear();
     _http?.close(force: true);
-  }
-}
-
-Future<List<int>> _read(Json piece) async {
-  final file = await File(piece['path'] as String).open();
-  try {
-    await file.setPosition(piece['offset'] as int);
-    final bytes = await file.read(piece['length'] as int);
-    if (bytes.length == piece['length']) return bytes;
-    throw FileSystemException('The file is shorter than its size', file.path);
-  } finally {
-    await file.close();
   }
 }

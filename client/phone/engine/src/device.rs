@@ -20,13 +20,15 @@ pub(crate) struct DeviceRecord {
     pub(crate) id: String,
     /// With this the device logs in again after a password or a provider.
     pub(crate) secret: Option<String>,
+    /// The last token that the service accepted. It serves only for an inquiry, and never for a session.
+    pub(crate) token: Option<String>,
     /// The consent groups that the service last said it collects.
     pub(crate) groups: Vec<String>,
 }
 
 impl DeviceRecord {
     pub(crate) fn new(random: u128) -> Self {
-        Self { id: format!("{random:032x}"), secret: None, groups: Vec::new() }
+        Self { id: format!("{random:032x}"), secret: None, token: None, groups: Vec::new() }
     }
 
     /// The fields about the app need no consent.

@@ -10,6 +10,7 @@ use serde_json::{Value, json};
 use crate::asks::{Asker, Asks};
 use crate::device::{DEVICE_RECORD, DeviceRecord};
 use crate::error::{ChatError, invalid_input, logged_out};
+use crate::files::FileSystem;
 use crate::input::{Input, StepInput, with_target, without_nulls};
 use crate::link::{Link, LinkNews, Loss};
 use crate::options::EngineOptions;
@@ -65,6 +66,7 @@ impl Engine {
         mut records: BTreeMap<String, Vec<u8>>,
         seed: [u8; 32],
         now_ms: u64,
+        disk: Box<dyn FileSystem>,
     ) -> Result<Self, ChatError> {
         let damaged = |name: &str| ChatError::new("store_damaged", 0, format!("the record {name} cannot be read"));
         let stored_device = records.remove(DEVICE_RECORD).map(|record| serde_json::from_slice(&record));
@@ -76,7 +78,7 @@ impl Engine {
         let views = if options.store.is_some() { views } else { views.without_copy() };
         let device = stored_device.clone().unwrap_or_else(|| DeviceRecord::new(random));
         Ok(Self {
-            shell: Shell::new(now_ms, random as u64),
+            shell: Shell::new(now_ms, random as u64, disk),
             link: Link::new(options, device, random as u64),
             asks: Asks::new(),
             uploads: Uploads::default(),
@@ -176,7 +178,6 @@ impl Engine {
             Input::HttpDone { id, status, headers } => {
                 self.uploads.on_http(id, status, &headers.unwrap_or_default(), shell)
             }
-            Input::FileUnreadable { id, message } => self.uploads.on_unreadable(id, &message),
         }
     }
 
@@ -230,6 +231,7 @@ impl Engine {
             }
             LinkNews::Pushed(frame) => self.views.frame(&frame, wall_ms),
             LinkNews::Answer { re, frame } => self.asks.on_answer(re, frame, &mut self.shell),
+            LinkNews::Barred => self.views.clear_copy(wall_ms),
             LinkNews::Down => {
                 self.asks.down();
                 self.views.down(wall_ms);
@@ -319,6 +321,7 @@ impl Engine {
         self.life = Life::Ended;
         self.asks = Asks::new();
         self.link.device.secret = None;
+        self.link.device.token = None;
         self.results.push(json!({"type": "destroy_key"}));
     }
 }

@@ -29,7 +29,6 @@ pub(crate) enum Input {
     TokenFailed { message: String, is_final: Option<bool> },
     Device { features: BTreeMap<String, String> },
     HttpDone { id: u64, status: u16, headers: Option<BTreeMap<String, String>> },
-    FileUnreadable { id: u64, message: String },
 }
 
 /// Reads a field, with its name in the error.

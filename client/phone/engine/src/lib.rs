@@ -2,14 +2,17 @@
 //!
 //! [`Engine`] joins the connection (`link`, `login`, `device`), requests (`asks`), files (`uploads`) and what the app
 //! shows (`watches`, and the crate `campanile-views`). Frames stay JSON, so that what a newer node adds passes through.
+//! Files to send are read through the [`FileSystem`] that the caller passes.
 
 mod asks;
 mod device;
 mod engine;
 mod error;
+mod files;
 mod input;
 mod link;
 mod login;
+mod metadata;
 mod options;
 mod shell;
 mod uploads;
@@ -17,4 +20,5 @@ mod watches;
 
 pub use crate::engine::{Engine, StoreChanges};
 pub use crate::error::ChatError;
+pub use crate::files::{FileStamp, FileSystem};
 pub use crate::options::EngineOptions;

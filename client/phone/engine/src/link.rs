@@ -11,7 +11,7 @@ use crate::asks::proof_for;
 use crate::device::DeviceRecord;
 use crate::error::{ChatError, logged_out};
 use crate::input::{text, without_nulls};
-use crate::login::{Login, Tokens, is_jwt};
+use crate::login::{Login, TokenInquiry, Tokens, is_jwt};
 use crate::options::{EngineOptions, NodeUrl};
 use crate::shell::{NEVER, Shell};
 
@@ -66,6 +66,8 @@ pub(crate) enum LinkNews {
         frame: Value,
     },
     Down,
+    /// The user may no longer read.
+    Barred,
     /// No attempt follows, until the app connects again.
     Ended(ChatError, Loss),
 }
@@ -84,6 +86,8 @@ pub(crate) struct Link {
     deadline_ms: u64,
     login: Login,
     tokens: Tokens,
+    /// The service has answered an inquiry since the last `connect` or login.
+    has_inquired: bool,
     features: BTreeMap<String, String>,
     /// The place in `options.urls`.
     address: usize,
@@ -105,6 +109,7 @@ struct Attempt {
     is_pinging: bool,
     refresh_id: Option<u64>,
     has_proved: bool,
+    inquiry: Option<TokenInquiry>,
 }
 
 impl Link {
@@ -112,6 +117,7 @@ impl Link {
         Self {
             address: random as usize % options.urls.len(),
             options,
+            login: if device.token.is_some() { Login::Token } else { Login::Stored },
             device,
             state: json!({"status": "closed", "reason": "not connected yet"}),
             hello: Value::Null,
@@ -119,7 +125,7 @@ impl Link {
             socket: None,
             phase: Phase::Idle,
             deadline_ms: NEVER,
-            login: Login::Stored,
+            has_inquired: false,
             tokens: Tokens::default(),
             features: BTreeMap::new(),
             failures: 0,
@@ -139,6 +145,7 @@ impl Link {
 
     /// Starts, or finds out whether the connection has survived a time in the background.
     pub(crate) fn connect(&mut self, login: Option<Login>, shell: &mut Shell) {
+        self.has_inquired = false;
         if let Some(login) = login.filter(|login| *login != self.login && !self.is_online()) {
             self.leave(shell);
             self.login = login;
@@ -195,12 +202,41 @@ impl Link {
 
     pub(crate) fn on_token_failed(&mut self, message: &str, is_final: bool, shell: &mut Shell) {
         match self.phase {
-            Phase::GettingToken if is_final => {
-                self.end(ChatError::new("token_failed", 0, message), Loss::Nothing, shell)
-            }
-            Phase::GettingToken => self.lost(&format!("no token: {message}"), 0, shell),
+            Phase::GettingToken => self.inquire(TokenInquiry { cause: message.to_owned(), is_final }, shell),
             Phase::Online { .. } if self.login == Login::Token => self.tokens.renew_later(shell.now_ms),
             _ => {}
+        }
+    }
+
+    fn inquire(&mut self, inquiry: TokenInquiry, shell: &mut Shell) {
+        if inquiry.is_final {
+            self.news.push_back(LinkNews::Barred);
+        }
+        if self.device.token.is_none() || (self.has_inquired && !inquiry.is_final) {
+            return self.lack_token(inquiry, 0, shell);
+        }
+        self.attempt.inquiry = Some(inquiry);
+        self.describe(shell);
+    }
+
+    fn on_inquiry_answered(&mut self, answer: &Value, shell: &mut Shell) {
+        self.has_inquired = true;
+        let name = text(answer, "name");
+        if loss_after(name, false) == Loss::Everything {
+            return self.end(ChatError::of(answer), Loss::Everything, shell);
+        }
+        // An expired token says nothing about its user, and the backend may only be down.
+        if answer["type"] == "error" && name != "token_expired" {
+            self.news.push_back(LinkNews::Barred);
+        }
+        self.lost("no token", 0, shell);
+    }
+
+    fn lack_token(&mut self, inquiry: TokenInquiry, pause_ms: u64, shell: &mut Shell) {
+        if inquiry.is_final {
+            self.end(ChatError::new("token_failed", 0, inquiry.cause), Loss::Messages, shell);
+        } else {
+            self.lost(&format!("no token: {}", inquiry.cause), pause_ms, shell);
         }
     }
 
@@ -231,9 +267,13 @@ impl Link {
 
     fn log_in(&mut self, proof: Option<String>, shell: &mut Shell) {
         let EngineOptions { platform, device_name, threads, .. } = &self.options;
+        let auth = match self.attempt.inquiry {
+            Some(_) => json!({"token": self.device.token}),
+            None => self.login.auth(&self.options, &self.tokens, self.device.secret.as_deref()),
+        };
         let frame = json!({
             "type": "login",
-            "auth": self.login.auth(&self.options, &self.tokens, self.device.secret.as_deref()),
+            "auth": auth,
             "device": {"id": self.device.id, "platform": platform, "name": device_name, "features": self.features},
             "factor": self.login.factor(),
             "proof": proof,
@@ -292,6 +332,9 @@ impl Link {
             }
             return self.lost(text(refusal, "message"), refusal["retry_after_ms"].as_u64().unwrap_or(0), shell);
         }
+        if self.attempt.inquiry.is_some() {
+            return self.on_inquiry_answered(refusal, shell);
+        }
         // The backend of an erased user has no new token, so that refusal must count at once.
         let loss = loss_after(name, self.login.is_entered());
         if self.login == Login::Token
@@ -310,6 +353,9 @@ impl Link {
     }
 
     fn on_hello(&mut self, mut hello: Value, shell: &mut Shell) {
+        if self.attempt.inquiry.is_some() {
+            return self.on_inquiry_answered(&hello, shell);
+        }
         let account = [("user", self.options.user.as_str()), ("app", self.options.app())];
         if let Some((what, own)) = account.iter().find(|(what, own)| hello[what] != *own) {
             let message = format!("The login is for the {what} {}, but the option `{what}` is {own:?}.", hello[what]);
@@ -334,6 +380,8 @@ impl Link {
     }
 
     fn token_accepted(&mut self, expires_ms: Option<u64>, shell: &Shell) {
+        self.device.token = self.tokens.current.clone();
+        self.has_inquired = false;
         if let Some(expires_ms) = expires_ms.filter(|_| self.login == Login::Token) {
             self.tokens.accepted(expires_ms.saturating_sub(self.service_ms(shell)), shell.now_ms);
         }
@@ -401,7 +449,7 @@ impl Link {
         match self.phase {
             _ if shell.now_ms < self.deadline_ms => {}
             Phase::Pausing => self.begin(shell),
-            Phase::GettingToken => self.lost("no token: the app does not answer", 0, shell),
+            Phase::GettingToken => self.on_token_failed("the app does not answer", false, shell),
             // A login without the app's package could be refused for good.
             Phase::Describing => self.lost("the app does not describe the device", 0, shell),
             Phase::Online { .. } if !self.attempt.is_pinging => self.ping(shell),
@@ -422,6 +470,9 @@ impl Link {
 
     /// Tries the next node. Pauses grow only when all nodes have failed.
     pub(crate) fn lost(&mut self, reason: &str, at_least_ms: u64, shell: &mut Shell) {
+        if let Some(inquiry) = self.attempt.inquiry.take() {
+            return self.lack_token(inquiry, at_least_ms, shell);
+        }
         if matches!(self.phase, Phase::Online { since_ms } if shell.now_ms - since_ms >= STABLE_MS) {
             self.failures = 0;
         }

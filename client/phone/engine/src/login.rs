@@ -62,6 +62,15 @@ impl Login {
     }
 }
 
+/// A login with the last token, when the app has no new one. The backend of an erased user issues none, so nothing else
+/// would tell the device of the erasure.
+pub(crate) struct TokenInquiry {
+    /// Why the app has no token.
+    pub(crate) cause: String,
+    /// The app has said that asking again would not help.
+    pub(crate) is_final: bool,
+}
+
 /// The app's token, and when it needs another one.
 #[derive(Default)]
 pub(crate) struct Tokens {

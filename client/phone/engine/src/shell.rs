@@ -1,7 +1,9 @@
-//! What the parts of the engine know of the outside: the time, random numbers, and the effects of this step.
+//! What the parts of the engine know of the outside: the time, files, random numbers, and the effects of this step.
 
 use campanile_core::backoff::Random;
 use serde_json::Value;
+
+use crate::files::FileSystem;
 
 /// The time of something that is not planned.
 pub(crate) const NEVER: u64 = u64::MAX;
@@ -13,12 +15,13 @@ pub(crate) struct Shell {
     pub(crate) wall_ms: u64,
     pub(crate) random: Random,
     pub(crate) effects: Vec<Value>,
+    pub(crate) disk: Box<dyn FileSystem>,
     last_id: u64,
 }
 
 impl Shell {
-    pub(crate) fn new(wall_ms: u64, seed: u64) -> Self {
-        Self { now_ms: wall_ms, wall_ms, random: Random::new(seed), effects: Vec::new(), last_id: 0 }
+    pub(crate) fn new(wall_ms: u64, seed: u64, disk: Box<dyn FileSystem>) -> Self {
+        Self { now_ms: wall_ms, wall_ms, random: Random::new(seed), effects: Vec::new(), disk, last_id: 0 }
     }
 
     pub(crate) fn set_clock(&mut self, wall_ms: u64) {

@@ -2,6 +2,8 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
 use campanile_core::backoff::Backoff;
 use campanile_views::UploadNews;
 use protocol::text::check_file_name;
@@ -9,7 +11,9 @@ use serde_json::{Value, json};
 
 use crate::asks::{Asker, Asks};
 use crate::error::{ChatError, invalid_input};
-use crate::input::{field, text, without_nulls};
+use crate::files::{ChosenFile, FileSystem, unreadable};
+use crate::input::{text, without_nulls};
+use crate::metadata::Blank;
 use crate::shell::{NEVER, Shell};
 
 /// Many proxies refuse larger bodies.
@@ -25,12 +29,9 @@ const LOSSES: u32 = 3;
 const IMAGE_TYPES: [&str; 5] = ["jpeg", "png", "gif", "webp", "avif"];
 
 /// Turns a `LocalFile` into the body of its message, and into what the outbox keeps for the upload.
-pub(crate) fn body_and_upload(file: &Value) -> Result<(Value, Value), ChatError> {
-    let source = |of: &Value| -> Result<Value, ChatError> {
-        Ok(json!({"path": field::<String>(of, "path")?, "size": field::<u64>(of, "size")?}))
-    };
-    let thumbnail = field::<Option<Value>>(file, "thumbnail")?.as_ref().map(source).transpose()?;
-    let upload = json!({"file": source(file)?, "thumbnail": thumbnail});
+pub(crate) fn body_and_upload(file: &Value, disk: &dyn FileSystem) -> Result<(Value, Value), ChatError> {
+    let thumbnail = ChosenFile::new(&file["thumbnail"], disk).ok();
+    let upload = json!({"file": ChosenFile::new(file, disk)?, "thumbnail": thumbnail});
     check_file_name(text(file, "name")).map_err(|why| invalid_input(format!("name: {why}")))?;
     let mime = text(file, "type").split(';').next().filter(|mime| mime.contains('/'));
     let mime = mime.unwrap_or("application/octet-stream").trim().to_ascii_lowercase();
@@ -57,12 +58,14 @@ enum Stage {
 
 struct Upload {
     message: String,
-    /// Under `file` and `thumbnail`: `path`, `size`, and the `address` once it is known.
+    /// Under `file` and `thumbnail`: a [`ChosenFile`], and the `address` once it is known.
     parts: Value,
     /// The part that is on its way. The file is first, because the service may refuse it.
     part: &'static str,
     /// How much of the part has arrived. After a failure only the service knows.
     offset: Option<u64>,
+    /// The part's metadata, once the first piece is read.
+    blanks: Option<Vec<Blank>>,
     stage: Stage,
     piece_bytes: u64,
     backoff: Backoff,
@@ -80,22 +83,31 @@ impl Upload {
         self.stage = Stage::Ready { at_ms: shell.now_ms + pause_ms };
     }
 
-    fn proceed(&mut self, base: &str, asks: &mut Asks, shell: &mut Shell) {
+    fn read_piece(&mut self, offset: u64, disk: &dyn FileSystem) -> std::io::Result<Vec<u8>> {
+        let file: ChosenFile = serde_json::from_value(self.parts[self.part].clone())?;
+        let length = self.piece_bytes.min(self.size() - offset);
+        let blanks = self.blanks.take().map_or_else(|| file.find_metadata(disk), Ok)?;
+        file.read(offset, length, self.blanks.insert(blanks), disk)
+    }
+
+    fn proceed(&mut self, base: &str, asks: &mut Asks, shell: &mut Shell) -> Result<(), ChatError> {
         let id = shell.take_id();
         let part = &self.parts[self.part];
         let Some(address) = part["address"].as_str() else {
             self.stage = Stage::Asking { id };
-            return asks.push(Asker::Upload { id }, json!({"type": "upload", "size": self.size()}), shell);
+            asks.push(Asker::Upload { id }, json!({"type": "upload", "size": self.size()}), shell);
+            return Ok(());
         };
         let mut request = http(id, if self.offset.is_some() { "PATCH" } else { "HEAD" }, base, address);
         if let Some(offset) = self.offset {
             request["headers"]["Upload-Offset"] = json!(offset.to_string());
             request["headers"]["Content-Type"] = json!("application/offset+octet-stream");
-            let length = self.piece_bytes.min(self.size() - offset);
-            request["body"] = json!({"path": part["path"], "offset": offset, "length": length});
+            let piece = self.read_piece(offset, &*shell.disk).map_err(unreadable)?;
+            request["body"] = json!(STANDARD.encode(piece));
         }
         self.stage = Stage::Sending { id, deadline_ms: shell.now_ms + HTTP_MS };
         shell.effects.push(request);
+        Ok(())
     }
 
     fn on_address(&mut self, answer: &Value, shell: &mut Shell) -> Option<UploadNews> {
@@ -146,6 +158,7 @@ impl Upload {
             return Some(self.done());
         }
         self.part = "thumbnail";
+        self.blanks = None;
         self.offset = None;
         Some(UploadNews::Progress(1.0))
     }
@@ -188,6 +201,7 @@ impl Uploads {
             parts,
             part: "file",
             offset: None,
+            blanks: None,
             stage: Stage::Ready { at_ms: 0 },
             piece_bytes: PIECE_BYTES,
             backoff: Backoff::new(FIRST_PAUSE_MS, LONGEST_PAUSE_MS),
@@ -219,9 +233,14 @@ impl Uploads {
 
     /// Makes the requests that are due. Only for a client that is online.
     pub(crate) fn proceed(&mut self, base: &str, asks: &mut Asks, shell: &mut Shell) {
-        for upload in &mut self.running {
+        self.running.retain_mut(|upload| {
             match upload.stage {
-                Stage::Ready { at_ms } if at_ms <= shell.now_ms => upload.proceed(base, asks, shell),
+                Stage::Ready { at_ms } if at_ms <= shell.now_ms => {
+                    if let Err(error) = upload.proceed(base, asks, shell) {
+                        self.news.push_back((upload.message.clone(), upload.failed(error)));
+                        return false;
+                    }
+                }
                 Stage::Sending { deadline_ms, .. } if deadline_ms <= shell.now_ms => {
                     upload.cancel(shell);
                     upload.piece_bytes = SMALL_PIECE_BYTES.max(upload.piece_bytes / 4);
@@ -229,10 +248,15 @@ impl Uploads {
                 }
                 _ => {}
             }
-        }
+            true
+        });
     }
 
     pub(crate) fn wake_ms(&self) -> u64 {
+        // What `proceed` has found comes after the commit, and so needs another step.
+        if !self.news.is_empty() {
+            return 0;
+        }
         let due_ms = |upload: &Upload| match upload.stage {
             Stage::Ready { at_ms } | Stage::Sending { deadline_ms: at_ms, .. } => at_ms,
             Stage::Asking { .. } => NEVER,
@@ -246,11 +270,6 @@ impl Uploads {
 
     pub(crate) fn on_http(&mut self, id: u64, status: u16, headers: &BTreeMap<String, String>, shell: &mut Shell) {
         self.answered(id, |upload| upload.on_http(status, headers, shell));
-    }
-
-    pub(crate) fn on_unreadable(&mut self, id: u64, why: &str) {
-        let error = ChatError::new("file_unreadable", 0, format!("The file cannot be read: {why}"));
-        self.answered(id, |upload| Some(upload.failed(error)));
     }
 
     fn answered(&mut self, request: u64, decide: impl FnOnce(&mut Upload) -> Option<UploadNews>) {

@@ -9,6 +9,7 @@ use campanile_engine::{ChatError, Engine, EngineOptions};
 use campanile_store::{Records, Store};
 use serde::Deserialize;
 
+use crate::disk::PhoneDisk;
 use crate::errors::{invalid_input, store_error};
 
 /// The engine reads the other options.
@@ -44,7 +45,10 @@ impl Client {
         let mut seed = [0; 32];
         getrandom::fill(&mut seed).expect("the system has random numbers");
         let now_ms = UNIX_EPOCH.elapsed().unwrap_or_default().as_millis() as u64;
-        Ok(Self { engine: Engine::new(options, records.unwrap_or_default(), seed, now_ms)?, store })
+        Ok(Self {
+            engine: Engine::new(options, records.unwrap_or_default(), seed, now_ms, Box::new(PhoneDisk))?,
+            store,
+        })
     }
 
     pub(crate) fn step(&mut self, input: &str) -> Result<String, ChatError> {

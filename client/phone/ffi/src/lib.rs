@@ -5,6 +5,7 @@ compile_error!("with `panic = \"abort\"`, a bug in this library would end the ap
 
 mod calls;
 mod client;
+mod disk;
 mod errors;
 mod exports;
 mod handles;

@@ -123,7 +123,8 @@ fn a_store_of_format_1_keeps_its_unsent_messages_and_changes() {
         let app = App::open(&golden);
         app.send("first").unwrap();
         app.send("你好 🍉\0").unwrap();
-        let file = json!({ "path": "plan.pdf", "size": 7, "name": "plan.pdf", "type": "application/pdf" });
+        let size = fs::metadata("Cargo.toml").unwrap().len();
+        let file = json!({ "path": "Cargo.toml", "size": size, "name": "plan.pdf", "type": "application/pdf" });
         app.command(json!({ "type": "send_file", "conversation": "u:carol", "file": file })).unwrap();
         let recall = json!({ "type": "recall", "conversation": "p:alice:bob", "seq": 4 });
         app.step(json!([{ "type": "command", "id": 3, "command": recall }]));

@@ -12,16 +12,6 @@ extension LocalFile {
     }
 }
 
-extension FilePiece {
-    func read() throws -> Data {
-        let file = try FileHandle(forReadingFrom: URL(fileURLWithPath: path))
-        try file.seek(toOffset: UInt64(offset))
-        let data = try file.read(upToCount: length) ?? Data()
-        guard data.count == length else { throw ChatError("file_unreadable", "the file has become shorter") }
-        return data
-    }
-}
-
 extension Chat {
     /// Saves a message's file at `destination`, which must not exist. The copy is not encrypted, and is the app's
     /// to delete.

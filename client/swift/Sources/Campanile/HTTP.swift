@@ -10,18 +10,12 @@ enum HTTP {
     private static let session = URLSession(configuration: .ephemeral, delegate: NoRedirects(), delegateQueue: nil)
 
     /// Carries out the effect `http`, and returns its answer.
-    static func perform(id: Int, method: String, url: String, headers: [String: String], body: FilePiece?) async
-        -> Input
-    {
+    static func perform(id: Int, method: String, url: String, headers: [String: String], body: String?) async -> Input {
         guard let url = URL(string: url) else { return .httpDone(id: id, status: 0) }
         var request = URLRequest(url: url, cachePolicy: .reloadIgnoringLocalCacheData)
         request.httpMethod = method
         request.allHTTPHeaderFields = headers
-        do {
-            request.httpBody = try body?.read()
-        } catch {
-            return .fileUnreadable(id: id, message: error.localizedDescription)
-        }
+        request.httpBody = body.flatMap { Data(base64Encoded: $0) }
         let response = try? await session.data(for: request).1 as? HTTPURLResponse
         return .httpDone(
             id: id, status: response?.statusCode ?? 0, headers: response?.allHeaderFields as? [String: String])

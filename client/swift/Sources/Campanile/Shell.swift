@@ -85,7 +85,6 @@ final class Shell: @unchecked Sendable {
     private func enqueue(_ input: Input) throws {
         guard ending == nil else { return }
         if case .httpDone(let id, _, _) = input { requests[id] = nil }
-        if case .fileUnreadable(let id, _) = input { requests[id] = nil }
         try inputs.append(Library.encode(input))
         // Inputs that are in the queue by now share the step, and with it one write to the disk.
         if inputs.count == 1 { queue.async { self.drain() } }

@@ -191,12 +191,6 @@ internal fun JsonElement.toFactorOffer(): FactorOffer = FactorOffer(
 internal fun JsonElement.toFileKind(): FileKind =
     FileKind.entries.find { it.word == asString } ?: FileKind.UNRECOGNIZED
 
-internal fun JsonElement.toFilePiece(): FilePiece = FilePiece(
-    at("path").asString,
-    at("offset").toLong(),
-    at("length").toLong(),
-)
-
 internal fun JsonElement.toForwarded(): Forwarded = Forwarded(
     at("from").asString,
     at("conversation").orNull()?.asString,
@@ -396,7 +390,7 @@ internal fun JsonElement.toShellEffect(): ShellEffect = when (at("type").variant
         at("method").asString,
         at("url").asString,
         at("headers").toMap { it.asString },
-        at("body").orNull()?.toFilePiece(),
+        at("body").orNull()?.asString,
     )
     "cancel_http" -> ShellEffect.CancelHttp(at("id").toLong())
     "destroy_key" -> ShellEffect.DestroyKey

@@ -340,13 +340,6 @@ enum class FileKind(internal val word: String) {
     UNRECOGNIZED("unrecognized"),
 }
 
-/** Bytes of a file, at most 1 MiB. */
-internal class FilePiece(
-    val path: String,
-    val offset: Long,
-    val length: Long,
-)
-
 /** The origin of a forwarded message, according to its sender. */
 data class Forwarded(
     val from: String,
@@ -453,7 +446,7 @@ data class Limits(
     val followedThreads: Long = 0,
 )
 
-/** A file to send. Its bytes leave as they are, with any location in them. */
+/** A file to send. It must not change until it is sent. Common photos and videos lose their metadata. */
 data class LocalFile(
     val path: String,
     val size: Long,
@@ -814,7 +807,8 @@ internal sealed interface ShellEffect {
         val method: String,
         val url: String,
         val headers: Map<String, String>,
-        val body: FilePiece? = null,
+        /** At most 1 MiB of a file, in base64. */
+        val body: String? = null,
     ) : ShellEffect
 
     /** Ends a request. It needs no answer. */

@@ -12,9 +12,9 @@ import okhttp3.RequestBody
 import okhttp3.Response
 import java.io.File
 import java.io.IOException
-import java.io.RandomAccessFile
 import java.nio.file.Files
 import java.nio.file.StandardCopyOption
+import java.util.Base64
 import java.util.concurrent.ConcurrentHashMap
 import java.util.concurrent.TimeUnit
 
@@ -46,9 +46,7 @@ internal class Transfers(
     }
 
     private suspend fun exchange(effect: ShellEffect.Http): JsonObject {
-        val bytes = runCatching { effect.body?.let(::read) ?: ByteArray(0) }.getOrElse {
-            return jsonOf("type" to "file_unreadable", "id" to effect.id, "message" to it.message.orEmpty())
-        }
+        val bytes = Base64.getDecoder().decode(effect.body.orEmpty())
         val response = runCatching {
             val body = if (effect.method in setOf("GET", "HEAD")) null else RequestBody.create(null, bytes)
             val request = Request.Builder().url(effect.url).headers(Headers.of(effect.headers))
@@ -60,12 +58,6 @@ internal class Transfers(
             "status" to (response?.code() ?: 0),
             "headers" to response?.headers()?.names()?.associateWith { response.header(it) },
         )
-    }
-
-    private fun read(piece: FilePiece): ByteArray = RandomAccessFile(piece.path, "r").use { file ->
-        if (file.length() < piece.offset + piece.length) throw IOException("${piece.path} is shorter than its size")
-        file.seek(piece.offset)
-        ByteArray(piece.length.toInt()).also { file.readFully(it) }
     }
 
     private fun save(response: Response, target: File) {

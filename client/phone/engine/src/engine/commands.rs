@@ -5,6 +5,7 @@ use serde_json::{Value, json};
 use super::{Engine, Life};
 use crate::asks::{Ask, Asker, Reply};
 use crate::error::{ChatError, invalid_input, logged_out};
+use crate::files::FileSystem;
 use crate::input::{field, text, without_nulls};
 use crate::link::Loss;
 use crate::uploads::body_and_upload;
@@ -29,7 +30,7 @@ impl Engine {
                 self.ask(id, Reply::FileUrl { download: command["download"] == true }, self.download(&command)?)
             }
             "edit" if command["body"]["kind"] == "text" => self.edit_text(id, command)?,
-            _ => self.pass_to_views(id, for_views(command)?),
+            _ => self.pass_to_views(id, for_views(command, &*self.shell.disk)?),
         }
         Ok(())
     }
@@ -132,9 +133,9 @@ fn checked_request(mut frame: Value) -> Result<Value, ChatError> {
     Ok(without_nulls(frame))
 }
 
-fn for_views(mut command: Value) -> Result<Value, ChatError> {
+fn for_views(mut command: Value, disk: &dyn FileSystem) -> Result<Value, ChatError> {
     if command["type"] == "send_file" {
-        let (body, upload) = body_and_upload(&command["file"])?;
+        let (body, upload) = body_and_upload(&command["file"], disk)?;
         command["type"] = json!("send");
         command["body"] = body;
         command["upload"] = upload;

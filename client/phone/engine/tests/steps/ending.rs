@@ -2,7 +2,7 @@
 
 use serde_json::json;
 
-use crate::phone::{Phone, hello, refusal};
+use crate::phone::{Phone, START_MS, hello, refusal};
 
 fn chatting() -> Phone {
     let mut phone = Phone::online([].into());
@@ -52,4 +52,71 @@ fn a_logout_deletes_at_once_and_says_whether_the_service_knows() {
         phone.take("destroy_key");
         assert!(!phone.has("destroy_key") && !phone.has("send") && phone.records.is_empty());
     }
+}
+
+/// The app starts again, and its backend has no token.
+fn without_token(is_final: bool) -> Phone {
+    let mut phone = chatting();
+    phone.call(json!({"type": "disconnect"}));
+    let mut phone = Phone::open(phone.records);
+    phone.command(json!({"type": "connect"}));
+    refuse_token(&mut phone, is_final);
+    phone
+}
+
+fn refuse_token(phone: &mut Phone, is_final: bool) {
+    phone.take("get_token");
+    phone.step(&[json!({"type": "token_failed", "message": "403", "isFinal": is_final})]);
+}
+
+#[test]
+fn without_a_new_token_the_last_one_finds_out_why_and_starts_no_session() {
+    for is_final in [false, true] {
+        for (answer, kept) in [
+            (refusal("account_erasing", false), [false, false]),
+            (refusal("device_logged_out", false), [false, false]),
+            (refusal("login_revoked", false), [false, true]),
+            (refusal("token_expired", false), [!is_final, true]),
+            (hello(), [!is_final, true]),
+        ] {
+            let mut phone = without_token(is_final);
+            phone.dial();
+            assert_eq!(phone.answer("login", answer.clone())["auth"]["token"], format!("a.b.{START_MS}"));
+            assert_eq!([phone.stores("of bob"), phone.stores("unsent")], kept, "{answer}");
+            assert_eq!(phone.has("destroy_key"), !kept[1]);
+            assert_eq!(phone.view("connection")["status"] == "recovering", kept[1] && !is_final);
+            assert!(!phone.has("resume"));
+        }
+    }
+}
+
+#[test]
+fn the_last_token_is_tried_until_the_service_has_answered() {
+    let mut phone = without_token(false);
+    phone.dial();
+    phone.close(1006);
+    refuse_token(&mut phone, false);
+    phone.dial();
+    phone.answer("login", refusal("token_expired", false));
+    refuse_token(&mut phone, false);
+    assert!(!phone.has("describe_device"));
+    phone.log_in(hello());
+    assert_eq!(phone.take("send")["body"]["text"], "unsent");
+}
+
+#[test]
+fn a_final_refusal_by_the_backend_deletes_received_messages_without_the_service() {
+    let mut phone = without_token(true);
+    assert!(!phone.stores("of bob"));
+    phone.dial();
+    phone.close(1006);
+    assert_eq!(phone.view("connection")["error"]["name"], "token_failed");
+}
+
+#[test]
+fn a_logout_right_after_a_start_reaches_the_service() {
+    let mut phone = Phone::open(chatting().records);
+    phone.command(json!({"type": "logout"}));
+    phone.log_in(hello());
+    assert!(phone.has("logout"));
 }

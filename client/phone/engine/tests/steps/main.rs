@@ -2,7 +2,9 @@
 #![cfg(test)]
 
 mod connection;
+mod disk;
 mod ending;
 mod files;
+mod metadata;
 mod phone;
 mod requests;

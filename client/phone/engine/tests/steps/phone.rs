@@ -5,6 +5,8 @@ use std::collections::BTreeMap;
 use campanile_engine::{ChatError, Engine, EngineOptions};
 use serde_json::{Value, json};
 
+use crate::disk::PhoneFiles;
+
 const HELLO: &str = include_str!("../../../../../chat/golden/frames/server_hello.json");
 const OPTIONS: &str =
     r#"{"urls": ["wss://one.test", "wss://two.test/chat"], "user": "alice", "platform": "ios", "store": {}}"#;
@@ -12,6 +14,7 @@ pub(crate) const START_MS: u64 = 1_800_000_000_000;
 
 pub(crate) struct Phone {
     engine: Engine,
+    pub(crate) files: PhoneFiles,
     pub(crate) records: BTreeMap<String, Vec<u8>>,
     pub(crate) is_disk_full: bool,
     pub(crate) now_ms: u64,
@@ -39,9 +42,12 @@ pub(crate) fn hello() -> Value {
 impl Phone {
     pub(crate) fn open(records: BTreeMap<String, Vec<u8>>) -> Self {
         let seed = [records.len() as u8; 32];
-        let engine = Engine::new(EngineOptions::parse(OPTIONS).unwrap(), records.clone(), seed, START_MS).unwrap();
+        let files = PhoneFiles::new();
+        let options = EngineOptions::parse(OPTIONS).unwrap();
+        let engine = Engine::new(options, records.clone(), seed, START_MS, Box::new(files.clone())).unwrap();
         Self {
             engine,
+            files,
             records,
             is_disk_full: false,
             now_ms: START_MS,

@@ -1011,33 +1011,6 @@ public struct FileKind: RawRepresentable, Codable, Hashable, Sendable {
     public static let file = Self(rawValue: "file")
 }
 
-/// Bytes of a file, at most 1 MiB.
-struct FilePiece: Codable, Hashable, Sendable {
-    var path: String
-    var offset: Int
-    var length: Int
-
-    init(path: String, offset: Int, length: Int) {
-        self.path = path
-        self.offset = offset
-        self.length = length
-    }
-
-    init(from decoder: any Decoder) throws {
-        let values = try decoder.container(keyedBy: FieldName.self)
-        self.path = try values.required("path")
-        self.offset = try values.required("offset")
-        self.length = try values.required("length")
-    }
-
-    func encode(to encoder: any Encoder) throws {
-        var values = encoder.container(keyedBy: FieldName.self)
-        try values.encode(self.path, forKey: "path")
-        try values.encode(self.offset, forKey: "offset")
-        try values.encode(self.length, forKey: "length")
-    }
-}
-
 /// The origin of a forwarded message, according to its sender.
 public struct Forwarded: Codable, Hashable, Sendable {
     public var from: String
@@ -1195,8 +1168,6 @@ indirect enum Input: Codable, Sendable {
     case device(features: [String: String])
     /// Answers `http`.
     case httpDone(id: Int, status: Int, headers: [String: String]? = nil)
-    /// Answers `http` if the file is missing or too short.
-    case fileUnreadable(id: Int, message: String)
     /// A case that is newer than this package.
     case unrecognized([String: JSON])
 
@@ -1231,8 +1202,6 @@ indirect enum Input: Codable, Sendable {
                 status: values.required("status"),
                 headers: values.optional("headers")
             )
-        case "file_unreadable":
-            self = try .fileUnreadable(id: values.required("id"), message: values.required("message"))
         default:
             self = try .unrecognized([String: JSON](from: decoder))
         }
@@ -1279,10 +1248,6 @@ indirect enum Input: Codable, Sendable {
             try values.encode(id, forKey: "id")
             try values.encode(status, forKey: "status")
             try values.encodeIfPresent(headers, forKey: "headers")
-        case let .fileUnreadable(id, message):
-            try values.encode("file_unreadable", forKey: "type")
-            try values.encode(id, forKey: "id")
-            try values.encode(message, forKey: "message")
         case let .unrecognized(fields):
             try fields.encode(to: encoder)
         }
@@ -1386,7 +1351,7 @@ public struct Limits: Codable, Hashable, Sendable {
     }
 }
 
-/// A file to send. Its bytes leave as they are, with any location in them.
+/// A file to send. It must not change until it is sent. Common photos and videos lose their metadata.
 public struct LocalFile: Codable, Hashable, Sendable {
     public var path: String
     public var size: Int
@@ -2843,7 +2808,7 @@ indirect enum ShellEffect: Codable, Sendable {
     /// Asks the app for these fields and no others: the user has not agreed to more.
     case describeDevice(fields: [String])
     /// Makes a request, without following redirects.
-    case http(id: Int, method: String, url: String, headers: [String: String], body: FilePiece? = nil)
+    case http(id: Int, method: String, url: String, headers: [String: String], body: String? = nil)
     /// Ends a request. It needs no answer.
     case cancelHttp(id: Int)
     /// The store is deleted, after a logout or an erasure. The app deletes its key and its keys for notifications.
