@@ -1,4 +1,5 @@
 import 'dart:async';
+import 'dart:convert';
 import 'dart:io';
 
 import 'json.dart';
@@ -9,8 +10,8 @@ final class Network {
 
   final HttpClient Function() _newClient;
 
-  /// Passes an input to the core, and completes when it has room for more.
-  final Future<void> Function(Json input) _tell;
+  /// Passes an input to the core. If too many wait, it returns when to go on.
+  final Future<void>? Function(Json input) _tell;
 
   /// Each has a client of its own: closing that is the only way to cancel it.
   final _opening = <int, HttpClient>{};
@@ -33,10 +34,16 @@ final class Network {
       final client = _opening.remove(id)?..close();
       if (client == null) return;
       _sockets[id] = socket;
-      await _tell({'type': 'socket_opened', 'socket': id});
-      await for (final text in socket.where((message) => message is String)) {
-        await _tell({'type': 'socket_text', 'socket': id, 'text': text});
-      }
+      unawaited(_tell({'type': 'socket_opened', 'socket': id}));
+      // `await for` would pause at each message, and dart:io may never release
+      // a socket that the other side closes during a pause.
+      final messages = socket.listen(null);
+      messages.onData((Object? text) {
+        if (text is! String) return;
+        final room = _tell({'type': 'socket_text', 'socket': id, 'text': text});
+        if (room != null) messages.pause(room);
+      });
+      await messages.asFuture<void>();
     } catch (error) {
       reason = '$error';
     } finally {
@@ -67,8 +74,6 @@ final class Network {
     Json outcome;
     try {
       outcome = {'type': 'http_done', ...await _exchange(id, effect)};
-    } on FileSystemException catch (error) {
-      outcome = {'type': 'file_unreadable', 'message': '$error'};
     } catch (_) {
       outcome = {'type': 'http_done', 'status': 0};
     }
@@ -77,9 +82,7 @@ final class Network {
   }
 
   Future<Json> _exchange(int id, Json effect) async {
-    final piece = effect['body'] as Json?;
-    final body = piece == null ? <int>[] : await _read(piece);
-    if (!_requests.containsKey(id)) return {'status': 0};
+    final body = base64Decode(effect['body'] as String? ?? '');
     final url = Uri.parse(effect['url'] as String);
     final http = _http ??= _newClient();
     final request = await http.openUrl(effect['method'] as String, url);
@@ -103,17 +106,5 @@ final class Network {
     [..._opening.keys, ..._sockets.keys].forEach(closeSocket);
     _requests.clear();
     _http?.close(force: true);
-  }
-}
-
-Future<List<int>> _read(Json piece) async {
-  final file = await File(piece['path'] as String).open();
-  try {
-    await file.setPosition(piece['offset'] as int);
-    final bytes = await file.read(piece['length'] as int);
-    if (bytes.length == piece['length']) return bytes;
-    throw FileSystemException('The file is shorter than its size', file.path);
-  } finally {
-    await file.close();
   }
 }
