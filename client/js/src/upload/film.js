@@ -85,6 +85,10 @@ async function cleanNotes(read, { from, end }, blanks) {
   for (const box of await boxesIn(read, from, end)) {
     const isTags = box.name === "meta" && lettersOf(await read(box.from, 40)).includes("mdir");
     if (!isTags && !KEPT.test(box.name)) blanks.free(box);
+    const list = isTags && (await boxesIn(read, box.from + 4, box.end)).find(({ name }) => name === "ilst");
+    // Some programs write the location among the tags.
+    for (const tag of list ? await boxesIn(read, list.from, list.end) : [])
+      if (tag.name === "\xa9xyz") blanks.free(tag);
   }
 }
 

@@ -149,7 +149,8 @@ test("a film forgets its place and camera, and everything else stays where it is
     box("moov", box("mvhd", Array(12).fill(0), long(600), long(900)), box("trak", track), ...notes),
     box("mdat", "pictures"),
   ];
-  const tags = box("meta", long(0), box("hdlr", long(0), long(0), "mdirappl"), "a song");
+  const list = box("ilst", box("\xa9nam", "a song"), box("\xa9xyz", "SECRET"));
+  const tags = box("meta", long(0), box("hdlr", long(0), long(0), "mdirappl"), list);
   const secrets = [
     box("udta", box("\xa9xyz", "SECRET+52.5+013.4/"), box("loci", "SECRET"), tags),
     box("meta", box("hdlr", long(0), long(0), "mdta"), "com.apple.quicktime.location SECRET"),

@@ -1,3 +1,3 @@
-import "./page/kit-LR3RFHHK.js";
-import "./page/chunk-NKL4FCAF.js";
-import "./page/chunk-JISFR62F.js";
+import "./page/kit-5KK67U72.js";
+import "./page/chunk-IPKEAC7O.js";
+import "./page/chunk-4BKNQU6Q.js";
