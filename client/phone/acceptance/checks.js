@@ -62,7 +62,7 @@ const webMessage = (item) =>
   });
 
 /** Beyond a hundred events, the service estimates what is unread, while a connected client counts. */
-const exact = (unread) => Math.min(unread, 100);
+export const exact = (unread) => Math.min(unread, 100);
 
 /** Compares the list, the unread count and the whole conversation with Bob with those of a web client that has just logged in. */
 export async function equalsWeb({ phone, service }) {

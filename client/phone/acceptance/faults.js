@@ -9,6 +9,7 @@ import {
   conversation,
   equalsWeb,
   eventually,
+  exact,
   filesOf,
   isOnline,
   openApp,
@@ -49,7 +50,7 @@ export async function startOffline({ phone, service, size }) {
   const began = performance.now();
   await openApp(phone);
   const ms = Math.round((await shown) - began);
-  const rows = (items) => items.map(({ id, title, unread, last }) => ({ id, title, unread, last }));
+  const rows = (items) => items.map(({ id, title, unread, last }) => ({ id, title, unread: exact(unread), last }));
   assert.deepEqual(rows(phone.views.list), rows(list));
   await eventually(() => phone.items("bob").length, "the stored messages");
   service.network("up");
