@@ -133,9 +133,7 @@ fn garbage_at_the_end_of_the_log_costs_no_older_records() {
     let collect = |index| {
         state.checkpoint().unwrap();
         log.purge(position(index)).unwrap();
-        log.collect(index, index, |_| false).unwrap();
-        state.checkpoint().unwrap();
-        assert!(log.get(index).unwrap().is_none());
+        assert_eq!(log.collect(index, index, |_| false).unwrap().removed, 1);
     };
     for index in [2_001, 2_003] {
         let blank = Arc::new(LogRecord { position: position(index), payload: LogPayload::Blank });
