@@ -66,8 +66,9 @@ async fn fill(stage: &TestStage) -> Result<()> {
 async fn keep_little(stage: &TestStage) -> Result<()> {
     let conversation = Some(ConversationId::private(user("talker"), user("listener")));
     let policy = Some(RetentionLimits { max_age_ms: None, max_count: Some(KEPT) });
-    stage.cluster.admin(1)?.call(&RetentionChange { app: app(), conversation, policy }).await?;
-    Ok(())
+    let change = RetentionChange { app: app(), conversation, policy };
+    // The node may be away for its turn already.
+    until("the retention is set", async || Ok(stage.cluster.admin(1)?.call(&change).await.is_ok())).await
 }
 
 /// What a node's log says under one event, oldest first.
