@@ -114,6 +114,7 @@ async fn a_webhook_hears_of_everything_in_order_while_it_is_away_and_nodes_die()
     }
     let event = receiver.calls().last().context("a call")?.body()?;
     ensure!(event["type"] == "message.sent" && event["data"]["body"]["text"].is_string(), "{event}");
+    stage.cluster.wait_all_ready(tests::DEADLINE).await?;
     until("it is up to date, as every node tells", async || {
         let known = webhook(&stage, 1).await?;
         Ok(known.waiting == 0 && known.failing_since_ms.is_none() && webhook(&stage, 3).await? == known)
