@@ -1,4 +1,4 @@
-// What the steps of the story wait for and compare.
+// The acceptance steps share these waits and assertions.
 import assert from "node:assert/strict";
 import { readdirSync, readFileSync, statSync } from "node:fs";
 import { join } from "node:path";

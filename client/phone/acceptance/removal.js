@@ -1,4 +1,4 @@
-// What the service removes must leave the phone's store, too.
+// Messages that the service removes must leave the phone's store, too.
 import assert from "node:assert/strict";
 import { becomes, conversation, eventually, isOnline, openApp, reopenOffline, say, WORD } from "./checks.js";
 
@@ -68,7 +68,7 @@ async function assertEmpty({ phone, service }) {
 
 export async function logOut({ phone, service }) {
   await phone.do("logout");
-  await eventually(() => service.frames.some(({ type }) => type === "logout"), "the service is told");
+  await eventually(() => service.frames.some(({ type }) => type === "logout"), "the service receives the logout");
   await assertEmpty({ phone, service });
   await eventually(() => phone.items("bob").length, "the next login");
 }

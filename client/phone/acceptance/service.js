@@ -4,10 +4,9 @@ import { readFileSync } from "node:fs";
 import { createServer } from "node:http";
 import { join } from "node:path";
 import { json } from "node:stream/consumers";
-import { importPKCS8, SignJWT } from "jose";
 import { WebSocket } from "ws";
 import { createClient } from "../../js/src/index.js";
-import { startCluster } from "../../js/test/console/cluster.js";
+import { startCluster, tokenSigner } from "../../js/test/console/cluster.js";
 import { startGateway } from "./gateway.js";
 
 const SETTINGS = 'private = ["127.0.0.1/32"]\n[retention]\nsweep_every = "1s"';
@@ -27,7 +26,7 @@ export async function startService() {
   const path = (name) => join(cluster.dir, "cluster", name);
   const read = (name) => readFileSync(path(name), "utf8");
   const ca = read("ca.pem");
-  const tokenKey = await importPKCS8(read("apps/main.key"), "EdDSA");
+  const token = await tokenSigner(cluster);
   const ports = [0, 10, 20].map((offset) => Number(new URL(cluster.clients).port) + offset);
   const identity = !process.env.ACCEPTANCE_PLAIN && { cert: read("node-1/node.pem"), key: read("node-1/node.key") };
   const frames = [];
@@ -46,12 +45,6 @@ export async function startService() {
       super(url, protocols, { ca });
     }
   }
-  const token = (sub) =>
-    new SignJWT({ sub, aud: "main" })
-      .setIssuedAt()
-      .setExpirationTime("1h")
-      .setProtectedHeader({ alg: "EdDSA" })
-      .sign(tokenKey);
   return {
     ...cluster,
     ca: identity ? path("ca.pem") : undefined,

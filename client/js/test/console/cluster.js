@@ -7,6 +7,7 @@ import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
+import { importPKCS8, SignJWT } from "jose";
 import WebSocket from "ws";
 
 /** @param {number} port @returns {Promise<import("node:net").Server>} */
@@ -147,4 +148,15 @@ export async function logIn(url, user, password) {
   await ask({ type: "login", auth, device: { id: "laptop", platform: "web" } });
   await ask({ type: "resume", have: [] });
   return { auth, ask, frame, close: () => socket.terminate() };
+}
+
+/** Returns a function that signs a user's token, as the app's backend does. @param {{ dir: string }} cluster */
+export async function tokenSigner({ dir }) {
+  const key = await importPKCS8(await readFile(join(dir, "cluster/apps/main.key"), "utf8"), "EdDSA");
+  return (/** @type {string} */ sub) =>
+    new SignJWT({ sub, aud: "main" })
+      .setIssuedAt()
+      .setExpirationTime("1h")
+      .setProtectedHeader({ alg: "EdDSA" })
+      .sign(key);
 }

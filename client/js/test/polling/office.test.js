@@ -6,12 +6,11 @@ import { Agent } from "node:https";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { createSecureContext } from "node:tls";
-import { importPKCS8, SignJWT } from "jose";
 import { WebSocket } from "ws";
 import { createClient } from "../../src/index.js";
 import { servePages } from "../browser.js";
 import { launch, noBrowser } from "../chromium.js";
-import { startCluster } from "../console/cluster.js";
+import { startCluster, tokenSigner } from "../console/cluster.js";
 import { isFullSize, noNode, until } from "../node.js";
 import { newPage, PATIENCE_MS } from "../page/browser.js";
 import { openBare, post, stayConnected } from "./bare.js";
@@ -23,14 +22,14 @@ const COLLEAGUES = isFullSize ? 1_500 : 6;
 /** Colleagues who use the JavaScript client. */
 const WITH_CLIENT = isFullSize ? 50 : 3;
 
-let cluster, nginx, key, ca;
+let cluster, nginx, tokenOf, ca;
 before(async () => {
   if (skip) return;
   cluster = await startCluster(process.env.CAMPANILE_BIN, 3);
   const port = Number(new URL(cluster.clients).port);
   // The cluster has reserved this port, and does not use it.
   nginx = await startNginx(cluster.dir, port + 4, [port, port + 10, port + 20]);
-  key = await importPKCS8(readFileSync(join(cluster.dir, "cluster/apps/main.key"), "utf8"), "EdDSA");
+  tokenOf = await tokenSigner(cluster);
   ca = readFileSync(join(cluster.dir, "cluster/ca.pem"));
 });
 after(async () => {
@@ -38,12 +37,6 @@ after(async () => {
   await cluster?.stop();
 });
 
-const tokenOf = (sub) =>
-  new SignJWT({ sub, aud: "main" })
-    .setIssuedAt()
-    .setExpirationTime("1h")
-    .setProtectedHeader({ alg: "EdDSA" })
-    .sign(key);
 const eventually = (check, what) => until(check, what, PATIENCE_MS);
 const isOnline = (chat) => chat.getConnection().status === "online";
 
