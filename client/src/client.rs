@@ -1,5 +1,6 @@
 //! The client handle, with one method for each request.
 
+use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use campanile_core::encode;
@@ -17,6 +18,7 @@ use tokio::sync::{mpsc, oneshot, watch};
 use tokio::time::Instant;
 use uuid::Uuid;
 
+use crate::call_signals::{CallSignals, SignalReaders};
 use crate::connection::{Command, Connection, TaskChannels};
 use crate::error::{ConnectError, RequestError, SendError};
 use crate::event::Events;
@@ -36,6 +38,7 @@ pub struct Client {
     commands: mpsc::Sender<Command>,
     session: watch::Receiver<Option<Session>>,
     request_timeout: Duration,
+    signal_readers: Weak<SignalReaders>,
 }
 
 /// A message that is committed on a majority of the nodes.
@@ -108,8 +111,15 @@ impl Client {
         let (event_queue, receiver) = mpsc::channel(EVENT_QUEUE);
         let (session, watched) = watch::channel(None);
         let (opened, opening) = oneshot::channel();
-        let client = Self { commands, session: watched, request_timeout: options.request_timeout };
-        let ends = TaskChannels { commands: command_queue, events: event_queue, session, first_login: opened };
+        let signal_readers = Arc::<SignalReaders>::default();
+        let client = Self {
+            commands,
+            session: watched,
+            request_timeout: options.request_timeout,
+            signal_readers: Arc::downgrade(&signal_readers),
+        };
+        let ends =
+            TaskChannels { commands: command_queue, events: event_queue, session, signal_readers, first_login: opened };
         tokio::spawn(Connection::new(options, rotation, ends).run());
         match opening.await {
             Ok(opened) => opened.map(|()| (client, Events { receiver })),
@@ -120,6 +130,11 @@ impl Client {
     /// The current session, or the last one while the client reconnects.
     pub fn session(&self) -> Option<Session> {
         self.session.borrow().clone()
+    }
+
+    /// Returns the signals that arrive for this client's seats from now on. Call it before starting or answering a call.
+    pub fn call_signals(&self) -> CallSignals {
+        SignalReaders::subscribe(&self.signal_readers)
     }
 
     /// Later logins of this client use the new password.
@@ -178,7 +193,7 @@ impl Client {
         self.sent(request, client_msg_id).await
     }
 
-    async fn sent(&self, request: Request, client_msg_id: ClientMsgId) -> Result<Sent, SendError> {
+    pub(crate) async fn sent(&self, request: Request, client_msg_id: ClientMsgId) -> Result<Sent, SendError> {
         match self.ask(&request).await.map(|frame| *frame) {
             Ok(ServerFrame::Ack { conversation, seq, duplicate, .. }) => Ok(Sent { conversation, seq, duplicate }),
             Ok(_) => Err(SendError::from_request(RequestError::UnexpectedAnswer, client_msg_id)),

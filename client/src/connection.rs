@@ -1,6 +1,7 @@
 //! The client's only task: passes all input to the core and executes the core's effects.
 
 use std::pin::Pin;
+use std::sync::Arc;
 use std::time::Duration;
 
 use campanile_core::backoff::{Backoff, Random};
@@ -16,6 +17,7 @@ use tokio::sync::{mpsc, oneshot, watch};
 use tokio::task::JoinHandle;
 use tokio::time::{Instant, Sleep};
 
+use crate::call_signals::{SeatSignal, SignalReaders};
 use crate::error::ConnectError;
 use crate::options::{Auth, ClientOptions};
 use crate::socket::{Incoming, Rotation, Socket};
@@ -94,6 +96,7 @@ pub(crate) struct TaskChannels {
     pub(crate) commands: mpsc::Receiver<Command>,
     pub(crate) events: mpsc::Sender<ClientEvent>,
     pub(crate) session: watch::Sender<Option<Session>>,
+    pub(crate) signal_readers: Arc<SignalReaders>,
     pub(crate) first_login: Opened,
 }
 
@@ -107,6 +110,7 @@ pub(crate) struct Connection {
     commands: mpsc::Receiver<Command>,
     events: mpsc::Sender<ClientEvent>,
     session: watch::Sender<Option<Session>>,
+    signal_readers: Arc<SignalReaders>,
     /// The caller of `connect`, until the first login.
     first_login: Option<Opened>,
     started: Instant,
@@ -135,6 +139,7 @@ impl Connection {
             commands: ends.commands,
             events: ends.events,
             session: ends.session,
+            signal_readers: ends.signal_readers,
             first_login: Some(ends.first_login),
             started: Instant::now(),
             online_since_ms: None,
@@ -268,6 +273,9 @@ impl Connection {
             Incoming::Text(text) => {
                 self.core.on_input(now_ms);
                 match serde_json::from_str::<ServerFrame>(&text) {
+                    Ok(ServerFrame::CallSignal { conversation, seq, seat, body }) => {
+                        self.signal_readers.pass_on(&SeatSignal { conversation, seq, seat, body });
+                    }
                     Ok(frame) => self.core.on_frame(frame, now_ms, self.random.draw()),
                     // Frames of a later version are ignored.
                     Err(error) => tracing::debug!(%error, "ignored an unknown frame"),

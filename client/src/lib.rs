@@ -5,6 +5,8 @@
 //! process can run thousands of clients. The crate's README has an example.
 
 mod arrangement;
+mod call_signals;
+mod calls;
 mod client;
 mod connection;
 mod error;
@@ -27,6 +29,8 @@ pub use campanile_core::event::ClientEvent;
 pub use campanile_core::session::{Session, Stats};
 pub use chat;
 
+pub use crate::call_signals::{CallSignals, SeatSignal};
+pub use crate::calls::GroupRoom;
 pub use crate::client::{Changed, Client, ConversationPage, HistoryPage, MemberPage, Range, Sent};
 pub use crate::error::{ConnectError, RequestError, SendError, TlsError};
 pub use crate::event::Events;

@@ -4,6 +4,7 @@ use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
+use crate::call::CallMode;
 use crate::limits;
 use crate::poll::{PollRefused, PollRules};
 use crate::text::{self, TextError};
@@ -15,7 +16,7 @@ pub enum BodyKind {
     Text,
     /// An IRC-style `/me` action: a text about its author.
     Action,
-    /// For this and all following kinds the plain bytes are the body's JSON.
+    /// For this and the following kinds, except calls, the plain bytes are the body's JSON.
     Custom,
     Location,
     Contact,
@@ -28,9 +29,15 @@ pub enum BodyKind {
     Pressed,
     /// Feature level 6. The rules are here because the kind goes wherever a sealed body goes: ADR 115.
     Poll(PollRules),
+    /// Feature level 7. Its plain bytes are a text. No [`Body`] has this kind, so only `start_call` makes a call.
+    Call(CallMode),
 }
 
 impl BodyKind {
+    pub fn is_call(self) -> bool {
+        matches!(self, Self::Call(_))
+    }
+
     pub fn is_poll(self) -> bool {
         matches!(self, Self::Poll(_))
     }
@@ -152,7 +159,7 @@ pub fn plain_body(body: Body) -> (BodyKind, Bytes) {
 pub fn open_body(kind: BodyKind, plain: &[u8]) -> Result<Body, BodyUnreadable> {
     let text = || std::str::from_utf8(plain).map(str::to_owned);
     match kind {
-        BodyKind::Text => Ok(Body::Text { text: text()? }),
+        BodyKind::Text | BodyKind::Call(_) => Ok(Body::Text { text: text()? }),
         BodyKind::Action => Ok(Body::Action { text: text()? }),
         expected => {
             let body = match expected {

@@ -33,6 +33,7 @@ const PUSHED: &[&str] = &[
     "presence",
     "typing",
     "signal",
+    "call_signal",
     "error",
 ];
 

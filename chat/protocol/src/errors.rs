@@ -272,6 +272,16 @@ catalogue! {
     FactorLocked = 1223, "factor_locked", false, None, 403, "too many wrong codes: wait";
     /// [Users](../build/required-factor.md) or [staff](../operate/second-factor.md) need a factor.
     FactorSetupRequired = 1224, "factor_setup_required", false, None, 403, "add a second factor first";
+    // 138x: calls
+    /// The conversation has a [call](../build/call-frames.md) already.
+    CallInProgress = 1381, "call_in_progress", false, None, 409, "this conversation has a call already";
+    /// Another seat has the call.
+    CallTaken = 1382, "call_taken", false, None, 409, "another device has this call";
+    /// The call has ended.
+    CallEnded = 1383, "call_ended", false, None, 409, "the call has ended";
+    /// Calls between strangers need a [relay](../operate/calls.md).
+    RelayRequired = 1384, "relay_required", false, None, 409,
+        "only contacts can call each other, because the service has no relay";
 }
 
 impl ErrorCode {

@@ -10,11 +10,13 @@
 //! - [`user`]: profiles, settings, contacts and marks of users.
 //! - [`arrangement`]: the archive, hidden conversations and folders of users.
 //! - [`poll`]: polls and their rules.
+//! - [`call`]: seats and states of calls.
 //! - [`privacy`]: consent groups and data protection requests.
 //! - [`proof`]: the proof of work that a login may need.
 
 pub mod arrangement;
 pub mod body;
+pub mod call;
 #[cfg(test)]
 mod describe;
 pub mod errors;

@@ -417,6 +417,20 @@ pub const TYPING_GROUP_MEMBERS: u64 = 100;
 pub const TYPING_EVERY_MS: u64 = 3_000;
 /// Bytes of a signal's JSON.
 pub const SIGNAL_BYTES: usize = 4 * 1024;
+/// The time for which a call rings, in milliseconds.
+pub const CALL_RING_MS: u64 = 45_000;
+/// The interval in which each seat renews an active call, and the time without that after which the call ends. In
+/// milliseconds.
+pub const CALL_RENEW_MS: u64 = 60_000;
+pub const CALL_LEASE_MS: u64 = 150_000;
+/// Bytes of the JSON of a signal in a call. A browser's offer for audio and video has about 6 kB.
+pub const CALL_SIGNAL_BYTES: usize = 16 * 1024;
+/// Calls that one user can start in a minute.
+pub const CALL_STARTS_PER_MINUTE: u32 = 10;
+/// Seats whose signals one connection receives. A further one replaces the oldest.
+pub const SESSION_SEATS: usize = 4;
+/// Hexadecimal digits of a PushKit token.
+pub const CALL_PUSH_TOKEN_BYTES: usize = 512;
 /// Signals of one session per second.
 pub const SIGNALS_PER_S: u32 = 20;
 
@@ -999,6 +1013,7 @@ const _: () = {
     assert!(PINS * (BODY_BYTES + 12 * 1024) <= SERVER_FRAME_BYTES, "all pins fit one frame");
     assert!(ENTRY_BYTES < PEER_FRAME_BYTES);
     assert!(LEASE_WAIT_MS < PEER_TIMEOUT_MS, "refused before the request times out");
+    assert!(CALL_LEASE_MS > 2 * CALL_RENEW_MS, "a call survives one lost renewal");
     assert!(HEARTBEAT_TIMEOUT_MS > 2 * HEARTBEAT_MS);
     assert!(PRESENCE_USERS <= PRESENCE_SUBSCRIPTIONS && PRESENCE_USERS * (ID_BYTES + 8) < FRAME_BYTES);
     assert!(PRESENCE_LOST_MS < PRESENCE_ANSWER_MS && PRESENCE_ANSWER_MS < REQUEST_TIMEOUT_MS);

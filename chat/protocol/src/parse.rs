@@ -9,7 +9,7 @@ use crate::group::GroupChange;
 use crate::ids::ClientMsgId;
 use crate::limits;
 use crate::text::{self, TextError};
-use crate::wire::{ClientFrame, Credentials, FieldReader, Mentions, Request};
+use crate::wire::{ClientFrame, Credentials, FieldReader, Mentions, Request, SignalBody};
 
 mod arrangement;
 mod checks;
@@ -128,17 +128,29 @@ fn validate(request: Request) -> Result<Request, Problem> {
         Request::SubscribePresence { users } | Request::UnsubscribePresence { users } => {
             check_count("users", users, limits::PRESENCE_USERS)?;
         }
-        Request::Signal { body, .. } => {
-            let len = body.bytes();
-            let max = limits::SIGNAL_BYTES;
-            in_field("body", if len > max { Err(TextError::TooLong { len, max }) } else { Ok(()) })?;
-        }
+        Request::Signal { body, .. } => check_signal(body, limits::SIGNAL_BYTES)?,
+        Request::CallSignal { body, .. } => check_signal(body, limits::CALL_SIGNAL_BYTES)?,
+        Request::SetCallPush { token: Some(token) } => check_call_push_token(token)?,
         other => {
             let topics = [user::check, privacy::check, logins::check, arrangement::check, group::check];
             topics.iter().try_for_each(|check| check(other))?;
         }
     }
     Ok(request)
+}
+
+fn check_signal(body: &SignalBody, max: usize) -> Result<(), Problem> {
+    let len = body.bytes();
+    in_field("body", if len > max { Err(TextError::TooLong { len, max }) } else { Ok(()) })
+}
+
+/// The token becomes a part of an address at Apple.
+fn check_call_push_token(token: &str) -> Result<(), Problem> {
+    let max = limits::CALL_PUSH_TOKEN_BYTES;
+    if (1..=max).contains(&token.len()) && token.bytes().all(|byte| byte.is_ascii_hexdigit()) {
+        return Ok(());
+    }
+    Err(Problem::Field { field: "token", message: format!("it must have 1 to {max} hexadecimal digits") })
 }
 
 #[cfg(test)]

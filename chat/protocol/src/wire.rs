@@ -5,6 +5,7 @@
 
 mod answer;
 mod body;
+mod call;
 mod error;
 mod event;
 mod factor;
@@ -28,6 +29,7 @@ pub use answer::{ConversationItem, Limits, Member, Resumption, ResyncReason, Ser
 pub use body::{
     Attachment, Body, Button, Degrees, Forwarded, InThread, Life, Mentions, MergedItem, Reaction, Recalled, Relations,
 };
+pub use call::{CallSupport, IceServer, ShownCall};
 pub use error::WireError;
 pub use event::{EventContent, WireEvent};
 pub use factor::{

@@ -70,6 +70,7 @@ fn hello(re: u64, epoch: u32) -> ServerFrame {
         expires_ms: None,
         limits: Limits { in_flight: 2, ..Limits::default() },
         push_key: None,
+        calls: None,
         stay: None,
     }
 }

@@ -228,6 +228,7 @@ fn hello(re: u64) -> ServerFrame {
         expires_ms: None,
         limits: Limits::default(),
         push_key: None,
+        calls: None,
         stay: None,
     }
 }

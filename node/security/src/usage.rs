@@ -141,7 +141,7 @@ impl SessionUsage {
             // Detection sees a scheduled message when it is written, because no session sends it.
             Request::Schedule { message, replace: false, .. }
                 if self.texts.inspect(now_ms, &message.to, &message.body, &message.mentions) => {}
-            Request::Send { .. } | Request::Schedule { replace: false, .. } => {
+            Request::Send { .. } | Request::StartCall { .. } | Request::Schedule { replace: false, .. } => {
                 self.messages += 1;
                 self.messages_since_ms = if self.messages == 1 { now_ms } else { self.messages_since_ms };
             }

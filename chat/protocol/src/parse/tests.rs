@@ -132,6 +132,21 @@ fn texts_and_lists_keep_their_limits() {
 }
 
 #[test]
+fn a_signal_of_a_call_has_room_for_an_offer_and_a_push_token_is_hexadecimal() {
+    let signal = |bytes: usize| {
+        let body = json!({"sdp": "x".repeat(bytes)});
+        let seat = uuid::Uuid::nil();
+        json!({"id": 1, "type": "call_signal", "conversation": "p:a:b", "seq": 1, "seat": seat, "body": body})
+    };
+    assert!(parse_frame(&signal(12_000).to_string()).is_ok());
+    assert_eq!(wrong_field(&signal(limits::CALL_SIGNAL_BYTES).to_string()), ("body", 1003));
+    for token in ["", "../1", &"a".repeat(limits::CALL_PUSH_TOKEN_BYTES + 1)] {
+        let frame = json!({"id": 1, "type": "set_call_push", "token": token});
+        assert_eq!(wrong_field(&frame.to_string()), ("token", 1003));
+    }
+}
+
+#[test]
 fn an_error_never_repeats_a_secret() {
     let secret = "correct horse";
     let frames = [

@@ -2,12 +2,13 @@
 
 use serde::{Deserialize, Serialize};
 
+use super::call::{CallSupport, IceServer};
 use super::error::WireError;
 use super::event::WireEvent;
 use super::factor::{FactorList, FactorSetup};
 use super::later::{LaterItem, SavedMessage};
 use super::link_preview::LinkPreview;
-use super::login::{DeviceItem, LoginQuestion, Password};
+use super::login::{DeviceItem, LoginQuestion, Password, Token};
 use super::poll::{PollVote, ShownPoll};
 use super::presence::{Audience, ReadAudience, SignalBody, UserPresence};
 use super::recent::RecentConversation;
@@ -17,6 +18,7 @@ use super::tables::{first_field_as_re, server_frames};
 use super::thread::ThreadItem;
 use super::user::{Person, Reader, UserItem, UserProfile};
 use super::{group, privacy};
+use crate::call::Seat;
 use crate::group::Role;
 use crate::ids::{AppId, ClientMsgId, ConversationId, GroupId, NodeId, UserId};
 use crate::limits;
@@ -45,6 +47,9 @@ server_frames! {
         /// A secret for later logins of this device (`{"stay": …}`), if the client asked for one.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         stay: Option<String>,
+        /// Missing if the service offers no calls.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        calls: Option<CallSupport>,
     },
     /// The response to every change of a conversation. The change is stored on the disks of a majority of nodes.
     Ack {
@@ -349,6 +354,14 @@ server_frames! {
     Typing { conversation: ConversationId, user: UserId },
     /// Data that another member sent with `signal`.
     Signal { conversation: ConversationId, from: UserId, body: SignalBody },
+    /// The response to `calls`: the messages of these calls.
+    Calls { re: u64, calls: Vec<WireEvent> },
+    /// Data from the other side of the call at `seq`. `seat` is that of the receiver.
+    CallSignal { conversation: ConversationId, seq: u64, seat: Seat, body: SignalBody },
+    /// The response to `call_servers`. The passwords are valid until `until_ms`.
+    CallServers { re: u64, servers: Vec<IceServer>, until_ms: u64 },
+    /// The response to `call_room`. The token admits the user until `until_ms`.
+    CallRoom { re: u64, url: String, room: String, token: Token, until_ms: u64 },
     /// A request failed, or the connection if there is no `re`.
     Error {
         #[serde(skip_serializing_if = "Option::is_none")]

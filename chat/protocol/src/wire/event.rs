@@ -3,6 +3,8 @@
 use serde::{Deserialize, Serialize};
 
 use super::body::{Body, Forwarded, Mentions, Reaction, Recalled};
+#[cfg(any(test, feature = "calls"))]
+use super::call::ShownCall;
 use super::poll::ShownPoll;
 use super::thread::ThreadSummary;
 use crate::group::{GroupChange, Role};
@@ -65,6 +67,10 @@ pub enum EventContent {
         /// Staff imported the message from another service. It is never unread, and may be older than earlier events.
         #[serde(default, skip_serializing_if = "std::ops::Not::not")]
         imported: bool,
+        /// Present if the message is a call. Its body is then a text that describes the call.
+        #[cfg(any(test, feature = "calls"))]
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        call: Option<Box<ShownCall>>,
     },
     /// A message that the caller may not read or has hidden. The event only keeps its `seq`.
     Hidden,
@@ -165,6 +171,12 @@ pub enum EventContent {
         findable: bool,
         by: UserId,
     },
+    /// The call at `target` was answered, or has ended.
+    #[cfg(any(test, feature = "calls"))]
+    CallChanged {
+        target: u64,
+        call: ShownCall,
+    },
     /// An event of a later version of the service. Clients skip it. It is never sent.
     #[serde(other)]
     #[cfg_attr(test, schemars(skip))]
@@ -192,6 +204,8 @@ impl EventContent {
             answers: None,
             poll: None,
             imported: false,
+            #[cfg(any(test, feature = "calls"))]
+            call: None,
         }
     }
 }

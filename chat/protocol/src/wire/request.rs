@@ -12,6 +12,7 @@ use super::push::PushTarget;
 use super::search::MessageQuery;
 use super::tables::{FieldReader, RequestGroup, read_field, requests};
 use crate::arrangement::Shelf;
+use crate::call::Seat;
 use crate::group::{GroupChange, GroupKind, Role};
 use crate::ids::{ClientMsgId, ConversationId, DeviceId, GroupId, UserId};
 #[cfg(doc)]
@@ -541,6 +542,48 @@ requests! {
     SetGroupPicture = "set_group_picture" -> "ack", Groups { group: GroupId, picture: String },
     /// Returns the uploaded picture of a user or a group.
     GetPicture = "get_picture" -> "picture", Account { of: Target },
+    /// Calls a user. The call is a message, and `client_msg_id` is also the caller's seat.
+    StartCall = "start_call" -> "ack", Messages {
+        user: UserId,
+        client_msg_id: ClientMsgId,
+        #[serde(default, skip_serializing_if = "is_default")]
+        video: bool,
+    },
+    /// Answers the call at `seq`. The first seat wins.
+    AnswerCall = "answer_call" -> "ack", Messages { conversation: ConversationId, seq: u64, seat: Seat },
+    /// Refuses the call at `seq`, unless it is answered.
+    DeclineCall = "decline_call" -> "ack", Messages {
+        conversation: ConversationId,
+        seq: u64,
+        /// The user is in another call.
+        #[serde(default, skip_serializing_if = "is_default")]
+        busy: bool,
+    },
+    /// Ends the call at `seq`, from any device of its two users.
+    EndCall = "end_call" -> "ack", Messages {
+        conversation: ConversationId,
+        seq: u64,
+        /// There is no route to the other side.
+        #[serde(default, skip_serializing_if = "is_default")]
+        lost: bool,
+    },
+    /// Keeps a seat, and directs its signals to this connection. Send it every minute, and after a reconnect.
+    RenewCall = "renew_call" -> "ack", Presence { conversation: ConversationId, seq: u64, seat: Seat },
+    /// Sends data from the own `seat` to the other seat of an active call. It is not stored, and may be lost.
+    CallSignal = "call_signal" -> "done", Presence {
+        conversation: ConversationId,
+        seq: u64,
+        seat: Seat,
+        body: SignalBody,
+    },
+    /// Lists the user's calls that ring or are active.
+    Calls = "calls" -> "calls", Presence,
+    /// Returns the STUN and TURN servers for a call of the user that has not ended.
+    CallServers = "call_servers" -> "call_servers", Presence { conversation: ConversationId, seq: u64 },
+    /// Returns a token for the group's room on a LiveKit server.
+    CallRoom = "call_room" -> "call_room", Groups { group: GroupId },
+    /// Sets the PushKit token with which calls ring on this device, or removes it. The device also needs `set_push`.
+    SetCallPush = "set_call_push" -> "done", Account { token: Option<String> },
 }
 
 pub(super) fn is_default<T: Default + PartialEq>(value: &T) -> bool {

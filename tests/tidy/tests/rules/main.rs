@@ -335,7 +335,8 @@ fn pages_of_the_manual_are_short() {
     const WORDS: usize = 1_200;
     const MEDIAN_WORDS: usize = 500;
     // Made from the code, to look one thing up in.
-    const MADE: [&str; 3] = ["reference/access.md", "reference/commands/", "reference/settings.md"];
+    const MADE: [&str; 4] =
+        ["reference/access.md", "reference/commands/", "reference/errors.md", "reference/settings.md"];
     let mut findings = Vec::new();
     let mut lengths = Vec::new();
     for path in files(&workspace()).into_iter().filter(|path| path.starts_with("docs/") && path.ends_with(".md")) {
