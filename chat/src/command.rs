@@ -454,7 +454,7 @@ impl Command {
                         let thread = if relations.thread.is_some() { limits::ID_BYTES + 16 } else { 0 };
                         IDS + users(&relations.mentions.users) + users(&relations.only_to) + roles + thread
                     };
-                    let rules = if body.kind.is_poll() { 16 } else { 0 };
+                    let rules = if body.kind.is_poll() || body.kind.is_call() { 16 } else { 0 };
                     body.bytes.len() + rules + relations.as_deref().map_or(0, named)
                 }
                 ConversationCommand::Edit { body, .. } => body.bytes.len() + IDS,

@@ -5,6 +5,7 @@ use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use crate::app::LoginPolicy;
+use crate::call::CallProgress;
 use crate::containment::Contained;
 use crate::group::GroupChange;
 use crate::ids::{AppId, ClientMsgId, ConversationId, DeviceId, UserId};
@@ -126,6 +127,13 @@ pub enum Event {
         counts: Vec<u64>,
         voters: u64,
     },
+    /// Feature level 7: the call at `target` was answered or has ended. `by` is none if no user caused that.
+    CallChanged {
+        target: u64,
+        caller: UserId,
+        by: Option<UserId>,
+        call: Box<CallProgress>,
+    },
 }
 
 impl Event {
@@ -150,7 +158,7 @@ impl Event {
             | Self::Reacted { by, .. }
             | Self::Pinned { by, .. }
             | Self::Unpinned { by, .. } => Some(by),
-            Self::PollClosed { by, .. } => by.as_ref(),
+            Self::PollClosed { by, .. } | Self::CallChanged { by, .. } => by.as_ref(),
             Self::Expired { .. } => None,
         }
     }

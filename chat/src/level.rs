@@ -125,6 +125,9 @@ pub const PROMISES: u16 = 7;
 /// From this level on, users upload pictures of themselves and of groups.
 pub const PICTURES: u16 = 7;
 
+/// From this level on, users call each other.
+pub const CALLS: u16 = 7;
+
 /// A feature level.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct FeatureLevel {
@@ -211,6 +214,7 @@ pub const LEVELS: [FeatureLevel; NEWEST as usize] = [
                  edits replace mentions, and all whom an answer is meant for follow its thread; \
                  imports appoint no deactivated owner; \
                  pictures of users and groups; \
+                 voice and video calls; \
                  old history moves into segment files, and backups are incremental; \
                  the key file has pages, groups have an index by author, and the search keeps its signatures in files",
     },
@@ -261,6 +265,8 @@ pub fn required_to_forward(action: &ConversationAction) -> u16 {
     match action {
         ConversationAction::Send { body, .. } | ConversationAction::Edit { body, .. } if body.kind.is_poll() => POLLS,
         ConversationAction::Poll { .. } => POLLS,
+        ConversationAction::Send { body, .. } if body.kind.is_call() => CALLS,
+        ConversationAction::Call { .. } => CALLS,
         ConversationAction::EditWithMentions { .. } => ADDRESSEES,
         ConversationAction::SetPicture { .. } => PICTURES,
         ConversationAction::ChangeGroup { change: GroupChange::Findable(_) } => FINDABLE_GROUPS,
@@ -411,6 +417,14 @@ fn required_level_in_conversation(command: &ConversationCommand) -> u16 {
         ConversationCommand::Thread { .. } => THREADS,
         ConversationCommand::EditWithMentions { .. } => ADDRESSEES,
         ConversationCommand::SetPicture { .. } => PICTURES,
+        ConversationCommand::Call { .. } => CALLS,
+        ConversationCommand::Send { body, .. }
+        | ConversationCommand::Edit { body, .. }
+        | ConversationCommand::Hold { body, .. }
+            if body.kind.is_call() =>
+        {
+            CALLS
+        }
         ConversationCommand::Send { .. } | ConversationCommand::Hold { .. } if command.is_about_thread() => THREADS,
         ConversationCommand::ChangeGroup { change: GroupChange::Findable(_) } => FINDABLE_GROUPS,
         ConversationCommand::Poll { .. } => POLLS,

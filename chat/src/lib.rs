@@ -6,6 +6,7 @@
 //! - [`command`], [`event`]: commands in a shard's log, and the events that they cause.
 //! - [`state`]: the replicated state machine, `apply(view, entry) -> Delta`.
 //! - [`app`]: apps as tenants, with their settings and keys.
+//! - [`call`]: voice and video calls between two users.
 //! - [`datamap`], `stored`: the personal data in stored types; [`lifecycle`]: their erasure, copy and export.
 //! - [`directory`]: accounts and groups that an organization's directory owns.
 //! - [`erasure`]: erasure of users.
@@ -32,6 +33,7 @@ pub mod app;
 pub mod app_client;
 pub mod arrangement;
 pub mod broadcast;
+pub mod call;
 pub mod checkpoint;
 pub mod codec;
 pub mod command;

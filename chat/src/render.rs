@@ -2,7 +2,7 @@
 
 use uuid::Uuid;
 
-use crate::event::{Event, Relations, SealedBody, SequencedEvent};
+use crate::event::{BodyKind, Event, Relations, SealedBody, SequencedEvent};
 use crate::group::GroupChange;
 use crate::ids::UserId;
 use crate::privacy::PolicyDocument;
@@ -10,7 +10,7 @@ use crate::sealed::SealedText;
 use crate::state::record::{Consent, Policies, RequestStep, RightRequest};
 use crate::user::{Item, ItemKey, ItemValue};
 use crate::wire::privacy::{Agreed, ConsentOnRecord, ConsentState, Policy, RightItem, RightOnRecord, Step};
-use crate::wire::{Body, EventContent, Kept, Recalled, ShownPoll, UserItem, WireEvent};
+use crate::wire::{Body, EventContent, Kept, Recalled, ShownCall, ShownPoll, UserItem, WireEvent};
 
 pub use crate::parse::{ParseError, Problem, frame_id, frame_message, parse_frame};
 
@@ -30,7 +30,7 @@ pub fn wire_event(
         Some(_) => body.ok_or(BodyMissing).map(Some),
         None => Ok(None),
     };
-    let content = match event.event.clone() {
+    let mut content = match event.event.clone() {
         Event::Message { author, client_msg_id, body, relations } => {
             let relations = relations.map(|relations| *relations).unwrap_or_default();
             let expires_ms = relations.expires_ms(event.time_ms);
@@ -45,6 +45,8 @@ pub fn wire_event(
                 client_msg_id,
                 body,
                 poll,
+                #[cfg(feature = "calls")]
+                call: None,
                 reply_to,
                 mentions,
                 forwarded,
@@ -88,7 +90,11 @@ pub fn wire_event(
         Event::Unpinned { target, by } => EventContent::Unpinned { target, by },
         Event::Expired { target } => EventContent::Expired { target },
         Event::PollClosed { target, by, counts, voters } => EventContent::PollClosed { target, by, counts, voters },
+        Event::CallChanged { target, call, .. } => EventContent::call_changed(target, call.shown()),
     };
+    if let Event::Message { body: Some(SealedBody { kind: BodyKind::Call(mode), .. }), .. } = &event.event {
+        content.show_call(ShownCall::new(*mode, event.time_ms));
+    }
     let SequencedEvent { conversation, seq, time_ms, .. } = event;
     Ok(WireEvent { conversation: conversation.clone(), seq: *seq, time_ms: *time_ms, content })
 }

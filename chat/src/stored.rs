@@ -268,6 +268,13 @@ pub mod uses {
             "reveals a user's opinion",
             "sealed on the disk; in a secret poll visible only to the user",
         );
+    pub const CALL: Use = new_use("showing users their calls", "as the app's retention says", "both users in the key")
+        .with_impact(
+            "contract: it is the service",
+            "reveals who called whom, when and for how long",
+            "sealed on the disk; sound and video never reach a node",
+        );
+    pub const OPEN_CALL: Use = Use { purpose: "connecting calls", retention: "until the call ends", ..CALL };
     pub const GROUP_DIRECTORY: Use = Use {
         purpose: "finding groups by name",
         retention: "as long as the owner allows it",

@@ -1507,6 +1507,37 @@ fn records_and_commands_of_erasures() {
 }
 
 #[test]
+fn calls() {
+    use chat::call::{CallAnswer, CallCommand, CallEnd, CallEnding, CallMode, CallProgress, Seat};
+    use chat::state::record::{CallDue, OpenCall, StoredCall};
+    let mode = CallMode::new(true, false);
+    let seat = Seat(Uuid::from_u128(7));
+    let answer = Some(CallAnswer { seat, at_ms: TIME_MS + 1 });
+    let end = Some(CallEnding { reason: CallEnd::Lost, at_ms: TIME_MS + 2 });
+    let progress = CallProgress { mode, started_ms: TIME_MS, answer, end };
+    let caller_seat = client_msg_id().into();
+    state("call", StoredCall { caller: user("bob"), caller_seat, progress, caller_seen_ms: 3, callee_seen_ms: 4 });
+    state("call_open", OpenCall { conversation: private(), seq: 300 });
+    state("call_due", CallDue { at_ms: TIME_MS, app: app(), conversation: private(), seq: 300 });
+    let ends =
+        [CallEnd::Completed, CallEnd::Lost, CallEnd::Missed, CallEnd::Cancelled, CallEnd::Declined, CallEnd::Busy];
+    state("call_ends", ends);
+    let event = Event::CallChanged { target: 300, caller: user("bob"), by: Some(user("alice")), call: progress.into() };
+    state("event_call_changed", InlineEvent { time_ms: TIME_MS, event });
+    let body = SealedBody { kind: BodyKind::Call(mode), ..body() };
+    let commands = [
+        ConversationCommand::Send { client_msg_id: client_msg_id(), digest: [9; 16], body, relations: None },
+        ConversationCommand::Call { command: CallCommand::Answer { seq: 300, seat } },
+        ConversationCommand::Call { command: CallCommand::Decline { seq: 300, busy: true } },
+        ConversationCommand::Call { command: CallCommand::End { seq: 300, lost: true } },
+        ConversationCommand::Call { command: CallCommand::Renew { seq: 300, seat } },
+        ConversationCommand::Call { command: CallCommand::Due { seq: 300 } },
+    ];
+    let of_bob = |command| Command::Conversation { app: app(), conversation: private(), actor: user("bob"), command };
+    golden(Kind::Entry, "entry_calls", &EntryBatch { time_ms: TIME_MS, commands: commands.map(of_bob).to_vec() });
+}
+
+#[test]
 fn polls() {
     let rules = PollRules { options: 3, multiple: true, secret: false, vote_once: true, ends_in_ms: 60_000 };
     let tally = PollTally { counts: vec![300, 0, 7], voters: 301, version: 400 };

@@ -8,6 +8,7 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 use crate::body::plain_body;
+use crate::call::CallCommand;
 use crate::codec::{self, Kind};
 use crate::event::{BodyKind, InThread, Mentions, Relations, Role, SealedBody};
 use crate::group::{GroupChange, GroupKind};
@@ -239,6 +240,10 @@ pub enum ConversationCommand<F: Form = SealedForm> {
     SetPicture {
         picture: F::Text,
     },
+    /// Feature level 7. A call starts with `Send`.
+    Call {
+        command: CallCommand,
+    },
 }
 
 /// A change of a member's part in a thread.
@@ -263,6 +268,7 @@ impl<F: Form> ConversationCommand<F> {
                 | Self::ChangeGroup { .. }
                 | Self::SetPicture { .. }
                 | Self::Poll { .. }
+                | Self::Call { .. }
                 | Self::Unban { .. }
                 | Self::Unmute { .. }
                 | Self::SetNickname { .. }
@@ -288,6 +294,10 @@ impl<F: Form> ConversationCommand<F> {
 
     /// Returns true if other users see something new from the actor.
     pub fn is_visible_to_others(&self) -> bool {
+        if let Self::Call { command } = self {
+            // A user who may not speak can still hang up.
+            return matches!(command, CallCommand::Answer { .. });
+        }
         !matches!(
             self,
             Self::Leave
@@ -471,8 +481,11 @@ impl ConversationAction {
             Self::MarkDelivered { seq } => C::MarkDelivered { seq },
             Self::MarkReadFor { seq, viewers } => C::MarkReadFor { seq, viewers },
             Self::Thread { thread, change } => C::Thread { thread, change },
-            Self::Poll { command: PollCommand::Due { .. } } => return None,
+            Self::Poll { command: PollCommand::Due { .. } } | Self::Call { command: CallCommand::Due { .. } } => {
+                return None;
+            }
             Self::Poll { command } => C::Poll { command },
+            Self::Call { command } => C::Call { command },
             Self::DeleteForMe { first, last } => C::DeleteForMe { first, last },
             Self::Hold { client_msg_id, digest: (), body, relations, filter } => {
                 let (digest, body) = sealer.seal_body(client_msg_id, &body)?;

@@ -2,6 +2,7 @@
 //! new command needs a decision.
 
 use super::{Command, ConversationCommand, UserCommand};
+use crate::call::CallCommand;
 use crate::event::Role;
 use crate::factor::{FactorAction, FactorEdit};
 use crate::import::ImportCommand;
@@ -119,6 +120,8 @@ fn of_conversation(command: &ConversationCommand) -> bool {
         | ConversationCommand::RemoveContact
         | ConversationCommand::ForgetMember => true,
         ConversationCommand::Block { on } => *on,
+        // Open calls go on and end. A renewal only replaces records.
+        ConversationCommand::Call { command } => !matches!(command, CallCommand::Answer { .. }),
         ConversationCommand::SetRole { role, .. } => *role == Role::Member,
         ConversationCommand::Send { .. }
         | ConversationCommand::CreateGroup { .. }

@@ -164,6 +164,11 @@ pub const VOTES: Lifecycle = Lifecycle {
     export: Lacks("the voters of secret polls"),
     ..MESSAGE_TRACES
 };
+pub const CALLS: Lifecycle = Lifecycle {
+    remains: Content("the times and lengths of calls, which are also the history of the other user"),
+    export: Lacks("calls, except for a line of text for each"),
+    ..ANNOTATIONS
+};
 /// The bodies in the log.
 pub const MESSAGES: Lifecycle = Lifecycle {
     erasure: Unreadable,

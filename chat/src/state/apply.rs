@@ -6,7 +6,7 @@ use crate::state::directory::{self, DirectoryScope};
 use crate::state::groups::{group, joining, membership, moderation, pair};
 use crate::state::incidents::containment;
 use crate::state::messages::review::HeldContent;
-use crate::state::messages::{annotate, broadcast, life, message, poll, read, retention, review};
+use crate::state::messages::{annotate, broadcast, call, life, message, poll, read, retention, review};
 use crate::state::overlay::{ApplyError, ApplyResult, CommandScope, Overlay, done};
 use crate::state::privacy::erasure;
 use crate::state::threads::following;
@@ -126,10 +126,17 @@ fn apply_to_conversation<V: View>(
         ConversationCommand::React { seq, reaction, on } => annotate::react(overlay, scope, *seq, reaction, *on),
         ConversationCommand::Pin { seq, on } => annotate::pin(overlay, scope, *seq, *on),
         ConversationCommand::Poll { command } => poll::apply(overlay, scope, command),
+        ConversationCommand::Call { command } => call::apply(overlay, scope, *command),
         ConversationCommand::AskContact { text } => pair::ask(overlay, scope, text),
         ConversationCommand::AnswerContact { accept } => pair::answer(overlay, scope, *accept),
         ConversationCommand::RemoveContact => pair::remove_contact(overlay, scope),
-        ConversationCommand::Block { on } => pair::block(overlay, scope, *on),
+        ConversationCommand::Block { on } => {
+            let outcome = pair::block(overlay, scope, *on)?;
+            if *on && outcome == done(false) {
+                call::end_open(overlay, scope)?;
+            }
+            Ok(outcome)
+        }
         ConversationCommand::MarkDelivered { seq } => read::mark_delivered(overlay, scope, *seq),
         ConversationCommand::DeleteForMe { first, last } => life::delete_for_me(overlay, scope, *first, *last),
         ConversationCommand::ForgetMember => erasure::forget_member(overlay, scope),

@@ -23,6 +23,7 @@ const SPACES: &[Space] = &[
     Space::ReactorPage,
     Space::ImportedId,
     Space::AuthorEntry,
+    Space::Call,
 ];
 
 /// True if the record belongs to the history of a conversation.

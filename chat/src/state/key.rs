@@ -10,6 +10,7 @@ use crate::ids::{AppId, ClientMsgId, ConversationId, DeviceId, NodeId, ShardId, 
 
 mod app;
 pub(crate) mod authors;
+mod call;
 pub(crate) mod directory;
 mod disclosure;
 mod erasure;
@@ -41,6 +42,7 @@ use space::{of_app, of_cluster};
 pub(crate) use app::{
     account_kind, accounts, api_key, api_keys, app_counts, app_files, app_inbox, deactivated, profiles, reads_all,
 };
+pub(crate) use call::{call, call_due, calls, calls_due, calls_due_at, open_call, open_calls, parse_call};
 pub(crate) use disclosure::{disclosure, disclosure_head, disclosures, parse_disclosure};
 pub(crate) use erasure::{certificate, certificate_open, certificates_open, erasure, erasure_due, erasures_due};
 pub(crate) use factor::{factor_roles, factors, staff_factors};

@@ -20,6 +20,7 @@ use crate::wire::Audience;
 
 mod arrangement;
 mod authorship;
+mod call;
 mod directory;
 mod erasure;
 mod feed;
@@ -45,6 +46,7 @@ use load::{last_part, load, page_by_user};
 
 pub use arrangement::{arrangement, arrangements};
 pub use authorship::{count_messages_by, seqs_of_user};
+pub use call::{call, calls, calls_due, next_call_due_ms, open_call, open_calls};
 pub use directory::{
     DirectoryView, accounts_of_name, app_domains, directory_domains, directory_of_group, indexed_account,
     linked_account, linked_staff, scim_key, scim_keys,

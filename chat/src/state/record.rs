@@ -22,6 +22,7 @@ use crate::stored::StoredType;
 
 mod app;
 mod authors;
+mod call;
 mod deferred;
 mod directory;
 mod disclosure;
@@ -55,6 +56,7 @@ pub use app::{
     AppSpellings, Deactivated, KindOfAccount, Profiles, ReadsAll, TokenKey,
 };
 pub use authors::{AuthorEntry, AuthorIndexing};
+pub use call::{CallDue, OpenCall, StoredCall};
 pub use deferred::{RestorePause, RetiredApiKey};
 pub use directory::{GroupOfName, LinkedAccount, LinkedGroup, LinkedStaff, PersonOfName, ScimKey};
 pub use disclosure::{DisclosedCopy, Disclosure, DisclosureHead};
@@ -513,6 +515,7 @@ pub(crate) const fn maps() -> &'static [&'static [StoredType]] {
     &[
         MAPS,
         app::MAPS,
+        call::MAPS,
         deferred::MAPS,
         directory::MAPS,
         disclosure::MAPS,

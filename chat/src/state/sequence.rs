@@ -1,6 +1,7 @@
 //! Appends events: assigns the next seq, a slot in the index and a new digest.
 
 use crate::app::is_system;
+use crate::call::CallCommand;
 use crate::command::ConversationCommand;
 use crate::errors::ErrorCode;
 use crate::event::{Committed, Event, Role, SequencedEvent};
@@ -61,6 +62,7 @@ pub(crate) fn require_allowed_for_app<E>(
     let is_allowed = match command {
         ConversationCommand::Recall { .. } => true,
         ConversationCommand::Poll { command } => !matches!(command, PollCommand::Vote { .. }),
+        ConversationCommand::Call { command } => matches!(command, CallCommand::End { .. } | CallCommand::Due { .. }),
         ConversationCommand::Send { .. }
         | ConversationCommand::Invite { .. }
         | ConversationCommand::Kick { .. }

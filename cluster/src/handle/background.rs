@@ -9,7 +9,7 @@ use crate::holding;
 use crate::leadership::{election, heartbeat};
 use crate::maintenance::housekeeping::Housekeeping;
 use crate::maintenance::scrub::{self, Scrub, Scrubbing};
-use crate::maintenance::{clock_watch, expiry, format_upgrade, log_gc, log_purge, retention, segments, verify};
+use crate::maintenance::{calls, clock_watch, expiry, format_upgrade, log_gc, log_purge, retention, segments, verify};
 use crate::membership::{balance, peers, placement};
 use crate::remote::subscription;
 
@@ -38,4 +38,5 @@ pub(super) fn start_all(
     tokio::spawn(log_purge::run(inner.clone(), housekeeping));
     tokio::spawn(log_gc::run(inner.clone(), housekeeping));
     tokio::spawn(segments::run(inner.clone(), housekeeping));
+    tokio::spawn(calls::run(inner.clone()));
 }

@@ -1,5 +1,6 @@
 //! Background tasks that keep a node's data intact and its disk from filling up.
 
+pub(crate) mod calls;
 pub(crate) mod clock_watch;
 pub(crate) mod expiry;
 pub(crate) mod format_upgrade;

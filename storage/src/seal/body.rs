@@ -132,6 +132,8 @@ fn kind_number(kind: BodyKind) -> u8 {
         BodyKind::Pressed => 8,
         // The sealed body has the rules, too, and opens only if they are the same.
         BodyKind::Poll(_) => 9,
+        // The mode is left out, because the node may choose another route when a start is repeated.
+        BodyKind::Call(_) => 10,
     }
 }
 

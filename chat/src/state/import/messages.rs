@@ -27,6 +27,7 @@ pub(super) fn add<V: View>(
     let scope = progress.scope(&item.user);
     let mut relations = relations.as_deref().cloned().unwrap_or_default();
     require_valid(&scope, &relations)?;
+    require(!body.kind.is_call(), ErrorCode::InvalidField)?;
     poll::require_valid(body.kind, &relations)?;
     let conversation = match sequence::conversation(overlay, &scope)? {
         Some(conversation) => conversation,

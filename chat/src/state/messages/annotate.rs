@@ -5,7 +5,7 @@
 //! body any more, and the log record that contains it can be deleted, unless a legal hold preserves it.
 
 use super::ids::first_use;
-use super::{mention, poll, reactions};
+use super::{call, mention, poll, reactions};
 use crate::app::is_system;
 use crate::command::{Original, Outcome};
 use crate::errors::ErrorCode;
@@ -42,7 +42,8 @@ pub(crate) fn edit<V: View>(
     let mut annotation = load_annotation(overlay, scope, original.seq)?;
     require(original.author == *scope.actor, ErrorCode::Forbidden)?;
     require(annotation.recalled.is_none(), ErrorCode::MessageRecalled)?;
-    let same_kind = body.kind == original.kind && body.kind != BodyKind::Merged && !body.kind.is_poll();
+    let same_kind =
+        body.kind == original.kind && !matches!(body.kind, BodyKind::Merged | BodyKind::Poll(_) | BodyKind::Call(_));
     require(same_kind && !original.fixed, ErrorCode::InvalidField)?;
     require(age(overlay, original) <= limits::EDIT_WINDOW_MS.min(original.window_ms), ErrorCode::TooLate)?;
     require(annotation.edits.len() < limits::EDITS, ErrorCode::LimitReached)?;
@@ -71,7 +72,7 @@ pub(crate) fn recall<V: View>(
     scope: &CommandScope<'_>,
     original: &Original,
 ) -> ApplyResult<Outcome, V> {
-    let (conversation, member) = sequence::require_member(overlay, scope)?;
+    let (mut conversation, mut member) = sequence::require_member(overlay, scope)?;
     let annotation = load_annotation(overlay, scope, original.seq)?;
     if let Some(Recall { seq, .. }) = annotation.recalled {
         return Ok(Outcome::Applied { seq, duplicate: true });
@@ -81,6 +82,11 @@ pub(crate) fn recall<V: View>(
         let is_note = scope.conversation.peer_of(scope.actor) == Some(scope.actor);
         let is_recent = age(overlay, original) <= limits::RECALL_WINDOW_MS.min(original.window_ms);
         require(is_recent || is_note && overlay.level >= since::NOTES_STAY_RECALLABLE, ErrorCode::TooLate)?;
+    }
+    if original.kind.is_call() {
+        call::end_if_open(overlay, scope, original.seq)?;
+        // The call's last event has changed both records.
+        (conversation, member) = sequence::require_member(overlay, scope)?;
     }
     let by = scope.actor.clone();
     let recall = Recall { seq: conversation.head + 1, by: by.clone(), expired: false };

@@ -1,10 +1,10 @@
 //! Sends messages. Each `client_msg_id` takes effect once.
 
 use super::ids::first_use;
-use super::{life, mention, poll, read};
+use super::{call, life, mention, poll, read};
 use crate::command::{Original, Outcome};
 use crate::errors::ErrorCode;
-use crate::event::{Event, Relations, Role, SealedBody};
+use crate::event::{BodyKind, Event, Relations, Role, SealedBody};
 use crate::ids::{ClientMsgId, ConversationId};
 use crate::level::{ADDRESSEES, since};
 use crate::state::groups::{moderation, pair};
@@ -28,6 +28,9 @@ pub(crate) fn send<V: View>(
         Ok(id) => id,
         Err(outcome) => return Ok(outcome),
     };
+    if body.kind.is_call() {
+        call::require_may_start(overlay, scope, relations)?;
+    }
     if let Some(relations) = relations {
         require_valid_relations(overlay, scope, relations)?;
         life::require_valid_life(overlay, scope, relations)?;
@@ -50,6 +53,9 @@ pub(crate) fn send<V: View>(
     };
     let seq = sequence::append(overlay, scope, conversation, event)?;
     poll::begin(overlay, scope, seq, body.kind, relations);
+    if let BodyKind::Call(mode) = body.kind {
+        call::begin(overlay, scope, seq, mode, client_msg_id.into());
+    }
     if let Some(relations) = relations {
         mention::record_mentions(overlay, scope, &relations.mentions, seq)?;
         if let Some(thread) = &relations.thread {

@@ -2,6 +2,7 @@
 
 pub(crate) mod annotate;
 pub(crate) mod broadcast;
+pub(crate) mod call;
 pub(crate) mod ids;
 pub(crate) mod life;
 pub(crate) mod mention;

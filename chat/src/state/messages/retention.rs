@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 
-use super::{annotate, life, poll};
+use super::{annotate, call, life, poll};
 use crate::command::{Outcome, RetentionCommand};
 use crate::errors::ErrorCode;
 use crate::ids::{AppId, ConversationId};
@@ -133,6 +133,7 @@ fn trim<V: View>(
     }
     annotate::trim(overlay, app, conversation, oldest_seq)?;
     answers::trim(overlay, app, conversation, before..oldest_seq)?;
+    call::trim(overlay, app, conversation, oldest_seq)?;
     poll::trim(overlay, app, conversation, oldest_seq)?;
     floor.raise(oldest_seq, overlay.time_ms, window_ms);
     overlay.store(floor_key, &floor);

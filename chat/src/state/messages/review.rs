@@ -32,6 +32,8 @@ pub(crate) fn hold<V: View>(
     content: &HeldContent<'_>,
 ) -> ApplyResult<Outcome, V> {
     let CommandScope { app, conversation, actor } = scope;
+    // A call would ring long after its caller has given up.
+    require(!content.body.kind.is_call(), ErrorCode::InvalidField)?;
     if let Err(outcome) = first_use(overlay, scope, id, content.digest)? {
         return Ok(outcome);
     }

@@ -14,7 +14,7 @@ use crate::feed::AccountEvent;
 use crate::ids::{AppId, ConversationId, UserId};
 use crate::limits;
 use crate::state::groups::{group, members, pair};
-use crate::state::messages::{poll, review};
+use crate::state::messages::{call, poll, review};
 use crate::state::overlay::{ApplyError, ApplyResult, CommandScope, Overlay, done, made, require};
 use crate::state::record::{Conversation, Erasure, Member, Record, RightRequest};
 use crate::state::threads::following;
@@ -141,6 +141,7 @@ pub(crate) fn forget_member<V: View>(
     overlay: &mut Overlay<'_, V>,
     scope: &CommandScope<'_>,
 ) -> ApplyResult<Outcome, V> {
+    call::end_open(overlay, scope)?;
     let mut changed = remove_traces(overlay, scope)?;
     let member = sequence::member(overlay, scope, scope.actor)?;
     let Some(mut conversation) = sequence::conversation(overlay, scope)? else {
