@@ -152,6 +152,7 @@ export class Engine {
 
   close() {
     if (!this.#dialing) return;
+    this.act(() => this.store.tellCalls());
     this.#hangUp()?.drop();
     this.#news({ down: CLOSED });
     this.#news({ state: { status: "closed", reason: "closed by the app" } });
@@ -159,6 +160,7 @@ export class Engine {
 
   /** For all tabs. */
   async logout() {
+    this.act(() => this.store.tellCalls());
     if (this.store.online) await this.settled(() => this.store.request({ type: "logout" })).catch(() => {});
     // Other tabs hear of it by the line.
     if (this.#dialing && !this.#line) await this.#dialing;

@@ -12,7 +12,7 @@ import type {
   ProviderRequest,
   ProviderService,
 } from "./login-types.js";
-import type { Change, ChatClient, ClientOptions, Later, Pictures, Saved, Search } from "./types.js";
+import type { Calls, Change, ChatClient, ClientOptions, Later, Pictures, Saved, Search } from "./types.js";
 
 export * from "./types.js";
 
@@ -21,6 +21,9 @@ export declare function createClient(options: ClientOptions): ChatClient;
 
 /** An English sentence, such as "Alice added Bob". Users without a name appear by their id. Show it as text. */
 export declare function describeChange(change: Change, nameOf?: (user: string) => string | undefined): string;
+
+/** Voice and video calls. Make one for a page. It works while it has listeners, and hangs up after the last one. */
+export declare function createCalls(client: ChatClient): Calls;
 
 /** A search in all messages that the user may read. It works while it has listeners. */
 export declare function createSearch(client: ChatClient): Search;

@@ -1,3 +1,4 @@
+export { createCalls } from "./calls.js";
 export { describeChange } from "./changes.js";
 export { createClient } from "./client.js";
 export { createLater } from "./later.js";

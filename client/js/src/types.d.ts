@@ -1,9 +1,11 @@
 // What an app sees of the client. Names of the service's own fields are in docs/build; here they are as JavaScript writes them.
+import type { CallRecord } from "./call-types.js";
 import type { FactorOffer, FactorProof } from "./login-types.js";
 import type { AskFrame, Body, TellFrame, WireEvent } from "./protocol.js";
 import type { Outdated } from "./search-types.js";
 import type { ThreadFields, ThreadList } from "./thread-types.js";
 
+export * from "./call-types.js";
 export * from "./later-types.js";
 export * from "./login-types.js";
 export * from "./picture-types.js";
@@ -205,6 +207,8 @@ export interface Message {
   attachment?: Attachment;
   /** Show this in place of `text`, which has the same for apps without polls. Such a message cannot be edited. */
   poll?: Poll;
+  /** Show this in place of `text`, which does not follow a call as it goes on. Such a message cannot be edited. */
+  call?: CallRecord;
   /** Missing if the message was recalled, or its author erased. */
   body?: Body;
   status: "sending" | "sent" | "failed";
@@ -381,6 +385,8 @@ export interface ClientEvents {
   outdated: Outdated;
   /** A scheduled message or a reminder has changed. `createLater` reads them again by itself. */
   later: undefined;
+  /** What `createCalls` listens to. Its values may change with any release. */
+  call: unknown;
   signal: { conversation: string; from: string; body: unknown };
   stream: { conversation: string; from: string; id: string; offset: number; text: string };
 }
@@ -495,7 +501,7 @@ export interface ChatClient {
   loadPoll(target: Target, seq: number, page?: { after?: string; limit?: number }): Promise<PollVotes>;
 
   /** False with an older service, and until the client has been online. `folders` includes the archive. */
-  supports(feature: "polls" | "folders" | "findableGroups" | "later"): boolean;
+  supports(feature: "polls" | "folders" | "findableGroups" | "later" | "calls"): boolean;
   /** In their order. */
   getFolders(): Folder[];
   /** Archives or hides a conversation, brings it back, or puts it into folders: for all devices of the user. */

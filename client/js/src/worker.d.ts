@@ -8,6 +8,10 @@ export interface PushContent {
   thread?: number;
   /** Of a reminder, or of a scheduled message that failed: its id. It has a notification of its own. */
   later_id?: string;
+  /** Of a call. While it rings, its notification has the tag `call:` and the conversation's id. One more push tells how that ended. */
+  call?: { state: "ringing" | "active" | "ended"; video: boolean; reason?: string };
+  /** When it stops ringing. */
+  until_ms?: number;
   from?: string;
   /** The author's, if there is one. */
   name?: string;

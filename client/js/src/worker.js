@@ -41,7 +41,8 @@ function contentOf(event) {
  */
 async function receive(content, wanted) {
   await show(content, wanted);
-  const { type, conversation, unread } = content;
+  const { type, conversation, unread, call } = content;
+  if (call ? call.state !== "ringing" : type === "recalled") await close((tag) => tag === `call:${conversation}`);
   // Older releases of the service report in this way that a conversation was read on another device.
   if (type === "read") await close((tag) => tag === conversation);
   // What was read on another device since the last push.
@@ -49,12 +50,15 @@ async function receive(content, wanted) {
 }
 
 /** @param {PushContent} content @param {NotificationOptions & { title?: string }} wanted */
-async function show({ type, conversation, from, name, text, badge, quiet, later_id }, { title, ...options }) {
+async function show({ type, conversation, from, name, text, badge, quiet, later_id, call }, { title, ...options }) {
   const body = text ?? (type === "test" ? "Notifications work." : "New message");
   const silent = quiet === true || (type !== "message" && type !== "test");
   // One for each conversation or reminder: the next takes its place, and makes a sound again.
   const renotify = conversation !== undefined && !silent;
-  const shown = { body, tag: later_id ?? conversation, renotify, silent, data: conversation, ...options };
+  // A message must not take the place of a call that rings. The end of one that was taken must not hide an unread message.
+  const isApart = call && (call.state === "ringing" || quiet);
+  const ring = isApart && { tag: `call:${conversation}`, requireInteraction: !quiet };
+  const shown = { body, tag: later_id ?? conversation, renotify, silent, data: conversation, ...ring, ...options };
   await worker.registration.showNotification(title ?? name ?? from ?? "Chat", shown);
   if (badge !== undefined) await worker.navigator.setAppBadge?.(badge).catch(() => {});
 }

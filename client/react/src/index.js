@@ -1,5 +1,6 @@
 "use client";
 
+export { useCalls } from "./calls.js";
 export {
   useConnection,
   useConversation,

@@ -31,6 +31,7 @@ function Everything() {
     file: chat.useFileUrl(PICTURE),
     upload: chat.useUpload(PICTURE),
     found: chat.useSearch({ text: "price" }).hits,
+    calls: chat.useCalls().available,
     later: chat.useLater().items,
     saved: chat.useSaved().items,
   };
@@ -54,6 +55,7 @@ test("every hook draws on a server, where nothing connects", () => {
     file: undefined,
     upload: undefined,
     found: [],
+    calls: false,
     later: [],
     saved: [],
   });

@@ -95,6 +95,7 @@ export class Delivery {
     conversation.held = event.seq;
     const { type, as_of, ...value } = event;
     store.out.push({ emit: "event", value });
+    if (event.call) store.tellCalls(value);
     store.list.event(conversation, event);
     store.timelines.add(conversation, event);
     store.threads.event(conversation, event);

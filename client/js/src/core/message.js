@@ -39,6 +39,10 @@ export function attachmentOf(body) {
   return body.text ? { ...attachment, caption: body.text } : attachment;
 }
 
+/** @param {Wire} event @returns {Pick<Message, "call"> | undefined} */
+const callOf = ({ call }) =>
+  call && { call: { state: call.state, video: call.video, reason: call.reason, duration: call.duration_ms } };
+
 /**
  * The same id from the moment of `send` on. Others choose theirs, so they cannot be those of the user.
  * @param {string} user
@@ -78,6 +82,7 @@ export function shown(event, user) {
     thread: event.thread,
     mentions: mentions && { users: [], all: false, ...mentions },
     forwardedFrom: event.forwarded?.from,
+    ...callOf(event),
     ...(event.imported && { imported: true }),
   };
 }
@@ -101,6 +106,7 @@ export function changed(message, change, user) {
   }
   if (event === "pinned" || event === "unpinned") return { ...message, pinned: event === "pinned" };
   if (event === "poll_closed") return recounted(message, { ...change, closed: true });
+  if (event === "call_changed" && message.call) return { ...message, ...callOf(change) };
   if (event === "reacted") return { ...message, reactions: reacted(message.reactions, change, user) };
   if (event !== "recalled" && event !== "expired") return message;
   // Nothing of what it said stays in memory.

@@ -71,6 +71,9 @@ export const PUSHED = {
     }
     store.out.push({ emit: "signal", value });
   },
+  call_signal(store, frame) {
+    store.tellCalls(frame);
+  },
   stream(store, { type, client_msg_id, ...value }) {
     store.out.push({ emit: "stream", value: { ...value, id: messageId(store.user, value.from, client_msg_id) } });
   },

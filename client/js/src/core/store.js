@@ -38,7 +38,7 @@ const LIMITS = {
 /** After a longer absence nobody waits for all that was missed, unless the app asks for every event. */
 const ABSENCE_MS = 600_000;
 /** Repeating these late, or twice, would mislead. */
-const ONCE = ["signal", "stream", "typing", "logout", "refresh", "change_factors"];
+const ONCE = /^((call_)?signal|stream|typing|logout|refresh|change_factors|(start|answer)_call)$/;
 /** How the id of a thread begins. The id of its conversation follows. */
 const THREAD = /^t:(\d+):/;
 
@@ -49,6 +49,8 @@ export class Store {
   version = 0;
   online = false;
   limits = LIMITS;
+  /** What `hello` says of calls, if the service has them. @type {object | undefined} */
+  calls;
   #downAt = 0;
   /** @type {Effect[]} */
   out = [];
@@ -129,6 +131,8 @@ export class Store {
     this.uploads.next();
     this.people.up();
     sync(this);
+    this.calls = session.calls;
+    if (this.calls) this.tellCalls(session);
   }
 
   /** The list is right up to the last item that came. @param {any[]} conversations */
@@ -249,6 +253,11 @@ export class Store {
     this.out.push({ emit: "outdated", value: { conversation: id, first, last, gone } });
   }
 
+  /** For `createCalls`. @param {object} [frame] Without one, the app is about to end the connection. */
+  tellCalls(frame) {
+    this.out.push({ emit: "call", value: frame });
+  }
+
   /** A promise's id, and what settles it. */
   promise() {
     const id = `#${++this.#lastPromise}`;
@@ -260,7 +269,7 @@ export class Store {
   /** @param {any} frame @param {(answer: any) => any} [result] */
   ask(frame, result = () => undefined) {
     const { id, settle } = this.promise();
-    this.requests.ask(frame, (answer, error) => settle(answer && result(answer), error), !ONCE.includes(frame.type));
+    this.requests.ask(frame, (answer, error) => settle(answer && result(answer), error), !ONCE.test(frame.type));
     return id;
   }
 

@@ -6,21 +6,11 @@ import * as reading from "../../src/core/reading.js";
 import { Store } from "../../src/core/store.js";
 import * as writing from "../../src/core/writing.js";
 import { isFullSize } from "../node.js";
+import { numbers } from "./numbers.js";
 import { Service } from "./service.js";
 
 const USER = "alice";
 const PLACES = ["p:alice:bob", "p:alice:carol", "p:alice:dave", "g:1", "g:2", "g:3"];
-
-/** Mulberry32: numbers from 0 to 1 that are the same for the same seed. */
-function numbers(seed) {
-  let state = seed;
-  return () => {
-    state = (state + 0x6d2b79f5) | 0;
-    let mixed = Math.imul(state ^ (state >>> 15), 1 | state);
-    mixed = (mixed + Math.imul(mixed ^ (mixed >>> 7), 61 | mixed)) ^ mixed;
-    return ((mixed ^ (mixed >>> 14)) >>> 0) / 2 ** 32;
-  };
-}
 
 class World {
   constructor(seed, everyEvent) {
