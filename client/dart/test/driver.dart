@@ -76,6 +76,13 @@ Object? perform(Json command) {
     'react' => chat.react(to, seq, text('reaction'), on: true),
     'enable_push' => enablePush(text('token')),
     'decrypt' => decrypt(command['keys'] as Json, text('sealed')),
+    'start_call' => chat.startCall(text('user')),
+    'answer_call' => chat.answerCall(),
+    'hang_up' => chat.hangUp(),
+    'call_servers' => chat.callServers().then(
+      (all) => {'urls': all.expand((one) => one.urls).toList()},
+    ),
+    'send_offer' => chat.sendCallSignal(OfferPeerSignal(sdp: text('sdp'))),
     'request' => chat.request(command['frame'] as Json),
     final other => throw ArgumentError.value(other, 'do'),
   };
@@ -99,6 +106,8 @@ Future<void> open(Json options) async {
   await show('connection', chat.connection, connection);
   await show('list', chat.conversations, conversations);
   await show('unread', chat.unread, (unread) => unread.messages);
+  await show('call', chat.calls, callStatus);
+  await show('answer', chat.events, answerOf);
   await chat.connect(login: const TokenLogin());
 }
 
@@ -122,6 +131,14 @@ Future<Json> decrypt(Json keys, String sealed) async {
     'text': push.text,
   };
 }
+
+String? callStatus(CallState state) =>
+    state.call?.reason?.name ?? state.call?.status.name;
+
+String? answerOf(ChatEvent event) => switch (event) {
+  CallSignalChatEvent(signal: AnswerPeerSignal(:final sdp)) => sdp,
+  _ => null,
+};
 
 Json connection(Connection state) => switch (state) {
   OnlineConnection(:final node) => {'status': 'online', 'node': node},

@@ -4,6 +4,7 @@ import { randomBytes } from "node:crypto";
 import { mkdtempSync, rmSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { isFullSize } from "../../js/test/node.js";
+import { makeCalls } from "./calls.js";
 import { assertUnreadable, PATIENCE_MS } from "./checks.js";
 import * as faults from "./faults.js";
 import * as features from "./features.js";
@@ -29,6 +30,7 @@ const STORY = {
   "receipts, typing and presence are shown": features.readAndType,
   "a thread has its own messages and unread count": features.answerInThread,
   "a file is uploaded and downloaded": features.sendFile,
+  "calls ring, carry signals and end": makeCalls,
   "equipment is reported only with consent": features.reportDevice,
   "a notification is decrypted without the store": features.decryptNotification,
   "the example chats": features.runExample,

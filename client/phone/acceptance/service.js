@@ -1,7 +1,9 @@
 // Three real nodes, their web clients, and the backend that gets notifications.
+import { randomUUID } from "node:crypto";
 import { once } from "node:events";
-import { readFileSync } from "node:fs";
+import { readFileSync, rmSync, writeFileSync } from "node:fs";
 import { createServer } from "node:http";
+import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { json } from "node:stream/consumers";
 import { WebSocket } from "ws";
@@ -9,6 +11,8 @@ import { createClient } from "../../js/src/index.js";
 import { startCluster, tokenSigner } from "../../js/test/console/cluster.js";
 import { startGateway } from "./gateway.js";
 
+/** Nobody connects to it. */
+export const RELAY_URL = "turn:127.0.0.1:3478";
 const SETTINGS = 'private = ["127.0.0.1/32"]\n[retention]\nsweep_every = "1s"';
 
 async function startPushBackend(notifications) {
@@ -21,7 +25,11 @@ async function startPushBackend(notifications) {
 }
 
 export async function startService() {
-  const cluster = await startCluster(process.env.CAMPANILE_BIN, 3, SETTINGS);
+  const secret = join(tmpdir(), `relay-${randomUUID()}`);
+  writeFileSync(secret, randomUUID(), { mode: 0o600 });
+  process.on("exit", () => rmSync(secret));
+  const calls = `[calls]\nrelays = ["${RELAY_URL}"]\nrelay_secret_file = "${secret}"`;
+  const cluster = await startCluster(process.env.CAMPANILE_BIN, 3, `${SETTINGS}\n${calls}`);
   process.on("exit", () => cluster.nodes.map((node) => node.kill("SIGKILL")));
   const path = (name) => join(cluster.dir, "cluster", name);
   const read = (name) => readFileSync(path(name), "utf8");

@@ -45,6 +45,10 @@ sealed class ChatCommands {
   Stream<Presence?> presence(String user) =>
       _session.watch({'type': 'presence', 'user': user});
 
+  /// The call that rings or runs on this device.
+  late final Stream<CallState> calls =
+      _session.watch({'type': 'calls'});
+
   /// The users whom this one has blocked.
   late final Stream<List<String>> blocked =
       _session.watch({'type': 'blocked'});
@@ -183,6 +187,35 @@ sealed class ChatCommands {
   /// it at each start.
   Future<void> setPush({PushTarget? push}) =>
       _session.run({'type': 'set_push', 'push': ?push});
+
+  /// Registers the device's PushKit token, in hex, after `set_push`. Without
+  /// `token`, it removes it.
+  Future<void> setCallPush({String? token}) =>
+      _session.run({'type': 'set_call_push', 'token': ?token});
+
+  /// Calls a user. It returns at once: watch `calls`.
+  Future<void> startCall(String user, {bool video = false}) =>
+      _session.run({'type': 'start_call', 'user': user, 'video': video});
+
+  /// Answers the call that rings. It returns at once, and another device may be
+  /// first.
+  Future<void> answerCall() =>
+      _session.run({'type': 'answer_call'});
+
+  /// Declines, cancels or ends the call.
+  ///
+  /// [lost]: WebRTC has found no route.
+  Future<void> hangUp({bool lost = false}) =>
+      _session.run({'type': 'hang_up', 'lost': lost});
+
+  /// Returns the STUN and TURN servers for the active call. Ask again before
+  /// each ICE restart.
+  Future<List<IceServer>> callServers() =>
+      _session.run({'type': 'call_servers'}).then((json) => readList(json, (item) => IceServer.fromJson(item)));
+
+  /// Sends a signal in the active call. Signals arrive once and in order.
+  Future<void> sendCallSignal(PeerSignal signal) =>
+      _session.run({'type': 'send_call_signal', 'signal': signal});
 
   /// Any other request of the protocol, such as `members` or `search`. It waits
   /// 30 seconds for a connection.

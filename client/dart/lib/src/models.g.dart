@@ -429,6 +429,75 @@ final class UnrecognizedBody extends Body {
   Object? toJson() => json;
 }
 
+/// The reason why a call has ended.
+enum CallEnd {
+  /// A user hung up after the answer.
+  completed('completed'),
+  /// A seat was not renewed, or the devices found no route to each other.
+  lost('lost'),
+  /// Nobody answered in time.
+  missed('missed'),
+  /// The caller hung up before an answer.
+  cancelled('cancelled'),
+  /// The called user refused the call.
+  declined('declined'),
+  /// The called user was in another call.
+  busy('busy'),
+  /// A value that is newer than this package.
+  unrecognized('unrecognized');
+
+  const CallEnd(this._json);
+
+  factory CallEnd.fromJson(Object? json) =>
+      values.firstWhere((value) => value._json == json, orElse: () => unrecognized);
+
+  final String _json;
+
+  String toJson() => _json;
+}
+
+/// The state of a call. It only moves forward.
+enum CallPhase {
+  ringing('ringing'),
+  active('active'),
+  ended('ended'),
+  /// A value that is newer than this package.
+  unrecognized('unrecognized');
+
+  const CallPhase(this._json);
+
+  factory CallPhase.fromJson(Object? json) =>
+      values.firstWhere((value) => value._json == json, orElse: () => unrecognized);
+
+  final String _json;
+
+  String toJson() => _json;
+}
+
+/// This device's call.
+final class CallState extends ChatModel {
+  const CallState({required this.available, required this.loading, this.call});
+
+  factory CallState.fromJson(Object? json) {
+    final fields = json as Json;
+    return CallState(
+      available: fields['available'] as bool,
+      loading: fields['loading'] as bool,
+      call: fields['call'] == null ? null : CurrentCall.fromJson(fields['call']),
+    );
+  }
+
+  /// The service has calls.
+  final bool available;
+  /// The service has not yet told this connection which calls ring.
+  final bool loading;
+  /// It stays after its end, until the next call.
+  final CurrentCall? call;
+
+  @override
+  Map<String, Object?> toJson() => {'available': available, 'loading': loading, 'call': ?call};
+}
+
 /// What happens once.
 sealed class ChatEvent extends ChatModel {
   const ChatEvent();
@@ -437,6 +506,7 @@ sealed class ChatEvent extends ChatModel {
     {'type': 'message'} => MessageChatEvent.fromJson(json),
     {'type': 'store_failed'} => StoreFailedChatEvent.fromJson(json),
     {'type': 'signal'} => SignalChatEvent.fromJson(json),
+    {'type': 'call_signal'} => CallSignalChatEvent.fromJson(json),
     {'type': 'stream'} => StreamChatEvent.fromJson(json),
     _ => UnrecognizedChatEvent(json),
   };
@@ -496,6 +566,23 @@ final class SignalChatEvent extends ChatEvent {
 
   @override
   Map<String, Object?> toJson() => {'type': 'signal', 'conversation': conversation, 'from': from, 'body': body};
+}
+
+/// A signal of the call's other side. None comes before the app has sent one.
+final class CallSignalChatEvent extends ChatEvent {
+  const CallSignalChatEvent({required this.signal});
+
+  factory CallSignalChatEvent.fromJson(Object? json) {
+    final fields = json as Json;
+    return CallSignalChatEvent(
+      signal: PeerSignal.fromJson(fields['signal']),
+    );
+  }
+
+  final PeerSignal signal;
+
+  @override
+  Map<String, Object?> toJson() => {'type': 'call_signal', 'signal': signal};
 }
 
 /// A part of a message that is being written.
@@ -771,6 +858,87 @@ final class ConversationList extends ChatModel {
   Map<String, Object?> toJson() => {'items': items, 'hasMore': hasMore, 'loading': loading, 'stored': stored};
 }
 
+/// A call between the user and `peer`.
+final class CurrentCall extends ChatModel {
+  const CurrentCall({required this.conversation, required this.peer, required this.outgoing, required this.video, required this.status, required this.relayOnly, this.seq, this.answeredAt, this.reason, this.error});
+
+  factory CurrentCall.fromJson(Object? json) {
+    final fields = json as Json;
+    return CurrentCall(
+      conversation: fields['conversation'] as String,
+      peer: fields['peer'] as String,
+      outgoing: fields['outgoing'] as bool,
+      video: fields['video'] as bool,
+      status: CurrentCallStatus.fromJson(fields['status']),
+      relayOnly: fields['relayOnly'] as bool,
+      seq: fields['seq'] == null ? null : readInt(fields['seq']),
+      answeredAt: fields['answeredAt'] == null ? null : readInt(fields['answeredAt']),
+      reason: fields['reason'] == null ? null : CurrentCallReason.fromJson(fields['reason']),
+      error: fields['error'] == null ? null : ChatException.fromJson(fields['error']),
+    );
+  }
+
+  final String conversation;
+  final String peer;
+  /// This side makes the offers. It turns false if both have called, and the
+  /// other was first.
+  final bool outgoing;
+  final bool video;
+  final CurrentCallStatus status;
+  /// WebRTC must use only the relay, which hides the user's address.
+  final bool relayOnly;
+  final int? seq;
+  /// By the service's clock.
+  final int? answeredAt;
+  final CurrentCallReason? reason;
+  /// Why it failed.
+  final ChatException? error;
+
+  @override
+  Map<String, Object?> toJson() => {'conversation': conversation, 'peer': peer, 'outgoing': outgoing, 'video': video, 'status': status, 'relayOnly': relayOnly, 'seq': ?seq, 'answeredAt': ?answeredAt, 'reason': ?reason, 'error': ?error};
+}
+
+enum CurrentCallReason {
+  completed('completed'),
+  lost('lost'),
+  missed('missed'),
+  cancelled('cancelled'),
+  declined('declined'),
+  busy('busy'),
+  answeredElsewhere('answered_elsewhere'),
+  failed('failed'),
+  /// A value that is newer than this package.
+  unrecognized('unrecognized');
+
+  const CurrentCallReason(this._json);
+
+  factory CurrentCallReason.fromJson(Object? json) =>
+      values.firstWhere((value) => value._json == json, orElse: () => unrecognized);
+
+  final String _json;
+
+  String toJson() => _json;
+}
+
+enum CurrentCallStatus {
+  calling('calling'),
+  ringing('ringing'),
+  answering('answering'),
+  active('active'),
+  ended('ended'),
+  /// A value that is newer than this package.
+  unrecognized('unrecognized');
+
+  const CurrentCallStatus(this._json);
+
+  factory CurrentCallStatus.fromJson(Object? json) =>
+      values.firstWhere((value) => value._json == json, orElse: () => unrecognized);
+
+  final String _json;
+
+  String toJson() => _json;
+}
+
 /// The proofs that the account accepts.
 final class FactorOffer extends ChatModel {
   const FactorOffer({required this.code, required this.recovery, this.passkey});
@@ -1026,6 +1194,27 @@ enum HistoryVisibility {
   final String _json;
 
   String toJson() => _json;
+}
+
+/// A STUN or TURN server, in the form of WebRTC's `RTCIceServer`.
+final class IceServer extends ChatModel {
+  const IceServer({required this.urls, this.credential, this.username});
+
+  factory IceServer.fromJson(Object? json) {
+    final fields = json as Json;
+    return IceServer(
+      urls: readList(fields['urls'], (item) => item as String),
+      credential: fields['credential'] as String?,
+      username: fields['username'] as String?,
+    );
+  }
+
+  final List<String> urls;
+  final String? credential;
+  final String? username;
+
+  @override
+  Map<String, Object?> toJson() => {'urls': urls, 'credential': ?credential, 'username': ?username};
 }
 
 /// The ways to join without being added by a member.
@@ -1299,6 +1488,30 @@ final class MessageButton extends ChatModel {
   Map<String, Object?> toJson() => {'id': id, 'text': text};
 }
 
+/// The call that a message stands for.
+final class MessageCall extends ChatModel {
+  const MessageCall({required this.state, required this.video, this.reason, this.duration});
+
+  factory MessageCall.fromJson(Object? json) {
+    final fields = json as Json;
+    return MessageCall(
+      state: CallPhase.fromJson(fields['state']),
+      video: fields['video'] as bool,
+      reason: fields['reason'] == null ? null : CallEnd.fromJson(fields['reason']),
+      duration: fields['duration'] == null ? null : readInt(fields['duration']),
+    );
+  }
+
+  final CallPhase state;
+  final bool video;
+  final CallEnd? reason;
+  /// In milliseconds.
+  final int? duration;
+
+  @override
+  Map<String, Object?> toJson() => {'state': state, 'video': video, 'reason': ?reason, 'duration': ?duration};
+}
+
 /// Oldest first. Unsent messages are at the end, unless `hasLater`.
 final class MessageList extends ChatModel {
   const MessageList({required this.items, required this.hasEarlier, required this.hasLater, required this.loading, this.stored = false});
@@ -1431,6 +1644,114 @@ final class PasskeyRequest extends ChatModel {
   Map<String, Object?> toJson() => {'challenge': challenge, 'rp_id': rpId, 'ids': ids};
 }
 
+/// What the two sides of a call tell each other.
+sealed class PeerSignal extends ChatModel {
+  const PeerSignal();
+
+  factory PeerSignal.fromJson(Object? json) => switch (json) {
+    {'type': 'offer'} => OfferPeerSignal.fromJson(json),
+    {'type': 'answer'} => AnswerPeerSignal.fromJson(json),
+    {'type': 'candidate'} => CandidatePeerSignal.fromJson(json),
+    {'type': 'sending'} => SendingPeerSignal.fromJson(json),
+    {'type': 'restart'} => const RestartPeerSignal(),
+    _ => UnrecognizedPeerSignal(json),
+  };
+}
+
+/// Only the caller sends it.
+final class OfferPeerSignal extends PeerSignal {
+  const OfferPeerSignal({required this.sdp});
+
+  factory OfferPeerSignal.fromJson(Object? json) {
+    final fields = json as Json;
+    return OfferPeerSignal(
+      sdp: fields['sdp'] as String,
+    );
+  }
+
+  final String sdp;
+
+  @override
+  Map<String, Object?> toJson() => {'type': 'offer', 'sdp': sdp};
+}
+
+/// Answers an offer.
+final class AnswerPeerSignal extends PeerSignal {
+  const AnswerPeerSignal({required this.sdp});
+
+  factory AnswerPeerSignal.fromJson(Object? json) {
+    final fields = json as Json;
+    return AnswerPeerSignal(
+      sdp: fields['sdp'] as String,
+    );
+  }
+
+  final String sdp;
+
+  @override
+  Map<String, Object?> toJson() => {'type': 'answer', 'sdp': sdp};
+}
+
+/// An ICE candidate. It follows its offer or answer.
+final class CandidatePeerSignal extends PeerSignal {
+  const CandidatePeerSignal({required this.candidate, required this.sdpMid, required this.sdpMLineIndex});
+
+  factory CandidatePeerSignal.fromJson(Object? json) {
+    final fields = json as Json;
+    return CandidatePeerSignal(
+      candidate: fields['candidate'] as String,
+      sdpMid: fields['sdpMid'] as String,
+      sdpMLineIndex: readInt(fields['sdpMLineIndex']),
+    );
+  }
+
+  final String candidate;
+  final String sdpMid;
+  final int sdpMLineIndex;
+
+  @override
+  Map<String, Object?> toJson() => {'type': 'candidate', 'candidate': candidate, 'sdpMid': sdpMid, 'sdpMLineIndex': sdpMLineIndex};
+}
+
+/// What this side sends, at the start and after each change.
+final class SendingPeerSignal extends PeerSignal {
+  const SendingPeerSignal({required this.muted, required this.camera, required this.screen});
+
+  factory SendingPeerSignal.fromJson(Object? json) {
+    final fields = json as Json;
+    return SendingPeerSignal(
+      muted: fields['muted'] as bool,
+      camera: fields['camera'] as bool,
+      screen: fields['screen'] as bool,
+    );
+  }
+
+  final bool muted;
+  final bool camera;
+  final bool screen;
+
+  @override
+  Map<String, Object?> toJson() => {'type': 'sending', 'muted': muted, 'camera': camera, 'screen': screen};
+}
+
+/// Asks the caller for an offer that restarts ICE.
+final class RestartPeerSignal extends PeerSignal {
+  const RestartPeerSignal();
+
+  @override
+  Map<String, Object?> toJson() => {'type': 'restart'};
+}
+
+/// A [PeerSignal] that is newer than this package.
+final class UnrecognizedPeerSignal extends PeerSignal {
+  const UnrecognizedPeerSignal(this.json);
+
+  final Object? json;
+
+  @override
+  Object? toJson() => json;
+}
+
 /// A change of a message that the service does not have.
 final class PendingChange extends ChatModel {
   const PendingChange({required this.id, required this.request, this.error});
@@ -1538,7 +1859,7 @@ enum PushCarrier {
 
 /// What a notification says.
 final class PushContent extends ChatModel {
-  const PushContent({required this.type, this.conversation, this.seq, this.thread, this.from, this.name, this.laterId, this.text, this.badge, this.quiet = false});
+  const PushContent({required this.type, this.conversation, this.seq, this.thread, this.from, this.name, this.laterId, this.text, this.badge, this.quiet = false, this.call, this.untilMs});
 
   factory PushContent.fromJson(Object? json) {
     final fields = json as Json;
@@ -1553,6 +1874,8 @@ final class PushContent extends ChatModel {
       text: fields['text'] as String?,
       badge: fields['badge'] == null ? null : readInt(fields['badge']),
       quiet: fields['quiet'] == null ? false : fields['quiet'] as bool,
+      call: fields['call'] == null ? null : ShownCall.fromJson(fields['call']),
+      untilMs: fields['until_ms'] == null ? null : readInt(fields['until_ms']),
     );
   }
 
@@ -1566,9 +1889,12 @@ final class PushContent extends ChatModel {
   final String? text;
   final int? badge;
   final bool quiet;
+  final ShownCall? call;
+  /// When the call stops ringing.
+  final int? untilMs;
 
   @override
-  Map<String, Object?> toJson() => {'type': type, 'conversation': ?conversation, 'seq': ?seq, 'thread': ?thread, 'from': ?from, 'name': ?name, 'later_id': ?laterId, 'text': ?text, 'badge': ?badge, 'quiet': quiet};
+  Map<String, Object?> toJson() => {'type': type, 'conversation': ?conversation, 'seq': ?seq, 'thread': ?thread, 'from': ?from, 'name': ?name, 'later_id': ?laterId, 'text': ?text, 'badge': ?badge, 'quiet': quiet, 'call': ?call, 'until_ms': ?untilMs};
 }
 
 /// Keys in the format of browsers: base64url without padding.
@@ -1747,6 +2073,43 @@ enum Shelf {
   String toJson() => _json;
 }
 
+/// The whole state of a call.
+final class ShownCall extends ChatModel {
+  const ShownCall({required this.state, required this.video, required this.relayOnly, required this.startedMs, this.answeredMs, this.durationMs, this.reason, this.seat});
+
+  factory ShownCall.fromJson(Object? json) {
+    final fields = json as Json;
+    return ShownCall(
+      state: CallPhase.fromJson(fields['state']),
+      video: fields['video'] as bool,
+      relayOnly: fields['relay_only'] as bool,
+      startedMs: readInt(fields['started_ms']),
+      answeredMs: fields['answered_ms'] == null ? null : readInt(fields['answered_ms']),
+      durationMs: fields['duration_ms'] == null ? null : readInt(fields['duration_ms']),
+      reason: fields['reason'] == null ? null : CallEnd.fromJson(fields['reason']),
+      seat: fields['seat'] as String?,
+    );
+  }
+
+  final CallPhase state;
+  /// The caller has started with a camera.
+  final bool video;
+  /// Both sides must use only the relay, so that they do not learn each other's
+  /// address.
+  final bool relayOnly;
+  final int startedMs;
+  final int? answeredMs;
+  /// The time from the answer to the end.
+  final int? durationMs;
+  /// Present once the call has ended.
+  final CallEnd? reason;
+  /// The seat that has answered.
+  final String? seat;
+
+  @override
+  Map<String, Object?> toJson() => {'state': state, 'video': video, 'relay_only': relayOnly, 'started_ms': startedMs, 'answered_ms': ?answeredMs, 'duration_ms': ?durationMs, 'reason': ?reason, 'seat': ?seat};
+}
+
 /// A poll with its counts.
 final class ShownPoll extends ChatModel {
   const ShownPoll({required this.question, required this.options, required this.counts, required this.voters, required this.version, this.closed, this.endsMs, this.mine, this.multiple, this.secret, this.voteOnce});
@@ -1876,7 +2239,7 @@ sealed class TimelineItem extends ChatModel {
 
 /// A message.
 final class Message extends TimelineItem {
-  const Message({required this.id, required this.conversation, required this.from, required this.time, required this.text, required this.status, required this.edited, required this.pinned, required this.reactions, this.seq, this.attachment, this.body, this.error, this.recalledBy, this.replyTo, this.thread, this.answers, this.threadless = false, this.mentions, this.forwardedFrom, this.imported = false, this.expiresAt, this.notStored = false});
+  const Message({required this.id, required this.conversation, required this.from, required this.time, required this.text, required this.status, required this.edited, required this.pinned, required this.reactions, this.seq, this.attachment, this.body, this.error, this.recalledBy, this.replyTo, this.thread, this.answers, this.threadless = false, this.mentions, this.forwardedFrom, this.imported = false, this.expiresAt, this.call, this.notStored = false});
 
   factory Message.fromJson(Object? json) {
     final fields = json as Json;
@@ -1903,6 +2266,7 @@ final class Message extends TimelineItem {
       forwardedFrom: fields['forwardedFrom'] as String?,
       imported: fields['imported'] == null ? false : fields['imported'] as bool,
       expiresAt: fields['expiresAt'] == null ? null : readInt(fields['expiresAt']),
+      call: fields['call'] == null ? null : MessageCall.fromJson(fields['call']),
       notStored: fields['notStored'] == null ? false : fields['notStored'] as bool,
     );
   }
@@ -1935,11 +2299,13 @@ final class Message extends TimelineItem {
   final bool imported;
   /// When it is deleted.
   final int? expiresAt;
+  /// Unlike `text`, it follows the call's changes.
+  final MessageCall? call;
   /// The store lacks its body, because it is deleted once it is read.
   final bool notStored;
 
   @override
-  Map<String, Object?> toJson() => {'type': 'message', 'id': id, 'conversation': conversation, 'from': from, 'time': time, 'text': text, 'status': status, 'edited': edited, 'pinned': pinned, 'reactions': reactions, 'seq': ?seq, 'attachment': ?attachment, 'body': ?body, 'error': ?error, 'recalledBy': ?recalledBy, 'replyTo': ?replyTo, 'thread': ?thread, 'answers': ?answers, 'threadless': threadless, 'mentions': ?mentions, 'forwardedFrom': ?forwardedFrom, 'imported': imported, 'expiresAt': ?expiresAt, 'notStored': notStored};
+  Map<String, Object?> toJson() => {'type': 'message', 'id': id, 'conversation': conversation, 'from': from, 'time': time, 'text': text, 'status': status, 'edited': edited, 'pinned': pinned, 'reactions': reactions, 'seq': ?seq, 'attachment': ?attachment, 'body': ?body, 'error': ?error, 'recalledBy': ?recalledBy, 'replyTo': ?replyTo, 'thread': ?thread, 'answers': ?answers, 'threadless': threadless, 'mentions': ?mentions, 'forwardedFrom': ?forwardedFrom, 'imported': imported, 'expiresAt': ?expiresAt, 'call': ?call, 'notStored': notStored};
 }
 
 /// A change of the group or its members.
@@ -2024,12 +2390,13 @@ sealed class WireEvent extends ChatModel {
     {'event': 'dissolved'} => DissolvedWireEvent.fromJson(json),
     {'event': 'poll_closed'} => PollClosedWireEvent.fromJson(json),
     {'event': 'findable_changed'} => FindableChangedWireEvent.fromJson(json),
+    {'event': 'call_changed'} => CallChangedWireEvent.fromJson(json),
     _ => UnrecognizedWireEvent(json),
   };
 }
 
 final class MessageWireEvent extends WireEvent {
-  const MessageWireEvent({required this.conversation, required this.seq, required this.timeMs, required this.from, required this.clientMsgId, this.answers, this.body, this.burn, this.editedSeq, this.expiresMs, this.forwarded, this.imported, this.mentions, this.onlyTo, this.pinned, this.poll, this.reactions, this.recalled, this.replyTo, this.thread});
+  const MessageWireEvent({required this.conversation, required this.seq, required this.timeMs, required this.from, required this.clientMsgId, this.answers, this.body, this.burn, this.call, this.editedSeq, this.expiresMs, this.forwarded, this.imported, this.mentions, this.onlyTo, this.pinned, this.poll, this.reactions, this.recalled, this.replyTo, this.thread});
 
   factory MessageWireEvent.fromJson(Object? json) {
     final fields = json as Json;
@@ -2042,6 +2409,7 @@ final class MessageWireEvent extends WireEvent {
       answers: fields['answers'] == null ? null : ThreadSummary.fromJson(fields['answers']),
       body: fields['body'] == null ? null : Body.fromJson(fields['body']),
       burn: fields['burn'] as bool?,
+      call: fields['call'] == null ? null : ShownCall.fromJson(fields['call']),
       editedSeq: fields['edited_seq'] == null ? null : readInt(fields['edited_seq']),
       expiresMs: fields['expires_ms'] == null ? null : readInt(fields['expires_ms']),
       forwarded: fields['forwarded'] == null ? null : Forwarded.fromJson(fields['forwarded']),
@@ -2069,6 +2437,9 @@ final class MessageWireEvent extends WireEvent {
   final Body? body;
   /// The message expires once the other user has read it.
   final bool? burn;
+  /// Present if the message is a call. Its body is then a text that describes
+  /// the call.
+  final ShownCall? call;
   /// The `edited` event that set this body.
   final int? editedSeq;
   /// The time when the message expires.
@@ -2092,7 +2463,7 @@ final class MessageWireEvent extends WireEvent {
   final int? thread;
 
   @override
-  Map<String, Object?> toJson() => {'event': 'message', 'conversation': conversation, 'seq': seq, 'time_ms': timeMs, 'from': from, 'client_msg_id': clientMsgId, 'answers': ?answers, 'body': ?body, 'burn': ?burn, 'edited_seq': ?editedSeq, 'expires_ms': ?expiresMs, 'forwarded': ?forwarded, 'imported': ?imported, 'mentions': ?mentions, 'only_to': ?onlyTo, 'pinned': ?pinned, 'poll': ?poll, 'reactions': ?reactions, 'recalled': ?recalled, 'reply_to': ?replyTo, 'thread': ?thread};
+  Map<String, Object?> toJson() => {'event': 'message', 'conversation': conversation, 'seq': seq, 'time_ms': timeMs, 'from': from, 'client_msg_id': clientMsgId, 'answers': ?answers, 'body': ?body, 'burn': ?burn, 'call': ?call, 'edited_seq': ?editedSeq, 'expires_ms': ?expiresMs, 'forwarded': ?forwarded, 'imported': ?imported, 'mentions': ?mentions, 'only_to': ?onlyTo, 'pinned': ?pinned, 'poll': ?poll, 'reactions': ?reactions, 'recalled': ?recalled, 'reply_to': ?replyTo, 'thread': ?thread};
 }
 
 /// A message that the caller may not read or has hidden. The event only keeps
@@ -2618,6 +2989,31 @@ final class FindableChangedWireEvent extends WireEvent {
   Map<String, Object?> toJson() => {'event': 'findable_changed', 'conversation': conversation, 'seq': seq, 'time_ms': timeMs, 'findable': findable, 'by': by};
 }
 
+/// The call at `target` was answered, or has ended.
+final class CallChangedWireEvent extends WireEvent {
+  const CallChangedWireEvent({required this.conversation, required this.seq, required this.timeMs, required this.target, required this.call});
+
+  factory CallChangedWireEvent.fromJson(Object? json) {
+    final fields = json as Json;
+    return CallChangedWireEvent(
+      conversation: fields['conversation'] as String,
+      seq: readInt(fields['seq']),
+      timeMs: readInt(fields['time_ms']),
+      target: readInt(fields['target']),
+      call: ShownCall.fromJson(fields['call']),
+    );
+  }
+
+  final String conversation;
+  final int seq;
+  final int timeMs;
+  final int target;
+  final ShownCall call;
+
+  @override
+  Map<String, Object?> toJson() => {'event': 'call_changed', 'conversation': conversation, 'seq': seq, 'time_ms': timeMs, 'target': target, 'call': call};
+}
+
 /// A [WireEvent] that is newer than this package.
 final class UnrecognizedWireEvent extends WireEvent {
   const UnrecognizedWireEvent(this.json);
@@ -2637,6 +3033,7 @@ Object? readView(String? type, Object? json) => switch (type) {
   'threads' => ThreadList.fromJson(json),
   'profile' => json == null ? null : Profile.fromJson(json),
   'presence' => json == null ? null : Presence.fromJson(json),
+  'calls' => CallState.fromJson(json),
   'blocked' => readList(json, (item) => item as String),
   'pending_changes' => readList(json, (item) => PendingChange.fromJson(item)),
   _ => null,

@@ -4,6 +4,7 @@ import { peerOf } from "../../src/core/ids.js";
 
 /** What `history` shows of a message after a change. */
 const CHANGED = {
+  call_changed: (message, { call }) => (message.call ? { ...message, call } : message),
   edited: (message, { body, seq }) => ({ ...message, body, edited_seq: seq }),
   recalled: ({ body, reactions, pinned, edited_seq, ...message }, { by }) => ({ ...message, recalled: { by } }),
   expired: ({ body, ...message }) => ({ ...message, recalled: { expired: true } }),

@@ -13,7 +13,7 @@ use crate::input::{field, text};
 use crate::shell::{NEVER, Shell};
 
 /// How long a request of the app waits, also for a connection.
-const REQUEST_MS: u64 = 30_000;
+pub(crate) const REQUEST_MS: u64 = 30_000;
 /// The user waits for this, and the store is deleted whether the service answers or not.
 const LOGOUT_MS: u64 = 5_000;
 /// A node answers every request within ten seconds. The rest is for a slow network.
@@ -45,6 +45,10 @@ pub(crate) enum Asker {
         id: u64,
     },
     Logout,
+    /// Starts or answers a call.
+    Seat,
+    /// Declines or ends a call.
+    HangUp,
     /// Every connection asks this anew.
     Connection,
 }
@@ -54,6 +58,7 @@ pub(crate) enum Asker {
 pub(crate) enum Reply {
     Frame,
     Nothing,
+    CallServers,
     FileUrl {
         download: bool,
     },
@@ -96,7 +101,8 @@ impl Asks {
             Asker::Command { .. } if self.requests.waiting() >= WAITING_REQUESTS => {
                 return self.refuse(ask, &WireError::new(ErrorCode::Overloaded, "too many requests are waiting", ""));
             }
-            Asker::Command { .. } => shell.now_ms + REQUEST_MS,
+            Asker::Command { .. } | Asker::Seat => shell.now_ms + REQUEST_MS,
+            Asker::HangUp => shell.now_ms + limits::CALL_LEASE_MS,
             Asker::Logout => shell.now_ms + LOGOUT_MS,
             _ => NEVER,
         };
@@ -129,7 +135,11 @@ impl Asks {
     pub(crate) fn on_answer(&mut self, re: u64, frame: Value, shell: &mut Shell) {
         let Some(Pending { purpose: ask, .. }) = self.requests.in_flight(re) else { return };
         let may_repeat = ask.refusals < REFUSALS && !matches!(ask.asker, Asker::Views { repeat: false, .. });
+        // A call repeats its signals itself, and a caller should hear of a limit at once.
+        let is_urgent = ask.frame["type"] == "call_signal"
+            || (ask.frame["type"] == "start_call" && frame["name"] == "rate_limited");
         if may_repeat
+            && !is_urgent
             && frame["type"] == "error"
             && frame["challenge"].is_null()
             && let Ok(error) = serde_json::from_value(frame.clone())

@@ -8,6 +8,7 @@ use campanile_views::{ViewEffect, Views};
 use serde_json::{Value, json};
 
 use crate::asks::{Asker, Asks};
+use crate::calls::DeviceCalls;
 use crate::device::{DEVICE_RECORD, DeviceRecord};
 use crate::error::{ChatError, invalid_input, logged_out};
 use crate::files::FileSystem;
@@ -44,11 +45,12 @@ pub struct Engine {
     link: Link,
     asks: Asks,
     uploads: Uploads,
+    calls: DeviceCalls,
     views: Views,
     watches: Watches,
     life: Life,
     /// Commands without a result yet.
-    calls: BTreeSet<u64>,
+    commands: BTreeSet<u64>,
     /// They follow the step's views, so that an app sees what a command did when it returns.
     results: Vec<Value>,
     /// The last `set_presence`, which a node forgets with the connection.
@@ -79,13 +81,14 @@ impl Engine {
         let device = stored_device.clone().unwrap_or_else(|| DeviceRecord::new(random));
         Ok(Self {
             shell: Shell::new(now_ms, random as u64, disk),
+            calls: DeviceCalls::new(options.user.clone()),
             link: Link::new(options, device, random as u64),
             asks: Asks::new(),
             uploads: Uploads::default(),
             views,
             watches: Watches::default(),
             life: Life::Active,
-            calls: BTreeSet::new(),
+            commands: BTreeSet::new(),
             results: Vec::new(),
             appearance: None,
             stored_device,
@@ -128,7 +131,7 @@ impl Engine {
                 self.link.transmit(&text, &mut self.shell);
             }
         }
-        self.watches.report(&mut self.views, &self.link.state, &mut self.shell);
+        self.watches.report(&mut self.views, &self.link.state, &self.calls, &mut self.shell);
         self.shell.effects.append(&mut self.results);
         let mut output = without_nulls(json!({"wakeAt": self.wake_at()}));
         output["effects"] = Value::Array(std::mem::take(&mut self.shell.effects));
@@ -155,7 +158,7 @@ impl Engine {
         let Self { link, shell, .. } = self;
         match input {
             Input::Command { id, command } => {
-                self.calls.insert(id);
+                self.commands.insert(id);
                 if let Err(error) = with_target(command, &link.options.user).and_then(|command| self.run(id, command)) {
                     self.settle(id, Err(error));
                 }
@@ -194,7 +197,8 @@ impl Engine {
     fn wake_at(&self) -> Option<u64> {
         let is_online = self.link.is_online();
         let uploads_ms = if is_online { self.uploads.wake_ms() } else { NEVER };
-        let first_ms = self.link.wake_ms().min(self.asks.wake_ms(is_online)).min(uploads_ms);
+        let first_ms =
+            self.link.wake_ms().min(self.asks.wake_ms(is_online)).min(uploads_ms).min(self.calls.wake_ms(is_online));
         (first_ms != NEVER).then(|| self.shell.wall_at(first_ms)).into_iter().chain(self.views.wake_at_ms()).min()
     }
 
@@ -208,7 +212,7 @@ impl Engine {
             } else if let Some((message, news)) = self.uploads.news.pop_front() {
                 self.views.upload_moved(&message, news, self.shell.wall_ms);
             } else {
-                return;
+                return self.calls.proceed(self.link.is_online(), &mut self.asks, &mut self.shell);
             }
         }
     }
@@ -223,17 +227,22 @@ impl Engine {
             LinkNews::Up { .. } | LinkNews::Pushed(_) if self.life != Life::Active => {}
             LinkNews::Up { resumed } => {
                 self.views.up(&self.link.hello, &resumed, wall_ms);
+                self.calls.up(&self.link.hello);
                 self.uploads.up(&mut self.shell);
                 // The user may have changed the consent on another device.
                 for frame in [json!({"type": "get_consent"})].into_iter().chain(self.appearance.clone()) {
                     self.asks.push(Asker::Connection, frame, &self.shell);
                 }
             }
-            LinkNews::Pushed(frame) => self.views.frame(&frame, wall_ms),
+            LinkNews::Pushed(frame) => {
+                self.calls.on_frame(&frame, self.shell.now_ms, self.link.service_ms(&self.shell));
+                self.views.frame(&frame, wall_ms);
+            }
             LinkNews::Answer { re, frame } => self.asks.on_answer(re, frame, &mut self.shell),
             LinkNews::Barred => self.views.clear_copy(wall_ms),
             LinkNews::Down => {
                 self.asks.down();
+                self.calls.down();
                 self.views.down(wall_ms);
             }
             LinkNews::Ended(error, loss) => match (self.life, loss) {
@@ -242,7 +251,10 @@ impl Engine {
                     self.forget(&error);
                     self.end();
                 }
-                (Life::Active, Loss::Messages) => self.views.clear_copy(wall_ms),
+                (Life::Active, Loss::Messages) => {
+                    self.calls.leave();
+                    self.views.clear_copy(wall_ms);
+                }
                 (Life::Active, Loss::Nothing) | (Life::Ended, _) => {}
             },
         }
@@ -272,7 +284,7 @@ impl Engine {
     }
 
     fn settle(&mut self, id: u64, result: Result<Value, ChatError>) {
-        if self.calls.remove(&id) {
+        if self.commands.remove(&id) {
             self.results.push(match result {
                 Ok(value) => without_nulls(json!({"type": "result", "id": id, "value": value})),
                 Err(error) => json!({"type": "result", "id": id, "error": error}),
@@ -282,9 +294,9 @@ impl Engine {
 
     /// The store goes at once, so that nothing is left if the app is killed while it waits for the service.
     fn begin_logout(&mut self, id: u64) {
-        self.calls.remove(&id);
+        self.commands.remove(&id);
         self.forget(&logged_out());
-        self.calls.insert(id);
+        self.commands.insert(id);
         self.life = Life::LoggingOut { id };
         // After `logged_in_elsewhere`, a new login would end the session of the other device.
         if self.link.state.get("error").is_some() {
@@ -306,11 +318,14 @@ impl Engine {
 
     /// Drops all that the user has read and written.
     fn forget(&mut self, error: &ChatError) {
-        for id in self.calls.clone() {
+        for id in self.commands.clone() {
             self.settle(id, Err(error.clone()));
         }
         self.asks = Asks::new();
         self.asks.up(&self.link.hello);
+        // A call is ended before the logout, after which the service would refuse that.
+        self.calls.leave();
+        self.calls.proceed(false, &mut self.asks, &mut self.shell);
         self.uploads.stop_all(&mut self.shell);
         let views = Views::new(self.link.options.user.as_str(), false, [0; 16], Vec::new(), self.shell.wall_ms);
         self.views = views.expect("only a record can be unreadable");

@@ -1,10 +1,11 @@
 //! The client for phones, without a socket, a clock or a disk: docs/reference/c-interface.md describes its steps.
 //!
-//! [`Engine`] joins the connection (`link`, `login`, `device`), requests (`asks`), files (`uploads`) and what the app
-//! shows (`watches`, and the crate `campanile-views`). Frames stay JSON, so that what a newer node adds passes through.
-//! Files to send are read through the [`FileSystem`] that the caller passes.
+//! [`Engine`] joins the connection (`link`, `login`, `device`), requests (`asks`), files (`uploads`), `calls` and what
+//! the app shows (`watches`, and the crate `campanile-views`). Frames stay JSON, so that what a newer node adds passes
+//! through. Files to send are read through the [`FileSystem`] that the caller passes.
 
 mod asks;
+mod calls;
 mod device;
 mod engine;
 mod error;

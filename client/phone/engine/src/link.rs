@@ -375,7 +375,7 @@ impl Link {
     }
 
     /// The phone's clock may be wrong by days.
-    fn service_ms(&self, shell: &Shell) -> u64 {
+    pub(crate) fn service_ms(&self, shell: &Shell) -> u64 {
         self.hello["time_ms"].as_u64().unwrap_or(0) + (shell.now_ms - self.hello_ms)
     }
 

@@ -6,6 +6,7 @@ use campanile_views::{ViewKey, Views};
 use protocol::ids::UserId;
 use serde_json::{Value, json};
 
+use crate::calls::DeviceCalls;
 use crate::error::{ChatError, invalid_input};
 use crate::input::{field, text, without_nulls};
 use crate::shell::Shell;
@@ -15,9 +16,14 @@ const UNHEARD: u64 = u64::MAX;
 /// Only an app that forgets to end its watches has more.
 const WATCHES: usize = 10_000;
 
+enum WatchKey {
+    Connection,
+    Calls,
+    View(ViewKey),
+}
+
 struct Watch {
-    /// The connection has none, because it is not one of the views.
-    key: Option<ViewKey>,
+    key: WatchKey,
     /// The command for the views when the watch ends.
     ending: Option<Value>,
     reported: Option<Value>,
@@ -34,9 +40,9 @@ impl Watches {
         }
         let key = key_of(view, views)?;
         let (beginning, ending) = match key {
-            Some(ViewKey::Messages(_)) => (Some("open"), Some("close")),
-            Some(ViewKey::Presence(_)) => (Some("watch_presence"), Some("unwatch_presence")),
-            Some(ViewKey::Profile(_)) => (Some("load_profiles"), None),
+            WatchKey::View(ViewKey::Messages(_)) => (Some("open"), Some("close")),
+            WatchKey::View(ViewKey::Presence(_)) => (Some("watch_presence"), Some("unwatch_presence")),
+            WatchKey::View(ViewKey::Profile(_)) => (Some("load_profiles"), None),
             _ => (None, None),
         };
         let command = |kind: &str| {
@@ -66,13 +72,14 @@ impl Watches {
         }
     }
 
-    pub(crate) fn report(&mut self, views: &mut Views, connection: &Value, shell: &mut Shell) {
+    pub(crate) fn report(&mut self, views: &mut Views, connection: &Value, calls: &DeviceCalls, shell: &mut Shell) {
         let changed = views.changed();
         for (id, watch) in &mut self.0 {
             let value = match &watch.key {
-                None => connection.clone(),
-                Some(key) if watch.reported.is_none() || changed.contains(key) => views.view(key),
-                Some(_) => continue,
+                WatchKey::Connection => connection.clone(),
+                WatchKey::Calls => calls.view(),
+                WatchKey::View(key) if watch.reported.is_none() || changed.contains(key) => views.view(key),
+                WatchKey::View(_) => continue,
             };
             if watch.reported.as_ref() != Some(&value) {
                 shell.effects.push(without_nulls(json!({"type": "view", "id": id, "value": value})));
@@ -82,11 +89,12 @@ impl Watches {
     }
 }
 
-fn key_of(view: &Value, views: &Views) -> Result<Option<ViewKey>, ChatError> {
+fn key_of(view: &Value, views: &Views) -> Result<WatchKey, ChatError> {
     let place = || field::<String>(view, "conversation").and_then(|_| Ok(views.place_id(&field(view, "target")?)));
     let user = || field(view, "user").map(|user: UserId| user.to_string());
-    Ok(Some(match text(view, "type") {
-        "connection" => return Ok(None),
+    Ok(WatchKey::View(match text(view, "type") {
+        "connection" => return Ok(WatchKey::Connection),
+        "calls" => return Ok(WatchKey::Calls),
         "conversations" => ViewKey::Conversations,
         "conversation" => ViewKey::Conversation(place()?),
         "messages" => ViewKey::Messages(place()?),

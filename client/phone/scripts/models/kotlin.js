@@ -8,7 +8,7 @@ export const rename = { BodyButtonsButtonsItem: "MessageButton" };
 
 const INTERNAL = ["ShellEffect"];
 // The `toString` of a data class would put their secrets into logs.
-const SECRET = ["Login", "NotificationKeys", "PushKeys"];
+const SECRET = ["IceServer", "Login", "NotificationKeys", "PushKeys"];
 const KEYWORDS = /^(as|class|do|else|for|fun|if|in|interface|is|object|package|return|this|try|val|var|when|while)$/;
 const SCALARS = { string: "String", integer: "Long", number: "Double", boolean: "Boolean" };
 const READERS = { string: "asString", integer: "toLong()", number: "asDouble", boolean: "asBoolean" };

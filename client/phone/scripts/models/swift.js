@@ -9,7 +9,7 @@ const INTERNAL = [...roots, "Command", "ViewKey", "StoreOptions", "DecryptedPush
 const KEYWORDS = ["private", "public", "protocol", "default", "in", "for", "internal", "operator", "repeat"];
 const TYPES = { string: "String", integer: "Int", number: "Double", boolean: "Bool", json: "JSON" };
 /** A method's name says what these parameters are, so they come first and have no label. */
-const UNLABELLED = ["body", "file", "frame", "login", "push", "reaction", "id"];
+const UNLABELLED = ["body", "file", "frame", "login", "push", "reaction", "signal", "id"];
 const METHODS = { file_url: "fileAddress", wait_sent: "waitUntilSent", typing: "reportTyping" };
 /** The label of the parameter `conversation`, where it is not `in`. */
 const PREPOSITIONS = { send: "to", send_file: "to", conversation: "_", mark: "_" };

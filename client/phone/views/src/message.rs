@@ -39,6 +39,8 @@ pub(crate) struct Message {
     pub(crate) from: String,
     time: u64,
     pub(crate) body: Option<Value>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    call: Option<Value>,
     edited: bool,
     pub(crate) recalled_by: Option<String>,
     pinned: bool,
@@ -114,6 +116,7 @@ impl Message {
             from: event.text("from").to_owned(),
             time: event.number("time_ms"),
             body: event.present("body").cloned(),
+            call: call_of(event),
             edited: event.number("edited_seq") > 0,
             recalled_by: recalled.and_then(|recalled| recalled.owned("by").or_else(|| event.owned("from"))),
             pinned: event.flag("pinned"),
@@ -153,6 +156,7 @@ impl Message {
                 self.edited = true;
             }
             kind @ ("pinned" | "unpinned") => self.pinned = kind == "pinned",
+            "call_changed" if self.call.is_some() => self.call = call_of(event),
             "reacted" => self.react(event.text("reaction"), event.text("by"), event.flag("on"), user),
             _ => {}
         }
@@ -252,6 +256,12 @@ fn text_of(body: &Value) -> String {
         None if !body.text("label").is_empty() => body.text("label").to_owned(),
         None => ["latitude", "longitude"].map(|name| body[name].as_f64().unwrap_or_default().to_string()).join(", "),
     }
+}
+
+fn call_of(event: &Value) -> Option<Value> {
+    let call = event.present("call")?;
+    let shown = json!({"state": call["state"], "video": call["video"], "reason": call["reason"], "duration": call["duration_ms"]});
+    Some(compact(shown))
 }
 
 fn attachment_of(body: &Value) -> Option<Value> {

@@ -63,6 +63,8 @@ final class Driver {
         collect("list", chat.conversations) { .array($0.items.map(\.summary)) }
         collect("unread", chat.unread) { .int($0.messages) }
         collect("connection", chat.connection) { $0.summary }
+        collect("call", chat.calls) { json($0.call?.reason?.rawValue ?? $0.call?.status.rawValue) }
+        collect("answer", chat.events) { json($0.answer) }
         try await chat.connect(.token)
     }
 
@@ -96,6 +98,13 @@ final class Driver {
             let keys = try NotificationKeys.generate()
             try await chat.setPush(PushTarget(carrier: .backend, token: command["token"].text, keys: keys.publicKeys))
             return try .string(String(decoding: JSONEncoder().encode(keys), as: UTF8.self))
+        case "start_call": try await chat.startCall(user: command["user"].text)
+        case "answer_call": try await chat.answerCall()
+        case "hang_up": try await chat.hangUp()
+        case "call_servers":
+            let servers = try await chat.callServers()
+            return ["urls": .array(servers.flatMap(\.urls).map(JSON.string))]
+        case "send_offer": try await chat.sendCallSignal(.offer(sdp: command["sdp"].text))
         case "request": return try await chat.request(command["frame"])
         default: fatalError("unknown command: \(command)")
         }

@@ -22,6 +22,13 @@ extension Connection {
     }
 }
 
+extension ChatEvent {
+    var answer: String? {
+        guard case .callSignal(.answer(let sdp)) = self else { return nil }
+        return sdp
+    }
+}
+
 extension Conversation {
     var summary: JSON {
         [

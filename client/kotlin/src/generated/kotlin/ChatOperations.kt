@@ -62,6 +62,9 @@ abstract class ChatOperations internal constructor(internal val engine: Engine) 
         return engine.watch(view) { it.orNull()?.toPresence() }
     }
 
+    /** The call that rings or runs on this device. */
+    val calls: Flow<CallState> = engine.watch(jsonOf("type" to "calls")) { it.toCallState() }
+
     /** The users whom this one has blocked. */
     val blocked: Flow<List<String>> = engine.watch(jsonOf("type" to "blocked")) { it.toList { it.asString } }
 
@@ -392,6 +395,45 @@ abstract class ChatOperations internal constructor(internal val engine: Engine) 
     /** Registers the device for notifications, or without `push` ends them. Call it at each start. */
     suspend fun setPush(push: PushTarget? = null) {
         val command = jsonOf("type" to "set_push", "push" to push?.toJson())
+        engine.execute(command)
+    }
+
+    /** Registers the device's PushKit token, in hex, after `set_push`. Without `token`, it removes it. */
+    suspend fun setCallPush(token: String? = null) {
+        val command = jsonOf("type" to "set_call_push", "token" to token)
+        engine.execute(command)
+    }
+
+    /** Calls a user. It returns at once: watch `calls`. */
+    suspend fun startCall(user: String, video: Boolean = false) {
+        val command = jsonOf("type" to "start_call", "user" to user, "video" to video)
+        engine.execute(command)
+    }
+
+    /** Answers the call that rings. It returns at once, and another device may be first. */
+    suspend fun answerCall() {
+        val command = jsonOf("type" to "answer_call")
+        engine.execute(command)
+    }
+
+    /**
+     * Declines, cancels or ends the call.
+     * @param lost WebRTC has found no route.
+     */
+    suspend fun hangUp(lost: Boolean = false) {
+        val command = jsonOf("type" to "hang_up", "lost" to lost)
+        engine.execute(command)
+    }
+
+    /** Returns the STUN and TURN servers for the active call. Ask again before each ICE restart. */
+    suspend fun callServers(): List<IceServer> {
+        val command = jsonOf("type" to "call_servers")
+        return engine.execute(command).toList { it.toIceServer() }
+    }
+
+    /** Sends a signal in the active call. Signals arrive once and in order. */
+    suspend fun sendCallSignal(signal: PeerSignal) {
+        val command = jsonOf("type" to "send_call_signal", "signal" to signal.toJson())
         engine.execute(command)
     }
 

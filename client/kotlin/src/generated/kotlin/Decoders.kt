@@ -95,6 +95,18 @@ internal fun JsonElement.toBody(): Body = when (at("kind").variant()) {
     else -> Body.Unrecognized(this)
 }
 
+internal fun JsonElement.toCallEnd(): CallEnd =
+    CallEnd.entries.find { it.word == asString } ?: CallEnd.UNRECOGNIZED
+
+internal fun JsonElement.toCallPhase(): CallPhase =
+    CallPhase.entries.find { it.word == asString } ?: CallPhase.UNRECOGNIZED
+
+internal fun JsonElement.toCallState(): CallState = CallState(
+    at("available").asBoolean,
+    at("loading").asBoolean,
+    at("call").orNull()?.toCurrentCall(),
+)
+
 internal fun JsonElement.toChange(): Change = Change(
     at("id").asString,
     at("conversation").asString,
@@ -121,6 +133,7 @@ internal fun JsonElement.toChatEvent(): ChatEvent = when (at("type").variant()) 
         at("from").asString,
         at("body"),
     )
+    "call_signal" -> ChatEvent.CallSignal(at("signal").toPeerSignal())
     "stream" -> ChatEvent.Stream(
         at("conversation").asString,
         at("from").asString,
@@ -182,6 +195,25 @@ internal fun JsonElement.toConversationList(): ConversationList = ConversationLi
     at("stored").orNull()?.asBoolean ?: false,
 )
 
+internal fun JsonElement.toCurrentCall(): CurrentCall = CurrentCall(
+    at("conversation").asString,
+    at("peer").asString,
+    at("outgoing").asBoolean,
+    at("video").asBoolean,
+    at("status").toCurrentCallStatus(),
+    at("relayOnly").asBoolean,
+    at("seq").orNull()?.toLong(),
+    at("answeredAt").orNull()?.toLong(),
+    at("reason").orNull()?.toCurrentCallReason(),
+    at("error").orNull()?.toChatError(),
+)
+
+internal fun JsonElement.toCurrentCallReason(): CurrentCallReason =
+    CurrentCallReason.entries.find { it.word == asString } ?: CurrentCallReason.UNRECOGNIZED
+
+internal fun JsonElement.toCurrentCallStatus(): CurrentCallStatus =
+    CurrentCallStatus.entries.find { it.word == asString } ?: CurrentCallStatus.UNRECOGNIZED
+
 internal fun JsonElement.toFactorOffer(): FactorOffer = FactorOffer(
     at("code").asBoolean,
     at("recovery").asBoolean,
@@ -218,6 +250,12 @@ internal fun JsonElement.toGroupChange(): GroupChange = when (variant()) {
     "findable" -> GroupChange.Findable(at("findable").asBoolean)
     else -> GroupChange.Unrecognized(this)
 }
+
+internal fun JsonElement.toIceServer(): IceServer = IceServer(
+    at("urls").toList { it.asString },
+    at("credential").orNull()?.asString,
+    at("username").orNull()?.asString,
+)
 
 internal fun JsonElement.toJoinMode(): JoinMode =
     JoinMode.entries.find { it.word == asString } ?: JoinMode.UNRECOGNIZED
@@ -273,10 +311,18 @@ internal fun JsonElement.toMessage(): Message = Message(
     at("forwardedFrom").orNull()?.asString,
     at("imported").orNull()?.asBoolean ?: false,
     at("expiresAt").orNull()?.toLong(),
+    at("call").orNull()?.toMessageCall(),
     at("notStored").orNull()?.asBoolean ?: false,
 )
 
 internal fun JsonElement.toMessageButton(): MessageButton = MessageButton(at("id").asString, at("text").asString)
+
+internal fun JsonElement.toMessageCall(): MessageCall = MessageCall(
+    at("state").toCallPhase(),
+    at("video").asBoolean,
+    at("reason").orNull()?.toCallEnd(),
+    at("duration").orNull()?.toLong(),
+)
 
 internal fun JsonElement.toMessageList(): MessageList = MessageList(
     at("items").toList { it.toTimelineItem() },
@@ -307,6 +353,23 @@ internal fun JsonElement.toPasskeyRequest(): PasskeyRequest = PasskeyRequest(
     at("rp_id").asString,
     at("ids").toList { it.asString },
 )
+
+internal fun JsonElement.toPeerSignal(): PeerSignal = when (at("type").variant()) {
+    "offer" -> PeerSignal.Offer(at("sdp").asString)
+    "answer" -> PeerSignal.Answer(at("sdp").asString)
+    "candidate" -> PeerSignal.Candidate(
+        at("candidate").asString,
+        at("sdpMid").asString,
+        at("sdpMLineIndex").toLong(),
+    )
+    "sending" -> PeerSignal.Sending(
+        at("muted").asBoolean,
+        at("camera").asBoolean,
+        at("screen").asBoolean,
+    )
+    "restart" -> PeerSignal.Restart
+    else -> PeerSignal.Unrecognized(this)
+}
 
 internal fun JsonElement.toPendingChange(): PendingChange = PendingChange(
     at("id").asString,
@@ -342,6 +405,8 @@ internal fun JsonElement.toPushContent(): PushContent = PushContent(
     at("text").orNull()?.asString,
     at("badge").orNull()?.toLong(),
     at("quiet").orNull()?.asBoolean ?: false,
+    at("call").orNull()?.toShownCall(),
+    at("until_ms").orNull()?.toLong(),
 )
 
 internal fun JsonElement.toReaction(): Reaction = Reaction(
@@ -396,6 +461,17 @@ internal fun JsonElement.toShellEffect(): ShellEffect = when (at("type").variant
     "destroy_key" -> ShellEffect.DestroyKey
     else -> ShellEffect.Unrecognized(this)
 }
+
+internal fun JsonElement.toShownCall(): ShownCall = ShownCall(
+    at("state").toCallPhase(),
+    at("video").asBoolean,
+    at("relay_only").asBoolean,
+    at("started_ms").toLong(),
+    at("answered_ms").orNull()?.toLong(),
+    at("duration_ms").orNull()?.toLong(),
+    at("reason").orNull()?.toCallEnd(),
+    at("seat").orNull()?.asString,
+)
 
 internal fun JsonElement.toShownPoll(): ShownPoll = ShownPoll(
     at("question").asString,
@@ -457,6 +533,7 @@ internal fun JsonElement.toWireEvent(): WireEvent = when (at("event").variant())
         at("answers").orNull()?.toThreadSummary(),
         at("body").orNull()?.toBody(),
         at("burn").orNull()?.asBoolean,
+        at("call").orNull()?.toShownCall(),
         at("edited_seq").orNull()?.toLong(),
         at("expires_ms").orNull()?.toLong(),
         at("forwarded").orNull()?.toForwarded(),
@@ -621,6 +698,13 @@ internal fun JsonElement.toWireEvent(): WireEvent = when (at("event").variant())
         at("time_ms").toLong(),
         at("findable").asBoolean,
         at("by").asString,
+    )
+    "call_changed" -> WireEvent.CallChanged(
+        at("conversation").asString,
+        at("seq").toLong(),
+        at("time_ms").toLong(),
+        at("target").toLong(),
+        at("call").toShownCall(),
     )
     else -> WireEvent.Unrecognized(this)
 }

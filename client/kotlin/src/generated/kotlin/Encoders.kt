@@ -142,6 +142,25 @@ internal fun PasskeyAssertion.toJson(): JsonElement = jsonOf(
     "signature" to signature,
 )
 
+internal fun PeerSignal.toJson(): JsonElement = when (this) {
+    is PeerSignal.Offer -> jsonOf("type" to "offer", "sdp" to sdp)
+    is PeerSignal.Answer -> jsonOf("type" to "answer", "sdp" to sdp)
+    is PeerSignal.Candidate -> jsonOf(
+        "type" to "candidate",
+        "candidate" to candidate,
+        "sdpMid" to sdpMid,
+        "sdpMLineIndex" to sdpMLineIndex,
+    )
+    is PeerSignal.Sending -> jsonOf(
+        "type" to "sending",
+        "muted" to muted,
+        "camera" to camera,
+        "screen" to screen,
+    )
+    is PeerSignal.Restart -> jsonOf("type" to "restart")
+    is PeerSignal.Unrecognized -> json
+}
+
 internal fun PushCarrier.toJson(): JsonElement = jsonValue(word)
 
 internal fun PushKeys.toJson(): JsonElement = jsonOf("p256dh" to p256dh, "auth" to auth)

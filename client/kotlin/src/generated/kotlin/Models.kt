@@ -183,6 +183,43 @@ sealed interface Body {
     ) : Body
 }
 
+/** The reason why a call has ended. */
+enum class CallEnd(internal val word: String) {
+    /** A user hung up after the answer. */
+    COMPLETED("completed"),
+    /** A seat was not renewed, or the devices found no route to each other. */
+    LOST("lost"),
+    /** Nobody answered in time. */
+    MISSED("missed"),
+    /** The caller hung up before an answer. */
+    CANCELLED("cancelled"),
+    /** The called user refused the call. */
+    DECLINED("declined"),
+    /** The called user was in another call. */
+    BUSY("busy"),
+    /** What only a newer version knows. */
+    UNRECOGNIZED("unrecognized"),
+}
+
+/** The state of a call. It only moves forward. */
+enum class CallPhase(internal val word: String) {
+    RINGING("ringing"),
+    ACTIVE("active"),
+    ENDED("ended"),
+    /** What only a newer version knows. */
+    UNRECOGNIZED("unrecognized"),
+}
+
+/** This device's call. */
+data class CallState(
+    /** The service has calls. */
+    val available: Boolean,
+    /** The service has not yet told this connection which calls ring. */
+    val loading: Boolean,
+    /** It stays after its end, until the next call. */
+    val call: CurrentCall? = null,
+)
+
 /** A change of the group or its members. */
 data class Change(
     val id: String,
@@ -223,6 +260,11 @@ sealed interface ChatEvent {
         val conversation: String,
         val from: String,
         val body: JsonElement,
+    ) : ChatEvent
+
+    /** A signal of the call's other side. None comes before the app has sent one. */
+    data class CallSignal(
+        val signal: PeerSignal,
     ) : ChatEvent
 
     /** A part of a message that is being written. */
@@ -320,6 +362,47 @@ data class ConversationList(
     val stored: Boolean = false,
 )
 
+/** A call between the user and `peer`. */
+data class CurrentCall(
+    val conversation: String,
+    val peer: String,
+    /** This side makes the offers. It turns false if both have called, and the other was first. */
+    val outgoing: Boolean,
+    val video: Boolean,
+    val status: CurrentCallStatus,
+    /** WebRTC must use only the relay, which hides the user's address. */
+    val relayOnly: Boolean,
+    val seq: Long? = null,
+    /** By the service's clock. */
+    val answeredAt: Long? = null,
+    val reason: CurrentCallReason? = null,
+    /** Why it failed. */
+    val error: ChatError? = null,
+)
+
+enum class CurrentCallReason(internal val word: String) {
+    COMPLETED("completed"),
+    LOST("lost"),
+    MISSED("missed"),
+    CANCELLED("cancelled"),
+    DECLINED("declined"),
+    BUSY("busy"),
+    ANSWERED_ELSEWHERE("answered_elsewhere"),
+    FAILED("failed"),
+    /** What only a newer version knows. */
+    UNRECOGNIZED("unrecognized"),
+}
+
+enum class CurrentCallStatus(internal val word: String) {
+    CALLING("calling"),
+    RINGING("ringing"),
+    ANSWERING("answering"),
+    ACTIVE("active"),
+    ENDED("ended"),
+    /** What only a newer version knows. */
+    UNRECOGNIZED("unrecognized"),
+}
+
 /** The proofs that the account accepts. */
 data class FactorOffer(
     /** The account has an authenticator app. */
@@ -414,6 +497,13 @@ sealed interface GroupChange {
         val json: JsonElement,
     ) : GroupChange
 }
+
+/** A STUN or TURN server, in the form of WebRTC's `RTCIceServer`. */
+class IceServer(
+    val urls: List<String>,
+    val credential: String? = null,
+    val username: String? = null,
+)
 
 /** The ways to join without being added by a member. */
 enum class JoinMode(internal val word: String) {
@@ -542,6 +632,8 @@ data class Message(
     val imported: Boolean = false,
     /** When it is deleted. */
     val expiresAt: Long? = null,
+    /** Unlike `text`, it follows the call's changes. */
+    val call: MessageCall? = null,
     /** The store lacks its body, because it is deleted once it is read. */
     val notStored: Boolean = false,
 ) : TimelineItem
@@ -551,6 +643,15 @@ data class MessageButton(
     /** Data for the program that sent the message. Users do not see it. */
     val id: String,
     val text: String,
+)
+
+/** The call that a message stands for. */
+data class MessageCall(
+    val state: CallPhase,
+    val video: Boolean,
+    val reason: CallEnd? = null,
+    /** In milliseconds. */
+    val duration: Long? = null,
 )
 
 /** Oldest first. Unsent messages are at the end, unless `hasLater`. */
@@ -600,6 +701,41 @@ data class PasskeyRequest(
     val rpId: String,
     val ids: List<String>,
 )
+
+/** What the two sides of a call tell each other. */
+sealed interface PeerSignal {
+    /** Only the caller sends it. */
+    data class Offer(
+        val sdp: String,
+    ) : PeerSignal
+
+    /** Answers an offer. */
+    data class Answer(
+        val sdp: String,
+    ) : PeerSignal
+
+    /** An ICE candidate. It follows its offer or answer. */
+    data class Candidate(
+        val candidate: String,
+        val sdpMid: String,
+        val sdpMLineIndex: Long,
+    ) : PeerSignal
+
+    /** What this side sends, at the start and after each change. */
+    data class Sending(
+        val muted: Boolean,
+        val camera: Boolean,
+        val screen: Boolean,
+    ) : PeerSignal
+
+    /** Asks the caller for an offer that restarts ICE. */
+    data object Restart : PeerSignal
+
+    /** What only a newer version knows. */
+    data class Unrecognized(
+        val json: JsonElement,
+    ) : PeerSignal
+}
 
 /** A change of a message that the service does not have. */
 data class PendingChange(
@@ -674,6 +810,9 @@ data class PushContent(
     val text: String? = null,
     val badge: Long? = null,
     val quiet: Boolean = false,
+    val call: ShownCall? = null,
+    /** When the call stops ringing. */
+    val untilMs: Long? = null,
 )
 
 /** Keys in the format of browsers: base64url without padding. */
@@ -828,6 +967,23 @@ internal sealed interface ShellEffect {
     ) : ShellEffect
 }
 
+/** The whole state of a call. */
+data class ShownCall(
+    val state: CallPhase,
+    /** The caller has started with a camera. */
+    val video: Boolean,
+    /** Both sides must use only the relay, so that they do not learn each other's address. */
+    val relayOnly: Boolean,
+    val startedMs: Long,
+    val answeredMs: Long? = null,
+    /** The time from the answer to the end. */
+    val durationMs: Long? = null,
+    /** Present once the call has ended. */
+    val reason: CallEnd? = null,
+    /** The seat that has answered. */
+    val seat: String? = null,
+)
+
 /** A poll with its counts. */
 data class ShownPoll(
     val question: String,
@@ -915,6 +1071,8 @@ sealed interface WireEvent {
         val body: Body? = null,
         /** The message expires once the other user has read it. */
         val burn: Boolean? = null,
+        /** Present if the message is a call. Its body is then a text that describes the call. */
+        val call: ShownCall? = null,
         /** The `edited` event that set this body. */
         val editedSeq: Long? = null,
         /** The time when the message expires. */
@@ -1115,6 +1273,15 @@ sealed interface WireEvent {
         val timeMs: Long,
         val findable: Boolean,
         val by: String,
+    ) : WireEvent
+
+    /** The call at `target` was answered, or has ended. */
+    data class CallChanged(
+        val conversation: String,
+        val seq: Long,
+        val timeMs: Long,
+        val target: Long,
+        val call: ShownCall,
     ) : WireEvent
 
     /** What only a newer version knows. */

@@ -64,6 +64,11 @@ private class Driver(private val scope: CoroutineScope) {
         "react" -> chat.react(conversation, seq, text("reaction"), on = true)
         "enable_push" -> enablePush(text("token"))
         "decrypt" -> decrypt(getAsJsonObject("keys"), text("sealed"))
+        "start_call" -> chat.startCall(text("user"))
+        "answer_call" -> chat.answerCall()
+        "hang_up" -> chat.hangUp()
+        "call_servers" -> jsonOf("urls" to chat.callServers().flatMap { it.urls })
+        "send_offer" -> chat.sendCallSignal(PeerSignal.Offer(text("sdp")))
         "request" -> chat.request(getAsJsonObject("frame"))
         else -> error("unknown command: $this")
     }
@@ -81,6 +86,8 @@ private class Driver(private val scope: CoroutineScope) {
         opened = ChatClient.open(options)
         show("list", chat.conversations) { it.items.map(::row) }
         show("unread", chat.unread) { it.messages }
+        show("call", chat.calls) { (it.call?.reason?.name ?: it.call?.status?.name)?.lowercase() }
+        show("answer", chat.events) { ((it as? ChatEvent.CallSignal)?.signal as? PeerSignal.Answer)?.sdp }
         chat.connect(Login.Token)
         show("connection", chat.connection, ::connection)
     }

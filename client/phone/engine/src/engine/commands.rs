@@ -25,12 +25,30 @@ impl Engine {
             }
             "logout" => self.begin_logout(id),
             "request" => self.ask(id, Reply::Frame, checked_request(command["frame"].take())?),
-            "set_push" => self.ask(id, Reply::Nothing, command),
+            "set_push" | "set_call_push" => self.ask(id, Reply::Nothing, command),
+            "call_servers" => self.calls.servers_request().map(|frame| self.ask(id, Reply::CallServers, frame))?,
+            "start_call" | "answer_call" | "hang_up" | "send_call_signal" => {
+                self.control_call(&command)?;
+                self.settle(id, Ok(Value::Null));
+            }
             "file_url" => {
                 self.ask(id, Reply::FileUrl { download: command["download"] == true }, self.download(&command)?)
             }
             "edit" if command["body"]["kind"] == "text" => self.edit_text(id, command)?,
             _ => self.pass_to_views(id, for_views(command, &*self.shell.disk)?),
+        }
+        Ok(())
+    }
+
+    fn control_call(&mut self, command: &Value) -> Result<(), ChatError> {
+        let Self { calls, views, shell, .. } = self;
+        match text(command, "type") {
+            "start_call" => {
+                calls.start(field(command, "user")?, command["video"] == true, views.make_id(), shell.now_ms)?
+            }
+            "answer_call" => calls.answer(views.make_id())?,
+            "hang_up" => calls.hang_up(command["lost"] == true),
+            _ => calls.signal(Value::Object(field(command, "signal")?))?,
         }
         Ok(())
     }
@@ -87,17 +105,20 @@ impl Engine {
 
     pub(super) fn on_answer(&mut self, ask: Ask, answer: Value) {
         let is_error = answer["type"] == "error";
+        self.calls.on_frame(&answer, self.shell.now_ms, self.link.service_ms(&self.shell));
         match ask.asker {
             Asker::Views { ticket, .. } => self.views.answered(ticket, &answer, self.shell.wall_ms),
             Asker::Upload { id } => self.uploads.on_address(id, &answer, &mut self.shell),
             Asker::Logout => self.finish_logout(!is_error),
-            Asker::Connection => {}
+            Asker::Connection | Asker::Seat => self.calls.on_answer(&ask.frame, &answer, self.shell.now_ms),
+            Asker::HangUp => {}
             Asker::Command { id, .. } if is_error => self.settle(id, Err(ChatError::of(&answer))),
             Asker::Command { id, reply: Reply::Caption { mut edit, part } } => {
                 edit["body"][part] = answer["url"].clone();
                 if part == "file" { self.address_part(id, edit, "thumbnail") } else { self.pass_to_views(id, edit) }
             }
             Asker::Command { id, reply: Reply::Frame } => self.settle(id, Ok(answer.clone())),
+            Asker::Command { id, reply: Reply::CallServers } => self.settle(id, Ok(answer["servers"].clone())),
             Asker::Command { id, reply: Reply::Nothing } => self.settle(id, Ok(Value::Null)),
             Asker::Command { id, reply: Reply::FileUrl { download } } => {
                 let query = if download { "?download" } else { "" };

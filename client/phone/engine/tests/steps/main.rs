@@ -1,6 +1,7 @@
 //! Stories told in steps: the test is the shell, and gives each answer and the time. `acceptance` has real nodes.
 #![cfg(test)]
 
+mod calls;
 mod connection;
 mod disk;
 mod ending;

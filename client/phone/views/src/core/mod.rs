@@ -197,7 +197,8 @@ impl Views {
         std::array::from_fn(|index| hash[index])
     }
 
-    fn make_id(&mut self) -> String {
+    /// Returns a UUID that nobody can guess.
+    pub fn make_id(&mut self) -> String {
         uuid::Builder::from_unix_timestamp_millis(self.now_ms, &self.random()).into_uuid().to_string()
     }
 }

@@ -41,6 +41,9 @@ extension Chat {
         watch(.presence(user: user))
     }
 
+    /// The call that rings or runs on this device.
+    public var calls: Updates<CallState> { watch(.calls) }
+
     /// The users whom this one has blocked.
     public var blocked: Updates<[String]> { watch(.blocked) }
 
@@ -263,6 +266,43 @@ extension Chat {
     @MainActor
     public func setPush(_ push: PushTarget? = nil) async throws {
         let _: JSON? = try await run(.setPush(push: push))
+    }
+
+    /// Registers the device's PushKit token, in hex, after `set_push`. Without `token`, it removes it.
+    @MainActor
+    public func setCallPush(token: String? = nil) async throws {
+        let _: JSON? = try await run(.setCallPush(token: token))
+    }
+
+    /// Calls a user. It returns at once: watch `calls`.
+    @MainActor
+    public func startCall(user: String, video: Bool = false) async throws {
+        let _: JSON? = try await run(.startCall(user: user, video: video))
+    }
+
+    /// Answers the call that rings. It returns at once, and another device may be first.
+    @MainActor
+    public func answerCall() async throws {
+        let _: JSON? = try await run(.answerCall)
+    }
+
+    /// Declines, cancels or ends the call.
+    /// - Parameter lost: WebRTC has found no route.
+    @MainActor
+    public func hangUp(lost: Bool = false) async throws {
+        let _: JSON? = try await run(.hangUp(lost: lost))
+    }
+
+    /// Returns the STUN and TURN servers for the active call. Ask again before each ICE restart.
+    @MainActor @discardableResult
+    public func callServers() async throws -> [IceServer] {
+        try await run(.callServers)
+    }
+
+    /// Sends a signal in the active call. Signals arrive once and in order.
+    @MainActor
+    public func sendCallSignal(_ signal: PeerSignal) async throws {
+        let _: JSON? = try await run(.sendCallSignal(signal: signal))
     }
 
     /// Any other request of the protocol, such as `members` or `search`. It waits 30 seconds for a connection.

@@ -145,6 +145,67 @@ indirect enum Call: Codable, Sendable {
     }
 }
 
+/// The reason why a call has ended.
+public struct CallEnd: RawRepresentable, Codable, Hashable, Sendable {
+    public let rawValue: String
+
+    public init(rawValue: String) { self.rawValue = rawValue }
+
+    /// A user hung up after the answer.
+    public static let completed = Self(rawValue: "completed")
+    /// A seat was not renewed, or the devices found no route to each other.
+    public static let lost = Self(rawValue: "lost")
+    /// Nobody answered in time.
+    public static let missed = Self(rawValue: "missed")
+    /// The caller hung up before an answer.
+    public static let cancelled = Self(rawValue: "cancelled")
+    /// The called user refused the call.
+    public static let declined = Self(rawValue: "declined")
+    /// The called user was in another call.
+    public static let busy = Self(rawValue: "busy")
+}
+
+/// The state of a call. It only moves forward.
+public struct CallPhase: RawRepresentable, Codable, Hashable, Sendable {
+    public let rawValue: String
+
+    public init(rawValue: String) { self.rawValue = rawValue }
+
+    public static let ringing = Self(rawValue: "ringing")
+    public static let active = Self(rawValue: "active")
+    public static let ended = Self(rawValue: "ended")
+}
+
+/// This device's call.
+public struct CallState: Codable, Hashable, Sendable {
+    /// The service has calls.
+    public var available: Bool
+    /// The service has not yet told this connection which calls ring.
+    public var loading: Bool
+    /// It stays after its end, until the next call.
+    public var call: CurrentCall?
+
+    public init(available: Bool, loading: Bool, call: CurrentCall? = nil) {
+        self.available = available
+        self.loading = loading
+        self.call = call
+    }
+
+    public init(from decoder: any Decoder) throws {
+        let values = try decoder.container(keyedBy: FieldName.self)
+        self.available = try values.required("available")
+        self.loading = try values.required("loading")
+        self.call = try values.optional("call")
+    }
+
+    public func encode(to encoder: any Encoder) throws {
+        var values = encoder.container(keyedBy: FieldName.self)
+        try values.encode(self.available, forKey: "available")
+        try values.encode(self.loading, forKey: "loading")
+        try values.encodeIfPresent(self.call, forKey: "call")
+    }
+}
+
 /// A change of the group or its members.
 public struct Change: Codable, Hashable, Sendable, Identifiable {
     public var type: String
@@ -253,6 +314,8 @@ public indirect enum ChatEvent: Codable, Hashable, Sendable {
     case storeFailed(error: ChatError)
     /// A signal of a member's app.
     case signal(conversation: String, from: String, body: JSON)
+    /// A signal of the call's other side. None comes before the app has sent one.
+    case callSignal(signal: PeerSignal)
     /// A part of a message that is being written.
     case stream(ChatEventStream)
     /// A case that is newer than this package.
@@ -271,6 +334,8 @@ public indirect enum ChatEvent: Codable, Hashable, Sendable {
                 from: values.required("from"),
                 body: values.required("body")
             )
+        case "call_signal":
+            self = try .callSignal(signal: values.required("signal"))
         case "stream":
             self = try .stream(ChatEventStream(from: decoder))
         default:
@@ -292,6 +357,9 @@ public indirect enum ChatEvent: Codable, Hashable, Sendable {
             try values.encode(conversation, forKey: "conversation")
             try values.encode(from, forKey: "from")
             try values.encode(body, forKey: "body")
+        case let .callSignal(signal):
+            try values.encode("call_signal", forKey: "type")
+            try values.encode(signal, forKey: "signal")
         case let .stream(value):
             try values.encode("stream", forKey: "type")
             try value.encode(to: encoder)
@@ -412,6 +480,18 @@ indirect enum Command: Codable, Sendable {
     case leave(group: String)
     /// Registers the device for notifications, or without `push` ends them. Call it at each start.
     case setPush(push: PushTarget? = nil)
+    /// Registers the device's PushKit token, in hex, after `set_push`. Without `token`, it removes it.
+    case setCallPush(token: String? = nil)
+    /// Calls a user. It returns at once: watch `calls`.
+    case startCall(user: String, video: Bool = false)
+    /// Answers the call that rings. It returns at once, and another device may be first.
+    case answerCall
+    /// Declines, cancels or ends the call.
+    case hangUp(lost: Bool = false)
+    /// Returns the STUN and TURN servers for the active call. Ask again before each ICE restart.
+    case callServers
+    /// Sends a signal in the active call. Signals arrive once and in order.
+    case sendCallSignal(signal: PeerSignal)
     /// Any other request of the protocol, such as `members` or `search`. It waits 30 seconds for a connection.
     case request(frame: JSON)
     /// A case that is newer than this package.
@@ -540,6 +620,18 @@ indirect enum Command: Codable, Sendable {
             self = try .leave(group: values.required("group"))
         case "set_push":
             self = try .setPush(push: values.optional("push"))
+        case "set_call_push":
+            self = try .setCallPush(token: values.optional("token"))
+        case "start_call":
+            self = try .startCall(user: values.required("user"), video: values.optional("video") ?? false)
+        case "answer_call":
+            self = .answerCall
+        case "hang_up":
+            self = try .hangUp(lost: values.optional("lost") ?? false)
+        case "call_servers":
+            self = .callServers
+        case "send_call_signal":
+            self = try .sendCallSignal(signal: values.required("signal"))
         case "request":
             self = try .request(frame: values.required("frame"))
         default:
@@ -674,6 +766,23 @@ indirect enum Command: Codable, Sendable {
         case let .setPush(push):
             try values.encode("set_push", forKey: "type")
             try values.encodeIfPresent(push, forKey: "push")
+        case let .setCallPush(token):
+            try values.encode("set_call_push", forKey: "type")
+            try values.encodeIfPresent(token, forKey: "token")
+        case let .startCall(user, video):
+            try values.encode("start_call", forKey: "type")
+            try values.encode(user, forKey: "user")
+            try values.encodeIfPresent(video, forKey: "video")
+        case .answerCall:
+            try values.encode("answer_call", forKey: "type")
+        case let .hangUp(lost):
+            try values.encode("hang_up", forKey: "type")
+            try values.encodeIfPresent(lost, forKey: "lost")
+        case .callServers:
+            try values.encode("call_servers", forKey: "type")
+        case let .sendCallSignal(signal):
+            try values.encode("send_call_signal", forKey: "type")
+            try values.encode(signal, forKey: "signal")
         case let .request(frame):
             try values.encode("request", forKey: "type")
             try values.encode(frame, forKey: "frame")
@@ -950,6 +1059,103 @@ public struct ConversationList: Codable, Hashable, Sendable {
     }
 }
 
+/// A call between the user and `peer`.
+public struct CurrentCall: Codable, Hashable, Sendable {
+    public var conversation: String
+    public var peer: String
+    /// This side makes the offers. It turns false if both have called, and the other was first.
+    public var outgoing: Bool
+    public var video: Bool
+    public var status: CurrentCallStatus
+    /// WebRTC must use only the relay, which hides the user's address.
+    public var relayOnly: Bool
+    public var seq: Int?
+    /// By the service's clock.
+    public var answeredAt: Int?
+    public var reason: CurrentCallReason?
+    /// Why it failed.
+    public var error: ChatError?
+
+    public init(
+        conversation: String,
+        peer: String,
+        outgoing: Bool,
+        video: Bool,
+        status: CurrentCallStatus,
+        relayOnly: Bool,
+        seq: Int? = nil,
+        answeredAt: Int? = nil,
+        reason: CurrentCallReason? = nil,
+        error: ChatError? = nil
+    ) {
+        self.conversation = conversation
+        self.peer = peer
+        self.outgoing = outgoing
+        self.video = video
+        self.status = status
+        self.relayOnly = relayOnly
+        self.seq = seq
+        self.answeredAt = answeredAt
+        self.reason = reason
+        self.error = error
+    }
+
+    public init(from decoder: any Decoder) throws {
+        let values = try decoder.container(keyedBy: FieldName.self)
+        self.conversation = try values.required("conversation")
+        self.peer = try values.required("peer")
+        self.outgoing = try values.required("outgoing")
+        self.video = try values.required("video")
+        self.status = try values.required("status")
+        self.relayOnly = try values.required("relayOnly")
+        self.seq = try values.optional("seq")
+        self.answeredAt = try values.optional("answeredAt")
+        self.reason = try values.optional("reason")
+        self.error = try values.optional("error")
+    }
+
+    public func encode(to encoder: any Encoder) throws {
+        var values = encoder.container(keyedBy: FieldName.self)
+        try values.encode(self.conversation, forKey: "conversation")
+        try values.encode(self.peer, forKey: "peer")
+        try values.encode(self.outgoing, forKey: "outgoing")
+        try values.encode(self.video, forKey: "video")
+        try values.encode(self.status, forKey: "status")
+        try values.encode(self.relayOnly, forKey: "relayOnly")
+        try values.encodeIfPresent(self.seq, forKey: "seq")
+        try values.encodeIfPresent(self.answeredAt, forKey: "answeredAt")
+        try values.encodeIfPresent(self.reason, forKey: "reason")
+        try values.encodeIfPresent(self.error, forKey: "error")
+    }
+}
+
+public struct CurrentCallReason: RawRepresentable, Codable, Hashable, Sendable {
+    public let rawValue: String
+
+    public init(rawValue: String) { self.rawValue = rawValue }
+
+    public static let completed = Self(rawValue: "completed")
+    public static let lost = Self(rawValue: "lost")
+    public static let missed = Self(rawValue: "missed")
+    public static let cancelled = Self(rawValue: "cancelled")
+    public static let declined = Self(rawValue: "declined")
+    public static let busy = Self(rawValue: "busy")
+    public static let answeredElsewhere = Self(rawValue: "answered_elsewhere")
+    public static let failed = Self(rawValue: "failed")
+}
+
+public struct CurrentCallStatus: RawRepresentable, Codable, Hashable, Sendable {
+    public let rawValue: String
+
+    public init(rawValue: String) { self.rawValue = rawValue }
+
+    public static let calling = Self(rawValue: "calling")
+    public static let ringing = Self(rawValue: "ringing")
+    public static let answering = Self(rawValue: "answering")
+    public static let active = Self(rawValue: "active")
+    public static let ended = Self(rawValue: "ended")
+}
+
 /// The result of `decrypt_push`.
 struct DecryptedPush: Codable, Hashable, Sendable {
     var notification: PushContent
@@ -1144,6 +1350,33 @@ public struct HistoryVisibility: RawRepresentable, Codable, Hashable, Sendable {
     public static let all = Self(rawValue: "all")
     /// Events since the user joined.
     public static let sinceJoin = Self(rawValue: "since_join")
+}
+
+/// A STUN or TURN server, in the form of WebRTC's `RTCIceServer`.
+public struct IceServer: Codable, Hashable, Sendable {
+    public var urls: [String]
+    public var credential: String?
+    public var username: String?
+
+    public init(urls: [String], credential: String? = nil, username: String? = nil) {
+        self.urls = urls
+        self.credential = credential
+        self.username = username
+    }
+
+    public init(from decoder: any Decoder) throws {
+        let values = try decoder.container(keyedBy: FieldName.self)
+        self.urls = try values.required("urls")
+        self.credential = try values.optional("credential")
+        self.username = try values.optional("username")
+    }
+
+    public func encode(to encoder: any Encoder) throws {
+        var values = encoder.container(keyedBy: FieldName.self)
+        try values.encode(self.urls, forKey: "urls")
+        try values.encodeIfPresent(self.credential, forKey: "credential")
+        try values.encodeIfPresent(self.username, forKey: "username")
+    }
 }
 
 /// What a shell tells the core.
@@ -1600,6 +1833,8 @@ public struct Message: Codable, Hashable, Sendable, Identifiable {
     public var imported: Bool
     /// When it is deleted.
     public var expiresAt: Int?
+    /// Unlike `text`, it follows the call's changes.
+    public var call: MessageCall?
     /// The store lacks its body, because it is deleted once it is read.
     public var notStored: Bool
 
@@ -1627,6 +1862,7 @@ public struct Message: Codable, Hashable, Sendable, Identifiable {
         forwardedFrom: String? = nil,
         imported: Bool = false,
         expiresAt: Int? = nil,
+        call: MessageCall? = nil,
         notStored: Bool = false
     ) {
         self.type = type
@@ -1652,6 +1888,7 @@ public struct Message: Codable, Hashable, Sendable, Identifiable {
         self.forwardedFrom = forwardedFrom
         self.imported = imported
         self.expiresAt = expiresAt
+        self.call = call
         self.notStored = notStored
     }
 
@@ -1680,6 +1917,7 @@ public struct Message: Codable, Hashable, Sendable, Identifiable {
         self.forwardedFrom = try values.optional("forwardedFrom")
         self.imported = try values.optional("imported") ?? false
         self.expiresAt = try values.optional("expiresAt")
+        self.call = try values.optional("call")
         self.notStored = try values.optional("notStored") ?? false
     }
 
@@ -1708,6 +1946,7 @@ public struct Message: Codable, Hashable, Sendable, Identifiable {
         try values.encodeIfPresent(self.forwardedFrom, forKey: "forwardedFrom")
         try values.encodeIfPresent(self.imported, forKey: "imported")
         try values.encodeIfPresent(self.expiresAt, forKey: "expiresAt")
+        try values.encodeIfPresent(self.call, forKey: "call")
         try values.encodeIfPresent(self.notStored, forKey: "notStored")
     }
 }
@@ -2179,6 +2418,38 @@ public struct MessageBodyPoll: Codable, Hashable, Sendable {
     }
 }
 
+/// The call that a message stands for.
+public struct MessageCall: Codable, Hashable, Sendable {
+    public var state: CallPhase
+    public var video: Bool
+    public var reason: CallEnd?
+    /// In milliseconds.
+    public var duration: Int?
+
+    public init(state: CallPhase, video: Bool, reason: CallEnd? = nil, duration: Int? = nil) {
+        self.state = state
+        self.video = video
+        self.reason = reason
+        self.duration = duration
+    }
+
+    public init(from decoder: any Decoder) throws {
+        let values = try decoder.container(keyedBy: FieldName.self)
+        self.state = try values.required("state")
+        self.video = try values.required("video")
+        self.reason = try values.optional("reason")
+        self.duration = try values.optional("duration")
+    }
+
+    public func encode(to encoder: any Encoder) throws {
+        var values = encoder.container(keyedBy: FieldName.self)
+        try values.encode(self.state, forKey: "state")
+        try values.encode(self.video, forKey: "video")
+        try values.encodeIfPresent(self.reason, forKey: "reason")
+        try values.encodeIfPresent(self.duration, forKey: "duration")
+    }
+}
+
 /// Oldest first. Unsent messages are at the end, unless `hasLater`.
 public struct MessageList: Codable, Hashable, Sendable {
     public var items: [TimelineItem]
@@ -2405,6 +2676,74 @@ public struct PasskeyRequest: Codable, Hashable, Sendable {
     }
 }
 
+/// What the two sides of a call tell each other.
+public indirect enum PeerSignal: Codable, Hashable, Sendable {
+    /// Only the caller sends it.
+    case offer(sdp: String)
+    /// Answers an offer.
+    case answer(sdp: String)
+    /// An ICE candidate. It follows its offer or answer.
+    case candidate(_ candidate: String, sdpMid: String, sdpMLineIndex: Int)
+    /// What this side sends, at the start and after each change.
+    case sending(muted: Bool, camera: Bool, screen: Bool)
+    /// Asks the caller for an offer that restarts ICE.
+    case restart
+    /// A case that is newer than this package.
+    case unrecognized([String: JSON])
+
+    public init(from decoder: any Decoder) throws {
+        let values = try decoder.container(keyedBy: FieldName.self)
+        switch try values.required("type") as String {
+        case "offer":
+            self = try .offer(sdp: values.required("sdp"))
+        case "answer":
+            self = try .answer(sdp: values.required("sdp"))
+        case "candidate":
+            self = try .candidate(
+                values.required("candidate"),
+                sdpMid: values.required("sdpMid"),
+                sdpMLineIndex: values.required("sdpMLineIndex")
+            )
+        case "sending":
+            self = try .sending(
+                muted: values.required("muted"),
+                camera: values.required("camera"),
+                screen: values.required("screen")
+            )
+        case "restart":
+            self = .restart
+        default:
+            self = try .unrecognized([String: JSON](from: decoder))
+        }
+    }
+
+    public func encode(to encoder: any Encoder) throws {
+        var values = encoder.container(keyedBy: FieldName.self)
+        switch self {
+        case let .offer(sdp):
+            try values.encode("offer", forKey: "type")
+            try values.encode(sdp, forKey: "sdp")
+        case let .answer(sdp):
+            try values.encode("answer", forKey: "type")
+            try values.encode(sdp, forKey: "sdp")
+        case let .candidate(candidate, sdpMid, sdpMLineIndex):
+            try values.encode("candidate", forKey: "type")
+            try values.encode(candidate, forKey: "candidate")
+            try values.encode(sdpMid, forKey: "sdpMid")
+            try values.encode(sdpMLineIndex, forKey: "sdpMLineIndex")
+        case let .sending(muted, camera, screen):
+            try values.encode("sending", forKey: "type")
+            try values.encode(muted, forKey: "muted")
+            try values.encode(camera, forKey: "camera")
+            try values.encode(screen, forKey: "screen")
+        case .restart:
+            try values.encode("restart", forKey: "type")
+        case let .unrecognized(fields):
+            try fields.encode(to: encoder)
+        }
+    }
+}
+
 /// A change of a message that the service does not have.
 public struct PendingChange: Codable, Hashable, Sendable, Identifiable {
     public var id: String
@@ -2540,6 +2879,9 @@ public struct PushContent: Codable, Hashable, Sendable {
     public var text: String?
     public var badge: Int?
     public var quiet: Bool
+    public var call: ShownCall?
+    /// When the call stops ringing.
+    public var untilMs: Int?
 
     public init(
         type: String,
@@ -2551,7 +2893,9 @@ public struct PushContent: Codable, Hashable, Sendable {
         laterID: String? = nil,
         text: String? = nil,
         badge: Int? = nil,
-        quiet: Bool = false
+        quiet: Bool = false,
+        call: ShownCall? = nil,
+        untilMs: Int? = nil
     ) {
         self.type = type
         self.conversation = conversation
@@ -2563,6 +2907,8 @@ public struct PushContent: Codable, Hashable, Sendable {
         self.text = text
         self.badge = badge
         self.quiet = quiet
+        self.call = call
+        self.untilMs = untilMs
     }
 
     public init(from decoder: any Decoder) throws {
@@ -2577,6 +2923,8 @@ public struct PushContent: Codable, Hashable, Sendable {
         self.text = try values.optional("text")
         self.badge = try values.optional("badge")
         self.quiet = try values.optional("quiet") ?? false
+        self.call = try values.optional("call")
+        self.untilMs = try values.optional("until_ms")
     }
 
     public func encode(to encoder: any Encoder) throws {
@@ -2591,6 +2939,8 @@ public struct PushContent: Codable, Hashable, Sendable {
         try values.encodeIfPresent(self.text, forKey: "text")
         try values.encodeIfPresent(self.badge, forKey: "badge")
         try values.encodeIfPresent(self.quiet, forKey: "quiet")
+        try values.encodeIfPresent(self.call, forKey: "call")
+        try values.encodeIfPresent(self.untilMs, forKey: "until_ms")
     }
 }
 
@@ -2910,6 +3260,67 @@ indirect enum ShellEffect: Codable, Sendable {
     }
 }
 
+/// The whole state of a call.
+public struct ShownCall: Codable, Hashable, Sendable {
+    public var state: CallPhase
+    /// The caller has started with a camera.
+    public var video: Bool
+    /// Both sides must use only the relay, so that they do not learn each other's address.
+    public var relayOnly: Bool
+    public var startedMs: Int
+    public var answeredMs: Int?
+    /// The time from the answer to the end.
+    public var durationMs: Int?
+    /// Present once the call has ended.
+    public var reason: CallEnd?
+    /// The seat that has answered.
+    public var seat: String?
+
+    public init(
+        state: CallPhase,
+        video: Bool,
+        relayOnly: Bool,
+        startedMs: Int,
+        answeredMs: Int? = nil,
+        durationMs: Int? = nil,
+        reason: CallEnd? = nil,
+        seat: String? = nil
+    ) {
+        self.state = state
+        self.video = video
+        self.relayOnly = relayOnly
+        self.startedMs = startedMs
+        self.answeredMs = answeredMs
+        self.durationMs = durationMs
+        self.reason = reason
+        self.seat = seat
+    }
+
+    public init(from decoder: any Decoder) throws {
+        let values = try decoder.container(keyedBy: FieldName.self)
+        self.state = try values.required("state")
+        self.video = try values.required("video")
+        self.relayOnly = try values.required("relay_only")
+        self.startedMs = try values.required("started_ms")
+        self.answeredMs = try values.optional("answered_ms")
+        self.durationMs = try values.optional("duration_ms")
+        self.reason = try values.optional("reason")
+        self.seat = try values.optional("seat")
+    }
+
+    public func encode(to encoder: any Encoder) throws {
+        var values = encoder.container(keyedBy: FieldName.self)
+        try values.encode(self.state, forKey: "state")
+        try values.encode(self.video, forKey: "video")
+        try values.encode(self.relayOnly, forKey: "relay_only")
+        try values.encode(self.startedMs, forKey: "started_ms")
+        try values.encodeIfPresent(self.answeredMs, forKey: "answered_ms")
+        try values.encodeIfPresent(self.durationMs, forKey: "duration_ms")
+        try values.encodeIfPresent(self.reason, forKey: "reason")
+        try values.encodeIfPresent(self.seat, forKey: "seat")
+    }
+}
+
 /// A poll with its counts.
 public struct ShownPoll: Codable, Hashable, Sendable {
     public var question: String
@@ -3190,6 +3601,8 @@ indirect enum ViewKey: Codable, Sendable {
     case profile(user: String)
     /// Watching subscribes to it.
     case presence(user: String)
+    /// The call that rings or runs on this device.
+    case calls
     /// The users whom this one has blocked.
     case blocked
     /// Edits, recalls, reactions and pins that the service does not have.
@@ -3221,6 +3634,8 @@ indirect enum ViewKey: Codable, Sendable {
             self = try .profile(user: values.required("user"))
         case "presence":
             self = try .presence(user: values.required("user"))
+        case "calls":
+            self = .calls
         case "blocked":
             self = .blocked
         case "pending_changes":
@@ -3257,6 +3672,8 @@ indirect enum ViewKey: Codable, Sendable {
         case let .presence(user):
             try values.encode("presence", forKey: "type")
             try values.encode(user, forKey: "user")
+        case .calls:
+            try values.encode("calls", forKey: "type")
         case .blocked:
             try values.encode("blocked", forKey: "type")
         case .pendingChanges:
@@ -3296,6 +3713,8 @@ public indirect enum WireEvent: Codable, Hashable, Sendable {
     case pollClosed(WireEventPollClosed)
     /// Users can now find the group by its name, or no longer.
     case findableChanged(WireEventFindableChanged)
+    /// The call at `target` was answered, or has ended.
+    case callChanged(WireEventCallChanged)
     /// A case that is newer than this package.
     case unrecognized([String: JSON])
 
@@ -3350,6 +3769,8 @@ public indirect enum WireEvent: Codable, Hashable, Sendable {
             self = try .pollClosed(WireEventPollClosed(from: decoder))
         case "findable_changed":
             self = try .findableChanged(WireEventFindableChanged(from: decoder))
+        case "call_changed":
+            self = try .callChanged(WireEventCallChanged(from: decoder))
         default:
             self = try .unrecognized([String: JSON](from: decoder))
         }
@@ -3426,6 +3847,9 @@ public indirect enum WireEvent: Codable, Hashable, Sendable {
         case let .findableChanged(value):
             try values.encode("findable_changed", forKey: "event")
             try value.encode(to: encoder)
+        case let .callChanged(value):
+            try values.encode("call_changed", forKey: "event")
+            try value.encode(to: encoder)
         case let .unrecognized(fields):
             try fields.encode(to: encoder)
         }
@@ -3444,6 +3868,8 @@ public struct WireEventMessage: Codable, Hashable, Sendable {
     public var body: MessageBody?
     /// The message expires once the other user has read it.
     public var burn: Bool?
+    /// Present if the message is a call. Its body is then a text that describes the call.
+    public var call: ShownCall?
     /// The `edited` event that set this body.
     public var editedSeq: Int?
     /// The time when the message expires.
@@ -3472,6 +3898,7 @@ public struct WireEventMessage: Codable, Hashable, Sendable {
         answers: ThreadSummary? = nil,
         body: MessageBody? = nil,
         burn: Bool? = nil,
+        call: ShownCall? = nil,
         editedSeq: Int? = nil,
         expiresMs: Int? = nil,
         forwarded: Forwarded? = nil,
@@ -3493,6 +3920,7 @@ public struct WireEventMessage: Codable, Hashable, Sendable {
         self.answers = answers
         self.body = body
         self.burn = burn
+        self.call = call
         self.editedSeq = editedSeq
         self.expiresMs = expiresMs
         self.forwarded = forwarded
@@ -3517,6 +3945,7 @@ public struct WireEventMessage: Codable, Hashable, Sendable {
         self.answers = try values.optional("answers")
         self.body = try values.optional("body")
         self.burn = try values.optional("burn")
+        self.call = try values.optional("call")
         self.editedSeq = try values.optional("edited_seq")
         self.expiresMs = try values.optional("expires_ms")
         self.forwarded = try values.optional("forwarded")
@@ -3541,6 +3970,7 @@ public struct WireEventMessage: Codable, Hashable, Sendable {
         try values.encodeIfPresent(self.answers, forKey: "answers")
         try values.encodeIfPresent(self.body, forKey: "body")
         try values.encodeIfPresent(self.burn, forKey: "burn")
+        try values.encodeIfPresent(self.call, forKey: "call")
         try values.encodeIfPresent(self.editedSeq, forKey: "edited_seq")
         try values.encodeIfPresent(self.expiresMs, forKey: "expires_ms")
         try values.encodeIfPresent(self.forwarded, forKey: "forwarded")
@@ -4290,5 +4720,40 @@ public struct WireEventFindableChanged: Codable, Hashable, Sendable {
         try values.encode(self.timeMs, forKey: "time_ms")
         try values.encode(self.findable, forKey: "findable")
         try values.encode(self.by, forKey: "by")
+    }
+}
+
+/// The call at `target` was answered, or has ended.
+public struct WireEventCallChanged: Codable, Hashable, Sendable {
+    public var conversation: String
+    public var seq: Int
+    public var timeMs: Int
+    public var target: Int
+    public var call: ShownCall
+
+    public init(conversation: String, seq: Int, timeMs: Int, target: Int, call: ShownCall) {
+        self.conversation = conversation
+        self.seq = seq
+        self.timeMs = timeMs
+        self.target = target
+        self.call = call
+    }
+
+    public init(from decoder: any Decoder) throws {
+        let values = try decoder.container(keyedBy: FieldName.self)
+        self.conversation = try values.required("conversation")
+        self.seq = try values.required("seq")
+        self.timeMs = try values.required("time_ms")
+        self.target = try values.required("target")
+        self.call = try values.required("call")
+    }
+
+    public func encode(to encoder: any Encoder) throws {
+        var values = encoder.container(keyedBy: FieldName.self)
+        try values.encode(self.conversation, forKey: "conversation")
+        try values.encode(self.seq, forKey: "seq")
+        try values.encode(self.timeMs, forKey: "time_ms")
+        try values.encode(self.target, forKey: "target")
+        try values.encode(self.call, forKey: "call")
     }
 }

@@ -56,7 +56,8 @@ function happen(place) {
     const thread = oneIn(4) ? someThread(place) : undefined;
     const rare = oneIn(8) && pick([{ imported: true }, { forwarded: { from: "dave" } }, { from: USER }]);
     const message = { from: by, client_msg_id: `${draws}`, body: someBody(), mentions: someMentions(), thread };
-    service.happen(place, { event: "message", ...message, ...rare });
+    const call = draws % 3 ? undefined : { state: "ringing", video: true };
+    service.happen(place, { event: "message", ...message, call, ...rare });
     if (thread && oneIn(3)) service.follow(place, thread, true);
     return;
   }
@@ -68,6 +69,7 @@ function happen(place) {
     { event: "group_changed", by, change: { name: `Group ${draws}` } },
   ]);
   const reacted = { event: "reacted", target, by, reaction: pick(["+", "-"]), on: !oneIn(3) };
+  const call = { state: "ended", video: true, reason: "completed", duration_ms: draws };
   service.happen(
     place,
     pick([
@@ -75,7 +77,7 @@ function happen(place) {
       { event: pick(["recalled", "pinned", "unpinned"]), target, by },
       { event: "expired", target },
       reacted,
-      reacted,
+      draws % 2 ? reacted : { event: "call_changed", target, call },
       place.startsWith("g:") ? ofGroup : { event: "of_a_newer_node" },
     ]),
   );
