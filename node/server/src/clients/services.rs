@@ -14,6 +14,7 @@ use crate::backends::app_events::EventNotifier;
 use crate::backends::broadcasts::Broadcasts;
 use crate::backends::consumers::PollingBackends;
 use crate::backends::push::ConnectedDevices;
+use crate::calls::CallMedia;
 use crate::clients::client_metrics::ClientMetrics;
 use crate::clients::link_previews::LinkPreviews;
 use crate::clients::long_polling::LongPolling;
@@ -82,6 +83,7 @@ pub(crate) struct Services {
     /// Finds groups by name.
     pub(crate) group_names: GroupNames,
     pub(crate) link_previews: Arc<LinkPreviews>,
+    pub(crate) call_media: Arc<CallMedia>,
     /// Sends mail to users.
     pub notifier: Notifier,
     /// The address of the chat page.

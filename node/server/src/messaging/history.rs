@@ -18,6 +18,7 @@ use cluster::{Cluster, ReplicaReadError, ShardView};
 use node_base::net::frames::{encode, encode_text};
 use storage::{BodyContext, BodySealer, SealError, StorageError, TextKind, Texts};
 
+mod calls;
 mod erased;
 mod held;
 mod imported;
@@ -341,6 +342,7 @@ pub(crate) fn json_bound(event: &Event) -> usize {
         | Event::Unpinned { .. }
         | Event::Expired { .. }
         | Event::PollClosed { .. }
+        | Event::CallChanged { .. }
         | Event::Dissolved { .. } => FIELDS,
     }
 }

@@ -98,6 +98,7 @@ pub struct RateLimits {
     previews: PerKey<(AppId, UserId)>,
     searches: PerKey<(AppId, UserId)>,
     pictures: PerKey<(AppId, UserId)>,
+    calls: PerKey<(AppId, UserId)>,
     /// Attempts at the directory password of staff, by login name.
     staff_passwords: PerKey<UserId>,
     apps: AppRates,
@@ -173,6 +174,7 @@ impl RateLimits {
             previews: PerKey::per_minute(limits::PREVIEWS_PER_MINUTE),
             searches: PerKey::new(limits::SEARCHES_PER_S),
             pictures: PerKey::per_minute(limits::PICTURES_PER_MINUTE),
+            calls: PerKey::per_minute(limits::CALL_STARTS_PER_MINUTE),
             staff_passwords: PerKey::per_minute(limits::LDAP_STAFF_TRIES_PER_MINUTE),
             apps: AppRates::new(config.messages_per_app),
             per_device: config.requests_per_device,
@@ -224,6 +226,10 @@ impl RateLimits {
         self.pictures.check(&(app.clone(), user.clone()))
     }
 
+    pub(crate) fn call(&self, app: &AppId, user: &UserId) -> Result<(), RateExceeded> {
+        self.calls.check(&(app.clone(), user.clone()))
+    }
+
     pub(crate) fn search(&self, app: &AppId, user: &UserId) -> Result<(), RateExceeded> {
         self.searches.check(&(app.clone(), user.clone()))
     }
@@ -259,6 +265,7 @@ impl RateLimits {
             self.previews.remove_unused();
             self.searches.remove_unused();
             self.pictures.remove_unused();
+            self.calls.remove_unused();
             self.staff_passwords.remove_unused();
         }
     }

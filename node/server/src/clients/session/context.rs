@@ -27,7 +27,7 @@ use super::message::SessionState;
 use super::proofs::LoginChallenge;
 use super::reads::{SessionReader, within_deadline};
 use super::work::TaskInput;
-use super::{SessionActor, WorkerContext, ephemeral, login, resume};
+use super::{SessionActor, WorkerContext, calls, ephemeral, login, resume};
 use crate::clients::services::Services;
 use crate::clients::waits;
 use crate::messaging::conversation::{RequestOrder, first_unknown_user};
@@ -304,6 +304,10 @@ impl SessionContext {
                 let deadline = tokio::time::Instant::now() + Duration::from_millis(within_ms);
                 let answer = async move { router.retry_until(request, deadline, maybe_happened).await };
                 self.spawn_then(answer, move |core, now, answer| core.retried(now, ticket, answer));
+            }
+            SessionEffect::PrepareCall { re, start } => {
+                let prepared = calls::prepare(reader, start.clone());
+                self.spawn_then(prepared, move |core, now, call| core.call_prepared(now, re, start.conversation, call));
             }
             SessionEffect::Resume { client_conversations, with_items, since_ms } => {
                 self.services.metrics.resumed();

@@ -12,6 +12,7 @@ use node_auth::Identity;
 use node_base::clock::unix_ms;
 use node_base::net::frames::encode;
 
+use super::calls;
 use super::core::ephemeral::{EphemeralMessage, StreamLink, StreamedText};
 use super::reads::{SessionReader, internal};
 use crate::messaging::filters::AppFilters;
@@ -34,6 +35,9 @@ pub(super) async fn send(reader: SessionReader, message: EphemeralMessage) -> Re
             check_recipients(&reader, &conversation, Some(frame.len())).await?;
             reader.services.router.broadcast_ephemeral(app, conversation, None, frame);
             Ok(())
+        }
+        EphemeralMessage::CallSignal(conversation, signal) => {
+            Box::pin(calls::signal(&reader, conversation, signal)).await
         }
         EphemeralMessage::Stream(conversation, part) => Box::pin(stream(&reader, conversation, part)).await,
     }

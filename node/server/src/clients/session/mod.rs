@@ -5,12 +5,14 @@
 //! - `requests`: finds the handler of a request. `work`: the pages and tasks that topics make of requests.
 //! - `context`: the state that the actor, its tasks and the delivery of its thread share. `roster`: the sessions of a
 //!   thread, and their timer. `answers`: receives the answers of conversation actors.
-//! - [`message`]: messages to the actor. `ephemeral`: messages that no log stores.
+//! - [`message`]: messages to the actor. `ephemeral`: messages that no log stores. `seats`: those for one side of
+//!   a call.
 //! - `login`, `resume`, `reads`: work that takes time.
 //! - Most other modules are topics, such as `groups`, `polls` and `account`. Each checks and runs its own requests.
 
 mod account;
 mod answers;
+mod calls;
 mod context;
 mod core;
 mod cursors;
@@ -31,12 +33,14 @@ mod pictures;
 mod polls;
 mod privacy;
 mod proofs;
+mod push;
 mod reads;
 mod recent;
 mod requests;
 mod resume;
 mod roster;
 mod search;
+mod seats;
 mod shelves;
 mod strangers;
 mod threads;

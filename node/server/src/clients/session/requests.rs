@@ -1,5 +1,6 @@
 //! Finds the part of the server that handles a request, and the error that the client gets for a failure.
 
+use chat::call::{CallCommand, Seat};
 use chat::command::{ConversationAction, MarksChange, ThreadChange, UserCommand};
 use chat::errors::ErrorCode;
 use chat::event::{InThread, Life, Relations};
@@ -10,17 +11,20 @@ use chat::login::LoginCommand;
 use chat::poll::PollCommand;
 use chat::wire::{Appearance, Request, Token};
 
+use super::calls::{self, CallStart, OutgoingSignal};
 use super::core::ephemeral::{EphemeralMessage, StreamedText};
 use super::reads::SessionReader;
 use super::work::{Checked, PageRead, SessionTask};
 use super::{account, factors, files, find_groups, groups, later, passwords, people, polls, privacy, reads};
-use super::{pictures, recent, search, threads, user_data, user_reads};
+use super::{pictures, push, recent, search, threads, user_data, user_reads};
 use crate::messaging::conversation::ActionFailure;
 
 /// A request, by the part of the server that handles it.
 pub(super) enum Route {
     /// The conversation's actor.
     Conversation(ConversationId, ConversationAction),
+    /// The same, after this node has decided whether the call needs the relay.
+    Call(CallStart),
     /// This node's replica.
     Page(PageRead),
     Task(SessionTask),
@@ -45,6 +49,21 @@ impl Route {
     pub(super) fn message(&self) -> Option<ClientMsgId> {
         match self {
             Self::Conversation(_, ConversationAction::Send { client_msg_id, .. }) => Some(*client_msg_id),
+            _ => None,
+        }
+    }
+
+    /// The seat whose signals the connection receives from now on.
+    pub(super) fn seat(&self) -> Option<Seat> {
+        match self {
+            Self::Call(start) => Some(start.id.into()),
+            Self::Conversation(
+                _,
+                ConversationAction::Call {
+                    command: CallCommand::Answer { seat, .. } | CallCommand::Renew { seat, .. },
+                },
+            ) => Some(*seat),
+            Self::Ephemeral(EphemeralMessage::CallSignal(_, signal)) => Some(signal.seat),
             _ => None,
         }
     }
@@ -76,6 +95,7 @@ pub(super) fn route(caller: &UserId, request: Request) -> Checked<Route> {
     let pair = |peer| ConversationId::private(caller.clone(), peer);
     let login = |command| Account(UserCommand::Login { command });
     let poll = |conversation, command| Route::Conversation(conversation, A::Poll { command });
+    let call = |conversation, command| Route::Conversation(conversation, A::Call { command });
     let in_thread = |conversation, thread, change| Route::Conversation(conversation, A::Thread { thread, change });
     Ok(match request {
         R::Login { .. } | R::Resume { .. } => Route::OutOfOrder,
@@ -136,6 +156,18 @@ pub(super) fn route(caller: &UserId, request: Request) -> Checked<Route> {
         R::Vote { conversation, seq, choices } => poll(conversation, PollCommand::Vote { seq, choices }),
         R::ClosePoll { conversation, seq } => poll(conversation, PollCommand::Close { seq }),
         R::GetPoll { conversation, seq, after, limit } => Page(polls::get(conversation, seq, after, limit)?),
+
+        R::StartCall { user, client_msg_id, video } => Route::Call(calls::start(caller, user, client_msg_id, video)?),
+        R::AnswerCall { conversation, seq, seat } => call(conversation, CallCommand::Answer { seq, seat }),
+        R::DeclineCall { conversation, seq, busy } => call(conversation, CallCommand::Decline { seq, busy }),
+        R::EndCall { conversation, seq, lost } => call(conversation, CallCommand::End { seq, lost }),
+        R::RenewCall { conversation, seq, seat } => call(conversation, CallCommand::Renew { seq, seat }),
+        R::CallSignal { conversation, seq, seat, body } => {
+            Ephemeral(EphemeralMessage::CallSignal(conversation, OutgoingSignal { seq, seat, body }))
+        }
+        R::Calls => Page(calls::list()),
+        R::CallServers { conversation, seq } => Task(calls::servers(conversation, seq)),
+        R::CallRoom { group } => Task(calls::room(group)),
 
         R::Schedule { later_id, when, message, replace } => Task(later::schedule(later_id, when, message, replace)?),
         R::Remind { later_id, when, conversation, seq, note, replace } => {
@@ -212,7 +244,8 @@ pub(super) fn route(caller: &UserId, request: Request) -> Checked<Route> {
         R::Sync { after, limit, list } => Page(user_reads::sync(after, limit, list)?),
         R::SetProfile { profile } => Task(user_data::set_profile(profile)?),
         R::SetSettings { settings } => Task(user_data::set_settings(settings)),
-        R::SetPush { push } => Task(user_data::set_push(push)),
+        R::SetPush { push } => Task(push::set(push)),
+        R::SetCallPush { token } => Task(push::set_call_token(token)),
         R::SetPrivacy { last_seen, online, read } => Task(user_data::set_privacy(last_seen, online, read)),
         R::GetPrivacy => Page(PageRead::new(SessionReader::privacy)),
 

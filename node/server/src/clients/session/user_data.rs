@@ -10,7 +10,7 @@ use chat::ids::{ConversationId, ShardId, UserId};
 use chat::state::apps;
 use chat::state::record::Privacy;
 use chat::user::{Profile, UserSettings};
-use chat::wire::{Audience, PushTarget, ReadAudience, ServerFrame};
+use chat::wire::{Audience, ReadAudience, ServerFrame};
 use node_auth::Identity;
 use node_auth::directory::check_profile_change;
 use node_base::names::{NamedBy, profile_name};
@@ -63,23 +63,6 @@ pub(super) fn describe_contact(contact: UserId, remark: String, tags: Vec<String
         let remark = seal(TextKind::Remark, &remark)?;
         let tags = tags.iter().map(|tag| seal(TextKind::Tag, tag)).collect::<Result<_, _>>()?;
         Ok(UserCommand::DescribeContact { user: contact, remark, tags })
-    })
-}
-
-/// Sets the address for push notifications to the device.
-pub(super) fn set_push(target: Option<PushTarget>) -> SessionTask {
-    store(None, move |reader, Identity { app, user }| {
-        let device = &*reader.device;
-        let to_json = |target: PushTarget| {
-            let mut json = serde_json::json!(target);
-            // The badge counts answers as the device's app does.
-            if reader.knows_threads {
-                json["threads"] = true.into();
-            }
-            json.to_string()
-        };
-        let seal = |target| reader.services.texts.seal(app, user, TextKind::Push(device), &to_json(target));
-        Ok(UserCommand::SetPush { device: device.clone(), target: target.map(seal).transpose()? })
     })
 }
 
@@ -145,7 +128,7 @@ fn store(
     SessionTask { explain, viewed, ..task }
 }
 
-fn explain(code: ErrorCode) -> Option<&'static str> {
+pub(super) fn explain(code: ErrorCode) -> Option<&'static str> {
     (code == ErrorCode::LimitReached).then_some("too many stored items")
 }
 

@@ -227,13 +227,17 @@ impl MessagePreparer {
             }
             _ => return Ok(action),
         };
+        let is_call = body.kind.is_call();
         let body = open_body(body.kind, &body.bytes).map_err(|_| ActionFailure::Internal)?;
         let app = app.clone();
         let conversation = conversation.clone();
         let author = author.clone();
-        let message = MessageDraft { app, conversation, author, id, body, edits };
+        let message = MessageDraft { app, conversation, author, id, body, edits, is_call };
         match self.filters.check(filters, &message).await.verdict {
             FilterVerdict::Pass(None) => Ok(action),
+            // A call has no text to change, and cannot wait for a moderator.
+            FilterVerdict::Pass(_) if is_call => Ok(action),
+            FilterVerdict::Hold(_) if is_call => Err(ActionFailure::Rejected(ErrorCode::MessageRefused)),
             FilterVerdict::Pass(Some(body)) => Ok(with_body(action, body.into())),
             FilterVerdict::Refuse(reason) => Err(ActionFailure::Refused(reason.as_str().into())),
             FilterVerdict::Undecided => Err(ActionFailure::Rejected(ErrorCode::Unavailable)),

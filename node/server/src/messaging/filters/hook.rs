@@ -102,9 +102,12 @@ impl MessageHook {
             attachment.file = String::new();
             attachment.thumbnail = None;
         }
-        let data = json!({
+        let mut data = json!({
             "conversation": draft.conversation, "from": draft.author, "client_msg_id": draft.id, "body": sent_body, "edits": draft.edits,
         });
+        if draft.is_call {
+            data["is_call"] = true.into();
+        }
         let event = json!({ "id": id, "type": "message.check", "timestamp": rfc3339(unix_ms()), "data": data });
         let event = serde_json::to_vec(&event).map_err(|error| error.to_string())?;
         let headers = signed_headers(std::slice::from_ref(&self.key), &id, unix_ms(), &event);
@@ -176,6 +179,7 @@ mod tests {
             id: ClientMsgId(Uuid::from_u128(1)),
             body: Body::Text { text: "hi".to_owned() },
             edits: None,
+            is_call: false,
         }
     }
 

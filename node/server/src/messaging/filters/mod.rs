@@ -65,6 +65,8 @@ pub(crate) struct MessageDraft {
     pub(crate) body: Body,
     /// The seq of the message that it edits.
     pub(crate) edits: Option<u64>,
+    /// No user has written the text of a call, so only hooks decide about it.
+    pub(crate) is_call: bool,
 }
 
 /// The result of an app's filters, with the hooks that did not decide.
@@ -320,6 +322,7 @@ impl AppFilters {
         let mut held = None;
         for (id, action, rule) in &self.ready {
             let decided = match rule {
+                ReadyRule::Words(_) | ReadyRule::Links(_) if draft.is_call => continue,
                 ReadyRule::Words(search) => Ok(apply_action(&mut body, *action, |text| search.find(text))),
                 ReadyRule::Links(allowed) => Ok(apply_link_action(&mut body, *action, allowed)),
                 ReadyRule::Unusable(why) => Err((*why).to_owned()),
@@ -468,6 +471,7 @@ mod tests {
             id: ClientMsgId(Uuid::from_u128(1)),
             body: Body::Text { text: "hi".to_owned() },
             edits: None,
+            is_call: false,
         };
         let verdicts = [
             (FilterAction::Refuse, FilterVerdict::Undecided),

@@ -113,6 +113,7 @@ impl MessageFilters {
             id: ClientMsgId(Uuid::now_v7()),
             body: Body::Text { text: text.clone() },
             edits: None,
+            is_call: false,
         };
         let Some(filters) = self.for_app(app) else {
             return Ok(FilterTested { action: FilterAction::Allow, text, silent: Vec::new() });

@@ -88,7 +88,10 @@ impl ErasedUsers<'_> {
             | EventContent::Dissolved { by }
             | EventContent::FindableChanged { by, .. } => self.hide([by]),
             EventContent::PollClosed { by, .. } => self.hide(by.as_mut()),
-            EventContent::Hidden | EventContent::Expired { .. } | EventContent::Unknown => {}
+            EventContent::Hidden
+            | EventContent::Expired { .. }
+            | EventContent::CallChanged { .. }
+            | EventContent::Unknown => {}
         }
     }
 

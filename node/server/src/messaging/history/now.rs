@@ -7,11 +7,12 @@ use chat::ids::{AppId, ConversationId, ShardId, UserId};
 use chat::limits;
 use chat::state::query;
 use chat::state::record::{Annotation, Deleted, Edit};
-use chat::wire::{EventContent, Recalled, WireEvent};
+use chat::wire::{EventContent, Recalled, ShownCall, WireEvent};
 use cluster::ShardView;
 use node_base::net::frames::hidden_event;
 use storage::BodyContext;
 
+use super::calls::add_calls;
 use super::polls::{PollState, add_polls};
 use super::{ErasedUsers, EventEncoder, HistoryError, HistoryReader, json_bound, without_body};
 
@@ -26,6 +27,7 @@ pub(crate) struct ShownEvent {
     pub(crate) is_imported: bool,
     state: Option<Box<MessageState>>,
     pub(super) poll: Option<Box<PollState>>,
+    pub(super) call: Option<Box<ShownCall>>,
 }
 
 struct MessageState {
@@ -45,7 +47,7 @@ impl std::fmt::Debug for MessageState {
 impl ShownEvent {
     /// An event without changes.
     pub(super) fn new(event: SequencedEvent, from_backend: bool, is_imported: bool) -> Self {
-        Self { event, from_backend, is_imported, state: None, poll: None }
+        Self { event, from_backend, is_imported, state: None, poll: None, call: None }
     }
 
     pub(crate) fn seq(&self) -> u64 {
@@ -106,7 +108,7 @@ impl HistoryReader {
                 None => read,
             });
         }
-        add_polls(view, &mut shown)?;
+        add_polls(view, &mut shown).and(add_calls(view, &mut shown))?;
         Ok(shown)
     }
 
@@ -242,6 +244,9 @@ impl EventEncoder {
         }
         if let (Some(state), EventContent::Message { poll: Some(poll), .. }) = (&shown.poll, &mut event.content) {
             state.show(&shown.event, viewer, poll)?;
+        }
+        if let Some(call) = &shown.call {
+            event.content.show_call(**call);
         }
         let Some(state) = &shown.state else { return Ok(event) };
         let EventContent::Message { body, edited_seq, recalled, reactions, pinned, .. } = &mut event.content else {

@@ -17,10 +17,11 @@ pub(super) struct SearchableMessage<'a> {
 }
 
 /// `None` for other events, for messages without their content, and for those that burn: a hit would show such a
-/// message without ending it.
+/// message without ending it. Calls are left out too, because nobody wrote their text, and it changes.
 pub(super) fn searchable(event: &WireEvent) -> Option<SearchableMessage<'_>> {
-    let EventContent::Message { from, body: Some(body), only_to, expires_ms, edited_seq, burn: false, .. } =
-        &event.content
+    let EventContent::Message {
+        from, body: Some(body), only_to, expires_ms, edited_seq, burn: false, call: None, ..
+    } = &event.content
     else {
         return None;
     };

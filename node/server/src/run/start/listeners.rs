@@ -15,6 +15,7 @@ use super::services::NodeServices;
 use super::storage::Stored;
 use super::threads;
 use crate::backends::consumers::PollingBackends;
+use crate::calls::CallMedia;
 use crate::clients::link_previews::LinkPreviews;
 use crate::clients::listener;
 use crate::clients::page_reads::PageLimiter;
@@ -145,6 +146,8 @@ impl NodeListeners {
             message_search: replicas.message_search.clone(),
             group_names: Default::default(),
             link_previews: Arc::new(LinkPreviews::new(&replicas.outbound, replicas.rate_limits.clone())),
+            call_media: CallMedia::start(&replicas.outbound, &replicas.cluster, &replicas.containments)
+                .context("[calls] cannot be used")?,
             notifier: parts.notifier.clone(),
             page_url: config.page_url(),
             serves_clients: Box::new(move || node.serves_clients()),

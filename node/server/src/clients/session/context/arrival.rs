@@ -14,6 +14,7 @@ use node_base::net::connection::Inbound;
 use security::detect::{Flag, Flags, Kind, Signal, SignalFacts};
 use security::watch::signals;
 
+use super::super::calls;
 use super::super::core::LoginInfo;
 use super::super::login::{self, CompletedLogin};
 use super::super::reads::SessionReader;
@@ -123,8 +124,16 @@ impl SessionContext {
         let token = Cell::new(token.as_ref().map(HolderToken::of));
         let limits = Limits { dedupe_window_ms: login::id_window_ms(&self.services, &identity), ..limits };
         let push_key = apps::push_key(&self.services.cluster, &identity.app);
-        let login_info =
-            LoginInfo { app: identity.app.clone(), user: identity.user.clone(), expires_ms, limits, push_key, stay };
+        let calls = calls::support(&self.services).ok();
+        let login_info = LoginInfo {
+            app: identity.app.clone(),
+            user: identity.user.clone(),
+            expires_ms,
+            limits,
+            push_key,
+            calls,
+            stay,
+        };
         let id = Arc::new(device.id.clone());
         let key = UserKey { app: identity.app.clone(), user: identity.user.clone() };
         let session = self.slot.number;

@@ -19,6 +19,7 @@ use self::streams::OutgoingStreams;
 pub(in crate::clients::session) use self::streams::StreamedText;
 use super::tasks::QueuedTask;
 use super::{SessionCore, SessionEffect, SessionPhase};
+use crate::clients::session::calls::OutgoingSignal;
 use crate::people::containment::{BlockedHosts, Restraint};
 
 /// A message for the members of a conversation that are online.
@@ -26,12 +27,16 @@ use crate::people::containment::{BlockedHosts, Restraint};
 pub(in crate::clients::session) enum EphemeralMessage {
     Typing(ConversationId),
     Signal(ConversationId, SignalBody),
+    CallSignal(ConversationId, OutgoingSignal),
     Stream(ConversationId, StreamedText),
 }
 
 impl EphemeralMessage {
     pub(super) fn conversation(&self) -> &ConversationId {
-        let (Self::Typing(conversation) | Self::Signal(conversation, _) | Self::Stream(conversation, _)) = self;
+        let (Self::Typing(conversation)
+        | Self::Signal(conversation, _)
+        | Self::CallSignal(conversation, _)
+        | Self::Stream(conversation, _)) = self;
         conversation
     }
 
@@ -45,7 +50,7 @@ impl EphemeralMessage {
 
     fn has_blocked_link(&self, links: &BlockedHosts) -> bool {
         match self {
-            Self::Typing(_) => false,
+            Self::Typing(_) | Self::CallSignal(..) => false,
             Self::Signal(_, body) => serde_json::to_value(body).is_ok_and(|shown| links.in_json(&shown)),
             Self::Stream(_, written) => links.in_text(&written.text),
         }
@@ -108,7 +113,9 @@ impl SessionCore {
             EphemeralMessage::Typing(ref conversation) if !self.ephemeral.may_send_typing(now_ms, conversation) => {
                 self.write(&ServerFrame::Done { re });
             }
-            EphemeralMessage::Signal(..) if !self.ephemeral.may_send_signal(now_ms) => {
+            EphemeralMessage::Signal(..) | EphemeralMessage::CallSignal(..)
+                if !self.ephemeral.may_send_signal(now_ms) =>
+            {
                 let message = format!("at most {} signals per second", limits::SIGNALS_PER_S);
                 self.send_error(Some(re), ErrorCode::Overloaded, &message, Some(1_000));
             }
@@ -126,7 +133,9 @@ impl SessionCore {
                     }
                 }
             }
-            EphemeralMessage::Typing(_) | EphemeralMessage::Signal(..) => self.enqueue_ephemeral(Some(re), message),
+            EphemeralMessage::Typing(_) | EphemeralMessage::Signal(..) | EphemeralMessage::CallSignal(..) => {
+                self.enqueue_ephemeral(Some(re), message)
+            }
         }
     }
 
@@ -154,7 +163,7 @@ impl SessionCore {
             EphemeralMessage::Typing(conversation) => {
                 self.ephemeral.typing_sent_ms.remove(conversation);
             }
-            EphemeralMessage::Signal(..) => {}
+            EphemeralMessage::Signal(..) | EphemeralMessage::CallSignal(..) => {}
             // The part has not reached the readers, so the parts after it do not continue what they see.
             EphemeralMessage::Stream(_, failed) => {
                 let waiting = self.tasks.iter_mut().filter_map(|(_, task)| match task {
@@ -218,6 +227,7 @@ impl SessionCore {
             && self.cursors.has(conversation)
             && self.has_space()
             && let Some(frame) = self.ephemeral.incoming_streams.admit(frame)
+            && let Some(frame) = self.seats.admit(frame)
         {
             self.write_encoded(frame);
         }

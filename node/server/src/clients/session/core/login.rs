@@ -39,6 +39,7 @@ impl SessionCore {
             limits: login_info.limits,
             push_key: login_info.push_key,
             stay: login_info.stay,
+            calls: login_info.calls,
         });
     }
 

@@ -1,6 +1,7 @@
 //! The decisions of a session, without a clock, a socket or a cluster. Every method is one input. The results are
 //! collected as [`SessionEffect`]s, in order.
 
+mod calls;
 mod delivery;
 pub(super) mod ephemeral;
 mod login;
@@ -23,8 +24,8 @@ use chat::limits;
 use chat::parse::edit_mentions;
 use chat::render::parse_frame;
 use chat::wire::{
-    Appearance, ClientFrame, Credentials, Device, FactorProof, Limits, Position, RecentConversation, Request,
-    ServerFrame, Token,
+    Appearance, CallSupport, ClientFrame, Credentials, Device, FactorProof, Limits, Position, RecentConversation,
+    Request, ServerFrame, Token,
 };
 use node_base::net::connection::InputEnd;
 use node_base::net::frames::encode;
@@ -36,9 +37,11 @@ use self::phase::SessionPhase;
 use self::previews::PreviewRequests;
 pub(super) use self::refused::{SentError, TimedRefusal};
 use self::tasks::QueuedTask;
+use super::calls::CallStart;
 use super::cursors::Cursors;
 use super::message::SessionState;
 use super::requests::{self, Route};
+use super::seats::HeldSeats;
 use super::work::{PageRead, PageWork, RequestRefusal, TaskWork};
 use crate::messaging::conversation::ActionFailure;
 use crate::people::containment::Restraint;
@@ -82,6 +85,11 @@ pub(super) enum SessionEffect {
         after: Option<u64>,
         conversation: ConversationId,
         action: ConversationAction,
+    },
+    /// The result arrives in `call_prepared`.
+    PrepareCall {
+        re: u64,
+        start: CallStart,
     },
     /// Retried until the deadline. The result arrives in `retried`.
     RetryUntil {
@@ -178,6 +186,7 @@ pub(super) struct LoginInfo {
     /// With the app's own values.
     pub(super) limits: Limits,
     pub(super) push_key: Option<String>,
+    pub(super) calls: Option<CallSupport>,
     /// The secret for later logins of the device.
     pub(super) stay: Option<String>,
 }
@@ -237,6 +246,9 @@ pub(super) struct SessionCore {
     tasks: VecDeque<(Option<u64>, QueuedTask)>,
     ephemeral: EphemeralState,
     previews: PreviewRequests,
+    seats: HeldSeats,
+    /// Calls whose mode is being decided.
+    starting_calls: usize,
     /// Refusals that are sent once their duration or their reason is known.
     pending_refusals: usize,
     bad_frames: u32,
@@ -281,6 +293,8 @@ impl SessionCore {
             tasks: VecDeque::new(),
             ephemeral: EphemeralState::default(),
             previews: PreviewRequests::default(),
+            seats: HeldSeats::default(),
+            starting_calls: 0,
             pending_refusals: 0,
             bad_frames: 0,
             queued_bytes: 0,
@@ -388,6 +402,9 @@ impl SessionCore {
         if let Some(conversation) = route.as_ref().ok().and_then(Route::viewed_conversation) {
             self.follow_unlisted(conversation);
         }
+        if let Some(seat) = route.as_ref().ok().and_then(Route::seat) {
+            self.seats.hold(seat);
+        }
         match route {
             Err(refusal) => self.refuse(re, refusal),
             Ok(Route::OutOfOrder) => self.out_of_order(re, "log in once per connection"),
@@ -407,18 +424,9 @@ impl SessionCore {
                 if edited_mentions.is_some() {
                     action = action.replacing_mentions(edited_mentions);
                 }
-                if let Some(code) = self.restraint.forbids(&conversation, &action) {
-                    return self.refuse_contained(now_ms, re, code, Some(&conversation));
-                }
-                if self.pending.misses_predecessor(&action, predecessor) {
-                    return self.send_failure(re, conversation, ActionFailure::Rejected(ErrorCode::PredecessorMissing));
-                }
-                if let ConversationAction::Send { client_msg_id, .. } = &action {
-                    self.counters.sends += 1;
-                    self.ephemeral.end_stream(*client_msg_id);
-                }
-                self.effects.extend(self.pending.add(now_ms, re, conversation, action, predecessor));
+                self.submit(now_ms, re, conversation, action, predecessor);
             }
+            Ok(Route::Call(start)) => self.start_call(re, start),
             Ok(Route::Ephemeral(message)) => self.send_ephemeral(now_ms, re, message),
             Ok(Route::Subscribe(users)) => self.subscribe(re, users),
             Ok(Route::Unsubscribe(users)) => self.unsubscribe(re, users),
@@ -431,10 +439,34 @@ impl SessionCore {
         }
     }
 
+    fn submit(
+        &mut self,
+        now_ms: u64,
+        re: u64,
+        conversation: ConversationId,
+        action: ConversationAction,
+        predecessor: Option<ClientMsgId>,
+    ) {
+        if let Some(code) = self.restraint.forbids(&conversation, &action)
+            && !calls::hangs_up(&action)
+        {
+            return self.refuse_contained(now_ms, re, code, Some(&conversation));
+        }
+        if self.pending.misses_predecessor(&action, predecessor) {
+            return self.send_failure(re, conversation, ActionFailure::Rejected(ErrorCode::PredecessorMissing));
+        }
+        if let ConversationAction::Send { client_msg_id, .. } = &action {
+            self.counters.sends += 1;
+            self.ephemeral.end_stream(*client_msg_id);
+        }
+        self.effects.extend(self.pending.add(now_ms, re, conversation, action, predecessor));
+    }
+
     /// Number of requests without an answer.
     fn in_flight(&self) -> usize {
         let pages = self.pending_pages.len() + usize::from(self.page_in_flight);
-        self.pending.len() + self.tasks.len() + self.ephemeral.in_flight() + self.pending_refusals + pages
+        let actions = self.pending.len() + self.starting_calls;
+        actions + self.tasks.len() + self.ephemeral.in_flight() + self.pending_refusals + pages
     }
 
     // --- answers to effects --------------------------------------------------------------------------------------

@@ -39,6 +39,7 @@ pub(super) fn ready() -> SessionCore {
             expires_ms: None,
             limits: Limits::default(),
             push_key: None,
+            calls: None,
             stay: None,
         },
         0,
@@ -178,6 +179,7 @@ fn a_session_lasts_as_long_as_its_token_and_one_request_about_the_login_is_under
         expires_ms: Some(1_005_000),
         limits: Limits::default(),
         push_key: None,
+        calls: None,
         stay: None,
     };
     core.logged_in(0, 1, login_info, 1_000_000);
