@@ -171,6 +171,10 @@ fn line(event: &WireEvent) -> String {
         EventContent::Pinned { target, by } => format!("-- {by} pinned #{target}"),
         EventContent::Unpinned { target, by } => format!("-- {by} unpinned #{target}"),
         EventContent::PollClosed { target, counts, .. } => format!("-- poll #{target} has ended: {counts:?}"),
+        EventContent::CallChanged { target, call } => match call.reason {
+            Some(_) => format!("-- call #{target} has ended: {}", call.to_text()),
+            None => format!("-- call #{target} was answered"),
+        },
         EventContent::FindableChanged { findable, by } => {
             format!("-- {by} changed the group: {}", describe_change(&GroupChange::Findable(*findable)))
         }

@@ -16,7 +16,7 @@ pub struct DataRecipient {
 
 /// Returns all recipients. With the default configuration these are the possible ones.
 pub fn all(config: &NodeConfig) -> Vec<DataRecipient> {
-    [of_messages(config), of_notices(config), of_records(config)].concat()
+    [of_messages(config), of_calls(config), of_notices(config), of_records(config)].concat()
 }
 
 fn row(
@@ -72,6 +72,32 @@ fn of_messages(config: &NodeConfig) -> Vec<DataRecipient> {
             "users see previews of links",
             "[outbound] link_previews",
             if config.outbound.link_previews { vec!["every public site".to_owned()] } else { Vec::new() },
+        ),
+    ]
+}
+
+fn of_calls(config: &NodeConfig) -> Vec<DataRecipient> {
+    vec![
+        row(
+            "the other person in a call",
+            "sound and pictures; and the user's IP addresses, unless the call must use the relay",
+            "devices connect directly where they can",
+            "[calls] relay_only",
+            Vec::new(),
+        ),
+        row(
+            "a relay for calls",
+            "IP addresses, times, a pseudonym, and sound and pictures that it cannot decrypt",
+            "calls pass firewalls, and hide addresses",
+            "[calls] relays",
+            config.calls.relays.iter().map(ToString::to_string).collect(),
+        ),
+        row(
+            "a LiveKit server",
+            "ids of users and groups, IP addresses, times, and sound and pictures that it can decrypt",
+            "groups make calls",
+            "[calls.livekit]",
+            config.calls.livekit.iter().map(|livekit| host_in_url(&livekit.url).to_owned()).collect(),
         ),
     ]
 }

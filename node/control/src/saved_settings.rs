@@ -28,13 +28,15 @@ const OWN: [&str; 11] = [
     "apps",
 ];
 /// Sections that reach people and systems outside the cluster.
-const OUTSIDE: [&str; 4] = ["acme", "bucket", "notify", "security.syslog"];
+const OUTSIDE: [&str; 5] = ["acme", "bucket", "calls.livekit", "notify", "security.syslog"];
 /// Keys that name files, besides those in [`OWN`].
-const FILES: [&str; 17] = [
+const FILES: [&str; 19] = [
     "client.certificate",
     "client.private_key",
     "bucket.access_key_file",
     "bucket.secret_key_file",
+    "calls.relay_secret_file",
+    "calls.livekit.api_secret_file",
     "notify.webhook_key",
     "notify.ca",
     "notify.mail.password_file",

@@ -40,7 +40,7 @@ mkdir -p "$tree/var/backups/campanile"
 put 644 "$here/copyright" $doc/copyright
 # Messages and alerts name pages of the manual.
 cp -R "$root/docs" "$tree/$doc/docs"
-for file in prometheus/prometheus.yml prometheus/alerts.yml grafana; do
+for file in prometheus/prometheus.yml prometheus/alerts.yml grafana coturn; do
     mkdir -p "$tree/usr/share/campanile/$(dirname "$file")"
     cp -R "$here/../$file" "$tree/usr/share/campanile/$file"
 done

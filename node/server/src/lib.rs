@@ -4,6 +4,7 @@
 mod access_tests;
 mod assets;
 mod backends;
+mod calls;
 mod clients;
 #[cfg(test)]
 mod golden;

@@ -48,6 +48,15 @@ pub(super) fn check(config: &NodeConfig) -> Vec<ConfigProblem> {
         problems.secret("bucket.access_key_file", read_secret_text(&bucket.access_key_file).map(drop));
         problems.secret("bucket.secret_key_file", read_secret_text(&bucket.secret_key_file).map(drop));
     }
+    for (key, file) in config.calls.secret_files() {
+        match read_token(file) {
+            Err(SecretError::Weak { .. }) => {
+                let message = format!("{} holds a secret that is easy to guess", file.display());
+                problems.add(key, message, Some("make one with `openssl rand -hex 32`"));
+            }
+            read => problems.secret(key, read.map(drop)),
+        }
+    }
     if let Some(private_key) = config.security.syslog.as_ref().and_then(|syslog| syslog.private_key.as_ref()) {
         problems.secret("security.syslog.private_key", read_secret_text(private_key).map(drop));
     }

@@ -5,6 +5,7 @@
 
 mod acme;
 mod bucket;
+mod calls;
 mod document;
 pub mod edit;
 mod files;
@@ -32,6 +33,7 @@ use storage::vault::{Vault, VaultContents};
 pub use ::security::syslog::SyslogSection;
 pub use acme::AcmeSection;
 pub use bucket::BucketSection;
+pub use calls::{CallsSection, LiveKitSection, RelayOnly, RelayTransport, RelayUrl};
 pub use notify::host_in_url;
 pub use notify::{AppRecipients, MailEncryption, MailSection, NotifySection, Recipients};
 pub use outbound::{AppNetworks, HostPattern, NamedServer, OutboundSection};
@@ -68,6 +70,7 @@ pub struct NodeConfig {
     pub security: SecuritySection,
     pub notify: NotifySection,
     pub outbound: OutboundSection,
+    pub calls: CallsSection,
     pub log: LogSection,
     #[serde(default)]
     pub apps: Vec<AppSection>,

@@ -27,6 +27,7 @@ pub(super) fn apply(mut config: NodeConfig, base: &Path, report: &mut Report<'_>
     check_listeners(&config, report);
     check_storage(&config, report);
     check_people(&config, report);
+    config.calls.check(report);
     resolve_paths(&mut config, base, report);
     config
 }
@@ -170,7 +171,7 @@ fn check_notify(notify: &NotifySection, report: &mut Report<'_>) {
 
 /// Relative paths start at the directory of the configuration file.
 fn resolve_paths(config: &mut NodeConfig, base: &Path, report: &mut Report<'_>) {
-    let NodeConfig { node, client, peer, admin, bucket, keys, security, notify, outbound, apps, .. } = config;
+    let NodeConfig { node, client, peer, admin, bucket, keys, security, notify, outbound, calls, apps, .. } = config;
     let mut required = vec![
         ("node.data_dir", &mut node.data_dir),
         ("client.certificate", &mut client.certificate),
@@ -191,7 +192,8 @@ fn resolve_paths(config: &mut NodeConfig, base: &Path, report: &mut Report<'_>) 
         *path = base.join(&*path);
     }
     let of_bucket = bucket.iter_mut().flat_map(|bucket| [&mut bucket.access_key_file, &mut bucket.secret_key_file]);
-    for path in of_bucket.chain(security.syslog.as_mut().map(|syslog| &mut syslog.ca)) {
+    let of_livekit = calls.livekit.as_mut().map(|livekit| &mut livekit.api_secret_file);
+    for path in of_bucket.chain(of_livekit).chain(security.syslog.as_mut().map(|syslog| &mut syslog.ca)) {
         *path = base.join(&*path);
     }
     let mut optional: Vec<&mut Option<PathBuf>> = vec![
@@ -204,6 +206,7 @@ fn resolve_paths(config: &mut NodeConfig, base: &Path, report: &mut Report<'_>) 
         &mut security.playbooks,
         &mut notify.webhook_key,
         &mut outbound.password_file,
+        &mut calls.relay_secret_file,
     ];
     optional.extend(notify.mail.as_mut().map(|mail| &mut mail.password_file));
     optional.extend(security.syslog.iter_mut().flat_map(|syslog| [&mut syslog.certificate, &mut syslog.private_key]));

@@ -50,6 +50,7 @@ fn judge(service: &TriedService, config: &str) -> Finding {
             let next = match settings.split_once(' ') {
                 // A command of one app.
                 Some(("campanile", _)) => format!("{settings} --config {config}"),
+                Some(("[calls]", _)) => "see \"Check the relay\" in docs/operate/calls.md".to_owned(),
                 _ => format!("compare {settings} in the configuration with that service, then restart the node"),
             };
             Finding::problem(OUTBOUND, purpose.clone(), next)

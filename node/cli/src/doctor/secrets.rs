@@ -30,6 +30,7 @@ fn secret_files(config: &NodeConfig) -> Vec<&Path> {
     let secret = config.bucket.as_ref().map(|bucket| &bucket.secret_key_file);
     let optional = [keys.unlock.as_ref(), config.notify.webhook_key.as_ref(), password, proxy, access, secret];
     let mut files: Vec<&Path> = required.into_iter().chain(optional.into_iter().flatten()).map(AsRef::as_ref).collect();
+    files.extend(config.calls.secret_files().map(|(_, file)| file.as_path()));
     files.sort_unstable();
     files.dedup();
     files

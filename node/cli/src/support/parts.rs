@@ -58,6 +58,10 @@ pub(super) fn configuration(config: &NodeConfig) -> Value {
             "page": recipients(&notify.page), "drill": recipients(&notify.drill), "privacy": recipients(&notify.privacy),
             "apps": notify.apps.len(),
         },
+        "calls": {
+            "enabled": config.calls.enabled, "relay_only": format!("{:?}", config.calls.relay_only).to_lowercase(),
+            "relays": config.calls.relays.len(), "livekit_is_set": config.calls.livekit.is_some(),
+        },
         "log": { "format": format!("{:?}", config.log.format).to_lowercase() },
         "apps": apps.len(),
     })

@@ -76,6 +76,7 @@ fn outgoing_calls() -> Vec<OutgoingCall> {
         limits::PREVIEWS_PER_MINUTE
     );
     let ldap = format!("{}, {} KiB of an answer", seconds(limits::LDAP_ANSWER_MS), limits::LDAP_ANSWER_BYTES >> 10);
+    let livekit = format!("{}, 8 MiB of the answer", seconds(limits::WEBHOOK_DEADLINE_MS));
     let staff = "staff, by the admin listener";
     vec![
         call(
@@ -118,10 +119,18 @@ fn outgoing_calls() -> Vec<OutgoingCall> {
             &[("run/acme/order.rs", 2), ("run/acme/advice.rs", 2)],
             ["a certificate authority", "`[acme]`", &http, "new certificates and failures in the node's log"],
         ),
+        call(
+            &[("calls/livekit.rs", 1)],
+            ["the LiveKit server", "`[calls.livekit]`", &livekit, "failures in the node's log"],
+        ),
         call(&[("operators/outbound.rs", 1)], ["a test of these servers", "an operator", &http, "`node.try_outbound`"]),
         call(
             &[("net/outbound/mod.rs", 1), ("net/outbound/connector.rs", 1)],
             ["the proxy of these HTTP calls", "`[outbound]`, or the environment", "those of the call", "as the call"],
+        ),
+        call(
+            &[("calls/relay_check.rs", 2)],
+            ["a test of the relay for calls", "`[calls]`", "10 s, 2 KiB of an answer", "`node.try_outbound`"],
         ),
         call(
             &[("messaging/files/bucket.rs", 1)],

@@ -5,6 +5,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use chat::push::PushCarrier;
+use futures_util::TryFutureExt;
 use futures_util::future::{BoxFuture, join_all};
 use node_base::config::{NodeConfig, host_in_url};
 use node_base::net::outbound::{CallPurpose, Outbound};
@@ -15,6 +16,7 @@ use uuid::Uuid;
 
 use crate::backends::push::PushNotifier;
 use crate::backends::webhooks::WebhookService;
+use crate::calls::{try_livekit, try_relay};
 use crate::ldap::LdapService;
 use crate::messaging::files::Bucket;
 use crate::messaging::filters::MessageFilters;
@@ -105,7 +107,7 @@ async fn run(attempts: Vec<Attempt<'_>>) -> Vec<TriedService> {
     join_all(attempts.into_iter().map(Attempt::run)).await
 }
 
-fn settings_attempts<'a>(config: &'a NodeConfig, outbound: &Outbound) -> Vec<Attempt<'a>> {
+fn settings_attempts<'a>(config: &'a NodeConfig, outbound: &'a Outbound) -> Vec<Attempt<'a>> {
     let mut attempts = Vec::new();
     if let Some(mail) = &config.notify.mail {
         let attempt = Box::pin(notify::try_mail(&config.notify, mail));
@@ -137,6 +139,17 @@ fn settings_attempts<'a>(config: &'a NodeConfig, outbound: &Outbound) -> Vec<Att
         });
         let purpose = "files of messages".to_owned();
         attempts.push(Attempt { purpose, service: service.to_owned(), settings: "[bucket]".to_owned(), attempt });
+    }
+    for url in &config.calls.relays {
+        let attempt = Box::pin(try_relay(url, outbound).map_err(|error| format!("{error:#}")));
+        let purpose = "relay for calls".to_owned();
+        attempts.push(Attempt { purpose, service: url.to_string(), settings: "[calls] relays".to_owned(), attempt });
+    }
+    if let Some(livekit) = &config.calls.livekit {
+        let attempt = Box::pin(try_livekit(livekit, outbound).map_err(|error| format!("{error:#}")));
+        let purpose = "calls in groups".to_owned();
+        let service = host_in_url(&livekit.url).to_owned();
+        attempts.push(Attempt { purpose, service, settings: "[calls.livekit]".to_owned(), attempt });
     }
     let databases = [&config.security.geoip_city, &config.security.geoip_asn];
     attempts.extend(databases.into_iter().flatten().map(|path| database_attempt(path)));

@@ -12,7 +12,7 @@ use crate::config::{HostPattern, NamedServer, NodeConfig};
 /// Whose server is called. Each has its own connections, so that no call uses one that another could not open.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum CallPurpose {
-    /// Servers in the node's configuration: recipients of notices, and the authority of `[acme]`.
+    /// Servers in the node's configuration: recipients of notices, the authority of `[acme]`, and LiveKit.
     Notices,
     /// Servers that the staff of an app names: webhooks, hooks of filters, push services with the app's credentials.
     Apps,
