@@ -42,7 +42,8 @@ test("the manual's example makes a call", { skip: noNode || noBrowser }, async (
   t.after(() => pages.close());
   const browser = await launch(["--use-fake-device-for-media-stream=fps=5", "--use-fake-ui-for-media-stream"]);
   t.after(() => browser.close());
-  const context = await browser.newContext();
+  // Without these, Chromium connects only by a default route, which the network of the tests lacks.
+  const context = await browser.newContext({ permissions: ["microphone", "camera"] });
   async function open(user, peer) {
     const tab = await openTab(context, pages, { url: node.client, user, peer, token: node.users[user].token });
     await tab.evaluate(observe);
