@@ -10,9 +10,11 @@ export const loadRest = () =>
     import("#client/proof.js"),
     import("#client/polling/fallback.js"),
     import("#client/device.js"),
+    import("#client/calls/media.js"),
     import("../src/emoji/picker.js"),
     import("emoji-list"),
     import("../src/reading/colours.js"),
     import("../src/files/viewer.js"),
+    import("../src/calls/window.js"),
     import("../src/login/index.js"),
   ]);

@@ -91,7 +91,7 @@ const fewFiles = {
     esbuild.onLoad(
       {
         filter:
-          /page.install\.js$|src.(extras|site.site|files.viewer|emoji.picker|login.index|push|offline.keeper|core.thread-views)\.js$/,
+          /page.install\.js$|src.(extras|site.site|files.viewer|calls.window|emoji.picker|login.index|push|offline.keeper|core.thread-views)\.js$/,
       },
       async ({ path }) => ({
         contents: `import "#chat/index.js";\n${await readFile(path, "utf8")}`,
@@ -103,6 +103,7 @@ const fewFiles = {
 /** Files of the chat, and the modules of the client that each needs. @type {Record<string, string[]>} */
 const CLIENT_PARTS = {
   "pictures.js": ["preview.js"],
+  "calls.js": ["calls.js"],
   "search.js": ["search.js"],
   "uploaded.js": ["pictures.js"],
   "schedule.js": ["later.js", "saved.js"],

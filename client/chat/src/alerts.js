@@ -1,5 +1,6 @@
 // What tells of new messages while one looks elsewhere: a sound and notifications. Both are the user's choice.
 
+import { whenMissed } from "./calls/missed.js";
 import { isOn } from "./features.js";
 import { t } from "./language.js";
 import { deviceMemory } from "./memory.js";
@@ -73,7 +74,7 @@ export function makeAlerts(client, { said, only, isOpen, account, reminderIn, si
   push?.state().then(shown.tidySoon);
   const { ring, ringOnce } = makeBell(client, signal);
 
-  const end = client.on("message", async (message) => {
+  async function announce(message) {
     if (only && message.conversation !== only) return;
     const looking = !document.hidden && document.hasFocus();
     const { id, title, kind, mutedUntil } = client.getConversation(whereIs(client, message));
@@ -97,12 +98,28 @@ export function makeAlerts(client, { said, only, isOpen, account, reminderIn, si
     const heading = reminder ? t("Reminder") : kind === "group" ? t("{name} in {title}", { name, title }) : name;
     // Phones refuse this without a service worker.
     shown.add(heading, { body: reminder || inShort(client, message), tag, data, silent }).catch(() => {});
-  });
+  }
 
+  const end = client.on("message", (message) =>
+    message.call ? whenMissed(client, message, announce, signal) : announce(message),
+  );
   signal.addEventListener("abort", end);
 
   return {
     settings,
+    /** Notifies of a call until the signal `until`. Returns whether it may be heard: the choice of a sound is about messages only. */
+    ring({ conversation, peer }, body, until) {
+      const { notifications, quiet } = settings();
+      // A push has the same tag, so its notification ends here, too.
+      const tag = `call:${conversation}`;
+      until.addEventListener("abort", () => shown.close(tag));
+      if (client.getConversation(conversation).mutedUntil > Date.now() || isQuiet(quiet, new Date())) return false;
+      const silent = !isOn(client, "sound");
+      const options = { body, tag, silent, data: { conversation }, requireInteraction: true };
+      if (notifications && (document.hidden || !document.hasFocus()))
+        shown.add(nameOf(client, peer), options).catch(() => {});
+      return !silent;
+    },
     /** Whether notifications arrive while the page is closed, or why not. */
     reach: async () => push?.state() ?? (account.isWholePage && !worker ? "notStaying" : "noWorker"),
     /** Returns whether it is so now: the browser asks the user before the first notification. */

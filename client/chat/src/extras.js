@@ -5,6 +5,7 @@
 import "./refusals.js";
 import { appNotice } from "./account.js";
 import { makeAlerts } from "./alerts.js";
+import { makeCalls } from "./calls/calls.js";
 import { ask } from "./dialogs/asks.js";
 import { details } from "./dialogs/details.js";
 import { newConversation, own, show } from "./dialogs/dialogs.js";
@@ -96,6 +97,7 @@ export function makeExtras(client, chat) {
   });
   const { makeSendLater, makeReferences, actions, reminderIn } = makeSchedule(client, { at, only, open, signal });
   const alerts = makeAlerts(client, { ...chat, said, isOpen, reminderIn });
+  const calls = makeCalls(client, chat, alerts);
   // Without the list there is no other way to these choices.
   if (only && account.element.worker) {
     const onclick = () => show(dialog, t("New messages"), alertChoices(alerts));
@@ -106,7 +108,7 @@ export function makeExtras(client, chat) {
     compose.extend({ makeTray, makeSendLater, makeWriting });
     conversation.extend({
       makeAttachments,
-      makeCards,
+      makeCards: () => makeCards(client, calls),
       makePreviews,
       makeReferences,
       makeWaiting,
@@ -123,6 +125,7 @@ export function makeExtras(client, chat) {
   showPending(client, chat);
   const pictures = showUploaded(client, [chat.views.chat, ...Object.values(chat.views.parts)], signal);
   const drawers = [makeBlockedBar(client, chat), makeStatusLine(client, chat)];
+  if (calls) drawers.push(calls.draw);
   if (!only) drawers.push(makeTabs(client, { at, stored, list, signal }));
   if (!only) listenForShortcuts(client, chat);
   const sharing = makeSharing(client, chat);

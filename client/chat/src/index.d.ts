@@ -20,7 +20,8 @@ export type Feature =
   | "details"
   | "formatting"
   | "blocking"
-  | "links";
+  | "links"
+  | "calls";
 
 export interface ChatWords {
   /** In the head, in place of the conversation's name and of the line below it. */

@@ -1,6 +1,7 @@
 // @ts-check
 // The rarer kinds of messages: docs/build/message-kinds.md. Until this is loaded, each shows its one line.
 
+import { makeCallCards } from "./calls/card.js";
 import { make } from "./dom.js";
 import { t } from "./language.js";
 import { saidIn } from "./message.js";
@@ -35,12 +36,14 @@ const merged = ({ title, items }) =>
     items.map((/** @type {any} */ { from, body }) => make("blockquote", {}, isolated(from), ": ", contentsOf(body))),
   );
 
-/** Returns what gives a message's card, if it has one. @param {ChatClient & { site?: any }} client */
-export function makeCards(client) {
+/** Returns what gives a message's card, if it has one. @param {ChatClient & { site?: any }} client @param {Parameters<typeof makeCallCards>[1]} calls */
+export function makeCards(client, calls) {
+  const callCard = makeCallCards(client, calls);
   /** By the body, which an edit replaces. @type {WeakMap<object, HTMLElement>} */
   const cards = new WeakMap();
   return (/** @type {Message} */ message) => {
     const { body } = message;
+    if (message.call) return callCard(message);
     if (!body || !/^(location|contact|merged|custom)$/.test(body.kind)) return undefined;
     if (!cards.has(body)) {
       const own = body.kind === "merged" ? merged(body) : block(contentsOf(body));

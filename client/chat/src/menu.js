@@ -69,8 +69,8 @@ export function makeMenu(client, { menu, dialog, compose, pickEmoji, threads, mo
   }
 
   function actions(message) {
-    const { conversation, seq, body } = message;
-    const text = isFile(body) ? body.text : message.text;
+    const { conversation, seq, body, call } = message;
+    const text = isFile(body) ? body.text : !call && message.text;
     const { kind, role } = client.getConversation(conversation);
     const rules = kind === "private" || role !== "member";
     const field = threads.composeAt(back) ?? compose;
@@ -86,7 +86,8 @@ export function makeMenu(client, { menu, dialog, compose, pickEmoji, threads, mo
           close();
           threads.openAt(message);
         }),
-      isOn(client, "forwarding") &&
+      !call &&
+        isOn(client, "forwarding") &&
         item("forward", t("Forward"), () => {
           close(null);
           forward(client, dialog, message);
@@ -119,6 +120,7 @@ export function makeMenu(client, { menu, dialog, compose, pickEmoji, threads, mo
         }),
       ),
       rules &&
+        !call &&
         isOn(client, "pins") &&
         item("pin", t(message.pinned ? "Unpin" : "Pin"), () => {
           close();

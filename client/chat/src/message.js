@@ -17,10 +17,18 @@ export function inShort(client, message) {
 
 /** A long text costs a long time to lay out, and one line shows its beginning alone. */
 function withoutMarks(client, message) {
+  if (message.call) return callLabel(client, message);
   const said = saidIn(message).slice(0, 400);
   // The name of a file or of a place has no formats.
   return message.body.text || message.poll ? plain(parse(said, mentioned(client, message))) : said;
 }
+
+export const isMissed = (client, message) =>
+  message.from !== client.user && /missed|cancelled|busy/.test(message.call?.reason);
+
+/** The service's own text of a call is English. */
+export const callLabel = (client, message) =>
+  t(isMissed(client, message) ? "Missed call" : message.call.video ? "Video call" : "Voice call");
 
 /** Of a file that is its caption, else "Photo" and the like. */
 export const saidIn = ({ body, text, poll }) =>

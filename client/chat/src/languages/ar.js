@@ -731,4 +731,57 @@ export default {
     "لا تُرسل الرسائل التي تحوي هذا الرابط لأنه يؤدي إلى صفحة ضارة.",
   "Copies of your data wait, because somebody else may have used your account. You get yours when that is settled.":
     "نسخ بياناتك معلّقة لاحتمال أن شخصًا آخر استخدم حسابك. ستحصل على نسختك بعد حل الأمر.",
+
+  // Calls
+  Call: "مكالمة",
+  "Voice call": "مكالمة صوتية",
+  "Video call": "مكالمة فيديو",
+  "Incoming voice call": "مكالمة صوتية واردة",
+  "Incoming video call": "مكالمة فيديو واردة",
+  "Missed call": "مكالمة فائتة",
+  "Call back": "معاودة الاتصال",
+  "Call back with video": "معاودة الاتصال بالفيديو",
+  "Starting the call…": "جارٍ بدء المكالمة…",
+  "Ringing…": "جارٍ الرنين…",
+  "In progress": "جارية",
+  "Reconnecting…": "جارٍ إعادة الاتصال…",
+  "Call ended": "انتهت المكالمة",
+  "Call failed": "فشلت المكالمة",
+  "The connection was lost.": "انقطع الاتصال.",
+  "No answer": "لم يتم الرد",
+  Cancelled: "أُلغيت",
+  Declined: "رُفضت",
+  Busy: "الخط مشغول",
+  Accept: "قبول",
+  "Accept without video": "قبول بدون فيديو",
+  "Hang up": "إنهاء",
+  "End the call": "إنهاء المكالمة",
+  "Mute the microphone": "كتم الميكروفون",
+  "Their microphone is muted": "ميكروفون الطرف الآخر مكتوم",
+  "Share the screen": "مشاركة الشاشة",
+  "You are sharing your screen.": "تجري مشاركة شاشتك.",
+  "Large window": "نافذة كبيرة",
+  "Turn on the sound": "تشغيل الصوت",
+  Devices: "الأجهزة",
+  Microphone: "الميكروفون",
+  Camera: "الكاميرا",
+  Speaker: "مكبر الصوت",
+  "The microphone is blocked. Allow it in the browser's settings for this site, and try again.":
+    "الميكروفون محظور. اسمح به في إعدادات المتصفح لهذا الموقع ثم أعد المحاولة.",
+  "The microphone does not start. Another program may be using it.": "تعذّر تشغيل الميكروفون. ربما يستخدمه برنامج آخر.",
+  "The camera is blocked. Allow it in the browser's settings for this site.":
+    "الكاميرا محظورة. اسمح بها في إعدادات المتصفح لهذا الموقع.",
+  "There is no camera that can be used.": "لا توجد كاميرا متاحة.",
+  "The camera does not start. Another program may be using it.": "تعذّر تشغيل الكاميرا. ربما يستخدمها برنامج آخر.",
+  "The browser or the system does not let this page share the screen.":
+    "لا يسمح المتصفح أو النظام لهذه الصفحة بمشاركة الشاشة.",
+  "Calls need a page with HTTPS, and a browser that allows them.":
+    "تتطلب المكالمات صفحة تستخدم HTTPS ومتصفحًا يسمح بها.",
+  "The two devices cannot reach each other. Try another network, or ask the people who run this chat.":
+    "تعذّر الاتصال بين الجهازين. جرّب شبكة أخرى أو اسأل القائمين على هذه الدردشة.",
+  "This person accepts no calls from you.": "هذا الشخص لا يقبل مكالماتك.",
+  "This conversation has a call already.": "توجد مكالمة جارية في هذه المحادثة.",
+  "The call was answered on another device.": "تم الرد على المكالمة من جهاز آخر.",
+  "This call needs a relay server, and there is none. Ask the people who run this chat.":
+    "تتطلب هذه المكالمة خادم ترحيل وهو غير متوفر. اسأل القائمين على هذه الدردشة.",
 };

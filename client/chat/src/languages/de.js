@@ -751,4 +751,59 @@ export default {
     "Nachrichten mit diesem Link werden nicht gesendet, weil er zu einer schädlichen Seite führt.",
   "Copies of your data wait, because somebody else may have used your account. You get yours when that is settled.":
     "Kopien Ihrer Daten warten, weil Ihr Konto vielleicht von anderen benutzt wurde. Sie erhalten Ihre, sobald das geklärt ist.",
+
+  // Calls
+  Call: "Anruf",
+  "Voice call": "Sprachanruf",
+  "Video call": "Videoanruf",
+  "Incoming voice call": "Eingehender Sprachanruf",
+  "Incoming video call": "Eingehender Videoanruf",
+  "Missed call": "Verpasster Anruf",
+  "Call back": "Zurückrufen",
+  "Call back with video": "Mit Video zurückrufen",
+  "Starting the call…": "Anruf wird gestartet…",
+  "Ringing…": "Es klingelt…",
+  "In progress": "Läuft",
+  "Reconnecting…": "Neu verbinden…",
+  "Call ended": "Anruf beendet",
+  "Call failed": "Anruf fehlgeschlagen",
+  "The connection was lost.": "Die Verbindung ist abgebrochen.",
+  "No answer": "Keine Antwort",
+  Cancelled: "Abgebrochen",
+  Declined: "Abgelehnt",
+  Busy: "Besetzt",
+  Accept: "Annehmen",
+  "Accept without video": "Ohne Video annehmen",
+  "Hang up": "Auflegen",
+  "End the call": "Anruf beenden",
+  "Mute the microphone": "Mikrofon stummschalten",
+  "Their microphone is muted": "Das Mikrofon der Gegenseite ist stumm",
+  "Share the screen": "Bildschirm teilen",
+  "You are sharing your screen.": "Sie teilen Ihren Bildschirm.",
+  "Large window": "Großes Fenster",
+  "Turn on the sound": "Ton einschalten",
+  Devices: "Geräte",
+  Microphone: "Mikrofon",
+  Camera: "Kamera",
+  Speaker: "Lautsprecher",
+  "The microphone is blocked. Allow it in the browser's settings for this site, and try again.":
+    "Das Mikrofon ist gesperrt. Erlauben Sie es in den Browsereinstellungen für diese Seite, und versuchen Sie es erneut.",
+  "The microphone does not start. Another program may be using it.":
+    "Das Mikrofon startet nicht. Vielleicht nutzt es ein anderes Programm.",
+  "The camera is blocked. Allow it in the browser's settings for this site.":
+    "Die Kamera ist gesperrt. Erlauben Sie sie in den Browsereinstellungen für diese Seite.",
+  "There is no camera that can be used.": "Es gibt keine nutzbare Kamera.",
+  "The camera does not start. Another program may be using it.":
+    "Die Kamera startet nicht. Vielleicht nutzt sie ein anderes Programm.",
+  "The browser or the system does not let this page share the screen.":
+    "Der Browser oder das System erlaubt dieser Seite nicht, den Bildschirm zu teilen.",
+  "Calls need a page with HTTPS, and a browser that allows them.":
+    "Anrufe brauchen eine Seite mit HTTPS und einen Browser, der sie erlaubt.",
+  "The two devices cannot reach each other. Try another network, or ask the people who run this chat.":
+    "Die beiden Geräte erreichen einander nicht. Versuchen Sie ein anderes Netz, oder fragen Sie die Betreiber dieses Chats.",
+  "This person accepts no calls from you.": "Diese Person nimmt keine Anrufe von Ihnen an.",
+  "This conversation has a call already.": "In dieser Unterhaltung läuft schon ein Anruf.",
+  "The call was answered on another device.": "Der Anruf wurde auf einem anderen Gerät angenommen.",
+  "This call needs a relay server, and there is none. Ask the people who run this chat.":
+    "Dieser Anruf braucht einen Relay-Server, doch es gibt keinen. Fragen Sie die Betreiber dieses Chats.",
 };

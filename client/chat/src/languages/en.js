@@ -739,4 +739,59 @@ export default {
     "Messages with this link are not sent, because it leads to a harmful page.",
   "Copies of your data wait, because somebody else may have used your account. You get yours when that is settled.":
     "Copies of your data wait, because somebody else may have used your account. You get yours when that is settled.",
+
+  // Calls
+  Call: "Call",
+  "Voice call": "Voice call",
+  "Video call": "Video call",
+  "Incoming voice call": "Incoming voice call",
+  "Incoming video call": "Incoming video call",
+  "Missed call": "Missed call",
+  "Call back": "Call back",
+  "Call back with video": "Call back with video",
+  "Starting the call…": "Starting the call…",
+  "Ringing…": "Ringing…",
+  "In progress": "In progress",
+  "Reconnecting…": "Reconnecting…",
+  "Call ended": "Call ended",
+  "Call failed": "Call failed",
+  "The connection was lost.": "The connection was lost.",
+  "No answer": "No answer",
+  Cancelled: "Cancelled",
+  Declined: "Declined",
+  Busy: "Busy",
+  Accept: "Accept",
+  "Accept without video": "Accept without video",
+  "Hang up": "Hang up",
+  "End the call": "End the call",
+  "Mute the microphone": "Mute the microphone",
+  "Their microphone is muted": "Their microphone is muted",
+  "Share the screen": "Share the screen",
+  "You are sharing your screen.": "You are sharing your screen.",
+  "Large window": "Large window",
+  "Turn on the sound": "Turn on the sound",
+  Devices: "Devices",
+  Microphone: "Microphone",
+  Camera: "Camera",
+  Speaker: "Speaker",
+  "The microphone is blocked. Allow it in the browser's settings for this site, and try again.":
+    "The microphone is blocked. Allow it in the browser's settings for this site, and try again.",
+  "The microphone does not start. Another program may be using it.":
+    "The microphone does not start. Another program may be using it.",
+  "The camera is blocked. Allow it in the browser's settings for this site.":
+    "The camera is blocked. Allow it in the browser's settings for this site.",
+  "There is no camera that can be used.": "There is no camera that can be used.",
+  "The camera does not start. Another program may be using it.":
+    "The camera does not start. Another program may be using it.",
+  "The browser or the system does not let this page share the screen.":
+    "The browser or the system does not let this page share the screen.",
+  "Calls need a page with HTTPS, and a browser that allows them.":
+    "Calls need a page with HTTPS, and a browser that allows them.",
+  "The two devices cannot reach each other. Try another network, or ask the people who run this chat.":
+    "The two devices cannot reach each other. Try another network, or ask the people who run this chat.",
+  "This person accepts no calls from you.": "This person accepts no calls from you.",
+  "This conversation has a call already.": "This conversation has a call already.",
+  "The call was answered on another device.": "The call was answered on another device.",
+  "This call needs a relay server, and there is none. Ask the people who run this chat.":
+    "This call needs a relay server, and there is none. Ask the people who run this chat.",
 };

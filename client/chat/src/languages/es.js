@@ -749,4 +749,59 @@ export default {
     "Los mensajes con este enlace no se envían porque lleva a una página dañina.",
   "Copies of your data wait, because somebody else may have used your account. You get yours when that is settled.":
     "Las copias de tus datos están en espera porque otra persona pudo usar tu cuenta. Recibirás la tuya cuando se aclare.",
+
+  // Calls
+  Call: "Llamada",
+  "Voice call": "Llamada de voz",
+  "Video call": "Videollamada",
+  "Incoming voice call": "Llamada de voz entrante",
+  "Incoming video call": "Videollamada entrante",
+  "Missed call": "Llamada perdida",
+  "Call back": "Devolver la llamada",
+  "Call back with video": "Devolver la videollamada",
+  "Starting the call…": "Iniciando la llamada…",
+  "Ringing…": "Llamando…",
+  "In progress": "En curso",
+  "Reconnecting…": "Reconectando…",
+  "Call ended": "Llamada finalizada",
+  "Call failed": "La llamada ha fallado",
+  "The connection was lost.": "Se perdió la conexión.",
+  "No answer": "Sin respuesta",
+  Cancelled: "Cancelada",
+  Declined: "Rechazada",
+  Busy: "Ocupado",
+  Accept: "Aceptar",
+  "Accept without video": "Aceptar sin vídeo",
+  "Hang up": "Colgar",
+  "End the call": "Finalizar la llamada",
+  "Mute the microphone": "Silenciar el micrófono",
+  "Their microphone is muted": "La otra persona tiene el micrófono silenciado",
+  "Share the screen": "Compartir la pantalla",
+  "You are sharing your screen.": "Esta pantalla se está compartiendo.",
+  "Large window": "Ventana grande",
+  "Turn on the sound": "Activar el sonido",
+  Devices: "Dispositivos",
+  Microphone: "Micrófono",
+  Camera: "Cámara",
+  Speaker: "Altavoz",
+  "The microphone is blocked. Allow it in the browser's settings for this site, and try again.":
+    "El micrófono está bloqueado. Hay que permitirlo en los ajustes del navegador para este sitio y reintentar.",
+  "The microphone does not start. Another program may be using it.":
+    "El micrófono no se inicia. Puede que otro programa lo esté usando.",
+  "The camera is blocked. Allow it in the browser's settings for this site.":
+    "La cámara está bloqueada. Hay que permitirla en los ajustes del navegador para este sitio.",
+  "There is no camera that can be used.": "No hay ninguna cámara disponible.",
+  "The camera does not start. Another program may be using it.":
+    "La cámara no se inicia. Puede que otro programa la esté usando.",
+  "The browser or the system does not let this page share the screen.":
+    "El navegador o el sistema no permite a esta página compartir la pantalla.",
+  "Calls need a page with HTTPS, and a browser that allows them.":
+    "Las llamadas requieren una página con HTTPS y un navegador que las permita.",
+  "The two devices cannot reach each other. Try another network, or ask the people who run this chat.":
+    "Los dos dispositivos no logran conectarse. Conviene probar otra red o consultar a quienes gestionan este chat.",
+  "This person accepts no calls from you.": "Esta persona no acepta llamadas de esta cuenta.",
+  "This conversation has a call already.": "Ya hay una llamada en esta conversación.",
+  "The call was answered on another device.": "La llamada se contestó en otro dispositivo.",
+  "This call needs a relay server, and there is none. Ask the people who run this chat.":
+    "Esta llamada necesita un servidor de retransmisión y no hay ninguno. Conviene consultar a quienes gestionan este chat.",
 };

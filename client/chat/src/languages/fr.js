@@ -754,4 +754,59 @@ export default {
     "Les messages contenant ce lien ne sont pas envoyés, car il mène à une page dangereuse.",
   "Copies of your data wait, because somebody else may have used your account. You get yours when that is settled.":
     "Les copies de vos données sont en attente, car un tiers a peut-être utilisé votre compte. Vous recevrez la vôtre une fois cela réglé.",
+
+  // Calls
+  Call: "Appel",
+  "Voice call": "Appel vocal",
+  "Video call": "Appel vidéo",
+  "Incoming voice call": "Appel vocal entrant",
+  "Incoming video call": "Appel vidéo entrant",
+  "Missed call": "Appel manqué",
+  "Call back": "Rappeler",
+  "Call back with video": "Rappeler en vidéo",
+  "Starting the call…": "Lancement de l’appel…",
+  "Ringing…": "Sonnerie…",
+  "In progress": "En cours",
+  "Reconnecting…": "Reconnexion…",
+  "Call ended": "Appel terminé",
+  "Call failed": "Échec de l’appel",
+  "The connection was lost.": "La connexion a été perdue.",
+  "No answer": "Pas de réponse",
+  Cancelled: "Annulé",
+  Declined: "Refusé",
+  Busy: "Occupé",
+  Accept: "Accepter",
+  "Accept without video": "Accepter sans vidéo",
+  "Hang up": "Raccrocher",
+  "End the call": "Terminer l’appel",
+  "Mute the microphone": "Couper le micro",
+  "Their microphone is muted": "Son micro est coupé",
+  "Share the screen": "Partager l’écran",
+  "You are sharing your screen.": "Vous partagez votre écran.",
+  "Large window": "Grande fenêtre",
+  "Turn on the sound": "Activer le son",
+  Devices: "Appareils",
+  Microphone: "Micro",
+  Camera: "Caméra",
+  Speaker: "Haut-parleur",
+  "The microphone is blocked. Allow it in the browser's settings for this site, and try again.":
+    "Le micro est bloqué. Autorisez-le dans les réglages du navigateur pour ce site, puis réessayez.",
+  "The microphone does not start. Another program may be using it.":
+    "Le micro ne démarre pas. Un autre programme l’utilise peut-être.",
+  "The camera is blocked. Allow it in the browser's settings for this site.":
+    "La caméra est bloquée. Autorisez-la dans les réglages du navigateur pour ce site.",
+  "There is no camera that can be used.": "Aucune caméra n’est disponible.",
+  "The camera does not start. Another program may be using it.":
+    "La caméra ne démarre pas. Un autre programme l’utilise peut-être.",
+  "The browser or the system does not let this page share the screen.":
+    "Le navigateur ou le système n’autorise pas cette page à partager l’écran.",
+  "Calls need a page with HTTPS, and a browser that allows them.":
+    "Les appels nécessitent une page en HTTPS et un navigateur qui les autorise.",
+  "The two devices cannot reach each other. Try another network, or ask the people who run this chat.":
+    "Les deux appareils ne parviennent pas à se joindre. Essayez un autre réseau, ou contactez les responsables de ce chat.",
+  "This person accepts no calls from you.": "Cette personne n’accepte pas vos appels.",
+  "This conversation has a call already.": "Un appel est déjà en cours dans cette conversation.",
+  "The call was answered on another device.": "L’appel a été pris sur un autre appareil.",
+  "This call needs a relay server, and there is none. Ask the people who run this chat.":
+    "Cet appel nécessite un serveur relais, mais il n’y en a pas. Contactez les responsables de ce chat.",
 };

@@ -58,9 +58,17 @@ export function makeShown(client, { registration, hasBadge, show, signal }) {
 
   return {
     tidySoon,
+    /** @param {string} tag */
+    async close(tag) {
+      const notes = all();
+      own.delete(tag);
+      for (const note of await notes) if (note.tag === tag) note.close();
+    },
     /** A push has told of it or of a later one, while this page had no connection. @param {Notified} notified */
     has: async ({ conversation, seq = 0 }) =>
-      (await all()).some(({ data }) => data?.conversation === conversation && data.seq >= seq),
+      (await all()).some(
+        ({ tag, data }) => !tag.startsWith("call:") && data?.conversation === conversation && data.seq >= seq,
+      ),
     /** Phones show only a worker's notifications. @param {string} title @param {NotificationOptions & { tag: string }} options */
     async add(title, options) {
       const worker = registration();

@@ -24,6 +24,10 @@ const words = () => ({
   expired: t("This message has expired"),
   reminder: t("Reminder"),
   unsent: t("A scheduled message was not sent."),
+  voiceCall: t("Incoming voice call"),
+  videoCall: t("Incoming video call"),
+  missedCall: t("Missed call"),
+  call: t("Call"),
   test: t("Notifications work."),
 });
 

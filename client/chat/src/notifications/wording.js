@@ -12,21 +12,29 @@ export const SITE_LINK = "campanile-chat";
 /** The service words a reminder in English or Chinese, and puts the user's note behind a colon. @param {string} text */
 const noteIn = (text) => text.replace(/^[^:]*:? ?/, "");
 
+/** @param {NonNullable<PushContent["call"]>} call */
+function callWord({ state, video, reason }) {
+  if (state === "ringing") return video ? "videoCall" : "voiceCall";
+  return /missed|cancelled|busy/.test(`${reason}`) ? "missedCall" : "call";
+}
+
 /** @param {PushContent} content @param {Recipient} recipient @param {Date} now @param {Notified[]} shown */
 export function notificationOf(content, { words, language, service, isWholePage, sound, quiet }, now, shown) {
-  const { type, conversation, thread, seq, from, name, text } = content;
+  const { type, conversation, thread, seq, from, name, text, call } = content;
+  const rings = call?.state === "ringing";
   const withoutText = conversation?.startsWith("g:") ? words.inGroup : words.message;
   // The open page may have told of it before its connection broke.
-  const isKnown = seq && shown.some((one) => one?.conversation === conversation && one.seq === seq);
+  const isKnown = seq && !call && shown.some((one) => one?.conversation === conversation && one.seq === seq);
   return {
     title: from === "system" ? words.system : (name ?? from ?? words.chat),
     body: type === "message" ? (text ?? withoutText) : (words[type] ?? words.message),
+    ...(call && { body: words[callWord(call)] ?? text }),
     lang: language,
     ...(content.later_id && text?.startsWith("⏰") && { title: words.reminder, body: noteIn(text) }),
     ...(content.later_id && text?.startsWith("⚠") && { title: words.unsent, body: noteIn(text) }),
     ...(isWholePage && { icon: `${service}icons/192.png`, badge: `${service}icons/badge.png` }),
     data: { conversation, thread, seq },
-    ...((isKnown || !sound || isQuiet(quiet, now)) && { silent: true, renotify: false }),
+    ...((isKnown || !(sound || rings) || isQuiet(quiet, now)) && { silent: true, renotify: false }),
   };
 }
 

@@ -5,7 +5,7 @@
 /** @typedef {Record<string, string | undefined>} Attributes */
 
 /** What serves a team, and is in the way of a customer with a question. */
-const OFF_IN_A_BOX = "polls later threads forwarding pins reports details formatting blocking links".split(" ");
+const OFF_IN_A_BOX = "polls later threads forwarding pins reports details formatting blocking links calls".split(" ");
 export const FEATURES = [
   ..."files voice emoji reactions replies editing deleting previews sound".split(" "),
   ...OFF_IN_A_BOX,

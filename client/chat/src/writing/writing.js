@@ -22,7 +22,7 @@ import css from "./writing.css";
 addStyles(css);
 
 /** Of a file that is its caption. @param {ChatClient} client @param {Message} message */
-export function canEdit(client, { type, from, seq, body, poll, time }) {
+export function canEdit(client, { type, from, seq, body, poll, call, time }) {
   const hasText = body?.kind === "text" || body?.kind === "action" || isFile(body);
   const isTooOld = client.getEditWindow && client.getServiceTime() - time > client.getEditWindow();
   return (
@@ -32,6 +32,7 @@ export function canEdit(client, { type, from, seq, body, poll, time }) {
     Boolean(seq) &&
     hasText &&
     !poll &&
+    !call &&
     !isTooOld
   );
 }

@@ -24,7 +24,7 @@ export function addPollsAndFolders(client, { wanted, alter, update, changed }) {
     profiles: () => ({ profiles: [] }),
   };
   Object.assign(client, {
-    supports: () => !wanted.has("old"),
+    supports: (feature) => feature !== "calls" && !wanted.has("old"),
     getServiceTime: () => Date.now(),
     request: async (frame) => answers[frame.type]?.(frame) ?? request(frame),
     async send(id, body, options) {

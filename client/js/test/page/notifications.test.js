@@ -46,9 +46,9 @@ test("a push has the user's words, and sounds once and not at night", () => {
   assert.deepEqual([of().silent, of({}, "23:00").silent, of({}, "12:00", [message]).silent], [undefined, true, true]);
 });
 
-async function begin(t, options) {
+async function begin(t, options, settings) {
   const device = await chromiumDevice(t, options);
-  const dev = await startNode();
+  const dev = await startNode({ settings });
   const [alice, bob] = ["alice", "bob"].map((user) => {
     const client = createClient({ url: dev.client, user, getToken: () => dev.users[user].token, WebSocket });
     client.connect();
@@ -175,4 +175,36 @@ test("a site with the kit notifies by a worker of one line", { skip }, async (t)
   assert.equal(tab.page.url(), `${site.url}/inbox`);
   await tab.run('document.querySelector("campanile-chat").client.logout()');
   await until(() => screen.run("navigator.serviceWorker.getRegistrations().then((all) => !all.length)"), "no worker");
+});
+
+test("a call's notification ends with its ringing, and a missed call leaves one", { skip }, async (t) => {
+  const { device, dev, alice, bob } = await begin(t, { locale: "de" }, '[calls]\nrelay_only = "never"');
+  const screen = await device.tab(new URL("v1/nodes", dev.page).href);
+  const tab = await logIn(device, dev.page, "bob", dev.users.bob.password);
+  await tab.page.getByLabel("Benachrichtigungen anzeigen").check();
+  await tab.see("small", "Auch wenn diese Seite geschlossen ist.");
+  await tab.run("void (document.hasFocus = () => false)");
+  async function ring() {
+    const { seq } = await alice.request({ type: "start_call", user: "bob", client_msg_id: crypto.randomUUID() });
+    await shows(screen, "alice: Eingehender Sprachanruf");
+    return { conversation: "p:alice:bob", seq };
+  }
+
+  await bob.request({ type: "decline_call", ...(await ring()) });
+  await shows(screen);
+  const missed = await ring();
+  await alice.request({ type: "end_call", ...missed });
+  await shows(screen, "alice: Verpasster Anruf");
+  await bob.request({ type: "read", ...missed });
+  await shows(screen);
+
+  // A push leads to the page, where it still rings.
+  await bobLeaves(tab, { alice, bob });
+  await ring();
+  const opened = await device.tab(await device.click("/worker.js"));
+  await opened.page.locator("#call").getByText("Ablehnen").click();
+  await opened.page.locator(".call-card").nth(2).getByText("Abgelehnt").waitFor();
+  await bobLeaves(opened, { alice, bob });
+  await alice.request({ type: "end_call", ...(await ring()) });
+  await shows(screen, "alice: Verpasster Anruf");
 });
