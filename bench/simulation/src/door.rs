@@ -159,6 +159,7 @@ pub(crate) fn hello(re: u64, cluster: &Cluster, user: UserId) -> ServerFrame {
         limits: Limits::default(),
         push_key: None,
         stay: None,
+        calls: None,
     }
 }
 

@@ -3,6 +3,7 @@
 //! The nodes run `cluster` and `storage`, compiled from their own source for a simulated world ([`tokio`] is that). The
 //! clients run the Rust client's core. Between them, [`door`] is a minimal version of a node's sessions.
 
+mod calls;
 mod cluster_of_three;
 mod door;
 mod faults;
@@ -18,6 +19,7 @@ mod story;
 mod strikes;
 mod wire;
 
+pub use calls::{SimulatedCalls, simulate_calls};
 pub use cluster_of_three::acked_apart;
 pub use faults::InjectedFaults;
 pub use outcome::SimulationResult;

@@ -124,17 +124,22 @@ impl SimulatedNodes {
 
     /// A node purges its whole log, so that nodes that are down need a snapshot.
     pub(crate) fn compact(&mut self, place: usize) {
-        let Ok(Some(cluster)) = self.nodes[place].poll_started() else { return };
-        let cluster = cluster.clone();
-        let process = self.nodes[place].process.clone();
-        process.run(|| {
-            tokio::spawn(async move {
-                for shard in 0..=cluster.shards() {
-                    // A failure does not matter.
-                    let _ = cluster.compact(ShardId(shard)).await;
-                }
-            })
+        self.spawn(place, |cluster| async move {
+            for shard in 0..=cluster.shards() {
+                // A failure does not matter.
+                let _ = cluster.compact(ShardId(shard)).await;
+            }
         });
+    }
+
+    /// Starts a task in the node's process, unless the node is down.
+    pub(crate) fn spawn<F>(&mut self, place: usize, task: impl FnOnce(Cluster) -> F)
+    where
+        F: Future<Output = ()> + Send + 'static,
+    {
+        let Ok(Some(cluster)) = self.nodes[place].poll_started() else { return };
+        let task = task(cluster.clone());
+        self.nodes[place].process.run(|| tokio::spawn(task));
     }
 
     /// Ends the simulation.

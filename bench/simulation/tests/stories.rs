@@ -1,10 +1,13 @@
 //! Simulations succeed whatever faults they have, and injected bugs are found.
 
+use std::collections::BTreeSet;
 use std::ops::Range;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
-use simulation::{Bug, ClusterKind, Options, SimulationResult, acked_apart, lose_two_in_turn, simulate};
+use simulation::{
+    Bug, ClusterKind, Options, SimulationResult, acked_apart, lose_two_in_turn, simulate, simulate_calls,
+};
 
 /// Number of seeds within which each bug is found.
 const PATIENCE: u64 = 3;
@@ -65,6 +68,20 @@ fn clusters_grow_and_shrink_and_everybody_sees_everything_once() {
 #[test]
 fn two_of_five_nodes_that_die_in_turn_stop_nothing_and_get_work_when_they_return() {
     assert_eq!(lose_two_in_turn(1), Vec::<String>::new());
+}
+
+#[test]
+#[expect(clippy::print_stdout, reason = "the figures show what a run has covered")]
+fn no_call_seats_two_devices_or_stays_open_for_ever() {
+    let mut reasons = BTreeSet::new();
+    for seed in 0..sized(2, 30) {
+        let calls = simulate_calls(seed);
+        println!("seed {seed}: {:?}, {} crossed, {} overtaken", calls.ended, calls.crossed, calls.overtaken);
+        assert!(calls.wrong.is_empty(), "seed {seed}: {:#?}", calls.wrong);
+        assert!(calls.crossed > 0 && calls.overtaken > 0, "seed {seed} has no races");
+        reasons.extend(calls.ended.into_keys());
+    }
+    assert_eq!(reasons.len(), 6, "calls have only ended as {reasons:?}");
 }
 
 #[test]

@@ -69,8 +69,9 @@ pub(crate) fn since_the_beginning() -> Option<Duration> {
     SimInstant::try_now().map(SimInstant::elapsed_since_start)
 }
 
+/// Some time always passes, as on a real machine. Otherwise a loop that sleeps until a time is exceeded would never end.
 pub fn sleep(duration: Duration) -> SimSleep {
-    SimRuntime::sleep(duration)
+    SimRuntime::sleep(duration.max(Duration::from_nanos(1)))
 }
 
 pub fn sleep_until(deadline: Instant) -> SimSleep {
