@@ -58,6 +58,8 @@ enum JavaScriptPart {
     Packages,
     Client,
     ChatPage,
+    /// Video between two browsers.
+    Calls,
     Console,
     Backends,
     React,
@@ -68,6 +70,7 @@ impl JavaScriptPart {
         match file.trim_end_matches(".test.js").split('/').collect::<Vec<_>>()[..] {
             [.., "package" | "apps" | "commonjs" | "guide" | "unread"] => Self::Packages,
             ["js", _, "page", ..] => Self::ChatPage,
+            ["js", _, "clinic", ..] => Self::Calls,
             ["js", _, "console" | "identity", ..] => Self::Console,
             ["node", ..] => Self::Backends,
             ["react", ..] => Self::React,
@@ -143,6 +146,11 @@ fn javascript_client_does_what_it_promises() -> Result<()> {
 #[test]
 fn javascript_chat_page_works_in_a_browser() -> Result<()> {
     test_javascript(JavaScriptPart::ChatPage)
+}
+
+#[test]
+fn javascript_calls_pass_through_a_relay() -> Result<()> {
+    test_javascript(JavaScriptPart::Calls)
 }
 
 #[test]

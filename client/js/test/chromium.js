@@ -32,4 +32,4 @@ export const launchProfile = (options) =>
     args: [...QUIET, "--no-proxy-server", "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1"],
   });
 
-export const launch = () => chromium.launch({ executablePath, args: QUIET });
+export const launch = (more = []) => chromium.launch({ executablePath, args: [...QUIET, ...more] });

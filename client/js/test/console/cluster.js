@@ -45,7 +45,7 @@ async function freePort(nodes) {
 }
 
 /** @param {string} binary @param {number} count @param {string} [settings] They continue the section `[notify]`. `client` has lines for `[client]`. */
-export async function startCluster(binary, count, settings = "", client = "") {
+export async function startCluster(binary, count, settings = "", client = "", shards = 4) {
   const dir = await mkdtemp(join(tmpdir(), "campanile-console-"));
   const port = await freePort(count);
   const cluster = join(dir, "cluster");
@@ -57,7 +57,7 @@ export async function startCluster(binary, count, settings = "", client = "") {
     "--nodes",
     `${count}`,
     "--shards",
-    "4",
+    `${shards}`,
     "--port",
     `${port}`,
   ]);
