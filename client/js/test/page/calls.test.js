@@ -25,7 +25,8 @@ function watchMedia() {
     const ask = navigator.mediaDevices[name].bind(navigator.mediaDevices);
     navigator.mediaDevices[name] = async (wanted) => {
       if (window.isRefused) throw new DOMException("", "NotAllowedError");
-      const stream = await ask(wanted);
+      // Small pictures save CPU.
+      const stream = await ask({ ...wanted, video: wanted.video && { width: 160, frameRate: 2 } });
       window.tracks.push(...stream.getTracks());
       return stream;
     };
@@ -114,7 +115,7 @@ test("a call rings above a closed box, and both sides control it while they chat
   await alice.press("Devices");
   await alice.call.locator("select[name=microphone]").selectOption({ label: "Fake Audio Input 2" });
   await alice.holds(() => window.tracks.at(-1).label === "Fake Audio Input 2");
-  await inspect(alice.page, "devices", { ownColours: true });
+  await inspect(alice.page, "devices");
   await bob.press("Large window");
   await alice.press("Camera");
   await bob.call.locator("video.remote").waitFor({ state: "hidden" });
