@@ -239,10 +239,7 @@ fn answers(call: &HookCall) -> (&'static str, &'static str) {
     }
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn apple_and_google_are_told_as_they_document_it() -> Result<()> {
-    let stage = TestStage::configured(1, 2, LOOPBACK).await?;
-    let service = HookReceiver::plain(0).await?;
+async fn stand_in_for_apple_and_google(stage: &TestStage, service: &HookReceiver) -> Result<()> {
     let admin = stage.cluster.admin(1)?;
     service.answer_with(answers)?;
     let server = format!("http://127.0.0.1:{}", service.port);
@@ -262,6 +259,15 @@ async fn apple_and_google_are_told_as_they_document_it() -> Result<()> {
         server,
     };
     admin.set_push(&app(), &fcm).await?;
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn apple_and_google_are_told_as_they_document_it() -> Result<()> {
+    let stage = TestStage::configured(1, 2, LOOPBACK).await?;
+    let service = HookReceiver::plain(0).await?;
+    let admin = stage.cluster.admin(1)?;
+    stand_in_for_apple_and_google(&stage, &service).await?;
     for (carrier, tokens) in
         [("apns", &["good", "gone", "bad", "busy", "large"][..]), ("fcm", &["good", "gone", "bad", "busy"])]
     {
@@ -298,5 +304,96 @@ async fn apple_and_google_are_told_as_they_document_it() -> Result<()> {
     let google = to("/v1/projects/p/messages:send")?;
     ensure!(google.header("authorization") == "Bearer ya29.a", "{}", google.head);
     ensure!(calls.iter().filter(|call| call.head.contains("/token")).count() == 1, "a token is used again");
+    Ok(())
+}
+
+/// Waits until the push service has had `count` requests whose first line has `path`, and returns the last of them.
+async fn nth_to(service: &HookReceiver, path: &str, count: usize) -> Result<HookCall> {
+    let is_to = |call: &HookCall| call.head.lines().next().is_some_and(|line| line.contains(path));
+    let nth = || service.calls().into_iter().filter(is_to).nth(count - 1);
+    until(&format!("{path} gets request {count}"), async || Ok(nth().is_some())).await?;
+    nth().context("the request")
+}
+
+/// Registers a device of bob with each carrier. Returns an iPhone that stays connected, as a suspended app does.
+async fn devices_that_ring(stage: &TestStage, service: &HookReceiver) -> Result<Raw> {
+    stand_in_for_apple_and_google(stage, service).await?;
+    let config = stage.config_file(1);
+    let url = format!("http://127.0.0.1:{}/push", service.port);
+    done(&["push", "backend", "--config", &config, "main", &url]).await?;
+    done(&["push", "web", "--config", &config, "main", "--contact", "mailto:ops@example.org"]).await?;
+    done(&["push", "texts", "--config", &config, "main", "on"]).await?;
+    register(stage, "bob", "browser", browser(service, "browser")).await?;
+    register(stage, "bob", "android", json!({ "carrier": "fcm", "token": "android" })).await?;
+    register(stage, "bob", "watch", json!({ "carrier": "backend", "token": "watch" })).await?;
+    let with_push_kit = async |name: &str, token: &str| {
+        let mut device = stage.logged_in("bob", name, 1).await?;
+        let push = json!({ "id": 2, "type": "set_push", "push": { "carrier": "apns", "token": name } });
+        for request in [push.clone(), json!({ "id": 3, "type": "set_call_push", "token": token }), push] {
+            let answer = ask(&mut device, request).await?;
+            ensure!(answer["type"] == "done", "{answer}");
+        }
+        anyhow::Ok(device)
+    };
+    with_push_kit("ipad", "bad").await?;
+    with_push_kit("iphone", "ca11").await
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_call_rings_through_each_carrier_and_stops() -> Result<()> {
+    let service = HookReceiver::plain(0).await?;
+    let settings = format!("{}\n[calls]\nrelay_only = \"never\"\n", service.settings());
+    let stage = TestStage::configured(1, 2, &settings).await?;
+    let mut iphone = Box::pin(devices_that_ring(&stage, &service)).await?;
+    let mut alice = stage.logged_in("alice", "laptop", 1).await?;
+    let start =
+        || json!({ "id": 2, "type": "start_call", "user": "bob", "client_msg_id": Uuid::now_v7(), "video": true });
+    let about = |kind: &str, seq: &Value| json!({ "id": 4, "type": kind, "conversation": "p:alice:bob", "seq": seq });
+    let watch = async |count| anyhow::Ok(nth_to(&service, "/push", count).await?.body()?["data"].take());
+    let android = async |count| anyhow::Ok(nth_to(&service, ":send", count).await?.body()?["message"].take());
+
+    // It rings, and no carrier keeps that for longer than the call waits.
+    let seq = ask(&mut alice, start()).await?["seq"].take();
+    let ring = watch(1).await?;
+    ensure!(ring["call"] == "ringing" && ring["content"]["text"] == "Video call", "{ring}");
+    let until_s = ring["until_ms"].as_u64().context("the end of the ring")? / 1_000;
+    let voip = nth_to(&service, "/ca11", 1).await?;
+    ensure!(voip.header("apns-push-type") == "voip" && voip.header("apns-topic") == "org.example.chat.voip");
+    ensure!(voip.header("apns-expiration").parse::<u64>()? <= until_s, "{}", voip.head);
+    let refused = nth_to(&service, "/ipad", 1).await?.body()?;
+    ensure!(refused["aps"]["alert"]["body"] == "Incoming call", "{refused}");
+    let google = android(1).await?;
+    let ttl_s: u64 = google["android"]["ttl"].as_str().unwrap_or_default().trim_end_matches('s').parse()?;
+    ensure!(google["data"]["call"] == "ringing" && ttl_s <= 45, "{google}");
+    ensure!(nth_to(&service, "/browser", 1).await?.header("ttl").parse::<u64>()? <= 45);
+
+    // One device answers, and the others stop. The end of that call tells nobody.
+    let mut answer = about("answer_call", &seq);
+    answer["seat"] = json!(Uuid::now_v7());
+    ensure!(ask(&mut iphone, answer).await?["type"] == "ack");
+    let stop = watch(2).await?;
+    ensure!(stop["call"] == "stopped" && stop["quiet"] == true && stop["topic"] == ring["topic"], "{stop}");
+    ensure!(android(2).await?["data"]["call"] == "stopped");
+    ensure!(nth_to(&service, "/browser", 2).await?.header("urgency") == "high");
+    ask(&mut alice, about("end_call", &seq)).await?;
+
+    // A missed call stays until it is read. PushKit gets only rings.
+    let seq = ask(&mut alice, start()).await?["seq"].take();
+    ensure!(watch(3).await?["call"] == "ringing");
+    nth_to(&service, "/ca11", 2).await?;
+    ask(&mut alice, about("end_call", &seq)).await?;
+    let missed = watch(4).await?;
+    ensure!(missed["call"] == "missed" && missed["content"]["text"] == "Missed video call", "{missed}");
+    ensure!(nth_to(&service, "/iphone", 1).await?.body()?["aps"]["alert"]["body"] == "Missed call");
+    ensure!(service.calls().iter().filter(|call| call.head.contains("/device/ca11")).count() == 2);
+    ask(&mut iphone, about("read", &seq)).await?;
+    ensure!(watch(5).await?["reason"] == "read");
+
+    // A recalled call stops, and names nobody.
+    let seq = ask(&mut alice, start()).await?["seq"].take();
+    ensure!(watch(6).await?["call"] == "ringing");
+    ask(&mut alice, about("recall", &seq)).await?;
+    let recalled = watch(7).await?;
+    ensure!(recalled["call"] == "stopped" && recalled["content"].get("from").is_none(), "{recalled}");
     Ok(())
 }

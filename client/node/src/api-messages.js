@@ -150,6 +150,11 @@ export class MessageApi extends ApiBase {
     return this.request(name, { conversation, seq, body: { by } });
   }
 
+  /** Ends a call between two users that rings or runs. @param {string} conversation @param {number} seq */
+  endCall(conversation, seq) {
+    return this.request("POST /conversations/{conversation}/messages/{seq}/call/end", { conversation, seq });
+  }
+
   /**
    * Has the service send a message later. The result's `later_id` names it, and becomes the message's `client_msg_id`.
    *

@@ -34,6 +34,8 @@ export class Message {
      * @type {NonNullable<MessageEvent["poll"]> | undefined}
      */
     this.poll = event.poll ?? undefined;
+    /** The state of the call, if a user has called the bot. @type {NonNullable<MessageEvent["call"]> | undefined} */
+    this.call = event.call ?? undefined;
     /** All of it, as docs/reference/events.md has it. @type {MessageEvent} */
     this.event = event;
   }

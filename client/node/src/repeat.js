@@ -16,6 +16,7 @@ const SAFE_POSTS = new Set([
   "/conversations/{conversation}/messages/{seq}/edit",
   "/conversations/{conversation}/messages/{seq}/recall",
   "/conversations/{conversation}/messages/{seq}/poll/close",
+  "/conversations/{conversation}/messages/{seq}/call/end",
   "/broadcasts",
   "/broadcasts/{broadcast}/stop",
   "/groups/{group}/members",

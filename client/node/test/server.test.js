@@ -117,6 +117,7 @@ test("broadcasts, scheduled messages and the end of a poll are repeated unchange
     (server) => server.stopBroadcast("b"),
     (server) => server.schedule({ user: "bob" }, "hi", { when: new Date(5_000) }),
     (server) => server.closePoll("g:1", 2),
+    (server) => server.endCall("p:a:b", 2),
   ];
   for (const call of calls) {
     const { server, asked } = await service(t, undefined, {});

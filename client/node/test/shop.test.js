@@ -176,3 +176,43 @@ test("the shop's bot stays in threads, searches and takes part in polls", option
   assert.deepEqual([poll.counts, poll.mine, poll.closed], [[1, 0], [0], true]);
   await assert.rejects(bot.vote(conversation, own, [1]), { name: "poll_closed" });
 });
+
+test("the shop follows a call and ends it", options, async (t) => {
+  const store = { load: async () => undefined, save: async () => {} };
+  const key = await readFile(node.token_key_file);
+  await server.importUsers([{ user: "buyer" }, { user: "desk" }]);
+  const [buyer, desk] = ["buyer", "desk"].map((user) => new Bot({ url: node.client, user, key, store }));
+  buyer.onMessage(() => {});
+  desk.onMessage(async ({ call, conversation, seq }) => {
+    if (call) await desk.client.request({ type: "answer_call", conversation, seq, seat: randomUUID() });
+  });
+  for (const bot of [buyer, desk]) {
+    const running = bot.run();
+    t.after(async () => {
+      bot.stop();
+      await running;
+    });
+    await until(() => bot.isOnline, "the bot is online");
+  }
+  await buyer.client.request({ type: "ask_contact", user: "desk" });
+  await desk.client.request({ type: "answer_contact", user: "buyer", accept: true });
+  const feed = { types: "call.*" };
+  const { cursor } = await server.request("GET /events", feed);
+  const told = async (index) =>
+    (await server.request("GET /events", { ...feed, after: cursor, wait: 5 })).events[index];
+
+  const { conversation, seq } = await buyer.client.request({
+    type: "start_call",
+    user: "desk",
+    client_msg_id: randomUUID(),
+  });
+  await until(() => told(0), "the answer");
+  assert.equal((await server.endCall(conversation, seq)).duplicate, false);
+  assert.equal((await server.endCall(conversation, seq)).duplicate, true);
+  await assert.rejects(server.endCall(conversation, seq + 1), { name: "event_not_found" });
+  const { type, data } = await until(() => told(1), "the end");
+  assert.deepEqual([(await told(0)).type, type], ["call.answered", "call.ended"]);
+  assert.deepEqual([data.target, data.call.reason], [seq, "completed"]);
+  const { events } = await server.history(conversation);
+  assert.deepEqual(events.find((event) => event.seq === seq).call, data.call);
+});

@@ -134,6 +134,7 @@ class Servers(unittest.TestCase):
             lambda server: server.stop_broadcast("b"),
             lambda server: server.schedule({"user": "bob"}, "hi", when={"at_ms": 5_000}),
             lambda server: server.close_poll("g:1", 2),
+            lambda server: server.end_call("p:a:b", 2),
         ]
         for call in calls:
             service = Service(self, None, {})

@@ -1,9 +1,10 @@
 //! One fixture with every feature goes through every operation. A stored type that the fixture lacks fails the test.
 //!
-//! `talk`, `accounts` and `office` make the fixture. `operations` must change nothing of what `shown` reads, and
+//! `talk`, `calls`, `accounts` and `office` make the fixture. `operations` must change nothing of what `shown` reads, and
 //! `promises` follows the marked `words`. The story goes on after a failed expectation, so that one run reports all.
 
 mod accounts;
+mod calls;
 mod census;
 mod copies;
 mod office;
@@ -58,6 +59,7 @@ async fn story(scene: &mut Scene) -> Result<()> {
         accounts::forgotten_password,
         talk::deferred_by_backend,
         talk::pictures,
+        calls::make,
         office::level_7,
         shown::remember,
         operations::kill_leader,

@@ -8,13 +8,13 @@ use tests::attachments::with_pieces;
 use tests::person::signed;
 use uuid::Uuid;
 
-use super::census;
 use super::copies::{disclosure, export, own_copy};
 use super::operations::{wait_for_erasure, wait_for_sweep};
 use super::scene::{Scene, items, plain};
 use super::shown::{self, READERS};
 use super::talk::{CLUB, HELD, MEMBER, OWNER, Party, WITNESS};
 use super::words::MarkedWord;
+use super::{calls, census};
 use crate::second_factor::text;
 
 pub(super) async fn copy(scene: &Scene) -> Result<()> {
@@ -22,6 +22,9 @@ pub(super) async fn copy(scene: &Scene) -> Result<()> {
     for name in [MEMBER.name, "dana"] {
         let copy = own_copy(scene, name).await?;
         let left_out = scene.note(copy.json("left-out.json"));
+        if name == MEMBER.name {
+            scene.note(calls::are_in(scene, &copy));
+        }
         let copy = copy.text();
         let is_excused = |word: &MarkedWord| {
             word.is_listed(&left_out) && (word.is_preview() || !(word.is_own_content() && word.is_in(&shown)))
@@ -38,6 +41,7 @@ pub(super) async fn copy(scene: &Scene) -> Result<()> {
 pub(super) async fn export_and_import(scene: &mut Scene) -> Result<()> {
     let exported = export(scene, "moving").await?;
     let left_out = exported.json("left-out-kinds.json")?;
+    scene.check(exported.json("left-out.json")?["calls_as_text"] == 4, "the export does not count its calls");
     let exported = exported.text();
     let (moved, left): (Vec<_>, Vec<_>) =
         scene.words_of(MEMBER.name).into_iter().partition(|word| word.is_in(&exported));
@@ -48,6 +52,7 @@ pub(super) async fn export_and_import(scene: &mut Scene) -> Result<()> {
     let arrived = json!(shown::read_as_user(scene, MEMBER.name).await?);
     let all = arrived.to_string();
     scene.check_none("exported, and not shown after the import", moved.iter().filter(|word| !word.is_in(&all)));
+    scene.check(all.contains("Missed video call") && all.contains("Video call, "), "calls have not moved as texts");
     let mut voter = scene.user(MEMBER.name).await?;
     let mut events = items(&arrived[format!("history g:{}", MEMBER.group)]["events"]);
     let poll = events.find(|event| event["poll"]["vote_once"] == true).context("the secret poll has moved")?;
@@ -79,6 +84,7 @@ pub(super) async fn hold(scene: &mut Scene) -> Result<()> {
     all_is_there("the user").await?;
     Box::pin(destroy_as_others(scene, &HELD)).await?;
     all_is_there("the owner, the backend and retention").await?;
+    scene.note(calls::are_in(scene, &disclosure(scene, name).await?));
     scene.run(&format!("user erase {name} --yes")).await;
     wait_for_erasure(scene, name, "held").await;
     // A refusal is as good as a delay.

@@ -178,6 +178,11 @@ class MessageApi(ApiBase):
         name = "POST /conversations/{conversation}/messages/{seq}/poll/close"
         return cast(t.Done, self.request(name, conversation=conversation, seq=seq, body=there(by=by)))
 
+    def end_call(self, conversation: str, seq: int) -> t.Done:
+        """Ends a call between two users that rings or runs."""
+        name = "POST /conversations/{conversation}/messages/{seq}/call/end"
+        return cast(t.Done, self.request(name, conversation=conversation, seq=seq))
+
     def schedule(
         self,
         to: t.To,

@@ -49,6 +49,11 @@ class Message:
         """The question and options, if it is a poll. Its counts are old: :meth:`Bot.get_poll` has the present ones."""
         return self.event.get("poll")
 
+    @property
+    def call(self) -> Mapping[str, Any] | None:
+        """The state of the call, if a user has called the bot."""
+        return self.event.get("call")
+
     async def reply(
         self, content: str | Mapping[str, Any] = "", *, file: FileSource | None = None, **more: Any
     ) -> int | None:

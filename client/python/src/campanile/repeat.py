@@ -24,6 +24,7 @@ _SAFE_POSTS = frozenset(
         "/conversations/{conversation}/messages/{seq}/edit",
         "/conversations/{conversation}/messages/{seq}/recall",
         "/conversations/{conversation}/messages/{seq}/poll/close",
+        "/conversations/{conversation}/messages/{seq}/call/end",
         "/broadcasts",
         "/broadcasts/{broadcast}/stop",
         "/groups/{group}/members",

@@ -1,11 +1,12 @@
 //! Public names of event types, as Standard Webhooks recommend: the subject, a full stop, and what happened to it.
 
+use chat::call::CallPhase;
 use chat::feed::AccountEvent;
 use chat::limits;
 use chat::wire::EventContent;
 
 /// The types of events in conversations.
-const KINDS: [&str; 21] = [
+const KINDS: [&str; 23] = [
     "message.sent",
     "message.edited",
     "message.recalled",
@@ -27,6 +28,8 @@ const KINDS: [&str; 21] = [
     "member.role_changed",
     "member.nickname_changed",
     "poll.closed",
+    "call.answered",
+    "call.ended",
 ];
 
 /// The types of events about accounts.
@@ -65,6 +68,8 @@ pub(crate) fn of(content: &EventContent) -> &'static str {
         EventContent::RoleChanged { .. } => "member.role_changed",
         EventContent::NicknameChanged { .. } => "member.nickname_changed",
         EventContent::PollClosed { .. } => "poll.closed",
+        EventContent::CallChanged { call, .. } if call.state == CallPhase::Ended => "call.ended",
+        EventContent::CallChanged { .. } => "call.answered",
         EventContent::FindableChanged { .. } => "group.findable_changed",
         // Backends never receive these.
         EventContent::Hidden | EventContent::Unknown => "message.hidden",

@@ -195,7 +195,7 @@ pub(super) struct Audience {
 impl Audience {
     /// Reads on the blocking pool. `read` is repeated until no data is missing, so it must have no side effects, and
     /// has to continue after missing data ([`read_each`]).
-    async fn gather<T: Send + 'static>(
+    pub(super) async fn gather<T: Send + 'static>(
         &self,
         read: impl Fn(&Self) -> Result<T, StorageError> + Send + Sync + 'static,
     ) -> Result<T, StorageError> {
@@ -266,7 +266,7 @@ impl Audience {
         Ok(users)
     }
 
-    fn recipient(
+    pub(super) fn recipient(
         &self,
         app: &AppId,
         user: &UserId,

@@ -60,6 +60,13 @@ impl PushOutcome {
     }
 }
 
+/// The two addresses that an app has on an iPhone.
+#[derive(Clone, Copy)]
+enum AppleToken<'a> {
+    Device(&'a str),
+    PushKit(&'a str),
+}
+
 pub(super) struct Carriers {
     outbound: Outbound,
     /// For push services that devices name.
@@ -117,6 +124,7 @@ impl Carriers {
             badge: None,
             unread: None,
             kind: NotificationKind::Read,
+            call_token: None,
         };
         match self.send(&to, &notification).await {
             PushOutcome::Accepted | PushOutcome::Gone => Ok(ACCEPTS_KEY.to_owned()),
@@ -142,9 +150,14 @@ impl Carriers {
             },
             None => None,
         };
+        if let Some(outcome) = self.ring_iphone(to, notification, sealed.as_deref()).await {
+            return outcome;
+        }
         let outcome = match credentials {
             PushCredentials::Web { contact, .. } => self.web(credentials, contact, to, notification, sealed).await,
-            PushCredentials::Apns { .. } => self.apns(credentials, to, notification, sealed).await,
+            PushCredentials::Apns { .. } => {
+                self.apns(credentials, AppleToken::Device(&to.token), notification, sealed).await
+            }
             PushCredentials::Fcm { .. } => self.fcm(credentials, to, notification, sealed).await,
             PushCredentials::Backend { url, secret } => self.backend(url, secret, to, notification, sealed).await,
         };
@@ -153,6 +166,28 @@ impl Carriers {
             self.working.lock().insert(to.carrier);
         }
         outcome
+    }
+
+    /// Rings by PushKit, which Firebase cannot do. Nothing else may go this way: iOS ends an app that shows no call for
+    /// it. Returns `None` if the device is to get an ordinary notification.
+    async fn ring_iphone(
+        &self,
+        to: &PushTarget,
+        notification: &Notification,
+        sealed: Option<&[u8]>,
+    ) -> Option<PushOutcome> {
+        notification.kind.rings_until_ms()?;
+        let is_phone = matches!(to.carrier, PushCarrier::Apns | PushCarrier::Fcm);
+        let token = AppleToken::PushKit(notification.call_token.as_deref().filter(|_| is_phone)?);
+        let credentials = self.credentials.get(&PushCarrier::Apns)?;
+        let outcome = Box::pin(self.apns(credentials, token, notification, sealed.map(<[u8]>::to_vec))).await;
+        let why = match outcome.unwrap_or_else(|failed| failed) {
+            PushOutcome::Gone => "Apple does not know the token".to_owned(),
+            PushOutcome::Refused(why) => why,
+            outcome => return Some(outcome),
+        };
+        tracing::warn!(event = "push_refused", why, "cannot ring by PushKit, sending an ordinary notification");
+        None
     }
 
     /// The outcome for a token that is dead, unless the credentials are wrong for all devices.
@@ -183,7 +218,7 @@ impl Carriers {
             (AUTHORIZATION, &format!("vapid t={token}, k={key}")),
             (CONTENT_ENCODING, "aes128gcm"),
             (CONTENT_TYPE, "application/octet-stream"),
-            (HeaderName::from_static("ttl"), &TTL_S.to_string()),
+            (HeaderName::from_static("ttl"), &notification.kind.ttl_s().to_string()),
             (HeaderName::from_static("topic"), &notification.topic),
             (HeaderName::from_static("urgency"), urgency(notification.kind)),
         ])?;
@@ -197,30 +232,35 @@ impl Carriers {
     async fn apns(
         &self,
         credentials: &PushCredentials,
-        to: &PushTarget,
+        to: AppleToken<'_>,
         notification: &Notification,
         sealed: Option<Vec<u8>>,
     ) -> Result<PushOutcome, PushOutcome> {
         let (PushCredentials::Apns { topic, server, .. }, Some(apple)) = (credentials, &self.apple) else {
             return Ok(PushOutcome::Gone);
         };
-        if !to.token.chars().all(|c| c.is_ascii_alphanumeric()) {
+        let (AppleToken::Device(device) | AppleToken::PushKit(device)) = to;
+        if !device.chars().all(|c| c.is_ascii_alphanumeric()) {
             return Ok(PushOutcome::Gone);
         }
         let token = apple.token(credentials)?;
         let is_read = notification.kind == NotificationKind::Read;
         // Apple keeps one notification for a device that is off. One that removes another must not take its place.
-        let expires_s = if is_read { 0 } else { unix_ms() / 1_000 + TTL_S };
+        let expires_s = if is_read { 0 } else { unix_ms() / 1_000 + notification.kind.ttl_s() };
+        let (push_type, topic, aps) = match to {
+            AppleToken::PushKit(_) => ("voip", format!("{topic}.voip"), json!({})),
+            AppleToken::Device(_) => (if is_read { "background" } else { "alert" }, topic.clone(), aps(notification)),
+        };
         let headers = headers(&[
             (AUTHORIZATION, &format!("bearer {token}")),
-            (HeaderName::from_static("apns-topic"), topic),
-            (HeaderName::from_static("apns-push-type"), if is_read { "background" } else { "alert" }),
+            (HeaderName::from_static("apns-topic"), &topic),
+            (HeaderName::from_static("apns-push-type"), push_type),
             (HeaderName::from_static("apns-priority"), if is_read { "5" } else { "10" }),
             (HeaderName::from_static("apns-collapse-id"), &notification.topic),
             (HeaderName::from_static("apns-expiration"), &expires_s.to_string()),
         ])?;
-        let body = json!({ "aps": aps(notification), "campanile": to_base64(sealed) });
-        let url = format!("{server}/3/device/{}", to.token);
+        let body = json!({ "aps": aps, "campanile": to_base64(sealed) });
+        let url = format!("{server}/3/device/{device}");
         let response = post(&apple.outbound, &url, headers, to_json(&body)).await?;
         let reply: Value = serde_json::from_slice(&response.body).unwrap_or_default();
         Ok(match (response.status, reply["reason"].as_str().unwrap_or_default()) {
@@ -319,10 +359,17 @@ impl Carriers {
             data["content"] = notification.content.clone();
         }
         data["sealed"] = json!(to_base64(sealed));
+        if notification.kind.is_quiet() {
+            data["quiet"] = json!(true);
+        }
+        if let Some(until_ms) = notification.kind.rings_until_ms() {
+            data["until_ms"] = json!(until_ms);
+            data["call_token"] = json!(notification.call_token);
+        }
         let kind = match notification.kind {
-            NotificationKind::Message => "push.message",
-            NotificationKind::Update => {
-                data["quiet"] = json!(true);
+            NotificationKind::Message | NotificationKind::Update => "push.message",
+            NotificationKind::Call(alert) => {
+                data["call"] = json!(alert.name());
                 "push.message"
             }
             NotificationKind::Recalled | NotificationKind::Expired | NotificationKind::Read => {

@@ -242,7 +242,8 @@ impl PushSink {
                 }
                 let title = notifier.0.audience.title(&self.app);
                 let topic = topic(&self.app, &to.1, &to.2);
-                Notification { topic, content, title, badge, unread: unread.and_then(|unread| unread.names), kind }
+                let unread = unread.and_then(|unread| unread.names);
+                Notification { topic, content, title, badge, unread, kind, call_token: None }
             }
         };
         notifier.send_to_devices(&to, author.as_ref(), notice, devices, notification).await;

@@ -3,7 +3,7 @@
 //!
 //! - `sink`: notifies users of new messages. `audience`: the recipients of a message.
 //! - `changes`: updates notifications whose message was edited or removed. `notified`: what devices show.
-//! - `alarms`: reminders, which have notifications of their own.
+//! - `alarms`: reminders, which have notifications of their own. `calls`: notifications that ring.
 //! - `connected`: users who are connected on another device, and may read it there.
 //! - `carriers`: sends notifications. `queue`: limits for each carrier. `encryption`: encrypts them for a device.
 //!   `apple`: connections to Apple. `notification`: the formats. `retries`: pauses after a failure.
@@ -15,6 +15,7 @@ mod apple;
 mod audience;
 mod away;
 mod away_limits;
+mod calls;
 mod carriers;
 mod changes;
 mod connected;
@@ -40,6 +41,7 @@ use chat::state::{apps, query};
 use chat::wire::{PushCarrier, PushTarget};
 use cluster::Cluster;
 use futures_util::future::join_all;
+use node_base::clock::unix_ms;
 use node_base::net::outbound::Outbound;
 use node_control::push_credentials::PushCredentials;
 use parking_lot::Mutex;
@@ -57,7 +59,7 @@ use audience::{Audience, UnreadConversations};
 pub(crate) use away_limits::AwayLimits;
 use carriers::{Carriers, PushOutcome};
 pub(crate) use connected::ConnectedDevices;
-use notification::{Notification, NotificationKind};
+use notification::{CallAlert, Notification, NotificationKind};
 use notified::Notice;
 pub(crate) use notified::{NotifiedKey, NotifiedUsers};
 use queue::{CarrierQueues, QueuePlace};
@@ -100,6 +102,8 @@ struct PushNotifierInner {
     sealer: WordSealer,
     connected: ConnectedDevices,
     notified: NotifiedUsers,
+    /// The order of the notifications of calls. It is kept apart, because neither reading nor a message ends a ring.
+    called: NotifiedUsers,
     away_limits: AwayLimits,
     audience: Audience,
     apple: AppleConnections,
@@ -160,6 +164,7 @@ impl PushNotifier {
             sealer,
             connected,
             notified,
+            called: NotifiedUsers::new().0,
             away_limits,
             audience,
             apple: AppleConnections::default(),
@@ -274,7 +279,10 @@ impl PushNotifier {
                 notice: notice.clone(),
                 notification: notification.clone(),
             };
-            let queue = carriers.queues.of(device.1.carrier);
+            let queue = match notification.kind.is_call() {
+                true => carriers.queues.for_calls(device.1.carrier),
+                false => carriers.queues.of(device.1.carrier),
+            };
             async move {
                 let Some(place) = queue.enter(START_TIMEOUT).await else {
                     let why = "too many notifications wait for the carrier";
@@ -288,21 +296,28 @@ impl PushNotifier {
 
     async fn send_until_accepted(self, sending: Sending, (device, target): (DeviceId, PushTarget), place: QueuePlace) {
         let Sending { to, author, notice, notification } = sending;
-        let (app, user, conversation) = &to;
+        let (app, user, _) = &to;
         let is_erased = || author.iter().chain([user]).any(|user| self.0.audience.texts.is_erased(app, user));
         let mut keys_gone = self.0.keys_gone.subscribe();
         let mut pauses = RetryPauses::default();
-        let until = Instant::now() + Duration::from_millis(limits::PUSH_AGE_MS);
+        let kind = notification.kind;
+        let notified = if kind.is_call() { &self.0.called } else { &self.0.notified };
+        let is_late = || kind.rings_until_ms().is_some_and(|until_ms| until_ms <= unix_ms());
+        let life_ms = match kind {
+            NotificationKind::Call(CallAlert::Ringing { .. } | CallAlert::Stopped) => limits::CALL_RING_MS,
+            _ => limits::PUSH_AGE_MS,
+        };
+        let until = Instant::now() + Duration::from_millis(life_ms);
         loop {
             let Some(carriers) = self.carriers_of(app) else { return };
             let outcome = {
                 let _device = notice.lock(&device).await;
-                if !self.0.notified.is_current(&to, &notice) {
+                if !notified.is_current(&to, &notice) {
                     return;
                 }
                 let _turn = place.turn().await;
                 // The message may have been read, recalled or erased meanwhile.
-                if !self.0.notified.is_current(&to, &notice) || is_erased() {
+                if !notified.is_current(&to, &notice) || is_erased() || is_late() {
                     return;
                 }
                 // In a box, so that a notification takes little memory while it waits.
@@ -326,10 +341,21 @@ impl PushNotifier {
             if timeout(pause, keys_gone.wait_for(|()| is_erased())).await.is_ok() {
                 return;
             }
-            let (seq, kind) = (notice.seq(), notification.kind);
-            if self.0.audience.is_outdated(app, user, conversation, seq, kind == NotificationKind::Message).await {
+            if !self.is_still_needed(&to, notice.seq(), kind).await {
                 return;
             }
+        }
+    }
+
+    /// Returns true if a notification that has failed is worth another attempt.
+    async fn is_still_needed(&self, (app, user, conversation): &NotifiedKey, seq: u64, kind: NotificationKind) -> bool {
+        let audience = &self.0.audience;
+        let has_text = matches!(kind, NotificationKind::Message | NotificationKind::Call(CallAlert::Missed));
+        match kind {
+            // A new leader may have ended the ringing.
+            NotificationKind::Call(CallAlert::Ringing { .. }) => audience.is_ringing(app, conversation, seq).await,
+            NotificationKind::Call(CallAlert::Stopped) => true,
+            _ => !audience.is_outdated(app, user, conversation, seq, has_text).await,
         }
     }
 
@@ -370,7 +396,8 @@ impl PushNotifier {
         let topic = topic(&app, &user, &conversation);
         let content = json!({ "type": "read", "conversation": conversation });
         let kind = NotificationKind::Read;
-        let notification = Notification { topic, content, title: String::new(), badge: None, unread: None, kind };
+        let notification =
+            Notification { topic, content, title: String::new(), badge: None, unread: None, kind, call_token: None };
         // One attempt: the devices keep nothing that is only known from this.
         join_all(devices.iter().map(|(_, target)| carriers.carriers.send(target, &notification))).await;
     }

@@ -2,6 +2,7 @@
 
 use chat::ids::ConversationId;
 use chat::wire::PushTarget;
+use node_base::clock::unix_ms;
 use serde_json::{Value, json};
 
 use super::carriers::{TTL_S, to_base64};
@@ -19,6 +20,8 @@ pub(super) struct Notification {
     /// The conversations with unread messages, if they are known. A browser closes the notifications of others.
     pub(super) unread: Option<Vec<ConversationId>>,
     pub(super) kind: NotificationKind,
+    /// The device's token for PushKit, in notifications of calls.
+    pub(super) call_token: Option<String>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -33,12 +36,34 @@ pub(super) enum NotificationKind {
     Expired,
     /// The message was read on another device: the notification is removed. Never sent to browsers.
     Read,
+    Call(CallAlert),
+}
+
+/// What a callee's devices are told.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum CallAlert {
+    Ringing {
+        until_ms: u64,
+    },
+    Missed,
+    /// The call was answered, declined or removed.
+    Stopped,
+}
+
+impl CallAlert {
+    pub(super) fn name(self) -> &'static str {
+        match self {
+            Self::Ringing { .. } => "ringing",
+            Self::Missed => "missed",
+            Self::Stopped => "stopped",
+        }
+    }
 }
 
 impl NotificationKind {
     pub(super) fn name(self) -> &'static str {
         match self {
-            Self::Message | Self::Update => "message",
+            Self::Message | Self::Update | Self::Call(_) => "message",
             Self::Recalled => "recalled",
             Self::Expired => "expired",
             Self::Read => "read",
@@ -52,7 +77,28 @@ impl NotificationKind {
             Self::Recalled => "This message was recalled",
             Self::Expired => "This message has expired",
             Self::Read => "",
+            Self::Call(CallAlert::Ringing { .. }) => "Incoming call",
+            Self::Call(CallAlert::Missed) => "Missed call",
+            Self::Call(CallAlert::Stopped) => "The call has stopped ringing",
         }
+    }
+
+    pub(super) fn is_call(self) -> bool {
+        matches!(self, Self::Call(_))
+    }
+
+    /// Returns true for the type `message` without a sound.
+    pub(super) fn is_quiet(self) -> bool {
+        matches!(self, Self::Update | Self::Call(CallAlert::Stopped))
+    }
+
+    pub(super) fn rings_until_ms(self) -> Option<u64> {
+        if let Self::Call(CallAlert::Ringing { until_ms }) = self { Some(until_ms) } else { None }
+    }
+
+    /// The time for which a carrier keeps the notification for a device that is offline.
+    pub(super) fn ttl_s(self) -> u64 {
+        self.rings_until_ms().map_or(TTL_S, |until_ms| until_ms.saturating_sub(unix_ms()) / 1_000)
     }
 }
 
@@ -67,7 +113,11 @@ pub(super) fn aps(notification: &Notification) -> Value {
         }),
     };
     match kind {
-        NotificationKind::Message => aps["sound"] = json!("default"),
+        NotificationKind::Message | NotificationKind::Call(CallAlert::Missed) => aps["sound"] = json!("default"),
+        NotificationKind::Call(CallAlert::Ringing { .. }) => {
+            aps["sound"] = json!("default");
+            aps["interruption-level"] = json!("time-sensitive");
+        }
         NotificationKind::Read => {}
         // Neither a sound nor a lit screen.
         _ => aps["interruption-level"] = json!("passive"),
@@ -90,7 +140,7 @@ pub(super) fn fcm_message(to: &PushTarget, notification: &Notification, sealed: 
         // Firebase lowers the priority of apps whose urgent messages show nothing.
         "android": {
             "priority": if is_read { "NORMAL" } else { "HIGH" },
-            "ttl": if is_read { "0s".to_owned() } else { format!("{TTL_S}s") },
+            "ttl": if is_read { "0s".to_owned() } else { format!("{}s", kind.ttl_s()) },
         },
         // iPhones ignore data in the background, so they get a notification that an extension can change.
         "apns": {
@@ -102,7 +152,13 @@ pub(super) fn fcm_message(to: &PushTarget, notification: &Notification, sealed: 
             "payload": { "aps": aps(notification) },
         },
     });
-    if *kind == NotificationKind::Update {
+    if let NotificationKind::Call(alert) = kind {
+        message["data"]["call"] = json!(alert.name());
+    }
+    if let Some(until_ms) = kind.rings_until_ms() {
+        message["apns"]["headers"]["apns-expiration"] = json!((until_ms / 1_000).to_string());
+    }
+    if kind.is_quiet() {
         message["data"]["quiet"] = json!("true");
     }
     if is_read {
@@ -115,7 +171,7 @@ pub(super) fn fcm_message(to: &PushTarget, notification: &Notification, sealed: 
 }
 
 pub(super) fn urgency(kind: NotificationKind) -> &'static str {
-    if kind == NotificationKind::Message { "high" } else { "normal" }
+    if kind == NotificationKind::Message || kind.is_call() { "high" } else { "normal" }
 }
 
 #[cfg(test)]
@@ -127,8 +183,15 @@ mod tests {
     fn message(kind: NotificationKind, has_keys: bool) -> Value {
         let to = PushTarget { carrier: PushCarrier::Fcm, token: "t".to_owned(), keys: None, quiet: None };
         let title = "Chat".to_owned();
-        let notification =
-            Notification { topic: "talk".to_owned(), content: json!({}), title, badge: Some(2), unread: None, kind };
+        let notification = Notification {
+            topic: "talk".to_owned(),
+            content: json!({}),
+            title,
+            badge: Some(2),
+            unread: None,
+            kind,
+            call_token: None,
+        };
         fcm_message(&to, &notification, has_keys.then(|| vec![1]))
     }
 

@@ -15,9 +15,9 @@ const CONCURRENT_SENDS: usize = 256;
 /// Notifications in a queue, with those that are sent again later. It limits the memory that an outage takes.
 const QUEUE_LENGTH: usize = 20_000;
 
-/// The queues of an app. Clones share their state.
+/// The queues of an app, by carrier and by whether they are for calls. Clones share their state.
 #[derive(Clone, Default)]
-pub(super) struct CarrierQueues(Arc<Mutex<BTreeMap<PushCarrier, CarrierQueue>>>);
+pub(super) struct CarrierQueues(Arc<Mutex<BTreeMap<(PushCarrier, bool), CarrierQueue>>>);
 
 /// Clones share their state.
 #[derive(Clone)]
@@ -39,8 +39,17 @@ pub(super) struct QueuePlace {
 
 impl CarrierQueues {
     pub(super) fn of(&self, carrier: PushCarrier) -> CarrierQueue {
+        self.queue(carrier, false)
+    }
+
+    /// A call must not wait behind the notifications of a broadcast.
+    pub(super) fn for_calls(&self, carrier: PushCarrier) -> CarrierQueue {
+        self.queue(carrier, true)
+    }
+
+    fn queue(&self, carrier: PushCarrier, is_for_calls: bool) -> CarrierQueue {
         let mut all = self.0.lock();
-        all.entry(carrier).or_insert_with(|| CarrierQueue::new(QUEUE_LENGTH, CONCURRENT_SENDS)).clone()
+        all.entry((carrier, is_for_calls)).or_insert_with(|| CarrierQueue::new(QUEUE_LENGTH, CONCURRENT_SENDS)).clone()
     }
 }
 
@@ -103,6 +112,7 @@ mod tests {
         let places: Vec<_> = (0..QUEUE_LENGTH).map(|_| enter_now(&apple).unwrap()).collect();
         let turns: Vec<_> = places.iter().map_while(|place| unconstrained(place.turn()).now_or_never()).collect();
         assert_eq!(turns.len(), CONCURRENT_SENDS);
+        assert!(enter_now(&queues.for_calls(PushCarrier::Apns)).is_some());
         let google = enter_now(&queues.of(PushCarrier::Fcm)).unwrap();
         assert!(google.turn().now_or_never().is_some());
         assert!(queues.of(PushCarrier::Apns).enter(LONG).now_or_never().is_none(), "the same queue, and it is full");

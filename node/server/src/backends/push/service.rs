@@ -102,6 +102,7 @@ impl PushNotifier {
             badge: None,
             unread: None,
             kind: NotificationKind::Message,
+            call_token: None,
         };
         let mut tested = Vec::new();
         for (device, target) in devices {

@@ -74,7 +74,7 @@ impl PushSink {
         if let Some(badge) = badge {
             content["badge"] = json!(badge);
         }
-        if kind == NotificationKind::Update {
+        if kind.is_quiet() {
             content["quiet"] = json!(true);
         }
         if let Some(text) = &message.text {
@@ -85,7 +85,7 @@ impl PushSink {
             None => topic(&self.app, to, &message.conversation),
         };
         let unread = unread.and_then(|unread| unread.names);
-        Notification { topic, content, title: origin.title.clone(), badge, unread, kind }
+        Notification { topic, content, title: origin.title.clone(), badge, unread, kind, call_token: None }
     }
 
     async fn notify(&self, message: Arc<UnreadMessage>, recipients: Vec<PushRecipient>) {
@@ -195,6 +195,7 @@ impl PushSink {
         {
             events = self.read_events(&newest(MAX_EVENTS_WITH_ANSWERS)).await?;
         }
+        self.notify_of_calls(&mut events).await?;
         let alarms = self.notifier.0.audience.take_alarms(&self.app, &mut events).await?;
         for message in alarms.into_iter().chain(UnreadMessage::by_thread(&events)) {
             let message = Arc::new(message);

@@ -3,7 +3,7 @@
 //! - `call`: authentication, scopes and limits of a request, and the way to the conversation actors.
 //! - `problem`: errors as HTTP responses. `uses`: records whose data the responses show.
 //! - `users`, `passwords`, `devices`, `factors`, `profiles`, `memberships`, `shelves`, `messages`, `polls`, `search`, `threads`,
-//!   `events`, `files`, `reviews`, `groups`, `moderation`, `settings`, `scheduled`, `broadcasts`, `privacy`: the
+//!   `events`, `files`, `reviews`, `groups`, `moderation`, `settings`, `scheduled`, `broadcasts`, `privacy`, `hang_up`: the
 //!   endpoints with their descriptions. [`document`] combines these, and `endpoint` reads them.
 //! - `account`, `forgotten`, `first_factor`: requests of users who cannot open a session. They have no key, name their
 //!   app, and share `sessionless`.
@@ -26,6 +26,7 @@ mod for_staff;
 mod forgotten;
 mod forms;
 mod groups;
+mod hang_up;
 mod input;
 mod memberships;
 mod messages;
@@ -151,6 +152,7 @@ endpoints! {
     threads::leave_thread,
     polls::get_poll,
     polls::close_poll,
+    hang_up::end_call,
     events::events,
     scheduled::schedule_message,
     scheduled::list_scheduled,

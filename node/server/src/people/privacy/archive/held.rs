@@ -204,6 +204,7 @@ fn author_of_passing_text(shown: &ShownEvent) -> Option<&UserId> {
         | Event::Pinned { .. }
         | Event::Unpinned { .. }
         | Event::Expired { .. }
+        | Event::CallChanged { .. }
         | Event::PollClosed { .. } => None,
     }
 }

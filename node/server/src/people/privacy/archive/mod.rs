@@ -7,6 +7,7 @@
 //! - `writer`: writes the formats. `zip`: the zip format. `kept`: interrupted downloads.
 
 mod acts;
+mod calls;
 mod held;
 mod index;
 mod kept;

@@ -54,7 +54,10 @@ pub(super) async fn write_part(
     let read = match part {
         ArchivePart::Messages => {
             summary.chapters = messages(archives, order, archive, &mut summary.tables).await?;
-            return add_votes(archives, order, archive, summary).await;
+            let votes = fresh_lines(archives, &order.identity, super::votes::votes).await?;
+            add_if_any("votes", "Votes in polls", &votes, order, archive, summary).await?;
+            let calls = blocking(archives, &order.identity, super::calls::calls).await?;
+            return add_if_any("calls", "Calls", &calls, order, archive, summary).await;
         }
         ArchivePart::Records => return records(archives, order, archive, summary).await,
         ArchivePart::Readers => return readers(archives, order, archive, summary).await,
@@ -82,21 +85,22 @@ pub(super) async fn write_part(
     Ok(())
 }
 
-/// Most users have no votes, and then no such files.
-async fn add_votes(
-    archives: &Arc<Archives>,
+/// Many users have no votes or calls, and then no such files.
+async fn add_if_any(
+    name: &str,
+    title: &'static str,
+    lines: &[Value],
     order: &CopyOrder,
     archive: &mut ArchiveWriter,
     summary: &mut ArchiveSummary,
 ) -> Result<(), ArchiveAborted> {
-    let lines = fresh_lines(archives, &order.identity, super::votes::votes).await?;
     if lines.is_empty() {
         return Ok(());
     }
-    let path = archive.data_path("votes.ndjson");
-    archive.add_file(&path, to_json_lines(&lines)).await?;
-    let mut pages = TablePages::new("votes", "Votes in polls", order.language);
-    pages.add(archive, &lines).await?;
+    let path = archive.data_path(&format!("{name}.ndjson"));
+    archive.add_file(&path, to_json_lines(lines)).await?;
+    let mut pages = TablePages::new(name, title, order.language);
+    pages.add(archive, lines).await?;
     summary.tables.push(pages.finish(archive).await?);
     Ok(())
 }
@@ -250,8 +254,12 @@ fn devices(archives: &Archives, identity: &Identity) -> JsonLines {
             value["provider"] = json!(session);
         }
         if let Some((_, push)) = pushes.iter().find(|(device, _)| *device == id) {
-            let target = serde_json::from_str(&open(TextKind::Push(&id), &push.target)).ok();
+            let stored: Value = serde_json::from_str(&open(TextKind::Push(&id), &push.target)).unwrap_or_default();
+            let target = serde_json::from_value(stored.clone()).ok();
             value["push"] = json!(target.map(|target| PushTarget { keys: None, ..target }));
+            if let Some(token) = stored.get("call_token") {
+                value["push"]["call_token"] = token.clone();
+            }
         }
         Ok(value)
     };

@@ -115,6 +115,7 @@ impl AppWalk {
             burn,
             thread,
             poll,
+            call,
             ..
         } = content
         else {
@@ -129,6 +130,7 @@ impl AppWalk {
             self.left_out.messages_that_expire_after_reading += 1;
             return Ok(None);
         }
+        self.left_out.calls_as_text += u64::from(call.is_some());
         let id = ids.add(shown.seq(), client_msg_id);
         let edits = shown.annotation().map(|annotation| annotation.edits.as_slice()).unwrap_or_default();
         self.left_out.earlier_versions_of_messages += edits.len() as u64;

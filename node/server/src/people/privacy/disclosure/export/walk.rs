@@ -65,6 +65,7 @@ pub(super) struct NotExported {
     pub(super) retention_policies_of_conversations: u64,
     pub(super) saved_messages: u64,
     pub(super) secret_polls_closed: u64,
+    pub(super) calls_as_text: u64,
 }
 
 /// Reads one app's state, wherever its shards are.
