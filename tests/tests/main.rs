@@ -15,6 +15,7 @@ mod backup_moment;
 mod balancers;
 mod broadcasts;
 mod broken_wal;
+mod calls;
 mod canary;
 mod certificates;
 mod chat;
