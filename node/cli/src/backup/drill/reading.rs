@@ -5,9 +5,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use chat::app::Scope;
+use chat::call::CallMode;
 use chat::errors::ErrorCode;
 use chat::ids::AppId;
-use chat::wire::{Body, EventContent, WireEvent};
+use chat::wire::{Body, EventContent, ShownCall, WireEvent};
 use futures_util::{StreamExt, stream};
 use serde::Deserialize;
 use tokio::time::{Instant, sleep};
@@ -191,7 +192,10 @@ impl ReadConversation {
         self.without_text += usize::from(body.is_none());
         // Events without a record in the backup have no text.
         let expected_hash = expected.get(body_seq).flatten();
-        if is_expired || body.as_ref().map(|body| hash(hasher, body)) == expected_hash {
+        // The text of a call follows its state, and the backup has that of its start.
+        let started = event.content.call().map(|call| ShownCall::new(CallMode::new(call.video, call.relay_only), 0));
+        let as_started = started.map(|call| Body::Text { text: call.to_text() });
+        if is_expired || as_started.as_ref().or(body.as_ref()).map(|body| hash(hasher, body)) == expected_hash {
             return Ok(());
         }
         Err(format!("the text of seq {} differs from the backup", event.seq))
