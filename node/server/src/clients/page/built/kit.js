@@ -1,3 +1,3 @@
-import "./page/kit-5KK67U72.js";
-import "./page/chunk-IPKEAC7O.js";
-import "./page/chunk-4BKNQU6Q.js";
+import "./page/kit-5IOGMJ5Y.js";
+import "./page/chunk-46KOCG46.js";
+import "./page/chunk-IDBVGIAR.js";
