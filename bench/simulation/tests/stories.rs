@@ -71,7 +71,6 @@ fn two_of_five_nodes_that_die_in_turn_stop_nothing_and_get_work_when_they_return
 }
 
 #[test]
-#[expect(clippy::print_stdout, reason = "the figures show what a run has covered")]
 fn no_call_seats_two_devices_or_stays_open_for_ever() {
     let mut reasons = BTreeSet::new();
     for seed in 0..sized(2, 30) {
