@@ -155,6 +155,13 @@ pub fn plain_body(body: Body) -> (BodyKind, Bytes) {
     }
 }
 
+impl CallMode {
+    /// Encodes the message of a call for sealing. It opens as a text.
+    pub fn plain_body(self) -> (BodyKind, Bytes) {
+        (BodyKind::Call(self), self.title().into())
+    }
+}
+
 /// Decodes a body from its opened bytes.
 pub fn open_body(kind: BodyKind, plain: &[u8]) -> Result<Body, BodyUnreadable> {
     let text = || std::str::from_utf8(plain).map(str::to_owned);

@@ -1,10 +1,8 @@
 //! Calls between two users. A call is a message, and the log decides who has answered it: ADR 151.
 
-use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
-use crate::body::BodyKind;
 use crate::ids::ClientMsgId;
 
 /// One side of a call. A client makes a new UUID for each call, so two tabs of one device differ. The caller's seat is
@@ -32,11 +30,6 @@ pub struct CallMode {
 impl CallMode {
     pub const fn new(video: bool, relay_only: bool) -> Self {
         Self { video, relay_only }
-    }
-
-    /// Encodes the message of a call for sealing. It opens as a text.
-    pub fn plain_body(self) -> (BodyKind, Bytes) {
-        (BodyKind::Call(self), self.title().into())
     }
 
     pub(crate) fn title(self) -> &'static str {

@@ -129,10 +129,6 @@ pub struct IceServer {
 }
 
 impl IceServer {
-    pub fn stun(urls: Vec<String>) -> Self {
-        Self { urls, username: None, credential: None }
-    }
-
     pub fn turn(urls: Vec<String>, username: String, credential: String) -> Self {
         Self { urls, username: Some(username), credential: Some(Password(credential)) }
     }
