@@ -226,8 +226,6 @@ async fn lost_segments_are_fetched_from_the_other_members() {
 
     stage.start_damaged().await;
     until("the loss is repaired without a read or a scrub", || stage.integrity().repaired > 30).await;
-    // A write can time out if the leadership returns to this node while its state is rebuilt.
-    until("the state is rebuilt", || stage.integrity().pending == 0).await;
     stage.send(5).await;
     stage.scrubbed_and_equal("lost segments").await;
     assert!(stage.integrity().same_file > 10, "{:?}", stage.integrity());

@@ -9,7 +9,7 @@ use chat::limits::{DIGEST_TIMEOUT_MS, PEER_TIMEOUT_MS, REPAIR_PART_TIMEOUT_MS, R
 use futures_util::future::join_all;
 use storage::{AppliedPosition, SnapshotChunk, StagedState, StateDigest, StorageError};
 use tokio::sync::mpsc;
-use tokio::time::{Instant, sleep};
+use tokio::time::{Instant, sleep, timeout};
 
 use super::verify;
 use crate::context::ClusterInner;
@@ -24,7 +24,7 @@ use crate::replica::Replica;
 const PART_TIMEOUT: Duration = Duration::from_millis(REPAIR_PART_TIMEOUT_MS + PEER_TIMEOUT_MS);
 /// Time limit until the log has the entry after which the copy was made.
 const LOG_TIMEOUT: Duration = Duration::from_millis(DIGEST_TIMEOUT_MS);
-/// Interval of the log check.
+/// Interval at which the log and the leadership are checked.
 const CHECK_INTERVAL: Duration = Duration::from_millis(20);
 /// Time limit for another node to take over the leadership.
 const TRANSFER_TIMEOUT: Duration = Duration::from_secs(5);
@@ -35,6 +35,8 @@ pub(super) enum RebuildError {
     NoSource,
     #[error("this node leads the shard, and no other node takes over the leadership")]
     Leads,
+    #[error("this node became the shard's leader meanwhile")]
+    Elected,
     #[error("node {node} did not send a copy of its state")]
     NoCopy { node: NodeId },
     #[error("the copy from node {node} does not match its digest")]
@@ -86,6 +88,22 @@ async fn transfer_leadership(inner: &Arc<ClusterInner>, replica: &Replica) -> Re
     Ok(())
 }
 
+/// Gives up `step` if this node is elected, because the shard's writes would wait for the rebuild. The next attempt
+/// transfers the leadership first.
+async fn while_following<T>(
+    inner: &ClusterInner,
+    replica: &Replica,
+    step: impl Future<Output = T>,
+) -> Result<T, RebuildError> {
+    let mut step = Box::pin(step);
+    while replica.leader() != Some(inner.node) {
+        if let Ok(result) = timeout(CHECK_INTERVAL, &mut step).await {
+            return Ok(result);
+        }
+    }
+    Err(RebuildError::Elected)
+}
+
 async fn rebuild_from(inner: &Arc<ClusterInner>, replica: &Replica, node: NodeId) -> Result<(), RebuildError> {
     let shard = replica.shard;
     let _gate = replica.health.apply_lock.lock().await;
@@ -96,7 +114,7 @@ async fn rebuild_from(inner: &Arc<ClusterInner>, replica: &Replica, node: NodeId
         _ => return Err(RebuildError::NoCopy { node }),
     }
     // After this entry every replica makes a digest, and the source makes its copy.
-    inner.submit(shard, Command::Compare).await?;
+    while_following(inner, replica, inner.submit(shard, Command::Compare)).await??;
     let (staged, sent) = receive(inner, replica, node).await?;
     let digest = staged.digest();
     if digest != sent {
@@ -173,7 +191,8 @@ async fn request_part(
     number: u64,
 ) -> Result<(AppliedPosition, ReceivedState), RebuildError> {
     let connection = inner.peer_connection(node).ok_or(RebuildError::NoSource)?;
-    match connection.call(PeerRequest::StatePart { shard: replica.shard, number }, PART_TIMEOUT).await {
+    let part = connection.call(PeerRequest::StatePart { shard: replica.shard, number }, PART_TIMEOUT);
+    match while_following(inner, replica, part).await? {
         Ok(Response::StatePart { applied, chunk: Some(SnapshotChunk::State(pairs)), .. }) => {
             Ok((applied, ReceivedState::Pairs(pairs)))
         }

@@ -8,9 +8,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use chat::ids::{NodeId, ShardId};
+use chat::level;
 
 use crate::context::ClusterInner;
 use crate::leadership::transfer::{self, LAG_MAX};
+use crate::peer::message::{PeerRequest, Response};
 use crate::replica::Replica;
 
 /// Interval of the check.
@@ -38,7 +40,7 @@ pub(crate) async fn run(inner: Arc<ClusterInner>) {
             };
             let before = waiting.get(&replica.shard).filter(|(node, _)| *node == to).map_or(0, |(_, looks)| *looks);
             // A node with an unstable connection must not move leaders back and forth.
-            if before + 1 < looks {
+            if before + 1 < looks || !applies_entries(&inner, to, replica).await {
                 next_waiting.insert(replica.shard, (to, before + 1));
                 continue;
             }
@@ -48,6 +50,14 @@ pub(crate) async fn run(inner: Arc<ClusterInner>) {
         }
         waiting = next_waiting;
     }
+}
+
+/// A replica that rebuilds its state has a complete log, but applies nothing, and so could not answer a write.
+async fn applies_entries(inner: &ClusterInner, node: NodeId, replica: &Replica) -> bool {
+    let read = PeerRequest::Read { shard: replica.shard, at_least: replica.applied_index(), reads: Vec::new() };
+    // Older nodes do not know the request.
+    inner.feature_levels.enabled() < level::PLACEMENT
+        || matches!(inner.call_peer(node, read).await, Ok(Response::Read(_)))
 }
 
 /// A node that should take over the leadership after that many checks in a row.
