@@ -91,7 +91,7 @@ const fewFiles = {
     esbuild.onLoad(
       {
         filter:
-          /page.install\.js$|src.(extras|site.site|files.viewer|calls.window|emoji.picker|login.index|push|offline.keeper|core.thread-views)\.js$/,
+          /page.install\.js$|src.(extras|site.site|files.viewer|calls.window|live.room|emoji.picker|login.index|push|offline.keeper|core.thread-views)\.js$/,
       },
       async ({ path }) => ({
         contents: `import "#chat/index.js";\n${await readFile(path, "utf8")}`,
@@ -104,6 +104,8 @@ const fewFiles = {
 const CLIENT_PARTS = {
   "pictures.js": ["preview.js"],
   "calls.js": ["calls.js"],
+  "streams.js": ["streams.js"],
+  "room.js": ["live.js"],
   "search.js": ["search.js"],
   "uploaded.js": ["pictures.js"],
   "schedule.js": ["later.js", "saved.js"],

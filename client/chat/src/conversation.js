@@ -6,7 +6,6 @@ import { counted, t } from "./language.js";
 import { answersIn, changeContents, fileToCome, messageContents } from "./message.js";
 import { nameOf, peopleIn } from "./people.js";
 import { isAtEnd, onScreen, placeOf } from "./scrolling.js";
-import { makeStreams } from "./streams.js";
 import { dayName, dayOf } from "./time.js";
 import { changeParts, refusal } from "./words.js";
 
@@ -45,7 +44,6 @@ export function makeConversation(client, { scroller, list, newest, act, signal }
   let stop;
 
   const drawSoon = onceAFrame(draw);
-  const growing = makeStreams(client, { changed: drawSoon, signal });
   /** These come with extras.js. */
   let files;
   let polls;
@@ -54,6 +52,7 @@ export function makeConversation(client, { scroller, list, newest, act, signal }
   let waitingOf;
   let references;
   let reading;
+  let streams;
 
   // In a narrow chat, a thread covers its conversation.
   const isCovered = () => getComputedStyle(scroller).visibility === "hidden";
@@ -155,7 +154,7 @@ export function makeConversation(client, { scroller, list, newest, act, signal }
     const start = Math.max(0, Math.min(placeOf(all, middle) - ROWS_ABOVE, all.length - ROWS));
     reach = { first: start === 0, last: start + ROWS >= all.length };
     const items = all.slice(start, start + ROWS);
-    if (reach.last && !hasLater) items.push(...growing(id, all));
+    if (streams && reach.last && !hasLater) items.push(...streams.of(id));
     const put = (key, drawn, build, item) => {
       const known = rows.get(key);
       if (known && drawn.every((value, place) => value === known.drawn[place])) return next.set(key, known);
@@ -217,6 +216,7 @@ export function makeConversation(client, { scroller, list, newest, act, signal }
         item,
       );
       if (shape) files.update(item);
+      if (item.canStop) put(`stop ${item.id}`, [item.stopping], (node) => streams.drawStop(node, item));
       previous = item;
       if (!thread || item.seq !== thread) continue;
       const answers = item.answers ? answersIn(item.answers) : t("No answers yet");
@@ -364,6 +364,8 @@ export function makeConversation(client, { scroller, list, newest, act, signal }
 
   list.addEventListener("click", (event) => {
     const button = event.target.closest("[data-act]");
+    // A double click is one answer to a bot.
+    if (button?.dataset.act === "press" && event.detail > 1) return;
     if (button) run(button.closest(".message"), button.dataset.act, button);
   });
   // Also by a long press, and by the menu key.
@@ -427,7 +429,17 @@ export function makeConversation(client, { scroller, list, newest, act, signal }
     show,
     draw,
     jumpTo,
-    extend({ makeAttachments, makeCards, makePreviews, makeWaiting, makePolls, makeReferences, makeReading }) {
+    extend({
+      makeAttachments,
+      makeCards,
+      makePreviews,
+      makeWaiting,
+      makePolls,
+      makeReferences,
+      makeReading,
+      makeStreams,
+    }) {
+      streams = makeStreams(client, drawSoon, signal);
       reading = makeReading({ scroller, list, stopAt, toNewest, jumpTo, scrolled });
       reading.show(id);
       polls = makePolls();

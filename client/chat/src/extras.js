@@ -44,6 +44,7 @@ import { makeReading } from "./reading/reading.js";
 import { makeSchedule } from "./schedule/schedule.js";
 import { makeSearch } from "./search/search.js";
 import { makeSharing } from "./sharing/sharing.js";
+import { makeStreams } from "./streams.js";
 import { addStyles } from "./styles.js";
 import { makeSuggestions } from "./suggestions.js";
 import { makeThreads } from "./threads/threads.js";
@@ -111,6 +112,7 @@ export function makeExtras(client, chat) {
       makeCards: () => makeCards(client, calls),
       makePreviews,
       makeReferences,
+      makeStreams,
       makeWaiting,
       makeReading: (/** @type {any} */ log) => makeReading(client, log, chat),
       makePolls: () => makePolls(client, { dialog, signal }),

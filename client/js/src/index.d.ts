@@ -1,3 +1,4 @@
+import type { GuestOptions, LiveRoom } from "./live-types.js";
 import type {
   AccountName,
   FactorProof,
@@ -12,7 +13,7 @@ import type {
   ProviderRequest,
   ProviderService,
 } from "./login-types.js";
-import type { Calls, Change, ChatClient, ClientOptions, Later, Pictures, Saved, Search } from "./types.js";
+import type { Calls, Change, ChatClient, ClientOptions, Later, Pictures, Saved, Search, Streams } from "./types.js";
 
 export * from "./types.js";
 
@@ -25,6 +26,9 @@ export declare function describeChange(change: Change, nameOf?: (user: string) =
 /** Voice and video calls. Make one for a page. It works while it has listeners, and hangs up after the last one. */
 export declare function createCalls(client: ChatClient): Calls;
 
+/** A live room, by its group's id, for a client's user or for a guest. It is watched while it has listeners. */
+export declare function createLiveRoom(viewer: ChatClient | GuestOptions, group: string): LiveRoom;
+
 /** A search in all messages that the user may read. It works while it has listeners. */
 export declare function createSearch(client: ChatClient): Search;
 
@@ -33,6 +37,9 @@ export declare function createLater(client: ChatClient): Later;
 
 /** The messages that the user has saved. The list is read while it has listeners. */
 export declare function createSaved(client: ChatClient): Saved;
+
+/** Messages that are still being written, such as an assistant's answer. It works while it has listeners. */
+export declare function createStreams(client: ChatClient): Streams;
 
 /** Uploads and loads the pictures of users and groups. */
 export declare function createPictures(client: ChatClient): Pictures;

@@ -2,6 +2,7 @@ export { createCalls } from "./calls.js";
 export { describeChange } from "./changes.js";
 export { createClient } from "./client.js";
 export { createLater } from "./later.js";
+export { createLiveRoom } from "./live.js";
 export { newPasskey, passkeyProof } from "./passkeys.js";
 export { createPictures } from "./pictures.js";
 export { previewPixels } from "./preview.js";
@@ -9,3 +10,4 @@ export { beginProviderLogin, finishProviderLogin, listProviders, logOutOfProvide
 export { createSaved } from "./saved.js";
 export { createSearch } from "./search.js";
 export { addFirstFactor, prepareFirstFactor, requestPasswordReset, resetPassword } from "./sessionless.js";
+export { createStreams } from "./streams.js";

@@ -7,10 +7,12 @@ import type { ThreadFields, ThreadList } from "./thread-types.js";
 
 export * from "./call-types.js";
 export * from "./later-types.js";
+export * from "./live-types.js";
 export * from "./login-types.js";
 export * from "./picture-types.js";
 export type { AskFrame, Body, TellFrame, WireEvent } from "./protocol.js";
 export * from "./search-types.js";
+export * from "./stream-types.js";
 export type { Thread, ThreadList } from "./thread-types.js";
 
 /** Where the connection stands. `retryAt` is in milliseconds, as `Date.now()` has them. */
@@ -387,6 +389,8 @@ export interface ClientEvents {
   later: undefined;
   /** What `createCalls` listens to. Its values may change with any release. */
   call: unknown;
+  /** The same for `createLiveRoom`. */
+  room: unknown;
   signal: { conversation: string; from: string; body: unknown };
   stream: { conversation: string; from: string; id: string; offset: number; text: string };
 }
@@ -541,8 +545,11 @@ export interface ChatClient {
   leave(group: string): Promise<void>;
   /** All other devices are logged out. Rejects with `weak_password`, or with `bad_credentials` if the old one is wrong. */
   changePassword(password: string, next: string): Promise<void>;
-  /** Any request of docs/build, without its `id`. Resolves to the answer, rejects with a `ServiceError`. */
-  request(frame: RequestFrame): Promise<TellFrame>;
+  /**
+   * Any request of docs/build, without its `id`. Resolves to the answer, rejects with a `ServiceError`.
+   * With `repeat: false` it waits for no connection, and is not tried again.
+   */
+  request(frame: RequestFrame, options?: { repeat?: false }): Promise<TellFrame>;
 
   /** Up to where events were told: what `positions` of a later run takes. */
   getPositions(): Positions;

@@ -9,6 +9,7 @@ import { Files } from "./files.js";
 import { Handling } from "./handling.js";
 import { createRequest } from "./http.js";
 import { Message } from "./message.js";
+import { isPressOnQuestion } from "./question.js";
 import { Saving } from "./saving.js";
 import { fullPage } from "./search.js";
 import { Sender } from "./sender.js";
@@ -166,7 +167,17 @@ export class Bot {
     const sender = new Sender(client, this.#createFiles(ended.signal));
     this.#sender = sender;
     const handling = new Handling({
-      handle: (event) => handler(new Message(event, sender)),
+      handle: async (event, idle) => {
+        if (await isPressOnQuestion(client, event)) return;
+        const message = new Message(event, sender, idle);
+        try {
+          await handler(message);
+        } catch (error) {
+          // Another attempt would begin again what the user has stopped.
+          if (!message.signal.aborted) throw error;
+          if (error !== message.signal.reason) console.error("Campanile: the handler failed after a stop:", error);
+        }
+      },
       onDone: () => saving.changed(),
       attempts,
       concurrency,

@@ -1,10 +1,13 @@
 /** @import { MessageEvent } from "./message.js" */
+import { setMaxListeners } from "node:events";
 import { setImmediate as afterThat, setTimeout as sleep } from "node:timers/promises";
 import { Pending } from "./pending.js";
 
 const RETRY_MS_MAX = 300_000;
 /** Refusals that pass: docs/reference/errors.md. */
 const PASSING_CODES = new Set([1005, 1007, 1202, 1501, 1502, 1503, 1504, 1516]);
+
+/** @typedef {<Value>(wait: (signal: AbortSignal) => Promise<Value>) => Promise<Value>} Idle */
 
 /** Has each message handled: those of one conversation one after the other, and no conversation waits for another. */
 export class Handling {
@@ -17,7 +20,7 @@ export class Handling {
 
   /**
    * @param {object} options
-   * @param {(event: MessageEvent) => unknown} options.handle
+   * @param {(event: MessageEvent, idle: Idle) => unknown} options.handle
    * @param {() => void} options.onDone
    * @param {number} options.attempts
    * @param {number} options.concurrency
@@ -27,6 +30,8 @@ export class Handling {
     this.onDone = onDone;
     this.attempts = attempts;
     this.room = concurrency;
+    // Each open question listens.
+    setMaxListeners(0, this.#stopping.signal);
   }
 
   /** @param {MessageEvent} event */
@@ -77,28 +82,57 @@ export class Handling {
 
   /** @param {MessageEvent} event @returns {Promise<{ error: any } | undefined>} */
   async #attempt(event) {
-    if (this.room > 0) this.room -= 1;
-    else await new Promise((resolve) => this.#waitingForRoom.push(() => resolve(undefined)));
-    const running = this.#stopping.signal.aborted
-      ? Promise.resolve({ error: undefined })
-      : Promise.resolve(event)
-          .then(this.handle)
-          .then(
-            () => undefined,
-            (error) => ({ error }),
-          );
+    await this.#enter();
+    const running = new Promise((resolve) => {
+      const abandon = () => resolve({ error: undefined });
+      if (this.#stopping.signal.aborted) return abandon();
+      const handle = async () => this.handle(event, (wait) => this.#idle(wait, abandon));
+      handle().then(
+        () => resolve(undefined),
+        (error) => resolve({ error }),
+      );
+    });
     this.#running.add(running);
     const failure = await running;
     this.#running.delete(running);
-    const next = this.#waitingForRoom.shift();
+    this.#leave();
+    return failure;
+  }
+
+  /**
+   * A handler that waits for a person makes room for another. If the bot stops, it never continues: it could catch an
+   * error, and its message would then count as handled.
+   *
+   * @template Value
+   * @param {(signal: AbortSignal) => Promise<Value>} wait
+   * @param {() => void} abandon
+   */
+  async #idle(wait, abandon) {
+    const { signal } = this.#stopping;
+    this.#leave();
+    try {
+      return await wait(signal);
+    } finally {
+      if (signal.aborted) await new Promise(abandon);
+      // It does not queue again, because a handler with two questions would wait for itself.
+      this.room -= 1;
+    }
+  }
+
+  async #enter() {
+    if (this.room > 0) this.room -= 1;
+    else await new Promise((resolve) => this.#waitingForRoom.push(() => resolve(undefined)));
+  }
+
+  #leave() {
+    const next = this.room >= 0 && this.#waitingForRoom.shift();
     if (next) next();
     else this.room += 1;
-    return failure;
   }
 }
 
 /** Slow mode, for example, ends soon. @param {any} error */
-function isRefusedForGood(error) {
+export function isRefusedForGood(error) {
   const isRefusal = Number.isInteger(error?.code) && error.code > 1_000;
   const endsSoon = error?.retryAfter > 0 && error.retryAfter <= RETRY_MS_MAX;
   return isRefusal && !PASSING_CODES.has(error.code) && !endsSoon;

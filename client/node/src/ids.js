@@ -12,6 +12,18 @@ export function derivedId(...parts) {
   return written(createHash("sha256").update(JSON.stringify(parts)).digest().subarray(0, 16), 0x80);
 }
 
+/** Readers learn from this id which message a stream answers: docs/build/typing.md. @param {string} id @param {number} seq */
+export const answerId = (id, seq) => marked(id, "a000", seq);
+
+/** A bot knows its questions by this id, also after a restart. @param {string} id @param {number} seq */
+export const questionId = (id, seq) => marked(id, "b000", seq);
+
+/** The zeros of the seq keep other derived ids from matching by chance. @param {string} id */
+export const isQuestionId = (id) => /-8\w{3}-b000-0000/.test(id);
+
+/** @param {string} id @param {string} mark @param {number} seq */
+const marked = (id, mark, seq) => `${id.slice(0, 18)}-${mark}-${seq.toString(16).padStart(12, "0")}`;
+
 /** @param {Buffer} bytes @param {number} version */
 function written(bytes, version) {
   bytes[6] = (bytes[6] & 0x0f) | version;

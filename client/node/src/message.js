@@ -1,18 +1,33 @@
 /** @import { Body, WireEvent } from "@campanile/client" */
+/** @import { Parts } from "./answer.js" */
 /** @import { Target } from "./download.js" */
 /** @import { DownloadOptions } from "./files.js" */
+/** @import { Idle } from "./handling.js" */
+/** @import { Button } from "./question.js" */
 /** @import { More, Sender } from "./sender.js" */
-import { derivedId } from "./ids.js";
+import { streamAnswer } from "./answer.js";
+import { answerId, derivedId, questionId } from "./ids.js";
+import { answerTo, withdrawQuestion } from "./question.js";
+
+const ASK_TIMEOUT_MS = 15 * 60_000;
+/** The service remembers the id of a question for this long. */
+const ASK_TIMEOUT_MS_MAX = 7 * 86_400_000;
 
 /** @typedef {Extract<WireEvent, { event: "message" }>} MessageEvent */
 
 /** A message of somebody else. */
 export class Message {
   #sender;
+  #idle;
   #replies = 0;
+  #streams = 0;
+  /** @type {Set<string>} */
+  #steps = new Set();
+  #stopping = new AbortController();
 
-  /** @param {MessageEvent} event @param {Sender} sender */
-  constructor(event, sender) {
+  /** @param {MessageEvent} event @param {Sender} sender @param {Idle} [idle] */
+  constructor(event, sender, idle = (wait) => wait(new AbortController().signal)) {
+    this.#idle = idle;
     this.#sender = sender;
     this.conversation = event.conversation;
     this.seq = event.seq;
@@ -40,6 +55,11 @@ export class Message {
     this.event = event;
   }
 
+  /** Aborts when the user stops a streamed answer. Pass it to the request to your model. */
+  get signal() {
+    return this.#stopping.signal;
+  }
+
   /**
    * Answers in the same conversation, and in the same thread if there is one. Resolves to the answer's seq.
    *
@@ -51,12 +71,75 @@ export class Message {
    * @returns {Promise<number | undefined>}
    */
   async reply(content, more) {
-    const { conversation, from, seq } = this;
-    const client_msg_id = derivedId(conversation, from, this.event.client_msg_id, this.#replies++);
-    const to = conversation.startsWith("g:") ? { group: conversation.slice(2) } : { user: from };
+    return this.#send(this.#id(this.#replies++), content, more);
+  }
+
+  /**
+   * Shows an answer while it is written, and then sends it as `reply` does. A long one becomes several messages, and an
+   * empty one none. If the user stops it, the text so far is sent.
+   *
+   * @param {Parts} parts
+   * @param {Record<string, unknown>} [more] Further fields of `send`. With `only_to`, `burn` or `thread`, no parts are shown.
+   * @returns {Promise<{ text: string, stopped: boolean, seq: number | undefined }>} `seq` is that of the last message.
+   */
+  async stream(parts, more = {}) {
+    if (!(Symbol.asyncIterator in Object(parts) || Symbol.iterator in Object(parts)))
+      throw new TypeError("stream: expected an iterable of strings, such as the result of an async generator");
+    const count = this.#streams++;
+    return streamAnswer(parts, {
+      client: this.#sender.client,
+      to: this.#to,
+      asker: this.from,
+      stopping: this.#stopping,
+      isShown: fitsThread(more) && (more.thread ?? this.thread) === this.thread,
+      idOf: (index) => answerId(this.#id("stream", count, index), this.seq),
+      send: (id, text) => this.#send(id, text, { ...more, client_msg_id: id }),
+    });
+  }
+
+  /**
+   * Asks with buttons, and resolves to the id of the first one that the user presses. The result is `undefined` after the
+   * timeout or a stop, and if the user of a private chat writes something else.
+   *
+   * @param {string} step Names the question among those of this handler, which finds it again after a restart.
+   * @param {string} text
+   * @param {Button[]} buttons
+   * @param {{ user?: string, timeoutMs?: number }} [options] By default, the author of this message has 15 minutes.
+   * @returns {Promise<string | undefined>}
+   */
+  async ask(step, text, buttons, { user = this.from, timeoutMs = ASK_TIMEOUT_MS } = {}) {
+    if (!Array.isArray(buttons) || !buttons.length || !buttons.every((button) => button?.id && button.text))
+      throw new TypeError("ask: expected a step, a text and buttons, each with an id and a text");
+    if (!(timeoutMs > 0 && timeoutMs <= ASK_TIMEOUT_MS_MAX)) throw new RangeError("timeoutMs: expected 1 ms to 7 days");
+    // One press would approve both.
+    if (this.#steps.has(step)) throw new TypeError(`ask: the step "${step}" was already asked; give each its own name`);
+    this.#steps.add(step);
+    if (this.signal.aborted) return undefined;
+    const { client } = this.#sender;
+    const { conversation } = this;
+    for (let version = 0; ; version += 1) {
+      const id = questionId(this.#id("ask", step, version), this.seq);
+      const seq = await this.#send(id, { kind: "buttons", text, buttons });
+      if (seq) return this.#idle((signal) => answerTo(client, { conversation, seq, buttons, user, timeoutMs }, signal));
+      // An earlier run asked something else, such as another amount. Its approval must not count for this one.
+      await withdrawQuestion(client, this.event, id);
+    }
+  }
+
+  get #to() {
+    return this.conversation.startsWith("g:") ? { group: this.conversation.slice(2) } : { user: this.from };
+  }
+
+  /** @param {(string | number)[]} parts */
+  #id(...parts) {
+    return derivedId(this.conversation, this.from, this.event.client_msg_id, ...parts);
+  }
+
+  /** @param {string} client_msg_id @param {string | Partial<Body>} content @param {More} [more] */
+  async #send(client_msg_id, content, more) {
     const thread = fitsThread(more) ? this.thread : undefined;
     try {
-      return await this.#sender.send(to, content, { client_msg_id, reply_to: seq, thread, ...more });
+      return await this.#sender.send(this.#to, content, { client_msg_id, reply_to: this.seq, thread, ...more });
     } catch (error) {
       if (/** @type {Error} */ (error).name === "id_conflict") return undefined;
       throw error;

@@ -22,6 +22,10 @@ export class Sender {
     this.#files = files;
   }
 
+  get client() {
+    return this.#client;
+  }
+
   /**
    * Resolves to the message's seq.
    *

@@ -45,6 +45,10 @@ for (const [version, alias] of Object.entries(REACTS)) {
       assert.equal(listeners, 0);
     });
 
+    await t.test("a stream is shown until its message comes", async () => {
+      assert.deepEqual(await run("streams"), ["Noon", "", ""]);
+    });
+
     await t.test("another conversation closes the one before", async () => {
       const asked = await run("anotherConversation");
       assert.deepEqual(asked, ["open p:alice:bob", "connect", "open p:alice:carol", "end open p:alice:bob"]);

@@ -32,7 +32,9 @@ function Everything() {
     upload: chat.useUpload(PICTURE),
     found: chat.useSearch({ text: "price" }).hits,
     calls: chat.useCalls().available,
+    room: chat.useLiveRoom("01936f3e-7c00-7000-8000-00000000000a").status,
     later: chat.useLater().items,
+    streams: chat.useStreams(BOB).items,
     saved: chat.useSaved().items,
   };
   return null;
@@ -56,7 +58,9 @@ test("every hook draws on a server, where nothing connects", () => {
     upload: undefined,
     found: [],
     calls: false,
+    room: "connecting",
     later: [],
+    streams: [],
     saved: [],
   });
   assert.deepEqual(client.asked, []);

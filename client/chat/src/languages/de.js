@@ -529,6 +529,8 @@ export default {
     "Eine neuere Version dieser Seite kann diese Nachricht anzeigen",
   "Open the chat": "Chat öffnen",
   "Close the chat": "Chat schließen",
+  "Stop the answer": "Antwort stoppen",
+  "Stopping…": "Wird gestoppt…",
   Staff: "Team",
   "The chat is not available now.": "Der Chat ist gerade nicht verfügbar.",
   "This message cannot be shown here.": "Diese Nachricht kann hier nicht angezeigt werden.",
@@ -806,4 +808,18 @@ export default {
   "The call was answered on another device.": "Der Anruf wurde auf einem anderen Gerät angenommen.",
   "This call needs a relay server, and there is none. Ask the people who run this chat.":
     "Dieser Anruf braucht einen Relay-Server, doch es gibt keinen. Fragen Sie die Betreiber dieses Chats.",
+  "Live chat": "Live-Chat",
+  "1 viewer": "1 Person sieht zu",
+  "{count} viewers": "{count} sehen zu",
+  Like: "Gefällt mir",
+  Undo: "Rückgängig",
+  "Mute for 10 minutes": "Für 10 Minuten stummschalten",
+  "Ban from the room": "Aus dem Raum ausschließen",
+  "Muted: {name}": "Stummgeschaltet: {name}",
+  "Banned: {name}": "Ausgeschlossen: {name}",
+  "You are banned from this room.": "Sie sind aus diesem Raum ausgeschlossen.",
+  "Not sent: the room is busy. Try again in a moment.":
+    "Nicht gesendet: Gerade schreiben zu viele. Versuchen Sie es gleich noch einmal.",
+  "This room is not live now.": "Dieser Raum ist gerade nicht live.",
+  "A live room must be open to everybody.": "Ein Live-Raum muss für alle offen sein.",
 };

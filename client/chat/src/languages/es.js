@@ -529,6 +529,8 @@ export default {
     "Una versión más reciente de esta página puede mostrar este mensaje",
   "Open the chat": "Abrir el chat",
   "Close the chat": "Cerrar el chat",
+  "Stop the answer": "Detener la respuesta",
+  "Stopping…": "Deteniendo…",
   Staff: "Equipo",
   "The chat is not available now.": "El chat no está disponible ahora.",
   "This message cannot be shown here.": "Este mensaje no se puede mostrar aquí.",
@@ -804,4 +806,18 @@ export default {
   "The call was answered on another device.": "La llamada se contestó en otro dispositivo.",
   "This call needs a relay server, and there is none. Ask the people who run this chat.":
     "Esta llamada necesita un servidor de retransmisión y no hay ninguno. Conviene consultar a quienes gestionan este chat.",
+  "Live chat": "Chat en directo",
+  "1 viewer": "1 espectador",
+  "{count} viewers": "{count} espectadores",
+  Like: "Me gusta",
+  Undo: "Deshacer",
+  "Mute for 10 minutes": "Silenciar 10 minutos",
+  "Ban from the room": "Vetar en la sala",
+  "Muted: {name}": "Has silenciado a {name}",
+  "Banned: {name}": "Has vetado a {name}",
+  "You are banned from this room.": "Se te ha vetado en esta sala.",
+  "Not sent: the room is busy. Try again in a moment.":
+    "No se envió: hay mucha actividad en la sala. Inténtalo en un momento.",
+  "This room is not live now.": "Esta sala no está en directo ahora.",
+  "A live room must be open to everybody.": "Una sala en directo debe estar abierta a todos.",
 };

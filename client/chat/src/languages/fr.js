@@ -532,6 +532,8 @@ export default {
     "Une version plus récente de cette page peut afficher ce message",
   "Open the chat": "Ouvrir le chat",
   "Close the chat": "Fermer le chat",
+  "Stop the answer": "Arrêter la réponse",
+  "Stopping…": "Arrêt en cours…",
   Staff: "Équipe",
   "The chat is not available now.": "Le chat n’est pas disponible pour le moment.",
   "This message cannot be shown here.": "Ce message ne peut pas être affiché ici.",
@@ -809,4 +811,18 @@ export default {
   "The call was answered on another device.": "L’appel a été pris sur un autre appareil.",
   "This call needs a relay server, and there is none. Ask the people who run this chat.":
     "Cet appel nécessite un serveur relais, mais il n’y en a pas. Contactez les responsables de ce chat.",
+  "Live chat": "Chat en direct",
+  "1 viewer": "1 spectateur",
+  "{count} viewers": "{count} spectateurs",
+  Like: "J’aime",
+  Undo: "Annuler",
+  "Mute for 10 minutes": "Mettre en sourdine 10 minutes",
+  "Ban from the room": "Bannir du salon",
+  "Muted: {name}": "En sourdine : {name}",
+  "Banned: {name}": "Vous avez banni {name}",
+  "You are banned from this room.": "L’accès à ce salon vous est interdit.",
+  "Not sent: the room is busy. Try again in a moment.":
+    "Non envoyé : le salon est très actif. Réessayez dans un instant.",
+  "This room is not live now.": "Ce salon n’est pas en direct pour le moment.",
+  "A live room must be open to everybody.": "Un salon en direct doit être ouvert à tous.",
 };

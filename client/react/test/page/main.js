@@ -16,6 +16,7 @@ import {
   usePresence,
   useSearch,
   useSend,
+  useStreams,
   useTyping,
   useUnread,
   useUpload,
@@ -62,6 +63,23 @@ const scenarios = {
     root.unmount();
     await aMoment();
     return { version, begun, shown, ended: client.asked.slice(begun.length).sort(), listeners: client.listeners.size };
+  },
+
+  async streams() {
+    const handlers = new Map();
+    const client = Object.assign(fakeClient("alice"), {
+      on: (/** @type {string} */ name, /** @type {unknown} */ handler) => {
+        handlers.set(name, handler);
+        return () => handlers.delete(name);
+      },
+    });
+    const Answers = () => useStreams(BOB).items.map(({ text }) => text);
+    const { text } = draw(inChat(client, h(Answers)));
+    const after = (/** @type {string} */ name, /** @type {object} */ value) => {
+      flushSync(() => handlers.get(name)({ conversation: BOB, from: "bob", id: "bob/1", offset: 0, ...value }));
+      return text();
+    };
+    return [after("stream", { text: "Noon" }), after("message", {}), after("stream", { text: "Late" })];
   },
 
   async anotherConversation() {
