@@ -1,6 +1,7 @@
 // Calls between two users: carries out what calls/core.js decides.
 import { CallCore } from "./calls/core.js";
 import { callError } from "./calls/errors.js";
+import { leftSeat, noteLeftSeat } from "./calls/left-seat.js";
 import { stable } from "./core/ids.js";
 import { makeId } from "./uuid.js";
 import { ask, isOnline, onChange, watched } from "./watched.js";
@@ -39,10 +40,16 @@ class CallShell {
   #listen() {
     const client = this.#client;
     const leave = () => this.act(() => this.core.leave());
-    globalThis.addEventListener?.("pagehide", leave);
+    const leavePage = () => {
+      if (this.core.seat) noteLeftSeat(this.core.seat);
+      leave();
+    };
+    const left = leftSeat();
+    if (left) this.core.abandon(left);
+    globalThis.addEventListener?.("pagehide", leavePage);
     this.#ends = [
       leave,
-      () => globalThis.removeEventListener?.("pagehide", leave),
+      () => globalThis.removeEventListener?.("pagehide", leavePage),
       client.on("call", (frame) => (frame ? this.act(() => this.core.frame(frame)) : leave())),
       onChange(client, client.getConnection, ({ status }) =>
         this.act(() => status === "closed" && this.core.forget("lost")),

@@ -52,6 +52,10 @@ impl ShownCall {
     pub fn to_text(self) -> String {
         let title = CallMode::new(self.video, self.relay_only).title();
         match (self.reason, self.duration_ms) {
+            // The length alone would suggest a conversation, but the devices may never have reached each other.
+            (Some(CallEnd::Lost), Some(duration_ms)) => {
+                format!("{title}, connection lost after {}", duration_text(duration_ms / 1_000))
+            }
             (_, Some(duration_ms)) => format!("{title}, {}", duration_text(duration_ms / 1_000)),
             (Some(CallEnd::Declined), None) => format!("Declined {}", title.to_ascii_lowercase()),
             (Some(_), None) => format!("Missed {}", title.to_ascii_lowercase()),
@@ -151,7 +155,7 @@ mod tests {
             (ringing.ended(CallEnd::Cancelled, 2_000), "Missed voice call"),
             (ringing.ended(CallEnd::Declined, 2_000), "Declined voice call"),
             (active.ended(CallEnd::Completed, 192_900), "Voice call, 3:07"),
-            (active.ended(CallEnd::Lost, 3_670_000), "Voice call, 1:01:05"),
+            (active.ended(CallEnd::Lost, 3_670_000), "Voice call, connection lost after 1:01:05"),
             (active.ended(CallEnd::Completed, 4_000), "Voice call, 0:00"),
         ] {
             assert_eq!(call.to_text(), text);

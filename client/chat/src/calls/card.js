@@ -46,6 +46,8 @@ export function makeCallCards(client, calls) {
         {},
         make("b", {}, callLabel(client, message)),
         !missed && make("small", {}, duration === undefined ? stateText(reason ?? state) : lengthText(duration)),
+        // The length alone would suggest a conversation, but the devices may never have reached each other.
+        reason === "lost" && make("small", {}, stateText(reason)),
         missed && calls && button(t(video ? "Call back with video" : "Call back"), () => calls.start(from, video)),
         state === "active" && calls && button(t("End the call"), end),
       ),

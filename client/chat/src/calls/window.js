@@ -5,7 +5,7 @@ import { focused, icon, iconButton, make, set } from "../dom.js";
 import { showUploaded } from "../faces/uploaded.js";
 import { lengthText } from "../files/labels.js";
 import { direction, language, t } from "../language.js";
-import { face, nameOf } from "../people.js";
+import { face, isolated, nameOf } from "../people.js";
 import { addStyles } from "../styles.js";
 import { makeControls, toggle } from "./controls.js";
 import { makeDevices } from "./devices.js";
@@ -25,7 +25,7 @@ const NARROW = "(max-width: 30em), (max-height: 30em)";
 
 addStyles(css);
 
-/** Who is on the other side, and how the call stands. @param {ChatClient} client */
+/** Who is on the other side, and how the call stands. @param {ChatClient & { site?: any }} client */
 function makeHeading(client) {
   const name = make("bdi", { className: "name" });
   const state = make("span", { id: "call-state" });
@@ -34,7 +34,8 @@ function makeHeading(client) {
     { title: t("Their microphone is muted") },
     icon("no-microphone", t("Their microphone is muted")),
   );
-  const names = make("div", { className: "names" }, name, make("small", {}, state, muted));
+  const identity = make("small", { id: "caller-id" });
+  const names = make("div", { className: "names" }, name, identity, make("small", {}, state, muted));
   // Screen readers hear each phase, but not each second.
   const spoken = make("span", { className: "unseen", role: "alert" });
   const node = make("div", { className: "person" }, make("span"), names, spoken);
@@ -46,9 +47,13 @@ function makeHeading(client) {
     if (name.textContent !== called || node.firstChild.dataset.avatar !== picture)
       node.firstChild.replaceWith(face(peer, called, picture));
     set(name, "textContent", called);
+    // Anybody can take the name and picture of another user, and an answer switches the camera on.
+    const mark = client.site?.markOf(peer);
+    if (!identity.firstChild) identity.append(mark || isolated(peer));
+    set(identity, "hidden", phase !== "ringing" || (!mark && called === peer));
     const length = phase === "connected" && answeredAt && lengthText(Math.max(0, client.getServiceTime() - answeredAt));
     set(state, "textContent", length || phaseText(call));
-    set(spoken, "textContent", `${called}: ${phaseText(call)}`);
+    set(spoken, "textContent", `${called}${identity.hidden ? "" : ` (${identity.textContent})`}: ${phaseText(call)}`);
     set(muted, "hidden", phase !== "connected" || !remote.muted);
   }
   return { node, draw };

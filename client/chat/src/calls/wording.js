@@ -19,6 +19,7 @@ const PROBLEMS = {
   calls_unsupported: "Calls need a page with HTTPS, and a browser that allows them.",
   no_route: "The two devices cannot reach each other. Try another network, or ask the people who run this chat.",
   not_accepted: "This person accepts no calls from you.",
+  forbidden_by_page: "This is not switched on here. Ask the people who run this chat.",
   forbidden: "This is not switched on here. Ask the people who run this chat.",
 };
 

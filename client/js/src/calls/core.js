@@ -135,6 +135,16 @@ export class CallCore {
     this.#leave({ reason: call?.record.state === "active" ? "completed" : unanswered });
   }
 
+  /** The id of this tab's seat, if it has one. */
+  get seat() {
+    return this.#seat?.id;
+  }
+
+  /** Ends the call of a seat that an earlier page has left, if that call is still open. @param {string} id */
+  abandon(id) {
+    this.#left.set(id, { lost: false });
+  }
+
   dismiss() {
     this.#ended = undefined;
   }

@@ -8,6 +8,7 @@ const SENTENCES = {
   camera_busy: "The camera does not start. Another program may be using it.",
   camera_missing: "No camera was found.",
   camera_refused: "This page may not use the camera. Allow it in the browser's settings.",
+  forbidden_by_page: "The site does not let this page use the microphone or the camera.",
   microphone_busy: "The microphone does not start. Another program may be using it.",
   microphone_missing: "No microphone was found.",
   microphone_refused: "This page may not use the microphone. Allow it in the browser's settings.",

@@ -7,12 +7,15 @@ import { Peer } from "./peer.js";
 /** @typedef {"microphone" | "camera" | "screen"} Source */
 
 /** @param {Source} source @param {any} cause */
-function deviceError(source, cause) {
+export function deviceError(source, cause) {
   // A user who closes the picker needs no message. Only the text tells that from a refusal by the system or the embedding page.
   const isRefused = /^(NotAllowed|Security)Error$/.test(cause.name);
   if (source === "screen") {
     return isRefused && !/system|policy/i.test(cause.message) ? undefined : callError("screen_refused", cause);
   }
+  // No setting of the user helps against the embedding page. Only Chromium reveals its policy.
+  const policy = /** @type {any} */ (globalThis.document)?.featurePolicy;
+  if (isRefused && policy?.allowsFeature(source) === false) return callError("forbidden_by_page", cause);
   if (isRefused) return callError(`${source}_refused`, cause);
   return callError(`${source}_${/^(NotFound|Overconstrained)Error$/.test(cause.name) ? "missing" : "busy"}`, cause);
 }

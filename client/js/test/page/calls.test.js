@@ -73,6 +73,13 @@ async function meet(t) {
   const browser = await launch(FALSE_DEVICES);
   t.after(() => browser.close());
   const alice = await visit(browser, `${dev.page}#user=alice&token=${token("alice")}&chat=p:alice:bob`);
+  await alice.page.locator("#call-voice").waitFor();
+  const profile = {
+    method: "PUT",
+    headers: { authorization: `Bearer ${dev.api_key}` },
+    body: '{"name": "Doctor Lind"}',
+  };
+  assert.ok((await fetch(`${dev.api}/users/alice/profile`, profile)).ok);
   const bob = await visit(browser, shop.url, PHONE);
   await bob.page.locator("#call-voice:not([hidden])").waitFor({ state: "attached" });
   return { alice, bob };
@@ -84,6 +91,7 @@ test("a call rings above a closed box, and both sides control it while they chat
   // Bob misses a call, and calls back. Alice declines, although she is in a dialog.
   await alice.page.locator("#call-voice").click();
   await bob.reaches("ringing");
+  await bob.call.getByText("Doctor Lind (alice): Incoming voice call").waitFor();
   await alice.press("Hang up");
   await bob.call.waitFor({ state: "detached" });
   await alice.page.locator("#me").click();
@@ -95,6 +103,27 @@ test("a call rings above a closed box, and both sides control it while they chat
   await bob.page.locator(".call-card", { hasText: "Declined" }).waitFor();
   await Promise.all([alice.isSilent(), bob.isSilent(), alice.isOff(), bob.isOff()]);
   await alice.page.keyboard.press("Escape");
+
+  // A call that never connects does not pass for a conversation.
+  await alice.page.evaluate(() => {
+    const { prototype } = RTCPeerConnection;
+    const { createOffer } = prototype;
+    prototype.createOffer = () => {
+      prototype.createOffer = createOffer;
+      throw new Error("no offer");
+    };
+  });
+  await alice.page.locator("#call-voice").click();
+  await bob.press("Accept");
+  await bob.page.locator(".call-card", { hasText: "The connection was lost." }).waitFor();
+
+  // Her page is reloaded, and its request to hang up gets lost, as in Firefox.
+  await alice.page.locator("#call-voice").click();
+  await bob.press("Accept");
+  await bob.reaches("connected");
+  await alice.page.evaluate("void (WebSocket.prototype.send = () => {})");
+  await alice.page.reload();
+  await bob.page.locator(".call-card", { hasText: /Voice call\d+:\d\d$/ }).waitFor();
 
   // His microphone is blocked at first.
   await bob.page.evaluate("window.isRefused = true");
