@@ -36,7 +36,7 @@ async function seesFrames(tab) {
 }
 
 test("the manual's example makes a call", { skip: noNode || noBrowser }, async (t) => {
-  const node = await startNode({ settings: '[calls]\nrelay_only = "never"' });
+  const node = await startNode();
   t.after(() => node.stop());
   const pages = await servePages();
   t.after(() => pages.close());

@@ -88,6 +88,7 @@ async fn prepare(
     home: &DemoHome,
     start: Instant,
 ) -> Result<RunningDemo, AnyError> {
+    cluster.allow_direct_calls();
     cluster.start_all()?;
     cluster.wait_all_ready(READY).await?;
     let shown = usize::from(args.users);

@@ -24,7 +24,7 @@ use std::sync::OnceLock;
 use std::time::{Duration, Instant};
 
 use chat::ids::NodeId;
-use node_base::config::{ConfigError, NodeConfig};
+use node_base::config::{ConfigError, NodeConfig, RelayOnly};
 use node_base::drill::DRILL_VARIABLE;
 use node_base::refusal_log::with_refusals;
 use security::addresses::local_address;
@@ -90,6 +90,7 @@ pub struct LocalCluster {
     automatic_playbooks: bool,
     logs_refusals: bool,
     is_drill: bool,
+    allows_direct_calls: bool,
 }
 
 impl LocalCluster {
@@ -138,6 +139,7 @@ impl LocalCluster {
             automatic_playbooks: false,
             logs_refusals: false,
             is_drill: false,
+            allows_direct_calls: false,
         })
     }
 
@@ -261,6 +263,12 @@ impl LocalCluster {
         self.automatic_playbooks = true;
     }
 
+    /// Lets strangers call each other directly on nodes that start from now on and have no relay. The sample users of a
+    /// developer's machine have no addresses to hide from each other.
+    pub fn allow_direct_calls(&mut self) {
+        self.allows_direct_calls = true;
+    }
+
     /// Lets nodes that start from now on log every refusal with its true reason. Returns those of `node`. The log must
     /// be JSON, as it is by default.
     pub fn follow_refusals(&mut self, node: NodeId) -> Result<RefusalLog, LocalError> {
@@ -283,6 +291,10 @@ impl LocalCluster {
         }
         if self.logs_refusals {
             settings.push(("CAMPANILE_LOG__LEVEL", level));
+        }
+        let calls = &self.config(node)?.calls;
+        if self.allows_direct_calls && calls.relays.is_empty() && calls.relay_only == RelayOnly::Strangers {
+            settings.push(("CAMPANILE_CALLS__RELAY_ONLY", "never".to_owned()));
         }
         let process = NodeProcess::spawn(&binary, &self.layout.config(node), &self.layout.log(node), settings)
             .map_err(|source| LocalError::Spawn { node, source })?;
