@@ -11,6 +11,9 @@ pub use protocol::group::{
     ChangeError, CodeError, GroupChange, GroupKind, JoinMode, Rights, Role, Visibility, check_code,
 };
 
+/// The attribute that shows members the rate of a live room. Users cannot set it, because their keys have no `@`.
+pub const LIVE_ATTRIBUTE: &str = "@live";
+
 /// A group's settings.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct GroupSettings {
@@ -52,6 +55,15 @@ impl GroupSettings {
             mute_all_until_ms: 0,
             permissions: BTreeMap::new(),
         }
+    }
+
+    pub fn is_live(&self) -> bool {
+        self.attributes.contains_key(LIVE_ATTRIBUTE)
+    }
+
+    /// Returns true if the group can have so many members. The writers of a live room must not keep its staff out.
+    pub(crate) fn holds(&self, members: u64) -> bool {
+        members <= self.kind.members_max() || self.is_live()
     }
 
     pub fn is_muted(&self, now_ms: u64) -> bool {

@@ -128,6 +128,9 @@ pub const PICTURES: u16 = 7;
 /// From this level on, users call each other.
 pub const CALLS: u16 = 7;
 
+/// From this level on, groups can be live rooms.
+pub const LIVE_ROOMS: u16 = 7;
+
 /// A feature level.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct FeatureLevel {
@@ -215,6 +218,7 @@ pub const LEVELS: [FeatureLevel; NEWEST as usize] = [
                  imports appoint no deactivated owner; \
                  pictures of users and groups; \
                  voice and video calls; \
+                 live rooms; \
                  old history moves into segment files, and backups are incremental; \
                  the key file has pages, groups have an index by author, and the search keeps its signatures in files",
     },
@@ -267,6 +271,7 @@ pub fn required_to_forward(action: &ConversationAction) -> u16 {
         ConversationAction::Poll { .. } => POLLS,
         ConversationAction::Send { body, .. } if body.kind.is_call() => CALLS,
         ConversationAction::Call { .. } => CALLS,
+        ConversationAction::SetLive { .. } => LIVE_ROOMS,
         ConversationAction::EditWithMentions { .. } => ADDRESSEES,
         ConversationAction::SetPicture { .. } => PICTURES,
         ConversationAction::ChangeGroup { change: GroupChange::Findable(_) } => FINDABLE_GROUPS,
@@ -418,6 +423,7 @@ fn required_level_in_conversation(command: &ConversationCommand) -> u16 {
         ConversationCommand::EditWithMentions { .. } => ADDRESSEES,
         ConversationCommand::SetPicture { .. } => PICTURES,
         ConversationCommand::Call { .. } => CALLS,
+        ConversationCommand::SetLive { .. } => LIVE_ROOMS,
         ConversationCommand::Send { body, .. }
         | ConversationCommand::Edit { body, .. }
         | ConversationCommand::Hold { body, .. }

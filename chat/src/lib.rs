@@ -18,6 +18,7 @@
 //! - [`import`]: history from other services.
 //! - [`later`]: scheduled messages and reminders; [`broadcast`]: messages of an app to many users.
 //! - [`level`]: feature levels, which decide about the commands that a cluster's log may have.
+//! - [`live`]: live rooms, which a crowd watches without being members.
 //! - [`login`]: passwords, devices that stay logged in or out, and the spelling of user ids.
 //! - [`poll`]: polls and their votes.
 //! - [`privacy`]: privacy policies, consent and data protection requests.
@@ -56,6 +57,7 @@ pub mod later;
 pub mod ledger;
 pub mod level;
 pub mod lifecycle;
+pub mod live;
 pub mod login;
 #[cfg(test)]
 #[allow(dead_code, reason = "only `protocol` parses text")]

@@ -1538,6 +1538,16 @@ fn calls() {
 }
 
 #[test]
+fn live_rooms() {
+    use chat::state::record::{LiveRoom, LiveWriter};
+    state("live_room", LiveRoom { rate: 20, from_seq: 300 });
+    state("live_writer", LiveWriter { seq: 300 });
+    let commands = [Some(20), None].map(|rate| ConversationCommand::SetLive { rate });
+    let of_bob = |command| Command::Conversation { app: app(), conversation: group(), actor: user("bob"), command };
+    golden(Kind::Entry, "entry_live_rooms", &EntryBatch { time_ms: TIME_MS, commands: commands.map(of_bob).to_vec() });
+}
+
+#[test]
 fn polls() {
     let rules = PollRules { options: 3, multiple: true, secret: false, vote_once: true, ends_in_ms: 60_000 };
     let tally = PollTally { counts: vec![300, 0, 7], voters: 301, version: 400 };

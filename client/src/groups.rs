@@ -22,6 +22,16 @@ impl Client {
         self.change(Request::ChangeGroup { group, change }, group, None).await
     }
 
+    /// Makes an open group a live room that accepts `rate` messages a second, or changes its rate.
+    pub async fn set_live(&self, group: GroupId, rate: u32) -> Result<Changed, RequestError> {
+        self.change(Request::SetLive { group, rate: Some(rate) }, group, None).await
+    }
+
+    /// Makes a live room an ordinary group again.
+    pub async fn end_live(&self, group: GroupId) -> Result<Changed, RequestError> {
+        self.change(Request::EndLive { group }, group, None).await
+    }
+
     /// Finds groups by the beginnings of words in their names, the best match first. Only groups whose owners allow it
     /// are found ([`GroupChange::Findable`]).
     pub async fn find_groups(&self, text: impl Into<String>) -> Result<Vec<FoundGroup>, RequestError> {

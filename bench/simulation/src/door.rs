@@ -160,6 +160,7 @@ pub(crate) fn hello(re: u64, cluster: &Cluster, user: UserId) -> ServerFrame {
         push_key: None,
         stay: None,
         calls: None,
+        guest: false,
     }
 }
 

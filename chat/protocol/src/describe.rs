@@ -34,6 +34,9 @@ const PUSHED: &[&str] = &[
     "typing",
     "signal",
     "call_signal",
+    "live",
+    "live_counts",
+    "unwatched",
     "error",
 ];
 

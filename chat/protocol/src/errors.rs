@@ -282,6 +282,12 @@ catalogue! {
     /// Calls between strangers need a [relay](../operate/calls.md).
     RelayRequired = 1384, "relay_required", false, None, 409,
         "only contacts can call each other, because the service has no relay";
+    // 139x: live rooms
+    /// The group is no [live room](../build/live-rooms.md), or this connection does not watch it.
+    NotLive = 1391, "not_live", false, None, 404, "this room is not live";
+    /// A live room must have `join: open`.
+    LiveNeedsOpenGroup = 1392, "live_needs_open_group", false, None, 409,
+        "only a group that every user can join can be live";
 }
 
 impl ErrorCode {

@@ -431,6 +431,19 @@ pub const CALL_STARTS_PER_MINUTE: u32 = 10;
 pub const SESSION_SEATS: usize = 4;
 /// Hexadecimal digits of a PushKit token.
 pub const CALL_PUSH_TOKEN_BYTES: usize = 512;
+/// Messages that a live room accepts in a second, by default and at most.
+pub const LIVE_RATE: u32 = 20;
+pub const LIVE_RATE_MAX: u32 = 200;
+/// Events of a live room that a new viewer receives.
+pub const LIVE_RECENT: usize = 50;
+/// The time for which the events of a live room are collected into one frame, in milliseconds.
+pub const LIVE_FLUSH_MS: u64 = 250;
+/// The interval of the counts of viewers and likes, in milliseconds.
+pub const LIVE_COUNTS_MS: u64 = 1_000;
+/// Likes of one connection that count in a second.
+pub const LIVE_LIKES_PER_S: u32 = 20;
+/// Live rooms that one connection watches.
+pub const WATCHED_ROOMS: usize = 8;
 /// Signals of one session per second.
 pub const SIGNALS_PER_S: u32 = 20;
 
@@ -440,6 +453,8 @@ pub const ASIDE_KIB_PER_S: u32 = 16 * 1024;
 
 /// Messages that one session streams at once.
 pub const STREAMS: usize = 8;
+/// The same for a bot, which answers many users at once.
+pub const BOT_STREAMS: usize = 128;
 /// Streamed text is delivered at most once in this time for each message, in milliseconds.
 pub const STREAM_EVERY_MS: u64 = 100;
 /// Bytes of streamed text in one request, and waiting for delivery.

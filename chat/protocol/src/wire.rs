@@ -12,6 +12,7 @@ mod factor;
 pub mod group;
 mod later;
 mod link_preview;
+mod live;
 mod login;
 mod poll;
 mod presence;
@@ -38,6 +39,7 @@ pub use factor::{
 };
 pub use later::{DueTime, LaterItem, LaterState, Reminder, SavedMessage, ScheduledMessage};
 pub use link_preview::LinkPreview;
+pub use live::{WatchEnd, WatchedRoom};
 pub use login::{Credentials, Device, DeviceItem, LoginQuestion, LoginQuestionKind, Password, Revoked, Token};
 pub use poll::{PollVote, ShownPoll};
 pub use presence::{Appearance, Audience, PresenceState, ReadAudience, SignalBody, UserPresence};

@@ -244,6 +244,10 @@ pub enum ConversationCommand<F: Form = SealedForm> {
     Call {
         command: CallCommand,
     },
+    /// Feature level 7: makes the group a live room that accepts `rate` messages a second. Without a rate, it ends that.
+    SetLive {
+        rate: Option<u32>,
+    },
 }
 
 /// A change of a member's part in a thread.
@@ -269,6 +273,7 @@ impl<F: Form> ConversationCommand<F> {
                 | Self::SetPicture { .. }
                 | Self::Poll { .. }
                 | Self::Call { .. }
+                | Self::SetLive { .. }
                 | Self::Unban { .. }
                 | Self::Unmute { .. }
                 | Self::SetNickname { .. }
@@ -302,6 +307,7 @@ impl<F: Form> ConversationCommand<F> {
             self,
             Self::Leave
                 | Self::MarkRead { .. }
+                | Self::SetLive { rate: None }
                 | Self::MarkDelivered { .. }
                 | Self::DeleteForMe { .. }
                 | Self::Recall { .. }
@@ -347,6 +353,11 @@ impl<F: Form> ConversationCommand<F> {
                 | Self::SetRole { .. }
                 | Self::ForgetMember
         )
+    }
+
+    /// Returns true if a live room accepts the command from a user who is no member, and makes the user one.
+    pub fn admits_to_live_room(&self) -> bool {
+        matches!(self, Self::Send { .. } | Self::Hold { .. } | Self::Report { .. })
     }
 
     /// Returns true for commands about the relation of two users. Their private conversation may not exist yet.
@@ -486,6 +497,7 @@ impl ConversationAction {
             }
             Self::Poll { command } => C::Poll { command },
             Self::Call { command } => C::Call { command },
+            Self::SetLive { rate } => C::SetLive { rate },
             Self::DeleteForMe { first, last } => C::DeleteForMe { first, last },
             Self::Hold { client_msg_id, digest: (), body, relations, filter } => {
                 let (digest, body) = sealer.seal_body(client_msg_id, &body)?;

@@ -120,6 +120,7 @@ fn of_conversation(command: &ConversationCommand) -> bool {
         | ConversationCommand::RemoveContact
         | ConversationCommand::ForgetMember => true,
         ConversationCommand::Block { on } => *on,
+        ConversationCommand::SetLive { rate } => rate.is_none(),
         // Open calls go on and end. A renewal only replaces records.
         ConversationCommand::Call { command } => !matches!(command, CallCommand::Answer { .. }),
         ConversationCommand::SetRole { role, .. } => *role == Role::Member,

@@ -122,6 +122,12 @@ pub const MEMBERS: Lifecycle = Lifecycle {
     export: Lacks("read positions, followed threads, and deletions for oneself"),
     ..GROUPS
 };
+pub const LIVE_ROOMS: Lifecycle = Lifecycle {
+    export: Lacks("that a group is live, and the members who only wrote in it then"),
+    restore: Repeat("end again the live rooms that were ended since the backup"),
+    ..BOOKKEEPING
+};
+pub const LIVE_WRITERS: Lifecycle = Lifecycle { erasure: ByMemberKey, export: LIVE_ROOMS.export, ..MEMBERS };
 pub const READING: Lifecycle = Lifecycle {
     erasure: ByMemberKey,
     copy: LeftOut("Marks for mentions, for hidden read receipts, and for deletions on one side."),

@@ -1,9 +1,10 @@
 //! Applies one log entry. Each command is dispatched to the module of its family.
 
 use crate::command::{Command, ConversationCommand, EntryBatch, Outcome};
+use crate::errors::ErrorCode;
 use crate::state::cluster::{self, founding, level};
 use crate::state::directory::{self, DirectoryScope};
-use crate::state::groups::{group, joining, membership, moderation, pair};
+use crate::state::groups::{group, joining, live, membership, moderation, pair};
 use crate::state::incidents::containment;
 use crate::state::messages::review::HeldContent;
 use crate::state::messages::{annotate, broadcast, call, life, message, poll, read, retention, review};
@@ -83,7 +84,21 @@ fn apply_from_backend<V: View>(
     Ok(outcome)
 }
 
+/// Live rooms are looked up only after a refusal, so that the messages of members need no further read.
 fn apply_to_conversation<V: View>(
+    overlay: &mut Overlay<'_, V>,
+    scope: &CommandScope<'_>,
+    command: &ConversationCommand,
+) -> ApplyResult<Outcome, V> {
+    match dispatch(overlay, scope, command) {
+        Err(ApplyError::Rejected(ErrorCode::NotAMember)) if command.admits_to_live_room() => {
+            live::admit(overlay, scope, |overlay| dispatch(overlay, scope, command))
+        }
+        result => result,
+    }
+}
+
+fn dispatch<V: View>(
     overlay: &mut Overlay<'_, V>,
     scope: &CommandScope<'_>,
     command: &ConversationCommand,
@@ -105,6 +120,7 @@ fn apply_to_conversation<V: View>(
         ConversationCommand::Thread { thread, change } => following::change(overlay, scope, *thread, *change),
         ConversationCommand::ChangeGroup { change } => group::change(overlay, scope, change),
         ConversationCommand::SetPicture { picture } => group::set_picture(overlay, scope, picture),
+        ConversationCommand::SetLive { rate } => live::set(overlay, scope, *rate),
         ConversationCommand::Ban { user, duration_ms } => moderation::ban(overlay, scope, user, *duration_ms),
         ConversationCommand::Unban { user } => moderation::unban(overlay, scope, user),
         ConversationCommand::Mute { user, duration_ms } => moderation::mute(overlay, scope, user, *duration_ms),

@@ -178,6 +178,14 @@ pub(crate) fn muted_leaver(app: &AppId, conversation: &ConversationId, user: &Us
     of_app(app, Space::MutedLeaver, &[ConversationPart::new(conversation).get()], user.as_str().as_bytes())
 }
 
+pub(crate) fn live_room(app: &AppId, conversation: &ConversationId) -> Bytes {
+    of_app(app, Space::LiveRoom, &[], ConversationPart::new(conversation).get())
+}
+
+pub(crate) fn live_writer(app: &AppId, conversation: &ConversationId, user: &UserId) -> Bytes {
+    of_app(app, Space::LiveWriter, &[ConversationPart::new(conversation).get()], user.as_str().as_bytes())
+}
+
 pub(crate) fn bans(app: &AppId, conversation: &ConversationId) -> Bytes {
     of_app(app, Space::Ban, &[ConversationPart::new(conversation).get()], b"")
 }

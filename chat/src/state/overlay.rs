@@ -14,7 +14,7 @@ use crate::event::{Committed, SequencedEvent};
 use crate::feed::AccountEvent;
 use crate::ids::{AppId, ClientMsgId, ConversationId, UserId};
 use crate::state::key::hold::PreservedKind;
-use crate::state::record::{Dedupe, DedupePage, IndexPage, Record, Slot};
+use crate::state::record::{Dedupe, DedupePage, IndexPage, Member, Record, Slot};
 use crate::state::view::{Delta, View};
 
 /// The reason why a command stopped. Commands check before they write, so that a rejected one writes nothing.
@@ -152,6 +152,8 @@ pub(crate) struct Overlay<'v, V> {
     pub(crate) position: u32,
     /// Set while a message of a broadcast is applied whose conversation must not enter the app's list.
     pub(crate) keeps_actor_unlisted: bool,
+    /// The membership that a live room gives the actor if the current command succeeds.
+    pub(crate) newcomer: Option<Member>,
 }
 
 impl<'v, V: View> Overlay<'v, V> {
@@ -171,6 +173,7 @@ impl<'v, V: View> Overlay<'v, V> {
             level,
             position: 0,
             keeps_actor_unlisted: false,
+            newcomer: None,
         }
     }
 

@@ -30,6 +30,7 @@ mod incident;
 mod later;
 mod ledger;
 mod list;
+mod live;
 mod load;
 mod login;
 mod messages;
@@ -65,6 +66,7 @@ pub use list::{
     conversations, crowded_lists, has_left_list, joined_conversations, joining_conversations, listed, page_of_list,
     shown_list, unlisted,
 };
+pub use live::{is_live_writer, live_room, member_or_newcomer, watched_room};
 pub use load::Page;
 pub use login::{
     asked_logins, device_place, first_password, is_logged_out, kept_login, logged_out_devices, read_privacy,
@@ -209,7 +211,7 @@ pub fn group_settings<V: View>(
 }
 
 /// The number of members who receive a signal or stream of the user, or the reason why it is refused, by the rules for
-/// messages. With `is_message`, slow mode also applies.
+/// messages. With `is_message`, slow mode also applies, and a live room needs no membership.
 pub fn count_recipients<V: View>(
     view: &V,
     (app, conversation): (&AppId, &ConversationId),
@@ -217,9 +219,12 @@ pub fn count_recipients<V: View>(
     is_message: bool,
     now_ms: u64,
 ) -> Result<Result<u64, ErrorCode>, V::Error> {
-    let member = member(view, app, conversation, user)?;
+    let member = match is_message {
+        true => member_or_newcomer(view, (app, conversation), user, now_ms)?,
+        false => member(view, app, conversation, user)?.ok_or(ErrorCode::NotAMember),
+    };
     let record = self::conversation(view, app, conversation)?;
-    let (Some(member), Some(found)) = (member, record) else { return Ok(Err(ErrorCode::NotAMember)) };
+    let (Ok(member), Some(found)) = (member, record) else { return Ok(member.and(Err(ErrorCode::NotAMember))) };
     let settings = if found.guarded { group_settings(view, app, conversation)? } else { None };
     if let Some(code) = moderation::refusal_to_speak(user, &member, settings.as_ref(), now_ms) {
         return Ok(Err(code));

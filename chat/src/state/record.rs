@@ -36,6 +36,7 @@ mod incident;
 mod later;
 mod ledger;
 mod list;
+mod live;
 mod login;
 mod notice;
 mod picture;
@@ -70,6 +71,7 @@ pub use incident::{Gravity, Incident, IncidentHead, IncidentLine, IncidentOpen, 
 pub use later::{Broadcast, BroadcastContent, BroadcastQuota, LaterCount, LaterDue, OpenBroadcast, StoredLater};
 pub use ledger::{DestroyedSubject, LedgerHead, LedgerPlace, NodeVault};
 pub use list::{CrowdedList, Unlisted};
+pub use live::{LiveRoom, LiveWriter};
 pub use login::{
     AskedLogin, DevicePlace, FirstPassword, LoggedOutDevice, ReadPrivacy, ResetLink, ResetLinks, Spelling,
 };
@@ -530,6 +532,7 @@ pub(crate) const fn maps() -> &'static [&'static [StoredType]] {
         later::MAPS,
         ledger::MAPS,
         list::MAPS,
+        live::MAPS,
         login::MAPS,
         notice::MAPS,
         picture::MAPS,

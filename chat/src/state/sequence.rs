@@ -38,7 +38,7 @@ pub(crate) fn require_member<V: View>(
 ) -> ApplyResult<(Conversation, Member), V> {
     let member = match is_app_outside(scope, scope.actor) {
         true => Some(Member::new(Role::Owner, 1, 0)),
-        false => member(work, scope, scope.actor)?,
+        false => member(work, scope, scope.actor)?.or(work.newcomer),
     };
     let (Some(conversation), Some(member)) = (conversation(work, scope)?, member) else {
         return Err(ApplyError::Rejected(ErrorCode::NotAMember));
@@ -69,6 +69,7 @@ pub(crate) fn require_allowed_for_app<E>(
         | ConversationCommand::SetRole { .. }
         | ConversationCommand::ChangeGroup { .. }
         | ConversationCommand::SetPicture { .. }
+        | ConversationCommand::SetLive { .. }
         | ConversationCommand::Ban { .. }
         | ConversationCommand::Unban { .. }
         | ConversationCommand::Mute { .. }

@@ -71,6 +71,7 @@ fn hello(re: u64, epoch: u32) -> ServerFrame {
         limits: Limits { in_flight: 2, ..Limits::default() },
         push_key: None,
         calls: None,
+        guest: false,
         stay: None,
     }
 }

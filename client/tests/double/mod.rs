@@ -229,6 +229,7 @@ fn hello(re: u64) -> ServerFrame {
         limits: Limits::default(),
         push_key: None,
         calls: None,
+        guest: false,
         stay: None,
     }
 }

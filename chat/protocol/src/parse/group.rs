@@ -28,6 +28,10 @@ pub(super) fn check(request: &Request) -> Result<(), Problem> {
         Request::Join { text, .. } if !text.is_empty() => {
             in_field("text", text::check_long(text, limits::REQUEST_TEXT_BYTES))
         }
+        Request::SetLive { rate: Some(rate), .. } => check_range("rate", (*rate).into(), limits::LIVE_RATE_MAX.into()),
+        Request::LikeRoom { count: Some(count), .. } => {
+            check_range("count", (*count).into(), limits::LIVE_LIKES_PER_S.into())
+        }
         _ => Ok(()),
     }
 }

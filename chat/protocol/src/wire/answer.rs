@@ -1,5 +1,7 @@
 //! Frames that nodes send: responses and pushed frames. Each type of frame is a variant.
 
+use std::collections::BTreeMap;
+
 use serde::{Deserialize, Serialize};
 
 use super::call::{CallSupport, IceServer};
@@ -8,6 +10,7 @@ use super::event::WireEvent;
 use super::factor::{FactorList, FactorSetup};
 use super::later::{LaterItem, SavedMessage};
 use super::link_preview::LinkPreview;
+use super::live::{WatchEnd, WatchedRoom};
 use super::login::{DeviceItem, LoginQuestion, Password, Token};
 use super::poll::{PollVote, ShownPoll};
 use super::presence::{Audience, ReadAudience, SignalBody, UserPresence};
@@ -50,6 +53,9 @@ server_frames! {
         /// Missing if the service offers no calls.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         calls: Option<CallSupport>,
+        /// The token is that of a guest, who can only watch live rooms. `user` is then no account.
+        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+        guest: bool,
     },
     /// The response to every change of a conversation. The change is stored on the disks of a majority of nodes.
     Ack {
@@ -362,6 +368,24 @@ server_frames! {
     CallServers { re: u64, servers: Vec<IceServer>, until_ms: u64 },
     /// The response to `call_room`. The token admits the user until `until_ms`.
     CallRoom { re: u64, url: String, room: String, token: Token, until_ms: u64 },
+    /// The response to `watch_room`. A frame `live` with `reset` follows.
+    Watching { re: u64, room: WatchedRoom },
+    /// Events of a watched room, in order. Viewers do not receive every `seq`.
+    Live {
+        group: GroupId,
+        events: Vec<WireEvent>,
+        /// The display names of the authors, by their ids.
+        #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+        #[cfg_attr(test, schemars(with = "BTreeMap<String, String>"))]
+        names: BTreeMap<UserId, String>,
+        /// These events replace all earlier ones. Some may have been skipped.
+        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+        reset: bool,
+    },
+    /// The counts of a watched room on all nodes. They are not stored, so `likes` can fall when nodes restart.
+    LiveCounts { group: GroupId, viewers: u64, likes: u64 },
+    /// The connection no longer watches the room.
+    Unwatched { group: GroupId, reason: WatchEnd },
     /// A request failed, or the connection if there is no `re`.
     Error {
         #[serde(skip_serializing_if = "Option::is_none")]

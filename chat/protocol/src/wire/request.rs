@@ -584,6 +584,26 @@ requests! {
     CallRoom = "call_room" -> "call_room", Groups { group: GroupId },
     /// Sets the PushKit token with which calls ring on this device, or removes it. The device also needs `set_push`.
     SetCallPush = "set_call_push" -> "done", Account { token: Option<String> },
+    /// Makes an open group a live room, or changes its rate. Only the owner can.
+    SetLive = "set_live" -> "ack", Groups {
+        group: GroupId,
+        /// Messages that the room accepts in a second. The default is 20.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        rate: Option<u32>,
+    },
+    /// Makes a live room an ordinary group again.
+    EndLive = "end_live" -> "ack", Groups { group: GroupId },
+    /// Watches a live room on this connection. It needs no membership and stores nothing.
+    WatchRoom = "watch_room" -> "watching", Presence { group: GroupId },
+    /// Stops watching a live room.
+    UnwatchRoom = "unwatch_room" -> "done", Presence { group: GroupId },
+    /// Adds to the likes of a watched room.
+    LikeRoom = "like_room" -> "done", Presence {
+        group: GroupId,
+        /// The default is 1.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        count: Option<u32>,
+    },
 }
 
 pub(super) fn is_default<T: Default + PartialEq>(value: &T) -> bool {

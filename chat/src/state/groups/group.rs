@@ -2,11 +2,11 @@
 
 use std::collections::BTreeSet;
 
-use super::findable;
+use super::{findable, writers};
 use crate::command::Outcome;
 use crate::errors::ErrorCode;
 use crate::event::{Event, Role};
-use crate::group::{GroupChange, GroupKind, GroupSettings};
+use crate::group::{GroupChange, GroupKind, GroupSettings, JoinMode, LIVE_ATTRIBUTE};
 use crate::ids::{ConversationId, UserId};
 use crate::permission::Permission;
 use crate::sealed::SealedText;
@@ -124,6 +124,7 @@ pub(crate) fn change<V: View>(
         }
     }
     let mut changed = settings.change(change, overlay.time_ms);
+    require(settings.join == JoinMode::Open || !settings.is_live(), ErrorCode::LiveNeedsOpenGroup)?;
     require(settings.attributes.len() <= limits::ATTRIBUTES, ErrorCode::LimitReached)?;
     require(settings.permissions.len() <= limits::PERMISSION_SETS, ErrorCode::LimitReached)?;
     if let GroupChange::Name(name) = change {
@@ -169,6 +170,9 @@ pub(crate) fn dissolve<V: View>(overlay: &mut Overlay<'_, V>, scope: &CommandSco
         return Ok(done(true));
     }
     settings.dissolved = true;
+    if settings.attributes.remove(LIVE_ATTRIBUTE).is_some() {
+        overlay.remove(key::live_room(scope.app, scope.conversation));
+    }
     findable::remove(overlay, scope)?;
     pictures::remove_of_group(overlay, scope, &mut settings)?;
     conversation.guarded = true;
@@ -205,6 +209,7 @@ pub(crate) fn set_role<V: View>(
     if role == Role::Owner {
         demote_owner(overlay, scope, &settings)?;
     }
+    writers::promote(overlay, scope, &conversation, user)?;
     member.role = role;
     sequence::store_member(overlay, scope, user, &member);
     let event = Event::RoleChanged { user: user.clone(), role, by: scope.actor.clone() };

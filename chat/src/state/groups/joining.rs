@@ -2,7 +2,7 @@
 
 use super::group::{self, require_group};
 use super::members::add_member;
-use super::moderation;
+use super::{moderation, writers};
 use crate::command::Outcome;
 use crate::errors::ErrorCode;
 use crate::event::{Committed, Event, Role};
@@ -28,6 +28,10 @@ pub(crate) fn join<V: View>(
     require_group(scope)?;
     let conversation = sequence::conversation(overlay, scope)?.filter(|conversation| conversation.members > 0);
     let conversation = conversation.ok_or(ApplyError::Rejected(ErrorCode::NotAMember))?;
+    if writers::is_writer(overlay, scope, scope.actor)? {
+        group::open_settings(overlay, scope)?;
+        return add_with_event(overlay, scope, conversation, scope.actor, 0);
+    }
     require(sequence::member(overlay, scope, scope.actor)?.is_none(), ErrorCode::AlreadyMember)?;
     let settings = group::settings(overlay, scope)?;
     // Does not reveal the existence of a group to users who cannot join it.
@@ -41,7 +45,7 @@ pub(crate) fn join<V: View>(
     }
     require(!settings.dissolved, ErrorCode::GroupDissolved)?;
     require(!moderation::is_banned(overlay, scope, scope.actor)?, ErrorCode::Banned)?;
-    require(conversation.members < settings.kind.members_max(), ErrorCode::LimitReached)?;
+    require(settings.holds(conversation.members + 1), ErrorCode::LimitReached)?;
     match invite {
         Some(code) => use_invite(overlay, scope, code)?,
         None if settings.join == JoinMode::Approval => return request_to_join(overlay, scope, text, settings.admins),
@@ -103,7 +107,7 @@ pub(crate) fn answer<V: View>(
         return Ok(done(false));
     }
     require(!moderation::is_banned(overlay, scope, user)?, ErrorCode::Banned)?;
-    require(conversation.members < settings.kind.members_max(), ErrorCode::LimitReached)?;
+    require(settings.holds(conversation.members + 1), ErrorCode::LimitReached)?;
     add_with_event(overlay, scope, conversation, user, 0)
 }
 

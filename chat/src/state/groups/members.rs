@@ -1,6 +1,6 @@
 //! Updates the records when a user becomes a member or stops being one. The caller appends the event.
 
-use super::{findable, group};
+use super::{findable, group, writers};
 use crate::event::Role;
 use crate::ids::UserId;
 use crate::state::overlay::{ApplyResult, CommandScope, Overlay};
@@ -17,6 +17,9 @@ pub(crate) fn add_member<V: View>(
     user: &UserId,
     read: u64,
 ) -> ApplyResult<(), V> {
+    if writers::promote(overlay, scope, conversation, user)? {
+        return Ok(());
+    }
     let joined = conversation.head + 1;
     let mut member = Member::new(Role::Member, joined, read);
     let muted_key = key::muted_leaver(scope.app, scope.conversation, user);
@@ -58,6 +61,7 @@ pub(crate) fn remove_member<V: View>(
     if overlay.load::<HiddenRead>(&hidden_read_key)?.is_some() {
         overlay.remove(hidden_read_key);
     }
+    writers::unmark(overlay, scope, user)?;
     following::leave_all(overlay, scope, user)?;
     overlay.remove(key::member(scope.app, scope.conversation, user));
     conversation.members = conversation.members.saturating_sub(1);

@@ -2,7 +2,7 @@
 
 use super::group::{self, other_users, require_group};
 use super::members::{add_member, remove_member};
-use super::moderation;
+use super::{moderation, writers};
 use crate::command::Outcome;
 use crate::errors::ErrorCode;
 use crate::event::{Event, Role};
@@ -41,13 +41,13 @@ pub(crate) fn invite<V: View>(
     require(permitted || actor.role >= settings.rights.invite, ErrorCode::Forbidden)?;
     let mut new = Vec::new();
     for user in other_users(scope, users) {
-        if sequence::member(overlay, scope, &user)?.is_none() {
+        if sequence::member(overlay, scope, &user)?.is_none() || writers::is_writer(overlay, scope, &user)? {
             require(!moderation::is_banned(overlay, scope, &user)?, ErrorCode::Banned)?;
             new.push(user);
         }
     }
     require(!new.is_empty(), ErrorCode::AlreadyMember)?;
-    require(conversation.members + new.len() as u64 <= settings.kind.members_max(), ErrorCode::LimitReached)?;
+    require(settings.holds(conversation.members + new.len() as u64), ErrorCode::LimitReached)?;
     for user in &new {
         add_member(overlay, scope, &mut conversation, user, 0)?;
     }

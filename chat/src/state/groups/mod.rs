@@ -3,7 +3,9 @@
 pub(crate) mod findable;
 pub(crate) mod group;
 pub(crate) mod joining;
+pub(crate) mod live;
 pub(crate) mod members;
 pub(crate) mod membership;
 pub(crate) mod moderation;
 pub(crate) mod pair;
+pub(crate) mod writers;

@@ -82,6 +82,8 @@ pub(crate) enum Space {
     Call = 72,
     OpenCall = 73,
     CallDue = 74,
+    LiveRoom = 75,
+    LiveWriter = 76,
     ApiKey = 80,
     AppCounts = 81,
     Deactivated = 82,

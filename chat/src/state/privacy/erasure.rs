@@ -13,7 +13,7 @@ use crate::event::{Committed, Event, Role};
 use crate::feed::AccountEvent;
 use crate::ids::{AppId, ConversationId, UserId};
 use crate::limits;
-use crate::state::groups::{group, members, pair};
+use crate::state::groups::{group, members, pair, writers};
 use crate::state::messages::{call, poll, review};
 use crate::state::overlay::{ApplyError, ApplyResult, CommandScope, Overlay, done, made, require};
 use crate::state::record::{Conversation, Erasure, Member, Record, RightRequest};
@@ -221,6 +221,7 @@ fn transfer_ownership<V: View>(
     if let Some(member) = sequence::member(work, scope, heir)? {
         sequence::store_member(work, scope, heir, &Member { role: Role::Owner, ..member });
     }
+    writers::promote(work, scope, &conversation, heir)?;
     let by = UserId::new(SYSTEM).expect("it is a valid id");
     sequence::append(work, scope, conversation, Event::RoleChanged { user: heir.clone(), role: Role::Owner, by })?;
     // The event has changed the stored conversation.

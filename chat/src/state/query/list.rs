@@ -69,7 +69,8 @@ pub fn joined_conversations<V: View>(
     Ok(Page { items, more })
 }
 
-/// Conversations of this shard that the user has joined a moment ago: the user's home shard does not know it yet.
+/// Conversations of this shard that the user has joined or left a moment ago: the user's home shard does not know it
+/// yet. A live room's writer joins without being listed.
 pub fn joining_conversations<V: View>(view: &V, app: &AppId, user: &UserId) -> Result<Vec<ConversationId>, V::Error> {
     let head: OutboxHead = load(view, &key::outbox_head())?.unwrap_or_default();
     let waiting = usize::try_from(head.next - head.first).unwrap_or(usize::MAX);
@@ -78,7 +79,7 @@ pub fn joining_conversations<V: View>(view: &V, app: &AppId, user: &UserId) -> R
     }
     let records = view.scan(&key::outbox_items(), None, waiting)?;
     let joined = records.iter().filter_map(|(_, item)| match Owed::from_bytes(item) {
-        Owed::List(change) if change.listed && (&change.app, &change.user) == (app, user) => Some(change.conversation),
+        Owed::List(change) if (&change.app, &change.user) == (app, user) => Some(change.conversation),
         _ => None,
     });
     Ok(joined.collect())

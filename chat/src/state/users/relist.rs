@@ -61,7 +61,12 @@ impl<V: View> Repairs<'_, V> {
             let Some(home) = self.view(self.home(app, &user)) else { return Ok(()) };
             let entry = home.get(&key::list_entry(app, &user, &conversation))?;
             let entry = entry.map(|entry| ListEntry::from_bytes(&entry));
-            if !self.is_consistent(view, (app, &conversation, &user), joined, entry)? {
+            if query::is_live_writer(view, app, &conversation, &user)? {
+                let head = head(view, app, &conversation)?;
+                if entry.is_none_or(|entry| entry.order.is_some() || entry.seq > head) {
+                    self.expected.insert((app.clone(), user, conversation), (head, false));
+                }
+            } else if !self.is_consistent(view, (app, &conversation, &user), joined, entry)? {
                 self.expected.insert((app.clone(), user, conversation), (joined, true));
             }
             Ok(())
@@ -199,6 +204,19 @@ mod tests {
         shard.act("owner", &group(2), send(1, "back to bob's list"));
         assert_eq!(repair(&mut shard), 1, "it was on its way");
         assert_eq!(listed(&shard, "bob"), [group(2)]);
+    }
+
+    #[test]
+    fn a_live_room_stays_out_of_the_list_of_a_writer_and_can_be_found() {
+        let mut shard = Shard::upgraded();
+        shard.act("owner", &group(1), create("g", &[]));
+        shard.act("owner", &group(1), ConversationCommand::SetLive { rate: Some(20) });
+        shard.act("bob", &group(1), send(1, "arrives"));
+        deliver(&mut shard);
+        shard.act("eve", &group(1), send(1, "is on its way"));
+        assert_eq!(repair(&mut shard), 1);
+        assert_eq!((listed(&shard, "bob"), listed(&shard, "eve")), (vec![], vec![]));
+        assert_eq!(query::known_conversations(&shard.state, &app(), &user("eve")).unwrap(), [group(1)]);
     }
 
     #[test]
