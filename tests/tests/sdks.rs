@@ -72,7 +72,7 @@ impl JavaScriptPart {
             ["js", _, "page", ..] => Self::ChatPage,
             ["js", _, "clinic", ..] => Self::Calls,
             ["js", _, "console" | "identity", ..] => Self::Console,
-            ["node", ..] => Self::Backends,
+            ["node" | "mcp", ..] => Self::Backends,
             ["react", ..] => Self::React,
             _ => Self::Client,
         }
@@ -129,6 +129,10 @@ fn test_javascript(part: JavaScriptPart) -> Result<()> {
         node.arg("--test-concurrency=1");
     } else {
         node.arg("--test-concurrency=2");
+    }
+    if part == JavaScriptPart::Backends {
+        // The MCP server is tried with a client that shares no code with it.
+        node.envs(python_with(environment.path(), &["mcp>=2.3,<3"])?.map(|python| ("PYTHON", python)));
     }
     announce_skips(&run(node.args(files))?)
 }

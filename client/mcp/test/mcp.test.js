@@ -1,0 +1,140 @@
+import assert from "node:assert/strict";
+import { execFile, spawn, spawnSync } from "node:child_process";
+import { once } from "node:events";
+import { readdirSync, readFileSync, statSync } from "node:fs";
+import { join } from "node:path";
+import { createInterface } from "node:readline";
+import { after, before, test } from "node:test";
+import { fileURLToPath } from "node:url";
+import { createClient } from "@campanile/client";
+import { Server } from "@campanile/server";
+import { WebSocket } from "ws";
+import { noNode, startNode, startWay, until } from "../../js/test/node.js";
+
+const MAIN = fileURLToPath(new URL("../src/main.js", import.meta.url));
+const CLIENT = fileURLToPath(new URL("client.py", import.meta.url));
+const PYTHON = process.env.PYTHON ?? "python3";
+const hasMcp = spawnSync(PYTHON, ["-c", "import importlib.util as u; assert u.find_spec('mcp_types')"]).status === 0;
+const skip = noNode || (!hasMcp && "PYTHON has no package mcp");
+
+let node;
+let server;
+before(async () => {
+  if (skip) return;
+  node = await startNode();
+  server = new Server({ url: node.api, apiKey: node.api_key });
+  await server.importUsers([{ user: "carol" }]);
+  await server.setProfile("bob", { name: "Bob Müller" });
+});
+after(() => node?.stop());
+
+const optionsOf = (user, url = node.client) => ["--url", url, "--user", user, "--dir", join(node.directory, user)];
+const texts = (result) => result.messages?.map((message) => message.text) ?? result;
+
+function run(args, input = "") {
+  return new Promise((resolve) => {
+    const done = (error, stdout, stderr) => resolve({ failed: Boolean(error), said: stdout + stderr });
+    execFile(process.execPath, [MAIN, ...args], done).stdin.end(input);
+  });
+}
+
+async function startMcp(t, mode, args) {
+  const child = spawn(PYTHON, [CLIENT, mode, process.execPath, MAIN, ...args], { stdio: ["pipe", "pipe", "inherit"] });
+  const ended = once(child, "exit");
+  t.after(() => child.stdin.end() && ended);
+  const lines = createInterface({ input: child.stdout })[Symbol.asyncIterator]();
+  const next = async () => JSON.parse((await lines.next()).value);
+  const call = (name, input = {}) => {
+    child.stdin.write(`${JSON.stringify([name, input])}\n`);
+    return next();
+  };
+  return { ...(await next()), call };
+}
+
+test("Alice's assistant reads her chats, and nothing of a group that she has left", { skip }, async (t) => {
+  const bob = createClient({ url: node.client, user: "bob", getToken: () => node.users.bob.token, WebSocket });
+  bob.connect();
+  t.after(bob.close);
+  const board = await bob.createGroup("Board", ["alice"], { kind: "work" });
+  await bob.send(board, "No refund for anybody");
+  await bob.send({ user: "carol" }, "A refund for Carol");
+  const { seq } = await bob.send({ user: "alice" }, "Order 4711 is refunded");
+  await server.send({ user: "alice" }, "In three days", { from: "bob", thread: seq });
+  await bob.recall({ user: "alice" }, (await bob.send({ user: "alice" }, "A wrong refund")).seq);
+  await bob.send({ user: "alice" }, "The code of the door", { more: { burn: true } });
+
+  const { call, tools, version } = await startMcp(t, "2026-07-28", optionsOf("alice"));
+  assert.equal(version, "2026-07-28");
+  assert.deepEqual(tools, ["list_conversations", "read_messages", "search_messages", "find_people"]);
+  assert.match((await call("list_conversations")).error, /campanile-mcp login/);
+
+  // She logs in while her assistant runs.
+  const { password } = node.users.alice;
+  assert.ok((await run(["login", ...optionsOf("alice")], "a wrong one\n")).failed);
+  assert.match((await run(["login", ...optionsOf("alice")], `${password}\n`)).said, /Logged in as alice/);
+  for (const name of readdirSync(join(node.directory, "alice"))) {
+    const file = join(node.directory, "alice", name);
+    assert.equal(statSync(file).mode & 0o077, 0);
+    assert.ok(!readFileSync(file, "utf8").includes(password));
+  }
+  const search = async (more) => texts(await call("search_messages", { text: "refund", ...more }));
+  assert.deepEqual(await search(), ["Order 4711 is refunded", "No refund for anybody"]);
+  assert.deepEqual(await search({ before: "2020-01-01" }), []);
+
+  await server.removeMember(board.slice(2), "alice");
+  assert.deepEqual(await search(), ["Order 4711 is refunded"]);
+  assert.match((await call("read_messages", { conversation: board })).error, /not_a_member/);
+  assert.match((await call("read_messages", { conversation: "p:bob:carol" })).error, /conversation of alice/);
+
+  const whole = ["Order 4711 is refunded", "In three days"];
+  assert.deepEqual(texts(await call("read_messages", { conversation: "bob", thread: seq })), whole);
+  for (const [start, expected] of [
+    [{}, whole.toReversed()],
+    [{ after: 0 }, whole],
+  ]) {
+    const read = [];
+    for (let page = { next: start }; page.next; read.push(...texts(page))) {
+      page = await call("read_messages", { conversation: "bob", limit: 1, ...page.next });
+    }
+    assert.deepEqual(read, expected);
+  }
+  const { conversations, names } = await call("list_conversations");
+  assert.equal(conversations.find((one) => one.with === "bob").last_read_seq, 0);
+  assert.ok(!conversations.some((one) => one.conversation === board));
+  assert.equal(names.bob, "Bob Müller");
+  assert.deepEqual(await call("find_people", { text: "mueller" }), { people: [{ user: "bob", name: "Bob Müller" }] });
+
+  assert.match((await run(["logout", ...optionsOf("alice")])).said, /Logged out/);
+  await until(async () => /not logged in/.test((await call("list_conversations")).error), "the assistant is out");
+});
+
+test("Bob's assistant, with the older handshake, sends only where he allows it", { skip }, async (t) => {
+  const { group } = await server.createGroup({ name: "Team", owner: "bob", members: ["carol"] });
+  const way = await startWay(node.client);
+  t.after(() => way.close());
+  const token = ["--token-command", `echo ${node.users.bob.token}`];
+  const allowed = ["--allow-send", "carol", "--allow-send", `g:${group}`];
+  const { call, version } = await startMcp(t, "legacy", [...optionsOf("bob", way.url), ...token, ...allowed]);
+  assert.match(version, /^2025/);
+  const send = (conversation, text) => call("send_message", { conversation, text });
+
+  way.block();
+  assert.match((await send("carol", "Dictated offline")).error, /No connection/);
+  way.allow();
+  for (const id of ["alice", "p:bob:alice", "bob"])
+    assert.match((await send(id, "Dictated")).error, /Nothing was sent/);
+  await send("p:bob:carol", "Dictated for Carol");
+  await send(`g:${group}`, "Dictated for all");
+  const { hits } = await server.search({ user: "bob", text: "dictated" });
+  assert.deepEqual(hits.map(({ message }) => [message.conversation, message.from, message.body.text]).sort(), [
+    [`g:${group}`, "bob", "Dictated for all"],
+    ["p:bob:carol", "bob", "Dictated for Carol"],
+  ]);
+});
+
+test("a wrong option is named", async () => {
+  const good = ["--url", "http://127.0.0.1:7400", "--user", "alice"];
+  assert.match((await run([])).said, /--url and --user are required/);
+  assert.match((await run([...good, "--url", "localhost:7400"])).said, /--url: expected/);
+  assert.match((await run([...good, "--allow-send", "Bob Müller"])).said, /neither a user's id/);
+});
