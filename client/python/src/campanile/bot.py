@@ -6,6 +6,7 @@ import asyncio
 import contextlib
 import functools
 import inspect
+import logging
 import os
 import re
 import signal
@@ -29,10 +30,14 @@ from .ids import new_id
 from .link import Link
 from .message import Message, read_message
 from .progress import Event
+from .question import is_press_on_question
 from .saving import Saving
 from .search import Search
+from .slots import Idle
 from .store import FileStore, Store
 from .tokens import sign_token
+
+_log = logging.getLogger("campanile")
 
 _TOKEN_SECONDS = 12 * 3_600
 # How long handlers may take to end once the bot is to stop. Service managers wait for a little longer.
@@ -125,7 +130,7 @@ class Bot:
             attempts=self._attempts,
             concurrency=self._concurrency,
         )
-        self._link = Link(self._urls, self._tls, self._login, self._resume, self._following.push)
+        self._link = Link(self._urls, self._tls, self._login, self._resume, self._following.push, user=self.user)
         urls = [re.sub("^ws", "http", url).removesuffix("/connect") for url in self._urls]
         self._files = BotFiles(Files(urls, Connections(self._tls), _FILE_GIVE_UP_SECONDS), self.request)
         linked = asyncio.create_task(self._link.run())
@@ -206,9 +211,19 @@ class Bot:
         """Ends a poll. The bot is its author, or moderates the group."""
         await self.request({"type": "close_poll", "conversation": conversation, "seq": seq})
 
-    async def _handle(self, event: Event) -> None:
-        if self._handler is not None and event["from"] != self.user and event.get("body"):
-            await self._handler(read_message(event, self.send, self._files.download))
+    async def _handle(self, event: Event, idle: Idle) -> None:
+        if self._handler is None or event["from"] == self.user or not event.get("body"):
+            return
+        if await is_press_on_question(self._link, event):
+            return
+        message = read_message(event, self.send, self._files.download, self._link, idle)
+        try:
+            await self._handler(message)
+        except Exception:
+            # Another attempt would begin again what the user has stopped.
+            if not message.stopped:
+                raise
+            _log.exception("the handler failed after a stop")
 
     async def _login(self) -> Frame:
         try:

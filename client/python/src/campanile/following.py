@@ -6,11 +6,11 @@ import asyncio
 import functools
 import logging
 from collections.abc import Awaitable, Callable, Mapping
-from typing import Any
 
 from .connection import Connection, Frame
 from .errors import ServiceError
 from .progress import Event, Progress
+from .slots import Idle, Slots
 
 _log = logging.getLogger("campanile")
 
@@ -25,7 +25,7 @@ class Following:
         user: str,
         positions: Mapping[str, int],
         *,
-        handle: Callable[[Event], Awaitable[None]],
+        handle: Callable[[Event, Idle], Awaitable[None]],
         request: Callable[[Frame], Awaitable[Frame]],
         on_change: Callable[[], None],
         attempts: int | None,
@@ -35,13 +35,12 @@ class Following:
         self._ask_handler, self._request, self._on_change = handle, request, on_change
         self._user = user
         self._attempts = attempts
-        self._room = asyncio.Semaphore(concurrency)
+        self._slots = Slots(concurrency)
         # When the bot resumed last before this run or connection, and since then the conversations that are new to it,
         # with their heads, until it is known where they begin.
         self._since_ms: int | None = None
         self._strangers: dict[str, int] = {}
         self._workers: dict[str, asyncio.Task[None]] = {}
-        self._handling: set[asyncio.Task[Any]] = set()
         self._is_stopping = False
 
     def positions(self) -> dict[str, int]:
@@ -86,9 +85,7 @@ class Following:
     async def stop(self, grace_seconds: float) -> None:
         """Nothing new begins, and what runs has this long to end."""
         self._is_stopping = True
-        if self._handling:
-            # A worker ends by itself after its handler.
-            await asyncio.wait(set(self._handling), timeout=grace_seconds)
+        await self._slots.stop(grace_seconds)
         workers = list(self._workers.values())
         for worker in workers:
             worker.cancel()
@@ -155,7 +152,8 @@ class Following:
         while is_wanted():
             wait = min(2.0 ** (attempt - 1), _RETRY_SECONDS_MAX)
             try:
-                await self._run_handler(event)
+                async with self._slots.take() as idle:
+                    await self._ask_handler(event, idle)
                 return True
             except ServiceError as error:
                 # Slow mode, for example, ends soon.
@@ -173,16 +171,6 @@ class Following:
                 await asyncio.sleep(wait)
             attempt += 1
         return False
-
-    async def _run_handler(self, event: Event) -> None:
-        worker = asyncio.current_task()
-        assert worker is not None
-        async with self._room:
-            self._handling.add(worker)
-            try:
-                await self._ask_handler(event)
-            finally:
-                self._handling.discard(worker)
 
 
 def _joins(event: Event, user: str) -> bool:

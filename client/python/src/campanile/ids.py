@@ -5,6 +5,7 @@ from __future__ import annotations
 import hashlib
 import json
 import os
+import re
 import time
 import uuid
 
@@ -17,6 +18,21 @@ def new_id() -> str:
 def derived_id(*parts: str | int) -> str:
     """The same UUID for the same parts, always."""
     return _written(hashlib.sha256(json.dumps(parts).encode()).digest()[:16], 0x80)
+
+
+def answer_id(derived: str, seq: int) -> str:
+    """Readers learn from this id which message a stream answers: docs/build/typing.md."""
+    return f"{derived[:18]}-a000-{seq:012x}"
+
+
+def question_id(derived: str, seq: int) -> str:
+    """A bot knows its questions by this id, also after a restart."""
+    return f"{derived[:18]}-b000-{seq:012x}"
+
+
+def is_question_id(client_msg_id: str) -> bool:
+    """The zeros of the seq keep other derived ids from matching by chance."""
+    return re.search(r"-8\w{3}-b000-0000", client_msg_id) is not None
 
 
 def _written(data: bytes, version: int) -> str:

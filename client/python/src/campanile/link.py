@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 import asyncio
+import contextlib
 import logging
 import random
 import ssl
-from collections.abc import Awaitable, Callable, Sequence
+import time
+from collections.abc import Awaitable, Callable, Iterator, Sequence
 
 from .connection import Connection, Frame
 from .errors import ServiceError
@@ -33,10 +35,15 @@ class Link:
         login: Callable[[], Awaitable[Frame]],
         resume: Callable[[Connection, Frame], Awaitable[None]],
         on_push: Callable[[Frame], None],
+        *,
+        user: str,
     ) -> None:
         self._urls, self._tls = urls, tls
         self._login, self._resume, self._on_push = login, resume, on_push
         self._online: asyncio.Future[Connection] = asyncio.get_running_loop().create_future()
+        self._listeners: set[Callable[[Frame], None]] = set()
+        self._clock_offset_ms = 0.0
+        self.user = user
 
     async def run(self) -> None:
         """Ends with a :class:`ServiceError` once another attempt would fail the same way."""
@@ -45,7 +52,8 @@ class Link:
             try:
                 url = self._urls[failures % len(self._urls)]
                 tls = self._tls if url.startswith("wss") else None
-                connection, hello = await Connection.open(url, tls, await self._login(), self._on_push)
+                connection, hello = await Connection.open(url, tls, await self._login(), self._push)
+                self._clock_offset_ms = hello["time_ms"] - time.time() * 1_000
                 try:
                     await self._resume(connection, hello)
                     failures = 0
@@ -76,6 +84,29 @@ class Link:
                 wait = error.retry_after or 0
             await asyncio.sleep(wait + _growing(attempt, _REPEAT_SECONDS_MAX))
             attempt += 1
+
+    async def request_once(self, frame: Frame) -> Frame:
+        """For a request that is of no use later: without a connection it fails with ``connection_lost``."""
+        if not self._online.done():
+            raise ServiceError({"name": "connection_lost", "message": "there is no connection", "retryable": True})
+        return await self._online.result().request(frame)
+
+    def service_time_ms(self) -> float:
+        return time.time() * 1_000 + self._clock_offset_ms
+
+    @contextlib.contextmanager
+    def listening(self, listener: Callable[[Frame], None]) -> Iterator[None]:
+        """The listener gets each pushed frame at once, even while its conversation waits for a handler."""
+        self._listeners.add(listener)
+        try:
+            yield
+        finally:
+            self._listeners.remove(listener)
+
+    def _push(self, frame: Frame) -> None:
+        self._on_push(frame)
+        for listener in self._listeners:
+            listener(frame)
 
 
 def _growing(attempt: int, most: float) -> float:

@@ -2,17 +2,26 @@
 
 from __future__ import annotations
 
+import asyncio
+import itertools
 import os
-from collections.abc import Awaitable, Callable, Mapping
+from collections.abc import AsyncIterable, Awaitable, Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import IO, Any, overload
 
+from .answer import Answer, Parts, Streamed
 from .errors import ServiceError
 from .file_source import FileSource
 from .file_target import Downloaded, Target
 from .files import Progress
-from .ids import derived_id
+from .ids import answer_id, derived_id, question_id
+from .link import Link
+from .question import Question, answer_to, withdraw_question
+from .slots import Idle
+
+# The service remembers the id of a question for this long.
+_ASK_SECONDS_MAX = 7 * 86_400
 
 Send = Callable[..., Awaitable[int]]
 Download = Callable[[Mapping[str, Any], Target, Progress], Awaitable[Downloaded]]
@@ -32,7 +41,17 @@ class Message:
     event: Mapping[str, Any] = field(repr=False)
     _send: Send = field(repr=False, compare=False)
     _download: Download = field(repr=False, compare=False)
-    _replies: list[str] = field(default_factory=list, repr=False, compare=False)
+    _link: Link = field(repr=False, compare=False)
+    _idle: Idle = field(repr=False, compare=False)
+    _replies: Iterator[int] = field(default_factory=itertools.count, repr=False, compare=False)
+    _streams: Iterator[int] = field(default_factory=itertools.count, repr=False, compare=False)
+    _steps: set[str] = field(default_factory=set, repr=False, compare=False)
+    _stopping: asyncio.Event = field(default_factory=asyncio.Event, repr=False, compare=False)
+
+    @property
+    def stopped(self) -> bool:
+        """Whether the user has stopped a streamed answer to this message."""
+        return self._stopping.is_set()
 
     @property
     def file(self) -> Mapping[str, Any] | None:
@@ -65,15 +84,76 @@ class Message:
         ``file`` is a path, bytes or a file object. Its caption is ``content`` then. ``more`` are further arguments of
         :meth:`Bot.send`, such as ``name``, and fields of ``send``, such as ``mentions``.
         """
-        to = {"group": self.conversation[2:]} if self.conversation.startswith("g:") else {"user": self.from_}
-        parts = (self.conversation, self.from_, self.event["client_msg_id"], len(self._replies))
-        client_msg_id = derived_id(*parts)
-        self._replies.append(client_msg_id)
+        return await self._reply(self._id(next(self._replies)), content, {"file": file, **more})
+
+    async def stream(self, parts: Parts, **more: Any) -> Streamed:
+        """Shows an answer while it is written, and then sends it as :meth:`reply` does.
+
+        A long one becomes several messages, and an empty one none. If the user stops it, ``parts`` is cancelled and the
+        text so far is sent. With ``only_to``, ``burn`` or ``thread`` in ``more``, no parts are shown.
+        """
+        if not isinstance(parts, (AsyncIterable, Iterable)):
+            raise TypeError("stream: expected an iterable of strings, such as the result of an async generator")
+        count = next(self._streams)
+        answer = Answer(
+            link=self._link,
+            to=self._to,
+            asker=self.from_,
+            stopping=self._stopping,
+            is_shown=_fits_thread(more) and more.get("thread", self.thread) == self.thread,
+            id_of=lambda index: answer_id(self._id("stream", count, index), self.seq),
+            send=lambda client_msg_id, text: self._reply(client_msg_id, text, more),
+        )
+        return await answer.write(parts)
+
+    async def ask(
+        self,
+        step: str,
+        text: str,
+        buttons: Sequence[Mapping[str, str]],
+        *,
+        user: str | None = None,
+        timeout_seconds: float = 15 * 60,
+    ) -> str | None:
+        """Asks with buttons, and returns the ``id`` of the first one that ``user`` presses: by default, the author.
+
+        The result is ``None`` after the timeout or a stop, and if the user of a private chat writes something else.
+        ``step`` names the question among those of this handler, which finds it again after a restart.
+        """
+        if not buttons or not all(isinstance(one, Mapping) and one.get("id") and one.get("text") for one in buttons):
+            raise TypeError("ask: expected a step, a text and buttons, each with an id and a text")
+        if not 0 < timeout_seconds <= _ASK_SECONDS_MAX:
+            raise ValueError("timeout_seconds: expected more than 0, and at most 7 days")
+        # One press would approve both.
+        if step in self._steps:
+            raise ValueError(f"ask: the step {step!r} was already asked; give each its own name")
+        self._steps.add(step)
+        body = {"kind": "buttons", "text": text, "buttons": [dict(one) for one in buttons]}
+        offered = [one["id"] for one in buttons]
+        versions = itertools.count()
+        while not self.stopped:
+            client_msg_id = question_id(self._id("ask", step, next(versions)), self.seq)
+            if seq := await self._reply(client_msg_id, body, {}):
+                question = Question(self.conversation, seq, offered, user or self.from_, timeout_seconds)
+                with self._idle():
+                    return await answer_to(self._link, question)
+            # An earlier run asked something else, such as another amount. Its approval must not count for this one.
+            await withdraw_question(self._link, self.event, client_msg_id)
+        return None
+
+    @property
+    def _to(self) -> Mapping[str, str]:
+        return {"group": self.conversation[2:]} if self.conversation.startswith("g:") else {"user": self.from_}
+
+    def _id(self, *parts: str | int) -> str:
+        return derived_id(self.conversation, self.from_, self.event["client_msg_id"], *parts)
+
+    async def _reply(self, client_msg_id: str, content: str | Mapping[str, Any], more: Mapping[str, Any]) -> int | None:
         if self.thread is not None and _fits_thread(more):
             more = {"thread": self.thread, **more}
         try:
             more = {"reply_to": self.seq, **more}
-            return await self._send(to, content, file=file, client_msg_id=client_msg_id, **more)
+            return await self._send(self._to, content, client_msg_id=client_msg_id, **more)
         except ServiceError as error:
             if error.name == "id_conflict":
                 return None
@@ -107,7 +187,16 @@ def _fits_thread(message: Mapping[str, Any]) -> bool:
     return not message.get("only_to") and not message.get("burn")
 
 
-def read_message(event: Mapping[str, Any], send: Send, download: Download) -> Message:
+def read_message(event: Mapping[str, Any], send: Send, download: Download, link: Link, idle: Idle) -> Message:
     body = event["body"]
     place = (event["conversation"], event["seq"], event["from"], event["time_ms"])
-    return Message(*place, text=body.get("text", ""), body=body, event=event, _send=send, _download=download)
+    return Message(
+        *place,
+        text=body.get("text", ""),
+        body=body,
+        event=event,
+        _send=send,
+        _download=download,
+        _link=link,
+        _idle=idle,
+    )

@@ -1,0 +1,185 @@
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import tempfile
+import time
+import unittest
+from collections.abc import AsyncIterator, Callable
+from pathlib import Path
+from typing import Any
+
+from node import Node, Way, needs_node
+
+from campanile import Bot, Message, Server, Streamed, sign_token
+from campanile.bot import Handler
+from campanile.connection import Connection, Frame
+from campanile.ids import new_id
+
+BUTTONS = [{"id": "yes", "text": "Refund"}, {"id": "no", "text": "Keep"}]
+
+
+async def until(check: Callable[[], Any]) -> Any:
+    end = time.monotonic() + 30
+    while not (value := check()):
+        assert time.monotonic() < end, "not within 30 s"
+        await asyncio.sleep(0.02)
+    return value
+
+
+class Device:
+    def __init__(self, connection: Connection, frames: list[Frame], to: dict[str, str]) -> None:
+        self.connection, self.frames, self.to = connection, frames, to
+
+    async def request(self, kind: str, **fields: Any) -> Frame:
+        return await self.connection.request({"type": kind, "to": self.to, **fields})
+
+    async def say(self, text: str) -> Frame:
+        return await self.request("send", client_msg_id=new_id(), body={"kind": "text", "text": text})
+
+    async def press(self, question: Frame, button: str) -> None:
+        text = next(one["text"] for one in BUTTONS if one["id"] == button)
+        body = {"kind": "pressed", "button": button, "text": text}
+        await self.request("send", client_msg_id=new_id(), body=body, reply_to=question["seq"])
+
+    async def sees(self, kind: str, text: str) -> Any:
+        def matches(frame: Frame) -> bool:
+            return frame.get("event", frame["type"]) == kind and bool(frame.get("body", frame)["text"] == text)
+
+        return await until(lambda: next(filter(matches, self.frames), None))
+
+
+@needs_node
+class Agents(unittest.IsolatedAsyncioTestCase):
+    node: Node
+    server: Server
+    key: str
+
+    @classmethod
+    def setUpClass(cls) -> None:
+        cls.node = Node()
+        cls.addClassCleanup(cls.node.stop)
+        cls.server = Server(cls.node.told["api"], cls.node.told["api_key"])
+        cls.key = Path(cls.node.told["token_key_file"]).read_text()
+        cls.server.import_users([{"user": "helper"}])
+        cls.server.set_kind("helper", "bot")
+
+    def setUp(self) -> None:
+        self.store = Path(tempfile.mkdtemp(dir=self.node.directory.name)) / "helper.json"
+        self.group = self.server.create_group(owner="alice", name="Desk", members=["bob", "helper"])["group"]
+
+    @contextlib.asynccontextmanager
+    async def running(self, handler: Handler, url: str = "") -> AsyncIterator[None]:
+        bot = Bot(url or self.node.told["client"], "helper", key=self.key, store=self.store, concurrency=1)
+        bot.on_message(handler)
+        serving = asyncio.create_task(bot.serve())
+        try:
+            await until(self.store.exists)
+            yield
+        finally:
+            bot.stop()
+            await serving
+
+    async def device(self, user: str, to: dict[str, str] | None = None) -> Device:
+        auth = {"token": sign_token(key=self.key, app="main", user=user)}
+        login = {"type": "login", "auth": auth, "device": {"id": new_id(), "platform": "web"}}
+        frames: list[Frame] = []
+        connection, _ = await Connection.open(self.node.told["client"], None, login, frames.append)
+        self.addAsyncCleanup(connection.close)
+        await connection.request({"type": "resume", "have": []})
+        return Device(connection, frames, to or {"group": self.group})
+
+    def answers(self) -> list[Any]:
+        events = self.server.history(f"g:{self.group}")["events"]
+        return [event["body"] for event in events if event.get("from") == "helper"]
+
+    async def test_an_answer_reaches_a_late_reader_outlives_a_cut_and_is_stopped_by_the_asker(self) -> None:
+        words: asyncio.Queue[str] = asyncio.Queue()
+        closed = asyncio.Event()
+        results: list[Streamed] = []
+
+        async def model() -> AsyncIterator[str]:
+            try:
+                while True:
+                    yield await words.get()
+            finally:
+                closed.set()
+
+        async def answer(message: Message) -> None:
+            results.append(await message.stream(model()))
+
+        way = Way(self.node.told["client"])
+        self.addCleanup(way.close)
+        alice, bob = await self.device("alice"), await self.device("bob")
+        async with self.running(answer, way.url):
+            asked = await alice.say("Tell me")
+            words.put_nowait("Grüße")
+            stream = (await alice.sees("stream", "Grüße"))["client_msg_id"]
+            self.assertTrue(stream.endswith(f"-a000-{asked['seq']:012x}"))
+            await bob.request("signal", body={"stop": stream})
+            phone = await self.device("alice")
+            await phone.sees("stream", "Grüße")
+            way.cut()
+            words.put_nowait(" 🔔")
+            await phone.sees("stream", "Grüße 🔔")
+            await phone.request("signal", body={"stop": stream})
+            sent = await alice.sees("message", "Grüße 🔔")
+            await until(closed.is_set)
+        self.assertEqual((results, sent["client_msg_id"]), ([Streamed("Grüße 🔔", True, sent["seq"])], stream))
+        self.assertEqual(len(self.answers()), 1)
+
+    async def test_a_long_answer_has_several_messages_and_an_empty_or_failed_one_has_none(self) -> None:
+        lines = [f"print('€ {number}')" for number in range(1_500)]
+
+        async def failing() -> AsyncIterator[str]:
+            yield "Half"
+            raise ConnectionError
+
+        async def answer(message: Message) -> None:
+            await message.stream([None, "", " \n"])
+            await message.stream(["```py\r\n", "\r\n".join(lines), "\n```"])
+            try:
+                await message.stream(failing())
+            except ConnectionError:
+                await message.reply("Sorry")
+
+        alice = await self.device("alice")
+        async with self.running(answer):
+            await alice.say("Write a program")
+            await alice.sees("message", "Sorry")
+        first, second, _ = (body["text"].split("\n") for body in self.answers())
+        self.assertEqual([first[0], first[-1], second[0], second[-1]], ["```py", "```"] * 2)
+        self.assertEqual(first[1:-1] + second[1:-1], lines)
+
+    async def test_an_approval_counts_once_from_the_asker_and_for_the_same_text_after_a_restart(self) -> None:
+        results: list[tuple[str, str | None]] = []
+        amount = 40
+
+        async def answer(message: Message) -> None:
+            seconds = 0.01 if message.text == "hurry" else 600
+            text = f"{message.text} {amount}?"
+            results.append((message.text, await message.ask("refund", text, BUTTONS, timeout_seconds=seconds)))
+
+        alice, bob = await self.device("alice"), await self.device("bob")
+        async with self.running(answer):
+            await alice.say("refund")
+            old = await alice.sees("message", "refund 40?")
+            # The only handler waits, and another conversation goes on.
+            private = await self.device("bob", {"user": "helper"})
+            for text in ("ignored", "approved"):
+                await private.say(text)
+                question = await private.sees("message", f"{text} 40?")
+            await private.press(question, "yes")
+            await until(lambda: len(results) == 2)
+        await alice.press(old, "yes")
+        amount = 400
+        async with self.running(answer):
+            question = await alice.sees("message", "refund 400?")
+            await bob.press(question, "yes")
+        for button in ("no", "yes"):
+            await alice.press(question, button)
+        async with self.running(answer):
+            await alice.say("hurry")
+            await until(lambda: ("hurry", None) in results)
+        self.assertEqual(results, [("ignored", None), ("approved", "yes"), ("refund", "no"), ("hurry", None)])
+        self.assertEqual([body["buttons"] for body in self.answers()], [[], [], []])
