@@ -3,6 +3,8 @@ import { createPrivateKey, sign } from "node:crypto";
 /** The service takes tokens that end at most a day ahead. */
 const DAY_SECONDS = 86_400;
 const USER = /^[!$()*+\-.0-9;=?A-Z[\\\]^_`a-z{|}~]{1,64}$/;
+const GROUP = /^(g:)?[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/i;
+const GUEST_ROOMS = 16;
 const APP = /^[a-z0-9_-]{1,64}$/;
 
 /** An Ed25519 private key in PKCS#8 up to its 32 bytes; older ones are version 1 and have the public key behind them. */
@@ -18,11 +20,38 @@ const PKCS8_BEGINNING = Buffer.from("302e020100300506032b657004220420", "hex");
  * @param {string} [options.kid] The key's id, if the app has several.
  * @param {number} [options.validForSeconds] An hour if it is missing, at most a day.
  * @param {string} [options.deviceJti] A unique name, for a token that only one device uses.
+ * @param {boolean} [options.companion] Exempts the session from the app's login policy, as the MCP server needs.
  * @returns {string}
  */
-export function signToken({ key, app, user, kid, validForSeconds = 3_600, deviceJti }) {
+export function signToken({ key, app, user, kid, validForSeconds, deviceJti, companion }) {
   if (typeof user !== "string" || !USER.test(user))
     throw new TypeError(`user: ${JSON.stringify(user)} cannot be a user's id`);
+  return signClaims({ sub: user, device_jti: deviceJti, companion }, { key, app, kid, validForSeconds });
+}
+
+/**
+ * Signs a token with which any number of guests watch live rooms, without accounts.
+ *
+ * @param {object} options
+ * @param {string | Uint8Array} options.key The app's private key.
+ * @param {string} options.app
+ * @param {string[]} options.watch The ids of 1 to 16 groups.
+ * @param {string} [options.kid]
+ * @param {number} [options.validForSeconds] An hour if it is missing, at most a day.
+ * @returns {string}
+ */
+export function signGuestToken({ watch, ...options }) {
+  const fits = Array.isArray(watch) && watch.length >= 1 && watch.length <= GUEST_ROOMS;
+  if (!fits || !watch.every((group) => GROUP.test(group)))
+    throw new TypeError(`watch: expected a list of 1 to ${GUEST_ROOMS} ids of groups`);
+  return signClaims({ watch }, options);
+}
+
+/**
+ * @param {object} bearer
+ * @param {{ key: string | Uint8Array, app: string, kid?: string, validForSeconds?: number }} options
+ */
+function signClaims(bearer, { key, app, kid, validForSeconds = 3_600 }) {
   if (typeof app !== "string" || !APP.test(app))
     throw new TypeError(`app: ${JSON.stringify(app)} cannot be an app's id`);
   if (!(validForSeconds >= 1 && validForSeconds <= DAY_SECONDS)) {
@@ -30,7 +59,7 @@ export function signToken({ key, app, user, kid, validForSeconds = 3_600, device
   }
   const now = Math.floor(Date.now() / 1_000);
   const header = { alg: "EdDSA", typ: "JWT", kid };
-  const claims = { sub: user, aud: app, iat: now, exp: now + Math.floor(validForSeconds), device_jti: deviceJti };
+  const claims = { ...bearer, aud: app, iat: now, exp: now + Math.floor(validForSeconds) };
   const signed = `${encoded(header)}.${encoded(claims)}`;
   return `${signed}.${sign(null, Buffer.from(signed), privateKey(key)).toString("base64url")}`;
 }

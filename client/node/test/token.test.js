@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { generateKeyPairSync, verify } from "node:crypto";
 import { test } from "node:test";
-import { signToken } from "@campanile/server";
+import { signGuestToken, signToken } from "@campanile/server";
 
 const { publicKey, privateKey } = generateKeyPairSync("ed25519");
 const pem = privateKey.export({ format: "pem", type: "pkcs8" }).toString();
@@ -26,6 +26,19 @@ test("a token can name its key and its device", () => {
   const options = { key: pem, app: "main", user: "..", kid: "2026", validForSeconds: 60, deviceJti: "phone" };
   const [header, claims] = read(signToken(options));
   assert.deepEqual([header.kid, claims.device_jti, claims.exp - claims.iat], ["2026", "phone", 60]);
+});
+
+test("a guest's token names rooms and no user", () => {
+  const room = "01936f3e-7c00-7000-8000-00000000000a";
+  const [, claims] = read(signGuestToken({ key: pem, app: "main", watch: [room] }));
+  assert.deepEqual([Object.keys(claims), claims.watch], [["watch", "aud", "iat", "exp"], [room]]);
+  for (const watch of [undefined, room, [], ["sale"], Array(17).fill(room)]) {
+    assert.throws(() => signGuestToken({ key: pem, app: "main", watch }), /watch: expected a list/);
+  }
+});
+
+test("a token can be a companion's", () => {
+  assert.equal(read(signToken({ key: pem, app: "main", user: "alice", companion: true }))[1].companion, true);
 });
 
 test("a key is read however its text was kept", () => {

@@ -10,7 +10,7 @@ from cryptography.hazmat.primitives import serialization as s
 from cryptography.hazmat.primitives.asymmetric import ec
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 
-from campanile import sign_token
+from campanile import sign_guest_token, sign_token
 
 KEY = Ed25519PrivateKey.generate()
 PEM = KEY.private_bytes(s.Encoding.PEM, s.PrivateFormat.PKCS8, s.NoEncryption()).decode()
@@ -41,6 +41,18 @@ class Tokens(unittest.TestCase):
         header, claims = read(token)
         self.assertEqual([header["kid"], claims["device_jti"]], ["2026", "phone"])
         self.assertEqual(claims["exp"] - claims["iat"], 60)
+
+    def test_a_guests_token_names_rooms_and_no_user(self) -> None:
+        room = "01936f3e-7c00-7000-8000-00000000000a"
+        _, claims = read(sign_guest_token(key=PEM, app="main", watch=[room]))
+        self.assertEqual([list(claims), claims["watch"]], [["watch", "aud", "iat", "exp"], [room]])
+        wrong: list[str | list[str]] = [room, [], ["sale"], [room] * 17]
+        for watch in wrong:
+            with self.assertRaisesRegex(ValueError, "watch: expected a list"):
+                sign_guest_token(key=PEM, app="main", watch=watch)
+
+    def test_a_token_can_be_a_companions(self) -> None:
+        self.assertIs(read(sign_token(key=PEM, app="main", user="alice", companion=True))[1]["companion"], True)
 
     def test_a_key_is_read_however_its_text_was_kept(self) -> None:
         crlf, one_line = PEM.replace("\n", "\r\n"), PEM.replace("\n", "\\n")

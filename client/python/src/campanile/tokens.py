@@ -6,6 +6,7 @@ import base64
 import json
 import re
 import time
+from collections.abc import Sequence
 from typing import Any
 
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
@@ -13,6 +14,8 @@ from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 # The service takes tokens that end at most a day ahead.
 _DAY_SECONDS = 86_400
 _USER = re.compile(r"[!$()*+\-.0-9;=?A-Z\[\\\]^_`a-z{|}~]{1,64}")
+_GROUP = re.compile(r"(g:)?[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}", re.IGNORECASE)
+_GUEST_ROOMS = 16
 _APP = re.compile(r"[a-z0-9_-]{1,64}")
 _PEM = re.compile(r"-----BEGIN PRIVATE KEY-----([\sA-Za-z0-9+/=]+)-----END PRIVATE KEY-----")
 
@@ -28,21 +31,38 @@ def sign_token(
     kid: str | None = None,
     valid_for_seconds: float = 3_600,
     device_jti: str | None = None,
+    companion: bool = False,
 ) -> str:
     """Signs a token with which ``user`` logs in. The first login makes the account.
 
     ``key`` is the text of the PEM file that ``campanile`` made for the app, and ``kid`` its id if the app has several.
     A token is good for a day at most. ``device_jti`` is a unique name, for a token that only one device uses.
+    ``companion`` exempts the session from the app's login policy, as the MCP server needs.
     """
     if not isinstance(user, str) or not _USER.fullmatch(user):
         raise ValueError(f"user: {user!r} cannot be a user's id")
+    bearer = {"sub": user, "device_jti": device_jti, "companion": companion or None}
+    return _sign(bearer, key, app, kid, valid_for_seconds)
+
+
+def sign_guest_token(
+    *, key: str | bytes, app: str, watch: Sequence[str], kid: str | None = None, valid_for_seconds: float = 3_600
+) -> str:
+    """Signs a token with which any number of guests watch the live rooms in ``watch``, without accounts."""
+    rooms = [str(group) for group in watch]
+    if not 1 <= len(rooms) <= _GUEST_ROOMS or not all(map(_GROUP.fullmatch, rooms)):
+        raise ValueError(f"watch: expected a list of 1 to {_GUEST_ROOMS} ids of groups")
+    return _sign({"watch": rooms}, key, app, kid, valid_for_seconds)
+
+
+def _sign(bearer: dict[str, Any], key: str | bytes, app: str, kid: str | None, valid_for_seconds: float) -> str:
     if not isinstance(app, str) or not _APP.fullmatch(app):
         raise ValueError(f"app: {app!r} cannot be an app's id")
     if not 1 <= valid_for_seconds <= _DAY_SECONDS:
         raise ValueError("valid_for_seconds: from 1 to 86400, which is a day")
     now = int(time.time())
     header = {"alg": "EdDSA", "typ": "JWT", "kid": kid}
-    claims = {"sub": user, "aud": app, "iat": now, "exp": now + int(valid_for_seconds), "device_jti": device_jti}
+    claims = {**bearer, "aud": app, "iat": now, "exp": now + int(valid_for_seconds)}
     signed = f"{_encoded(header)}.{_encoded(claims)}"
     return f"{signed}.{_base64url(_private_key(key).sign(signed.encode()))}"
 
