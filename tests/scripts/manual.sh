@@ -102,13 +102,13 @@ follow operate/outbound
 follow build/backend-api 1
 stands 'cak_…' "$(campanile app api-key create main --name all --all-scopes --json | jq -r .key)"
 follow build/backend-api
-for page in backend-users backend-messages find-people search hand-over-groups webhooks account-events; do follow build/$page; done
+for page in backend-users find-people search webhooks; do follow build/$page; done
 cursor=$(api "$API/events" | jq -r .cursor)
 group=01936f3e-7c00-7000-8000-00000000000a
 api "$API/groups" -d "{\"group\": \"$group\", \"name\": \"Team\", \"owner\": \"alice\"}"
 stands CURSOR "$cursor"
 stands g:UUID g:$group
-follow build/poll-events
+follow build/receivers
 
 # Support
 token=$(printf '{"sub":"alice"}' | base64)
@@ -127,7 +127,7 @@ follow operate/restore 1
 
 # More for apps
 echo darn >swearing.txt
-for page in dev-options bots filters filter-hooks push-backend push read-receipts my-data kit; do follow build/$page; done
+for page in develop bots filters push-backend push read-receipts my-data kit; do follow build/$page; done
 
 # Users' accounts and data
 campanile staff add ben --role security --role privacy --to ben.token
