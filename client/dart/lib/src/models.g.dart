@@ -1660,19 +1660,22 @@ sealed class PeerSignal extends ChatModel {
 
 /// Only the caller sends it.
 final class OfferPeerSignal extends PeerSignal {
-  const OfferPeerSignal({required this.sdp});
+  const OfferPeerSignal({required this.sdp, this.fresh});
 
   factory OfferPeerSignal.fromJson(Object? json) {
     final fields = json as Json;
     return OfferPeerSignal(
       sdp: fields['sdp'] as String,
+      fresh: fields['fresh'] as bool?,
     );
   }
 
   final String sdp;
+  /// The offer is that of a new peer connection, and needs a new one.
+  final bool? fresh;
 
   @override
-  Map<String, Object?> toJson() => {'type': 'offer', 'sdp': sdp};
+  Map<String, Object?> toJson() => {'type': 'offer', 'sdp': sdp, 'fresh': ?fresh};
 }
 
 /// Answers an offer.

@@ -40,7 +40,8 @@ const CONFIRM_MS = 20_000;
 /** If both call at once, the other's call may arrive after the refusal of one's own. */
 const CROSSING_MS = 3_000;
 const RETRY_MS = 1_000;
-const PASSING = /^(unavailable|outcome_unknown|overloaded|internal|rate_limited)$/;
+/** The kit's client refuses with `offline` where others wait for a connection. */
+const PASSING = /^(offline|unavailable|outcome_unknown|overloaded|internal|rate_limited)$/;
 
 /** @param {string} conversation @param {string} peer @param {boolean} video */
 function blank(conversation, peer, video) {
@@ -233,8 +234,8 @@ export class CallCore {
     askAt[type] = Infinity;
     /** @type {Answered} */
     const done = (answer, error) => {
-      const isTooOften = type === "start_call" && error?.name === "rate_limited";
-      if (error && PASSING.test(error.name) && !isTooOften) askAt[type] = this.now + RETRY_MS;
+      const cannotStart = type === "start_call" && (error?.name === "rate_limited" || error?.name === "offline");
+      if (error && PASSING.test(error.name) && !cannotStart) askAt[type] = this.now + RETRY_MS;
       else answered?.(answer, error);
     };
     this.#out.push({ ask: frame, done });

@@ -44,7 +44,12 @@ export class Peer {
   }
 
   /** @param {SignalItem} step @param {RTCConfiguration} configuration */
-  async #carryOut({ type, sdp, candidate, sdpMid, sdpMLineIndex }, configuration) {
+  async #carryOut({ type, sdp, candidate, sdpMid, sdpMLineIndex, fresh }, configuration) {
+    if (fresh && type.endsWith("offer")) {
+      this.#connection?.close();
+      this.#connection = undefined;
+      this.#tell({ state: "closed" });
+    }
     this.#connection ??= this.#open(configuration);
     const connection = this.#connection;
     // One that is useless, or older than a restart, does no harm.
@@ -65,7 +70,7 @@ export class Peer {
     await this.#attach();
     const description = await (type === "offer" ? connection.createAnswer() : connection.createOffer({ iceRestart }));
     // It leaves before the gathering begins, so no candidate overtakes it.
-    this.#tell({ signal: { type: description.type, sdp: description.sdp } });
+    this.#tell({ signal: { type: description.type, sdp: description.sdp, ...(type !== "offer" && { fresh }) } });
     await connection.setLocalDescription(description);
   }
 

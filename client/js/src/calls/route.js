@@ -23,6 +23,9 @@ export class Route {
   isDescribed = false;
   #isCaller;
   #awaitsAnswer = false;
+  /** After a long interruption, Firefox calls a restarted connection "connected" but sends nothing. So a second attempt replaces it. */
+  #wantsFresh = false;
+  #offeredFresh = false;
   #offeredAt = -Infinity;
   #offerAt;
   /** @type {number | undefined} */
@@ -40,15 +43,21 @@ export class Route {
       const { type, muted, camera, screen } = item;
       if (type === "sending") this.remote = { muted: muted === true, camera: camera === true, screen: screen === true };
       else if (type === "candidate" && item.candidate) this.steps.push(item);
-      // A request that has crossed an offer is served by that one.
-      else if (type === "restart" && this.#isCaller && !this.#awaitsAnswer) {
-        this.#offerAt = this.#offeredAt + RESTART_MS;
-      } else if (this.#isCaller ? type === "answer" && this.#awaitsAnswer : type === "offer") {
+      else if (type === "restart" && this.#isCaller) this.#restart(item.fresh === true);
+      else if (this.#isCaller ? type === "answer" && this.#awaitsAnswer : type === "offer") {
         this.#awaitsAnswer = false;
         this.isDescribed = true;
         this.steps.push(item);
       }
     }
+  }
+
+  /** @param {boolean} fresh */
+  #restart(fresh) {
+    this.#wantsFresh ||= fresh;
+    if (fresh && !this.#offeredFresh) this.#offerAt = 0;
+    // A request that has crossed an offer is served by that one.
+    else if (!this.#awaitsAnswer) this.#offerAt = Math.min(this.#offerAt, this.#offeredAt + RESTART_MS);
   }
 
   /** @param {RTCPeerConnectionState} state @param {number} now */
@@ -57,6 +66,7 @@ export class Route {
       this.phase = "connected";
       this.#giveUpAt = Infinity;
       this.#offerAt = Infinity;
+      this.#wantsFresh = false;
     } else if (/^(disconnected|failed|closed)$/.test(state)) {
       if (this.#offerAt === Infinity) this.#offerAt = now + FIRST_RESTART_MS;
       if (this.phase !== "connected") return;
@@ -69,12 +79,15 @@ export class Route {
   advance(now, isDue) {
     this.#giveUpAt ??= now + CONNECT_MS;
     if (!this.#awaitsAnswer && isDue(this.#offerAt)) {
+      const fresh = this.#wantsFresh;
       // The first attempt has all the time, unless it fails: a restart would throw its progress away.
-      this.#offerAt = this.isDescribed && this.phase !== "connected" ? now + RESTART_MS : Infinity;
+      this.#offerAt = fresh || (this.isDescribed && this.phase !== "connected") ? now + RESTART_MS : Infinity;
       this.#offeredAt = now;
+      this.#offeredFresh = fresh;
+      this.#wantsFresh = this.phase !== "connected";
       this.#awaitsAnswer = this.#isCaller;
-      if (this.#isCaller) this.steps.push({ type: "make_offer" });
-      else this.signals.send({ type: "restart" });
+      if (this.#isCaller) this.steps.push({ type: "make_offer", fresh });
+      else this.signals.send({ type: "restart", fresh });
     }
     return !isDue(this.#giveUpAt);
   }

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { Route } from "../../src/calls/route.js";
 import { Signals } from "../../src/calls/signals.js";
 import { isFullSize } from "../node.js";
 import { World } from "./world.js";
@@ -52,6 +53,15 @@ story("one of two answers wins, and the call outlasts losses, a failover and a n
   world.run(20_000);
   assert.equal(outcomes(world), "completed");
   assert.equal(phases(tabs), "ended,ended");
+});
+
+story("a call goes on while the service is away, also when a renewal is due", (world, tabs) => {
+  ring(world);
+  answer(tabs[1]);
+  world.run(40_000);
+  for (const tab of tabs) tab.cut(60_000, true);
+  world.run(300_000);
+  assert.equal(phases(tabs), "connected,connected");
 });
 
 story("two who call each other at once talk, and a third finds them busy", (world, [alice, bob, , carol]) => {
@@ -131,6 +141,27 @@ story("whatever happens, a seat has one tab, and no call rings or runs for ever"
   world.run(5_000);
   assert.deepEqual(world.open(), []);
   for (const { core } of living) assert.equal(core.wakeAt, Infinity);
+});
+
+test("a second attempt of either side replaces the peer connection, and a first one does not", () => {
+  const route = new Route(true);
+  let n = 0;
+  const hear = (item) => route.receive({ ack: 0, items: [{ n: ++n, ...item }] });
+  function offerAt(now) {
+    route.advance(now, (at) => at <= now);
+    const { fresh } = route.steps.pop();
+    hear({ type: "answer" });
+    return fresh;
+  }
+  assert.equal(offerAt(0), false);
+  route.changed("connected", 1_000);
+  route.changed("disconnected", 20_000);
+  assert.deepEqual([offerAt(22_000), offerAt(32_000)], [false, true]);
+  route.changed("connected", 33_000);
+  hear({ type: "restart" });
+  assert.equal(offerAt(60_000), false);
+  hear({ type: "restart", fresh: true });
+  assert.equal(offerAt(60_001), true);
 });
 
 test("signals of another shape are passed over", () => {

@@ -79,7 +79,7 @@ class Tab {
     world.soon(() => {
       const isServed = online && world.now >= world.leaderAt && !world.loses();
       if (isServed && connection === this.connection) this.seats.add(ask.seat ?? ask.client_msg_id);
-      const result = isServed ? world.serve(this.user, ask) : refusal("unavailable");
+      const result = isServed ? world.serve(this.user, ask) : refusal(online ? "unavailable" : "offline");
       world.soon(() => {
         const { error } = connection !== this.connection || world.loses() ? refusal("outcome_unknown") : result;
         this.act(() => done(error ? undefined : result, error));

@@ -8,10 +8,14 @@ import { RELAY } from "./network.js";
 /** Runs before each page. It notes the connections, the last click, and when the call's window enters each phase. */
 function observe() {
   window.connections = [];
+  window.story = [];
+  const note = (text) => window.story.push(`${new Date().toISOString().slice(14, 21)} ${text}`);
   window.RTCPeerConnection = class extends RTCPeerConnection {
     constructor(configuration) {
       super(configuration);
       window.connections.push(this);
+      for (const name of ["connectionState", "signalingState"])
+        this.addEventListener(`${name.toLowerCase()}change`, () => note(`${name} ${this[name]}`));
     }
   };
   window.times = {};
@@ -21,6 +25,7 @@ function observe() {
     const root = document.querySelector("campanile-chat")?.shadowRoot?.querySelector("campanile-call")?.shadowRoot;
     const phase = root?.querySelector("#call")?.dataset.phase ?? "none";
     if (phase !== last) window.times[phase] = Date.now();
+    if (phase !== last) note(`phase ${phase} ${root?.querySelector("#call")?.textContent}`);
     last = phase;
   }, 20);
 }
@@ -28,13 +33,14 @@ function observe() {
 /** Runs in a page. */
 async function readMedia() {
   const connection = window.connections.at(-1);
-  const reports = await connection.getStats();
+  const reports = await connection.getStats().catch(() => new Map());
   const all = [...reports.values()];
   const received = (kind) => all.find((one) => one.type === "inbound-rtp" && one.kind === kind);
   // Firefox marks the pair, and Chromium names it in the transport.
   const pair = all.find((one) => one.selected || all.some((other) => other.selectedCandidatePairId === one.id));
   const local = reports.get(pair?.localCandidateId);
   return {
+    connections: window.connections.length,
     frames: received("video")?.framesDecoded ?? 0,
     sounds: received("audio")?.packetsReceived ?? 0,
     route: `${local?.candidateType} over ${local?.relayProtocol}`,

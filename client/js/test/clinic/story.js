@@ -61,9 +61,10 @@ async function logIn(person, node, user, chat) {
 async function mediaFlows(when) {
   for (const [name, person] of Object.entries({ doctor, patient })) {
     await person.see(phase("connected"));
-    const before = await person.media();
+    let before = await person.media();
     const now = await eventually(async () => {
       const now = await person.media();
+      if (now.connections > before.connections) before = now;
       return now.frames >= before.frames + 8 && now.sounds >= before.sounds + 20 && now;
     }, `the ${name} sees and hears ${when}`);
     assert.equal(now.route, "relay over tcp");
@@ -95,6 +96,12 @@ await logIn(patient, others[0], "patient");
 const tablet = await logIn(await newProfile(), others[1], "patient");
 const doctor = await logIn(await newProfile(), first, "doctor", CHAT);
 
+process.once("uncaughtException", async (error) => {
+  console.error(error);
+  console.error({ doctor: await doctor.run("story"), patient: await patient.run("story") });
+  process.exit(1);
+});
+
 const calledAt = await press(doctor, "Video call");
 const rangAt = Math.max(await timeOf(patient, "ringing"), await timeOf(tablet, "ringing"));
 const answeredAt = await press(patient, "Accept");
@@ -114,13 +121,22 @@ await doctor.send();
 await tablet.see("[role=option]", "Can you still see me?");
 
 // The new route needs signals, and so the seats on the nodes that are left.
-const iceName = () => doctor.run("connections[0].remoteDescription.sdp.match(/ice-ufrag:.*/)[0]");
+const iceName = () => doctor.run("connections.at(-1).remoteDescription?.sdp.match(/ice-ufrag:.*/)[0]");
 const nameBefore = await iceName();
 const movedAt = Date.now();
 moveTo(3);
 await eventually(async () => (await iceName()) !== nameBefore, "an ICE restart");
 await mediaFlows("on another network");
 figure("from a change of the network until both have new frames", Date.now() - movedAt);
+
+if (isFullSize) {
+  // Without signals for so long, both browsers give their connections up.
+  for (const node of cluster.nodes) node.kill("SIGSTOP");
+  moveTo(4);
+  await eventually(() => patient.run('connections.at(-1).connectionState === "failed"'), "Firefox gives up");
+  for (const node of cluster.nodes) node.kill("SIGCONT");
+  await mediaFlows("after a long interruption");
+}
 
 const hungUpAt = await press(patient, "Hang up");
 await timeOf(doctor, "ended");
@@ -133,7 +149,7 @@ const [, minutes, seconds] = card.match(/(\d+):(\d\d)/).map(Number);
 const lengthMs = 1_000 * (60 * minutes + seconds);
 assert.ok(lengthMs > hungUpAt - connectedAt - 1_000 && lengthMs < Date.now() - answeredAt + 1_000, card);
 for (const person of [doctor, patient])
-  assert.deepEqual(await person.run("connections.map((one) => one.signalingState)"), ["closed"]);
+  assert.deepEqual(await person.run("[...new Set(connections.map((one) => one.signalingState))]"), ["closed"]);
 
 // Nobody answers her next call.
 for (const person of [patient, tablet]) await person.run("times = {}");

@@ -355,7 +355,7 @@ internal fun JsonElement.toPasskeyRequest(): PasskeyRequest = PasskeyRequest(
 )
 
 internal fun JsonElement.toPeerSignal(): PeerSignal = when (at("type").variant()) {
-    "offer" -> PeerSignal.Offer(at("sdp").asString)
+    "offer" -> PeerSignal.Offer(at("sdp").asString, at("fresh").orNull()?.asBoolean)
     "answer" -> PeerSignal.Answer(at("sdp").asString)
     "candidate" -> PeerSignal.Candidate(
         at("candidate").asString,

@@ -143,7 +143,7 @@ internal fun PasskeyAssertion.toJson(): JsonElement = jsonOf(
 )
 
 internal fun PeerSignal.toJson(): JsonElement = when (this) {
-    is PeerSignal.Offer -> jsonOf("type" to "offer", "sdp" to sdp)
+    is PeerSignal.Offer -> jsonOf("type" to "offer", "sdp" to sdp, "fresh" to fresh)
     is PeerSignal.Answer -> jsonOf("type" to "answer", "sdp" to sdp)
     is PeerSignal.Candidate -> jsonOf(
         "type" to "candidate",

@@ -707,6 +707,8 @@ sealed interface PeerSignal {
     /** Only the caller sends it. */
     data class Offer(
         val sdp: String,
+        /** The offer is that of a new peer connection, and needs a new one. */
+        val fresh: Boolean? = null,
     ) : PeerSignal
 
     /** Answers an offer. */

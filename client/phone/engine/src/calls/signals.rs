@@ -90,6 +90,7 @@ fn bytes_of(signal: &Value) -> usize {
 fn checked(signal: &Value) -> Option<Value> {
     let flag = |name: &str| signal[name] == true;
     Some(match signal["type"].as_str()? {
+        "offer" if flag("fresh") => json!({"type": "offer", "sdp": signal["sdp"].as_str()?, "fresh": true}),
         kind @ ("offer" | "answer") => json!({"type": kind, "sdp": signal["sdp"].as_str()?}),
         "candidate" => json!({
             "type": "candidate",

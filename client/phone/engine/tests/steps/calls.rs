@@ -166,7 +166,7 @@ fn a_logout_hangs_up_first() {
 fn signals_arrive_once_in_order_and_well_formed() {
     let (mut phone, seat) = in_call();
     let signal = |body: Value| json!({"type": "call_signal", "seat": seat, "body": body});
-    let offer = json!({"n": 1, "type": "offer", "sdp": "v=0"});
+    let offer = json!({"n": 1, "type": "offer", "sdp": "v=0", "fresh": true});
     let restart = json!({"n": 3, "type": "restart"});
     phone.push(signal(json!({"items": [offer, restart, 7]})));
     assert_eq!(phone.take("call_signal")["body"], json!({"ack": 1, "items": []}));
@@ -177,7 +177,7 @@ fn signals_arrive_once_in_order_and_well_formed() {
     assert_eq!(phone.call(send(17_000))["error"]["name"], "invalid_input");
     phone.call(send(10_000));
     phone.call(send(10_000));
-    assert_eq!(phone.take("event")["event"]["signal"], json!({"type": "offer", "sdp": "v=0"}));
+    assert_eq!(phone.take("event")["event"]["signal"], json!({"type": "offer", "sdp": "v=0", "fresh": true}));
     assert_eq!(phone.take("event")["event"]["signal"], json!({"type": "restart"}));
     assert!(!phone.has("event"));
 

@@ -2679,7 +2679,7 @@ public struct PasskeyRequest: Codable, Hashable, Sendable {
 /// What the two sides of a call tell each other.
 public indirect enum PeerSignal: Codable, Hashable, Sendable {
     /// Only the caller sends it.
-    case offer(sdp: String)
+    case offer(sdp: String, fresh: Bool? = nil)
     /// Answers an offer.
     case answer(sdp: String)
     /// An ICE candidate. It follows its offer or answer.
@@ -2695,7 +2695,7 @@ public indirect enum PeerSignal: Codable, Hashable, Sendable {
         let values = try decoder.container(keyedBy: FieldName.self)
         switch try values.required("type") as String {
         case "offer":
-            self = try .offer(sdp: values.required("sdp"))
+            self = try .offer(sdp: values.required("sdp"), fresh: values.optional("fresh"))
         case "answer":
             self = try .answer(sdp: values.required("sdp"))
         case "candidate":
@@ -2720,9 +2720,10 @@ public indirect enum PeerSignal: Codable, Hashable, Sendable {
     public func encode(to encoder: any Encoder) throws {
         var values = encoder.container(keyedBy: FieldName.self)
         switch self {
-        case let .offer(sdp):
+        case let .offer(sdp, fresh):
             try values.encode("offer", forKey: "type")
             try values.encode(sdp, forKey: "sdp")
+            try values.encodeIfPresent(fresh, forKey: "fresh")
         case let .answer(sdp):
             try values.encode("answer", forKey: "type")
             try values.encode(sdp, forKey: "sdp")
