@@ -84,13 +84,13 @@ follow start
 (mkdir machines && cd machines && follow operate/install)
 
 # Apps, staff and users
-follow operate/apps
+follow operate/apps 1
 follow operate/app-keys
 follow operate/admins
 printf 'user,name\ncarol,Carol\ndesk,Help desk\neve,Eve\n' >staff.csv
-follow operate/users
+follow operate/users 3
 follow operate/groups
-follow operate/usage
+follow operate/apps
 follow operate/scim
 follow operate/directory
 follow operate/identities
@@ -121,7 +121,9 @@ follow operate/login
 
 # Every day
 mkdir -m 700 backups
-for page in monitor status-fields disk backup; do follow operate/$page; done
+follow operate/monitor
+follow operate/disk 1
+follow operate/backup
 follow operate/restore 1
 [ "$WHOLE" = 1 ] || exit 0
 
@@ -134,19 +136,19 @@ campanile staff add ben --role security --role privacy --to ben.token
 (umask 077 && echo a long password >password)
 campanile send --url "wss://$client" --ca chat/ca.pem --user dora --password-file password --to bob hello
 stands phone-1 "$(campanile user devices dora --json | jq -r '.. | .id? // empty')"
-follow operate/accounts
+follow operate/users
 request=0193a1b2-7c00-7000-8000-00000000000
 api "$API/users/alice/requests" -d "{\"request\": \"${request}a\", \"right\": {\"review\": \"locked on Monday\"}}"
 api "$API/users/alice/requests" -d "{\"request\": \"${request}b\", \"right\": {\"correction\": \"my name\"}}"
 for end in a b; do campanile privacy answer alice $request$end verified; done
 echo '<p>Our policy</p>' >privacy.html
-for page in privacy-requests consent data-map promises data-copy disclosure block; do follow operate/$page; done
+for page in privacy-requests consent data-map promises disclosure block; do follow operate/$page; done
 
 # Incidents. The second block of this page makes incident 1, which stands for the 12 of the others.
 stands '\(campanile incident [a-z]*\) 12' '\1 1'
 stands incident-12 incident-1
-mv "$BLOCKS/operate/approve-notices/"{01,03}.sh
-follow operate/approve-notices
+mv "$BLOCKS/operate/notices/"{01,03}.sh
+follow operate/notices
 age-keygen -o KEY
 stands 'age1[0-9a-z]*' "$(age-keygen -y KEY)"
 stands '\(campanile export .*token\) 3' "\\1 $(campanile disclosure list --json | jq '.[0].number + 1')"
@@ -156,20 +158,21 @@ follow operate/export
 rm -r export
 campanile security mute accounts --value 198.51.100.7 --for 1d --reason 'a false alarm'
 echo '[playbook]' >ours.toml
-for page in incidents playbooks own-playbooks detection own-rules evidence audit-logs verify-audit-logs; do follow operate/$page; done
+for page in incidents playbooks detection evidence audit-logs verify-audit-logs; do follow operate/$page; done
 
 # Maintenance
-for page in proxy rate-limits files retention nodes upgrade clocks verify-data restore keys alerts doctor support certificates shards; do
+for page in proxy rate-limits files retention upgrade clocks verify-data restore keys alerts doctor certificates nodes; do
     follow operate/$page
 done
 
 # What cannot be undone
 campanile app set main --cooling-off 0
-follow operate/erasure
+follow operate/legal-hold
+follow operate/erasure 3
 eventually campanile user erased carol --certificate early.jwt
-follow operate/erasure-certificate
+follow operate/erasure
 stop
-follow operate/compaction
+follow operate/disk
 # A running node takes new certificates within 5 seconds, and a new start at once.
 start node start
 follow operate/authority 4

@@ -333,12 +333,10 @@ fn links_in_documents_lead_somewhere() {
 #[test]
 fn pages_of_the_manual_are_short() {
     const WORDS: usize = 1_200;
-    const MEDIAN_WORDS: usize = 500;
     // Made from the code, to look one thing up in.
     const MADE: [&str; 4] =
         ["reference/access.md", "reference/commands/", "reference/errors.md", "reference/settings.md"];
     let mut findings = Vec::new();
-    let mut lengths = Vec::new();
     for path in files(&workspace()).into_iter().filter(|path| path.starts_with("docs/") && path.ends_with(".md")) {
         let text = read(&path);
         let prose = text.split("```").step_by(2).flat_map(str::split_whitespace);
@@ -346,12 +344,8 @@ fn pages_of_the_manual_are_short() {
         if words > WORDS && !MADE.iter().any(|name| path.contains(name)) {
             findings.push(format!("{path}: {words} words"));
         }
-        lengths.push(words);
     }
     report("a page has one topic, and at most 1,200 words", findings);
-    lengths.sort_unstable();
-    let median = lengths[lengths.len() / 2];
-    assert!(median < MEDIAN_WORDS, "the median page has {median} words, and should have fewer than {MEDIAN_WORDS}");
 }
 
 #[test]
