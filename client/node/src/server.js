@@ -162,6 +162,16 @@ export class Server extends MessageApi {
     return this.request("PATCH /groups/{group}", { group, body: { change } });
   }
 
+  /** Makes an open group a live room, or changes its rate. @param {string} group @param {{ rate?: number }} [settings] */
+  setLive(group, settings = {}) {
+    return this.request("PUT /groups/{group}/live", { group, body: settings });
+  }
+
+  /** @param {string} group */
+  endLive(group) {
+    return this.request("DELETE /groups/{group}/live", { group });
+  }
+
   /** @param {string} group */
   dissolveGroup(group) {
     return this.request("DELETE /groups/{group}", { group });

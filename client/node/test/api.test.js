@@ -159,6 +159,11 @@ test("groups", options, async () => {
     members.map(({ user }) => user),
     ["alice", "bob"],
   );
+  await assert.rejects(server.setLive(group, { rate: 0 }), { message: /rate: 1 to 200/ });
+  await server.setLive(group);
+  assert.deepEqual((await server.getGroup(group)).attributes, { "@live": "20" });
+  await server.endLive(group);
+  assert.deepEqual((await server.getGroup(group)).attributes, {});
   await server.dissolveGroup(group);
   assert.equal((await server.getGroup(group)).dissolved, true);
 });

@@ -101,6 +101,10 @@ class Api(unittest.TestCase):
         self.assertIn(group, [one["group"] for one in server.list_groups()["groups"]])
         server.remove_member(group, "bob")
         self.assertEqual([member["user"] for member in server.list_members(group)["members"]], ["alice"])
+        server.set_live(group)
+        self.assertEqual(server.get_group(group)["attributes"], {"@live": "20"})
+        server.end_live(group)
+        self.assertEqual(server.get_group(group)["attributes"], {})
         server.dissolve_group(group)
         self.assertTrue(server.get_group(group)["dissolved"])
 

@@ -275,7 +275,14 @@ mod tests {
             decide(LoginFacts::Token { verified, account, app: app(false, Registration::FirstLogin) })
         };
         let revoked = |revoked_ms| Some(LoginAccount { revoked_ms, ..account(None) });
-        let verified = || VerifiedToken { identity: alice(), key: key(), issued_s: 100, expires_s: 200, id: None };
+        let verified = || VerifiedToken {
+            identity: alice(),
+            key: key(),
+            issued_s: 100,
+            expires_s: 200,
+            id: None,
+            is_companion: false,
+        };
         let signed = SignedToken { key: key(), issued_ms: 100_000, expires_ms: 200_000, id: None };
         let login = Login { token: Some(signed), ..Login::of(Caller::new(alice())) };
         assert_eq!(token(verified(), None), LoginVerdict::Provision(login.clone()));
@@ -294,7 +301,7 @@ mod tests {
     fn who_is_kept_out_hears_why_only_with_the_right_credentials() {
         let verified = |user: &str| {
             let identity = Identity { user: UserId::new(user).unwrap(), ..alice() };
-            VerifiedToken { identity, key: key(), issued_s: 100, expires_s: 200, id: None }
+            VerifiedToken { identity, key: key(), issued_s: 100, expires_s: 200, id: None, is_companion: false }
         };
         let of = |status| Some(LoginAccount { status, ..account(Some("hash")) });
         let token = |user, account, app| decide(LoginFacts::Token { verified: verified(user), account, app });

@@ -9,6 +9,7 @@ use chat::limits;
 use chat::wire::Credentials;
 use serde_json::{Map, Value};
 
+use super::token::{GUEST_ROOMS, rooms_in};
 use super::{AuthError, Refusal, TokenFault};
 
 /// Characters of a text that is no token, which are enough to recognize it.
@@ -188,8 +189,14 @@ impl TokenParts {
             return "the token's header lacks `alg`".to_owned();
         }
         let claim = |name: &str| self.claims.get(name);
+        let is_guest = match (claim("sub"), claim("watch").map(|watch| rooms_in(watch).len())) {
+            (Some(_), Some(1..)) => return "the token has `sub` and `watch`; a guest has no `sub`".to_owned(),
+            (None, Some(1..=GUEST_ROOMS)) => true,
+            (None, Some(_)) => return format!("`watch` must be a list of 1 to {GUEST_ROOMS} ids of groups"),
+            _ => false,
+        };
         for (name, content) in [("sub", "the user"), ("aud", "the app"), ("exp", "the end, in seconds since 1970")] {
-            if claim(name).is_none() {
+            if claim(name).is_none() && !(is_guest && name == "sub") {
                 return format!("the token lacks `{name}`: {content}");
             }
         }
@@ -201,6 +208,9 @@ impl TokenParts {
         }
         if let Some(name) = ["exp", "nbf", "iat"].iter().find(|name| wrong(name, &is_time)) {
             return format!("`{name}` is {}; it must be a number of seconds since 1970", self.claims[*name]);
+        }
+        if is_guest && self.claims["aud"].is_string() {
+            return "this is a guest's token, which only watches live rooms".to_owned();
         }
         format!("`aud` is {}; it must be the id of the app", self.claims["aud"])
     }

@@ -6,7 +6,7 @@ use futures_util::future::BoxFuture;
 use node_base::app_key::StoredKey;
 use node_base::public_key::{VerifyingKey, closer_fault, needs_other_key};
 
-use super::token::{self, VerifiedToken};
+use super::token::{self, TokenBearer, VerifiedToken};
 use super::{AuthError, Authenticator, TokenFault, now_s};
 
 /// Fetches key sets, and keeps them.
@@ -16,13 +16,16 @@ pub trait KeySets: Send + Sync + 'static {
 }
 
 impl Authenticator {
-    /// Tries the app's key sets for a token that its stored keys refused with `fault`.
-    pub(crate) async fn verify_with_key_sets(
+    /// Tries the app's stored keys, and then its key sets.
+    pub(crate) async fn verify_token<B: TokenBearer>(
         &self,
         token: &str,
         (app, keys): (&AppId, &[TokenKey]),
-        mut fault: TokenFault,
-    ) -> Result<Result<VerifiedToken, TokenFault>, AuthError> {
+    ) -> Result<Result<VerifiedToken<B>, TokenFault>, AuthError> {
+        let mut fault = match token::verify(token, app, keys, now_s()) {
+            Ok(verified) => return Ok(Ok(verified)),
+            Err(fault) => fault,
+        };
         let Some(key_sets) = self.key_sets.as_ref().filter(|_| needs_other_key(fault)) else { return Ok(Err(fault)) };
         let mut unreachable: Vec<&KeyId> = Vec::new();
         // No set is fetched again before all known keys have been tried.

@@ -9,7 +9,7 @@
 //! - [`identity`]: decides who a person or a group is, for every way in.
 //! - `directory`: accounts and groups that an organization's directory owns. `directory_password`: its passwords.
 //! - [`factor`]: the second factor of users and staff.
-//! - `key_sets`: keys at an address. [`ticket`]: logins at providers.
+//! - `key_sets`: keys at an address. [`ticket`]: logins at providers. `guest`: viewers without an account.
 //! - `devices`: lists a user's devices. `unknown_keys`: refuses made-up API keys and staff tokens cheaply.
 //!
 //! **Invariant:** a client learns `bad_credentials` whether the user, the password or the token is wrong, in the same
@@ -25,6 +25,7 @@ pub mod directory_password;
 mod explanation;
 pub mod factor;
 pub mod foreign;
+mod guest;
 pub mod identity;
 pub mod kept;
 mod key_sets;
@@ -62,6 +63,7 @@ pub use key_sets::KeySets;
 pub use new_password::generate_password;
 pub use password::{PasswordError, Passwords};
 pub use security::identity::{AuthError, Identity, Refusal, SignedToken, TokenFault};
+pub use token::GuestAccess;
 pub use unknown_keys::UnknownKeys;
 
 /// Time in which a login that replaces the password can be repeated, in milliseconds.
@@ -82,6 +84,8 @@ pub struct Login {
     pub created: bool,
     /// For a login with a ticket: the provider, and the time of the ticket.
     pub provider: Option<Box<ProviderSession>>,
+    /// The app's token exempts the session from the login policy.
+    pub is_companion: bool,
 }
 
 impl From<AccountsError> for AuthError {
@@ -304,12 +308,9 @@ impl Authenticator {
             Err(fault) => return refused(fault),
         };
         let Some(app) = self.accounts.app(&claimed_app).await? else { return refused(TokenFault::UnknownApp) };
-        let verified = match token::verify(token, &claimed_app, &app.token_keys, now_s()) {
+        let verified: VerifiedToken = match self.verify_token(token, (&claimed_app, &app.token_keys)).await? {
             Ok(verified) => verified,
-            Err(fault) => match self.verify_with_key_sets(token, (&claimed_app, &app.token_keys), fault).await? {
-                Ok(verified) => verified,
-                Err(fault) => return refused(fault),
-            },
+            Err(fault) => return refused(fault),
         };
         let Identity { app: id, user } = &verified.identity;
         let account = self.accounts.account(id, user, device).await?;
@@ -324,7 +325,15 @@ impl Authenticator {
 
 impl Login {
     pub fn of(identity: Caller) -> Self {
-        Self { identity, token: None, kept_ms: None, seen_revoked_ms: 0, created: false, provider: None }
+        Self {
+            identity,
+            token: None,
+            kept_ms: None,
+            seen_revoked_ms: 0,
+            created: false,
+            provider: None,
+            is_companion: false,
+        }
     }
 
     /// True if `account` has revoked tokens that are as old as this login's.
@@ -342,10 +351,9 @@ impl Login {
 
 impl From<VerifiedToken> for Login {
     fn from(verified: VerifiedToken) -> Self {
-        let VerifiedToken { identity, key, issued_s, expires_s, id } = verified;
-        let ms = |seconds: u64| seconds.saturating_mul(1_000);
-        let token = Some(SignedToken { key, issued_ms: ms(issued_s), expires_ms: ms(expires_s), id });
-        Self { token, ..Self::of(Caller::new(identity)) }
+        let is_companion = verified.is_companion;
+        let (identity, token) = verified.into_parts();
+        Self { token: Some(token), is_companion, ..Self::of(Caller::new(identity)) }
     }
 }
 

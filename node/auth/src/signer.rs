@@ -3,7 +3,7 @@
 
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-use chat::ids::{AppId, UserId};
+use chat::ids::{AppId, GroupId, UserId};
 use chat::wire::Credentials;
 use jsonwebtoken::{Algorithm, EncodingKey, Header};
 use serde::Serialize;
@@ -22,7 +22,10 @@ pub enum SignError {
 
 #[derive(Serialize)]
 struct SignedClaims<'a> {
-    sub: &'a str,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    sub: Option<&'a UserId>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    watch: Option<&'a [GroupId]>,
     aud: &'a str,
     iat: u64,
     exp: u64,
@@ -60,11 +63,20 @@ impl TokenSigner {
 
     /// Credentials for `user`, valid from now on for twelve hours, or as [`Self::with_lifetime`] sets.
     pub fn credentials(&self, user: &UserId) -> Result<Credentials, SignError> {
+        self.sign(Some(user), None)
+    }
+
+    /// Credentials with which any number of guests watch these live rooms.
+    pub fn guest_credentials(&self, rooms: &[GroupId]) -> Result<Credentials, SignError> {
+        self.sign(None, Some(rooms))
+    }
+
+    fn sign(&self, sub: Option<&UserId>, watch: Option<&[GroupId]>) -> Result<Credentials, SignError> {
         let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
         let iat = now.as_secs();
         let exp = (now + self.lifetime).as_secs();
-        let device_jti = (!self.multi_device).then(Uuid::now_v7);
-        let claims = SignedClaims { sub: user.as_str(), aud: self.app.as_str(), iat, exp, device_jti };
+        let device_jti = (sub.is_some() && !self.multi_device).then(Uuid::now_v7);
+        let claims = SignedClaims { sub, watch, aud: self.app.as_str(), iat, exp, device_jti };
         let token =
             jsonwebtoken::encode(&Header::new(Algorithm::EdDSA), &claims, &self.key).map_err(SignError::Sign)?;
         Ok(Credentials::Token(token))

@@ -44,7 +44,7 @@ impl App {
     fn verify_as(&self, id: &str, token: &str) -> Result<Identity, TokenFault> {
         let key = |id: &str, pem: &str| TokenKey { id: KeyId::new(id).unwrap(), pem: pem.to_owned(), added_ms: 1 };
         let keys = [key("older", &app().public_pem), key(id, &self.public_pem)];
-        verify(token, &main_app(), &keys, NOW_S).map(|verified| verified.identity)
+        verify::<Identity>(token, &main_app(), &keys, NOW_S).map(|verified| verified.identity)
     }
 
     fn verify_claim(&self, name: &str, value: Value) -> Result<Identity, TokenFault> {
@@ -76,8 +76,11 @@ fn a_key_that_names_its_issuer_accepts_no_other() {
         let mut claims = claims();
         claims["iss"] = issuer;
         let token = app.sign(&claims);
-        assert_eq!(verify(&token, &main_app(), &stored, NOW_S).err(), fault);
-        assert_eq!(verify_with_set(&token, &main_app(), (&address, fetched.as_slice()), NOW_S).err(), fault);
+        assert_eq!(verify::<Identity>(&token, &main_app(), &stored, NOW_S).err(), fault);
+        assert_eq!(
+            verify_with_set::<Identity>(&token, &main_app(), (&address, fetched.as_slice()), NOW_S).err(),
+            fault
+        );
         assert!(app.verify(&token).is_ok(), "a key without an issuer accepts any");
     }
 }
@@ -240,5 +243,22 @@ fn long_and_shapeless_tokens_are_refused() {
     for shapeless in ["", "a", "a.b", "a.b.c", "....", "\u{0}"] {
         assert_eq!(app.verify(shapeless), Err(TokenFault::Form), "{shapeless:?}");
         assert_eq!(claimed_identity(shapeless), Err(TokenFault::Form), "{shapeless:?}");
+    }
+}
+
+#[test]
+fn no_token_is_valid_for_both_a_user_and_a_guest() {
+    let app = app();
+    let room = GroupId(uuid::Uuid::from_u128(7));
+    let bearers = |sub: Option<&str>, watch: Value| {
+        let token = app.sign(&json!({ "sub": sub, "aud": "main", "exp": NOW_S + HOUR_S, "watch": watch }));
+        (app.verify(&token).is_ok(), claimed::<GuestAccess>(&token).ok().map(|access| access.rooms))
+    };
+    assert_eq!(bearers(None, json!([room, format!("g:{}", room.0)])), (false, Some(vec![room, room])));
+    assert_eq!(bearers(Some("alice"), json!([room])), (false, None));
+    assert_eq!(bearers(None, json!(vec![room; GUEST_ROOMS + 1])), (false, None));
+    for own in [Value::Null, json!(true), json!([]), json!(["films"])] {
+        assert_eq!(bearers(Some("alice"), own.clone()), (true, None));
+        assert_eq!(bearers(None, own), (false, None));
     }
 }

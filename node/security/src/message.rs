@@ -79,6 +79,11 @@ pub enum LoginOutcome<'a> {
         identity: &'a Identity,
         session: &'a str,
     },
+    /// A guest was accepted. The record has neither a user nor a device.
+    Guest {
+        app: &'a AppId,
+        session: &'a str,
+    },
     /// `claimed` is the user that the credentials name, if any. The client does not get `reason`.
     Refused {
         claimed: Option<&'a Identity>,
@@ -336,6 +341,11 @@ impl SecurityLog {
             LoginOutcome::Accepted { identity, session } => {
                 let consented = self.consented(identity).await;
                 (self.visit(visitor, Some(identity), Some(session), consented), LoginResult::Accepted)
+            }
+            LoginOutcome::Guest { app, session } => {
+                let session = Some(self.shared.index.name_of(app.as_str(), "session", session));
+                let visit = self.visit(visitor, None, None, Consented::default());
+                (Visit { app: Some(app.clone()), session, device: None, ..visit }, LoginResult::Accepted)
             }
             LoginOutcome::Refused { claimed, code, reason } => {
                 let reason = bounded(&reason, limits::NAME_BYTES);

@@ -71,6 +71,7 @@ fn operation_record(request: &Request) -> Option<OperationRecord> {
         R::ChangeGroup { group, .. } | R::SetGroupPicture { group, .. } | R::Dissolve { group } => {
             record(RecordedOperation::AdministerGroup, &group.0, 0)
         }
+        R::SetLive { group, .. } | R::EndLive { group } => record(RecordedOperation::AdministerGroup, &group.0, 0),
         R::AddInvite { group, .. } | R::RevokeInvite { group, .. } => {
             record(RecordedOperation::AdministerGroup, &group.0, 0)
         }

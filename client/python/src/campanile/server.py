@@ -147,6 +147,13 @@ class Server(MessageApi):
         """One thing, such as ``{"name": "New"}``."""
         return cast(t.Done, self.request("PATCH /groups/{group}", group=group, body={"change": change}))
 
+    def set_live(self, group: str, *, rate: int | None = None) -> t.Done:
+        """Makes an open group a live room, or changes its rate."""
+        return cast(t.Done, self.request("PUT /groups/{group}/live", group=group, body={"rate": rate}))
+
+    def end_live(self, group: str) -> t.Done:
+        return cast(t.Done, self.request("DELETE /groups/{group}/live", group=group))
+
     def dissolve_group(self, group: str) -> t.Done:
         return cast(t.Done, self.request("DELETE /groups/{group}", group=group))
 

@@ -10,7 +10,7 @@ use chat::wire::Credentials;
 use zeroize::Zeroizing;
 
 use crate::{Code, CommandFailure, Exit, read_secret};
-use node_auth::signer::TokenSigner;
+use node_auth::signer::{SignError, TokenSigner};
 use node_control::apps::{AddApiKey, AppInfo};
 use node_control::client::{AdminClient, AdminError};
 use node_control::init::{MAIN_APP, private_file};
@@ -81,12 +81,18 @@ pub(super) async fn enable_web_push(admin: &AdminClient) -> Result<(), CommandFa
     set.await.map_err(|error: AdminError| error.into())
 }
 
-/// Signs a token with the longest lifetime that the service accepts.
 pub(super) fn token(key_pem: &str, user: &UserId) -> Result<String, CommandFailure> {
+    sign(key_pem, |signer| signer.credentials(user))
+}
+
+/// Signs a token with the longest lifetime that the service accepts.
+pub(super) fn sign(
+    key_pem: &str,
+    credentials: impl FnOnce(TokenSigner) -> Result<Credentials, SignError>,
+) -> Result<String, CommandFailure> {
     let lifetime = std::time::Duration::from_secs(limits::TOKEN_LIFETIME_S);
     let signer = TokenSigner::new(main_app(), key_pem).map(|signer| signer.with_lifetime(lifetime).for_many_devices());
-    let signed = signer.and_then(|signer| signer.credentials(user));
-    match signed {
+    match signer.and_then(credentials) {
         Ok(Credentials::Token(token)) => Ok(token),
         Ok(_) => Err(CommandFailure::new(Code::Dev, Exit::Failed, "cannot sign a token")),
         Err(error) => Err(CommandFailure::new(Code::Dev, Exit::Failed, "cannot sign a token").because(&error)),

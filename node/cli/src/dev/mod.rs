@@ -15,7 +15,7 @@ use std::path::{Path, PathBuf};
 use std::pin::pin;
 use std::time::{Duration, Instant};
 
-use chat::ids::{NodeId, UserId};
+use chat::ids::{GroupId, NodeId, UserId};
 use clap::Args;
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::sync::oneshot;
@@ -78,6 +78,9 @@ pub(crate) struct DevArgs {
     /// Print a new token for this user, and exit
     #[arg(long, value_name = "USER", conflicts_with_all = ["json", "exit_with_stdin"])]
     token: Option<UserId>,
+    /// Print a new token for guests of this live room, and exit
+    #[arg(long, value_name = "GROUP", conflicts_with_all = ["json", "exit_with_stdin", "token"])]
+    guest_token: Option<uuid::Uuid>,
 }
 
 pub(crate) async fn run(args: DevArgs) -> Result<(), CommandFailure> {
@@ -87,11 +90,16 @@ pub(crate) async fn run(args: DevArgs) -> Result<(), CommandFailure> {
         print(access::token(&home.token_key()?, user)?);
         return Ok(());
     }
+    if let Some(room) = args.guest_token {
+        print(access::sign(&home.token_key()?, |signer| signer.guest_credentials(&[GroupId(room)]))?);
+        return Ok(());
+    }
     let _lock = home.claim()?;
     let host = args.host.unwrap_or(Ipv4Addr::LOCALHOST.into());
     let node = home.open(host, args.port.unwrap_or(PORT), args.tls).await?;
     let DevNode { mut cluster, addresses: DevAddresses { clients, node: node_addresses, network }, has_moved } = node;
     let mut refusals = Refusals::new(cluster.follow_refusals(NODE).map_err(|error| failure(&error))?, &home);
+    cluster.allow_direct_calls();
     cluster.start(NODE).map_err(|error| failure(&error))?;
     cluster.wait_ready(NODE, READY).await.map_err(|error| failure(&error))?;
     let admin = cluster.admin(NODE).map_err(|error| failure(&error))?;

@@ -45,6 +45,8 @@ impl From<&Alert> for AlertRecord {
 pub(super) fn of_record(record: &SecurityRecord) -> Option<(&Visit, Signal)> {
     let about = |reason: &'static str| SignalFacts { reason: Some(reason.into()), ..SignalFacts::default() };
     let (visit, kind, about) = match &record.event {
+        // A guest's token is public. Its login is no break-in, and must not offset an attacker's failed guesses.
+        SecurityEvent::Login { visit: Visit { user: None, .. }, result: LoginResult::Accepted, .. } => return None,
         SecurityEvent::Login { visit, method, result: LoginResult::Accepted, tag } => {
             let tag = tag.clone().filter(|_| *method == Method::Password);
             (visit, Kind::LoginSuccess, SignalFacts { tag, ..SignalFacts::default() })

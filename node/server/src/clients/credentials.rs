@@ -70,6 +70,8 @@ fn address_not_searched(code: ErrorCode) -> LoginRefusal {
 /// Returns true if the client is known: the user has used the device before, or the app vouches for the user.
 pub(crate) async fn is_known(services: &Services, (auth, device): (&Credentials, &DeviceId)) -> bool {
     match (auth, Authenticator::claimed_identity(auth)) {
+        // A guest's token is public, so it vouches for no person.
+        (_, None) if Authenticator::guest_token(auth).is_some() => false,
         (Credentials::Token(_) | Credentials::Provider { .. }, _) => true,
         (_, Some(claimed)) => is_new_device(services, &claimed, device).await == Some(false),
         (_, None) => false,
@@ -210,7 +212,7 @@ async fn record_refusal(
 }
 
 /// Logs the reason for `campanile dev`. The client does not get it.
-async fn log_refused_login(services: &Services, auth: &Credentials, error: AuthError) {
+pub(crate) async fn log_refused_login(services: &Services, auth: &Credentials, error: AuthError) {
     if refusal_log::is_enabled() {
         let LoginExplanation { user, mut reason, needs_key } = explain(auth, error, unix_ms() / 1_000);
         if error == AuthError::Refused(Refusal::OtherSpelling)
@@ -296,6 +298,7 @@ pub(crate) fn refusal_message(error: AuthError) -> &'static str {
         AuthError::Erased => "the user was erased",
         AuthError::Full => "the app has reached its limit of users",
         AuthError::Contained(ErrorCode::ClientNotRegistered) => "this client is not registered for the app",
+        AuthError::Contained(ErrorCode::TooManySessions) => "this node has reached its limit of guests",
         AuthError::Contained(code) => held_back(code).unwrap_or("the app accepts no logins now"),
         AuthError::DeviceLoggedOut => {
             "this device was logged out: allow it on another device of yours, or ask the app's operator"

@@ -21,9 +21,7 @@ use node_base::net::connection::pump::MessageFormat;
 use node_base::net::connection::{ClientConnection, Inbound, OutgoingQueue, RemoteClient, serve_websocket};
 use node_base::net::http::{self, AddressSlot, ConflictingHeaders};
 use security::addresses::Proxies;
-use security::detect::Kind;
 use security::record::Tls;
-use security::watch::signals;
 
 use super::refused::{self, ConnectionRefusal, RefusalCounter};
 use crate::clients::page::ChatPage;
@@ -139,9 +137,6 @@ impl ConnectEndpoint {
             let message = "this node has reached its limit of connections";
             return Err(ConnectionRefusal::new(StatusCode::SERVICE_UNAVAILABLE, ErrorCode::TooManySessions, message));
         };
-        let opened =
-            signals::of_address(Kind::ConnectionOpened, address.ip(), slot.unauthenticated_from_ip as u64, None);
-        self.services.detector.observe(opened);
         let tls = tls.cloned();
         let ip = address.ip();
         let port = address.port();

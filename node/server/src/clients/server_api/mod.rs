@@ -3,8 +3,8 @@
 //! - `call`: authentication, scopes and limits of a request, and the way to the conversation actors.
 //! - `problem`: errors as HTTP responses. `uses`: records whose data the responses show.
 //! - `users`, `passwords`, `devices`, `factors`, `profiles`, `memberships`, `shelves`, `messages`, `polls`, `search`, `threads`,
-//!   `events`, `files`, `reviews`, `groups`, `moderation`, `settings`, `scheduled`, `broadcasts`, `privacy`, `hang_up`: the
-//!   endpoints with their descriptions. [`document`] combines these, and `endpoint` reads them.
+//!   `events`, `files`, `reviews`, `groups`, `moderation`, `settings`, `scheduled`, `broadcasts`, `privacy`, `hang_up`,
+//!   `live`: the endpoints with their descriptions. [`document`] combines these, and `endpoint` reads them.
 //! - `account`, `forgotten`, `first_factor`: requests of users who cannot open a session. They have no key, name their
 //!   app, and share `sessionless`.
 //! - `scim`: SCIM under `/scim/v2`, which shares the keys and their limits.
@@ -28,6 +28,7 @@ mod forms;
 mod groups;
 mod hang_up;
 mod input;
+mod live;
 mod memberships;
 mod messages;
 mod moderation;
@@ -171,6 +172,8 @@ endpoints! {
     groups::get_group,
     groups::change_group,
     groups::dissolve_group,
+    live::set_live,
+    live::end_live,
     groups::list_members,
     groups::add_members,
     groups::remove_member,

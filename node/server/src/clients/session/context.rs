@@ -26,6 +26,7 @@ use super::core::{NodeInfo, SentError, SessionCore, SessionEffect};
 use super::message::SessionState;
 use super::proofs::LoginChallenge;
 use super::reads::{SessionReader, within_deadline};
+use super::watching::SessionRooms;
 use super::work::TaskInput;
 use super::{SessionActor, WorkerContext, calls, ephemeral, login, resume};
 use crate::clients::services::Services;
@@ -41,7 +42,9 @@ use crate::messaging::router::ConversationRequest;
 use crate::poll_eagerly::poll_eagerly;
 
 mod arrival;
+mod guest;
 mod notable;
+mod rooms;
 
 /// Time that the client of a revoked session has to close its socket.
 const REVOKED_GRACE: Duration = Duration::from_millis(500);
@@ -66,6 +69,7 @@ pub(super) struct SessionContext {
     core: RefCell<SessionCore>,
     services: Arc<Services>,
     delivery: LocalDelivery,
+    rooms: RefCell<SessionRooms>,
     answers: Answers,
     connection: ClientConnection,
     slot: ConnectionSlot,
@@ -73,6 +77,10 @@ pub(super) struct SessionContext {
     rate: OneRate,
     login_challenge: LoginChallenge,
     user: RefCell<Option<LoggedInUser>>,
+    /// A session has a user or a guest, never both.
+    guest: OnceCell<guest::LoggedInGuest>,
+    /// Detection has been told of the connection.
+    is_reported: Cell<bool>,
     end_reason: Cell<EndReason>,
     actor: OnceCell<WeakAddr<SessionActor>>,
     /// Version of the containments that the core knows.
@@ -110,6 +118,7 @@ impl SessionContext {
             rate: services.rate_limits.device(),
             services,
             delivery: worker.fan_out.clone(),
+            rooms: RefCell::default(),
             answers: worker.answers.clone(),
             visitor: RefCell::new(Visitor {
                 ip,
@@ -125,6 +134,8 @@ impl SessionContext {
             slot,
             login_challenge: LoginChallenge::default(),
             user: RefCell::new(None),
+            guest: OnceCell::new(),
+            is_reported: Cell::new(false),
             end_reason: Cell::new(EndReason::ClientClosed),
             actor: OnceCell::new(),
             containment_version: Cell::new(UNKNOWN_VERSION),
@@ -186,6 +197,8 @@ impl SessionContext {
                     let behind_ms = unix_ms().saturating_sub(now);
                     core.set_restraint(self.services.containments.restraint(&user.identity, behind_ms));
                 }
+            } else if let Some(code) = self.guest_end_code() {
+                core.close(now, code);
             }
             input(&mut core, now);
             if let Some(end) = queue.input_end() {
@@ -214,7 +227,7 @@ impl SessionContext {
         // A challenge is no refusal: the client solves it.
         if *is_reported && *code != ErrorCode::ChallengeRequired && refusal_log::is_enabled() {
             let user = self.user.borrow();
-            let user = user.as_ref().map(|user| user.identity.user.as_str());
+            let user = user.as_ref().map(|user| user.identity.user.as_str()).or(self.guest.get().map(|_| "a guest"));
             refusal_log::request(user, *code, message);
         }
     }
@@ -261,6 +274,7 @@ impl SessionContext {
             SessionEffect::Close(code) => {
                 self.end_reason.set(EndReason::from(code));
                 self.services.metrics.closed(code);
+                self.report_connection(false);
                 self.report_suspicious_close(code);
                 if code == CloseCode::Revoked {
                     self.spawn_then(tokio::time::sleep(REVOKED_GRACE), |core, _, ()| core.abort());
@@ -275,6 +289,8 @@ impl SessionContext {
             SessionEffect::Login { re, auth, device, proof, stay, factor } => {
                 self.login(re, auth, device, proof, stay, factor)
             }
+            SessionEffect::Refresh { re, token } if self.guest.get().is_some() => self.refresh_guest(re, token),
+            SessionEffect::Room { re, request } => self.run_room_request(re, request),
             SessionEffect::LoggedOut => self.logged_out(),
             SessionEffect::Unfollow(conversation) => self.delivery.unfollow(session, &conversation),
             SessionEffect::Subscribe { re, users } => presence.send(PresenceInput::Subscribe { session, re, users }),
@@ -417,6 +433,17 @@ impl SessionContext {
         }
     }
 
+    /// Reports the connection once, at its first login or its end. Only then can a crowd of guests be told from a
+    /// flood: neither they nor the users among them count as too many connections without a login.
+    fn report_connection(&self, is_guest: bool) {
+        if !self.is_reported.replace(true) {
+            let ip = self.connection.client.ip;
+            let waiting = if is_guest { 0 } else { self.slot.unauthenticated_from_ip };
+            let amount = waiting.saturating_sub(self.services.sessions.guests_from(ip));
+            self.services.detector.observe(signals::of_address(Kind::ConnectionOpened, ip, amount as u64, None));
+        }
+    }
+
     /// Reports connections that end suspiciously before a login. The audit log does not record those.
     fn report_suspicious_close(&self, code: CloseCode) {
         let (kind, reason) = match code {
@@ -483,7 +510,11 @@ impl SessionContext {
     pub(super) fn close(&self) {
         self.is_stopping.set(true);
         self.delivery.unregister(self.slot.number);
-        self.services.presence.send(PresenceInput::Ended { session: self.slot.number });
+        self.rooms.borrow_mut().unwatch(self.slot.number, |_| true);
+        self.report_connection(false);
+        if self.guest.get().is_none() {
+            self.services.presence.send(PresenceInput::Ended { session: self.slot.number });
+        }
         self.record_usage(self.core.borrow_mut().usage(now_ms(), true));
         if let Some(user) = self.user.borrow_mut().take() {
             let duration_ms = now_ms().saturating_sub(user.since_ms);
@@ -529,7 +560,9 @@ fn log_code(code: ErrorCode, trace_id: &str) {
         code,
         ErrorCode::LoginTimeout | ErrorCode::Overloaded | ErrorCode::TooManyInFlight | ErrorCode::StorageFull
     );
-    if code.retryable() && !is_logged_elsewhere {
+    // A crowd meets these limits thousands of times a second. The metrics count them.
+    let is_limit = matches!(code, ErrorCode::RateLimited | ErrorCode::TooManySessions);
+    if code.retryable() && !is_logged_elsewhere && !is_limit {
         tracing::warn!(event = "request_failed", code = code.number(), name = code.name(), trace_id, "request failed");
     } else {
         tracing::debug!(

@@ -37,6 +37,9 @@ use crate::clients::credentials::{self, LoginRefusal, is_new_device, refusal_mes
 use crate::clients::services::Services;
 use crate::messaging::directory::{SessionInfo, UserSlot};
 
+/// The platform of the MCP server. Its logins never end the user's own sessions.
+const MCP_PLATFORM: &str = "mcp";
+
 /// `stays`: the device gets a secret for later logins.
 pub(super) async fn login(
     services: Arc<Services>,
@@ -77,6 +80,8 @@ pub(super) async fn login(
         None => Err((ErrorCode::TooManySessions, "too many sessions of this user on this node")),
         Some(mut slot) => match admitted_settings(&services, &login, &device, &visitor, &mut slot).await {
             Err(error) => Err((error.code(), refusal_message(error))),
+            // Such a session never begins in the order of the log, so it neither replaces another nor is replaced.
+            Ok(settings) if login.is_companion => Ok((slot, settings)),
             Ok(settings) => {
                 begin_session(&services, identity, &slot, (device.clone(), session, platform), settings.login_policy)
                     .await
@@ -202,6 +207,12 @@ async fn begin_session(
     if policy == LoginPolicy::Several {
         slot.mark_begun();
         return Ok(());
+    }
+    // Every client can name this platform, so only the app's token can lift the policy.
+    if policy == LoginPolicy::NewestWins && platform == MCP_PLATFORM {
+        let message =
+            "this app allows one session for each user: ask its operator for a token with the claim companion";
+        return Err((ErrorCode::Forbidden, message));
     }
     let command = match services.cluster.level() {
         ..5 => UserCommand::BeginSession { session, platform, policy },

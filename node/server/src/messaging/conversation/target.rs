@@ -1,24 +1,29 @@
-//! Checks the event that a reply, reaction, pin or report refers to. Only the log has the author and the recipients of a
-//! message, so the state machine cannot do this.
+//! Checks the event that a reply, reaction, pin or report refers to. Only the log has the author, the recipients and the
+//! buttons of a message, so the state machine cannot do this.
 
 use chat::app::is_system;
-use chat::command::ConversationAction;
+use chat::body::{BodyKind, open_body};
+use chat::command::{ConversationAction, PlainBody};
 use chat::errors::ErrorCode;
 use chat::event::Event;
 use chat::ids::{ConversationId, UserId};
 use chat::state::query;
+use chat::wire::{Body, EventContent};
 use cluster::Cluster;
+use node_base::clock::unix_ms;
 
 use super::message::ActionFailure;
 use super::{ConversationKey, RequestOrder, checks};
-use crate::messaging::history::{HistoryError, HistoryReader};
+use crate::messaging::history::{HistoryError, HistoryReader, ShownEvent};
 
 /// An event that has to be read before an action is admitted.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct TargetEvent {
     seq: u64,
     is_reported: bool,
     is_replied_to: bool,
+    /// The id of the button that the reply presses.
+    button: Option<String>,
 }
 
 impl TargetEvent {
@@ -27,14 +32,15 @@ impl TargetEvent {
         let is_replied_to = matches!(action, ConversationAction::Send { .. });
         let seq = match action {
             ConversationAction::Report { seq, .. } => {
-                return Some(Self { seq: *seq, is_reported: true, is_replied_to });
+                return Some(Self { seq: *seq, is_reported: true, is_replied_to, button: None });
             }
             ConversationAction::React { seq, on: true, .. } | ConversationAction::Pin { seq, on: true } => *seq,
             ConversationAction::Send { relations: Some(relations), .. } => relations.reply_to?,
             _ => return None,
         };
         let may_be_hidden = matches!(conversation, ConversationId::Group(_)) && !is_system(actor);
-        may_be_hidden.then_some(Self { seq, is_reported: false, is_replied_to })
+        let button = if let ConversationAction::Send { body, .. } = action { pressed_button(body) } else { None };
+        (may_be_hidden || button.is_some()).then_some(Self { seq, is_reported: false, is_replied_to, button })
     }
 
     /// Strangers and missing events pass: the state machine has the answers for those.
@@ -61,17 +67,19 @@ impl TargetEvent {
         }
         match refusal {
             None | Some(ErrorCode::NotAMember) => Ok(()),
+            Some(ErrorCode::MessageRefused) => Err(ActionFailure::Refused("the message has no such button".into())),
             Some(code) => Err(ActionFailure::Rejected(code)),
         }
     }
 
     async fn read(
-        self,
+        &self,
         history: HistoryReader,
         key: ConversationKey,
         actor: UserId,
     ) -> Result<Option<ErrorCode>, ActionFailure> {
-        let read = tokio::task::spawn_blocking(move || self.read_refusal(&history, &key, &actor));
+        let target = self.clone();
+        let read = tokio::task::spawn_blocking(move || target.read_refusal(&history, &key, &actor));
         match read.await.map_err(|_| ActionFailure::Internal)? {
             Ok(refusal) => Ok(refusal),
             Err(error) if error.is_repairable() || error.is_elsewhere() => Err(ActionFailure::Unavailable),
@@ -83,22 +91,25 @@ impl TargetEvent {
 
     /// Blocks on storage.
     fn read_refusal(
-        self,
+        &self,
         history: &HistoryReader,
         ConversationKey { app, conversation }: &ConversationKey,
         actor: &UserId,
     ) -> Result<Option<ErrorCode>, HistoryError> {
         let cluster = history.cluster();
         let view = cluster.view(cluster.conversation_shard(app, conversation)).ok_or(HistoryError::NoShard)?;
-        if query::member(&view, app, conversation, actor)?.is_none() {
+        if query::member_or_newcomer(&view, (app, conversation), actor, unix_ms())?.is_err() {
             return Ok(Some(ErrorCode::NotAMember));
         }
         let span = history.events(app, conversation, self.seq, 1, usize::MAX)?;
-        let found = span.events.first().filter(|shown| shown.seq() == self.seq);
-        Ok(found.and_then(|shown| self.refusal(&shown.event.event, actor)))
+        let Some(shown) = span.events.first().filter(|shown| shown.seq() == self.seq) else { return Ok(None) };
+        Ok(match (self.refusal(&shown.event.event, actor), &self.button) {
+            (None, Some(button)) if !ever_offered(history, shown, button)? => Some(ErrorCode::MessageRefused),
+            (refusal, _) => refusal,
+        })
     }
 
-    fn refusal(self, event: &Event, actor: &UserId) -> Option<ErrorCode> {
+    fn refusal(&self, event: &Event, actor: &UserId) -> Option<ErrorCode> {
         match event {
             Event::Message { author, .. } | Event::Edited { by: author, .. } if author == actor => {
                 self.is_reported.then_some(ErrorCode::Forbidden)
@@ -109,4 +120,31 @@ impl TargetEvent {
             _ => None,
         }
     }
+}
+
+fn pressed_button(body: &PlainBody) -> Option<String> {
+    match (body.kind == BodyKind::Pressed).then(|| open_body(body.kind, &body.bytes))? {
+        Ok(Body::Pressed { button, .. }) => Some(button),
+        _ => None,
+    }
+}
+
+/// Every version of the message counts, because a press may cross the edit that removes its button.
+fn ever_offered(history: &HistoryReader, message: &ShownEvent, button: &str) -> Result<bool, HistoryError> {
+    let offers = |version: &ShownEvent| {
+        history.encoder().open(&version.event).map(|opened| match opened.content {
+            EventContent::Message { body: Some(Body::Buttons { buttons, .. }), .. }
+            | EventContent::Edited { body: Some(Body::Buttons { buttons, .. }), .. } => {
+                buttons.iter().any(|offered| offered.id == button)
+            }
+            _ => false,
+        })
+    };
+    for edit in message.annotation().into_iter().flat_map(|annotation| annotation.edits.iter().rev()) {
+        let span = history.events(&message.event.app, &message.event.conversation, edit.seq, 1, usize::MAX)?;
+        if span.events.first().map_or(Ok(false), offers)? {
+            return Ok(true);
+        }
+    }
+    offers(message)
 }

@@ -6,4 +6,4 @@ mod sessions;
 pub use crate::messaging::conversation::ConversationActorState;
 pub use conversations::{ConversationRegistry, DirectoryState};
 pub use sessions::SessionRegistry;
-pub(crate) use sessions::{ConnectionSlot, SessionInfo, UserSlot};
+pub(crate) use sessions::{ConnectionSlot, GuestSlot, SessionInfo, UserSlot};

@@ -1,5 +1,7 @@
 //! Counts the connections of this node, by address and by user. A slot is freed when its guard is dropped.
 
+mod guests;
+
 use std::cell::Cell;
 use std::collections::HashMap;
 use std::net::IpAddr;
@@ -21,6 +23,8 @@ use parking_lot::Mutex;
 use security::addresses::Proxies;
 use uuid::Uuid;
 
+use self::guests::GuestSessions;
+pub(crate) use self::guests::GuestSlot;
 use crate::keys_gone::{KeyDependent, KeysGone};
 
 #[derive(Default)]
@@ -30,6 +34,7 @@ struct ConnectionCounts {
     /// Connections without a login, by the client's address.
     unauthenticated_by_ip: Mutex<HashMap<IpAddr, usize>>,
     users: Mutex<HashMap<Identity, Vec<SessionEntry>>>,
+    guests: GuestSessions,
     last_number: AtomicU64,
     /// No connection is accepted.
     is_closed: AtomicBool,
@@ -89,6 +94,16 @@ impl SessionEntry {
 /// Stands for no close code.
 const NO_END: u16 = 0;
 
+fn requested_end(end_code: &AtomicU16) -> Option<CloseCode> {
+    match end_code.load(Ordering::Acquire) {
+        NO_END => None,
+        code if code == CloseCode::Replaced as u16 => Some(CloseCode::Replaced),
+        code if code == CloseCode::Reconnected as u16 => Some(CloseCode::Reconnected),
+        code if code == CloseCode::GoingAway as u16 => Some(CloseCode::GoingAway),
+        _ => Some(CloseCode::Revoked),
+    }
+}
+
 /// Makes a session check its [`UserSlot`]. Called from any thread; must not block.
 pub(crate) type WakeSession = Box<dyn Fn() + Send + Sync>;
 
@@ -123,13 +138,7 @@ pub(crate) struct UserSlot {
 impl UserSlot {
     /// The reason why the session must end, if there is one.
     pub(crate) fn end_code(&self) -> Option<CloseCode> {
-        match self.end_code.load(Ordering::Acquire) {
-            NO_END => None,
-            code if code == CloseCode::Replaced as u16 => Some(CloseCode::Replaced),
-            code if code == CloseCode::Reconnected as u16 => Some(CloseCode::Reconnected),
-            code if code == CloseCode::GoingAway as u16 => Some(CloseCode::GoingAway),
-            _ => Some(CloseCode::Revoked),
-        }
+        requested_end(&self.end_code)
     }
 
     /// Number of the user's connections to this node.
@@ -237,12 +246,9 @@ impl SessionRegistry {
         }
     }
 
-    /// Ends the sessions of all users of the app on this node.
+    /// Ends the sessions of all users and guests of the app on this node.
     pub(crate) fn end_app(&self, app: &AppId) {
-        let users = self.0.users.lock();
-        for entry in users.iter().filter(|(user, _)| user.app == *app).flat_map(|(_, entries)| entries) {
-            entry.request_end(CloseCode::Revoked);
-        }
+        self.end_logins(app, &LoginScope::Everybody, u64::MAX);
     }
 
     /// Ends the selected logins of the app on this node, if they began by `until_ms`.
@@ -260,55 +266,65 @@ impl SessionRegistry {
     }
 
     fn for_each_match(&self, app: &AppId, whose: &LoginScope, until_ms: u64, mut then: impl FnMut(&SessionEntry)) {
-        let users = self.0.users.lock();
-        let single_user = match whose {
-            LoginScope::User(user) | LoginScope::Device(user, _) => {
-                Some(Identity { app: app.clone(), user: user.clone() })
-            }
-            _ => None,
-        };
-        let mut visit_matches = |entries: &Vec<SessionEntry>| {
-            entries.iter().filter(|entry| entry.matches(whose, until_ms)).for_each(&mut then);
-        };
-        match single_user {
-            Some(user) => users.get(&user).into_iter().for_each(visit_matches),
-            None => users.iter().filter(|(user, _)| user.app == *app).for_each(|(_, entries)| visit_matches(entries)),
+        if let LoginScope::User(user) | LoginScope::Device(user, _) = whose {
+            let users = self.0.users.lock();
+            let entries = users.get(&Identity { app: app.clone(), user: user.clone() }).into_iter().flatten();
+            return entries.filter(|entry| entry.matches(whose, until_ms)).for_each(then);
         }
+        self.for_each(|its_app, entry| {
+            if its_app == app && entry.matches(whose, until_ms) {
+                then(entry);
+            }
+        });
+    }
+
+    /// Visits the sessions of users and of guests.
+    fn for_each(&self, mut visit: impl FnMut(&AppId, &SessionEntry)) {
+        for (user, entries) in &*self.0.users.lock() {
+            entries.iter().for_each(|entry| visit(&user.app, entry));
+        }
+        self.0.guests.for_each(visit);
     }
 
     /// Makes every session check the containments.
     pub(crate) fn wake_all(&self) {
-        self.0.users.lock().values().flatten().for_each(|entry| (entry.info.wake)());
+        self.for_each(|_, entry| (entry.info.wake)());
     }
 
     /// Ends all sessions on this node; their clients connect elsewhere.
     pub(crate) fn end_all(&self) {
-        self.0.users.lock().values().flatten().for_each(|entry| entry.request_end(CloseCode::GoingAway));
+        self.for_each(|_, entry| entry.request_end(CloseCode::GoingAway));
     }
 
     /// The sessions of the app on this node.
     pub(crate) fn sessions_of_app(&self, app: &AppId) -> Vec<Uuid> {
-        let users = self.0.users.lock();
-        let entries = users.iter().filter(|(user, _)| user.app == *app).flat_map(|(_, entries)| entries);
-        entries.map(|entry| entry.info.session).collect()
+        let mut sessions = Vec::new();
+        self.for_each_match(app, &LoginScope::Everybody, u64::MAX, |entry| sessions.push(entry.info.session));
+        sessions
     }
 
     /// Ends one session. Returns true if it exists.
     pub(crate) fn end_session(&self, session: Uuid) -> bool {
-        let users = self.0.users.lock();
-        let found = users.values().flatten().find(|entry| entry.info.session == session);
-        found.inspect(|entry| entry.request_end(CloseCode::Revoked)).is_some()
+        let mut exists = false;
+        self.for_each(|_, entry| {
+            if entry.info.session == session {
+                exists = true;
+                entry.request_end(CloseCode::Revoked);
+            }
+        });
+        exists
     }
 
     /// Ends the sessions on this node that come from `net`. If a playbook has blocked the network, sessions of known
     /// users stay.
     pub(crate) fn end_blocked(&self, net: &IpNet, proxies: &Proxies, by_step: bool) {
-        let users = self.0.users.lock();
         let is_blocked = |ip: IpAddr| net.contains(&ip) && !proxies.contains(ip);
         let is_exempt = |info: &SessionInfo| by_step && info.is_known;
-        for entry in users.values().flatten().filter(|entry| is_blocked(entry.info.ip) && !is_exempt(&entry.info)) {
-            entry.request_end(CloseCode::Revoked);
-        }
+        self.for_each(|_, entry| {
+            if is_blocked(entry.info.ip) && !is_exempt(&entry.info) {
+                entry.request_end(CloseCode::Revoked);
+            }
+        });
     }
 
     /// Number of connected users whom the containment of a network or of a client affects.
@@ -498,6 +514,24 @@ mod tests {
         assert_eq!((ended(), sessions.count_ending(&app, &LoginScope::User(alice))), (vec![true, false, true], 2));
         assert!(sessions.end_session(Uuid::from_u128(2)) && !sessions.end_session(Uuid::from_u128(7)));
         assert_eq!((sessions.sessions_of_app(&app).len(), ended()), (3, vec![true; 3]));
+    }
+
+    #[test]
+    fn guests_leave_room_for_users_and_end_with_their_app_only() {
+        let sessions = SessionRegistry::new(20);
+        let app = AppId::new("main").unwrap();
+        let tab = DeviceId::new("tab").unwrap();
+        let enter = |number| sessions.acquire_guest(&app, session_info(number, &tab, "web"));
+        let slots: Vec<_> = (0..20).filter_map(enter).collect();
+        let ip = IpAddr::from([127, 0, 0, 1]);
+        assert_eq!((slots.len(), sessions.guests_from(ip), sessions.users()), (19, 19, 0));
+        sessions.end_logins(&app, &LoginScope::User(UserId::new("guest").unwrap()), u64::MAX);
+        sessions.end_app(&AppId::new("other").unwrap());
+        assert!(slots.iter().all(|slot| slot.end_code().is_none()));
+        sessions.end_app(&app);
+        assert!(slots.iter().all(|slot| slot.end_code() == Some(CloseCode::Revoked)));
+        drop(slots);
+        assert!(sessions.guests_from(ip) == 0 && enter(20).is_some());
     }
 
     #[test]

@@ -230,6 +230,16 @@ impl ContainedSet {
         }
     }
 
+    pub(super) fn guest_refusal(&self, app: &AppId, token: &SignedToken) -> Option<ErrorCode> {
+        if self.freezes(app) || self.contains(&Contained::AppClosed { app: app.clone() }) {
+            return Some(ErrorCode::AppFrozen);
+        }
+        let ended = self.span(&Contained::LoginsEnded { app: app.clone(), whose: LoginScope::Everybody });
+        let is_revoked = ended.is_some_and(|span| token.issued_ms <= span.since_ms)
+            || self.revokes_tokens(app, token.issued_ms, |key| *key == token.key);
+        is_revoked.then_some(ErrorCode::LoginRevoked)
+    }
+
     /// The end of the measure that causes this refusal, in Unix milliseconds, if it is known.
     pub(super) fn refused_until_ms(
         &self,

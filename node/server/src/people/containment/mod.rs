@@ -21,7 +21,7 @@ use chat::state::containment;
 use chat::wire::Device;
 use cluster::Cluster;
 use cluster::outcome::propose;
-use node_auth::{Identity, Login};
+use node_auth::{Identity, Login, SignedToken};
 use node_base::clock::unix_ms;
 use node_base::log_level;
 use parking_lot::RwLock;
@@ -245,6 +245,10 @@ impl Containments {
 
     pub(crate) fn refusal(&self, login: &Login, device: &DeviceId) -> Option<ErrorCode> {
         self.0.contained.read().refusal(login, device)
+    }
+
+    pub(crate) fn guest_refusal(&self, app: &AppId, token: &SignedToken) -> Option<ErrorCode> {
+        self.0.contained.read().guest_refusal(app, token)
     }
 
     /// The last time up to which logins of the user's device were ended, in Unix milliseconds. 0 if there is none.

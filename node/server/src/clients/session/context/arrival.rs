@@ -64,6 +64,10 @@ impl SessionContext {
         factor: Option<Box<FactorProof>>,
     ) {
         let ip = self.connection.client.ip;
+        let is_guest = !is_known && Authenticator::guest_token(&auth).is_some();
+        if is_guest {
+            self.report_connection(true);
+        }
         match credentials::check_attempt(&self.services, ip, &auth, is_known, || self.login_challenge.verify(proof)) {
             Ok(()) => {}
             Err(AttemptRefusal::Refused(refused, left_ms)) => {
@@ -95,6 +99,9 @@ impl SessionContext {
         let client = clients::client_of(&device);
         let info =
             SessionInfo { number, session, device: device_id, platform, ip, since_ms, token, is_known, client, wake };
+        if is_guest {
+            return self.login_guest(re, auth, visitor, info);
+        }
         let claimed = Authenticator::claimed_identity(&auth);
         let work = poll_eagerly(login::login(services, visitor, auth, info, stay, factor));
         let context = Rc::downgrade(self);
@@ -146,6 +153,8 @@ impl SessionContext {
         let opened = signals::of_user(Kind::SessionOpened, &identity, self.connection.client.ip);
         let facts = SignalFacts { amount: open_sessions as u64, flags, ..opened.facts };
         self.services.detector.observe(Signal { facts, ..opened });
+        self.report_connection(false);
+        self.core.borrow_mut().works_for_app = kind.works_for_app();
         self.slot.mark_authenticated();
         self.connection.queue.mark_authenticated();
         let since_ms = now_ms();

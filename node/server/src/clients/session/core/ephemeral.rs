@@ -121,14 +121,15 @@ impl SessionCore {
             }
             EphemeralMessage::Stream(conversation, chunk) => {
                 let id = chunk.id;
-                match self.ephemeral.outgoing_streams.add(now_ms, &conversation, chunk) {
+                let most = if self.works_for_app { limits::BOT_STREAMS } else { limits::STREAMS };
+                match self.ephemeral.outgoing_streams.add(now_ms, &conversation, chunk, most) {
                     Ok(Some(chunk)) => self.enqueue_ephemeral(Some(re), EphemeralMessage::Stream(conversation, chunk)),
                     Ok(None) => {
                         self.write(&ServerFrame::Done { re });
                         self.start_stream_timer(now_ms, id);
                     }
                     Err(code) => {
-                        let message = format!("at most {} messages can be streamed at once", limits::STREAMS);
+                        let message = format!("at most {most} messages can be streamed at once");
                         self.send_error(Some(re), code, &message, None);
                     }
                 }

@@ -25,7 +25,7 @@ impl SessionCore {
         }
         self.phase = SessionPhase::Ready;
         self.expires_at_ms = login_info.expires_ms.map(|at_ms| now_ms + at_ms.saturating_sub(time_ms));
-        self.user = Some(login_info.user.clone());
+        self.user = self.guest.is_none().then(|| login_info.user.clone());
         self.write(&ServerFrame::Hello {
             re,
             user: login_info.user,
@@ -40,6 +40,7 @@ impl SessionCore {
             push_key: login_info.push_key,
             stay: login_info.stay,
             calls: login_info.calls,
+            guest: self.guest.is_some(),
         });
     }
 

@@ -4,6 +4,7 @@
 mod calls;
 mod delivery;
 pub(super) mod ephemeral;
+mod guest;
 mod login;
 mod missing;
 pub(super) mod pending;
@@ -11,6 +12,7 @@ mod phase;
 mod previews;
 mod recorded;
 mod refused;
+mod rooms;
 mod tasks;
 
 use std::collections::{BTreeMap, VecDeque};
@@ -42,6 +44,7 @@ use super::cursors::Cursors;
 use super::message::SessionState;
 use super::requests::{self, Route};
 use super::seats::HeldSeats;
+use super::watching::RoomRequest;
 use super::work::{PageRead, PageWork, RequestRefusal, TaskWork};
 use crate::messaging::conversation::ActionFailure;
 use crate::people::containment::Restraint;
@@ -134,6 +137,11 @@ pub(super) enum SessionEffect {
     },
     /// The result arrives in `task_done`, too.
     SendEphemeral(EphemeralMessage),
+    /// The result arrives in `room_request_done`.
+    Room {
+        re: u64,
+        request: RoomRequest,
+    },
     /// The answer is `LiveDelivery::PresenceAnswer`.
     Subscribe {
         re: u64,
@@ -220,6 +228,9 @@ pub(super) struct SessionCore {
     login_due_ms: u64,
     next_ping_ms: u64,
     user: Option<UserId>,
+    guest: Option<guest::GuestState>,
+    /// The account is marked as a bot or as staff.
+    pub(super) works_for_app: bool,
     /// Time when the session ends unless it is refreshed, on the clock of all inputs.
     expires_at_ms: Option<u64>,
     /// A login request is in flight. At most one.
@@ -278,6 +289,8 @@ impl SessionCore {
             login_due_ms: now_ms + limits::LOGIN_TIMEOUT_MS,
             next_ping_ms: now_ms + limits::HEARTBEAT_MS,
             user: None,
+            guest: None,
+            works_for_app: false,
             expires_at_ms: None,
             login_request_pending: false,
             restraint: Restraint::default(),
@@ -363,6 +376,9 @@ impl SessionCore {
     }
 
     fn on_request(&mut self, now_ms: u64, re: u64, request: Request, text: &str) {
+        if self.guest.is_some() {
+            return self.on_guest_request(now_ms, re, request);
+        }
         self.usage.count(now_ms, &request);
         match (&self.phase, request) {
             (SessionPhase::Connected, Request::Login { auth, device, proof, stay, threads, factor }) => {
@@ -415,6 +431,7 @@ impl SessionCore {
             }
             Ok(Route::Refresh(token)) => self.request_login_change(re, SessionEffect::Refresh { re, token }),
             Ok(Route::Account(command)) => self.request_login_change(re, SessionEffect::Account { re, command }),
+            Ok(Route::Room(request)) => self.request_room(re, request),
             Ok(Route::LinkPreview(url)) => self.request_preview(re, url),
             Ok(route) if self.in_flight() >= limits::SESSION_IN_FLIGHT => {
                 self.pending.mark_missing(route.message());

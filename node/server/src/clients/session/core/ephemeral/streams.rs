@@ -5,6 +5,9 @@ use chat::errors::ErrorCode;
 use chat::ids::{ClientMsgId, ConversationId};
 use chat::limits;
 
+/// A stream without a part for this long gives its place to a new one, because its message may never be sent.
+const ABANDONED_MS: u64 = 10_000;
+
 /// Part of a message that is still being written.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(in crate::clients::session) struct StreamedText {
@@ -58,7 +61,7 @@ impl OutgoingStream {
     }
 }
 
-/// At most [`limits::STREAMS`].
+/// At most [`limits::STREAMS`], or [`limits::BOT_STREAMS`].
 #[derive(Default)]
 pub(super) struct OutgoingStreams(Vec<OutgoingStream>);
 
@@ -70,9 +73,13 @@ impl OutgoingStreams {
         now_ms: u64,
         conversation: &ConversationId,
         chunk: StreamedText,
+        most: usize,
     ) -> Result<Option<StreamedText>, ErrorCode> {
         let Some(stream) = self.0.iter_mut().find(|stream| stream.unsent.id == chunk.id) else {
-            if self.0.len() >= limits::STREAMS {
+            if self.0.len() >= most {
+                self.0.retain(|stream| now_ms < stream.sent_ms + ABANDONED_MS);
+            }
+            if self.0.len() >= most {
                 return Err(ErrorCode::LimitReached);
             }
             let first = chunk.restarted();
@@ -138,7 +145,18 @@ mod tests {
         let id = ClientMsgId(uuid::Uuid::nil());
         let now_ms = streams.0.first().map_or(0, |stream| stream.sent_ms + limits::STREAM_EVERY_MS);
         let part = StreamedText { id, offset, text: text.to_owned(), before: None };
-        streams.add(now_ms, to, part).unwrap().unwrap().before
+        streams.add(now_ms, to, part, limits::STREAMS).unwrap().unwrap().before
+    }
+
+    #[test]
+    fn an_abandoned_stream_gives_its_place_to_a_new_one() {
+        let mut streams = OutgoingStreams::default();
+        let begins = |now_ms: u64| {
+            let id = ClientMsgId(uuid::Uuid::from_u128(now_ms.into()));
+            let part = StreamedText { id, offset: 0, text: "x".to_owned(), before: None };
+            streams.add(now_ms, &group(1), part, 1).is_ok()
+        };
+        assert_eq!([0, ABANDONED_MS - 1, ABANDONED_MS].map(begins), [true, false, true]);
     }
 
     #[test]

@@ -326,6 +326,8 @@ impl AppWalk {
             self.reader.read(shard, |view| self.reader.archives.texts.group_picture(view, app, &conversation))?;
         let stored = self.reader.read(shard, |view| pictures::of_group(view, app, &conversation))?;
         let picture_by = stored.and_then(|stored| self.known([&stored.by]).pop());
+        // An import makes no group live, and refuses this key.
+        settings.attributes.remove(chat::live::LIVE_ATTRIBUTE);
         settings.attributes.extend(picture.filter(|_| picture_by.is_some()).map(|url| (AVATAR.to_owned(), url)));
         let directory = self.reader.read(shard, |view| query::directory_of_group(view, app, &conversation))?;
         self.left_out.groups_linked_to_directories += u64::from(directory.is_some());
@@ -364,7 +366,9 @@ impl AppWalk {
         let line =
             |user: &UserId| MembershipLine { group: group.0.to_string(), user: user.to_string(), ..Default::default() };
         for (user, member) in self.reader.read_all(shard, |view, after| query::members(view, app, id, after, PAGE))? {
-            if self.admit(&user)? {
+            // The writers of a live room never joined it, and an import could not fit them into a group.
+            let is_writer = self.reader.read(shard, |view| query::is_live_writer(view, app, id, &user))?;
+            if !is_writer && self.admit(&user)? {
                 let texts = &self.reader.archives.texts;
                 let nickname = self.reader.read(shard, |view| nickname(texts, view, (app, id, &user)))?;
                 self.write(MembershipLine {
