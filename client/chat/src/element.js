@@ -17,6 +17,7 @@ import { makeViews } from "./views.js";
 const CHOICES = {
   launcher: "launcher",
   visitor: "visitor",
+  room: "room",
   greeting: "greeting",
   staff: "staff",
   featuresOn: "features-on",
@@ -68,7 +69,7 @@ export class ChatElement extends Base {
   #given;
   /** The client that this element made, and of what. @type {{ client: ChatClient, login: string, token: string | null } | undefined} */
   #made;
-  /** @type {{ shows: unknown[], end: AbortController, chat: ReturnType<typeof startChat>, stored: ReturnType<typeof memory> } | undefined} */
+  /** @type {{ shows: unknown[], end: AbortController, chat?: ReturnType<typeof startChat>, stored?: ReturnType<typeof memory> } | undefined} */
   #running;
   /** With `provider`: the login that the element leads. @type {{ of: string, end: AbortController, part?: ReturnType<typeof import("./login/gate.js").joinGate> } | undefined} */
   #gated;
@@ -196,10 +197,17 @@ export class ChatElement extends Base {
     const peer = this.getAttribute("peer");
     const group = this.getAttribute("group");
     const only = peer ? client?.conversationId({ user: peer }) : group ? client?.conversationId({ group }) : undefined;
-    const shows = [client, only, language, site, stage];
+    const room = this.getAttribute("room");
+    const guest = this.isConnected && this.#hasLanguage && this.#site?.isGuest() && service;
+    const shows = [client, only, language, site, stage, room, guest];
     if (this.#running?.shows.some((value, place) => value !== shows[place])) this.#stop();
     outdated?.close();
     this.#site?.watch(service, Boolean(this.#made));
+    const viewer = client ?? (guest && { url: socketAddress(guest), getToken: () => this.#token() });
+    if (room && viewer) {
+      this.#running ??= { shows, end: new AbortController() };
+      return this.#site?.showRoom(stage, { viewer, group: room, again: this.#again, signal: this.#running.end.signal });
+    }
     if (!client) return this.#gated?.part?.draw(stage);
     this.#running ??= this.#start(site ? /** @type {ChatClient} */ ({ ...client, site }) : client, {
       service,
@@ -207,6 +215,7 @@ export class ChatElement extends Base {
       shows,
     });
     const { chat, stored } = this.#running;
+    if (!chat || !stored) return;
     const open = this.getAttribute("conversation") ?? stored.get("open") ?? "";
     const thread = this.getAttribute("thread") ?? ((only ?? open) === stored.get("open") && stored.get("thread"));
     chat.show(open, Number(thread));
@@ -296,11 +305,6 @@ export class ChatElement extends Base {
       }
       this.#emit(name, detail);
     };
-    const again = () => {
-      if (this.#made) this.#made.login = "";
-      this.#site?.again();
-      this.#updateSoon();
-    };
     const own = this.#given ? {} : { getToken: () => this.#token() };
     const account = { element: this, service, ...own, ...this.#gated?.part?.gate.account, ...this.account };
     this.#stage.replaceChildren(views.chat);
@@ -311,11 +315,17 @@ export class ChatElement extends Base {
       stored,
       only,
       emit,
-      again: this.#made ? again : undefined,
+      again: this.#made ? this.#again : undefined,
       signal: end.signal,
     });
     return { shows, end, chat, stored };
   }
+
+  #again = () => {
+    if (this.#made) this.#made.login = "";
+    this.#site?.again();
+    this.#updateSoon();
+  };
 
   #stop() {
     this.#running?.end.abort();

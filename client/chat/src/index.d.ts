@@ -88,6 +88,8 @@ export interface ChatOptions {
   peer?: string;
   /** Shows only this group, without the list. */
   group?: string;
+  /** Shows this live room, by its group's id. Without `user`, the token is a guest's. */
+  room?: string;
   /** The id of the open conversation; empty for none. Once it is set, it follows the user. */
   conversation?: string;
   /** The open thread of that conversation, by the seq of its first message; empty for none. Once it is set, it follows the user. */

@@ -50,6 +50,8 @@ const REFUSALS = {
   call_taken: "The call was answered on another device.",
   call_ended: "Call ended",
   relay_required: "This call needs a relay server, and there is none. Ask the people who run this chat.",
+  not_live: "This room is not live now.",
+  live_needs_open_group: "A live room must be open to everybody.",
   file_not_found: "The file is no longer there. Choose it again.",
   file_too_large: "The file is larger than the service allows.",
   file_unreadable: "The file cannot be read any more. Choose it again.",

@@ -48,6 +48,7 @@ export const Chat = defineComponent(
       "client",
       "peer",
       "group",
+      "room",
       "conversation",
       "thread",
       "launcher",

@@ -117,7 +117,7 @@ export function createClient(options) {
     createGroup: (name, members, more) => engine.settled(() => groups.createGroup(store(), name, members, more)),
     invite: (group, users) => engine.settled(() => groups.invite(store(), group, users)),
     leave: (group) => engine.settled(() => groups.leave(store(), group)),
-    request: (frame) => requested(engine, plain(frame)),
+    request: (frame, options) => requested(engine, plain(frame), options?.repeat),
     async changePassword(password, next) {
       await requested(engine, { type: "change_password", password, new: next });
       engine.login?.changed(next);
@@ -125,9 +125,9 @@ export function createClient(options) {
   };
 }
 
-/** @param {Engine} engine @param {any} frame @returns {Promise<any>} */
-async function requested(engine, frame) {
-  const ask = (/** @type {any} */ more) => engine.settled(() => engine.store.request({ ...frame, ...more }));
+/** @param {Engine} engine @param {any} frame @param {false} [repeat] @returns {Promise<any>} */
+async function requested(engine, frame, repeat) {
+  const ask = (/** @type {any} */ more) => engine.settled(() => engine.store.request({ ...frame, ...more }, repeat));
   const answer = await ask({}).catch(async (error) => {
     // Hardly anybody is asked for a proof of work, so hardly anybody loads it.
     if (!error.challenge) throw error;

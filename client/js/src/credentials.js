@@ -75,7 +75,7 @@ export class Login {
 }
 
 /** @param {() => string | Promise<string>} getToken */
-async function tokenOf(getToken) {
+export async function tokenOf(getToken) {
   const token = String(await getToken()).trim();
   if (/^[\w-]+\.[\w-]+\.[\w-]+$/.test(token)) return token;
   // Most often the page that a web server gives for every address that it does not know.

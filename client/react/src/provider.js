@@ -6,7 +6,7 @@ import { hold } from "./hold.js";
 /** @import { ReactNode } from "react" */
 /** @import { ChatClient } from "@campanile/client" */
 
-const ChatContext = createContext(/** @type {ChatClient | undefined} */ (undefined));
+export const ChatContext = createContext(/** @type {ChatClient | undefined} */ (undefined));
 
 /**
  * Connects the client, and closes it once the last provider of this client has gone.

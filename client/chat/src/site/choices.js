@@ -119,10 +119,11 @@ export function wrongAttributes(attributes, known) {
     const fix = PROPERTIES.includes(near) ? `Set the property ${near} by script.` : `Write "${near}".`;
     return { name: "unknown_attribute", message: `There is no attribute "${written}". ${fix}` };
   });
-  const { peer, group } = attributes;
+  const { peer, group, room } = attributes;
   const bad = (/** @type {string} */ message) => problems.push({ name: "bad_attribute", message });
   if (peer && !isUserId(peer)) bad(`peer="${peer}" is no user id. Give the id, not a name or a mail address.`);
   if (group && !GROUP_ID.test(group)) bad(`group="${group}" is no group id. Give the group's UUID in lower case.`);
+  if (room && !GROUP_ID.test(room)) bad(`room="${room}" is no group id. Give the group's UUID in lower case.`);
   if (peer && group) bad("peer and group are both set. Remove one.");
   return problems;
 }
@@ -140,7 +141,7 @@ export function missingAttribute(attributes, known, { service, getToken }) {
   const has = (/** @type {string[]} */ ...names) => names.some((name) => attributes[name] || tried.includes(name));
   const fixes = [
     !service && !has("service") && 'service="https://chat.example.org"',
-    !has("user", "visitor", "provider") &&
+    !has("user", "visitor", "provider", "room") &&
       !("visitor" in attributes) &&
       'user="ID" (or visitor, for people without an account)',
     !has("token", "token-url", "getToken", "provider") && !getToken && 'token-url="/chat-token"',

@@ -10,11 +10,12 @@ import { missingAttribute, readChoices, unknownWords, wrongAttributes } from "./
 import { drawnBySite } from "./drawn.js";
 import { makeLauncher } from "./launcher.js";
 import css from "./site.css";
-import { claimsOf, tokenProblem } from "./tokens.js";
+import { claimsOf, guestProblem, tokenProblem } from "./tokens.js";
 import { makeVisitor } from "./visitor.js";
 
 /** @import { Message } from "@campanile/client" */
 /** @import { ChatElement, ChatProblem } from "../index.js" */
+/** @import { RoomSetup } from "../live/room.js" */
 /** @typedef {(problem?: ChatProblem) => void} Warn */
 /**
  * What the element keeps to itself.
@@ -113,6 +114,40 @@ const notice = (hasFailed, again) =>
     again && make("button", { className: "link", type: "button", onclick: again }, t("Try again")),
   );
 
+/** The token is a guest's if a room has no other login. @param {ChatElement} element */
+const isGuest = ({ room, user, visitor, provider, client, token, tokenUrl, getToken }) =>
+  Boolean(room && !(user || visitor || provider || client) && (token || tokenUrl || getToken));
+
+/**
+ * Returns what shows a live room until the setup's signal ends.
+ * @param {ChatElement} element @param {Pick<Inner, "emit" | "token"> & { warn: Warn, parts: () => RoomSetup["site"] }} inner
+ */
+function makeShowRoom(element, { emit, token, warn, parts }) {
+  /** @type {{ signal?: AbortSignal, token?: string, room?: import("@campanile/client").LiveRoom }} */
+  let shown = {};
+  /** @type {RoomSetup["refused"]} */
+  function refused(error) {
+    if (isGuest(element))
+      warn(guestProblem(error, claimsOf(token()), { origin: location.origin, room: `${element.room}` }));
+    emit("closed", { reason: error.message, error });
+  }
+  /** @param {ParentNode} stage @param {Omit<RoomSetup, "refused">} setup */
+  return async (stage, setup) => {
+    const { signal } = setup;
+    if (shown.token !== element.token) shown.room?.retry();
+    shown.token = element.token;
+    if (shown.signal === signal) return;
+    shown = { signal, token: element.token };
+    try {
+      const { startRoom } = await import("../live/room.js");
+      if (!signal.aborted) shown.room = startRoom(stage, { ...setup, site: parts(), refused });
+    } catch (error) {
+      console.error(error);
+      if (!signal.aborted) stage.replaceChildren(notice(true, false));
+    }
+  };
+}
+
 /** @param {ChatElement} element @param {Inner} inner */
 export function joinSite(element, { known, ask, token, emit, changed }) {
   const root = /** @type {ShadowRoot} */ (element.shadowRoot);
@@ -148,6 +183,8 @@ export function joinSite(element, { known, ask, token, emit, changed }) {
   return {
     tokenError,
     again: visitor.forget,
+    isGuest: () => isGuest(element),
+    showRoom: makeShowRoom(element, { emit, token, warn, parts: () => chosen.parts }),
     /** Before the element makes its client. @param {string | undefined} service @param {boolean} hasTarget */
     update(service, hasTarget) {
       const choices = readChoices(attributes(), element.words);
@@ -176,7 +213,7 @@ export function joinSite(element, { known, ask, token, emit, changed }) {
         watched = { client, peer, end: client && watchClient(client, { peer, login, warn }) };
       }
       clearTimeout(setupTimer);
-      if (client || !isConnected) return;
+      if (client || !isConnected || (service && isGuest(element))) return;
       setupTimer = setTimeout(() => warn(missingAttribute(attributes(), known, { service, getToken })), SETUP_MS);
       if (element.provider || !(element.launcher || isVisitor())) return;
       const hasFailed = !service || !isVisitor() || visitor.hasFailed();

@@ -69,3 +69,17 @@ export function loginProblem({ name, user }, { origin, app }) {
   }[name];
   return message ? { name: "token_refused", message } : undefined;
 }
+
+/**
+ * The same for a guest of a live room.
+ * @param {ServiceError} error @param {any} claims @param {{ origin: string, room: string }} page @returns {ChatProblem | undefined}
+ */
+export function guestProblem(error, claims, { origin, room }) {
+  if (!claims) return undefined;
+  if (claims.sub || `${claims.watch}`.includes(room.replace("g:", "")))
+    return loginProblem(error, { origin, app: claims.aud });
+  return {
+    name: "token_refused",
+    message: `The guest's token is not for this room. Add "${room}" to its claim "watch".`,
+  };
+}

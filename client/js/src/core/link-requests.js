@@ -2,7 +2,7 @@
 
 /** Requests that an older node does not have, and about which `hello` says nothing. */
 const NEWER =
-  /^(link_preview|search|find_groups|schedule|remind|(withdraw_)?later|saved?|vote|arrange|\w+_(poll|picture|folder|factors?))$/;
+  /^(link_preview|search|find_groups|schedule|remind|(withdraw_)?later|saved?|vote|arrange|\w+_(poll|picture|folder|factors?|room|live))$/;
 
 /**
  * The requests of all tabs on their way through one connection: in order, numbered anew, no more at once than the service takes.

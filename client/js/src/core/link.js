@@ -37,6 +37,7 @@ const REFUSED_TOKENS = 3;
  * @property {Device} device
  * @property {boolean} [stay] A login with a password is to last on this device: `secret` is what the next one needs.
  * @property {boolean} [threads] The client knows threads. Its `hello` says so to all tabs.
+ * @property {{ spreadMs: () => number }} [guest] The login is without an account. The wait keeps a crowd from acting at once.
  * @property {() => number} random From 0 to below 1.
  * @property {(epoch: number, now: number) => Positions} positions What the client holds, the most recently active first.
  * @property {() => number | undefined} since When the client last resumed, by the service's clock.
@@ -285,8 +286,8 @@ export class Link {
 
   /** @param {Hello} hello @param {number} now */
   #welcomed({ stay: secret, ...hello }, now) {
-    const { user, threads } = this.options;
-    if (hello.user !== user) {
+    const { user, threads, guest } = this.options;
+    if (guest ? !hello.guest : hello.user !== user) {
       const message = `The login is of "${hello.user}", but this client is for "${user}".`;
       // The second factor is used up, so the client for the right spelling needs what it has earned.
       const earned = this.#credentials?.factor && secret ? { secret } : {};
@@ -300,6 +301,7 @@ export class Link {
     this.#refusedTokens = 0;
     this.#requests.limit = hello.limits.in_flight - 2;
     this.#accepted(hello.expires_ms, now);
+    if (guest) return this.#online(this.#live.resumed(), now);
     this.#enter("resuming", now + ANSWER_MS);
     const have = fitting(this.options.positions(hello.epoch, now), hello.limits);
     this.#asked.phase = this.#transmit({ type: "resume", have, items: true, since_ms: this.options.since() });
@@ -311,7 +313,9 @@ export class Link {
     if (!expiresMs || !this.#session) return;
     const lifeMs = expiresMs - now - this.#clockOffsetMs;
     this.#credentialsEndAt = now + lifeMs;
-    this.#renewAt = now + Math.max(lifeMs - RENEW_MS, lifeMs * 0.8, RENEW_AGAIN_MS);
+    // A crowd of guests may share one token, and must not ask for the next one at once.
+    const share = this.options.guest ? 1 - this.options.random() / 4 : 1;
+    this.#renewAt = now + Math.max((lifeMs - RENEW_MS) * share, lifeMs * 0.8 * share, RENEW_AGAIN_MS);
   }
 
   /** @param {Resumed} resumed @param {number} now */
@@ -341,10 +345,11 @@ export class Link {
   /** Another attempt follows. @param {string} reason @param {number} now */
   #lost(reason, now, atLeastMs = 0) {
     if (this.#phase === "online" && now - this.#onlineAt >= STABLE_MS) this.#failures = 0;
-    const { urls, random } = this.options;
+    const { urls, random, guest } = this.options;
+    const spreadMs = guest && this.#phase === "online" ? guest.spreadMs() : 0;
     const rounds = Math.floor(this.#failures / urls.length);
     const longestMs = Math.min(FIRST_WAIT_MS * 2 ** rounds, LONGEST_WAIT_MS);
-    const retryAt = now + atLeastMs + Math.floor(random() * longestMs);
+    const retryAt = now + Math.max(atLeastMs, spreadMs) + Math.floor(random() * longestMs);
     this.#failures += 1;
     this.address += 1;
     this.#leave(undefined);

@@ -168,6 +168,7 @@ export class Store {
     if (frame.re !== undefined && frame.re !== null) return this.requests.answered(frame);
     // Those that this version does not know are passed over.
     if (Object.hasOwn(PUSHED, frame.type)) PUSHED[frame.type](this, frame, this.conversation(frame.conversation ?? ""));
+    else if (frame.group) this.out.push({ emit: "room", value: frame });
   }
 
   tick(now = this.now) {
@@ -267,9 +268,9 @@ export class Store {
   }
 
   /** @param {any} frame @param {(answer: any) => any} [result] */
-  ask(frame, result = () => undefined) {
+  ask(frame, result = () => undefined, repeat = !ONCE.test(frame.type)) {
     const { id, settle } = this.promise();
-    this.requests.ask(frame, (answer, error) => settle(answer && result(answer), error), !ONCE.test(frame.type));
+    this.requests.ask(frame, (answer, error) => settle(answer && result(answer), error), repeat);
     return id;
   }
 
@@ -280,9 +281,9 @@ export class Store {
 
   // ---- what the app does ----
 
-  /** @param {any} frame */
-  request(frame) {
-    return this.ask(frame, (answer) => answer);
+  /** @param {any} frame @param {false} [repeat] */
+  request(frame, repeat) {
+    return this.ask(frame, (answer) => answer, repeat);
   }
 
   /** @param {string} id */
