@@ -8,6 +8,8 @@ export interface GuestOptions extends Pick<ClientOptions, "url" | "WebSocket" | 
 
 export interface LiveMessage extends Message {
   seq: number;
+  /** When it is removed, by the service's clock. */
+  expiresAt?: number;
   /** The author's display name, or the id. Authors choose their names, so trust only `from`. */
   name: string;
 }

@@ -8,6 +8,8 @@ import { watched } from "./watched.js";
 
 /** @import { Body, ChatClient, GuestOptions, LiveRoom } from "./types.js" */
 
+const LONGEST_TIMER_MS = 60_000;
+
 /** A connection watches a room once, so a client has one object for each. @type {WeakMap<object, Map<string, LiveRoom>>} */
 const roomsOf = new WeakMap();
 
@@ -66,6 +68,7 @@ class RoomShell {
     const { core, line } = this.running;
     core.now = Date.now();
     input?.(core);
+    core.expire();
     for (const request of core.requests()) {
       line.ask(request).then(
         (answer) => this.act(() => core.answered(request, answer)),
@@ -73,7 +76,8 @@ class RoomShell {
       );
     }
     clearTimeout(this.#timer);
-    if (core.wakeAt() < Infinity) this.#timer = setTimeout(() => this.act(), core.wakeAt() - core.now);
+    const waitMs = core.wakeAt() - core.now;
+    if (waitMs < Infinity) this.#timer = setTimeout(() => this.act(), Math.min(waitMs, LONGEST_TIMER_MS));
     this.state.set(core.shown());
   };
 

@@ -35,6 +35,8 @@ function withChange(messages, event) {
 
 export class RoomCore {
   now = 0;
+  /** How far the service's clock is ahead. */
+  clockOffsetMs = 0;
   #state = { ...NO_ROOM };
   /** The messages that are shown during a pause. @type {LiveMessage[] | undefined} */
   #paused;
@@ -65,7 +67,18 @@ export class RoomCore {
   }
 
   wakeAt() {
-    return Math.min(this.#watchAt, this.#likeAt);
+    const ends = [...this.#state.messages, ...(this.#paused ?? [])].map(this.#endOf);
+    return Math.min(this.#watchAt, this.#likeAt, ...ends);
+  }
+
+  #endOf = (/** @type {LiveMessage} */ { expiresAt }) => (expiresAt ?? Infinity) - this.clockOffsetMs;
+
+  /** The event `expired` comes late, and never under a legal hold. */
+  expire() {
+    const lasts = (/** @type {LiveMessage} */ message) => this.#endOf(message) > this.now;
+    const lasting = (/** @type {LiveMessage[]} */ all) => (all.every(lasts) ? all : all.filter(lasts));
+    this.#state.messages = lasting(this.#state.messages);
+    this.#paused &&= lasting(this.#paused);
   }
 
   /** The requests that are due. */
@@ -152,6 +165,7 @@ export class RoomCore {
     const state = this.#state;
     if (event.event === "message" && event.body && !event.recalled) {
       const message = /** @type {LiveMessage} */ ({ ...shown(event, this.user), name: author || event.from });
+      if (event.expires_ms) message.expiresAt = event.expires_ms;
       state.messages = [...state.messages.slice(1 - MESSAGES_MOST), message];
     } else if (event.event === "group_changed") {
       const { name = state.name, announcement = state.announcement } = event.change ?? {};

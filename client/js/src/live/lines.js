@@ -17,10 +17,11 @@ export function userLine(client, core, act) {
   const { group } = core;
   const ask = (/** @type {any} */ frame) => client.request(frame, { repeat: false });
   const start = () => act(() => core.connection(client.getConnection()));
-  const ends = [
-    client.on("room", (frame) => act(() => core.frame(frame))),
-    onChange(client, client.getConnection, start),
-  ];
+  function take(/** @type {unknown} */ frame) {
+    core.clockOffsetMs = client.getServiceTime() - Date.now();
+    act(() => core.frame(frame));
+  }
+  const ends = [client.on("room", take), onChange(client, client.getConnection, start)];
   const hasTabs = globalThis.document && globalThis.BroadcastChannel;
   const tabs = hasTabs ? new BroadcastChannel(`campanile/live/${group}/${client.user}`) : undefined;
   tabs?.addEventListener("message", () => act(() => core.unwatchedElsewhere()));
@@ -68,6 +69,7 @@ export function guestLine(options, core, act) {
     if (frame) act(() => core.frame(frame));
     else if (answer) waiting.get(answer.re)?.(answer);
     else if (state) act(() => core.connection({ ...state, error: state.refusal && serviceError(state.refusal) }));
+    else if (news.up) core.clockOffsetMs = news.clockOffsetMs;
     else if ("down" in news) lost();
   });
   const wake = () => globalThis.document?.hidden || connector.wake();

@@ -32,6 +32,16 @@ test("a room keeps 200 messages, and recalls and gaps reach a paused list", () =
   assert.deepEqual(texts(core), ["990"]);
 });
 
+test("a message goes at its end by the service's clock, without an event", () => {
+  const core = watching();
+  core.clockOffsetMs = 1_000;
+  tell(core, [{ ...said(1), expires_ms: 6_000 }, said(2)]);
+  core.setPaused(true);
+  core.now = core.wakeAt();
+  core.expire();
+  assert.deepEqual([core.now, texts(core), core.wakeAt()], [5_000, ["2"], Infinity]);
+});
+
 test("taps leave together, and an older total does not take them back", () => {
   const core = watching();
   for (let tap = 0; tap < 30; tap++) core.like();
