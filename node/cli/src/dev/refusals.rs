@@ -91,7 +91,7 @@ impl DevFiles {
                 format!("login{} refused: {reason}{cure}", of(user))
             }
             LoggedRefusal::RequestRefused { user: None, name, reason } => {
-                format!("request before a login refused: {reason} ({name})")
+                format!("request of a guest or before a login refused: {reason} ({name})")
             }
             LoggedRefusal::RequestRefused { user, name, reason } => {
                 format!("request{} refused: {reason} ({name})", of(user))
