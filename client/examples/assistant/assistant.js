@@ -31,12 +31,14 @@ bot.onMessage(async (message) => {
   if (!message.conversation.startsWith("p:") || message.call) return;
   if (!message.text) return message.reply("Sorry, I can only read text.");
   const calls = [];
+  const prompt = await promptFor(message);
   try {
-    const { stopped } = await message.stream(generate(await promptFor(message), calls, message.signal));
+    const { text, stopped } = await message.stream(generate(prompt, calls, message.signal));
     if (stopped) return;
+    if (!text.trim() && !calls.length) throw new Error("the answer is empty");
   } catch (error) {
-    if (!(error instanceof OpenAI.APIError)) throw error;
-    console.error(`${MODEL_URL}: ${error.message}`);
+    // A handler that throws is tried again without end, and the customer's next messages wait for it.
+    console.error(`No answer from ${MODEL_URL} was delivered: ${error.message}`);
     return message.reply("Sorry, I cannot answer now. Please ask again later.");
   }
   for (const order of new Set(calls.map(orderOf))) {

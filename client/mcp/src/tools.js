@@ -8,6 +8,8 @@ import { shownMessages } from "./shown.js";
 
 /** A node searches for a short time per request. After so many requests the model gets the cursor. */
 const SEARCH_REQUESTS = 30;
+/** A page of long messages would fill a model's context, and MCP clients refuse such results. */
+const RESULT_BYTES = 50_000;
 
 /** @typedef {Pick<Options, "user" | "writable"> & { session: Session, signal: AbortSignal }} Context */
 /**
@@ -132,7 +134,20 @@ const findPeople = tool({
   },
 });
 
-export const READING_TOOLS = [listConversations, readMessages, searchMessages, findPeople];
+/** A smaller page is requested, because only the service can make its cursor. @param {Tool<any>} paged @returns {Tool<any>} */
+const bounded = (paged) => ({
+  ...paged,
+  async run(input, context) {
+    for (let limit = Number(input.limit); ; ) {
+      const result = await paged.run({ ...input, limit }, context);
+      const excess = Buffer.byteLength(JSON.stringify(result)) / RESULT_BYTES;
+      if (excess <= 1 || limit === 1) return result;
+      limit = Math.max(1, Math.floor(limit / Math.max(2, excess)));
+    }
+  },
+});
+
+export const READING_TOOLS = [listConversations, bounded(readMessages), bounded(searchMessages), findPeople];
 
 export const SENDING_TOOL = tool({
   name: "send_message",

@@ -104,6 +104,15 @@ test("Alice's assistant reads her chats, and nothing of a group that she has lef
   assert.equal(names.bob, "Bob Müller");
   assert.deepEqual(await call("find_people", { text: "mueller" }), { people: [{ user: "bob", name: "Bob Müller" }] });
 
+  // Long messages come in smaller pages.
+  const long = [1, 2, 3, 4].map((number) => `${"long ".repeat(3_000)}${number}`);
+  for (const text of long) await bob.send({ user: "alice" }, text);
+  const latest = await call("read_messages", { conversation: "bob" });
+  const earlier = await call("read_messages", { conversation: "bob", ...latest.next });
+  assert.deepEqual([...texts(earlier), ...texts(latest)], [...whole, ...long]);
+  const found = await call("search_messages", { text: "long" });
+  assert.ok(found.cursor && found.messages.length < long.length);
+
   assert.match((await run(["logout", ...optionsOf("alice")])).said, /Logged out/);
   await until(async () => /not logged in/.test((await call("list_conversations")).error), "the assistant is out");
 });

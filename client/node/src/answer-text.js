@@ -1,9 +1,8 @@
 // Makes a model's output fit into frames and messages.
 
 const TEXT_BYTES = 16_384;
-const FENCE = "```";
 /** A cut leaves room to close a block of code. */
-const CUT_BYTES = TEXT_BYTES - `\n${FENCE}`.length;
+const CUT_BYTES = TEXT_BYTES - "\n````".length;
 
 /** The service refuses control characters other than newline and tab. @param {string} text */
 export const withoutControls = (text) => text.replace(/[^\P{Cc}\n\t]/gu, "");
@@ -26,6 +25,22 @@ export function overflow(text) {
   const gap = ["\n\n", "\n", " "].find((one) => most.lastIndexOf(one) > most.length / 2) ?? "";
   const full = most.slice(0, most.lastIndexOf(gap));
   const rest = text.slice(full.length + gap.length);
-  const fences = full.match(/^```[^`\n]{0,40}$/gm) ?? [];
-  return fences.length % 2 ? { full: `${full}\n${FENCE}`, rest: `${fences.at(-1)}\n${rest}` } : { full, rest };
+  const block = openBlock(full);
+  return { full: withCodeClosed(full), rest: block ? `${block.line}\n${rest}` : rest };
+}
+
+/** Readers show code without its closing fence as prose. @param {string} text */
+export function withCodeClosed(text) {
+  const block = openBlock(text);
+  return block && Buffer.byteLength(text) <= CUT_BYTES ? `${text}\n${block.fence}` : text;
+}
+
+/** The block of code in which the text ends. Fences are indented in lists, and longer around other fences. @param {string} text */
+function openBlock(text) {
+  let block;
+  for (const [, fence, language] of text.matchAll(/^[ \t]*(`{3,4})([^`\n]{0,40})$/gm)) {
+    if (!block) block = { fence, line: fence + language };
+    else if (fence.length >= block.fence.length && !language.trim()) block = undefined;
+  }
+  return block;
 }

@@ -1,9 +1,12 @@
 // An answer that readers see while it is written: docs/build/agents.md.
 
 /** @import { ChatClient, Connection } from "@campanile/client" */
+/** @import { MessageEvent } from "./message.js" */
 import { setTimeout as sleep } from "node:timers/promises";
-import { isBlank, overflow, prefix, withoutControls } from "./answer-text.js";
+import { isBlank, overflow, prefix, withCodeClosed, withoutControls } from "./answer-text.js";
 import { isRefusedForGood } from "./handling.js";
+import { findAnswer, tryChange } from "./history.js";
+import { newId } from "./ids.js";
 
 const PART_BYTES = 4_096;
 /** Nodes deliver no more often than this. */
@@ -12,25 +15,27 @@ const PART_EVERY_MS = 100;
 const REPEAT_EVERY_MS = 2_000;
 /** A text that fits into one part is cheap to repeat. */
 const REPEAT_SHORT_EVERY_MS = 1_000;
+/** After these refusals nobody can read or stop the answer. */
+const SHUT_OUT = ["not_a_member", "not_accepted", "group_dissolved"];
 
 /** @typedef {AsyncIterable<string | null | undefined> | Iterable<string | null | undefined>} Parts */
 /**
  * @typedef {object} AnswerContext
  * @property {ChatClient} client
  * @property {{ user: string } | { group: string }} to
- * @property {string} asker
+ * @property {MessageEvent} cause The message that is answered.
  * @property {AbortController} stopping
  * @property {boolean} isShown Whether all members may see the parts.
  * @property {(index: number) => string} idOf A long answer has several messages.
- * @property {(id: string, text: string) => Promise<number | undefined>} send
+ * @property {Record<string, unknown>} fields Further fields of `send`.
  */
 
 /** @param {Parts} parts @param {AnswerContext} context */
 export async function streamAnswer(parts, context) {
-  const { client, asker, stopping, idOf } = context;
+  const { client, cause, stopping, idOf } = context;
   const ids = [idOf(0)];
   const unsubscribe = client.on("signal", ({ from, body }) => {
-    if (from === asker && ids.includes(/** @type {any} */ (body)?.stop)) stopping.abort();
+    if (from === cause.from && ids.includes(/** @type {any} */ (body)?.stop)) stopping.abort();
   });
   let draft = new Draft(ids[0], context);
   let text = "";
@@ -50,13 +55,23 @@ export async function streamAnswer(parts, context) {
       }
       draft.text = rest;
     }
-    seq = (await draft.send(draft.text)) ?? seq;
+    seq = (await draft.send(stopping.signal.aborted ? withCodeClosed(draft.text) : draft.text)) ?? seq;
+    if (draft.hasReplaced) await recallFrom(ids.length, context);
     return { text, seq, stopped: stopping.signal.aborted };
   } catch (error) {
     draft.withdraw();
     throw error;
   } finally {
     unsubscribe();
+  }
+}
+
+/** The answer of an earlier run may have had more messages. @param {number} first @param {AnswerContext} context */
+async function recallFrom(first, { client, cause, idOf }) {
+  for (let index = first; ; index += 1) {
+    const old = await findAnswer(client, cause, idOf(index));
+    if (!old) return;
+    await tryChange(client, { type: "recall", conversation: cause.conversation, seq: old.seq });
   }
 }
 
@@ -86,6 +101,7 @@ async function* untilAborted(parts, signal) {
 /** One message of an answer. Its `text` goes to the readers in the background, so a lost connection never slows the model. */
 class Draft {
   text = "";
+  hasReplaced = false;
   #id;
   #context;
   #hasEnded = false;
@@ -100,9 +116,39 @@ class Draft {
   /** @param {string} text */
   async send(text) {
     this.#hasEnded = true;
-    if (!isBlank(text)) return this.#context.send(this.#id, text);
+    if (!isBlank(text)) return (await this.#sendNew(text)) ?? this.#replace(text);
     this.withdraw();
     return undefined;
+  }
+
+  /** Gives no seq if the id was used. An app with filters then reports a duplicate, whatever the text. @param {string} text */
+  async #sendNew(text) {
+    const { client, to, fields } = this.#context;
+    try {
+      const ack = await client.request({
+        type: "send",
+        to,
+        body: { kind: "text", text },
+        ...fields,
+        client_msg_id: this.#id,
+      });
+      return ack.type === "ack" && !ack.duplicate ? ack.seq : undefined;
+    } catch (error) {
+      if (/** @type {Error} */ (error).name === "id_conflict") return undefined;
+      throw error;
+    }
+  }
+
+  /** A model words each run differently, so the earlier message would not fit what follows. @param {string} text */
+  async #replace(text) {
+    const { client, cause } = this.#context;
+    this.withdraw();
+    const old = await findAnswer(client, cause, this.#id);
+    if (old?.body?.kind !== "text") return undefined;
+    if (old.body.text === text) return old.seq;
+    const place = { conversation: cause.conversation, seq: old.seq, client_msg_id: newId() };
+    this.hasReplaced = await tryChange(client, { type: "edit", ...place, body: { kind: "text", text } });
+    return this.hasReplaced ? old.seq : undefined;
   }
 
   /** Tells the readers that no message follows. */
@@ -130,8 +176,10 @@ class Draft {
       try {
         while (sent !== text && !this.#hasEnded) sent += await this.#sendPart(sent, text);
       } catch (error) {
+        const { name } = /** @type {Error} */ (error);
+        if (SHUT_OUT.includes(name)) this.#context.stopping.abort();
         // The message is sent all the same, and reports a refusal that lasts.
-        if (isRefusedForGood(error) && /** @type {Error} */ (error).name !== "limit_reached") return;
+        if (isRefusedForGood(error) && name !== "limit_reached") return;
         await sleep(REPEAT_EVERY_MS, undefined, { ref: false });
       }
     }

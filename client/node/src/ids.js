@@ -15,8 +15,20 @@ export function derivedId(...parts) {
 /** Readers learn from this id which message a stream answers: docs/build/typing.md. @param {string} id @param {number} seq */
 export const answerId = (id, seq) => marked(id, "a000", seq);
 
-/** A bot knows its questions by this id, also after a restart. @param {string} id @param {number} seq */
-export const questionId = (id, seq) => marked(id, "b000", seq);
+const STEP_DIGITS = 4;
+
+/**
+ * A bot knows its questions by this id, also after a restart. An approval belongs to one content, and the service does not
+ * always refuse another one under the same id.
+ *
+ * @param {string} stepId @param {string[]} content @param {number} seq
+ */
+export const questionId = (stepId, content, seq) =>
+  marked(stepId.slice(0, STEP_DIGITS) + derivedId(stepId, ...content).slice(STEP_DIGITS), "b000", seq);
+
+/** Whether two questions have the same message and step, but not the same content. @param {string} one @param {string} other */
+export const isOtherVersion = (one, other) =>
+  one !== other && one.startsWith(other.slice(0, STEP_DIGITS)) && one.endsWith(other.slice(18));
 
 /** The zeros of the seq keep other derived ids from matching by chance. @param {string} id */
 export const isQuestionId = (id) => /-8\w{3}-b000-0000/.test(id);

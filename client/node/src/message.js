@@ -7,7 +7,7 @@
 /** @import { More, Sender } from "./sender.js" */
 import { streamAnswer } from "./answer.js";
 import { answerId, derivedId, questionId } from "./ids.js";
-import { answerTo, withdrawQuestion } from "./question.js";
+import { answerTo, withdrawOtherVersions } from "./question.js";
 
 const ASK_TIMEOUT_MS = 15 * 60_000;
 /** The service remembers the id of a question for this long. */
@@ -85,15 +85,16 @@ export class Message {
   async stream(parts, more = {}) {
     if (!(Symbol.asyncIterator in Object(parts) || Symbol.iterator in Object(parts)))
       throw new TypeError("stream: expected an iterable of strings, such as the result of an async generator");
+    more = { ...this.#audience(this.from), ...more };
     const count = this.#streams++;
     return streamAnswer(parts, {
       client: this.#sender.client,
       to: this.#to,
-      asker: this.from,
+      cause: this.event,
       stopping: this.#stopping,
       isShown: fitsThread(more) && (more.thread ?? this.thread) === this.thread,
       idOf: (index) => answerId(this.#id("stream", count, index), this.seq),
-      send: (id, text) => this.#send(id, text, { ...more, client_msg_id: id }),
+      fields: this.#fields(more),
     });
   }
 
@@ -117,13 +118,17 @@ export class Message {
     if (this.signal.aborted) return undefined;
     const { client } = this.#sender;
     const { conversation } = this;
-    for (let version = 0; ; version += 1) {
-      const id = questionId(this.#id("ask", step, version), this.seq);
-      const seq = await this.#send(id, { kind: "buttons", text, buttons });
-      if (seq) return this.#idle((signal) => answerTo(client, { conversation, seq, buttons, user, timeoutMs }, signal));
-      // An earlier run asked something else, such as another amount. Its approval must not count for this one.
-      await withdrawQuestion(client, this.event, id);
-    }
+    const content = [user, text, ...buttons.flatMap((button) => [button.id, button.text])];
+    const id = questionId(this.#id("ask", step), content, this.seq);
+    await withdrawOtherVersions(client, this.event, id);
+    const seq = await this.#send(id, { kind: "buttons", text, buttons }, this.#audience(user));
+    if (!seq) return undefined;
+    return this.#idle((signal) => answerTo(client, { conversation, seq, buttons, user, timeoutMs }, signal));
+  }
+
+  /** An answer would reveal a restricted message to the rest of the group. @param {string} user */
+  #audience(user) {
+    return this.event.only_to?.length ? { only_to: [...new Set([this.from, user])] } : {};
   }
 
   get #to() {
@@ -135,11 +140,15 @@ export class Message {
     return derivedId(this.conversation, this.from, this.event.client_msg_id, ...parts);
   }
 
+  /** @param {More} [more] */
+  #fields(more) {
+    return { reply_to: this.seq, thread: fitsThread(more) ? this.thread : undefined, ...more };
+  }
+
   /** @param {string} client_msg_id @param {string | Partial<Body>} content @param {More} [more] */
   async #send(client_msg_id, content, more) {
-    const thread = fitsThread(more) ? this.thread : undefined;
     try {
-      return await this.#sender.send(this.#to, content, { client_msg_id, reply_to: this.seq, thread, ...more });
+      return await this.#sender.send(this.#to, content, { client_msg_id, ...this.#fields(more) });
     } catch (error) {
       if (/** @type {Error} */ (error).name === "id_conflict") return undefined;
       throw error;

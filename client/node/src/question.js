@@ -2,10 +2,8 @@
 
 /** @import { ChatClient, WireEvent } from "@campanile/client" */
 /** @import { MessageEvent } from "./message.js" */
-import { isRefusedForGood } from "./handling.js";
-import { derivedId, isQuestionId } from "./ids.js";
-
-const PAGE = 200;
+import { eventsAfter, messageAt, tryChange } from "./history.js";
+import { derivedId, isOtherVersion, isQuestionId } from "./ids.js";
 
 /** @typedef {{ id: string, text: string }} Button */
 /**
@@ -28,6 +26,8 @@ const PAGE = 200;
 function verdict({ conversation, seq, buttons, user }, deadline, event) {
   if (event.time_ms > deadline) return {};
   if ((event.event === "edited" || event.event === "recalled") && event.target === seq) return {};
+  const isDeparture = event.event === "left" || event.event === "kicked" || event.event === "banned";
+  if (isDeparture && event.user === user) return {};
   if (event.event !== "message" || event.from !== user) return undefined;
   const { body } = event;
   // A user who writes on expects a reply, and that waits for this handler.
@@ -83,11 +83,11 @@ export async function answerTo(client, question, signal) {
   }
 }
 
-/** Closes the question with this id, which an earlier run asked. @param {ChatClient} client @param {MessageEvent} cause @param {string} id */
-export async function withdrawQuestion(client, { conversation, seq }, id) {
+/** Closes what earlier runs asked in place of this question. @param {ChatClient} client @param {MessageEvent} cause @param {string} id */
+export async function withdrawOtherVersions(client, { conversation, seq }, id) {
   for await (const event of eventsAfter(client, conversation, seq)) {
-    if (event.event === "message" && event.from === client.user && event.client_msg_id === id)
-      return removeButtons(client, event);
+    if (event.event === "message" && event.from === client.user && isOtherVersion(event.client_msg_id, id))
+      await removeButtons(client, event);
   }
 }
 
@@ -102,25 +102,6 @@ export async function isPressOnQuestion(client, { conversation, body, reply_to }
 async function removeButtons(client, { conversation, seq, body, client_msg_id: id }) {
   if (body?.kind !== "buttons" || !body.buttons.length) return;
   const client_msg_id = derivedId(id, "closed");
-  try {
-    await client.request({ type: "edit", conversation, seq, client_msg_id, body: { ...body, buttons: [] } });
-  } catch (error) {
-    // The app's time for edits may be over. The buttons then stay, without effect.
-    if (!isRefusedForGood(error)) throw error;
-  }
-}
-
-/** @param {ChatClient} client @param {string} conversation @param {number} seq */
-async function messageAt(client, conversation, seq) {
-  const { value } = await eventsAfter(client, conversation, seq - 1, 1).next();
-  return value?.seq === seq && value.event === "message" ? value : undefined;
-}
-
-/** @param {ChatClient} client @param {string} conversation @param {number} seq @returns {AsyncGenerator<WireEvent, undefined>} */
-async function* eventsAfter(client, conversation, seq, limit = PAGE) {
-  for (let after = seq; after !== undefined; ) {
-    const page = /** @type {any} */ (await client.request({ type: "history", conversation, after, limit }));
-    yield* page.events;
-    after = page.more ? page.events.at(-1)?.seq : undefined;
-  }
+  // After a refusal the buttons stay, without effect.
+  await tryChange(client, { type: "edit", conversation, seq, client_msg_id, body: { ...body, buttons: [] } });
 }

@@ -1,12 +1,13 @@
 // The rarer cases of streams and questions. js/test/page/agents.test.js has the journey in a browser.
 
 import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { PassThrough } from "node:stream";
 import { after, before, test } from "node:test";
 import { createClient, createStreams } from "@campanile/client";
-import { Bot, signToken } from "@campanile/server";
+import { Bot, Server, signToken } from "@campanile/server";
 import WebSocket from "ws";
 import { noNode, startNode, until } from "../../js/test/node.js";
 import { overflow } from "../src/answer-text.js";
@@ -20,11 +21,17 @@ before(async () => {
   if (noNode) return;
   node = await startNode();
   key = readFileSync(node.token_key_file, "utf8");
+  // A filter changes how the service answers a repeated id.
+  const filter = ["filter", "links", "main", "links", "--action", "mask", "--config", node.config];
+  execFileSync(process.env.CAMPANILE_BIN, filter);
 });
 after(() => node?.stop());
 
 /** Returns the function that stops it. */
 async function startBot(t, user, handler) {
+  const server = new Server({ url: node.api, apiKey: node.api_key });
+  await server.importUsers([{ user }]);
+  await server.setKind(user, "bot");
   const bot = new Bot({ url: node.client, user, key, store: join(node.directory, `${user}.json`), concurrency: 1 });
   bot.onMessage(handler);
   const running = bot.run();
@@ -66,6 +73,13 @@ test("a long text is cut between paragraphs, never in a character, and code stay
   assert.deepEqual(overflow(`a${"🔔".repeat(4_096)}`), { full: `a${"🔔".repeat(4_094)}`, rest: "🔔🔔" });
   const { full, rest } = overflow(`\`\`\`js\n${"a();\n".repeat(4_000)}`);
   assert.ok(full.endsWith("a();\n```") && full.length <= 16_384 && rest.startsWith("```js\na();"));
+  for (const [start, reopened] of [
+    ["```\na\n````", ""],
+    ["1. Run\n   ```sh", "```sh\n"],
+    ["````md\n```js", "````md\n"],
+  ]) {
+    assert.equal(overflow(`${start}\n${paragraph}\n\n${paragraph}`).rest, reopened + paragraph);
+  }
 });
 
 test("a long answer reaches a late reader, never shrinks, and becomes several messages", options, async (t) => {
@@ -166,7 +180,7 @@ test("a restarted handler finds its answers, but not for a question that has cha
   const press = async (question, button = "yes") =>
     alice.say({ kind: "pressed", button, text: "Yes" }, { replyTo: (await alice.gets(question)).seq });
   await alice.say("Refund");
-  await press("This order?", "never offered");
+  assert.equal((await press("This order?", "never offered")).error.name, "message_refused");
   await press("This order?");
   await alice.gets("Refund 5?");
   await stop();
@@ -176,4 +190,48 @@ test("a restarted handler finds its answers, but not for a question that has cha
   assert.deepEqual((await alice.gets("Refund 5?")).body.buttons, []);
   await alice.say("No");
   await alice.gets("yes, undefined");
+});
+
+test("the answer of a second run replaces that of a failed one, and stopped code is closed", options, async (t) => {
+  t.mock.method(console, "error", () => {});
+  let runs = 0;
+  async function* model() {
+    yield ["word ".repeat(7_000), "In short", "```js\na();"][runs++];
+    if (runs === 1) throw new Error("the model is down");
+    if (runs === 3) await new Promise(() => {});
+  }
+  await startBot(t, "second", (message) => message.stream(model()));
+  const alice = await reader(t, "alice", { user: "second" });
+  await alice.say("Write");
+  await alice.say("Code");
+  await alice.streams.stop((await alice.sees("```js\na();")).id);
+  const answers = alice.messages().filter(({ from }) => from === "second");
+  assert.deepEqual(
+    answers.map(({ text }) => text),
+    ["In short", "```js\na();\n```"],
+  );
+});
+
+test("a restricted message gets restricted answers, and nothing waits for who is gone", options, async (t) => {
+  t.mock.method(console, "error", () => {});
+  let signal;
+  await startBot(t, "discreet", async (message) => {
+    signal = message.signal;
+    await message.stream(message.from === "bob" ? ["A secret"] : new PassThrough());
+    await message.ask("sure", "Secret?", YES);
+  });
+  const { client } = await reader(t, "alice", { user: "discreet" });
+  const group = (await client.createGroup("Desk", ["bob", "discreet"])).slice(2);
+  const [alice, bob] = await Promise.all(["alice", "bob"].map((user) => reader(t, user, { group })));
+  await bob.say("Between us", { more: { only_to: ["discreet"] } });
+  await bob.gets("Secret?");
+  await bob.client.request({ type: "leave", group });
+  await alice.say("Think");
+  await alice.sees(" ");
+  assert.deepEqual(
+    alice.messages().map(({ text }) => text),
+    ["Think"],
+  );
+  await client.request({ type: "kick", group, user: "discreet" });
+  await until(() => signal.aborted, "the model is stopped");
 });

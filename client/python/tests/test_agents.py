@@ -2,6 +2,7 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+import subprocess
 import tempfile
 import time
 import unittest
@@ -9,9 +10,10 @@ from collections.abc import AsyncIterator, Callable
 from pathlib import Path
 from typing import Any
 
-from node import Node, Way, needs_node
+from node import PROGRAM, Node, Way, needs_node
 
 from campanile import Bot, Message, Server, Streamed, sign_token
+from campanile.answer_text import overflow
 from campanile.bot import Handler
 from campanile.connection import Connection, Frame
 from campanile.ids import new_id
@@ -34,8 +36,8 @@ class Device:
     async def request(self, kind: str, **fields: Any) -> Frame:
         return await self.connection.request({"type": kind, "to": self.to, **fields})
 
-    async def say(self, text: str) -> Frame:
-        return await self.request("send", client_msg_id=new_id(), body={"kind": "text", "text": text})
+    async def say(self, text: str, **more: Any) -> Frame:
+        return await self.request("send", client_msg_id=new_id(), body={"kind": "text", "text": text}, **more)
 
     async def press(self, question: Frame, button: str) -> None:
         text = next(one["text"] for one in BUTTONS if one["id"] == button)
@@ -63,6 +65,9 @@ class Agents(unittest.IsolatedAsyncioTestCase):
         cls.key = Path(cls.node.told["token_key_file"]).read_text()
         cls.server.import_users([{"user": "helper"}])
         cls.server.set_kind("helper", "bot")
+        # A filter changes how the service answers a repeated id.
+        command = [PROGRAM, "filter", "links", "main", "links", "--action", "mask", "--config", cls.node.told["config"]]
+        subprocess.run(command, check=True, capture_output=True)
 
     def setUp(self) -> None:
         self.store = Path(tempfile.mkdtemp(dir=self.node.directory.name)) / "helper.json"
@@ -91,7 +96,7 @@ class Agents(unittest.IsolatedAsyncioTestCase):
 
     def answers(self) -> list[Any]:
         events = self.server.history(f"g:{self.group}")["events"]
-        return [event["body"] for event in events if event.get("from") == "helper"]
+        return [event["body"] for event in events if event.get("from") == "helper" and "body" in event]
 
     async def test_an_answer_reaches_a_late_reader_outlives_a_cut_and_is_stopped_by_the_asker(self) -> None:
         words: asyncio.Queue[str] = asyncio.Queue()
@@ -183,3 +188,49 @@ class Agents(unittest.IsolatedAsyncioTestCase):
             await until(lambda: ("hurry", None) in results)
         self.assertEqual(results, [("ignored", None), ("approved", "yes"), ("refund", "no"), ("hurry", None)])
         self.assertEqual([body["buttons"] for body in self.answers()], [[], [], []])
+
+    def test_a_cut_respects_longer_and_indented_fences(self) -> None:
+        words = "word " * 2_000
+        for start, reopened in [("```\na\n````", ""), ("1. Run\n   ```sh", "```sh\n"), ("````md\n```js", "````md\n")]:
+            cut = overflow(f"{start}\n{words}\n\n{words}")
+            self.assertEqual(cut and cut[1], reopened + words)
+
+    async def test_the_answer_of_a_second_run_replaces_that_of_a_failed_one(self) -> None:
+        runs = [["word " * 7_000], ["In short \ud83d", "\udd14"]]
+
+        async def answer(message: Message) -> None:
+            await message.stream(runs.pop(0))
+            if runs:
+                raise ConnectionError
+            await message.reply("Done")
+
+        alice = await self.device("alice")
+        with self.assertLogs("campanile"):
+            async with self.running(answer):
+                await alice.say("Write")
+                await alice.sees("message", "Done")
+        self.assertEqual([body["text"] for body in self.answers()], ["In short 🔔", "Done"])
+
+    async def test_a_restricted_message_gets_restricted_answers_and_nothing_waits_for_who_is_gone(self) -> None:
+        handled: list[Message] = []
+
+        async def endless() -> AsyncIterator[str]:
+            yield "Well"
+            await asyncio.Event().wait()
+
+        async def answer(message: Message) -> None:
+            handled.append(message)
+            await message.stream(["Secret"] if message.from_ == "bob" else endless())
+            await message.ask("sure", "Secret?", BUTTONS)
+
+        alice, bob = await self.device("alice"), await self.device("bob")
+        with self.assertLogs("campanile"):
+            async with self.running(answer):
+                await bob.say("Between us", only_to=["helper"])
+                await bob.sees("message", "Secret?")
+                self.server.remove_member(self.group, "bob")
+                await alice.say("Think")
+                await alice.sees("stream", "Well")
+                self.server.remove_member(self.group, "helper")
+                await until(lambda: handled[-1].stopped)
+        self.assertNotIn("Secret", str(alice.frames))

@@ -6,7 +6,8 @@ import re
 import unicodedata
 
 _TEXT_BYTES = 16_384
-_CLOSING_FENCE = "\n```"
+# A cut leaves room to close a block of code.
+_CUT_BYTES = _TEXT_BYTES - len("\n````")
 _FILLERS = re.compile("[\u034f\u115f\u1160\u17b4\u17b5\u180b-\u180f\u2800\u3164\ufe00-\ufe0f\uffa0]")
 
 
@@ -29,9 +30,26 @@ def overflow(text: str) -> tuple[str, str] | None:
     """Cuts a text that is too long into one message and the rest: at a paragraph, a line or a word if there is one."""
     if len(text.encode()) <= _TEXT_BYTES:
         return None
-    most = prefix(text, _TEXT_BYTES - len(_CLOSING_FENCE))
+    most = prefix(text, _CUT_BYTES)
     gap = next((one for one in ("\n\n", "\n", " ") if most.rfind(one) > len(most) / 2), "")
     full = most[: most.rfind(gap)]
     rest = text[len(full) + len(gap) :]
-    fences = re.findall(r"^```[^`\n]{0,40}$", full, re.MULTILINE)
-    return (full + _CLOSING_FENCE, f"{fences[-1]}\n{rest}") if len(fences) % 2 else (full, rest)
+    fence, language = _open_block(full)
+    return with_code_closed(full), (f"{fence}{language}\n{rest}" if fence else rest)
+
+
+def with_code_closed(text: str) -> str:
+    """Readers show code without its closing fence as prose."""
+    fence, _ = _open_block(text)
+    return f"{text}\n{fence}" if fence and len(text.encode()) <= _CUT_BYTES else text
+
+
+def _open_block(text: str) -> tuple[str, str]:
+    """The fence and language of unfinished code. Fences are indented in lists, and longer around other fences."""
+    block = ("", "")
+    for fence, language in re.findall(r"^[ \t]*(`{3,4})([^`\n]{0,40})$", text, re.MULTILINE):
+        if not block[0]:
+            block = (fence, language)
+        elif len(fence) >= len(block[0]) and not language.strip():
+            block = ("", "")
+    return block

@@ -9,6 +9,8 @@ import re
 import time
 import uuid
 
+_STEP_DIGITS = 4
+
 
 def new_id() -> str:
     """A UUID of version 7: its time and randomness."""
@@ -25,9 +27,17 @@ def answer_id(derived: str, seq: int) -> str:
     return f"{derived[:18]}-a000-{seq:012x}"
 
 
-def question_id(derived: str, seq: int) -> str:
-    """A bot knows its questions by this id, also after a restart."""
-    return f"{derived[:18]}-b000-{seq:012x}"
+def question_id(step_id: str, content: list[str], seq: int) -> str:
+    """A bot knows its questions by this id, also after a restart.
+
+    An approval belongs to one content, and the service does not always refuse another one under the same id.
+    """
+    return f"{step_id[:_STEP_DIGITS]}{derived_id(step_id, *content)[_STEP_DIGITS:18]}-b000-{seq:012x}"
+
+
+def is_other_version(one: str, other: str) -> bool:
+    """Whether two questions have the same message and step, but not the same content."""
+    return one != other and one.startswith(other[:_STEP_DIGITS]) and one.endswith(other[18:])
 
 
 def is_question_id(client_msg_id: str) -> bool:

@@ -17,7 +17,7 @@ from .file_target import Downloaded, Target
 from .files import Progress
 from .ids import answer_id, derived_id, question_id
 from .link import Link
-from .question import Question, answer_to, withdraw_question
+from .question import Question, answer_to, withdraw_other_versions
 from .slots import Idle
 
 # The service remembers the id of a question for this long.
@@ -94,15 +94,16 @@ class Message:
         """
         if not isinstance(parts, (AsyncIterable, Iterable)):
             raise TypeError("stream: expected an iterable of strings, such as the result of an async generator")
+        more = {**self._audience(self.from_), **more}
         count = next(self._streams)
         answer = Answer(
             link=self._link,
             to=self._to,
-            asker=self.from_,
+            cause=self.event,
             stopping=self._stopping,
             is_shown=_fits_thread(more) and more.get("thread", self.thread) == self.thread,
             id_of=lambda index: answer_id(self._id("stream", count, index), self.seq),
-            send=lambda client_msg_id, text: self._reply(client_msg_id, text, more),
+            fields=self._fields(more),
         )
         return await answer.write(parts)
 
@@ -130,16 +131,21 @@ class Message:
         self._steps.add(step)
         body = {"kind": "buttons", "text": text, "buttons": [dict(one) for one in buttons]}
         offered = [one["id"] for one in buttons]
-        versions = itertools.count()
-        while not self.stopped:
-            client_msg_id = question_id(self._id("ask", step, next(versions)), self.seq)
-            if seq := await self._reply(client_msg_id, body, {}):
-                question = Question(self.conversation, seq, offered, user or self.from_, timeout_seconds)
-                with self._idle():
-                    return await answer_to(self._link, question)
-            # An earlier run asked something else, such as another amount. Its approval must not count for this one.
-            await withdraw_question(self._link, self.event, client_msg_id)
-        return None
+        if self.stopped:
+            return None
+        user = user or self.from_
+        content = [user, text, *offered, *(one["text"] for one in buttons)]
+        client_msg_id = question_id(self._id("ask", step), content, self.seq)
+        await withdraw_other_versions(self._link, self.event, client_msg_id)
+        seq = await self._reply(client_msg_id, body, self._audience(user))
+        if seq is None:
+            return None
+        with self._idle():
+            return await answer_to(self._link, Question(self.conversation, seq, offered, user, timeout_seconds))
+
+    def _audience(self, user: str) -> Mapping[str, Any]:
+        """An answer would reveal a restricted message to the rest of the group."""
+        return {"only_to": sorted({self.from_, user})} if self.event.get("only_to") else {}
 
     @property
     def _to(self) -> Mapping[str, str]:
@@ -148,12 +154,14 @@ class Message:
     def _id(self, *parts: str | int) -> str:
         return derived_id(self.conversation, self.from_, self.event["client_msg_id"], *parts)
 
-    async def _reply(self, client_msg_id: str, content: str | Mapping[str, Any], more: Mapping[str, Any]) -> int | None:
+    def _fields(self, more: Mapping[str, Any]) -> Mapping[str, Any]:
         if self.thread is not None and _fits_thread(more):
             more = {"thread": self.thread, **more}
+        return {"reply_to": self.seq, **more}
+
+    async def _reply(self, client_msg_id: str, content: str | Mapping[str, Any], more: Mapping[str, Any]) -> int | None:
         try:
-            more = {"reply_to": self.seq, **more}
-            return await self._send(self._to, content, client_msg_id=client_msg_id, **more)
+            return await self._send(self._to, content, client_msg_id=client_msg_id, **self._fields(more))
         except ServiceError as error:
             if error.name == "id_conflict":
                 return None

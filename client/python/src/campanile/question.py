@@ -4,17 +4,16 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
-from collections.abc import AsyncIterator, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
 from .connection import Frame
 from .errors import ServiceError
-from .ids import derived_id, is_question_id
+from .history import events_after, message_at
+from .ids import derived_id, is_other_version, is_question_id
 from .link import Link
 from .progress import Event
-
-_PAGE = 200
 
 
 @dataclass(frozen=True)
@@ -29,7 +28,8 @@ class Question:
     def verdict(self, event: Event, deadline_ms: float) -> tuple[bool, str | None]:
         """Whether this event ends the question, and the button if it answers it."""
         is_closed = event["event"] in ("edited", "recalled") and event["target"] == self.seq
-        if is_closed or event["time_ms"] > deadline_ms:
+        has_left = event["event"] in ("left", "kicked", "banned") and event["user"] == self.user
+        if is_closed or has_left or event["time_ms"] > deadline_ms:
             return True, None
         if event["event"] != "message" or event["from"] != self.user:
             return False, None
@@ -47,7 +47,7 @@ class Question:
 
 async def answer_to(link: Link, question: Question) -> str | None:
     """The id of the button, if one is pressed."""
-    asked = await _message_at(link, question.conversation, question.seq)
+    asked = await message_at(link, question.conversation, question.seq)
     if asked is None:
         return None
     deadline_ms = asked["time_ms"] + question.timeout_seconds * 1_000
@@ -66,7 +66,7 @@ async def answer_to(link: Link, question: Question) -> str | None:
             # The edit comes first, so that the order of the log decides about a press in the last moment.
             if is_last:
                 await _remove_buttons(link, asked)
-            async for event in _events_after(link, question.conversation, question.seq):
+            async for event in events_after(link, question.conversation, question.seq):
                 ends, button = question.verdict(event, deadline_ms)
                 if ends:
                     if not is_last:
@@ -78,19 +78,19 @@ async def answer_to(link: Link, question: Question) -> str | None:
                 await asyncio.wait_for(woken.wait(), (deadline_ms - link.service_time_ms()) / 1_000)
 
 
-async def withdraw_question(link: Link, cause: Mapping[str, Any], question_id: str) -> None:
-    """Closes the question with this id, which an earlier run asked."""
-    async for event in _events_after(link, cause["conversation"], cause["seq"]):
-        if event["event"] == "message" and event["from"] == link.user and event["client_msg_id"] == question_id:
+async def withdraw_other_versions(link: Link, cause: Mapping[str, Any], question_id: str) -> None:
+    """Closes what earlier runs asked in place of this question."""
+    async for event in events_after(link, cause["conversation"], cause["seq"]):
+        is_own = event["event"] == "message" and event["from"] == link.user
+        if is_own and is_other_version(event["client_msg_id"], question_id):
             await _remove_buttons(link, event)
-            return
 
 
 async def is_press_on_question(link: Link, event: Event) -> bool:
     """Such a press belongs to ``ask``, even if it does not count."""
     if event["body"].get("kind") != "pressed" or not event.get("reply_to"):
         return False
-    offer = await _message_at(link, event["conversation"], event["reply_to"])
+    offer = await message_at(link, event["conversation"], event["reply_to"])
     return offer is not None and offer["from"] == link.user and is_question_id(offer["client_msg_id"])
 
 
@@ -102,18 +102,3 @@ async def _remove_buttons(link: Link, asked: Event) -> None:
     # The app's time for edits may be over. The buttons then stay, without effect.
     with contextlib.suppress(ServiceError):
         await link.request({**edit, "client_msg_id": derived_id(asked["client_msg_id"], "closed")})
-
-
-async def _message_at(link: Link, conversation: str, seq: int) -> Event | None:
-    page = await link.request({"type": "history", "conversation": conversation, "after": seq - 1, "limit": 1})
-    return next((event for event in page["events"] if event["seq"] == seq and event["event"] == "message"), None)
-
-
-async def _events_after(link: Link, conversation: str, seq: int) -> AsyncIterator[Event]:
-    while True:
-        page = await link.request({"type": "history", "conversation": conversation, "after": seq, "limit": _PAGE})
-        for event in page["events"]:
-            yield event
-        if not (page["more"] and page["events"]):
-            return
-        seq = page["events"][-1]["seq"]

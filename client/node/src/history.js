@@ -1,0 +1,41 @@
+// Finds and corrects what an earlier run of a handler has sent.
+
+/** @import { ChatClient, RequestFrame, WireEvent } from "@campanile/client" */
+/** @import { MessageEvent } from "./message.js" */
+import { isRefusedForGood } from "./handling.js";
+
+const PAGE = 200;
+
+/** The bot's answer with this id. @param {ChatClient} client @param {MessageEvent} cause @param {string} id */
+export async function findAnswer(client, { conversation, seq }, id) {
+  for await (const event of eventsAfter(client, conversation, seq)) {
+    if (event.event === "message" && event.from === client.user && event.client_msg_id === id) return event;
+  }
+  return undefined;
+}
+
+/** Whether the edit or recall is accepted: the app's time for it may be over. @param {ChatClient} client @param {RequestFrame} frame */
+export async function tryChange(client, frame) {
+  try {
+    await client.request(frame);
+    return true;
+  } catch (error) {
+    if (isRefusedForGood(error)) return false;
+    throw error;
+  }
+}
+
+/** @param {ChatClient} client @param {string} conversation @param {number} seq */
+export async function messageAt(client, conversation, seq) {
+  const { value } = await eventsAfter(client, conversation, seq - 1, 1).next();
+  return value?.seq === seq && value.event === "message" ? value : undefined;
+}
+
+/** @param {ChatClient} client @param {string} conversation @param {number} seq @returns {AsyncGenerator<WireEvent, undefined>} */
+export async function* eventsAfter(client, conversation, seq, limit = PAGE) {
+  for (let after = seq; after !== undefined; ) {
+    const page = /** @type {any} */ (await client.request({ type: "history", conversation, after, limit }));
+    yield* page.events;
+    after = page.more ? page.events.at(-1)?.seq : undefined;
+  }
+}

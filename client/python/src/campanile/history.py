@@ -1,0 +1,34 @@
+"""Finds what an earlier run of a handler has sent."""
+
+from __future__ import annotations
+
+from collections.abc import AsyncIterator, Mapping
+from typing import Any
+
+from .link import Link
+from .progress import Event
+
+_PAGE = 200
+
+
+async def find_answer(link: Link, cause: Mapping[str, Any], client_msg_id: str) -> Event | None:
+    """The bot's answer with this id."""
+    async for event in events_after(link, cause["conversation"], cause["seq"]):
+        if event["event"] == "message" and event["from"] == link.user and event["client_msg_id"] == client_msg_id:
+            return event
+    return None
+
+
+async def message_at(link: Link, conversation: str, seq: int) -> Event | None:
+    page = await link.request({"type": "history", "conversation": conversation, "after": seq - 1, "limit": 1})
+    return next((event for event in page["events"] if event["seq"] == seq and event["event"] == "message"), None)
+
+
+async def events_after(link: Link, conversation: str, seq: int) -> AsyncIterator[Event]:
+    while True:
+        page = await link.request({"type": "history", "conversation": conversation, "after": seq, "limit": _PAGE})
+        for event in page["events"]:
+            yield event
+        if not (page["more"] and page["events"]):
+            return
+        seq = page["events"][-1]["seq"]
