@@ -14,6 +14,7 @@ pub mod engine;
 pub mod files;
 pub mod idle;
 pub mod ledger;
+pub mod live;
 pub mod logins;
 pub mod logs;
 pub mod meters;

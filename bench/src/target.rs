@@ -2,7 +2,7 @@
 
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-use campanile_client::chat::ids::{AppId, DeviceId, IdError, UserId};
+use campanile_client::chat::ids::{AppId, DeviceId, GroupId, IdError, UserId};
 use campanile_client::chat::wire::Credentials;
 use campanile_client::{ClientOptions, Tls, TlsError};
 use node_auth::signer::{SignError, TokenSigner};
@@ -70,6 +70,11 @@ impl ClusterAccess {
     /// A new token for `user`.
     pub fn credentials(&self, user: &UserId) -> Result<Credentials, TargetError> {
         Ok(self.signer.credentials(user)?)
+    }
+
+    /// A token with which guests watch `room`.
+    pub fn guest_credentials(&self, room: GroupId) -> Result<Credentials, TargetError> {
+        Ok(self.signer.guest_credentials(&[room])?)
     }
 
     fn client_at(&self, urls: Vec<String>, user: &UserId, device: &str) -> Result<ClientOptions, TargetError> {

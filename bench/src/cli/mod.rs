@@ -13,6 +13,7 @@ mod failover;
 mod groups;
 mod growth;
 mod idle;
+mod live;
 mod load;
 mod logins;
 mod outcome;
@@ -112,6 +113,12 @@ enum BenchCommand {
     /// Communities of very different sizes: bytes written per send, unread counts, time for a page of members.
     #[command(after_help = EXIT_CODES)]
     Crowds(Box<crowds::Crowds>),
+    /// A sale in a live room: guests arrive, users write at once, an insult is recalled, and a node is killed.
+    #[command(after_help = EXIT_CODES)]
+    Live(live::LiveArgs),
+    /// Holds a share of the viewers. Started by `live`.
+    #[command(hide = true)]
+    LiveViewers,
     /// Measures idle clusters with different numbers of shards.
     #[command(after_help = EXIT_CODES)]
     Idle(idle::IdleArgs),
@@ -153,6 +160,8 @@ pub(crate) fn main() -> ExitCode {
         BenchCommand::Bans(bans) => bans.run(),
         BenchCommand::Corpus(corpus) => corpus.run(),
         BenchCommand::Crowds(crowds) => crowds.run(),
+        BenchCommand::Live(live) => live.run(),
+        BenchCommand::LiveViewers => bench::live::serve_viewers().map(|()| 0).map_err(BenchFailure::from),
         BenchCommand::Retries(retries) => retries.run(),
         BenchCommand::Simulate(simulate) => simulate.run(),
         BenchCommand::Idle(idle) => idle.run(),

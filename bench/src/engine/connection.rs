@@ -18,7 +18,7 @@ enum ConnectionPhase {
 }
 
 /// Read buffers of a worker, shared by its connections.
-pub(super) struct Buffers {
+pub(crate) struct Buffers {
     /// Bytes from the socket, if they are encrypted.
     raw: Vec<u8>,
     /// Bytes without TLS.
@@ -26,20 +26,20 @@ pub(super) struct Buffers {
 }
 
 impl Buffers {
-    pub(super) fn new() -> Self {
+    pub(crate) fn new() -> Self {
         Self { raw: vec![0; 256 * 1024], plain: vec![0; 256 * 1024] }
     }
 }
 
 /// An event found while reading a connection.
 #[derive(Debug)]
-pub(super) enum ConnectionStep<'a> {
+pub(crate) enum ConnectionStep<'a> {
     /// The WebSocket is open.
     Opened,
     Message(&'a [u8]),
 }
 
-pub(super) struct LoadConnection {
+pub(crate) struct LoadConnection {
     socket: TcpStream,
     tls: Option<Box<rustls::ClientConnection>>,
     phase: ConnectionPhase,
@@ -71,7 +71,7 @@ impl LoadConnection {
         }
     }
 
-    pub(super) fn socket(&mut self) -> &mut TcpStream {
+    pub(crate) fn socket(&mut self) -> &mut TcpStream {
         &mut self.socket
     }
 
@@ -80,7 +80,7 @@ impl LoadConnection {
     }
 
     /// Called when the socket is writable: the connection may be established.
-    pub(super) fn connected(&mut self, host: &str, handshake: &Handshake) -> io::Result<()> {
+    pub(crate) fn connected(&mut self, host: &str, handshake: &Handshake) -> io::Result<()> {
         if self.phase != ConnectionPhase::Connecting {
             return Ok(());
         }
@@ -99,7 +99,7 @@ impl LoadConnection {
     }
 
     /// Reads until the socket is empty. Calls `take` for each step, which may write into the outbox.
-    pub(super) fn read(
+    pub(crate) fn read(
         &mut self,
         buffers: &mut Buffers,
         mut take: impl FnMut(ConnectionStep<'_>, &mut Outbox<'_>),
@@ -218,7 +218,7 @@ impl LoadConnection {
     }
 
     /// Writes pending bytes until the socket is full. Returns true if everything is written.
-    pub(super) fn write(&mut self) -> io::Result<bool> {
+    pub(crate) fn write(&mut self) -> io::Result<bool> {
         if self.phase == ConnectionPhase::Connecting {
             return Ok(false);
         }
@@ -250,7 +250,7 @@ impl LoadConnection {
     }
 
     /// Frees the memory of empty buffers.
-    pub(super) fn shrink(&mut self) {
+    pub(crate) fn shrink(&mut self) {
         for buffer in [&mut self.partial, &mut self.out, &mut self.sealed] {
             if buffer.is_empty() {
                 *buffer = Vec::new();

@@ -45,6 +45,14 @@ impl LoadConnector {
         Ok(Self { endpoints, tls })
     }
 
+    /// Gives each connection a full TLS handshake, as clients have that do not share their session tickets.
+    pub(crate) fn without_resumption(mut self) -> Self {
+        if let Some(config) = &mut self.tls {
+            Arc::make_mut(config).resumption = rustls::client::Resumption::disabled();
+        }
+        self
+    }
+
     pub fn is_tls(&self) -> bool {
         self.tls.is_some()
     }
@@ -53,11 +61,11 @@ impl LoadConnector {
         self.endpoints.len()
     }
 
-    pub(super) fn host(&self, node: usize) -> &str {
+    pub(crate) fn host(&self, node: usize) -> &str {
         &self.endpoints[node % self.endpoints.len()].host
     }
 
-    pub(super) fn connect(&self, node: usize) -> io::Result<LoadConnection> {
+    pub(crate) fn connect(&self, node: usize) -> io::Result<LoadConnection> {
         let endpoint = &self.endpoints[node % self.endpoints.len()];
         let socket = TcpStream::connect(endpoint.address)?;
         let tls = match (&endpoint.name, &self.tls) {

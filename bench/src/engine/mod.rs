@@ -1,7 +1,7 @@
 //! Thousands of WebSocket connections on a few threads. Each worker is an event loop (epoll) that owns its connections
 //! and groups. There are no tasks or timers per connection, and workers share only a few counters while they run.
 
-mod connection;
+pub(crate) mod connection;
 mod connector;
 mod ends;
 pub mod interval;

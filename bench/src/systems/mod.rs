@@ -6,6 +6,7 @@ mod clients;
 mod ejabberd;
 mod error;
 mod nats;
+mod nats_core;
 mod process;
 
 use std::net::Ipv4Addr;
@@ -14,10 +15,12 @@ use std::process::Command;
 
 pub use bare_server::serve as serve_bare;
 pub use clients::Clients;
+use clients::certificate;
 use ejabberd::Ejabberd;
 pub use ejabberd::room_prefix;
 pub use error::SystemError;
 use nats::NatsCluster;
+pub(crate) use nats_core::NatsCore;
 use process::{READY_WITHIN, SystemProcess, free_ports, wait_ready};
 use tempfile::TempDir;
 
@@ -200,14 +203,6 @@ impl Killable<'_> {
     pub fn processes(&self) -> Vec<(String, u32)> {
         self.0.processes().map(SystemProcess::named).collect()
     }
-}
-
-/// Creates the files that the nodes' configurations name. Returns the CA certificate.
-fn certificate(dir: &Path) -> Result<Vec<u8>, SystemError> {
-    let script = dir.join("certificate.sh");
-    std::fs::write(&script, include_str!("../../systems/certificate.sh"))?;
-    process::run(&script, &[dir.display().to_string()])?;
-    Ok(std::fs::read(dir.join("ca.pem"))?)
 }
 
 fn start_bare(dir: &Path) -> Result<RunningKind, SystemError> {
