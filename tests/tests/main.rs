@@ -68,6 +68,8 @@ mod later;
 mod ldap;
 mod link_previews;
 mod lists;
+mod live;
+mod live_guests;
 mod local_reads;
 mod lock_screens;
 mod logins;

@@ -40,10 +40,12 @@ pub(crate) enum Topic {
     AuditCopies,
     /// Only for nodes that support feature level 7.
     LongPolling,
+    /// Only for clusters at feature level 7.
+    LiveCounts,
 }
 
 impl Topic {
-    const COUNT: usize = Self::LongPolling as usize + 1;
+    const COUNT: usize = Self::LiveCounts as usize + 1;
 
     /// Encodes a message for other nodes.
     pub(crate) fn encode(self, message: &impl Serialize) -> Bytes {

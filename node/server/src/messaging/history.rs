@@ -86,6 +86,10 @@ impl EventEncoder {
         Self { texts: sealer.texts(), sealer }
     }
 
+    pub(crate) fn texts(&self) -> &Texts {
+        &self.texts
+    }
+
     pub(crate) fn open(&self, event: &SequencedEvent) -> Result<WireEvent, HistoryError> {
         let seq = event.seq;
         let mut unattributed = false;

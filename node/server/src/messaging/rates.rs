@@ -143,13 +143,18 @@ impl AppRates {
     }
 }
 
-/// The requests of one connection, or the messages of one app.
+/// The requests of one connection, or the messages of one app or live room.
 #[derive(Clone)]
 pub(crate) struct OneRate(Option<Arc<DefaultDirectRateLimiter>>);
 
 impl OneRate {
     fn new(per_second: u32) -> Self {
         Self(quota(per_second).map(|quota| Arc::new(RateLimiter::direct(quota))))
+    }
+
+    /// The bucket holds one second's worth.
+    pub(crate) fn of_one_second(count: u32) -> Self {
+        Self(NonZeroU32::new(count).map(|count| Arc::new(RateLimiter::direct(Quota::per_second(count)))))
     }
 
     pub(crate) fn check(&self) -> Result<(), RateExceeded> {

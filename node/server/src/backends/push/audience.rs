@@ -238,7 +238,11 @@ impl Audience {
         let Some(view) = self.cluster.view(shard) else { return Ok(Vec::new()) };
         let is_unread = |member: &Member| member.read < message.seq;
         let mut users = Vec::new();
+        let live_room = query::live_room(&view, app, conversation);
         let members = query::conversation(&view, app, conversation)?.map_or(0, |known| known.members);
+        if live_room?.is_some() {
+            return Ok(users);
+        }
         if members > limits::PUSH_MEMBERS || message.thread.is_some() && !message.mentions_all {
             let mut named = message.mentioned.clone();
             if let Some(thread) = message.thread {
@@ -263,7 +267,11 @@ impl Audience {
             }
         }
         users.retain(|user| message.is_for(user));
-        Ok(users)
+        // Users who only wrote while the group was live have not asked for its messages.
+        let joined = read_each(users, |user| {
+            query::is_live_writer(&view, app, conversation, &user).map(|is_writer| (!is_writer).then_some(user))
+        })?;
+        Ok(joined.into_iter().flatten().collect())
     }
 
     pub(super) fn recipient(

@@ -100,7 +100,7 @@ impl PushNotifier {
         Ok(())
     }
 
-    /// Counts the conversations with messages since then, without muted ones.
+    /// Counts the conversations with messages since then, without muted ones and live rooms.
     async fn count_missed(&self, app: &AppId, user: &UserId, since_ms: u64) -> Result<usize, HistoryError> {
         let app = app.clone();
         let user = user.clone();
@@ -115,7 +115,9 @@ impl PushNotifier {
                 // A lost connection may have been noticed this much later.
                 let has_news = missed_ms.is_some_and(|time_ms| time_ms + limits::HEARTBEAT_TIMEOUT_MS > since_ms);
                 let is_muted = matches!(marks?, Some(ItemValue::Marks(marks)) if marks.muted_until_ms > unix_ms());
-                Ok::<_, HistoryError>(has_news && !is_muted)
+                let view =
+                    cluster.view(cluster.conversation_shard(&app, &conversation)).ok_or(HistoryError::NoShard)?;
+                Ok::<_, HistoryError>(has_news && !is_muted && query::live_room(&view, &app, &conversation)?.is_none())
             })
         };
         let with_news = self.0.events.gather(has_news).await?;

@@ -117,6 +117,8 @@ async fn local_recipients(
         let view = reader.view(reader.shard(&conversation))?;
         let Identity { app, user } = &*reader.caller;
         let accepted = check_accepted_by_peer(&view, app, &conversation, user);
+        // A live room takes messages of strangers, but nothing ephemeral.
+        query::member(&view, app, &conversation, user).map_err(internal)?.ok_or(ErrorCode::NotAMember)?;
         let recipients =
             query::count_recipients(&view, (app, &conversation), user, is_message, unix_ms()).map_err(internal)??;
         accepted.map(|()| recipients)

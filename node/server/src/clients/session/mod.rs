@@ -7,7 +7,7 @@
 //!   thread, and their timer. `answers`: receives the answers of conversation actors.
 //! - [`message`]: messages to the actor. `ephemeral`: messages that no log stores. `seats`: those for one side of
 //!   a call.
-//! - `login`, `resume`, `reads`: work that takes time.
+//! - `login`, `resume`, `reads`: work that takes time. `watching`: the live rooms of a session.
 //! - Most other modules are topics, such as `groups`, `polls` and `account`. Each checks and runs its own requests.
 
 mod account;
@@ -46,6 +46,7 @@ mod strangers;
 mod threads;
 mod user_data;
 mod user_reads;
+mod watching;
 mod work;
 
 use std::rc::Rc;

@@ -14,6 +14,7 @@ use chat::wire::{Appearance, Request, Token};
 use super::calls::{self, CallStart, OutgoingSignal};
 use super::core::ephemeral::{EphemeralMessage, StreamedText};
 use super::reads::SessionReader;
+use super::watching::RoomRequest;
 use super::work::{Checked, PageRead, SessionTask};
 use super::{account, factors, files, find_groups, groups, later, passwords, people, polls, privacy, reads};
 use super::{pictures, push, recent, search, threads, user_data, user_reads};
@@ -30,6 +31,8 @@ pub(super) enum Route {
     Task(SessionTask),
     /// The members that are online.
     Ephemeral(EphemeralMessage),
+    /// The live rooms of the session's thread.
+    Room(RoomRequest),
     /// The logins of the user's own account.
     Account(UserCommand),
     Refresh(Token),
@@ -203,6 +206,12 @@ pub(super) fn route(caller: &UserId, request: Request) -> Checked<Route> {
         R::JoinRequests { group, after, limit } => Page(groups::join_requests(group, after, limit)?),
         R::Bans { group, after, limit } => Page(groups::bans(group, after, limit)?),
         R::FindGroups { text, limit } => Page(find_groups::find(text, limit)?),
+
+        R::SetLive { group, rate } => act(group, A::SetLive { rate: Some(rate.unwrap_or(limits::LIVE_RATE)) }),
+        R::EndLive { group } => act(group, A::SetLive { rate: None }),
+        R::WatchRoom { group } => Route::Room(RoomRequest::Watch(group)),
+        R::UnwatchRoom { group } => Route::Room(RoomRequest::Unwatch(group)),
+        R::LikeRoom { group, count } => Route::Room(RoomRequest::Like(group, count.unwrap_or(1))),
 
         R::Conversations { after, limit, read } => Page(reads::conversations(after, limit, read)?),
         R::RecentConversations { cursor, shelf, folder, limit, read } => {

@@ -166,8 +166,12 @@ pub(super) async fn confirm_member(
 ) -> Result<(), ActionFailure> {
     let shard = cluster.conversation_shard(&key.app, &key.conversation);
     barrier(&cluster, shard).await?;
-    let checked = cluster.reading(shard, |view| check_member(view, &key, &user, message)).await;
-    checked.ok_or(ActionFailure::Internal)?
+    let check = |view: &ShardView| match query::live_room(view, &key.app, &key.conversation).map_err(read_failure)? {
+        // The actor did not know yet that the room is live. The session repeats the message.
+        Some(_) if message.is_some() => Err(ActionFailure::Unavailable),
+        _ => check_member(view, &key, &user, message),
+    };
+    cluster.reading(shard, check).await.ok_or(ActionFailure::Internal)?
 }
 
 /// Checks that the log would accept a message of the user, or an edit. A rejection is confirmed after a barrier.
@@ -196,7 +200,7 @@ pub(super) async fn check_may_write(
     }
 }
 
-fn refusal_to_write(
+pub(super) fn refusal_to_write(
     view: &ShardView,
     ConversationKey { app, conversation }: &ConversationKey,
     user: &UserId,

@@ -3,11 +3,12 @@
 //!
 //! [`crate::messaging::directory`] starts an actor for the first request. It stops the actor when that is idle or when another
 //! node leads the shard. [`message`]: the messages to the actor. `core`: the decisions. `checks`: reads before a
-//! proposal. `receipts`: who learns that a member has read messages.
+//! proposal. `receipts`: who learns that a member has read messages. `live_rate`: the rate of a live room.
 
 mod attach;
 mod checks;
 pub(crate) mod core;
+mod live_rate;
 pub(crate) mod message;
 mod preparing;
 mod quota;
@@ -115,6 +116,7 @@ impl ConversationActor {
             filters,
             history: history.clone(),
             rates,
+            live_rate: live_rate::LiveRate::default(),
             key: key.clone(),
         };
         Self {
@@ -216,6 +218,7 @@ impl ConversationActor {
             ConversationCommand::Send { body, .. } => Some((self.message_counter.clone(), body.bytes.len())),
             _ => None,
         };
+        let live_rate = matches!(command, ConversationCommand::SetLive { .. }).then(|| self.preparer.live_rate.clone());
         let has_text = command.client_msg_id().is_some();
         let command = match from_backend && has_text && self.cluster.level() >= level::FROM_BACKEND {
             true => Command::FromBackend { app, conversation, actor, command },
@@ -228,6 +231,9 @@ impl ConversationActor {
                 && matches!(outcome, Ok(Proposed { outcome: Outcome::Applied { duplicate: false, .. }, .. }))
             {
                 counter.add(bytes);
+            }
+            if let Some(changed) = live_rate {
+                changed.expire();
             }
             address.do_send(Decided { ticket, outcome });
         };
@@ -391,6 +397,12 @@ impl ConversationActor {
         {
             return reply.send(Err(ActionFailure::Overloaded { retry_after_ms }));
         }
+        let live_rate = &self.preparer.live_rate;
+        if rate == MessageRate::NotCounted
+            && let Err(refused) = live_rate.check(&self.cluster, &self.key, &actor, &action, order)
+        {
+            return reply.send(Err(refused));
+        }
         let is_message = matches!(action, ConversationAction::Send { .. } | ConversationAction::Hold { .. });
         if is_message
             && rate == MessageRate::NotCounted
@@ -415,7 +427,10 @@ impl ConversationActor {
         let Ok(digest) = self.digest(&actor, &action) else {
             return reply.send(Err(ActionFailure::Rejected(ErrorCode::UserNotFound)));
         };
-        let local = self.local_view(&actor);
+        let mut local = self.local_view(&actor);
+        if !local.member && action.admits_to_live_room() {
+            local.member = live_rate.bucket(&self.cluster, &self.key).is_some();
+        }
         let effects = self.core.admit(RequestInput { actor, action, digest, local, order, fence }, reply);
         self.run_effects(effects, context);
     }

@@ -15,6 +15,7 @@ use cluster::Cluster;
 use uuid::Uuid;
 
 use super::attach::{FileResolver, has_files};
+use super::live_rate::LiveRate;
 use super::message::is_backend_session;
 use super::target::TargetEvent;
 use super::{
@@ -97,6 +98,7 @@ pub(super) struct MessagePreparer {
     pub(super) filters: MessageFilters,
     pub(super) history: HistoryReader,
     pub(super) rates: Arc<RateLimits>,
+    pub(super) live_rate: LiveRate,
     pub(super) key: ConversationKey,
 }
 
@@ -200,7 +202,11 @@ impl MessagePreparer {
         match checks::check_may_write(&self.cluster, &self.key, author, is_edit).await {
             // The request before this one may give the right, as `join` does. The session repeats this one after it.
             Err(ActionFailure::Rejected(_)) if order.after.is_some() => Err(ActionFailure::OutOfTurn),
-            checked => checked.and_then(|()| self.check_message_rate(author)),
+            checked => {
+                checked?;
+                self.live_rate.check(&self.cluster, &self.key, author, action, order)?;
+                self.check_message_rate(author)
+            }
         }
     }
 

@@ -13,6 +13,7 @@ use super::{DeliveryHandle, DeliveryWorker};
 
 impl DeliveryHandle {
     pub(crate) fn on_applied(&self, shard: ShardId, applied: AppliedEvents) {
+        self.rooms.on_applied(&applied.events);
         let recalls = self.recalls.add(shard, &applied.events);
         let workers = self.interest.workers_for(&applied.events);
         if workers == 0 {
@@ -27,6 +28,7 @@ impl DeliveryHandle {
     /// A snapshot replaced events of the shard, so they are missing here.
     pub(crate) fn on_gap(&self, shard: ShardId) {
         self.recalls.add_gap(shard);
+        self.rooms.on_gap();
         for worker in self.workers.read().iter() {
             worker.shared.overflow.add_gap(shard);
             worker.wake();

@@ -7,6 +7,7 @@
 //! - `ephemeral`: messages that are not stored. `votes`: counts of polls. `interest`: the workers that need an event.
 //! - `overflow`: events that did not fit into a queue. `gap`: events that the node missed.
 //! - `recalls`: messages that were recalled while their events waited. `feed`: passes applied events to the workers.
+//! - [`rooms`]: the viewers of live rooms, who follow no conversation.
 
 mod batch;
 mod core;
@@ -18,6 +19,7 @@ pub(crate) mod live;
 pub(crate) mod message;
 mod overflow;
 mod recalls;
+pub(crate) mod rooms;
 mod votes;
 
 use std::cell::RefCell;
@@ -49,6 +51,7 @@ pub use message::DeliveryState;
 use message::{AppliedBatch, CheckOverflow, ObserveDelivery, ReconnectPart, SessionNumber};
 use overflow::{Overflow, OverflowedEvents};
 use recalls::RecallChains;
+use rooms::{NodeRooms, WorkerRooms};
 
 /// Number of parts in which a node asks its clients to reconnect.
 const RECONNECT_PARTS: u64 = 20;
@@ -73,15 +76,20 @@ pub struct DeliveryHandle {
     workers: Arc<RwLock<Vec<DeliveryWorker>>>,
     interest: Arc<Interest>,
     recalls: Arc<RecallChains>,
+    pub(crate) rooms: NodeRooms,
     max_connections: usize,
 }
 
 /// The delivery of one worker thread, for the sessions on it.
 #[derive(Clone)]
-pub(crate) struct LocalDelivery(Rc<RefCell<DeliveryCore>>);
+pub(crate) struct LocalDelivery {
+    core: Rc<RefCell<DeliveryCore>>,
+    pub(crate) rooms: Rc<WorkerRooms>,
+}
 
 pub(crate) struct DeliveryActor {
     core: Rc<RefCell<DeliveryCore>>,
+    rooms: Rc<WorkerRooms>,
     encoder: EventEncoder,
     cluster: Cluster,
     shared: Arc<WorkerShared>,
@@ -102,9 +110,17 @@ impl DeliveryHandle {
         let shared =
             Arc::new(WorkerShared { overflow: Overflow::new(self.max_connections), queued_bytes: AtomicUsize::new(0) });
         let encoder = history.encoder().clone();
-        let actor = DeliveryActor { core: core.clone(), encoder, cluster, shared: shared.clone(), overflowed: 0 };
+        let rooms = Rc::new(WorkerRooms::new(self.rooms.clone(), history));
+        let actor = DeliveryActor {
+            core: core.clone(),
+            rooms: rooms.clone(),
+            encoder,
+            cluster,
+            shared: shared.clone(),
+            overflowed: 0,
+        };
         workers.push(DeliveryWorker { bit, actor: actor.start(), shared });
-        LocalDelivery(core)
+        LocalDelivery { core, rooms }
     }
 
     /// Asks all clients to connect to another node, before a planned stop. This takes `spread` and goes part by part,
@@ -140,20 +156,20 @@ impl DeliveryHandle {
 impl LocalDelivery {
     /// From now on the session is notified of conversations that enter its user's list.
     pub(crate) fn register(&self, session: SessionNumber, app: AppId, user: UserId, listener: Rc<dyn Listener>) {
-        self.0.borrow_mut().register(session, app, user, listener);
+        self.core.borrow_mut().register(session, app, user, listener);
     }
 
     /// From now on the session receives the events of these conversations, or at least their newest seq.
     pub(crate) fn follow(&self, session: SessionNumber, conversations: &[ConversationId]) {
-        self.0.borrow_mut().follow(session, conversations);
+        self.core.borrow_mut().follow(session, conversations);
     }
 
     pub(crate) fn unfollow(&self, session: SessionNumber, conversation: &ConversationId) {
-        self.0.borrow_mut().unfollow(session, conversation);
+        self.core.borrow_mut().unfollow(session, conversation);
     }
 
     pub(crate) fn unregister(&self, session: SessionNumber) {
-        self.0.borrow_mut().unregister(session);
+        self.core.borrow_mut().unregister(session);
     }
 }
 
@@ -228,7 +244,9 @@ impl Handler<ReconnectPart> for DeliveryActor {
     type Result = ();
 
     fn handle(&mut self, request: ReconnectPart, _: &mut Self::Context) {
-        self.core.borrow().reconnect(now_ms(), |session| session % request.of == request.part);
+        let is_in_part = |session: SessionNumber| session % request.of == request.part;
+        self.core.borrow().reconnect(now_ms(), is_in_part);
+        self.rooms.reconnect(is_in_part);
     }
 }
 

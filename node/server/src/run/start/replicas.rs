@@ -198,6 +198,7 @@ pub(super) async fn start(config: &NodeConfig, stored: &Stored) -> anyhow::Resul
     key_sync.subscribe(sessions.clone());
     key_sync.subscribe(message_search.clone());
     key_sync.subscribe(user_search.clone());
+    key_sync.subscribe(delivery.rooms.clone());
     let (notified_users, notified_keys) = NotifiedUsers::new();
     let listener = Arc::new(NodeListener {
         delivery: delivery.clone(),
@@ -214,6 +215,7 @@ pub(super) async fn start(config: &NodeConfig, stored: &Stored) -> anyhow::Resul
     });
     let mut peers = PeerMessages::default();
     let forwarding = RequestForwarding::new(directory, delivery.clone(), &mut peers);
+    delivery.rooms.register(&mut peers);
     let long_polling = LongPolling::new(started_cluster.clone(), metrics.clone(), &mut peers);
     let services = PeerServices {
         presence: presence.clone(),
@@ -240,6 +242,7 @@ pub(super) async fn start(config: &NodeConfig, stored: &Stored) -> anyhow::Resul
     let cluster = Cluster::start(options, listener, Arc::new(peers)).await.context("cannot start the replicas")?;
     started_cluster.set(cluster.clone());
     log_keeper.start(&cluster);
+    tokio::spawn(delivery.rooms.clone().exchange_counts(cluster.clone()));
     presence.start(&presence_arbiter, cluster.clone(), delivery.clone());
     let checks = watching::watch_replicas(
         cluster.clone(),

@@ -5,10 +5,12 @@ use chat::wire::{ServerFrame, WireError};
 
 use super::ephemeral::EphemeralMessage;
 use super::{SessionCore, SessionEffect};
+use crate::clients::session::watching::RoomRequest;
 use crate::clients::session::work::{SessionTask, TaskFailure, TaskResult, TaskWork};
 
 pub(super) enum QueuedTask {
     Ephemeral(EphemeralMessage),
+    Room(RoomRequest),
     /// The shell has `work` once the task runs.
     Task {
         work: Option<TaskWork>,
@@ -35,10 +37,11 @@ impl SessionCore {
         }
     }
 
-    fn start_next_task(&mut self) {
+    pub(super) fn start_next_task(&mut self) {
         let Some((re, task)) = self.tasks.front_mut() else { return };
         self.effects.extend(match task {
             QueuedTask::Ephemeral(message) => Some(SessionEffect::SendEphemeral(message.clone())),
+            QueuedTask::Room(request) => re.map(|re| SessionEffect::Room { re, request: *request }),
             QueuedTask::Task { work, .. } => re.zip(work.take()).map(|(re, work)| SessionEffect::RunTask { re, work }),
         });
     }
@@ -60,6 +63,9 @@ impl SessionCore {
             }
             (Err(TaskFailure::Code(code)), QueuedTask::Ephemeral(message)) => {
                 self.refuse_in_conversation(re, message.conversation().clone(), (code, failure_message(code)), None);
+            }
+            (Err(TaskFailure::Code(code)), QueuedTask::Room(_)) => {
+                self.send_error(Some(re), code, code.message(), None)
             }
             (Err(TaskFailure::Code(code)), QueuedTask::Task { explain, .. }) => {
                 self.send_error(Some(re), code, explain(code).unwrap_or(failure_message(code)), None);
