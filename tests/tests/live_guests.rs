@@ -159,9 +159,10 @@ async fn all_routes_are_refused(stage: &TestStage, guest: &HttpBackend, token: &
     for (listener, method, path) in routes {
         let path = path.replace("{group}", ROOM).replace("{app}", "main").replace(['{', '}'], "");
         let (status, _, body) = listener.fetch_as(&method, &path, &headers).await?;
-        ensure!(status == 401, "{method} {path}: {status} {body:?}");
+        let refused = if path == "/v1/files" { 403 } else { 401 };
+        ensure!(status == refused, "{method} {path}: {status} {body:?}");
     }
-    guest.refused("POST", "/v1/account/keep", Some(json!({"auth": {"token": token}})), 401, "bad_credentials").await
+    guest.refused("POST", "/v1/account/keep", Some(json!({"auth": {"token": token}})), 403, "bad_credentials").await
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
