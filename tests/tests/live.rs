@@ -6,6 +6,7 @@ use chat::ids::{GroupId, NodeId, ShardId};
 use chat::limits;
 use chat::wire::Credentials;
 use node_auth::signer::TokenSigner;
+use node_control::push::PushTexts;
 use node_control::push_credentials::PushCredentials;
 use serde_json::{Value, json};
 use tests::http::HttpBackend;
@@ -166,7 +167,8 @@ async fn viewers_on_every_node_see_the_same_sale_and_nothing_that_was_removed() 
     the_rate_holds(&stage, &mut sue, &mut guest, outside).await?;
     sue.gets("ack", with(say("in private"), "to", json!({"user": "mia"}))).await?;
     until("mia is notified", async || Ok(!pushes.calls().is_empty())).await?;
-    ensure!(only(&pushes.calls())?.body()?["data"]["conversation"] == "p:mia:sue", "the room notifies no member");
+    let push = only(&pushes.calls())?.body()?;
+    ensure!(push["data"]["content"]["conversation"] == "p:mia:sue", "the room notifies no member: {push}");
 
     // The likes of a node outlast it, and its viewers do not.
     let mut fan = RoomScreen::guest(&stage, leader).await?;
@@ -208,6 +210,7 @@ async fn offline_member(stage: &TestStage) -> Result<HookReceiver> {
     let url = format!("http://127.0.0.1:{}/", pushes.port);
     let carrier = PushCredentials::Backend { url, secret: format!("whsec_{}", "A".repeat(32)) };
     stage.cluster.admin(1)?.set_push(&app(), &carrier).await?;
+    stage.cluster.admin(1)?.set_push_texts(&app(), &PushTexts { on: true }).await?;
     let push = json!({"type": "set_push", "push": {"carrier": "backend", "token": "phone"}});
     RoomScreen::user(stage, "mia", 1).await?.gets("done", push).await?;
     Ok(pushes)
