@@ -59,6 +59,7 @@ async fn story(scene: &mut Scene) -> Result<()> {
         accounts::forgotten_password,
         talk::deferred_by_backend,
         talk::pictures,
+        talk::live_room,
         calls::make,
         office::level_7,
         shown::remember,

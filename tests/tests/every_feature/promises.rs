@@ -12,7 +12,7 @@ use super::copies::{disclosure, export, own_copy};
 use super::operations::{wait_for_erasure, wait_for_sweep};
 use super::scene::{Scene, items, plain};
 use super::shown::{self, READERS};
-use super::talk::{CLUB, HELD, MEMBER, OWNER, Party, WITNESS};
+use super::talk::{CLUB, HELD, MEMBER, OWNER, Party, SALE, WITNESS};
 use super::words::MarkedWord;
 use super::{calls, census};
 use crate::second_factor::text;
@@ -53,6 +53,9 @@ pub(super) async fn export_and_import(scene: &mut Scene) -> Result<()> {
     let all = arrived.to_string();
     scene.check_none("exported, and not shown after the import", moved.iter().filter(|word| !word.is_in(&all)));
     scene.check(all.contains("Missed video call") && all.contains("Video call, "), "calls have not moved as texts");
+    let sale = scene.user(WITNESS).await?.does(json!({"type": "history", "conversation": format!("g:{SALE}")})).await?;
+    let has_moved = items(&sale["events"]).any(|event| event["from"] == "dana");
+    scene.check(has_moved, "the messages of a live room have not moved");
     let mut voter = scene.user(MEMBER.name).await?;
     let mut events = items(&arrived[format!("history g:{}", MEMBER.group)]["events"]);
     let poll = events.find(|event| event["poll"]["vote_once"] == true).context("the secret poll has moved")?;

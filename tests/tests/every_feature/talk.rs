@@ -20,6 +20,7 @@ const BAND: Uuid = Uuid::from_u128(2);
 /// The parties wait to be let in here.
 pub(super) const CLUB: Uuid = Uuid::from_u128(3);
 pub(super) const CROWD: Uuid = Uuid::from_u128(4);
+pub(super) const SALE: Uuid = Uuid::from_u128(8);
 
 /// A user who uses every feature, in a group and with a peer.
 pub(super) struct Party {
@@ -59,6 +60,17 @@ pub(super) async fn groups(scene: &Scene) -> Result<()> {
     scene.user("eve").await?.does(json!({"type": "leave", "group": CHOIR})).await?;
     scene.api(&format!("PUT /v1/groups/{CHOIR}/bans/tina"), json!({})).await?;
     scene.user("dana").await?.sends(json!({"to": {"group": CHOIR}, "body": plain("<Messages>")})).await.map(drop)
+}
+
+/// It needs feature level 7. The writers never join, so their lists do not show the room.
+pub(super) async fn live_room(scene: &Scene) -> Result<()> {
+    let mut owner = scene.user(WITNESS).await?;
+    owner.does(json!({"type": "create_group", "group": SALE, "name": "Sale"})).await?;
+    owner.does(json!({"type": "set_live", "group": SALE})).await?;
+    for name in ["dana", HELD.name] {
+        scene.user(name).await?.sends(json!({"to": {"group": SALE}, "body": plain("<Messages>")})).await?;
+    }
+    Ok(())
 }
 
 pub(super) async fn parties(scene: &Scene) -> Result<()> {
