@@ -136,6 +136,27 @@ fn a_writer_gets_the_room_listed_by_joining_an_invitation_or_a_role() {
 }
 
 #[test]
+fn leaving_does_not_shorten_the_wait_of_slow_mode() {
+    let mut shard = live();
+    shard.act("sue", ROOM, ChangeGroup { change: GroupChange::SlowModeMs(60_000) });
+    assert_eq!(shard.act("bob", ROOM, send(1, "hi")), ok(4));
+    assert_eq!(shard.act("bob", ROOM, Leave), ok(5));
+    assert_eq!(shard.act("bob", ROOM, send(2, "hi")), rejected(ErrorCode::Muted));
+}
+
+#[test]
+fn the_audience_does_not_inherit_the_room_of_an_erased_owner() {
+    for (rate, role_of_max) in [(Some(20), Role::Member), (None, Role::Owner)] {
+        let mut shard = live();
+        shard.act("bob", ROOM, send(1, "hi"));
+        shard.act("sue", ROOM, SetLive { rate });
+        shard.act("sue", ROOM, ForgetMember);
+        let roles = ["bob", "max"].map(|name| query::role(&shard.state, &app(), ROOM, &user(name)).unwrap());
+        assert_eq!(roles, [Some(Role::Member), Some(role_of_max)]);
+    }
+}
+
+#[test]
 fn a_live_room_has_no_limit_of_members() {
     let mut shard = live();
     let most = GroupKind::Public.members_max();

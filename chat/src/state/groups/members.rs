@@ -44,11 +44,15 @@ pub(crate) fn remove_member<V: View>(
     user: &UserId,
 ) -> ApplyResult<(), V> {
     if let Some(member) = sequence::member(overlay, scope, user)? {
-        if member.muted_until_ms > overlay.time_ms {
-            let leaver = MutedLeaver { until_ms: member.muted_until_ms };
-            overlay.store(key::muted_leaver(scope.app, scope.conversation, user), &leaver);
-        }
         let mut settings = group::settings(overlay, scope)?;
+        let mut until_ms = member.muted_until_ms;
+        // Otherwise a user who leaves after each message could take a live room's whole rate.
+        if settings.is_live() && user == scope.actor && member.role == Role::Member && member.spoke_ms > 0 {
+            until_ms = until_ms.max(member.spoke_ms.saturating_add(settings.slow_mode_ms));
+        }
+        if until_ms > overlay.time_ms {
+            overlay.store(key::muted_leaver(scope.app, scope.conversation, user), &MutedLeaver { until_ms });
+        }
         if settings.remove_user(user) {
             group::store_settings(overlay, scope, &settings);
         }

@@ -22,6 +22,9 @@ use crate::state::users::{account, later};
 use crate::state::view::View;
 use crate::state::{counts, key, outbox, pictures, sequence};
 
+/// An heir is looked for among this many members, because a former live room has any number of writers.
+const HEIR_CANDIDATES: usize = 500;
+
 pub(crate) fn apply<V: View>(
     overlay: &mut Overlay<'_, V>,
     app: &AppId,
@@ -194,17 +197,26 @@ fn remove_traces<V: View>(work: &mut Overlay<'_, V>, scope: &CommandScope<'_>) -
     Ok(removed)
 }
 
-/// The next owner of the group: the first admin by id, or else the first member.
+/// The next owner of the group: the first admin by id, or else the first member. A live room must not fall to its
+/// audience, so it may have no owner until the app names one.
 fn find_heir<V: View>(work: &Overlay<'_, V>, scope: &CommandScope<'_>) -> ApplyResult<Option<UserId>, V> {
     let settings = group::settings(work, scope)?;
     if let Some(admin) = settings.admins.iter().find(|admin| *admin != scope.actor) {
         return Ok(Some(admin.clone()));
     }
+    if settings.is_live() {
+        return Ok(None);
+    }
     let prefix = key::members(scope.app, scope.conversation);
-    let first = work.scan(&prefix, 2)?;
-    let mut users =
+    let first = work.scan(&prefix, HEIR_CANDIDATES)?;
+    let users =
         first.iter().filter_map(|(place, _)| UserId::new(std::str::from_utf8(place.get(prefix.len()..)?).ok()?).ok());
-    Ok(users.find(|user| user != scope.actor))
+    for user in users.filter(|user| user != scope.actor) {
+        if !writers::is_writer(work, scope, &user)? {
+            return Ok(Some(user));
+        }
+    }
+    Ok(None)
 }
 
 /// Transfers the ownership, with one event.
@@ -221,7 +233,6 @@ fn transfer_ownership<V: View>(
     if let Some(member) = sequence::member(work, scope, heir)? {
         sequence::store_member(work, scope, heir, &Member { role: Role::Owner, ..member });
     }
-    writers::promote(work, scope, &conversation, heir)?;
     let by = UserId::new(SYSTEM).expect("it is a valid id");
     sequence::append(work, scope, conversation, Event::RoleChanged { user: heir.clone(), role: Role::Owner, by })?;
     // The event has changed the stored conversation.

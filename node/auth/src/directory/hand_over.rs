@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use chat::command::{Command, ConversationCommand};
 use chat::errors::ErrorCode;
-use chat::group::Role;
+use chat::group::{GroupSettings, Role};
 use chat::ids::{ConversationId, GroupId, ShardId, UserId};
 use chat::limits;
 use chat::state::query;
@@ -56,23 +56,30 @@ impl Directory {
             };
             let settings = read_fresh(&self.cluster, self.group_shard(group), read).await?;
             let Some(settings) = settings.filter(|settings| !settings.dissolved) else { continue };
-            let Some(heir) = Box::pin(self.find_heir(group, settings.admins)).await? else { continue };
+            let Some(heir) = Box::pin(self.find_heir(group, &settings)).await? else { continue };
             self.set_role(group, heir, Role::Owner).await?;
             self.set_role(group, user.clone(), Role::Member).await?;
         }
         Ok(())
     }
 
-    /// The first admin by id who can log in and is no bot, or else the first such member.
-    async fn find_heir(&self, group: GroupId, admins: BTreeSet<UserId>) -> Result<Option<UserId>, ErrorCode> {
+    /// The first admin by id who can log in and is no bot, or else the first such member. A live room must not fall to
+    /// its audience.
+    async fn find_heir(&self, group: GroupId, settings: &GroupSettings) -> Result<Option<UserId>, ErrorCode> {
         let id = ConversationId::from(group);
-        let mut candidates: Vec<UserId> = admins.into_iter().collect();
+        let mut candidates: Vec<UserId> = settings.admins.iter().cloned().collect();
         let mut after: Option<UserId> = None;
         loop {
             for candidate in candidates {
-                if self.can_own(&candidate).await? {
+                let is_writer = |view: &ShardView| query::is_live_writer(view, &self.app, &id, &candidate);
+                if !read_fresh(&self.cluster, self.group_shard(group), is_writer).await?
+                    && self.can_own(&candidate).await?
+                {
                     return Ok(Some(candidate));
                 }
+            }
+            if settings.is_live() {
+                return Ok(None);
             }
             let read = |view: &ShardView| query::members(view, &self.app, &id, after.as_ref(), limits::LIST_PAGE);
             let page = read_fresh(&self.cluster, self.group_shard(group), read).await?;
