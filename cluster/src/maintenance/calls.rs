@@ -52,13 +52,16 @@ async fn sweep(inner: &ClusterInner, replica: &Replica) -> Result<Duration, Stor
     let now_ms = inner.clock.now_ms();
     let view = replica.view();
     let Some(next_ms) = blocking(move || query::next_call_due_ms(&view)).await? else { return Ok(LONGEST_PAUSE) };
+    if next_ms > now_ms {
+        return Ok(Duration::from_millis(next_ms - now_ms).min(LONGEST_PAUSE));
+    }
     let view = replica.view();
     let due = blocking(move || query::calls_due(&view, now_ms, ENDED_AT_ONCE)).await?;
     let ended = join_all(due.into_iter().map(|due| replica.proposer.propose(command(due)))).await;
     if let Some(error) = ended.into_iter().find_map(Result::err) {
         tracing::debug!(shard = %replica.shard, %error, "calls that are due end at the next attempt");
     }
-    Ok(Duration::from_millis(next_ms.saturating_sub(now_ms)).min(LONGEST_PAUSE))
+    Ok(Duration::ZERO)
 }
 
 fn command(CallDue { app, conversation, seq, .. }: CallDue) -> Command {
