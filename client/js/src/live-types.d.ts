@@ -23,6 +23,8 @@ export interface LiveRoomState {
   announcement: string;
   /** The ids of the owner and the admins, as of the start of watching. */
   admins: string[];
+  /** False for guests, and where only admins write. */
+  maySend: boolean;
   mayModerate: boolean;
   /** The newest 200 at most, oldest first. Recalled and expired ones are removed. */
   messages: LiveMessage[];

@@ -99,6 +99,7 @@ export function startRoom(stage, { viewer, group, site, refused, again, signal }
     set(line, "textContent", statusOf(state));
     set(retry, "hidden", state.status !== "refused");
     set(foot, "hidden", state.status === "refused" || state.status === "not_live");
+    if (user && state.status === "watching") set(field, "hidden", !state.maySend);
     if (foot.hidden) notice.say();
     for (const part of [heading, likes, actions, feed]) part?.draw(state);
     if (state.error && state.error !== told) refused(state.error);

@@ -21,6 +21,7 @@ export const NO_ROOM = {
   name: "",
   announcement: "",
   admins: [],
+  maySend: false,
   mayModerate: false,
   messages: [],
   viewers: 0,
@@ -118,8 +119,9 @@ export class RoomCore {
     this.#asked = undefined;
     if (error?.name === "not_live") return this.#end("not_live");
     if (error) return PASSING.test(error.name) ? this.#interrupted(error.retryAfter) : this.#end("refused", error);
-    const { name, announcement, admins = [], may_moderate: mayModerate = false } = answer.room;
-    this.#set({ status: "watching", error: undefined, name, announcement: announcement ?? "", admins, mayModerate });
+    const { name, announcement, admins = [], may_send, may_moderate } = answer.room;
+    const rights = { maySend: Boolean(may_send), mayModerate: Boolean(may_moderate) };
+    this.#set({ status: "watching", error: undefined, name, announcement: announcement ?? "", admins, ...rights });
   }
 
   /** @param {any} frame */

@@ -1,3 +1,3 @@
-import "./page/kit-5IOGMJ5Y.js";
-import "./page/chunk-46KOCG46.js";
-import "./page/chunk-IDBVGIAR.js";
+import "./page/kit-4Z5PKU4T.js";
+import "./page/chunk-BD246UGW.js";
+import "./page/chunk-P5BRNVX4.js";
