@@ -13,7 +13,7 @@ use super::args;
 use super::outcome::{BenchFailure, print};
 
 /// A node delays an address that opens more than 250 connections a second.
-const ARRIVALS_PER_NODE_AND_S: f64 = 150.0;
+const ARRIVALS_PER_NODE_AND_S: f64 = 120.0;
 const NODES_MIN: u16 = 3;
 
 #[derive(Args)]
@@ -21,7 +21,7 @@ pub(super) struct LiveArgs {
     /// Guests who watch.
     #[arg(long, value_name = "COUNT", default_value_t = 20_000, value_parser = value_parser!(u32).range(1..=1_000_000))]
     viewers: u32,
-    /// Guests who arrive in a second [default: 150 for each node].
+    /// Guests who arrive in a second [default: 120 for each node].
     #[arg(long, value_name = "RATE", value_parser = args::rate)]
     arrivals: Option<f64>,
     /// Users who send one message each, all at once. They repeat it until the room accepts it.

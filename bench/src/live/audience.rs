@@ -20,6 +20,8 @@ use crate::usage::{ProcessUsage, WatchedProcess};
 pub const VIEWERS_PER_PROCESS: u32 = 15_000;
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
 const PROGRESS_INTERVAL: Duration = Duration::from_secs(10);
+/// A system that falls further behind is measured by the messages that it has delivered until then.
+const DRAIN_TIMEOUT: Duration = Duration::from_secs(15);
 /// A wait fails if it gets no further for this long.
 const STALL_TIMEOUT: Duration = Duration::from_secs(90);
 
@@ -153,7 +155,12 @@ impl LiveAudience {
         offers: usize,
         figures: &mut LiveFigures,
     ) -> Result<usize> {
-        let tally = self.until_all("have the messages", |tally| tally.reached(last)).await?;
+        let sent = Instant::now();
+        let mut tally = self.tally().await?;
+        while tally.reached(last) < u64::from(self.order.viewers) && sent.elapsed() < DRAIN_TIMEOUT {
+            tokio::time::sleep(POLL_INTERVAL).await;
+            tally = self.tally().await?;
+        }
         let after = self.usage()?;
         let deliveries = (tally.deliveries - before.tally.deliveries).max(1) as f64;
         let bytes = (tally.delivered_bytes - before.tally.delivered_bytes) as f64 / deliveries;

@@ -183,7 +183,9 @@ impl SaleRoom {
         messages.sort_by_key(|message| message.seq);
         self.acked.extend(messages.iter().map(|message| message.seq));
         let last = messages.last().map_or(0, |message| message.seq);
-        Ok(SaleRecording { bytes: audience.receive(&before, last, offered, figures).await?, messages })
+        let bytes = audience.receive(&before, last, offered, figures).await?;
+        audience.until_all("have the messages", |tally| tally.reached(last)).await?;
+        Ok(SaleRecording { messages, bytes })
     }
 
     async fn recall_insult(&self, heckler: &Client, audience: &mut LiveAudience) -> Result<()> {
