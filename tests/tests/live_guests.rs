@@ -159,7 +159,7 @@ async fn all_routes_are_refused(stage: &TestStage, guest: &HttpBackend, token: &
     for (listener, method, path) in routes {
         let path = path.replace("{group}", ROOM).replace("{app}", "main").replace(['{', '}'], "");
         let (status, _, body) = listener.fetch_as(&method, &path, &headers).await?;
-        let refused = if path == "/v1/files" { 403 } else { 401 };
+        let refused = if method == "POST" && path == "/v1/files" { 403 } else { 401 };
         ensure!(status == refused, "{method} {path}: {status} {body:?}");
     }
     guest.refused("POST", "/v1/account/keep", Some(json!({"auth": {"token": token}})), 403, "bad_credentials").await
