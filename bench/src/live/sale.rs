@@ -136,13 +136,16 @@ impl SaleRoom {
         replicas.into_iter().max().map(|(_, last, node)| (node, last)).context("no node has the room's shard")
     }
 
-    /// Waits until the preparations have been written.
+    /// Waits until the preparations have been written. A new cluster also moves the shard to its preferred leader, and
+    /// each new leader writes an entry.
     async fn idle_log_end(&self, target: &ClusterAccess) -> Result<u64> {
         let begun = Instant::now();
         loop {
             let before = self.leader(target).await?;
             tokio::time::sleep(IDLE).await;
-            if self.leader(target).await? == before {
+            let shards = target.admins.first().context("there is no node")?.status().await?.cluster.shards;
+            let preferred = shards.iter().find(|shard| shard.shard == self.shard).and_then(|shard| shard.preferred);
+            if self.leader(target).await? == before && preferred.is_none_or(|node| node == before.0) {
                 return Ok(before.1);
             }
             ensure!(begun.elapsed() < IDLE_TIMEOUT, "the room's shard does not become idle");
