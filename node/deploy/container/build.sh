@@ -2,12 +2,12 @@
 # Makes an image of a program that was built on this machine, for machines of its kind. Needs buildah, podman or docker, and no
 # registry.
 #
-#   build.sh [PROGRAM [IMAGE [ARCHIVE]]]      target/dist/campanile, localhost/campanile, and a file for `docker load`
+#   build.sh [PROGRAM [IMAGE [ARCHIVE]]]      target/release/campanile, localhost/campanile, and a file for `docker load`
 #
 # CONTAINER_TOOL names the tool, if it is not to be the first one that is here.
 set -eu
 
-program=${1:-target/dist/campanile}
+program=${1:-target/release/campanile}
 image=${2:-localhost/campanile}
 here=$(cd "$(dirname "$0")" && pwd)
 # As in Containerfile.
@@ -18,7 +18,7 @@ fail() {
     exit 1
 }
 
-[ -x "$program" ] || fail "there is no program $program; next: cargo build --profile dist"
+[ -x "$program" ] || fail "there is no program $program; next: cargo build --release"
 tool=${CONTAINER_TOOL:-}
 for known in buildah podman docker; do
     [ -n "$tool" ] || ! command -v "$known" >/dev/null || tool=$known

@@ -16,10 +16,10 @@ fail() {
 for tool in dpkg-deb strip readelf; do
     command -v "$tool" >/dev/null || fail "there is no $tool; next, on Debian or Ubuntu: apt install binutils"
 done
-[ $# -gt 0 ] || cargo build --manifest-path "$root/Cargo.toml" --package campanile --profile dist
-program=${1:-$target/dist/campanile}
+[ $# -gt 0 ] || cargo build --manifest-path "$root/Cargo.toml" --package campanile --release
+program=${1:-$target/release/campanile}
 package=${2:-$target/debian}
-[ -x "$program" ] || fail "there is no program $program; next: cargo build --profile dist"
+[ -x "$program" ] || fail "there is no program $program; next: cargo build --release"
 program=$(realpath "$program")
 [ $# -gt 1 ] || mkdir -p "$package"
 
