@@ -115,8 +115,13 @@ fn every_example_in_the_manual_is_a_frame() {
 #[test]
 fn the_manuals_table_of_errors_is_the_catalogue() {
     let stored = reference("errors.md");
-    let introduction = stored.lines().take_while(|line| !line.starts_with("| 1")).map(|line| format!("{line}\n"));
-    let generated: String = introduction.chain(ErrorCode::ALL.iter().copied().map(error_row)).collect();
+    let mut generated = stored.split("\n## ").next().unwrap().to_owned();
+    let mut codes = ErrorCode::ALL.to_vec();
+    codes.sort_by_key(|code| code.number());
+    for section in [RETRY_LATER, RETRY, REFUSED_FOR_A_WHILE, REFUSED] {
+        generated.extend(["\n## ", section, "\n\n| code | name | meaning |\n|---|---|---|\n"]);
+        generated.extend(codes.iter().copied().filter(|code| error_section(*code) == section).map(error_row));
+    }
     if std::env::var_os("GOLDEN").is_some_and(|value| value == "write") {
         return fs::write(crate_dir().join("../docs/reference/errors.md"), generated).unwrap();
     }
@@ -124,18 +129,29 @@ fn the_manuals_table_of_errors_is_the_catalogue() {
     assert!(generated == stored, "errors.md differs from the catalogue (GOLDEN=write updates it): {difference:?}");
 }
 
-fn error_row(code: ErrorCode) -> String {
+// The sections of errors.md: each has a heading, and says what its errors share.
+const RETRY_LATER: &str = "Retry after a wait\n\nThese are `retryable`, and have `retry_after_ms`.";
+const RETRY: &str = "Retry\n\nThese are `retryable`, without a time to wait.";
+const REFUSED_FOR_A_WHILE: &str = "Refused for a while\n\nThese are not `retryable`. They have `retry_after_ms` if their end is known: show it to the user.";
+const REFUSED: &str = "Refused\n\nThese are not `retryable`.";
+
+fn error_section(code: ErrorCode) -> &'static str {
     use ErrorCode as E;
+    let waits = code.usual_wait_ms().is_some();
+    assert!(code.retryable() || !waits, "no section of errors.md fits {}", code.name());
+    match code {
+        _ if waits => RETRY_LATER,
+        _ if code.retryable() => RETRY,
+        E::Muted | E::Banned | E::SlowMode | E::GroupQuarantined | E::AppFrozen | E::AppReadOnly => REFUSED_FOR_A_WHILE,
+        E::AccountLocked | E::AccountMuted | E::AccountReadOnly | E::AddressBlocked => REFUSED_FOR_A_WHILE,
+        _ => REFUSED,
+    }
+}
+
+fn error_row(code: ErrorCode) -> String {
     let effect = format!("{:?}", code.effect()).to_lowercase();
-    let retryable = if code.retryable() { "yes" } else { "no" };
-    let wait = match code {
-        _ if code.usual_wait_ms().is_some() => " ✓ ",
-        // These say when their reason ends, if that is known.
-        E::Muted | E::Banned | E::SlowMode | E::GroupQuarantined | E::AppFrozen | E::AppReadOnly => " (✓) ",
-        E::AccountLocked | E::AccountMuted | E::AccountReadOnly | E::AddressBlocked => " (✓) ",
-        _ => " ",
-    };
-    format!("| {} | `{}` | {retryable} | {effect} |{wait}| {} |\n", code.number(), code.name(), code.meaning())
+    let effect = if effect == "none" { String::new() } else { format!(" The effect is `{effect}`.") };
+    format!("| {} | `{}` | {}{effect} |\n", code.number(), code.name(), code.meaning())
 }
 
 #[test]

@@ -61,7 +61,7 @@ fn row(argument: &Arg) -> String {
     if argument.get_action().takes_values() && !argument.is_hide_default_value_set() && !default.is_empty() {
         write!(text, " [default: {default}]").unwrap();
     }
-    format!("| `{}` | {} |\n", argument.to_string().replace('|', "\\|"), text.replace('|', "\\|"))
+    format!("- `{argument}`: {text}\n")
 }
 
 /// Splits the notes under a command's help into its sentences and its examples.
@@ -115,26 +115,32 @@ fn common_rows(cli: &Command) -> BTreeSet<String> {
 }
 
 fn group_page(title: &str, commands: &[(String, &Command)], common: &BTreeSet<String>) -> String {
-    let mut page = format!("# {title}\n\n[Commands](../commands.md) has the common arguments and the exit codes.\n\n");
+    let mut page = format!("# {title}\n\nSee also the [common arguments](../commands.md#common-arguments).\n\n");
     // The latest row of each argument on this page. An equal one is not repeated.
     let mut described: BTreeMap<String, String> = BTreeMap::new();
     for (name, command) in commands {
         write!(page, "## {name}\n\n{}.\n\n", command.get_about().unwrap()).unwrap();
         let usage = Command::clone(command).render_usage().to_string();
-        write!(page, "    {}\n\n", usage.trim_start_matches("Usage: ")).unwrap();
+        let usage = usage.trim_start_matches("Usage: ").replace(" [OPTIONS]", "");
+        if usage != *name {
+            write!(page, "    {usage}\n\n").unwrap();
+        }
         let mut rows = String::new();
         let mut repeated = Vec::new();
         let mut options_with_values = 0;
         for argument in arguments(command).filter(|argument| !common.contains(&row(argument))) {
-            if described.insert(argument.to_string(), row(argument)) == Some(row(argument)) {
-                repeated.push(format!("`{argument}`"));
-            } else {
+            let spelling = argument.to_string();
+            // Without a remark, readers would take such an argument for the common one.
+            let looks_common = common.iter().any(|line| line.starts_with(&format!("- `{spelling}`")));
+            if described.insert(spelling.clone(), row(argument)) != Some(row(argument)) {
                 rows.push_str(&row(argument));
                 options_with_values += usize::from(!argument.is_positional() && argument.get_action().takes_values());
+            } else if looks_common || !usage.contains(&spelling) {
+                repeated.push(format!("`{}`", spelling.split(' ').next().unwrap()));
             }
         }
         if !rows.is_empty() {
-            write!(page, "| argument | meaning |\n|---|---|\n{rows}\n").unwrap();
+            writeln!(page, "{rows}").unwrap();
         }
         if !repeated.is_empty() {
             write!(page, "As above: {}.\n\n", repeated.join(", ")).unwrap();
@@ -153,6 +159,7 @@ fn command_pages() -> (String, BTreeMap<String, String>) {
     let cli = built_cli();
     let common = common_rows(&cli);
     let mut index = "# Commands\n\nGenerated from the program. `campanile COMMAND --help` has the same text, with more examples.\n\n\
+                     A line of usage leaves out the options that you may omit. An argument without a description is a common one, or else is described further up its page.\n\n\
                      | command | purpose |\n|---|---|\n"
         .to_owned();
     let mut pages = BTreeMap::new();
@@ -170,9 +177,7 @@ fn command_pages() -> (String, BTreeMap<String, String>) {
         writeln!(index, "| [`{word}`](commands/{link}) | {} |", command.get_about().unwrap()).unwrap();
     }
     pages.insert(format!("{OTHER}.md"), group_page("Other commands", &others, &common));
-    index.push_str(
-        "\n## Common arguments\n\nMost commands that ask a node have these.\n\n| argument | meaning |\n|---|---|\n",
-    );
+    index.push_str("\n## Common arguments\n\nMost commands that ask a node have these.\n\n");
     index.extend(common);
     index.push_str("\n## Exit codes\n\n");
     put_sentences(&mut index, notes(&cli).0.trim_start_matches("Exit codes:\n"));

@@ -26,7 +26,7 @@ const ASKS_PROVIDER: &str = "a read of the metadata shard; a call to the provide
 /// listeners that does not authenticate the caller needs a row.
 const OPEN: &[(&str, &str, [&str; 3])] = &[
     ("clients", "GET /", ["the chat page", "memory only", "nothing"]),
-    ("clients", "GET /kit.js", ["the chat as custom elements, for any site", "nothing but memory", "nothing"]),
+    ("clients", "GET /kit.js", ["the chat as custom elements, for any site", "memory only", "nothing"]),
     ("clients", "GET /page/{file}", ["scripts and styles of both", "memory only", "nothing"]),
     ("clients", "GET /worker.js", ["the chat page's service worker", "memory only", "nothing"]),
     ("clients", "GET /push-worker.js", ["notifications, for a site's service worker", "memory only", "nothing"]),
@@ -273,34 +273,72 @@ fn ports(text: &mut String) {
     table(text, &["listener", "for", "before authentication", "time"], rows.map(row));
 }
 
+fn open_requests(text: &mut String) {
+    let head = ["request", "returns or does", "costs at most", "recorded"];
+    for (listener, section) in [("clients", "[client]"), ("operators", "[admin]")] {
+        let mut free = Vec::new();
+        let mut others = Vec::new();
+        for &(_, request, [answer, cost, record]) in OPEN.iter().filter(|row| row.0 == listener) {
+            if cost == "memory only" && record == "nothing" {
+                free.push(vec![format!("`{request}`"), answer.to_owned()]);
+            } else {
+                others.push(vec![format!("`{request}`"), answer.to_owned(), cost.to_owned(), record.to_owned()]);
+            }
+        }
+        writeln!(text, "### On `{section}`\n\nThese requests are answered from memory, and are not recorded:\n")
+            .unwrap();
+        table(text, &head[..2], free);
+        text.push_str("The others cost more, or are recorded:\n\n");
+        table(text, &head, others);
+    }
+}
+
+/// Writes a table with one row for all requests that have the same value in `column`.
+fn grouped(text: &mut String, column: &str, requests: BTreeMap<String, Vec<String>>) {
+    table(text, &[column, "requests"], requests.into_iter().map(|(value, names)| vec![value, names.join(", ")]));
+}
+
+fn client_requests(text: &mut String) {
+    let mut by_counter: BTreeMap<String, Vec<String>> = BTreeMap::new();
+    let mut by_record: BTreeMap<String, Vec<String>> = BTreeMap::new();
+    for (name, (counter, records)) in frames() {
+        by_counter.entry(counter).or_default().push(format!("`{name}`"));
+        for record in records {
+            by_record.entry(record).or_default().push(format!("`{name}`"));
+        }
+    }
+    grouped(text, "counted as", by_counter);
+    grouped(text, "own record", by_record);
+}
+
+fn scopes(text: &mut String) {
+    let endpoints = server_api::described_endpoints();
+    let mut paths: BTreeMap<(String, String), Vec<String>> = BTreeMap::new();
+    for (request, endpoint) in endpoints.named() {
+        let scope = endpoint.scope.map_or("any key".to_owned(), |scope| format!("`{}`", scope.name()));
+        let (method, path) = request.split_once(' ').unwrap();
+        paths.entry((scope, path.to_owned())).or_default().push(method.to_owned());
+    }
+    let mut by_scope: BTreeMap<String, Vec<String>> = BTreeMap::new();
+    for ((scope, path), mut methods) in paths {
+        methods.sort();
+        by_scope.entry(scope).or_default().push(format!("`{} {path}`", methods.join(", ")));
+    }
+    grouped(text, "scope", by_scope);
+}
+
 fn document() -> String {
     let mut text = "# Access\n\nThe rights that each request needs, its cost before authentication, and its audit records. Generated from the code.\n\n## Listeners\n\n".to_owned();
     ports(&mut text);
     text.push_str("## Without a login\n\n");
-    let open = OPEN.iter().map(|(listener, request, said)| {
-        [&[(*listener).to_owned(), format!("`{request}`")][..], &said.map(str::to_owned)].concat()
-    });
-    table(&mut text, &["listener", "request", "returns or does", "costs at most", "recorded"], open);
+    open_requests(&mut text);
     let tries = limits::REFUSALS_PER_MINUTE;
     let all = limits::REFUSALS_PER_DAY;
     writeln!(text, "Refused logins have records of their own, up to {tries} a minute for one address and {all} a day. The others are counted for each minute.\n").unwrap();
     text.push_str("## Client protocol\n\nAll requests except `login` need a login. They are counted by kind, for each session every five minutes. Some have records of their own.\n\n");
-    let frame = |(name, (group, operations)): (String, (String, BTreeSet<String>))| {
-        vec![format!("`{name}`"), group, operations.into_iter().collect::<Vec<_>>().join(", ")]
-    };
-    table(&mut text, &["request", "counted as", "own record"], frames().into_iter().map(frame));
+    client_requests(&mut text);
     text.push_str("## Server API\n\nWith an API key that has the scope. The records of a key count its requests and the rows that it read. Its first use, and each user whom it is shown, are recorded within about a second, and again after five minutes. Changes of accounts are recorded before they are made.\n\n");
-    let endpoints = server_api::described_endpoints();
-    let mut scopes: Vec<_> = endpoints.named().map(|(request, endpoint)| (request, endpoint.scope)).collect();
-    scopes.sort_by(|(a, _), (b, _)| {
-        a.split_once(' ')
-            .map(|(method, path)| (path, method))
-            .cmp(&b.split_once(' ').map(|(method, path)| (path, method)))
-    });
-    let scoped = scopes.into_iter().map(|(request, scope)| {
-        vec![format!("`{request}`"), scope.map_or("any key".to_owned(), |scope| format!("`{}`", scope.name()))]
-    });
-    table(&mut text, &["request", "scope"], scoped);
+    scopes(&mut text);
     text.push_str("## SCIM\n\nEverything below `/scim/v2` needs an API key that was made with `--directory`, and has the limits and the record of such keys. Changes are recorded before they are made, as `scim.user.*` and `scim.group.*`.\n\n");
     text.push_str("## Admin listener\n\nThe pages of the admin API have the roles and the audit record of each request: [nodes and shards](admin-api.md), [apps and users](admin-api-apps.md), [incidents, audit logs and staff](admin-api-security.md), and [personal data](admin-api-privacy.md).\n\n");
     calls_and_files::describe(&mut text);

@@ -11,7 +11,12 @@ const PAGES: [&str; 4] = ["admin-api.md", "admin-api-apps.md", "admin-api-securi
 fn row(Endpoint { method, path, access, audit, sentence, .. }: &Endpoint) -> String {
     let (sentence, command) = sentence.trim().split_once(". Command: ").unwrap_or((sentence.trim(), ""));
     let roles: Vec<&str> = access.roles().unwrap().iter().map(|role| role.name()).collect();
-    let roles = if roles.is_empty() { "root only".to_owned() } else { roles.join(", ") };
+    let roles = match roles.as_slice() {
+        [] => "root only".to_owned(),
+        ["operator", "security", "privacy", "auditor", "app_admin"] => "all".to_owned(),
+        ["operator", "security", "privacy", "auditor"] => "all but app_admin".to_owned(),
+        _ => roles.join(", "),
+    };
     let name = audit.record().map_or(String::new(), |(name, _)| format!("`{name}`"));
     format!("| `{method} {path}` | {sentence} | {command} | {roles} | {name} |\n")
 }

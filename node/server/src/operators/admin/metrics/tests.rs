@@ -147,19 +147,23 @@ fn the_reference_has_every_metric() {
             labels.insert(name, label);
         }
     }
-    let mut document =
-        "# Metrics\n\n[Monitoring](../operate/monitor.md#prometheus) says how to read them. Generated from the code.\n\n\
-                        | metric | label | type | meaning |\n|---|---|---|---|\n"
-            .to_owned();
+    let mut rows: BTreeMap<&str, String> = BTreeMap::new();
     let mut helps: BTreeMap<&str, &str> = BTreeMap::new();
     for line in text.lines() {
         if let Some((name, help)) = line.strip_prefix("# HELP ").and_then(|rest| rest.split_once(' ')) {
             helps.insert(name, help.trim_end_matches('.'));
         }
         if let Some((name, kind)) = line.strip_prefix("# TYPE ").and_then(|rest| rest.split_once(' ')) {
-            let label = labels.get(name).map_or(String::new(), |label| format!("`{label}`"));
-            writeln!(document, "| `{name}` | {label} | {kind} | {} |", helps[name]).unwrap();
+            let label = labels.get(name).map_or(String::new(), |label| format!(" by `{label}`"));
+            writeln!(rows.entry(kind).or_default(), "| `{name}`{label} | {} |", helps[name]).unwrap();
         }
     }
+    let mut document = "# Metrics\n\n[Monitoring](../operate/monitor.md#prometheus) says how to read them. \
+                        A label follows \"by\". Generated from the code.\n"
+        .to_owned();
+    for (kind, title) in [("gauge", "Gauges"), ("counter", "Counters"), ("histogram", "Histograms")] {
+        write!(document, "\n## {title}\n\n| metric | meaning |\n|---|---|\n{}", rows.remove(kind).unwrap()).unwrap();
+    }
+    assert!(rows.is_empty(), "these types of metrics need a section: {rows:?}");
     is_page("metrics.md", &document);
 }
