@@ -88,8 +88,7 @@ follow operate/apps 1
 follow operate/app-keys
 follow operate/admins
 printf 'user,name\ncarol,Carol\ndesk,Help desk\neve,Eve\n' >staff.csv
-follow operate/users 3
-follow operate/groups
+follow operate/users 4
 follow operate/apps
 follow operate/scim
 follow operate/directory
@@ -121,7 +120,7 @@ follow operate/login
 
 # Every day
 mkdir -m 700 backups
-follow operate/monitor
+follow operate/monitor 4
 follow operate/disk 1
 follow operate/backup
 follow operate/restore 1
@@ -161,7 +160,7 @@ echo '[playbook]' >ours.toml
 for page in incidents playbooks detection evidence audit-logs verify-audit-logs; do follow operate/$page; done
 
 # Maintenance
-for page in proxy rate-limits files retention upgrade clocks verify-data restore keys alerts doctor certificates nodes; do
+for page in proxy rate-limits files retention upgrade clocks verify-data restore keys alerts monitor certificates nodes; do
     follow operate/$page
 done
 
