@@ -14,7 +14,7 @@ use node_control::apps::AppInfo;
 use node_control::client::AdminClient;
 use node_control::local::LocalCluster;
 use serde_json::{Value, json};
-use tests::cli::{done, refused};
+use tests::cli::{campanile, done, refused};
 use tests::raw::{Raw, RawHeard};
 use tests::{TestStage, app, closed, has_incident, until, user};
 use uuid::Uuid;
@@ -359,4 +359,24 @@ async fn an_app_lets_in_the_clients_that_it_is_made_for() -> Result<()> {
     }
     until("everybody is let in again", async || Ok(refused_as(&stage, None, None).await?.is_none())).await?;
     refused(&["app", "client", "add", "--config", &config, "main", "a b"], 2, "https://chat.example.org").await
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_removal_with_a_wrong_id_warns() -> Result<()> {
+    let stage = TestStage::start(1, 1).await?;
+    let config = stage.config_file(1);
+    let (_alice, _events) = stage.connect("alice", &[1]).await?;
+    for (command, warning) in [
+        ("app key remove main typo", "has no token key typo"),
+        ("app client remove main com.example.typo", "has no client com.example.typo"),
+        ("hooks remove main typo", "has no webhook typo"),
+        ("filter remove main typo", "has no filter typo"),
+        ("user log-out alice --device typo", "has no device typo"),
+    ] {
+        let arguments: Vec<&str> = command.split(' ').chain(["--config", config.as_str()]).collect();
+        let ended = campanile(&arguments).await?;
+        ensure!(ended.code == Some(0) && ended.err.contains(warning), "{command}: {ended:?}");
+        ensure!(!ended.out.contains("is removed"), "{command}: {ended:?}");
+    }
+    Ok(())
 }

@@ -136,9 +136,9 @@ async fn an_authority_is_followed_by_another_while_people_talk_and_its_nodes_are
     let (ann, _) = stage.connect("ann", &[1]).await?;
     let (_ben, _) = stage.connect("ben", &[3]).await?;
     let at = |name: &str| stage.cluster.dir().join(name).display().to_string();
-    let dir = at("");
-    let authority = at("ca.next.pem");
-    let key = at("ca.next.key");
+    let dir = at("next");
+    let authority = at("next/ca.next.pem");
+    let key = at("next/ca.next.key");
     // A holder of the old authority's key makes certificates as it likes.
     let stolen: Vec<_> = ["node-3/node.pem", "node-3/node.key"].map(|name| (at(name), std::fs::read(at(name)))).into();
     done(&["cluster", "authority", "--config", &stage.config_file(1), "--to", &dir]).await?;

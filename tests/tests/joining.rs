@@ -11,7 +11,10 @@ use node_control::init::join::{JoinOptions, JoinedNode, NodeJoinError, join};
 use node_control::join_token::NodeJoinToken;
 use node_control::local::{LocalCluster, LocalError};
 use node_control::nodes::{NewJoinToken, ShardPlacement};
+use serde_json::json;
 use tests::cli::done;
+use tests::http::HttpBackend;
+use tests::raw::Raw;
 use tests::{DEADLINE, TestStage, until, user};
 
 async fn joins(token: &str, dir: &Path, port: u16) -> Result<JoinedNode, NodeJoinError> {
@@ -73,7 +76,23 @@ async fn a_token_lets_one_node_in_and_refuses_say_why() -> Result<()> {
         Ok(shards.iter().all(|shard| shard.voters == [1, 2]))
     })
     .await?;
+    first_node_knows_the_page_of_the_second(&stage).await?;
     stage.equal_digests().await
+}
+
+/// The configuration of node 1 does not list node 2.
+async fn first_node_knows_the_page_of_the_second(stage: &TestStage) -> Result<()> {
+    let first = stage.cluster.client_url(1)?;
+    let listed = HttpBackend::new(&first, stage.cluster.ca_pem(), "none")?.get("/v1/nodes").await?;
+    ensure!(listed["nodes"][1]["url"] == stage.cluster.client_url(2)?, "{listed}");
+    let page = stage.cluster.config(2)?.page_url();
+    let mut browser = Raw::connect_from(page.trim_end_matches('/'), &first, stage.cluster.ca_pem()).await?;
+    let device = json!({"id": "desk", "platform": "test"});
+    let login = json!({"id": 1, "type": "login", "auth": {"token": stage.token("carol")?}, "device": device});
+    browser.text(login.to_string()).await?;
+    let answer = browser.frame().await?;
+    ensure!(answer["type"] == "hello", "{answer}");
+    Ok(())
 }
 
 /// Who votes in shard 1, as a node tells.
@@ -98,6 +117,10 @@ async fn a_removed_node_is_refused_and_its_id_is_not_given_again() -> Result<()>
     .await?;
     // Lost, with its disk: the others go on, and give its place to another.
     stage.cluster.kill(3)?;
+    until("node 3 is missed", async || Ok(admin.status().await?.cluster.peers.iter().any(|peer| !peer.connected)))
+        .await?;
+    let needed = admin.remove_node(2, false).await.err().context("the majority needs node 2")?;
+    ensure!(needed.to_string().contains("first start or remove node 3"), "{needed}");
     let removed = done(&["node", "remove", "3", "--config", &stage.config_file(1), "--yes"]).await?;
     ensure!(removed.starts_with("node 3 is no member") && !removed.contains("files"), "{removed}");
     let newcomer = stage.cluster.join("", None).await?;

@@ -166,6 +166,9 @@ async fn what_was_destroyed_comes_back_with_no_backup_and_no_older_copy_of_the_k
     let port = LocalCluster::free_port(1)?.to_string();
     done(&["backup", "key", "new", &key]).await?;
     done(&["keys", "copy", "--config", &config, "--key", &key, &people]).await?;
+    says_no(&["keys", "destroy", "--config", &config, "--app", "mian", "--yes"], 5, "no app mian").await?;
+    says_no(&["keys", "destroy", "--config", &config, "--app", "main", "--user", "Eve", "--yes"], 5, "no user Eve")
+        .await?;
     done(&["keys", "destroy", "--config", &config, "--app", "main", "--user", "eve", "--yes"]).await?;
     done(&["backup", "create", "--config", &config, "--key", &key, "--to", &backup]).await?;
     let restore = ["backup", "restore", &backup, "--key", &key, "--to", &to, "--nodes", "1", "--port", &port];

@@ -79,6 +79,7 @@ async fn who_is_away_is_told_once_a_conversation_until_it_is_read() -> Result<()
     let admin = stage.cluster.admin(2)?;
     let web = PushCredentials::Web { contact: "mailto:ops@example.org".to_owned(), key: None };
     let key = admin.set_push(&app(), &web).await?.web_key.context("a key for browsers")?;
+    ensure!(admin.set_push(&app(), &web).await?.web_key.as_ref() == Some(&key), "a repetition keeps the key");
     register(&stage, "bob", "phone", browser(&service, "phone")).await?;
     // Devices choose their push service, but not in the networks that operators name for webhooks.
     let stranger = HookReceiver::plain(0).await?;

@@ -65,7 +65,11 @@ fn explain_refusal(code: ErrorCode, app: &AppId, command: &AppCommand) -> String
         (ErrorCode::IdConflict, AppCommand::Webhook { id, .. }) => {
             format!("app {app} has another webhook {id}: remove it first, or choose another id")
         }
-        (ErrorCode::IdConflict, _) => "there is another key with this id".to_owned(),
+        (ErrorCode::IdConflict, AppCommand::PublishPolicy { document }) => format!(
+            "app {app} has published version {} or a later one, which cannot be changed: choose a greater number",
+            document.version
+        ),
+        (ErrorCode::IdConflict, _) => "there is another key with this id: choose another id".to_owned(),
         (ErrorCode::LimitReached, AppCommand::Webhook { .. }) => {
             format!("an app may have {} webhooks", limits::WEBHOOKS)
         }
@@ -86,7 +90,28 @@ fn explain_refusal(code: ErrorCode, app: &AppId, command: &AppCommand) -> String
             limits::FILTER_BYTES
         ),
         (ErrorCode::InvalidField, AppCommand::Push { .. }) => "a value is empty or too long".to_owned(),
+        (ErrorCode::InvalidField, AppCommand::PublishPolicy { .. }) => format!(
+            "a policy needs a version above 0, and an https:// address of up to {} ASCII characters without spaces",
+            limits::POLICY_URL_BYTES
+        ),
         (ErrorCode::InvalidField, _) => "a value is out of range (docs/operate/apps.md has the limits)".to_owned(),
         _ => code.name().to_owned(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use chat::privacy::PolicyDocument;
+
+    use super::*;
+
+    #[test]
+    fn a_refused_policy_is_explained_as_a_policy() {
+        let document =
+            PolicyDocument { version: 2, sha256: [0; 32], url: String::new(), material: false, children: false };
+        let command = AppCommand::PublishPolicy { document };
+        let explain = |code| explain_refusal(code, &"main".parse().unwrap(), &command);
+        assert!(explain(ErrorCode::IdConflict).contains("has published version 2"));
+        assert!(explain(ErrorCode::InvalidField).contains("https://"));
     }
 }

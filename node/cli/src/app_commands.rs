@@ -8,7 +8,7 @@ use super::args_apps::{ApiKeyCommand, AppClientCommand, AppKeyCommand, AppSubcom
 use super::at::AdminTarget;
 use super::cluster_status::bytes;
 use super::deferred::work_of_key;
-use super::output::{eprint, table};
+use super::output::{eprint, table, warn_nothing_removed};
 use super::{Code, CommandFailure, Exit, app_usage, read_text_file};
 use node_base::app_key::{self, StoredKey};
 use node_control::apps::{AddApiKey, AddScimKey, AppInfo, NamedClient, NewApp, NewTokenKey};
@@ -32,7 +32,11 @@ pub(super) async fn run(command: AppSubcommand) -> Result<(), CommandFailure> {
             show(&at, at.client()?.add_client(&app, &NamedClient { client }).await)
         }
         AppSubcommand::Client(AppClientCommand::Remove { at, app, client }) => {
-            show(&at, at.client()?.remove_client(&app, &NamedClient { client }).await)
+            let admin = at.client()?;
+            if !admin.app(&app).await?.clients.contains(&client) {
+                warn_nothing_removed(&app, "client", &client);
+            }
+            show(&at, admin.remove_client(&app, &NamedClient { client }).await)
         }
         AppSubcommand::Freeze { at, app } => show(&at, at.client()?.freeze_app(&app).await),
         AppSubcommand::Thaw { at, app } => show(&at, at.client()?.thaw_app(&app).await),
@@ -55,7 +59,13 @@ async fn token_key(command: AppKeyCommand) -> Result<(), CommandFailure> {
             };
             show(&at, at.client()?.patient().add_token_key(&app, &NewTokenKey { id: key, pem, issuer }).await)
         }
-        AppKeyCommand::Remove { at, app, key } => show(&at, at.client()?.remove_token_key(&app, &key).await),
+        AppKeyCommand::Remove { at, app, key } => {
+            let admin = at.client()?;
+            if admin.app(&app).await?.token_keys.iter().all(|known| known.id != key) {
+                warn_nothing_removed(&app, "token key", &key);
+            }
+            show(&at, admin.remove_token_key(&app, &key).await)
+        }
     }
 }
 

@@ -128,6 +128,9 @@ impl From<AdminError> for CommandFailure {
     }
 }
 
+pub(super) const TOKEN_ADVICE: &str = "name this cluster's admin.token, or a staff token that is neither revoked nor expired; \
+    if the root token was replaced on another node: campanile cluster root-token --from FILE";
+
 /// Explains an error of the admin listener to the operator.
 pub(super) fn admin_failure(error: &AdminError) -> CommandFailure {
     let message = error.to_string();
@@ -139,8 +142,11 @@ pub(super) fn admin_failure(error: &AdminError) -> CommandFailure {
             details: Vec::new(),
             next: None,
         },
-        AdminError::Unauthorized { .. } => CommandFailure::new(Code::AdminToken, Exit::Refused, message)
-            .next("name the admin.token file of this cluster, or a staff token that is neither revoked nor expired"),
+        AdminError::Unauthorized { .. } => {
+            CommandFailure::new(Code::AdminToken, Exit::Refused, message).next(TOKEN_ADVICE)
+        }
+        AdminError::Timeout { .. } => CommandFailure::new(Code::AdminUnreachable, Exit::Unreachable, message)
+            .next("is the node running, and does it reach a majority of the nodes? campanile cluster status"),
         AdminError::Form { .. } => CommandFailure::new(Code::AdminForm, Exit::Failed, message)
             .next("use the `campanile` of the version that the node runs"),
         AdminError::Url { .. } | AdminError::Ca => CommandFailure::new(Code::Argument, Exit::Configuration, message),

@@ -210,3 +210,11 @@ set the clock right (NTP)";
     assert!(text(&[&first]).starts_with("CLOCK of node 2: 1 min 30 s ahead of that of node 1\n"));
     assert_eq!(text(&[&node(1, 10)]), "");
 }
+
+#[test]
+fn the_advice_names_a_replaced_token_and_a_missing_majority() {
+    let advice = |error: AdminError| admin_failure(&error).next.unwrap();
+    assert!(advice(AdminError::Unauthorized { address: String::new() }).contains("root-token --from"));
+    let within = std::time::Duration::from_secs(10);
+    assert!(advice(AdminError::Timeout { address: String::new(), within }).contains("majority"));
+}

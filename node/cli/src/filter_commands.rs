@@ -6,7 +6,7 @@ use node_control::filters::{FilterConfig, FilterInfo, FilterTest, FilterTested};
 use serde_json::json;
 
 use super::filter_args::{FilterSubcommand, FilterTarget};
-use super::output::{eprint, table};
+use super::output::{eprint, table, warn_nothing_removed};
 use super::{CommandFailure, read_text_file};
 
 pub(super) async fn run(command: FilterSubcommand) -> Result<(), CommandFailure> {
@@ -47,8 +47,14 @@ pub(super) async fn run(command: FilterSubcommand) -> Result<(), CommandFailure>
             at.print(&json!({ "done": true }), || format!("filter {id} of app {app} asks the backend"))
         }
         FilterSubcommand::Remove(FilterTarget { at, app, id }) => {
-            at.client()?.remove_filter(&app, &id).await?;
-            at.print(&json!({ "done": true }), || format!("filter {id} of app {app} is removed"))
+            let admin = at.client()?;
+            let existed = admin.list_filters(&app).await?.iter().any(|known| known.id == id);
+            admin.remove_filter(&app, &id).await?;
+            if !existed {
+                warn_nothing_removed(&app, "filter", &id);
+            }
+            let outcome = if existed { "is removed" } else { "did not exist" };
+            at.print(&json!({ "done": true }), || format!("filter {id} of app {app} {outcome}"))
         }
     }
 }

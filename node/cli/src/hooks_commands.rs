@@ -8,7 +8,7 @@ use serde_json::json;
 
 use super::at::AdminTarget;
 use super::hooks_args::{HookTarget, HooksSubcommand};
-use super::output::{print, table};
+use super::output::{print, table, warn_nothing_removed};
 use super::{Code, CommandFailure, Exit, hooks_listen, when};
 
 pub(super) async fn run(command: HooksSubcommand) -> Result<(), CommandFailure> {
@@ -68,7 +68,14 @@ pub(super) async fn run(command: HooksSubcommand) -> Result<(), CommandFailure> 
             show_done(&hook, "is disabled; its events are kept for four days")
         }
         HooksSubcommand::Remove(hook) => {
-            hook.at.client()?.remove_webhook(&hook.app, &hook.id).await?;
+            let admin = hook.at.client()?;
+            // The role `security` may remove webhooks, but not list them.
+            let before = admin.list_webhooks(&hook.app).await;
+            admin.remove_webhook(&hook.app, &hook.id).await?;
+            if before.is_ok_and(|all| all.iter().all(|known| known.id != hook.id)) {
+                warn_nothing_removed(&hook.app, "webhook", &hook.id);
+                return show_done(&hook, "did not exist");
+            }
             show_done(&hook, "is removed")
         }
         HooksSubcommand::Listen(args) => hooks_listen::run(args).await,

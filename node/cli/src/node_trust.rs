@@ -13,6 +13,7 @@ use node_control::init::trust::{AuthorityBundle, add, make, remove_others};
 /// Creates a new authority in new files.
 pub(super) fn authority(AuthorityArgs { config, to }: &AuthorityArgs) -> Result<(), CommandFailure> {
     let loaded = load_config(config)?;
+    std::fs::create_dir_all(to).map_err(|error| CommandFailure::unwritable(to, &error))?;
     let certificate = to.join("ca.next.pem");
     let key = to.join("ca.next.key");
     make(&loaded.cluster.id, &certificate, &key).map_err(|error| match key.exists() {

@@ -44,6 +44,11 @@ pub(crate) fn print_result<T: Display>(
     Ok(())
 }
 
+/// A removal can be repeated, so it succeeds with a misspelt id, too. The operator must not think that it had an effect.
+pub(crate) fn warn_nothing_removed(app: impl Display, kind: &str, id: impl Display) {
+    eprint(format!("warning: app {app} has no {kind} {id}: it was removed before, or the id is wrong"));
+}
+
 /// Prints one or more lines to standard error.
 pub(crate) fn eprint(text: impl Display) {
     drop(io::stderr().lock().write_all(lines(text).as_bytes()));

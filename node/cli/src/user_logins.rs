@@ -7,7 +7,7 @@ use serde_json::json;
 
 use super::CommandFailure;
 use super::erase_args::UserTarget;
-use super::output::table;
+use super::output::{eprint, table};
 use super::when::{day, time};
 
 /// A password that the user has to replace.
@@ -88,9 +88,22 @@ pub(super) async fn devices(target: &UserTarget) -> Result<(), CommandFailure> {
     })
 }
 
+/// Nodes accept any id. With a misspelt one, or with a device's name, a lost device would stay logged in unnoticed.
+async fn warn_if_unknown(target: &UserTarget, device: &DeviceId) -> Result<(), CommandFailure> {
+    let UserTarget { at, app, user } = target;
+    let list: Result<DeviceList, _> = at.client()?.user_devices(app, user).read_as().await;
+    if list.is_ok_and(|list| list.devices.iter().all(|known| known.id != *device)) {
+        eprint(format!("warning: user {user} has no device {device}: campanile user devices lists the ids"));
+    }
+    Ok(())
+}
+
 /// Ends a user's sessions, or keeps one device out until it is allowed again.
 pub(super) async fn log_out(target: &UserTarget, device: Option<&DeviceId>) -> Result<(), CommandFailure> {
     let UserTarget { at, app, user } = target;
+    if let Some(device) = device {
+        warn_if_unknown(target, device).await?;
+    }
     let body = json!({ "device": device, "keep_out": device.is_some() });
     at.client()?.revoke_logins(app, user, &body).await?;
     at.print(&json!({ "app": app, "user": user, "done": true }), || match device {
@@ -106,6 +119,7 @@ pub(super) async fn log_out(target: &UserTarget, device: Option<&DeviceId>) -> R
 /// Lets a device log in again.
 pub(super) async fn allow_device(target: &UserTarget, device: &DeviceId) -> Result<(), CommandFailure> {
     let UserTarget { at, app, user } = target;
+    warn_if_unknown(target, device).await?;
     at.client()?.allow_device(app, user, &json!({ "device": device })).await?;
     at.print(&json!({ "app": app, "user": user, "done": true }), || {
         format!("device {device} of user {user} can log in again")

@@ -25,7 +25,7 @@ pub enum PushCredentials {
     Web {
         /// Contact for push services: `mailto:…` or `https://…`.
         contact: String,
-        /// PKCS#8 in base64. If it is missing, a key is created.
+        /// PKCS#8 in base64. If it is missing, the app keeps its key, or gets its first one.
         #[serde(default)]
         key: Option<String>,
     },
@@ -98,6 +98,15 @@ impl PushCredentials {
             Self::Apns { server, .. } => server != APNS && server != APNS_SANDBOX,
             Self::Fcm { server, .. } => server != FCM,
             Self::Backend { .. } => true,
+        }
+    }
+
+    /// Takes the key of the stored credentials unless another is named: subscriptions of browsers work with one key only.
+    pub fn keep_web_key(&mut self, sealer: &WordSealer, stored: &Sealed) {
+        let Self::Web { key: key @ None, .. } = self else { return };
+        let enabled = switched_on(sealer, stored);
+        if let Some(Self::Web { key: kept, .. }) = Self::open(sealer, enabled.as_ref().unwrap_or(stored)) {
+            *key = kept;
         }
     }
 
@@ -174,6 +183,22 @@ mod tests {
         assert!(PushCredentials::open(&words, &off).is_none() && switched_off(&words, &off).is_none());
         assert!(PushCredentials::open(&words, &switched_on(&words, &off).unwrap()) == Some(web));
         assert!(switched_on(&words, &on).is_none());
+    }
+
+    #[test]
+    fn a_new_contact_keeps_the_key_for_browsers_also_after_a_restore() {
+        let words = WordSealer::new(&ClusterKey::from_bytes([1; 32]));
+        let web = |contact: &str| PushCredentials::Web { contact: contact.to_owned(), key: None };
+        let first = web("mailto:a@example.org").complete().unwrap();
+        let on = first.seal(&words);
+        for stored in [switched_off(&words, &on).unwrap(), on] {
+            let mut changed = web("mailto:b@example.org");
+            changed.keep_web_key(&words, &stored);
+            assert_eq!(changed.web_key(), first.web_key());
+            let mut with_own_key = web("mailto:b@example.org").complete().unwrap();
+            with_own_key.keep_web_key(&words, &stored);
+            assert_ne!(with_own_key.web_key(), first.web_key());
+        }
     }
 
     #[test]

@@ -15,7 +15,7 @@ pub(super) fn judge_files(files: &ClusterFiles, config: &str) -> Finding {
             let next = format!("campanile cluster status --config {config} --wait shows what is missing");
             Finding::warning(COPIES, missing, next)
         }
-        None => Finding::ok(COPIES, format!("all {} have their copies", files.files)),
+        None => Finding::ok(COPIES, format!("all {} files have their copies", files.files)),
     }
 }
 

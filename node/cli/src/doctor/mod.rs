@@ -29,7 +29,7 @@ use node_control::files::ClusterFiles;
 use node_control::volume::free_bytes;
 use serde_json::json;
 
-use super::cluster_status::client_from_config;
+use super::cluster_status::{TOKEN_ADVICE, client_from_config};
 use super::output::{print, print_json};
 use super::top::answers::NodeAnswers;
 use super::{Code, CommandFailure, Exit, load_config};
@@ -219,6 +219,6 @@ fn unanswered_finding(why: &CommandFailure, process: &io::Result<Option<u32>>, c
         return Finding::warning("node", format!("process {pid} is running, but was not asked"), next)
             .about(&why.message);
     }
-    let next = "check its log; it may be starting";
+    let next = if why.number == Code::AdminToken.number() { TOKEN_ADVICE } else { "check its log; it may be starting" };
     Finding::problem("node", format!("process {pid} is running, but did not answer"), next).about(&why.message)
 }

@@ -68,7 +68,7 @@ pub(crate) fn serve_clients(
     tls: ServerConfig,
     worker: impl Fn() -> WorkerContext + Clone + Send + 'static,
 ) -> anyhow::Result<Server> {
-    let page = ChatPage::new(config);
+    let page = ChatPage::new(config).following(services.cluster.clone());
     let api = Arc::new(Api::new(services.clone()));
     let listen: SocketAddr = config.client.listen;
     // Connections above the limit are rejected with a reason. If there are many more, the rest waits in the socket's

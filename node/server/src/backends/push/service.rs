@@ -48,7 +48,10 @@ impl PushNotifier {
         }
     }
 
-    pub async fn set(&self, app: &AppId, credentials: PushCredentials) -> Result<PushInfo, OperatorRefusal> {
+    pub async fn set(&self, app: &AppId, mut credentials: PushCredentials) -> Result<PushInfo, OperatorRefusal> {
+        if let Some(stored) = self.read_settings(app).await?.carriers.get(&PushCarrier::Web) {
+            credentials.keep_web_key(&self.0.sealer, stored);
+        }
         let credentials = credentials.complete().map_err(OperatorRefusal::invalid)?;
         let carrier = credentials.carrier();
         let key = credentials.web_key();

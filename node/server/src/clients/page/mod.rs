@@ -8,12 +8,15 @@
 mod assets;
 mod built;
 mod manifest;
+mod members;
 
 use std::net::IpAddr;
+use std::sync::Arc;
 
 use actix_web::http::header::ACCESS_CONTROL_ALLOW_ORIGIN;
 use actix_web::{HttpRequest, HttpResponse, HttpResponseBuilder, web};
 use chat::ids::NodeId;
+use cluster::Cluster;
 use node_base::config::NodeConfig;
 use node_base::net::http::get_or_head;
 use serde::Serialize;
@@ -40,27 +43,40 @@ struct NodeHints<'a> {
 }
 
 /// State of the page's routes. It is created once per node, and its workers share it.
-#[derive(Debug, Clone)]
+#[derive(Clone)]
 pub struct ChatPage {
-    nodes: Vec<NodeHint>,
-    policy: String,
+    config: Arc<NodeConfig>,
+    /// Without it, the page knows only the nodes of the configuration.
+    cluster: Option<Cluster>,
     /// Pages from any address of this machine may connect.
     allow_local_pages: bool,
 }
 
 impl ChatPage {
     pub fn new(config: &NodeConfig) -> Self {
+        Self { config: Arc::new(config.clone()), cluster: None, allow_local_pages: config.client.local_pages }
+    }
+
+    /// Follows the nodes that join, move and leave.
+    pub(crate) fn following(self, cluster: Cluster) -> Self {
+        Self { cluster: Some(cluster), ..self }
+    }
+
+    fn nodes(&self) -> Vec<NodeHint> {
+        let members = match &self.cluster {
+            Some(cluster) => members::current(&self.config, cluster.peers()),
+            None => self.config.members(),
+        };
         let mut nodes: Vec<NodeHint> = Vec::new();
-        for member in config.members() {
-            let Some(address) = config.client_url(&member) else { continue };
+        for member in members {
+            let Some(address) = self.config.client_url(&member) else { continue };
             let hint = NodeHint { node: member.id, url: format!("{address}{}", chat::wire::PATH) };
             // Several nodes behind one proxy have one address.
             if nodes.iter().all(|known| known.url != hint.url) {
                 nodes.push(hint);
             }
         }
-        let policy = policy(&nodes);
-        Self { nodes, policy, allow_local_pages: config.client.local_pages }
+        nodes
     }
 
     /// Adds the page's routes to the client listener: `app.configure(page.routes())`.
@@ -92,16 +108,17 @@ impl ChatPage {
     }
 
     fn html(&self, framed_by: Option<&str>) -> HttpResponseBuilder {
+        let unframed = policy(&self.nodes());
         let policy = match framed_by {
-            Some(origin) => self.policy.replace("frame-ancestors 'none'", &format!("frame-ancestors {origin}")),
-            None => self.policy.clone(),
+            Some(origin) => unframed.replace("frame-ancestors 'none'", &format!("frame-ancestors {origin}")),
+            None => unframed,
         };
         secure_response(&policy, "text/html; charset=utf-8")
     }
 
     /// Any site may load scripts and styles: they are the same for all. Whether it may connect is decided at the login.
     fn public_file(&self, request: &HttpRequest, path: &str, cache_control: &'static str) -> HttpResponse {
-        let mut response = secure_response(&self.policy, content_type(path));
+        let mut response = secure_response(&policy(&self.nodes()), content_type(path));
         response.insert_header((ACCESS_CONTROL_ALLOW_ORIGIN, "*"));
         assets::respond(response, request, path, cache_control)
     }
@@ -112,7 +129,7 @@ impl ChatPage {
         let is_node_origin =
             |hint: &NodeHint| origin_of(hint).is_some_and(|own| own.strip_prefix("ws") == origin.strip_prefix("http"));
         origin.starts_with("http")
-            && (self.nodes.iter().any(is_node_origin) || self.allow_local_pages && is_local(origin))
+            && (self.nodes().iter().any(is_node_origin) || self.allow_local_pages && is_local(origin))
     }
 
     /// Returns true if a page from `host`, the request's `Host`, is this node's own. On a developer's node no public name
@@ -186,9 +203,10 @@ async fn file(page: web::Data<ChatPage>, request: HttpRequest, name: web::Path<S
 async fn nodes(page: web::Data<ChatPage>, request: HttpRequest) -> HttpResponse {
     let local = is_local(request.connection_info().host());
     let is_reachable = |hint: &&NodeHint| local || origin_of(hint).is_none_or(|origin| !is_local(origin));
-    let nodes: Vec<&NodeHint> = page.nodes.iter().filter(is_reachable).collect();
+    let all = page.nodes();
+    let nodes: Vec<&NodeHint> = all.iter().filter(is_reachable).collect();
     let body = serde_json::to_string(&NodeHints { nodes }).expect("ids and texts serialize");
-    secure_response(&page.policy, "application/json").body(body)
+    secure_response(&policy(&all), "application/json").body(body)
 }
 
 #[cfg(test)]
@@ -321,7 +339,7 @@ mod tests {
         let mut config = NodeConfig::default();
         config.client.tls = false;
         let page = ChatPage::new(&config);
-        assert_eq!(page.nodes[0].url, "ws://127.0.0.1:7411/v1/connect");
+        assert_eq!(page.nodes()[0].url, "ws://127.0.0.1:7411/v1/connect");
         assert!(page.is_allowed_origin("http://127.0.0.1:7411") && !page.is_allowed_origin("https://127.0.0.1:7411"));
     }
 

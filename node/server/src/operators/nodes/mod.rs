@@ -3,6 +3,7 @@
 
 mod level;
 mod loss;
+mod majority;
 
 use std::net::SocketAddr;
 use std::path::PathBuf;
@@ -42,7 +43,7 @@ const TOKEN_NODES: usize = 3;
 /// The facts that a node reports to the others.
 pub(crate) fn node_facts(config: &NodeConfig) -> NodeFacts {
     let own = config.members().into_iter().find(|member| member.id == config.node.id);
-    let client = own.as_ref().and_then(|member| member.client.clone());
+    let client = config.client.url.clone().or_else(|| own.as_ref()?.client.clone());
     NodeFacts {
         peer: own.map_or_else(|| config.peer.listen.to_string(), |member| member.peer),
         client: client.unwrap_or_else(|| config.client.listen.to_string()),
@@ -204,6 +205,7 @@ impl NodesService {
     }
 
     pub(crate) async fn remove(&self, node: NodeId) -> Result<(), OperatorRefusal> {
+        majority::require_without(node, &self.cluster.peers())?;
         self.propose(ClusterCommand::RemoveNode { node }, |code| match code {
             ErrorCode::InvalidField => format!("there is no node {node}"),
             ErrorCode::Forbidden => {

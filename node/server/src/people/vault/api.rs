@@ -49,6 +49,7 @@ impl KeySync {
     }
 
     pub(crate) async fn destroy(&self, Destroy { app, user }: &Destroy) -> Result<Destruction, OperatorRefusal> {
+        self.require_known(app, user.as_ref()).await?;
         self.require_not_held(app, user.as_ref()).await?;
         let subject = self.0.vault.name(app.as_str(), user.as_ref().map(UserId::as_str));
         if user.is_some() {
@@ -72,10 +73,24 @@ impl KeySync {
         Ok(Destruction { through, commitment: Some(commitment(subject)) })
     }
 
+    fn started_cluster(&self) -> Result<&cluster::Cluster, OperatorRefusal> {
+        self.0.cluster.get().ok_or_else(|| OperatorRefusal::new(ErrorCode::Unavailable, "the node has not started yet"))
+    }
+
+    /// Every name has a key. So a misspelt one would be reported as destroyed, while the data stays readable.
+    async fn require_known(&self, app: &AppId, user: Option<&UserId>) -> Result<(), OperatorRefusal> {
+        let cluster = self.started_cluster()?;
+        metadata::require_app(&metadata::read(cluster).await?, app)?;
+        let Some(user) = user else { return Ok(()) };
+        let home = cluster.home_shard(app, user);
+        cluster.read_barrier(home).await?;
+        let account = cluster.reading(home, |view| query::account(view, app, user)).await.transpose()?.flatten();
+        let message = format!("app {app} has no user {user}, so nothing was destroyed");
+        account.map(drop).ok_or_else(|| OperatorRefusal::new(ErrorCode::UserNotFound, message))
+    }
+
     async fn require_not_held(&self, app: &AppId, user: Option<&UserId>) -> Result<(), OperatorRefusal> {
-        let Some(cluster) = self.0.cluster.get() else {
-            return Err(OperatorRefusal::new(ErrorCode::Unavailable, "the node has not started yet"));
-        };
+        let cluster = self.started_cluster()?;
         let hold = match user {
             Some(user) => cluster.legal_hold_on(app, user).await?,
             None => cluster.legal_holds().await?.covering(app, Holdable::App).cloned(),
@@ -86,9 +101,7 @@ impl KeySync {
     }
 
     async fn submit(&self, command: Command) -> Result<u64, OperatorRefusal> {
-        let Some(cluster) = self.0.cluster.get() else {
-            return Err(OperatorRefusal::new(ErrorCode::Unavailable, "the node has not started yet"));
-        };
+        let cluster = self.started_cluster()?;
         let explain = |code: ErrorCode| {
             match code {
             ErrorCode::LimitReached => {
