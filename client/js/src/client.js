@@ -7,7 +7,7 @@ import * as polls from "./core/polls.js";
 import * as reading from "./core/reading.js";
 import * as writing from "./core/writing.js";
 import { Engine } from "./engine.js";
-import { checkOptions } from "./options.js";
+import { checkOptions, checkSendOptions } from "./options.js";
 
 /**
  * @param {ClientOptions} options
@@ -69,7 +69,10 @@ export function createClient(options) {
     loadMoreThreads: () => engine.settled(() => store().threads.more()),
     followThread: (target, on) => engine.settled(() => store().threads.follow(target, on)),
 
-    send: (target, content, more) => engine.settled(() => writing.send(store(), target, copied(content), plain(more))),
+    send(target, content, options) {
+      checkSendOptions(options);
+      return engine.settled(() => writing.send(store(), target, copied(content), plain(options)));
+    },
     forward: (target, message) => engine.settled(() => writing.forward(store(), target, plain(message))),
     resend: (id) => engine.settled(() => writing.resend(store(), id)),
     discard: (id) => engine.act(() => writing.discard(store(), id)),

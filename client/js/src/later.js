@@ -2,6 +2,7 @@
 import { stable } from "./core/ids.js";
 import { laterItem, recipientOf, repeated, wireTime } from "./core/later-items.js";
 import { serviceError } from "./core/link-error.js";
+import { checkSendOptions } from "./options.js";
 import { makeId } from "./uuid.js";
 import { ask, covers, isLacking, isOnline, onChange, rereading, watched, withoutGone } from "./watched.js";
 
@@ -74,7 +75,9 @@ export function createLater(client) {
   return {
     get: list.get,
     subscribe: list.subscribe,
-    schedule(target, content, when, { replyTo, mentions, more } = {}) {
+    schedule(target, content, when, options = {}) {
+      checkSendOptions(options);
+      const { replyTo, mentions, more } = options;
       const { id, conversation = id, thread } = client.getConversation(target);
       const to = recipientOf(client.user, conversation);
       const body = typeof content === "string" ? { kind: "text", text: content } : content;

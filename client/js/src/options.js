@@ -44,3 +44,16 @@ export function checkOptions({ url, storage, ...options }) {
   demand(!options.offline || options.getToken || options.stay, "offline needs getToken or stay");
   demand(!options.ticket || options.verifier, "verifier is missing");
 }
+
+/**
+ * An option that is ignored does harm: with `only_to` outside of `more`, a message would reach the whole group.
+ * @param {import("./types.js").SendOptions} [options]
+ */
+export function checkSendOptions(options) {
+  // As a callback, `send` may get further arguments that are no options.
+  if (typeof options !== "object") return;
+  const { replyTo, mentions, more, ...rest } = options;
+  for (const [name, value] of Object.entries(rest)) {
+    if (value !== undefined) throw new TypeError(`${name} is no option: use replyTo, mentions or more`);
+  }
+}

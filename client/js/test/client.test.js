@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { after, before, test } from "node:test";
 import { WebSocket } from "ws";
-import { createClient } from "../src/index.js";
+import { createClient, createLater } from "../src/index.js";
 import { noNode, startNode, startWay, until } from "./node.js";
 
 let node, way;
@@ -67,6 +67,16 @@ test("options that cannot work are refused by name", () => {
   ]) {
     assert.throws(() => createClient({ ...right, ...wrong }), { name: "TypeError", message });
   }
+});
+
+test("a message with an unknown option is not sent without it", () => {
+  const chat = createClient({ url: "ws://127.0.0.1:1/v1/connect", user: "alice", getToken: () => "" });
+  const bob = { user: "bob" };
+  for (const options of [{ only_to: ["bob"] }, { burn: true }, { file: new Blob(["a"]) }]) {
+    assert.throws(() => chat.send(bob, "secret", options), /is no option/);
+    assert.throws(() => createLater(chat).schedule(bob, "secret", 1, options), /is no option/);
+  }
+  assert.deepEqual(chat.getMessages(bob).items, []);
 });
 
 test("shows a message at once, delivers it, and tells listeners once a turn", { skip: noNode }, async (t) => {

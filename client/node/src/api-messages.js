@@ -2,6 +2,7 @@ import { isDate } from "node:util/types";
 import { ApiBase } from "./api-base.js";
 import { withFile } from "./content.js";
 import { newId } from "./ids.js";
+import { refuseUnknown } from "./options.js";
 import { allHits, fullPage } from "./search.js";
 
 /** @import * as Api from "../types/api.js" */
@@ -40,6 +41,8 @@ export class MessageApi extends ApiBase {
 
   /** @param {string | Partial<Api.Content>} content @param {FileSource | undefined} file @param {UploadOptions} upload */
   async #bodyOf(content, file, upload) {
+    const { name, thumbnail, onProgress, ...rest } = upload;
+    refuseUnknown(rest);
     return withFile(content, file === undefined ? undefined : await this.upload(file, upload));
   }
 
@@ -77,7 +80,8 @@ export class MessageApi extends ApiBase {
   }
 
   /** As the app itself, or with the rights of the user `by`. @param {string} conversation @param {number} seq @param {{ by?: string }} [options] */
-  recall(conversation, seq, { by } = {}) {
+  async recall(conversation, seq, { by, ...rest } = {}) {
+    refuseUnknown(rest);
     return this.request("POST /conversations/{conversation}/messages/{seq}/recall", {
       conversation,
       seq,
@@ -145,7 +149,8 @@ export class MessageApi extends ApiBase {
   }
 
   /** As the app itself, or with the rights of the user `by`. @param {string} conversation @param {number} seq @param {{ by?: string }} [options] */
-  closePoll(conversation, seq, { by } = {}) {
+  async closePoll(conversation, seq, { by, ...rest } = {}) {
+    refuseUnknown(rest);
     const name = "POST /conversations/{conversation}/messages/{seq}/poll/close";
     return this.request(name, { conversation, seq, body: { by } });
   }
@@ -197,7 +202,8 @@ export class MessageApi extends ApiBase {
    * @param {string} laterId
    * @param {{ from?: string }} [options] `from` is its sender: the app itself, if it is missing.
    */
-  withdrawScheduled(laterId, { from = "system" } = {}) {
+  async withdrawScheduled(laterId, { from = "system", ...rest } = {}) {
+    refuseUnknown(rest);
     return this.request("DELETE /users/{user}/scheduled/{later_id}", { user: from, later_id: laterId });
   }
 

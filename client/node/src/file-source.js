@@ -34,7 +34,8 @@ export async function openSource(file, name) {
   if (typeof file?.[Symbol.asyncIterator] !== "function") {
     throw new TypeError("file: expected a path, bytes, a Blob or a stream");
   }
-  const { path } = /** @type {{ path?: unknown }} */ (file);
+  const { path, readableEnded } = /** @type {{ path?: unknown, readableEnded?: boolean }} */ (file);
+  if (readableEnded) throw new TypeError("file: the stream was already read and would arrive empty: open it again");
   return openStream(file, demand(name ?? (typeof path === "string" ? basename(path) : undefined)));
 }
 

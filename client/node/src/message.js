@@ -7,6 +7,7 @@
 /** @import { More, Sender } from "./sender.js" */
 import { streamAnswer } from "./answer.js";
 import { answerId, derivedId, questionId } from "./ids.js";
+import { refuseCamelCase } from "./options.js";
 import { answerTo, withdrawOtherVersions } from "./question.js";
 
 const ASK_TIMEOUT_MS = 15 * 60_000;
@@ -62,6 +63,7 @@ export class Message {
 
   /**
    * Answers in the same conversation, and in the same thread if there is one. Resolves to the answer's seq.
+   * If this message has `only_to`, only its author gets the answer. `only_to: []` sends it to all members.
    *
    * Its id is made of this message: if the handler runs again after a crash, no second answer is sent. The result is
    * `undefined` if the first one had another text.
@@ -71,7 +73,7 @@ export class Message {
    * @returns {Promise<number | undefined>}
    */
   async reply(content, more) {
-    return this.#send(this.#id(this.#replies++), content, more);
+    return this.#send(this.#id(this.#replies++), content, this.#restricted(more));
   }
 
   /**
@@ -85,7 +87,8 @@ export class Message {
   async stream(parts, more = {}) {
     if (!(Symbol.asyncIterator in Object(parts) || Symbol.iterator in Object(parts)))
       throw new TypeError("stream: expected an iterable of strings, such as the result of an async generator");
-    more = { ...this.#audience(this.from), ...more };
+    refuseCamelCase(more);
+    more = this.#restricted(more);
     const count = this.#streams++;
     return streamAnswer(parts, {
       client: this.#sender.client,
@@ -121,14 +124,15 @@ export class Message {
     const content = [user, text, ...buttons.flatMap((button) => [button.id, button.text])];
     const id = questionId(this.#id("ask", step), content, this.seq);
     await withdrawOtherVersions(client, this.event, id);
-    const seq = await this.#send(id, { kind: "buttons", text, buttons }, this.#audience(user));
+    const seq = await this.#send(id, { kind: "buttons", text, buttons }, this.#restricted({}, user));
     if (!seq) return undefined;
     return this.#idle((signal) => answerTo(client, { conversation, seq, buttons, user, timeoutMs }, signal));
   }
 
-  /** An answer would reveal a restricted message to the rest of the group. @param {string} user */
-  #audience(user) {
-    return this.event.only_to?.length ? { only_to: [...new Set([this.from, user])] } : {};
+  /** An answer would reveal a restricted message to the rest of the group. @param {More} [more] */
+  #restricted(more = {}, user = this.from) {
+    if (!this.event.only_to?.length) return more;
+    return { ...more, only_to: more.only_to ?? [...new Set([this.from, user])] };
   }
 
   get #to() {

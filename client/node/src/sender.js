@@ -5,6 +5,7 @@
 /** @import { MessageEvent } from "./message.js" */
 import { withFile } from "./content.js";
 import { newId } from "./ids.js";
+import { refuseCamelCase } from "./options.js";
 
 /**
  * A file to send: a path, bytes or a stream. The text is its caption then. Everything else are further fields of `send`, such as `mentions`.
@@ -34,6 +35,7 @@ export class Sender {
    * @param {More} [more]
    */
   async send(to, content, { file, name, thumbnail, onProgress, ...more } = {}) {
+    refuseCamelCase(more);
     const uploaded = file === undefined ? undefined : await this.#upload(file, { name, thumbnail, onProgress });
     const body = withFile(content, uploaded);
     const sent = await this.#client.request({ type: "send", to, client_msg_id: newId(), body, ...more });

@@ -1,5 +1,6 @@
 import { MessageApi } from "./api-messages.js";
 import { newId } from "./ids.js";
+import { refuseUnknown } from "./options.js";
 
 /** @import * as Api from "../types/api.js" */
 
@@ -71,7 +72,8 @@ export class Server extends MessageApi {
    * @param {string} user
    * @param {{ mail?: boolean }} [options] `mail` sends the link to the user's mail address.
    */
-  resetPassword(user, { mail = false } = {}) {
+  async resetPassword(user, { mail = false, ...rest } = {}) {
+    refuseUnknown(rest);
     return this.request("POST /users/{user}/password/reset", { user, body: { mail } });
   }
 
@@ -122,7 +124,8 @@ export class Server extends MessageApi {
    * @param {"main" | "archive" | "hidden"} shelf
    * @param {{ returnsAfter?: number }} [options] A message with a higher seq than `returnsAfter` brings it back, too.
    */
-  setShelf(user, conversation, shelf, { returnsAfter } = {}) {
+  async setShelf(user, conversation, shelf, { returnsAfter, ...rest } = {}) {
+    refuseUnknown(rest);
     const body = { shelf, returns_after: returnsAfter };
     return this.request("PUT /users/{user}/conversations/{conversation}/shelf", { user, conversation, body });
   }
@@ -132,7 +135,8 @@ export class Server extends MessageApi {
    * @param {string} user
    * @param {{ device?: string, keepOut?: boolean }} [options] `keepOut` is for a lost device: it cannot log in until `allowDevice`.
    */
-  revokeLogins(user, { device, keepOut = false } = {}) {
+  async revokeLogins(user, { device, keepOut = false, ...rest } = {}) {
+    refuseUnknown(rest);
     const body = keepOut ? { device, keep_out: true } : { device };
     return this.request("POST /users/{user}/revoke-logins", { user, body });
   }
@@ -142,7 +146,11 @@ export class Server extends MessageApi {
     return this.request("POST /users/{user}/allow-device", { user, body: { device } });
   }
 
-  /** Give `group`, a UUID, if you may repeat the call: the group is made once. @param {Api.NewGroup} group */
+  /**
+   * Without a `kind` such as `work`, every user who knows the group's id can join and read it.
+   * Give `group`, a UUID, if you may repeat the call: the group is made once.
+   * @param {Api.NewGroup} group
+   */
   createGroup(group) {
     return this.request("POST /groups", { body: { ...group, group: group.group ?? newId() } });
   }

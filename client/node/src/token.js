@@ -3,6 +3,7 @@ import { createPrivateKey, sign } from "node:crypto";
 /** The service takes tokens that end at most a day ahead. */
 const DAY_SECONDS = 86_400;
 const USER = /^[!$()*+\-.0-9;=?A-Z[\\\]^_`a-z{|}~]{1,64}$/;
+const USER_RULE = `a string of 1 to 64 ASCII characters, without spaces or any of "#%&',/:<>@`;
 const GROUP = /^(g:)?[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/i;
 const GUEST_ROOMS = 16;
 const APP = /^[a-z0-9_-]{1,64}$/;
@@ -25,7 +26,7 @@ const PKCS8_BEGINNING = Buffer.from("302e020100300506032b657004220420", "hex");
  */
 export function signToken({ key, app, user, kid, validForSeconds, deviceJti, companion }) {
   if (typeof user !== "string" || !USER.test(user))
-    throw new TypeError(`user: ${JSON.stringify(user)} cannot be a user's id`);
+    throw new TypeError(`user: ${JSON.stringify(user)} cannot be a user's id: expected ${USER_RULE}`);
   return signClaims({ sub: user, device_jti: deviceJti, companion }, { key, app, kid, validForSeconds });
 }
 

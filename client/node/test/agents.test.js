@@ -218,6 +218,10 @@ test("a restricted message gets restricted answers, and nothing waits for who is
   await startBot(t, "discreet", async (message) => {
     signal = message.signal;
     await message.stream(message.from === "bob" ? ["A secret"] : new PassThrough());
+    await message.reply("A secret reply");
+    await message.replyInThread("Another secret", { only_to: undefined });
+    await assert.rejects(message.reply("A misspelled secret", { onlyTo: ["bob"] }), /only_to/);
+    await message.reply("For all", { only_to: [] });
     await message.ask("sure", "Secret?", YES);
   });
   const { client } = await reader(t, "alice", { user: "discreet" });
@@ -230,7 +234,7 @@ test("a restricted message gets restricted answers, and nothing waits for who is
   await alice.sees(" ");
   assert.deepEqual(
     alice.messages().map(({ text }) => text),
-    ["Think"],
+    ["For all", "Think"],
   );
   await client.request({ type: "kick", group, user: "discreet" });
   await until(() => signal.aborted, "the model is stopped");

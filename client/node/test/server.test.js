@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { createServer } from "node:http";
+import { Readable } from "node:stream";
 import { test } from "node:test";
 import { Server } from "@campanile/server";
 
@@ -212,4 +213,27 @@ test("a wrong address or key is told at once", () => {
   assert.throws(() => new Server({ url: "chat.example.org", apiKey: "cak_1" }), /expected https:/);
   assert.throws(() => new Server({ url: "https://chat.example.org", apiKey: "cak_1\n" }), /without spaces/);
   assert.throws(() => new Server({ url: "https://chat.example.org", apiKey: undefined }), /expected cak_/);
+});
+
+test("a request with an unknown option is not made without it", async (t) => {
+  const { server, asked } = await service(t);
+  const bob = { user: "bob" };
+  for (const call of [
+    () => server.send(bob, "secret", { onlyTo: ["bob"] }),
+    () => server.send(bob, "once", { client_msg_id: "1", file: Buffer.from("a"), name: "a.txt" }),
+    () => server.schedule(bob, "once", { when: new Date(), later_id: "1" }),
+    () => server.broadcast("for staff", { kinds: ["staff"] }),
+    () => server.recall("p:alice:bob", 1, { from: "bob" }),
+    () => server.revokeLogins("bob", { device: "phone", keep_out: true }),
+  ]) {
+    await assert.rejects(call, { name: "TypeError", message: /no such option/ });
+  }
+  assert.deepEqual(asked, []);
+});
+
+test("a stream that was read before is not sent as an empty file", async (t) => {
+  const { server } = await service(t);
+  const file = Readable.from([Buffer.from("invoice")]);
+  await file.toArray();
+  await assert.rejects(server.send({ user: "bob" }, "", { file, name: "a.pdf" }), /already read/);
 });

@@ -57,6 +57,10 @@ test("a key with the public key behind it is read, which OpenSSL refuses", () =>
   read(signToken({ key: text, app: "main", user: "alice" }));
 });
 
+test("a number as the user is refused with the rule for ids", () => {
+  assert.throws(() => signToken({ key: "", app: "main", user: 1001 }), /expected a string/);
+});
+
 test("what is no key of an app is told", () => {
   const signed = (key) => () => signToken({ key, app: "main", user: "alice" });
   assert.throws(signed(publicKey.export({ format: "pem", type: "spki" })), /the public key/);

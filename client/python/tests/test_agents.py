@@ -221,6 +221,9 @@ class Agents(unittest.IsolatedAsyncioTestCase):
         async def answer(message: Message) -> None:
             handled.append(message)
             await message.stream(["Secret"] if message.from_ == "bob" else endless())
+            await message.reply("Secret reply")
+            await message.reply_in_thread("Secret, too", only_to=None)
+            await message.reply("For all", only_to=[])
             await message.ask("sure", "Secret?", BUTTONS)
 
         alice, bob = await self.device("alice"), await self.device("bob")
@@ -234,3 +237,4 @@ class Agents(unittest.IsolatedAsyncioTestCase):
                 self.server.remove_member(self.group, "helper")
                 await until(lambda: handled[-1].stopped)
         self.assertNotIn("Secret", str(alice.frames))
+        self.assertIn("For all", str(alice.frames))

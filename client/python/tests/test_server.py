@@ -1,6 +1,8 @@
 from __future__ import annotations
 
+import io
 import json
+import pickle
 import socket
 import tempfile
 import threading
@@ -216,6 +218,32 @@ class Servers(unittest.TestCase):
         with self.assertRaises(ServiceError) as raised:
             Server(unreachable, "cak_1", give_up_after_seconds=0).list_users()
         self.assertEqual((raised.exception.name, raised.exception.effect), ("connection_failed", "none"))
+
+    def test_an_error_reaches_another_process(self) -> None:
+        error = ServiceError({**UNAVAILABLE, "message": "no leader"}, 503)
+        copy = pickle.loads(pickle.dumps(error))
+        self.assertEqual((str(copy), vars(copy)), (str(error), vars(error)))
+
+    def test_uuids_and_generators_are_taken(self) -> None:
+        service = Service(self, {"seq": 1}, {"results": []})
+        key: Any = uuid.uuid4()
+        service.server.add_members(key, [key])
+        service.server.import_users({"user": user} for user in ["bob"])
+        self.assertEqual(service.asked[0], (f"POST /v1/groups/{key}/members", {"users": [str(key)]}))
+        self.assertEqual(service.asked[1][1], {"users": [{"user": "bob"}]})
+
+    def test_an_id_is_not_split_into_users(self) -> None:
+        server = Service(self).server
+        with self.assertRaisesRegex(TypeError, "users: expected a list"):
+            server.add_members("group", "12")
+        with self.assertRaisesRegex(TypeError, "members: expected a list"):
+            server.create_group(owner="alice", name="Order", members="12")
+
+    def test_a_file_at_its_end_is_not_sent_empty(self) -> None:
+        file = io.BytesIO()
+        file.write(b"invoice")
+        with self.assertRaisesRegex(ValueError, "seek"):
+            Service(self).server.send({"user": "bob"}, "", file=file, name="a.pdf")
 
     def test_a_wrong_address_or_key_is_told_at_once(self) -> None:
         with self.assertRaisesRegex(ValueError, "expected https:"):

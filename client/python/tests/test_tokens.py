@@ -4,6 +4,7 @@ import base64
 import json
 import time
 import unittest
+from pathlib import Path
 from typing import Any
 
 from cryptography.hazmat.primitives import serialization as s
@@ -72,9 +73,10 @@ class Tokens(unittest.TestCase):
         other = ec.generate_private_key(ec.SECP256R1())
         pkcs8 = other.private_bytes(s.Encoding.PEM, s.PrivateFormat.PKCS8, s.NoEncryption())
         sec1 = other.private_bytes(s.Encoding.PEM, s.PrivateFormat.TraditionalOpenSSL, s.NoEncryption())
-        wrong: dict[str, str | bytes] = {
+        wrong: dict[str, Any] = {
             "the public key": public,
             "text of a PEM file, not its name": "apps/main.key",
+            "not its name": Path("apps/main.key"),
             "no Ed25519 key": pkcs8,
             "expected -----BEGIN PRIVATE KEY-----": sec1,
         }

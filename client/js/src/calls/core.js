@@ -1,6 +1,7 @@
 // One tab's part in calls. Pure. Inputs only change what is known; `effects` then derives what is still to be done, so nothing
 // depends on the order in which answers and events arrive. Times are by the service's clock.
 import { conversationId } from "../core/ids.js";
+import { PASSING } from "../core/link-error.js";
 import { callError } from "./errors.js";
 import { KnownCalls, moveOn } from "./known.js";
 import { NOTHING_SENT, Route } from "./route.js";
@@ -40,8 +41,6 @@ const CONFIRM_MS = 20_000;
 /** If both call at once, the other's call may arrive after the refusal of one's own. */
 const CROSSING_MS = 3_000;
 const RETRY_MS = 1_000;
-/** The kit's client refuses with `offline` where others wait for a connection. */
-const PASSING = /^(offline|unavailable|outcome_unknown|overloaded|internal|rate_limited)$/;
 
 /** @param {string} conversation @param {string} peer @param {boolean} video */
 function blank(conversation, peer, video) {

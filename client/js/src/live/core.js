@@ -1,5 +1,5 @@
 // The state of one live room, and when to ask for it again. Pure: live.js brings frames and the time, and sends the requests.
-import { serviceError } from "../core/link-error.js";
+import { PASSING, serviceError } from "../core/link-error.js";
 import { changed, shown } from "../core/message.js";
 
 /** @import { Connection, LiveMessage, LiveRoomState, ServiceError } from "../types.js" */
@@ -12,7 +12,6 @@ const LIKE_ECHO_MS = 4_000;
 const RETRY_MS = { first: 500, most: 20_000 };
 /** A crowd comes back at 2,000 viewers a second, but within this time. */
 const SPREAD_MOST_MS = 15_000;
-const PASSING = /^(unavailable|outcome_unknown|overloaded|rate_limited|too_many_in_flight|internal)$/;
 
 /** @type {LiveRoomState} */
 export const NO_ROOM = {

@@ -1,4 +1,5 @@
 /** @import { Stored } from "../core/outbox.js" */
+import { PASSING } from "../core/link-error.js";
 import { isUnreadable } from "./clean.js";
 import { fittingName } from "./name.js";
 import { prepare } from "./prepare.js";
@@ -19,8 +20,7 @@ const TELL_MS = 100;
 /** Uploads that the service lost, one after the other. */
 const LOSSES = 3;
 
-/** Refusals that end by themselves, and how long to wait after many of them. */
-const PASSES = /^(overloaded|unavailable|outcome_unknown|internal|rate_limited)$/;
+/** How long to wait after many refusals that end by themselves. */
 const BUSY_MS = 15_000;
 
 /** Brings a message's file to the service. Returns what its body has to say of it. @param {Stored} stored @param {Way} way */
@@ -62,7 +62,7 @@ export async function upload({ file, upload: before, frame }, way) {
  */
 async function begin(blob, way) {
   const answer = await way.ask({ type: "upload", size: blob.size }).catch((error) => {
-    if (!PASSES.test(error.name)) throw error;
+    if (!PASSING.test(error.name)) throw error;
   });
   if (!answer) await way.pause(BUSY_MS);
   demand(way.signal);

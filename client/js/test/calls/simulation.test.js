@@ -162,6 +162,11 @@ test("a second attempt of either side replaces the peer connection, and a first 
   assert.equal(offerAt(60_000), false);
   hear({ type: "restart", fresh: true });
   assert.equal(offerAt(60_001), true);
+  // The replacement before does not delay that of the next interruption.
+  route.changed("connected", 61_000);
+  hear({ type: "restart" });
+  hear({ type: "restart", fresh: true });
+  assert.equal(offerAt(73_000), true);
 });
 
 test("signals of another shape are passed over", () => {

@@ -11,6 +11,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from pathlib import Path
 from typing import IO, Any, cast, overload
 from urllib.parse import quote, urlencode, urlsplit
+from uuid import UUID
 
 from . import types as t
 from .errors import ServiceError
@@ -175,10 +176,17 @@ class ApiBase:
         if isinstance(types, str):
             raise TypeError("types: expected a list")
         place = FileStore(store) if isinstance(store, (str, os.PathLike)) else store
-        selected = ",".join(types) if types else None
+        selected = ",".join(listed("types", types)) if types else None
         return follow_events(
             lambda **wanted: cast(t.Events, self.request("GET /events", types=selected, **wanted)), place
         )
+
+
+def listed(name: str, values: Sequence[str]) -> list[str]:
+    """A string is a sequence, too: the user "12" would become the users "1" and "2"."""
+    if isinstance(values, str):
+        raise TypeError(f"{name}: expected a list, such as [{values!r}]")
+    return list(values)
 
 
 def there(**fields: Any) -> dict[str, Any]:
@@ -207,7 +215,7 @@ def filled(template: str, parameters: Mapping[str, Any]) -> str:
 
 def _segment(name: str, value: Any) -> str:
     """HTTP takes ``.`` and ``..`` out of paths: the API reads ``:.`` and ``:..`` in their place."""
-    if not isinstance(value, (str, int)) or value == "":
+    if not isinstance(value, (str, int, UUID)) or value == "":
         raise TypeError(f"{name}: expected an id, not {value!r}")
     text = str(value)
     return f":{text}" if text in (".", "..") else quote(text, safe="", errors="replace")

@@ -30,3 +30,7 @@ class ServiceError(Exception):
         #: Of ``challenge_required``.
         self.challenge: Mapping[str, Any] | None = refusal.get("challenge")
         super().__init__(f"{self.name}: {self.message}")
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        """Process pools and job queues pickle errors. By default, that would pass the sentence as ``refusal``."""
+        return type(self), ({"name": self.name, "message": self.message},), self.__dict__

@@ -13,6 +13,7 @@ import time
 from collections.abc import Iterator, Mapping
 from typing import Any, NamedTuple
 from urllib.parse import urlsplit
+from uuid import UUID
 
 from .errors import ServiceError
 
@@ -136,8 +137,14 @@ def _is_open(sock: socket.socket) -> bool:
 
 def to_json(value: Any) -> bytes:
     """Half of a surrogate pair becomes U+FFFD, as the service has it."""
-    text = json.dumps(value, ensure_ascii=False, separators=(",", ":"))
+    text = json.dumps(value, ensure_ascii=False, separators=(",", ":"), default=_uuid_text)
     return text.encode("utf-16-le", "surrogatepass").decode("utf-16-le", "replace").encode()
+
+
+def _uuid_text(value: object) -> str:
+    if not isinstance(value, UUID):
+        raise TypeError(f"Object of type {type(value).__name__} is not JSON serializable")
+    return str(value)
 
 
 def read_answer(status: int, content: bytes) -> Any:

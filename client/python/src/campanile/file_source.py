@@ -27,6 +27,8 @@ class Source:
         self._file = file
         self._start = file.tell()
         self.size = file.seek(0, os.SEEK_END) - self._start
+        if self._start and self.size <= 0:
+            raise ValueError(f"file: {name} is at its end and would arrive empty: call seek(0) first")
         self._before = self._state()
 
     def read(self, offset: int, length: int) -> bytes:

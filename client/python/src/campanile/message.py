@@ -78,13 +78,15 @@ class Message:
     ) -> int | None:
         """Answers in the same conversation, and in the same thread if there is one. Returns the answer's seq.
 
+        If this message has ``only_to``, only its author gets the answer. ``only_to=[]`` sends it to all members.
+
         Its id is made of this message: if the handler runs again after a crash, no second answer is sent. The result
         is ``None`` if the first one had another text.
 
         ``file`` is a path, bytes or a file object. Its caption is ``content`` then. ``more`` are further arguments of
         :meth:`Bot.send`, such as ``name``, and fields of ``send``, such as ``mentions``.
         """
-        return await self._reply(self._id(next(self._replies)), content, {"file": file, **more})
+        return await self._reply(self._id(next(self._replies)), content, {"file": file, **self._restricted(more)})
 
     async def stream(self, parts: Parts, **more: Any) -> Streamed:
         """Shows an answer while it is written, and then sends it as :meth:`reply` does.
@@ -94,7 +96,7 @@ class Message:
         """
         if not isinstance(parts, (AsyncIterable, Iterable)):
             raise TypeError("stream: expected an iterable of strings, such as the result of an async generator")
-        more = {**self._audience(self.from_), **more}
+        more = self._restricted(more)
         count = next(self._streams)
         answer = Answer(
             link=self._link,
@@ -137,15 +139,17 @@ class Message:
         content = [user, text, *offered, *(one["text"] for one in buttons)]
         client_msg_id = question_id(self._id("ask", step), content, self.seq)
         await withdraw_other_versions(self._link, self.event, client_msg_id)
-        seq = await self._reply(client_msg_id, body, self._audience(user))
+        seq = await self._reply(client_msg_id, body, self._restricted({}, user))
         if seq is None:
             return None
         with self._idle():
             return await answer_to(self._link, Question(self.conversation, seq, offered, user, timeout_seconds))
 
-    def _audience(self, user: str) -> Mapping[str, Any]:
+    def _restricted(self, more: dict[str, Any], user: str | None = None) -> dict[str, Any]:
         """An answer would reveal a restricted message to the rest of the group."""
-        return {"only_to": sorted({self.from_, user})} if self.event.get("only_to") else {}
+        if not self.event.get("only_to") or more.get("only_to") is not None:
+            return more
+        return {**more, "only_to": sorted({self.from_, user or self.from_})}
 
     @property
     def _to(self) -> Mapping[str, str]:

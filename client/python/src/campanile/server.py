@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, cast
 
 from . import types as t
-from .api_base import there
+from .api_base import listed, there
 from .api_messages import MessageApi
 from .ids import new_id
 
@@ -34,11 +34,12 @@ class Server(MessageApi):
         """Drops a held message, or ends a report."""
         return cast(t.Done, self.request("DELETE /reviews/{review}", review=review))
 
-    def import_users(self, users: Sequence[t.ImportedUser]) -> t.Imported:
+    def import_users(self, users: Iterable[t.ImportedUser]) -> t.Imported:
         """Any number. Check each entry of ``results``."""
+        users = list(users)
         results: list[t.ImportResult] = []
         for at in range(0, max(len(users), 1), _IMPORTED_MAX):
-            part = list(users[at : at + _IMPORTED_MAX])
+            part = users[at : at + _IMPORTED_MAX]
             answer = cast(t.Imported, self.request("POST /users/import", body={"users": part}))
             results += answer["results"]
         return {"results": results}
@@ -132,8 +133,12 @@ class Server(MessageApi):
     def create_group(
         self, *, owner: str, name: str, members: Sequence[str] = (), kind: str | None = None, group: str | None = None
     ) -> t.CreatedGroup:
-        """Give ``group``, a UUID, if you may repeat the call: the group is made once."""
-        new = {"group": group or new_id(), "owner": owner, "name": name, "members": list(members), **there(kind=kind)}
+        """Give ``group``, a UUID, if you may repeat the call: the group is made once.
+
+        Without a ``kind`` such as ``work``, every user who knows the group's id can join and read it.
+        """
+        members = listed("members", members)
+        new = {"group": group or new_id(), "owner": owner, "name": name, "members": members, **there(kind=kind)}
         return cast(t.CreatedGroup, self.request("POST /groups", body=new))
 
     def list_groups(self, *, after: str | None = None, limit: int | None = None) -> t.GroupPage:
@@ -161,7 +166,8 @@ class Server(MessageApi):
         return cast(t.Members, self.request("GET /groups/{group}/members", group=group, after=after, limit=limit))
 
     def add_members(self, group: str, users: Sequence[str]) -> t.Done:
-        return cast(t.Done, self.request("POST /groups/{group}/members", group=group, body={"users": list(users)}))
+        body = {"users": listed("users", users)}
+        return cast(t.Done, self.request("POST /groups/{group}/members", group=group, body=body))
 
     def remove_member(self, group: str, user: str) -> t.Done:
         return cast(t.Done, self.request("DELETE /groups/{group}/members/{user}", group=group, user=user))

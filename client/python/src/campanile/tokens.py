@@ -14,6 +14,7 @@ from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 # The service takes tokens that end at most a day ahead.
 _DAY_SECONDS = 86_400
 _USER = re.compile(r"[!$()*+\-.0-9;=?A-Z\[\\\]^_`a-z{|}~]{1,64}")
+_USER_RULE = "a string of 1 to 64 ASCII characters, without spaces or any of \"#%&',/:<>@"
 _GROUP = re.compile(r"(g:)?[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}", re.IGNORECASE)
 _GUEST_ROOMS = 16
 _APP = re.compile(r"[a-z0-9_-]{1,64}")
@@ -40,7 +41,7 @@ def sign_token(
     ``companion`` exempts the session from the app's login policy, as the MCP server needs.
     """
     if not isinstance(user, str) or not _USER.fullmatch(user):
-        raise ValueError(f"user: {user!r} cannot be a user's id")
+        raise ValueError(f"user: {user!r} cannot be a user's id: expected {_USER_RULE}")
     bearer = {"sub": user, "device_jti": device_jti, "companion": companion or None}
     return _sign(bearer, key, app, kid, valid_for_seconds)
 
@@ -81,7 +82,7 @@ def _private_key(pem: str | bytes) -> Ed25519PrivateKey:
 
     Environment variables often hold ``\\n`` as two characters, so these are line ends, too.
     """
-    text = (pem if isinstance(pem, str) else pem.decode(errors="replace")).replace("\\n", "\n")
+    text = (pem.decode(errors="replace") if isinstance(pem, (bytes, bytearray)) else str(pem)).replace("\\n", "\n")
     found = _PEM.search(text)
     if not found:
         raise ValueError(f"key: {_what_it_is(text)}")
