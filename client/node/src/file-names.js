@@ -83,7 +83,7 @@ export function fittingName(name) {
 export function safeName(name) {
   const last = basename(name.replaceAll("\\", "/"));
   // Characters that Windows refuses or nobody sees, such as those that turn the direction of a text.
-  const plain = last.replace(/[\p{Cc}\p{Cf}<>:"|?*]/gu, "_").replace(/^[. ]+|[. ]+$/g, "");
+  const plain = last.replace(/[\p{Cc}\p{Cf}<>:"|?*]/gu, "_").replace(/^[.\s]+|[.\s]+$/g, "");
   const isDevice = /^(con|prn|aux|nul|com\d|lpt\d)(\.|$)/i.test(plain);
   return fittingName(isDevice ? `_${plain}` : plain);
 }

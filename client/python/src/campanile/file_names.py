@@ -71,6 +71,7 @@ def safe_name(name: str) -> str:
     last = re.split(r"[/\\]", name.rstrip("/\\"))[-1]
     # Characters that Windows refuses or that are invisible, such as those that turn the direction of a text.
     hidden = ("Cc", "Cf", "Cs")
-    plain = "".join("_" if one in '<>:"|?*' or unicodedata.category(one) in hidden else one for one in last).strip(". ")
+    plain = "".join("_" if one in '<>:"|?*' or unicodedata.category(one) in hidden else one for one in last)
+    plain = re.sub(r"^[.\s]+|[.\s]+$", "", plain)
     is_device = re.match(r"(con|prn|aux|nul|com\d|lpt\d)(\.|$)", plain, re.IGNORECASE)
     return fitting_name(f"_{plain}" if is_device else plain)
