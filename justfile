@@ -33,18 +33,21 @@ fuzz MINUTES="10":
     #!/usr/bin/env bash
     set -euo pipefail
     # A filter chooses the tests: `--lib` would also compile those of the simulated crates, which cannot be built.
-    tests='(kind(lib) | kind(bin)) & test(mangled) | binary(model) | package(storage) & test(/^model::/)'
-    # The other property tests are among the unit tests of these packages.
-    tests="$tests | kind(lib) & (package(storage) | package(cluster) | package(security) | package(node*))"
+    properties=$(git grep -l 'proptest! {' '*.rs' | xargs sed -n '/proptest! {/,/^}/s/^ *fn \([a-z0-9_]*\)(.*/\1/p')
+    tests="test(/mangled[^:]*$/) | test(/(^|::)($(paste -sd '|' - <<<"$properties"))$/)"
+    phone() { (export RUSTC_WORKSPACE_WRAPPER=$PWD/.ci/rustc; cd client/phone && cargo test --locked --quiet --tests "$@"); }
+    phone --no-run
     cargo nextest run --workspace --no-run
-    export CAMPANILE_CASES="${CAMPANILE_CASES:-200000}"
+    export CAMPANILE_CASES="${CAMPANILE_CASES:-50000}"
     end=$((SECONDS + 60 * {{MINUTES}}))
     while ((SECONDS < end)); do
         export CAMPANILE_SEED=$(($(od -An -N4 -tu4 /dev/urandom) + 1))
         export PROPTEST_RNG_SEED=$CAMPANILE_SEED
         echo "PROPTEST_RNG_SEED=$PROPTEST_RNG_SEED CAMPANILE_SEED=$CAMPANILE_SEED CAMPANILE_CASES=$CAMPANILE_CASES"
         cargo nextest run --workspace --status-level fail -E "$tests"
-        node --test client/js/test/upload/mangled.test.js
+        phone mangled
+        node --test --test-name-pattern='^a mangled' client/{js/test/upload,chat/test,node/test}/mangled.test.js
+        python3 client/python/tests/test_mangled.py
     done
 
 # Three real nodes on loopback and a chat page.

@@ -286,4 +286,17 @@ mod tests {
         newer.sweep(|_, _| vec![0]).unwrap();
         assert!(files.list().unwrap().is_empty());
     }
+
+    #[test]
+    fn a_mangled_file_gives_no_value_that_was_not_added() {
+        let temp = tempfile::tempdir().unwrap();
+        let files = files_in(temp.path(), b"1");
+        (1..=2).for_each(|value| files.append(b"talk", Vec::new(), &[value]).unwrap());
+        let path = files.path(b"talk");
+        crate::mangled::each(&[fs::read(&path).unwrap()], |input| {
+            for value in files.frames(&path, input).iter().filter_map(|frame| files.open(frame)) {
+                assert!(matches!(value[..], [1 | 2]));
+            }
+        });
+    }
 }

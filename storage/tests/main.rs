@@ -3,6 +3,9 @@
 mod compact;
 mod engine;
 mod kill;
+#[allow(dead_code, reason = "nothing here is a text")]
+#[path = "../../chat/src/mangled.rs"]
+mod mangled;
 mod model;
 mod power_cut;
 mod segments;

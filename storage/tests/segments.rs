@@ -11,7 +11,8 @@ use chat::ids::ShardId;
 use proptest::prelude::*;
 use storage::damage::{Database, is_released};
 use storage::{
-    Damage, DirectoryFormat, Engine, LogPayload, LogRecord, SegmentSizes, SnapshotChunk, SnapshotSource, StateStore,
+    Damage, DirectoryFormat, Engine, LogPayload, LogRecord, SegmentCursor, SegmentSizes, SnapshotChunk, SnapshotSource,
+    StateStore,
 };
 
 use crate::support::{append, applied, create, history_key, open, options, position, record, records};
@@ -112,6 +113,22 @@ proptest! {
         }
         assert!((1..10).contains(&files(dir.path()).len()));
     }
+}
+
+#[test]
+fn a_cursor_reads_on_while_its_segment_is_written_again() {
+    let dir = tempfile::tempdir().unwrap();
+    fill(&create(dir.path()), 600, 0);
+    let engine = open(dir.path());
+    let log = engine.log(SHARD).unwrap();
+    assert!(files(dir.path()).len() > 1);
+    let mut cursor = SegmentCursor::default();
+    assert_eq!(log.get_near(0, &mut cursor).unwrap(), Some(record(1, 0)));
+    assert_eq!(log.collect(1, 1, |_| false).unwrap().removed, 1);
+    for index in (2..600).chain((2..600).rev()) {
+        assert_eq!(log.get_near(index, &mut cursor).unwrap(), Some(record(1, index)));
+    }
+    assert_eq!(log.get_near(1, &mut cursor).unwrap(), None);
 }
 
 #[test]
@@ -282,4 +299,33 @@ fn a_copy_that_broke_off_goes_on_behind_its_last_segment() {
     snapshot.skip_records_through(167);
     state.install(&mut snapshot).unwrap();
     assert!((0..200).all(|index| log.get(index).unwrap() == Some(large(index))));
+}
+
+#[test]
+fn a_mangled_segment_gives_the_right_records_or_is_found_damaged() {
+    let dir = tempfile::tempdir().unwrap();
+    fill(&create(dir.path()), 200, 16);
+    let engine = open(dir.path());
+    let log = engine.log(SHARD).unwrap();
+    let state = engine.state(SHARD).unwrap();
+    let pairs: Vec<_> = (0..16).map(|seq| (history_key(0, seq), Bytes::from(vec![7; 100]))).collect();
+    assert!(scrub(&engine).is_empty() && files(dir.path()).len() >= 2);
+    for file in files(dir.path()) {
+        let intact = std::fs::read(&file).unwrap();
+        // Files are slow, so they get every 64th case, from the first one on.
+        let mut turns = (0..64).cycle();
+        crate::mangled::each(std::slice::from_ref(&intact), |input| {
+            if turns.next() != Some(1) {
+                return;
+            }
+            std::fs::write(&file, input).unwrap();
+            let is_damaged = !scrub(&engine).is_empty();
+            assert!(is_damaged || input.len() >= intact.len());
+            assert!(state.scan(&history_key(0, 0)[..5], None, 99).map_or(is_damaged, |found| found == pairs));
+            for index in (0..200).step_by(7) {
+                assert!(log.get(index).map_or(is_damaged, |found| found == Some(record(1, index))), "{index}");
+            }
+        });
+        std::fs::write(&file, intact).unwrap();
+    }
 }

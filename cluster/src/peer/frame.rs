@@ -58,6 +58,8 @@ fn invalid(what: String) -> io::Error {
 
 #[cfg(test)]
 mod tests {
+    use futures_util::FutureExt;
+
     use super::*;
 
     #[tokio::test]
@@ -76,5 +78,18 @@ mod tests {
         }
         let truncated = [&[0, 0, 0, 9][..], &[1, 3]].concat();
         assert!(read::<()>(&mut truncated.as_slice()).await.is_err());
+    }
+
+    #[test]
+    fn a_mangled_stream_gives_frames_within_the_limit_and_skips_no_byte() {
+        crate::mangled::each(&[b"\0\0\0\x05hello\0\0\0\x01!".to_vec()], |input| {
+            let mut rest = input;
+            let mut again = Vec::new();
+            while let Ok(Some(frame)) = read_bytes(&mut rest, 64).now_or_never().unwrap() {
+                assert!((1..=64).contains(&frame.len()));
+                write_bytes(&mut again, &frame).now_or_never().unwrap().unwrap();
+            }
+            assert!(input.starts_with(&again));
+        });
     }
 }

@@ -112,4 +112,15 @@ mod tests {
             assert!(matches!(StreamedEvents { lengths, ..streamed.clone() }.decode(), Err(StreamError::Frames)));
         }
     }
+
+    #[test]
+    fn mangled_events_are_refused_or_have_a_place_for_each_frame() {
+        let event = Committed::PrivacySet { app: AppId::new("main").unwrap(), user: UserId::new("alice").unwrap() };
+        let streamed = StreamedEvents::encode(&[(&event, Some(&ByteString::from("é"))), (&event, None)]).unwrap();
+        crate::mangled::each(&[codec::encode(Kind::Peer, &streamed).unwrap().to_vec()], |input| {
+            if let Ok(Ok(applied)) = codec::decode(Kind::Peer, input).map(StreamedEvents::decode) {
+                assert_eq!(applied.frames.len(), applied.events.len());
+            }
+        });
+    }
 }

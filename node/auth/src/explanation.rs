@@ -339,4 +339,15 @@ mod tests {
         assert!(missing.is_some_and(|reason| reason.starts_with("there is no user bob; ")));
         assert_eq!(password_reason(&named, AuthError::Frozen), None, "the client gets this reason");
     }
+
+    #[test]
+    fn mangled_claims_are_read_or_explained() {
+        let header = URL_SAFE_NO_PAD.encode(r#"{"alg":"EdDSA"}"#);
+        crate::mangled::each_text(&[r#"{"sub":"bob","aud":["main"],"exp":1800000060,"iat":1.5}"#], |claims| {
+            let token = format!("{header}.{}.c2ln", URL_SAFE_NO_PAD.encode(claims));
+            if let Err(fault) = crate::token::claimed_identity(&token) {
+                assert!(!explained(token, fault).1.is_empty());
+            }
+        });
+    }
 }

@@ -36,3 +36,5 @@ mod growth;
 #[cfg(test)]
 #[path = "../../../chat/src/mangled.rs"]
 mod mangled;
+#[cfg(test)]
+mod mangled_tests;

@@ -561,4 +561,21 @@ mod tests {
             });
         }
     }
+
+    #[test]
+    fn a_mangled_text_shows_only_what_was_written_and_can_be_escaped() {
+        let examples = [
+            "*é* **b** _价_ ~~d~~ `e` \\*f ***g* h** C:\\*",
+            "> [*a*](https://a.co/(b))\n# c\n1\\. d\n```js\ne\n```",
+            "|a|`b\\|`|\n|-|:-|\n|*c*||",
+        ];
+        crate::mangled::each_text(&examples, |text| {
+            let text = &text[..text.floor_char_boundary(200)];
+            assert_eq!(shown_text(&escape(text)), text);
+            let Some(shown) = ShownText::of(text) else { return };
+            let written: String = shown.written(0..shown.text.len()).map(|range| &text[range]).collect();
+            let gaps = [' ', '\n', '|', '(', ')'];
+            assert_eq!(written.replace(gaps, ""), shown.text.replace(gaps, ""));
+        });
+    }
 }

@@ -232,4 +232,12 @@ mod tests {
             assert_eq!(parse_commitment(wrong), None, "{wrong}");
         }
     }
+
+    #[test]
+    fn a_mangled_certificate_proves_nothing() {
+        let receipts = Receipts::new("c", &ClusterKey::from_bytes([3; 32]));
+        let signed = receipts.sign(&claims());
+        let key = receipts.public_key();
+        crate::mangled::each_text(&[&signed], |text| assert_eq!(verify(text, &key).is_ok(), text.trim() == signed));
+    }
 }

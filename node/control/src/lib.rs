@@ -47,3 +47,7 @@ pub mod usage;
 pub mod users;
 pub mod volume;
 pub mod webhooks;
+
+#[cfg(test)]
+#[path = "../../../chat/src/mangled.rs"]
+mod mangled;

@@ -439,5 +439,8 @@ impl Handler<ObserveSecurity> for SecurityActor {
 }
 
 #[cfg(test)]
+#[path = "../../../chat/src/mangled.rs"]
+mod mangled;
+#[cfg(test)]
 #[path = "actor_tests.rs"]
 mod tests;

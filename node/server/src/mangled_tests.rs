@@ -41,7 +41,7 @@ fn a_mangled_configuration_names_what_is_wrong_with_it() {
 }
 
 #[test]
-fn a_proxy_may_say_anything_of_whom_it_brings() {
+fn a_mangled_header_of_a_proxy_still_gives_an_address() {
     let proxies = Proxies::new(&["10.0.0.0/8".parse().unwrap()]);
     let examples = [
         "for=192.0.2.60;proto=http;by=203.0.113.43",

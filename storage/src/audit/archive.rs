@@ -266,7 +266,7 @@ impl<'a> Segment<'a> {
         let (skeleton, blob) = self.frame.split_at(skeleton);
         let record = AuditRecord::decode(skeleton, blob)
             .ok_or_else(|| form(format!("record {sequence} has an invalid format")))?;
-        self.next += 1;
+        self.next = sequence.checked_add(1).ok_or_else(|| form("a segment has an invalid header"))?;
         self.offset += (record::FRAME_HEADER + self.frame.len()) as u64;
         Ok(Some(ReadRecord { record, leaf: record::leaf(skeleton, blob) }))
     }

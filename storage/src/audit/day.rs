@@ -21,7 +21,7 @@ impl Day {
 
     /// Parses the name of a day. Returns none if it is invalid.
     pub fn named(name: &str) -> Option<Self> {
-        let mut parts = name.split('-').map(|part| part.parse::<i64>().ok());
+        let mut parts = name.split('-').map(|part| part.parse::<u32>().ok().map(i64::from));
         let year = parts.next()??;
         let month = parts.next()??;
         let day = parts.next()??;

@@ -334,4 +334,22 @@ mod tests {
             assert!(RecoveryJournal::open(dir.path()).is_err(), "{len} bytes");
         }
     }
+
+    #[test]
+    fn a_mangled_journal_gives_its_first_batches_and_no_path_that_leads_outside() {
+        let dir = tempfile::tempdir().unwrap();
+        let (mut journal, _) = RecoveryJournal::open(dir.path()).unwrap();
+        journal.commit(&[piece("a/x", 0, b"one"), piece("././b", 0, b"1")]).unwrap();
+        let pieces = read(dir.path(), JOURNAL).split_off(HEADER as usize + BATCH_HEADER);
+        journal.commit(&[piece("a/x", 3, b"two")]).unwrap();
+        crate::mangled::each(&[read(dir.path(), JOURNAL), pieces], |input| {
+            let mut files = BTreeMap::new();
+            let _ = read_pending(input, "a", &mut files);
+            assert!(files.values().all(|(_, bytes)| bytes == b"one" || bytes == b"onetwo"));
+            let _ = each_piece(input, &mut |piece: &FilePiece<'_>| {
+                assert!(Path::new(piece.path).iter().all(|part| part != ".." && part != "/"));
+                Ok(())
+            });
+        });
+    }
 }

@@ -196,3 +196,35 @@ fn cut_line<'t>(text: &'t str, name: &str) -> Result<(&'t str, blake3::Hash), Ba
 fn damaged(what: String) -> BackupError {
     BackupError::Manifest { what }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_mangled_manifest_with_a_right_checksum_lists_all_shards_and_breaks_the_seal() {
+        let key = BackupKey::from_bytes([1; 32]);
+        let chunk = format!("{} 9", blake3::hash(b""));
+        let intact = format!(
+            "format=2\nbackup='{}'\ncluster='c'\ncampanile=''\ncreated=''\nnode=1\nshards=0\nkey_check='{}'\n\
+             cluster_key=''\n[[shard]]\nshard=0\nindex=1\nterm=1\nleader=1\ndigest=''\nrecords=0\nlog_records=0\n\
+             bytes=9\nchunks=['{chunk}']\n[[part]]\nchunks=['{chunk}']\n",
+            Uuid::nil(),
+            key.check()
+        );
+        let seal = key.sign(intact.as_bytes());
+        let file = |body: &str| format!("{body}{CHECKSUM}{}\n{SEAL}{seal}\n", blake3::hash(body.as_bytes()));
+        BackupManifest::parse(&file(&intact), Some(&key)).unwrap();
+        // TOML is slow, so it gets every fourth case, from the first one on.
+        let mut turns = (0..4).cycle();
+        crate::mangled::each_text(&[&intact], |body| {
+            assert!(BackupManifest::parse(body, None).is_err());
+            if turns.next() == Some(1)
+                && let Ok(manifest) = BackupManifest::parse(&file(body), None)
+            {
+                manifest.require_all_shards().unwrap();
+                assert_eq!(BackupManifest::parse(&file(body), Some(&key)).is_ok(), body == intact);
+            }
+        });
+    }
+}

@@ -63,3 +63,26 @@ impl BlockReader {
         }
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_mangled_block_gives_changes_that_are_written_and_read_alike() {
+        let read = |bytes: &[u8]| -> Vec<Change> {
+            let mut reader = BlockReader::new(bytes.to_vec());
+            std::iter::from_fn(|| reader.next_from(&[])).collect()
+        };
+        let mut block = BlockWriter::default();
+        block.add(b"key 1", Some(b"value"));
+        block.add(b"key 2", None);
+        block.add(b"other", Some(b""));
+        crate::mangled::each(&[block.bytes], |input| {
+            let changes = read(&input[..input.len().min(4_096)]);
+            let mut again = BlockWriter::default();
+            changes.iter().for_each(|(key, value)| again.add(key, value.as_deref()));
+            assert_eq!(read(&again.bytes), changes);
+        });
+    }
+}

@@ -195,4 +195,14 @@ mod tests {
         assert_eq!(next_magic(b"..CWL1", 0), Some(2));
         assert_eq!(next_magic(b"..CWL1", 3), None);
     }
+
+    #[test]
+    fn mangled_writes_are_refused_or_give_the_same_bytes_again() {
+        crate::mangled::each(&[frame().split_off(HEADER)], |input| {
+            let Some(writes) = writes(input) else { return };
+            let mut builder = FrameBuilder::new();
+            writes.iter().for_each(|write| builder.add(write));
+            assert_eq!(&builder.bytes[HEADER..], input);
+        });
+    }
 }

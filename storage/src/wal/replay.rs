@@ -226,4 +226,15 @@ mod tests {
         assert_eq!((damage.file, damage.what.starts_with(&wanted)), (1, true), "{damage:?}");
         assert!(damage.what.ends_with("frame 13 follows, in the other file"), "{damage:?}");
     }
+
+    #[test]
+    fn a_mangled_log_is_damage_or_replays_whole_frames_without_a_gap() {
+        let files = [frames(5, 5, 10..13), frames(6, 5, 13..15)];
+        crate::mangled::each(&files, |input| {
+            for seqs in files.iter().filter_map(|other| replayed([input, other]).ok()) {
+                assert!(seqs.iter().all(|seq| (10..15).contains(seq)), "{seqs:?}");
+                assert!(seqs.windows(2).all(|pair| pair[0] + 1 == pair[1]), "{seqs:?}");
+            }
+        });
+    }
 }

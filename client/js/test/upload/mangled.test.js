@@ -1,11 +1,8 @@
-// Mangled photos and films, the same for each seed. CAMPANILE_CASES is the number of cases, and CAMPANILE_SEED the seed
-// of the first one.
+// Mangled photos and films.
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { clean } from "../../src/upload/clean.js";
-
-const CASES = Number(process.env.CAMPANILE_CASES ?? 1_500);
-const FIRST_SEED = Number(process.env.CAMPANILE_SEED ?? 1);
+import { eachMangled } from "../mangled.js";
 
 /** Letters and numbers as bytes, one after the other. */
 const bytes = (...parts) =>
@@ -53,51 +50,19 @@ const EXAMPLES = [
   film(box("mvhd", Array(12).fill(0), long(600), long(900)), track(6, bytes(long(200))), box("udta", box("loci"))),
   heif(0x44, 1, bytes(word(1), word(0), word(1), long(105), long(exif.length))),
 ];
-/** Lengths and counts with a meaning. */
-const NUMBERS = [0, 1, 7, 8, 0xffff, 0x7fffffff, 0xffffffff].map(long);
-
-/** Xorshift: numbers below a limit, the same for each seed. */
-function chance(seed) {
-  let state = Math.imul(seed, 0x9e3779b1) || 1;
-  return (limit) => {
-    state ^= state << 13;
-    state ^= state >>> 17;
-    state ^= state << 5;
-    return (state >>> 0) % limit;
-  };
-}
-
-function mangled(seed) {
-  const below = chance(seed);
-  let file = EXAMPLES[below(EXAMPLES.length)];
-  for (let left = 1 + below(4); left > 0; left -= 1) {
-    const at = below(file.length + 1);
-    const before = file.subarray(0, at);
-    const changes = [
-      () => before,
-      () => bytes(before, file.subarray(below(file.length + 1))),
-      () => bytes(before, NUMBERS[below(NUMBERS.length)], file.subarray(at + 4)),
-      () => bytes(before, [file[at] ^ (1 << below(8))], file.subarray(at + 1)),
-    ];
-    file = changes[below(changes.length)]();
-  }
-  return file;
-}
 
 test("a mangled photo or film is cleaned or goes as it is, and hardly grows", async () => {
   for (const example of EXAMPLES) {
     const file = new Blob([example]);
     assert.notEqual((await clean(file)).blob, file, "each example has something to remove");
   }
-  for (let seed = FIRST_SEED; seed < FIRST_SEED + CASES; seed += 1) {
-    const repeat = `repeat this case with CAMPANILE_SEED=${seed} CAMPANILE_CASES=1`;
-    const file = new Blob([mangled(seed)]);
-    const { blob, type } = await clean(file).catch((error) => assert.fail(`${error}: ${repeat}`));
+  await eachMangled(EXAMPLES, async (input) => {
+    const { blob, type } = await clean(new Blob([input]));
     // The orientation of a picture is written anew.
-    assert.ok(blob.size <= file.size + 64, repeat);
+    assert.ok(blob.size <= input.length + 64);
     // Films have places that count from their beginning.
-    if (type === "video/mp4") assert.equal(blob.size, file.size, repeat);
-  }
+    if (type === "video/mp4") assert.equal(blob.size, input.length);
+  });
 });
 
 const SIZE = 128 << 10;

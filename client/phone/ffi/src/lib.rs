@@ -9,6 +9,9 @@ mod disk;
 mod errors;
 mod exports;
 mod handles;
+#[cfg(test)]
+#[path = "../../../../chat/src/mangled.rs"]
+mod mangled;
 mod push;
 mod surrogates;
 #[cfg(test)]

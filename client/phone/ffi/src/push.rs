@@ -94,4 +94,15 @@ mod tests {
             assert_eq!(secrets.decrypt(&message[..at]), None, "cut to {at}");
         }
     }
+
+    #[test]
+    fn a_mangled_message_does_not_decrypt_to_anything_else() {
+        let (secrets, message) = example();
+        let plain = secrets.decrypt(&message).unwrap();
+        // Key agreement is slow, so it gets every 64th case, from the first one on.
+        let mut turns = (0..64).cycle();
+        crate::mangled::each(&[message], |input| {
+            assert!(turns.next() != Some(1) || secrets.decrypt(input).is_none_or(|found| found == plain));
+        });
+    }
 }

@@ -37,4 +37,16 @@ mod tests {
         }
         assert_eq!(replace_lone(r"\ude00\ud83d\ud83d\ude00\\\ud83d"), r"\ufffd\ufffd\ud83d\ude00\\\ufffd");
     }
+
+    #[test]
+    fn a_mangled_string_stays_as_it_is_or_becomes_readable() {
+        crate::mangled::each_text(&[r"é\ud83d\uDE00\\ud83d\n", r"\ude00\ud83d"], |text| {
+            let json = format!("\"{text}\"");
+            let replaced = replace_lone(&json);
+            assert!(serde_json::from_str::<String>(&json).is_err() || replaced == json);
+            // To skip a string, serde checks its escapes but not their pairs.
+            let is_json = serde_json::from_str::<serde::de::IgnoredAny>(&json).is_ok();
+            assert_eq!(serde_json::from_str::<String>(&replaced).is_ok(), is_json);
+        });
+    }
 }

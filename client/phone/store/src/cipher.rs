@@ -42,3 +42,18 @@ impl Cipher {
         Some((str::from_utf8(name).ok()?.to_owned(), value.to_vec()))
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_mangled_row_does_not_open() {
+        let cipher = Cipher::new(&[1; 32]);
+        let rows = [cipher.seal("name", b"value").unwrap()];
+        crate::mangled::each(&rows, |row| {
+            let row = &row[..row.len().min(100)];
+            assert_eq!(cipher.open(row).is_some(), row == rows[0]);
+        });
+    }
+}

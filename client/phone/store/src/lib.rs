@@ -4,6 +4,10 @@ mod cipher;
 mod error;
 mod file;
 mod lock;
+#[cfg(test)]
+#[allow(dead_code, reason = "nothing here is a text")]
+#[path = "../../../../chat/src/mangled.rs"]
+mod mangled;
 
 use std::collections::BTreeMap;
 use std::path::Path;

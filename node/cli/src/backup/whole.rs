@@ -266,4 +266,11 @@ mod tests {
         add(&bare, "a", &key);
         assert_eq!(BackupParts::find(&bare).unwrap(), BackupParts::bare(&bare));
     }
+
+    #[test]
+    fn a_mangled_name_is_no_backup_or_is_that_of_its_time() {
+        crate::mangled::each_text(&[&name(OffsetDateTime::UNIX_EPOCH)], |text| {
+            assert!(time_in(text).is_none_or(|made| name(made) == text));
+        });
+    }
 }

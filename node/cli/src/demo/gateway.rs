@@ -254,4 +254,15 @@ mod tests {
         assert_eq!(routed("/v1/connect", upgrade), passed(&format!("GET /v1/connect HTTP/1.1\r\n{upgrade}\r\n\r\n")));
         assert_eq!(route(b"GET / HTTP/1.1\r\nHo", "5ec2e7"), Ok(None));
     }
+
+    #[test]
+    fn a_mangled_request_logs_in_only_with_the_secret() {
+        let requests = ["/5ec2e7/alice", "/"].map(|path| format!("GET {path} HTTP/1.1\r\nHost: localhost\r\n\r\n"));
+        crate::mangled::each(&requests.map(String::into_bytes), |input| {
+            if let Ok(Some((Route::LogIn(user), length))) = route(input, "5ec2e7") {
+                let head = String::from_utf8_lossy(&input[..length]);
+                assert!(head.contains(&format!(" /5ec2e7/{user} ")) && head.contains("localhost"));
+            }
+        });
+    }
 }

@@ -211,4 +211,15 @@ thread 'main' panicked at ann
         assert_eq!((kept.lines().count(), left_out), (LINES, 0));
         assert!(kept.lines().next().unwrap().contains("\"index\":10,"), "{}", kept.lines().next().unwrap());
     }
+
+    #[test]
+    fn a_mangled_line_is_left_out_or_keeps_only_known_fields() {
+        let json = r#"{"timestamp":"2026","level":"WARN","fields":{"name":"ann","count":3},"target":"node"}"#;
+        let plain = "2026 \u{1b}[32mINFO\u{1b}[0m node::start: ann event=\"ready\" (os error 28)";
+        let known = [&["timestamp", "level", "target", "os_error"][..], &WORD_FIELDS, &NUMBER_FIELDS].concat();
+        crate::mangled::each_text(&[json, plain], |line| {
+            let Some(kept) = clean(line) else { return };
+            assert!(kept.as_object().unwrap().keys().all(|name| known.contains(&name.as_str())), "{kept}");
+        });
+    }
 }

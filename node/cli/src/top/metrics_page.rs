@@ -206,4 +206,11 @@ acks_bucket{le=\"+Inf\"} 40
         let restarted = MetricsPage::parse("acks_bucket{le=\"0.001\"} 11\nacks_bucket{le=\"+Inf\"} 99");
         assert_eq!(ms(&restarted, 0.5), Some(1.75));
     }
+
+    #[test]
+    fn a_mangled_line_hides_no_later_one() {
+        crate::mangled::each_text(&PAGE.lines().collect::<Vec<_>>(), |text| {
+            assert_eq!(MetricsPage::parse(&format!("{text}\nzz_last 7")).value("zz_last"), Some(7.0));
+        });
+    }
 }

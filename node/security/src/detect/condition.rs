@@ -169,4 +169,17 @@ mod tests {
         assert!(Condition::parse("reason is a").unwrap().resolve(|_| None::<()>).is_err());
         assert_eq!(Condition::parse_all("a >= 1 and not b and c in d, e").unwrap().len(), 3);
     }
+
+    #[test]
+    fn a_mangled_condition_is_refused_or_is_about_one_of_its_words() {
+        crate::mangled::each_text(
+            &["a.b >= 1.5 and not c and d not in e, é", "has no f and g is h and i < 2"],
+            |text| {
+                for condition in Condition::parse_all(text).unwrap_or_default() {
+                    assert!(text.split_whitespace().any(|word| word == condition.name), "{text:?}");
+                    assert!(!condition.holds(None) || text.contains("no"), "{text:?}");
+                }
+            },
+        );
+    }
 }

@@ -78,3 +78,18 @@ pub fn signing_input(text: &str) -> Vec<u8> {
 pub fn fingerprint(text: &str) -> [u8; 32] {
     digest(&SHA256, text.as_bytes()).as_ref().try_into().expect("SHA-256 has 32 bytes")
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn of_a_mangled_playbook_all_is_signed_but_one_line() {
+        crate::mangled::each_text(&["name = \"é\"\nsignature = \"ed25519:ann:c2ln\"\r\nversion = 1\n"], |text| {
+            assert!(Signers::default().verify(text).is_err());
+            let Ok((signed, signature)) = split(text) else { return };
+            assert_eq!(signed, signing_input(text));
+            assert!(!signature.contains('\n'));
+        });
+    }
+}

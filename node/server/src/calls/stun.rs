@@ -136,4 +136,17 @@ mod tests {
         assert!((0..refusal.len()).all(|end| request.read_answer(&refusal[..end]).is_none()));
         assert!(StunMessage::new(TurnRequest::Release, [8; 12]).read_answer(&refusal).is_none());
     }
+
+    #[test]
+    fn a_mangled_answer_is_refused_or_belongs_to_its_request() {
+        let request = StunMessage::new(TurnRequest::Allocate { is_ipv6: false }, [7; 12]);
+        let answer = |class: u16| StunMessage([&(ALLOCATE | class).to_be_bytes(), &request.0[2..]].concat());
+        let granted = answer(SUCCESS).with(XOR_RELAYED_ADDRESS, &[0, IPV4, 0, 0, 1, 2, 3, 4]);
+        let refused = answer(CLASS_BITS).with(ERROR_CODE, &[0, 0, 4, 1]).with(REALM, b"realm").with(NONCE, b"n");
+        crate::mangled::each(&[granted.0, refused.0], |input| {
+            let Some(answer) = request.read_answer(input) else { return };
+            assert_eq!(input[8..HEADER_BYTES], [7; 12]);
+            assert!(HEADER_BYTES + answer.realm.len() + answer.nonce.len() <= input.len());
+        });
+    }
 }

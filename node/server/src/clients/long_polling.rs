@@ -235,3 +235,15 @@ async fn send_patiently(cluster: &Cluster, node: NodeId, message: PollingMessage
         tokio::time::sleep(FULL_QUEUE_PAUSE).await;
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_mangled_key_is_refused_or_means_the_same_again() {
+        crate::mangled::each_text(&["3.00112233445566778899aabbccddeeff"], |text| {
+            assert!(PollingKey::parse(text).is_none_or(|key| PollingKey::parse(&key.to_string()) == Some(key)));
+        });
+    }
+}

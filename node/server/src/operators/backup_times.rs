@@ -94,4 +94,12 @@ mod tests {
         fs::write(dir.path().join(FILE), "\u{1}\nx 1\n3 4\n").unwrap();
         assert_eq!(BackupTimes::open(dir.path()).all().shards, [(ShardId(3), 4)].into());
     }
+
+    #[test]
+    fn a_mangled_file_gives_times_that_are_written_and_read_alike() {
+        crate::mangled::each_text(&["0 1798761599000\n16 7\nfiles 9\n"], |text| {
+            let times = parse(text);
+            assert_eq!(parse(&render(&times)), times);
+        });
+    }
 }

@@ -297,3 +297,21 @@ fn cosignatures_are_checked_against_the_witnesses_that_are_known() {
     let found = verify(&files, None, &trust(vec![stranger])).unwrap_err();
     assert!(matches!(found.fault, Fault::Checkpoint { .. }), "{found}");
 }
+
+#[test]
+fn a_mangled_log_is_refused_or_has_the_same_records() {
+    let files = log();
+    let trust = trust_of(&files);
+    let root = verified(&files).unwrap().root;
+    for (name, bytes) in &files {
+        let mut changed = files.clone();
+        // Signatures are slow, so they get every 64th case, from the first one on.
+        let mut turns = (0..64).cycle();
+        crate::mangled::each(std::slice::from_ref(bytes), |input| {
+            if turns.next() == Some(1) {
+                changed.insert(name.clone(), input.to_vec());
+                assert!(verify(&changed, None, &trust).ok().is_none_or(|report| report.root == root), "{name}");
+            }
+        });
+    }
+}

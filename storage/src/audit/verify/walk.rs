@@ -232,7 +232,7 @@ impl<'a> AuditWalk<'a> {
             }
             RecordEntry::Gap { count, .. } => {
                 self.report.gaps += 1;
-                self.report.missed += count;
+                self.report.missed = self.report.missed.saturating_add(*count);
             }
             RecordEntry::Expired { first } => self.declared_expired = self.declared_expired.max(*first),
             RecordEntry::ClockBack { .. } => self.report.clock_set_back += 1,

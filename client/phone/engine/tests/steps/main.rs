@@ -6,6 +6,8 @@ mod connection;
 mod disk;
 mod ending;
 mod files;
+#[path = "../../../../../chat/src/mangled.rs"]
+mod mangled;
 mod metadata;
 mod phone;
 mod requests;

@@ -1,5 +1,9 @@
 //! Photos and videos leave without what their camera wrote. In the samples, that is "WHERE", and the picture is "pixels".
 
+// A new phone for each mangled file would take too long.
+#[path = "../../src/metadata/mod.rs"]
+mod parser;
+
 use serde_json::json;
 
 use crate::files::{body_of, give_address, respond};
@@ -109,4 +113,22 @@ fn a_damaged_file_is_still_sent() {
             assert_eq!(body_of(&sending(damaged).take("http")).len(), damaged.len());
         }
     }
+}
+
+#[test]
+fn a_mangled_file_is_read_within_its_size_and_cleaned_alike_in_pieces() {
+    crate::mangled::each(&[jpeg(), png(), webp(), heic(), video()], |file| {
+        let read = |at: u64, into: &mut [u8]| {
+            into.copy_from_slice(&file[at as usize..][..into.len()]);
+            Ok(())
+        };
+        let mut whole = file.to_vec();
+        let half = file.len() / 2;
+        let mut piece = file[half..].to_vec();
+        for blank in parser::find(file.len() as u64, &read).unwrap_or_default() {
+            blank.apply(0, &mut whole);
+            blank.apply(half as u64, &mut piece);
+        }
+        assert_eq!(piece, whole[half..]);
+    });
 }

@@ -26,7 +26,7 @@ fn a_mangled_list_is_refused_or_has_each_user_once() {
 }
 
 #[test]
-fn the_cost_of_a_mangled_or_long_list_grows_in_a_line() {
+fn the_cost_of_a_long_list_grows_in_a_line() {
     const BYTES: usize = 64 * 1_024;
     let people = |bytes: usize| {
         let rows = (0..bytes / 40).map(|number| format!("u{number:05};Anna Ray;u{number:05}@example.org\n"));

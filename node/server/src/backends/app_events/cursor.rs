@@ -86,4 +86,13 @@ mod tests {
         let sixteen = EventCursor { epoch: 1, shards: vec![shard(1_000_000, 0); 16] };
         assert!(sixteen.encode().len() < 100);
     }
+
+    #[test]
+    fn a_mangled_cursor_is_refused_or_means_the_same_again() {
+        let cursor = EventCursor { epoch: 300, shards: vec![ShardCursor { next: u64::MAX, received: 3 }; 2] };
+        crate::mangled::each_text(&[&cursor.encode()], |text| {
+            let Ok(cursor) = EventCursor::decode(text, 2) else { return };
+            assert_eq!(EventCursor::decode(&cursor.encode(), 2), Ok(cursor));
+        });
+    }
 }

@@ -300,4 +300,16 @@ mod tests {
         let utf16: Vec<u8> = "\u{feff}{}".encode_utf16().flat_map(u16::to_le_bytes).collect();
         assert_eq!(error(&utf16), "the body is in UTF-16 or UTF-32: send UTF-8");
     }
+
+    #[test]
+    fn a_mangled_body_or_query_is_read_or_gets_a_reason() {
+        let json = r#"{"users":[],"tags":["é"],"body":{"kind":"text","text":"a"}}"#;
+        crate::mangled::each_text(&[json, "tags=%C3%A9&users=1"], |text| {
+            match parse_json::<Example>(text.as_bytes()) {
+                Ok(_) => assert!(serde_json::from_str::<IgnoredAny>(text.trim_start_matches('\u{feff}')).is_ok()),
+                Err(reason) => assert!(!reason.is_empty()),
+            }
+            assert!(!parse_query::<Example>(text).unwrap_err().is_empty());
+        });
+    }
 }

@@ -164,4 +164,12 @@ mod tests {
             assert_eq!(parse_cursor(bad), None, "{bad}");
         }
     }
+
+    #[test]
+    fn a_mangled_cursor_is_refused_or_means_the_same_again() {
+        crate::mangled::each_text(&["1732400000000.p:a.b:c"], |text| {
+            let Some(place) = parse_cursor(text) else { return };
+            assert_eq!(parse_cursor(&cursor(&place)), Some(place));
+        });
+    }
 }

@@ -428,4 +428,14 @@ mod tests {
     fn a_date_is_as_http_has_it() {
         assert_eq!(date(1_766_400_305_000), "Mon, 22 Dec 2025 10:45:05 GMT");
     }
+
+    #[test]
+    fn a_mangled_checksum_is_refused_or_does_not_match() {
+        let sum = "Kq5sNclPz7QV2+lfQIuc6R7oRu0=";
+        crate::mangled::each_text(&[&format!("sha1 {sum}")], |text| {
+            let Some(mut checksum) = Checksum::parse(text) else { return };
+            checksum.context.update(b"hello world");
+            assert!(!checksum.matches() || text.contains(sum));
+        });
+    }
 }

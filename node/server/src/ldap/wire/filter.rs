@@ -167,7 +167,7 @@ mod tests {
     }
 
     #[test]
-    fn any_value_stays_one_value() {
+    fn a_mangled_value_stays_one_value() {
         mangled::each_text(&["*", "ann)(uid=*", "Doe\\, Jörg (Sales)\0", "{dn}"], |value| {
             let expected = element(EQUAL, &[ber::text("uid"), ber::text(value)].concat());
             assert_eq!(encode(&format!("(uid={})", escape(value.as_bytes()))), Some(expected));

@@ -74,3 +74,11 @@ fn the_time_to_fold_and_compare_grows_in_a_line_up_to_the_limit_of_a_text() {
         });
     }
 }
+
+#[test]
+fn a_mangled_block_of_signatures_is_refused_or_means_the_same_again() {
+    mangled::each(&[block_of(&SignatureKey::default(), "price list").to_bytes().to_vec()], |input| {
+        let Some(bytes) = SignatureBlock::from_bytes(input).map(|block| block.to_bytes()) else { return };
+        assert_eq!(SignatureBlock::from_bytes(&bytes).unwrap().to_bytes(), bytes);
+    });
+}

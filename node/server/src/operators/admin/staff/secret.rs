@@ -64,4 +64,11 @@ mod tests {
             assert!(StaffToken::parse(wrong).is_none(), "{wrong}");
         }
     }
+
+    #[test]
+    fn a_mangled_token_is_refused_or_is_written_alike() {
+        crate::mangled::each_text(&[&format!("cst_ann_b_{}", "0f".repeat(SECRET_BYTES))], |text| {
+            assert!(StaffToken::parse(text).is_none_or(|token| *token.reveal() == text));
+        });
+    }
 }

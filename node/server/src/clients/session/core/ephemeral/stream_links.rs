@@ -128,4 +128,13 @@ mod tests {
         assert!(streams.admit(&linked("alice", 0, "a", "b")).is_none());
         assert_eq!(streams.0.len(), REMEMBERED);
     }
+
+    #[test]
+    fn a_mangled_link_is_dropped_or_leaves_its_frame_whole() {
+        crate::mangled::each_text(&[&linked("alice", 1, "", "é价")], |text| {
+            let Some(frame) = IncomingStreams::default().admit(&text.into()) else { return };
+            let link_bytes = if text.starts_with(MARK) { 1 + 3 * HASH_DIGITS } else { 0 };
+            assert_eq!(frame.to_string(), text[link_bytes..]);
+        });
+    }
 }
