@@ -7,7 +7,7 @@ import { deviceName } from "../src/device-name.js";
 import { at } from "../src/dom.js";
 import { frameRefusal } from "../src/framing.js";
 import { t } from "../src/language.js";
-import { loginRefusal } from "../src/refusals.js";
+import { loginRefusal, withoutBlanks } from "../src/refusals.js";
 import { socketAddress } from "../src/service.js";
 import { refusal } from "../src/words.js";
 import {
@@ -26,7 +26,7 @@ import {
 /** A network may swallow requests. Who has an offline copy waits no longer than this for each step. */
 const PATIENCE_MS = 3_000;
 
-/** This page's own node first: a browser has accepted its certificate, perhaps no other's. */
+/** This page's own node is always among them: a browser has accepted its certificate, perhaps no other's. */
 async function addresses(signal) {
   const own = socketAddress(service);
   try {
@@ -111,6 +111,8 @@ function refused({ factor, wrongFactor, usedRecoveryCode, ...login }, connection
     return refuse(
       t("This first password was used already, or it is too old. Enter your own one, or ask for a new one."),
     );
+  const trimmed = withoutBlanks(password, connection.error);
+  if (trimmed) return start({ ...account, password: trimmed });
   if (password) return refuse(loginRefusal(connection.error));
   if (login.token) return refuse(ending(connection));
   // What lasted on this device is over.

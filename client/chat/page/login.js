@@ -31,6 +31,8 @@ const screens = {
   step: make("section", { className: "card" }),
 };
 
+const hasSecret = (link) => link.password || link.token || link.reset;
+
 /** Of what an earlier page left for this one: it is good for one time. */
 function taken(name) {
   const value = tab.get(name);
@@ -74,9 +76,10 @@ export function askForLogin(begin, back = {}) {
   say(screens.login, deletion || reason);
 
   // They must not stay in the address or in the browser's history.
-  if (link.password || link.token || link.reset) history.replaceState(history.state, "", cleanAddress(link));
-  // The link from the mail may be pasted into the tab that asked for it.
-  addEventListener("hashchange", () => broughtBy(location.hash).reset && location.reload());
+  if (hasSecret(link)) history.replaceState(history.state, "", cleanAddress(link));
+  // A link that is pasted into this tab loads no page. Once the chat is shown, address.js follows links.
+  const welcome = at("welcome");
+  addEventListener("hashchange", () => welcome.isConnected && hasSecret(broughtBy(location.hash)) && location.reload());
   const wait = (login) => {
     waitFor(account, login.token ? t("Connecting…") : t("Logging in as {user}…", account));
     screens.waiting.querySelector(".link").hidden = Boolean(login.token);

@@ -9,7 +9,8 @@ const MISTAKES_OF_A_SITE = /^(no_token|bad_credentials|wrong_user|forbidden|clie
 
 /** Why it ended for good. */
 export function ending({ error }, hasToken = false) {
-  if (hasToken && MISTAKES_OF_A_SITE.test(error?.name)) return t("The chat is not available now.");
+  if (hasToken ? MISTAKES_OF_A_SITE.test(error?.name) : error?.name === "forbidden")
+    return t("The chat is not available now.");
   return error ? refusal(error) : t("There is no connection.");
 }
 

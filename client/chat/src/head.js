@@ -4,6 +4,7 @@ import { set } from "./dom.js";
 import { counted, t } from "./language.js";
 import { face, nameOf, SYSTEM, titleIn } from "./people.js";
 import { lastSeen } from "./time.js";
+import { distinctTitle } from "./titles.js";
 
 export function makeHead(client, { title, state, about, typing }) {
   function standing({ kind, members, peer }, presence) {
@@ -26,7 +27,7 @@ export function makeHead(client, { title, state, about, typing }) {
     const { peer } = conversation;
     const name = client.site?.words.title ?? titleIn(conversation);
     const presence = peer && client.getPresence(peer);
-    set(title, "textContent", name);
+    set(title, "textContent", client.site?.words.title ?? distinctTitle(client, conversation));
     set(state, "textContent", client.site?.words.subtitle ?? standing(conversation, presence));
     set(typing, "textContent", writing(conversation.typing));
     const drawn = [id, name, conversation.avatar, presence?.state].join(" ");

@@ -8,6 +8,7 @@ import { face, isolated, nameOf, peopleIn, titleIn } from "./people.js";
 import { whereIs } from "./place.js";
 import { fold } from "./text.js";
 import { dayOf, shortTime } from "./time.js";
+import { distinctTitle } from "./titles.js";
 
 /** As in style.css: rows grow with the text. */
 const ROW_EM = 4.5;
@@ -94,7 +95,7 @@ export function makeList(client, { box, search, open, drawn, signal }) {
     const people = [...(entry.typing ?? []), ...peopleIn(entry.lastMessage ?? entry.message ?? {})];
     const isOpen = entry.id === selected;
     const drawn = [entry, presence, people.map((user) => nameOf(client, user)).join(), dayOf(now), isOpen];
-    drawn.push(entry.mutedUntil > now, searcher?.drawn(entry));
+    drawn.push(entry.mutedUntil > now, searcher?.drawn(entry), entry.peer && distinctTitle(client, entry));
     if (!row.drawn || drawn.some((value, place) => value !== row.drawn[place])) {
       const nodes = entry.kind ? contents(client, entry, { presence, isOpen, now }) : searcher.contents(entry, now);
       row.node.replaceChildren(...nodes);
@@ -232,7 +233,7 @@ function contents(client, entry, { presence, isOpen, now }) {
   const top = make(
     "span",
     { className: "line" },
-    isolatedTitle(title),
+    isolatedTitle(distinctTitle(client, entry)),
     muted && icon("muted", t("muted")),
     activeAt > 0 && make("span", { className: "when" }, shortTime(activeAt, now)),
   );

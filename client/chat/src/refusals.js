@@ -1,6 +1,7 @@
 // @ts-check
 // The refusals of logins, dialogs and files. Reading and writing texts meets none of them, so the first paint goes without.
 
+import { t } from "./language.js";
 import { addRefusals, refusal } from "./words.js";
 
 /** @type {Record<string, string>} */
@@ -61,7 +62,20 @@ const REFUSALS = {
 addRefusals(REFUSALS);
 
 /**
- * A name that can be neither an id nor a mail address is as wrong as an unknown one.
+ * A name that can be neither an id nor a mail address is as wrong as an unknown one. Before the login, a user has no role.
  * @param {any} error of a login with a password
  */
-export const loginRefusal = (error) => refusal(error?.name === "invalid_field" ? { name: "bad_credentials" } : error);
+export function loginRefusal(error) {
+  if (error?.name === "forbidden") return t("The chat is not available now.");
+  return refusal(error?.name === "invalid_field" ? { name: "bad_credentials" } : error);
+}
+
+/**
+ * A password that was copied from a mail or a table often has a blank beside it. Blanks may also belong to a password, so it is
+ * tried as it was entered first.
+ * @param {string | undefined} password @param {any} error @returns {string | undefined} the password for a second attempt
+ */
+export function withoutBlanks(password, error) {
+  const trimmed = password?.trim();
+  return error?.name === "bad_credentials" && trimmed !== password ? trimmed : undefined;
+}

@@ -5,6 +5,7 @@ import { make } from "../dom.js";
 import { t } from "../language.js";
 import { face, isolated, titleIn } from "../people.js";
 import { fold } from "../text.js";
+import { distinctTitle } from "../titles.js";
 import { show } from "./dialogs.js";
 
 /** @import { ChatClient, Conversation } from "@campanile/client" */
@@ -26,12 +27,12 @@ export function chooseConversation(client, dialog, heading, choose) {
   function draw() {
     const wanted = fold(search.value);
     const found = items
-      .map((item) => ({ ...item, title: titleIn(item) }))
+      .map((item) => ({ ...item, title: titleIn(item), label: distinctTitle(client, item) }))
       .filter(({ title, peer }) => fold(`${title}\n${peer ?? ""}`).includes(wanted));
     const rows = found.slice(0, MOST).map((conversation) => {
-      const { id, peer, title, avatar } = conversation;
+      const { id, peer, title, label, avatar } = conversation;
       const button = make("button", { className: "person", type: "button", onclick: () => choose(conversation) });
-      button.append(face(peer ?? id, title, avatar), isolated(title));
+      button.append(face(peer ?? id, title, avatar), isolated(label));
       return make("li", {}, button);
     });
     list.replaceChildren(...(rows.length ? rows : [make("li", { className: "hint" }, t("No person or group found."))]));

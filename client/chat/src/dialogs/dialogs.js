@@ -3,6 +3,7 @@
 import { myDataAddress, stays } from "../account.js";
 import { icon, make, tell } from "../dom.js";
 import { ownFace, pictureButtons } from "../faces/buttons.js";
+import { withIds } from "../finder.js";
 import { form, passwordForm, rename } from "../forms.js";
 import { t } from "../language.js";
 import { alertChoices } from "../notifications/settings.js";
@@ -101,7 +102,9 @@ export function newConversation(client, dialog, open) {
     group.hidden = !asGroup.checked;
     notes.hidden = asGroup.checked;
     chosen.hidden = group.hidden || !members.size;
-    const chips = [...members].map(([user, called]) => {
+    const named = withIds([...members].map(([user, name]) => ({ user, name })));
+    const chips = named.map(({ user, name, about }) => {
+      const called = about ? `${name} (${about})` : name;
       const remove = () => {
         members.delete(user);
         draw();

@@ -118,6 +118,7 @@ export function memberList(client, id, chatWith) {
     ];
     const press = isOther &&
       chatWith && { type: "button", title: t("Begin a private chat"), onclick: () => chatWith(user) };
+    const manage = t("Manage {name}", { name: member.about ? `${name} (${user})` : name });
     const toggle = () => {
       managed = managed === user ? undefined : user;
       draw();
@@ -128,7 +129,7 @@ export function memberList(client, id, chatWith) {
       make(press ? "button" : "div", { className: "person", ...press }, contents),
       RANKS[own] > RANKS[role] &&
         (!isFixed || own === "owner") &&
-        iconButton("more", t("Manage {name}", { name }), { "aria-expanded": `${managed === user}`, onclick: toggle }),
+        iconButton("more", manage, { "aria-expanded": `${managed === user}`, onclick: toggle }),
       managed === user && actions(member, own),
     );
   }

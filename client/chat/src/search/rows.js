@@ -5,7 +5,7 @@ import { make } from "../dom.js";
 import { t } from "../language.js";
 import { isolatedTitle, lines } from "../list.js";
 import { fileIcon, inShort } from "../message.js";
-import { face, isolated, nameOf } from "../people.js";
+import { face, isolated, nameOf, titleIn } from "../people.js";
 import { shortTime } from "../time.js";
 import { titleOf } from "../titles.js";
 import { joinLabel, memberCount } from "./groups.js";
@@ -39,12 +39,13 @@ export const foundGroup = (group) => [
 
 /** @param {ChatClient} client @param {SearchHit} hit @param {number} now */
 export function foundMessage(client, { message, parts }, now) {
-  const { avatar, peer } = client.getConversation(message.conversation);
+  const conversation = client.getConversation(message.conversation);
+  const { avatar, peer } = conversation;
   const title = titleOf(client, message.conversation);
   const author = message.from === client.user ? t("You") : !peer && nameOf(client, message.from);
   const text = parts.some(({ marked }) => marked) ? partNodes(excerpt(parts)) : inShort(client, message);
   return [
-    face(peer ?? message.conversation, title, avatar),
+    face(peer ?? message.conversation, titleIn(conversation), avatar),
     lines(
       line(isolatedTitle(title), make("span", { className: "when" }, shortTime(message.time, now))),
       make("span", { className: "excerpt" }, author && [isolated(author), ": "], fileIcon(message), isolated(text)),

@@ -40,6 +40,7 @@ async function addPeople({ page, say, part, unfold, submit, check }) {
   await submit(one, ann, "Add the person");
   await one.getByRole("alert").getByText("ann").waitFor();
   assert.equal(await one.locator(".secret").count(), 1);
+  assert.equal(await one.locator(".secret").getByTitle(say("Copy the command")).count(), 0);
 
   const many = await unfold(page, "Add people from a spreadsheet");
   const buffer = Buffer.from(STAFF.join("\r\n"), "latin1");
@@ -153,6 +154,9 @@ for (const desk of DESKS.slice(0, isFullSize ? 2 : 1)) {
     const page = await browser.newPage({ ignoreHTTPSErrors: true, ...desk.options });
     page.setDefaultTimeout(PATIENCE_MS);
     page.on("pageerror", (error) => desk.flaws.push(String(error)));
+    // The link is pasted into a tab that asks for a token already.
+    await page.goto(cluster.console(1));
+    await page.locator("[name=token]").waitFor();
     await page.goto(`${cluster.console(1)}/#token=${cluster.token}`);
     await page.locator("#pages a").first().waitFor();
     await page.evaluate(await readFile(createRequire(import.meta.url).resolve("axe-core/axe.min.js"), "utf8"));

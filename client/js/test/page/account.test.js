@@ -23,6 +23,9 @@ after(async () => {
 
 test("a link from the office leads to an own password, and straight into the chat", { skip }, async () => {
   const page = await newPage(browser, PHONE);
+  // She pastes the link into the tab in which she could not log in.
+  await page.goto(server.url);
+  await page.locator("#login button.main:enabled").waitFor();
   await page.goto(`${server.url}/#user=alice&password=first`);
   const field = page.getByLabel("New password");
   await field.fill("short");

@@ -129,6 +129,33 @@ test("each view of the kit is right when it is empty, has one item, and has lost
   await allViewsAreEmpty();
 });
 
+test("a pasted password logs in, and two colleagues of one name are told apart", { skip }, async (t) => {
+  const twins = ["lee", "lee2"].map((user) => ({ user, name: "Sam Lee" }));
+  await backend.importUsers([{ user: "maya", password: "green tea at noon" }, ...twins]);
+  await backend.send({ user: "maya" }, "Hello", { from: "lee" });
+  const page = await pageOf(t, { user: "maya", password: "green tea at noon " });
+  await row(page, /^Sam Lee$/).click();
+  await backend.send({ user: "maya" }, "Hello", { from: "lee2" });
+  for (const { user } of twins) await row(page, `Sam Lee (${user})`).waitFor();
+  await see(page.locator("#title"), "Sam Lee (lee)");
+
+  await page.locator("#new").click();
+  await page.getByLabel("As a group").check();
+  for (const { user } of twins) await button(page, `Sam Lee ${user}`).click();
+  await button(page, "Leave out Sam Lee (lee2)").waitFor();
+});
+
+test("a second link to My data in one tab shows the data of its own user", { skip }, async (t) => {
+  const page = await newPage(browser);
+  t.after(() => page.context().close());
+  for (const name of ["ursula", "viktor"]) {
+    const { user, token } = await newUser(t, name);
+    await page.goto(`${dev.page}my-data#${new URLSearchParams({ user, token })}`);
+    await see(page, `to be sure: ${user}`);
+    assert.equal(new URL(page.url()).hash, "");
+  }
+});
+
 test("a group is for those who are invited, until its owner opens it, and never for the removed", {
   skip,
 }, async (t) => {

@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { broughtBy } from "../../../chat/src/account.js";
+import { ending } from "../../../chat/src/connection.js";
 import { deviceName } from "../../../chat/src/device-name.js";
 import { withEmoji } from "../../../chat/src/emoji/shortcodes.js";
 import { frameOf } from "../../../chat/src/files/about.js";
@@ -13,14 +14,34 @@ import { findLinks } from "../../../chat/src/links.js";
 import { parse } from "../../../chat/src/markup.js";
 import { saidIn } from "../../../chat/src/message.js";
 import { actorName } from "../../../chat/src/people.js";
+import { loginRefusal, withoutBlanks } from "../../../chat/src/refusals.js";
 import { newMentions } from "../../../chat/src/schedule/changes.js";
 import { serviceAddress, socketAddress } from "../../../chat/src/service.js";
 import { initials, isBigEmoji, toneOf } from "../../../chat/src/text.js";
 import { dayName, lastSeen } from "../../../chat/src/time.js";
-import { changeParts, refusal } from "../../../chat/src/words.js";
-import "../../../chat/src/refusals.js";
+import { distinctTitle } from "../../../chat/src/titles.js";
+import { changeParts, DELETED_USER, refusal } from "../../../chat/src/words.js";
 
 const cases = JSON.parse(readFileSync(new URL("../../../../tests/link-cases.json", import.meta.url), "utf8"));
+
+test("only chats with living people of one name show ids", () => {
+  const names = { sam: "Sam", sam2: "Sam", me: "Ann", ann: "Ann", gone: DELETED_USER, gone2: DELETED_USER };
+  const chats = Object.entries(names).map(([peer, title]) => ({ id: `p:me:${peer}`, peer, title }));
+  const items = [...chats, { id: "g:1", title: "Ann" }];
+  const client = { getConversations: () => ({ items }) };
+  assert.deepEqual(
+    items.map((item) => distinctTitle(client, item)),
+    ["Sam (sam)", "Sam (sam2)", "My notes", "Ann", "Deleted user", "Deleted user", "Ann"],
+  );
+});
+
+test("a refused login speaks of no role, and is repeated only for blanks", () => {
+  const error = { name: "forbidden" };
+  assert.doesNotMatch(loginRefusal(error) + ending({ error }), /role/);
+  assert.equal(withoutBlanks("a b ", error), undefined);
+  assert.equal(withoutBlanks("a b", { name: "bad_credentials" }), undefined);
+  assert.equal(withoutBlanks(" a b\t", { name: "bad_credentials" }), "a b");
+});
 
 test("links are those that the service's filter finds", () => {
   for (const { text, links } of cases)

@@ -9,7 +9,7 @@ import { bestLanguage, setLanguage, t, translate } from "#chat/language.js";
 import { backFromProvider, offerProviders, providersOf } from "#chat/login/providers.js";
 import { deviceMemory } from "#chat/memory.js";
 import { blockedList } from "#chat/personal/blocked-list.js";
-import { loginRefusal } from "#chat/refusals.js";
+import { loginRefusal, withoutBlanks } from "#chat/refusals.js";
 import { socketAddress } from "#chat/service.js";
 import { directoryOutage, refusal } from "#chat/words.js";
 import { copies } from "./copies.js";
@@ -109,6 +109,8 @@ function ended(login, { error }) {
     setStaying(login, false);
     return askForLogin(t("Please log in again."));
   }
+  const trimmed = withoutBlanks(login.password, error);
+  if (trimmed) return open({ ...login, password: trimmed });
   askForLogin(login.password ? loginRefusal(error) : refusal(error));
 }
 
@@ -173,6 +175,8 @@ async function begin() {
   const back = backFromProvider();
   const given = broughtBy(location.hash);
   history.replaceState(null, "", location.pathname + location.search);
+  // A link that is opened in this tab or frame loads no page, although it may be that of another user.
+  addEventListener("hashchange", () => broughtBy(location.hash).user && location.reload());
   const named = given.user ? { user: given.user, app: given.app ?? "main" } : undefined;
   /** @type {import("#chat/account.js").Account | undefined} */
   const account = named ? (stayingAs(named) ?? named) : staying()[0];

@@ -150,7 +150,8 @@ addEventListener("signed-out", () => {
   at("main").querySelector("input")?.focus();
 });
 addEventListener("setup-required", setUpFactor);
-addEventListener("hashchange", () => draw());
+// A link with a token may be pasted into a tab that shows the console already.
+addEventListener("hashchange", () => (location.hash.startsWith("#token=") ? location.reload() : draw()));
 addEventListener("click", ({ target }) => {
   if (target instanceof Element && target.closest("a[href^='#/']")) hideToast();
 });

@@ -32,7 +32,7 @@ function firstCode({ secret, qr }, changed) {
   const fields = [
     make("p", null, t("Scan this with an authenticator app, or type the key into it.")),
     make("img", { className: "qr", src: qr, alt: t("QR code with the key") }),
-    command(secret),
+    command(secret, t("Copy")),
     field(t("First code of the app"), {
       name: "code",
       required: true,

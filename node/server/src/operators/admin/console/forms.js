@@ -10,14 +10,13 @@ export const quoted = (text) => (/^[\w@%+=:,./-]+$/.test(text) ? text : `'${text
 
 /**
  * The command that does the same, to copy.
- * @param {string} text
+ * @param {string} text @param {string} [label] Of the button, if the text is no command.
  */
-export function command(text) {
+export function command(text, label = t("Copy the command")) {
   const copy = async () => {
     await navigator.clipboard.writeText(text);
     tell(t("Copied"));
   };
-  const label = t("Copy the command");
   const button = make(
     "button",
     { type: "button", className: "copy", title: label, "aria-label": label, onclick: copy },

@@ -83,7 +83,7 @@ export async function draw(_rest, redraw) {
           make("code", null, token),
         ),
         make("p", null, t("This link signs in with it:")),
-        command(`${location.origin}/#token=${token}`),
+        command(`${location.origin}/#token=${token}`, t("Copy")),
       );
       shown?.scrollIntoView({ block: "center" });
     },

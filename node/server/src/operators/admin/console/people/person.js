@@ -35,9 +35,9 @@ export const firstPassword = ({ password, until_ms, link }) =>
     "div",
     { className: "secret" },
     make("p", null, t("The first password. It is shown this once, and good until {time}:", { time: time(until_ms) })),
-    command(password),
+    command(password, t("Copy")),
     link && make("p", null, t("Or this link, with which the person chooses a password at once:")),
-    link && command(link),
+    link && command(link, t("Copy")),
   );
 
 /** The first password is shown this once. @param {Whose} whose @param {any} account */

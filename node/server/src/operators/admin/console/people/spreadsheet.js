@@ -104,7 +104,9 @@ function preview(app, list, changed) {
     await send(app, list, () => status.replaceChildren(totals(list)));
     details.replaceChildren(...report(list));
     const again = make("button", { type: "button", className: "link", onclick: save }, t("Download it again"));
-    const advice = t("Give each person their password from passwords.csv, then delete the file.");
+    const advice = t(
+      "Give each person their password from passwords.csv, then delete the file. These passwords do not expire: ask everybody to change theirs.",
+    );
     form.replaceWith(hasPasswords() ? make("p", { className: "secret" }, advice, " ", again) : "");
     status.focus();
   }
