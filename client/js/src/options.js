@@ -46,14 +46,12 @@ export function checkOptions({ url, storage, ...options }) {
 }
 
 /**
- * An option that is ignored does harm: with `only_to` outside of `more`, a message would reach the whole group.
+ * With `only_to` outside of `more`, a message would reach the whole group. Unknown names that do no harm pass.
  * @param {import("./types.js").SendOptions} [options]
  */
 export function checkSendOptions(options) {
-  // As a callback, `send` may get further arguments that are no options.
-  if (typeof options !== "object") return;
-  const { replyTo, mentions, more, ...rest } = options;
-  for (const [name, value] of Object.entries(rest)) {
-    if (value !== undefined) throw new TypeError(`${name} is no option: use replyTo, mentions or more`);
+  for (const [name, value] of Object.entries(options ?? {})) {
+    if (value && /^(only_?to|expires_?in_?ms|burn|file)$/i.test(name))
+      throw new TypeError(`${name} is no option: use replyTo, mentions or more`);
   }
 }

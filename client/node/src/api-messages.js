@@ -2,7 +2,7 @@ import { isDate } from "node:util/types";
 import { ApiBase } from "./api-base.js";
 import { withFile } from "./content.js";
 import { newId } from "./ids.js";
-import { refuseUnknown } from "./options.js";
+import { refuseIgnored } from "./options.js";
 import { allHits, fullPage } from "./search.js";
 
 /** @import * as Api from "../types/api.js" */
@@ -41,8 +41,7 @@ export class MessageApi extends ApiBase {
 
   /** @param {string | Partial<Api.Content>} content @param {FileSource | undefined} file @param {UploadOptions} upload */
   async #bodyOf(content, file, upload) {
-    const { name, thumbnail, onProgress, ...rest } = upload;
-    refuseUnknown(rest);
+    refuseIgnored(upload);
     return withFile(content, file === undefined ? undefined : await this.upload(file, upload));
   }
 
@@ -80,8 +79,7 @@ export class MessageApi extends ApiBase {
   }
 
   /** As the app itself, or with the rights of the user `by`. @param {string} conversation @param {number} seq @param {{ by?: string }} [options] */
-  async recall(conversation, seq, { by, ...rest } = {}) {
-    refuseUnknown(rest);
+  recall(conversation, seq, { by } = {}) {
     return this.request("POST /conversations/{conversation}/messages/{seq}/recall", {
       conversation,
       seq,
@@ -149,8 +147,7 @@ export class MessageApi extends ApiBase {
   }
 
   /** As the app itself, or with the rights of the user `by`. @param {string} conversation @param {number} seq @param {{ by?: string }} [options] */
-  async closePoll(conversation, seq, { by, ...rest } = {}) {
-    refuseUnknown(rest);
+  closePoll(conversation, seq, { by } = {}) {
     const name = "POST /conversations/{conversation}/messages/{seq}/poll/close";
     return this.request(name, { conversation, seq, body: { by } });
   }
@@ -202,8 +199,7 @@ export class MessageApi extends ApiBase {
    * @param {string} laterId
    * @param {{ from?: string }} [options] `from` is its sender: the app itself, if it is missing.
    */
-  async withdrawScheduled(laterId, { from = "system", ...rest } = {}) {
-    refuseUnknown(rest);
+  withdrawScheduled(laterId, { from = "system" } = {}) {
     return this.request("DELETE /users/{user}/scheduled/{later_id}", { user: from, later_id: laterId });
   }
 

@@ -1,6 +1,6 @@
 import { MessageApi } from "./api-messages.js";
 import { newId } from "./ids.js";
-import { refuseUnknown } from "./options.js";
+import { refuseIgnored } from "./options.js";
 
 /** @import * as Api from "../types/api.js" */
 
@@ -72,8 +72,7 @@ export class Server extends MessageApi {
    * @param {string} user
    * @param {{ mail?: boolean }} [options] `mail` sends the link to the user's mail address.
    */
-  async resetPassword(user, { mail = false, ...rest } = {}) {
-    refuseUnknown(rest);
+  resetPassword(user, { mail = false } = {}) {
     return this.request("POST /users/{user}/password/reset", { user, body: { mail } });
   }
 
@@ -124,8 +123,7 @@ export class Server extends MessageApi {
    * @param {"main" | "archive" | "hidden"} shelf
    * @param {{ returnsAfter?: number }} [options] A message with a higher seq than `returnsAfter` brings it back, too.
    */
-  async setShelf(user, conversation, shelf, { returnsAfter, ...rest } = {}) {
-    refuseUnknown(rest);
+  setShelf(user, conversation, shelf, { returnsAfter } = {}) {
     const body = { shelf, returns_after: returnsAfter };
     return this.request("PUT /users/{user}/conversations/{conversation}/shelf", { user, conversation, body });
   }
@@ -136,7 +134,7 @@ export class Server extends MessageApi {
    * @param {{ device?: string, keepOut?: boolean }} [options] `keepOut` is for a lost device: it cannot log in until `allowDevice`.
    */
   async revokeLogins(user, { device, keepOut = false, ...rest } = {}) {
-    refuseUnknown(rest);
+    refuseIgnored(rest);
     const body = keepOut ? { device, keep_out: true } : { device };
     return this.request("POST /users/{user}/revoke-logins", { user, body });
   }

@@ -215,20 +215,21 @@ test("a wrong address or key is told at once", () => {
   assert.throws(() => new Server({ url: "https://chat.example.org", apiKey: undefined }), /expected cak_/);
 });
 
-test("a request with an unknown option is not made without it", async (t) => {
-  const { server, asked } = await service(t);
+test("a request with a misspelled restriction is not made without it", async (t) => {
+  const { server, asked } = await service(t, { seq: 1 });
   const bob = { user: "bob" };
   for (const call of [
     () => server.send(bob, "secret", { onlyTo: ["bob"] }),
     () => server.send(bob, "once", { client_msg_id: "1", file: Buffer.from("a"), name: "a.txt" }),
     () => server.schedule(bob, "once", { when: new Date(), later_id: "1" }),
     () => server.broadcast("for staff", { kinds: ["staff"] }),
-    () => server.recall("p:alice:bob", 1, { from: "bob" }),
     () => server.revokeLogins("bob", { device: "phone", keep_out: true }),
   ]) {
     await assert.rejects(call, { name: "TypeError", message: /no such option/ });
   }
   assert.deepEqual(asked, []);
+  await server.send(bob, "shipped", { from: "shop", orderId: 7 });
+  assert.equal(asked.length, 1, "a program's own fields pass");
 });
 
 test("a stream that was read before is not sent as an empty file", async (t) => {
