@@ -267,6 +267,9 @@ impl Audience {
             }
         }
         users.retain(|user| message.is_for(user));
+        if !matches!(conversation, ConversationId::Group(_)) {
+            return Ok(users);
+        }
         // Users who only wrote while the group was live have not asked for its messages.
         let joined = read_each(users, |user| {
             query::is_live_writer(&view, app, conversation, &user).map(|is_writer| (!is_writer).then_some(user))

@@ -10,6 +10,8 @@ use crate::messaging::delivery::message::SessionNumber;
 
 /// Interval of the timer. The timeouts are seconds.
 const TICK: Duration = Duration::from_secs(1);
+/// Sessions that tick before the requests of the thread get their turn. Thousands would take tens of milliseconds.
+const TICKS_AT_ONCE: usize = 256;
 
 #[derive(Clone, Default)]
 pub(super) struct SessionRoster(Rc<RefCell<HashMap<SessionNumber, Weak<SessionContext>>>>);
@@ -24,7 +26,7 @@ impl SessionRoster {
             clock.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
             loop {
                 clock.tick().await;
-                ticking.tick();
+                ticking.tick().await;
             }
         });
         roster
@@ -38,9 +40,17 @@ impl SessionRoster {
         self.0.borrow().get(&session).and_then(Weak::upgrade)
     }
 
-    fn tick(&self) {
+    async fn tick(&self) {
+        let sessions: Vec<SessionNumber> = self.0.borrow().keys().copied().collect();
+        for part in sessions.chunks(TICKS_AT_ONCE) {
+            for session in part {
+                if !self.context(*session).is_some_and(|context| context.tick()) {
+                    self.0.borrow_mut().remove(session);
+                }
+            }
+            tokio::task::yield_now().await;
+        }
         let mut contexts = self.0.borrow_mut();
-        contexts.retain(|_, context| context.upgrade().is_some_and(|context| context.tick()));
         if contexts.capacity() > 4 * contexts.len() + 64 {
             contexts.shrink_to_fit();
         }

@@ -19,6 +19,8 @@ use crate::messaging::rates::OneRate;
 
 /// The rate is read again after this time, because a new leader may have read it before it had applied all entries.
 const RATE_TTL_MS: u64 = 1_000;
+/// The retries of refused messages are spread over at most this time.
+const RETRY_SPREAD_MS: u64 = 5_000;
 
 /// Remembers the rate, so that a message to an ordinary group costs no read.
 #[derive(Clone, Default)]
@@ -29,6 +31,18 @@ struct KnownRate {
     until_ms: u64,
     /// `None` if the group is not live.
     bucket: Option<(u32, OneRate)>,
+    /// The first time that no refused message has been given.
+    free_retry_ms: u64,
+}
+
+impl KnownRate {
+    /// Gives each refused message another time. Otherwise all would return for the one that the rate allows next.
+    fn retry_delay_ms(&mut self, now_ms: u64) -> u64 {
+        let delay_ms = self.free_retry_ms.saturating_sub(now_ms) % RETRY_SPREAD_MS;
+        let interval_ms = self.bucket.as_ref().map_or(0, |(rate, _)| 1_000 / u64::from(*rate).max(1));
+        self.free_retry_ms = now_ms + delay_ms + interval_ms;
+        delay_ms
+    }
 }
 
 impl LiveRate {
@@ -82,6 +96,22 @@ impl LiveRate {
         if let Some(code) = refusal_to_write(&view, key, author, action.original().is_some()).map_err(unreadable)? {
             return Err(ActionFailure::Rejected(code));
         }
-        bucket.check().map_err(|early| ActionFailure::TooOften { retry_after_ms: early.retry_after_ms })
+        bucket.check().map_err(|early| ActionFailure::TooOften {
+            retry_after_ms: early.retry_after_ms + self.0.lock().retry_delay_ms(now_ms()),
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn refused_messages_return_one_by_one_and_within_a_limit() {
+        let mut known = KnownRate { bucket: Some((20, OneRate::of_one_second(20))), ..KnownRate::default() };
+        let delays: Vec<_> = (0..500).map(|_| known.retry_delay_ms(7_000)).collect();
+        assert_eq!(delays[..3], [0, 50, 100]);
+        assert_eq!(delays.iter().max(), Some(&4_950));
+        assert_eq!(known.retry_delay_ms(7_000 + RETRY_SPREAD_MS), 0);
     }
 }

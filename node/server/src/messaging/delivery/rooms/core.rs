@@ -131,6 +131,11 @@ impl<C: Clone> RoomCore<C> {
         self.frames.push_back(frame);
     }
 
+    /// Returns false if viewers need nothing but counts.
+    pub(super) fn has_events(&self) -> bool {
+        self.frames.iter().any(|frame| frame.events > 0)
+    }
+
     /// The number of the next frame.
     pub(super) fn end(&self) -> usize {
         self.first + self.frames.len()

@@ -1,6 +1,6 @@
 //! Shows live rooms to their viewers.
 //!
-//! Each worker reads a room's new events at most four times a second, and writes the same frame to all its viewers. The
+//! Each worker reads a room's new events a few times a second, and writes the same frame to all its viewers. The
 //! newcomers of that time share one read of the newest messages. So reads do not grow with the crowd, and no copy of a
 //! message can outlive its recall, expiry or erasure.
 //!

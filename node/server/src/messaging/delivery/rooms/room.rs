@@ -1,7 +1,7 @@
 //! The task that serves a room on one worker. It reads and writes side by side, so that a long sweep over the viewers
 //! does not delay the next read.
 
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, BTreeSet, HashSet};
 use std::rc::Rc;
 use std::sync::Arc;
@@ -15,7 +15,7 @@ use node_base::clock::now_ms;
 use node_base::net::frames::encode;
 use tokio::sync::Notify;
 use tokio::task::yield_now;
-use tokio::time::{Instant, sleep_until, timeout};
+use tokio::time::{Instant, sleep, sleep_until, timeout};
 
 use super::core::{Newcomer, RoomCore, RoomFrame};
 use super::names::read_names;
@@ -25,13 +25,19 @@ use crate::messaging::delivery::message::SessionNumber;
 use crate::messaging::history::HistoryReader;
 
 const ROUND: Duration = Duration::from_millis(limits::LIVE_FLUSH_MS);
+/// While one sweep follows the other without a pause, collecting events saves no write and only delays them.
+const BUSY_ROUND: Duration = Duration::from_millis(80);
 const COUNTS_INTERVAL: Duration = Duration::from_millis(limits::LIVE_COUNTS_MS);
-/// Counts without events cost a write to every socket, so they wait one more interval for this many viewers.
-const VIEWERS_PER_INTERVAL: u64 = 10_000;
+/// Counts without events cost a write to every socket, so they wait one more interval for this many of the
+/// worker's viewers.
+const VIEWERS_PER_INTERVAL: u64 = 1_000;
+/// Such counts are spread over their interval, so that they do not delay other conversations.
+const COUNTS_PAUSE: Duration =
+    Duration::from_millis(limits::LIVE_COUNTS_MS * WRITES_AT_ONCE as u64 / VIEWERS_PER_INTERVAL / 2);
 /// Viewers are dismissed if the room cannot be read for this long.
 const READ_TIMEOUT: Duration = Duration::from_millis(limits::REQUEST_TIMEOUT_MS);
 /// Sockets that are written before the other sessions of the thread get their turn.
-const WRITES_AT_ONCE: usize = 48;
+const WRITES_AT_ONCE: usize = 24;
 /// Newcomers of one round. More of them would delay the next events.
 const NEWCOMERS_AT_ONCE: usize = 2_000;
 /// With this many authors on the viewers' screens, every erasure counts as that of an author.
@@ -53,6 +59,8 @@ pub(crate) struct WorkerRoom {
     core: RefCell<RoomCore<Rc<dyn RoomClient>>>,
     wake_reader: Notify,
     wake_writer: Notify,
+    /// The last sweep had events, and took longer than a round.
+    is_busy: Cell<bool>,
 }
 
 /// The state that one round leaves for the next.
@@ -74,7 +82,15 @@ struct RoomProgress {
 impl WorkerRoom {
     pub(super) fn new(key: RoomKey, shared: Arc<SharedRoom>, history: HistoryReader) -> Self {
         let core = RefCell::new(RoomCore::new());
-        Self { key, shared, history, core, wake_reader: Notify::new(), wake_writer: Notify::new() }
+        Self {
+            key,
+            shared,
+            history,
+            core,
+            wake_reader: Notify::new(),
+            wake_writer: Notify::new(),
+            is_busy: Cell::new(false),
+        }
     }
 
     pub(crate) fn group(&self) -> GroupId {
@@ -114,13 +130,19 @@ impl WorkerRoom {
         loop {
             self.wake_writer.notified().await;
             let end = self.core.borrow().end();
+            let began = self.core.borrow().has_events().then(Instant::now);
             let mut next = Some(0);
             while let Some(from) = next {
                 let now_ms = now_ms();
                 let write = |client: &Rc<dyn RoomClient>, frame: &RoomFrame| client.write(now_ms, frame);
                 next = self.core.borrow_mut().sweep(from, WRITES_AT_ONCE, |client| client.queued_bytes(), write);
-                yield_now().await;
+                if next.is_none() || self.core.borrow().has_events() {
+                    yield_now().await;
+                } else {
+                    sleep(COUNTS_PAUSE).await;
+                }
             }
+            self.is_busy.set(began.is_some_and(|began| began.elapsed() > ROUND));
             self.core.borrow_mut().swept(end);
             if self.core.borrow().has_newcomers() {
                 self.wake_reader.notify_one();
@@ -139,9 +161,12 @@ impl WorkerRoom {
                 *seen
             };
             self.check_erasures(&mut progress, erasures);
-            if progress.is_behind || self.core.borrow().has_newcomers() {
+            let has_newcomers = self.core.borrow().has_newcomers();
+            if progress.is_behind || has_newcomers {
                 self.round(&mut progress).await;
-                sleep_until(began + ROUND).await;
+                // A round for newcomers reads much more.
+                let is_short = self.is_busy.get() && !has_newcomers;
+                sleep_until(began + if is_short { BUSY_ROUND } else { ROUND }).await;
                 continue;
             }
             self.publish(&mut progress, false);
@@ -200,6 +225,9 @@ impl WorkerRoom {
             self.dismiss(WatchEnd::Ended, |_| true).await;
         }
         self.publish(progress, has_news);
+        if newcomers.is_empty() {
+            return;
+        }
         let mut greeting = vec![self.live_frame(recent, &names, true)];
         greeting.extend(progress.counts.iter().map(|(frame, _)| frame.clone()));
         let admission = |user: &Option<UserId>| admissions.get(user).cloned().unwrap_or(Err(ErrorCode::NotLive));
@@ -237,7 +265,7 @@ impl WorkerRoom {
         let mut counts = self.shared.counts.lock();
         counts.own_viewers += own;
         counts.own_viewers -= std::mem::replace(&mut progress.counted_viewers, own);
-        let intervals = if has_news { 1 } else { 1 + (counts.viewers() / VIEWERS_PER_INTERVAL) as u32 };
+        let intervals = if has_news { 1 } else { 1 + (own / VIEWERS_PER_INTERVAL) as u32 };
         let group = self.key.group;
         let frame = notice(&ServerFrame::LiveCounts { group, viewers: counts.viewers(), likes: counts.likes() });
         let is_due = |changed: &Instant| changed.elapsed() >= COUNTS_INTERVAL * intervals;
