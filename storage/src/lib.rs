@@ -43,6 +43,7 @@ pub use durations::{CLASS_ENDS_US, DurationCounts, Durations};
 pub use engine::{Compacted, DirectoryIdentity, Engine, EngineOptions, EngineStats, ScrubCursor, ScrubbedPiece};
 pub use error::{CompactError, Damage, DiskFault, OpenError, SealError, StorageError};
 pub use format::DirectoryFormat;
+pub use history::log::SegmentCursor;
 pub use key::hex;
 pub use limits::{
     AUDIT_BLOB_BYTES, AUDIT_KEY_MS, AUDIT_NOTE_BYTES, AUDIT_SILENCE_MS, AUDIT_SKELETON_BYTES, BACKUP_FRAME_BYTES,

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use chat::codec::{self, Kind};
 use chat::command::EntryBatch;
 use chat::ids::ShardId;
-use storage::{LogPayload, StorageError};
+use storage::{LogPayload, SegmentCursor, StorageError};
 
 use super::cluster::Cluster;
 use super::status::ShardDigest;
@@ -116,10 +116,20 @@ impl Cluster {
     /// Returns the commands of one log entry, which contain the message bodies. Waits in the same way as
     /// [`Cluster::view`].
     pub fn entry(&self, shard: ShardId, log_index: u64) -> Result<Option<EntryBatch>, ReplicaReadError> {
+        self.entry_near(shard, log_index, &mut SegmentCursor::default())
+    }
+
+    /// As [`Self::entry`], but quicker for an old entry near the last one that was read with `cursor`.
+    pub fn entry_near(
+        &self,
+        shard: ShardId,
+        log_index: u64,
+        cursor: &mut SegmentCursor,
+    ) -> Result<Option<EntryBatch>, ReplicaReadError> {
         let Some(replica) = self.inner.readable_replica(shard) else {
             return Ok(self.entries(shard, &[log_index])?.pop().flatten());
         };
-        match replica.health.check(replica.log.get(log_index))? {
+        match replica.health.check(replica.log.get_near(log_index, cursor))? {
             Some(record) => match &record.payload {
                 LogPayload::Batch(bytes) => Ok(Some(codec::decode(Kind::Entry, bytes)?)),
                 LogPayload::Blank | LogPayload::Membership(_) => Ok(None),

@@ -34,6 +34,11 @@ pub(crate) struct LogSegment {
     removed: Vec<u8>,
 }
 
+/// Keeps the segment of the last read open for its neighbours. It is for one request: it may still show records that
+/// were removed since, and holds on to their file.
+#[derive(Default)]
+pub struct SegmentCursor(Option<(LogSegment, Option<File>)>);
+
 fn bitmap(span: &Range<u64>, indexes: impl Iterator<Item = u64>) -> Vec<u8> {
     let mut bitmap = vec![0; (span.end - span.start).div_ceil(8) as usize];
     for bit in indexes.filter(|index| span.contains(index)).map(|index| (index - span.start) as usize) {
@@ -108,6 +113,10 @@ impl LogSegment {
     /// Returns the indexes in `range` that have a record, in order.
     pub(crate) fn indexes(&self, range: Range<u64>) -> impl Iterator<Item = u64> {
         self.in_file(range).filter(|index| !self.is_set(&self.removed, *index))
+    }
+
+    fn has(&self, index: u64) -> bool {
+        self.indexes(index..index + 1).next().is_some()
     }
 
     fn in_file(&self, range: Range<u64>) -> impl Iterator<Item = u64> {
@@ -259,12 +268,17 @@ pub(crate) fn read(
 }
 
 /// Returns the decrypted record at `index`, wherever it is.
-pub(crate) fn get(disk: &RecordDatabase, shard: ShardId, index: u64) -> Result<Option<Vec<u8>>, StorageError> {
+pub(crate) fn get(
+    disk: &RecordDatabase,
+    shard: ShardId,
+    index: u64,
+    cursor: &mut SegmentCursor,
+) -> Result<Option<Vec<u8>>, StorageError> {
     if let Some(plain) = disk.get(&key::log(shard, index))? {
         return Ok(Some(plain));
     }
     // A record is in its segment before it leaves sled. Only a failed read can have met a segment being replaced.
-    get_in_segment(disk, shard, index).or_else(|_| {
+    get_in_segment(disk, shard, index, cursor).or_else(|_| {
         read(disk, shard, index..index + 1, 0)?.get(&index).map(|sealed| open(disk, shard, index, sealed)).transpose()
     })
 }
@@ -273,9 +287,21 @@ pub(crate) fn get_in_segment(
     disk: &RecordDatabase,
     shard: ShardId,
     index: u64,
+    cursor: &mut SegmentCursor,
 ) -> Result<Option<Vec<u8>>, StorageError> {
-    let Some(segment) = LogSegment::at_or_after(disk, shard, index)? else { return Ok(None) };
-    segment.read(disk, index..index + 1, 0)?.get(&index).map(|sealed| open(disk, shard, index, sealed)).transpose()
+    let (segment, file) = match cursor.0.take() {
+        Some((segment, file)) if segment.shard == shard && segment.has(index) => (segment, file),
+        _ => {
+            let next = LogSegment::at_or_after(disk, shard, index)?;
+            let Some(segment) = next.filter(|segment| segment.has(index)) else { return Ok(None) };
+            let file = disk.segment_files.open(shard, segment.name.id)?;
+            (segment, file)
+        }
+    };
+    let sealed = read_record(file.as_ref(), segment.count_before(index)).unwrap_or_default();
+    let plain = open(disk, shard, index, &sealed)?;
+    cursor.0 = Some((segment, file));
+    Ok(Some(plain))
 }
 
 pub(crate) fn open(disk: &RecordDatabase, shard: ShardId, index: u64, sealed: &[u8]) -> Result<Vec<u8>, StorageError> {

@@ -10,6 +10,7 @@ use parking_lot::Mutex;
 use crate::disk::{self, RecordDatabase, Write};
 use crate::error::StorageError;
 use crate::history;
+use crate::history::log::SegmentCursor;
 use crate::key::{self, meta};
 use crate::limits::{DAMAGED_TAIL_RECORDS, LOG_TAIL_BYTES};
 use crate::record::{self, LogPosition, LogRecord, StateMarker};
@@ -117,7 +118,12 @@ impl LogMemory {
         self.contents.lock().bounds
     }
 
-    pub(crate) fn get(&self, disk: &RecordDatabase, index: u64) -> Result<Option<Arc<LogRecord>>, StorageError> {
+    pub(crate) fn get(
+        &self,
+        disk: &RecordDatabase,
+        index: u64,
+        cursor: &mut SegmentCursor,
+    ) -> Result<Option<Arc<LogRecord>>, StorageError> {
         {
             let contents = self.contents.lock();
             if contents.bounds.last.is_none_or(|last| index > last.index) {
@@ -128,7 +134,7 @@ impl LogMemory {
             }
         }
         let key = key::log(self.shard, index);
-        let plain = history::log::get(disk, self.shard, index)?;
+        let plain = history::log::get(disk, self.shard, index, cursor)?;
         plain.map(|plain| decode(&key, index, &plain).map(Arc::new)).transpose()
     }
 

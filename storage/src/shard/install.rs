@@ -14,7 +14,7 @@ use super::snapshot::SnapshotSource;
 use super::state::{StateShared, StateStore};
 use crate::disk::{RecordDatabase, Write};
 use crate::error::StorageError;
-use crate::history::log::{end_of_segments, get_in_segment};
+use crate::history::log::{SegmentCursor, end_of_segments, get_in_segment};
 use crate::key::{self, STATE_SPACES, meta};
 use crate::limits::{CHUNKS_IN_QUEUE, REMOVE_KEYS, STATE_KEY_BYTES, STATE_VALUE_BYTES};
 use crate::memory::{LogAfterInstall, LogBounds, StagedSnapshot, StateLayout};
@@ -152,7 +152,8 @@ impl InstallStage<'_> {
         let unapplied = memory.applied().position.map_or(0, |applied| applied.index + 1);
         let end = end_of_segments(&shared.disk, *shard)?.min(self.own_last.map_or(0, |last| last.index + 1));
         for index in unapplied..end {
-            if let (Some(received), Some(ours)) = (get_in_segment(&shared.disk, *shard, index)?, log.get(index)?)
+            let received = get_in_segment(&shared.disk, *shard, index, &mut SegmentCursor::default())?;
+            if let (Some(received), Some(ours)) = (received, log.get(index)?)
                 && received != record::encode(&*ours)
             {
                 return self.truncate_before(index);

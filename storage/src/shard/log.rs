@@ -11,6 +11,7 @@ use parking_lot::{Mutex, MutexGuard};
 use crate::disk::Write;
 use crate::error::StorageError;
 use crate::history;
+use crate::history::log::SegmentCursor;
 use crate::key::{self, meta};
 use crate::limits::PAYLOAD_BYTES;
 use crate::memory::{LogBounds, LogMemory};
@@ -69,7 +70,7 @@ impl LogShared {
     }
 
     pub(crate) fn get(&self, index: u64) -> Result<Option<Arc<LogRecord>>, StorageError> {
-        self.memory.get(&self.shared.disk, index)
+        self.memory.get(&self.shared.disk, index, &mut SegmentCursor::default())
     }
 
     /// Returns the write of the committed position if it has changed since the last call.
@@ -145,6 +146,11 @@ impl LogStore {
     /// Returns the record at `index` if it exists, even if it is purged.
     pub fn get(&self, index: u64) -> Result<Option<Arc<LogRecord>>, StorageError> {
         self.0.get(index)
+    }
+
+    /// As [`Self::get`], but quicker for an old record near the last one that was read with `cursor`.
+    pub fn get_near(&self, index: u64, cursor: &mut SegmentCursor) -> Result<Option<Arc<LogRecord>>, StorageError> {
+        self.0.memory.get(&self.0.shared.disk, index, cursor)
     }
 
     /// Returns the indexes of damaged records behind the last known one, in order. Their positions are unknown here.

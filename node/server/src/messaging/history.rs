@@ -16,7 +16,7 @@ use chat::state::query::{self, Located};
 use chat::wire::{Body, EventContent, ServerFrame, WireEvent};
 use cluster::{Cluster, ReplicaReadError, ShardView};
 use node_base::net::frames::{encode, encode_text};
-use storage::{BodyContext, BodySealer, SealError, StorageError, TextKind, Texts};
+use storage::{BodyContext, BodySealer, SealError, SegmentCursor, StorageError, TextKind, Texts};
 
 mod calls;
 mod erased;
@@ -250,6 +250,7 @@ impl HistoryReader {
         let mut remote_entries = self.read_remote_entries(shard, &located)?;
         // Neighbouring events are often in the same entry.
         let mut entry: Option<(u64, EntryBatch)> = None;
+        let mut cursor = SegmentCursor::default();
         let mut events = Vec::with_capacity(located.len());
         let mut bytes = 0;
         for at in located {
@@ -259,7 +260,7 @@ impl HistoryReader {
                     if entry.as_ref().is_none_or(|(index, _)| *index != log_index) {
                         let read = match remote_entries.remove(&log_index) {
                             Some(read) => Some(read),
-                            None => self.cluster.entry(shard, log_index)?,
+                            None => self.cluster.entry_near(shard, log_index, &mut cursor)?,
                         };
                         let read = read.ok_or(HistoryError::Missing { seq })?;
                         entry = Some((log_index, read));
