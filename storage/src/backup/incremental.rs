@@ -1,18 +1,14 @@
 //! Writes a backup that shares its unchanged parts with an earlier one, and checks it (ADR 141).
 
-use std::collections::HashMap;
 use std::path::Path;
 
 use chat::ids::{NodeId, ShardId};
-use chat::state::record::Slot;
-use chat::state::walk::{self, EventIndexRecord};
 
+use super::count::MessageCounter;
 use super::error::{BackupError, io_error};
 use super::gaps::BackupGap;
 use super::key::BackupKey;
-use super::log_plan::IndexBitmap;
 use super::manifest::{BackupManifest, FILE, SHARED_FORMAT};
-use super::parallel::map_in_parallel;
 use super::parts::{PartFiles, SharedPart, write_synced};
 use super::pool::PartPool;
 use super::read::Backup;
@@ -48,8 +44,8 @@ pub struct IncrementalWriter {
     key: BackupKey,
     pub(super) pool: PartPool,
     pub(super) manifest: BackupManifest,
-    /// The log records of each complete shard.
-    pub(super) indexes: Vec<IndexBitmap>,
+    /// It has no shards in a backup without a base, which reads everything.
+    pub(super) counter: MessageCounter,
 }
 
 impl IncrementalWriter {
@@ -73,7 +69,7 @@ impl IncrementalWriter {
             manifest.round = Some(base.round.unwrap_or(0) + 1);
             pool.adopt_base(dir, base);
         }
-        Ok(Self { staging, key: key.clone(), pool, manifest, indexes: Vec::new() })
+        Ok(Self { staging, key: key.clone(), pool, manifest, counter: MessageCounter::default() })
     }
 
     /// Returns the bytes of a shard's state that need no copy if `node` still has its segments.
@@ -86,7 +82,7 @@ impl IncrementalWriter {
         self.manifest.one_moment = one_moment;
         self.manifest.cuts.clear();
         self.manifest.parts.clear();
-        self.indexes.clear();
+        self.counter = MessageCounter::default();
     }
 
     /// Reads the new chunks again, and looks for messages without a log record. Without a base, it reads everything and
@@ -116,13 +112,9 @@ impl IncrementalWriter {
             self.note_digests()?;
         }
         let mut checked = Vec::new();
-        let shards: Vec<(u16, &IndexBitmap)> = (0..).zip(&self.indexes).collect();
-        let counts = map_in_parallel(
-            &shards,
-            |(shard, indexes)| if has_base { self.count_messages(*shard, indexes) } else { Ok(None) },
-        );
-        for (shard, count) in (0..).zip(counts) {
-            if let Some(messages) = count? {
+        let counts = self.counter.counts();
+        for shard in self.manifest.cuts.iter().map(|cut| cut.shard) {
+            if let Some(&messages) = counts.get(&shard) {
                 checked.push(CheckedShard { gaps: Vec::new(), messages, with_files: None });
                 continue;
             }
@@ -159,36 +151,6 @@ impl IncrementalWriter {
             cut.records = found.records;
         }
         Ok(())
-    }
-
-    /// Counts the messages by the index pages alone. Returns none if one has no log record. Old pages count, too:
-    /// otherwise a record that the replica has lost would look like one that retention has removed.
-    fn count_messages(&self, shard: u16, indexes: &IndexBitmap) -> Result<Option<u64>, BackupError> {
-        let parts: Vec<&SharedPart> = self.manifest.parts.iter().filter(|part| part.shard == shard).collect();
-        let floors = self.pool.files.merge(shard, parts.iter().map(|part| &part.floors[..]).collect());
-        let pages = self.pool.files.merge(shard, parts.iter().map(|part| &part.pages[..]).collect());
-        let mut oldest_seqs = HashMap::new();
-        let mut messages = 0;
-        for pair in floors.chain(pages) {
-            let (key, value) = pair?;
-            let Some((app, conversation, record)) = walk::parse_event_index(&key, &value) else { continue };
-            let (first_seq, slots) = match record {
-                EventIndexRecord::Floor { oldest_seq } => {
-                    oldest_seqs.insert((app, conversation), oldest_seq);
-                    continue;
-                }
-                EventIndexRecord::Slots { first_seq, slots } => (first_seq, slots),
-            };
-            let oldest_seq: u64 = oldest_seqs.get(&(app, conversation)).copied().unwrap_or(0);
-            for slot in slots.into_iter().skip(oldest_seq.saturating_sub(first_seq) as usize) {
-                let (Slot::Message { log_index, .. } | Slot::Edit { log_index, .. }) = slot else { continue };
-                if !indexes.contains(log_index) {
-                    return Ok(None);
-                }
-                messages += 1;
-            }
-        }
-        Ok(Some(messages))
     }
 
     /// Writes the manifest and renames the directory. The backup is complete on return.

@@ -14,6 +14,7 @@
 //! From feature level 7 on, a backup has format 2: it consists of [`parts`] that it can share with others. [`incremental`]
 //! writes it, [`pool`] has the parts that it can reuse, and [`log_plan`] and [`receive`] get the rest (ADR 141).
 
+mod count;
 mod error;
 mod gaps;
 mod incremental;

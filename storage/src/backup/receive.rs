@@ -138,6 +138,9 @@ impl<'w> LayerReceiver<'w> {
         if usize::from(self.shard.0) != self.writer.manifest.cuts.len() {
             return Err(self.error("it is out of order"));
         }
+        if self.writer.manifest.round.is_some() {
+            self.writer.counter.add(self.writer.pool.files.clone(), self.shard.0, parts.clone(), self.stored);
+        }
         self.ranges.sort_by_key(|part| part.log.as_ref().map(|range| range.first));
         parts.append(&mut self.ranges);
         self.writer.manifest.cuts.push(ShardManifest {
@@ -152,7 +155,6 @@ impl<'w> LayerReceiver<'w> {
             chunks: Vec::new(),
         });
         self.writer.manifest.parts.append(&mut parts);
-        self.writer.indexes.push(self.stored);
         Ok(())
     }
 

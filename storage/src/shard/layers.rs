@@ -121,6 +121,10 @@ impl LayeredCopy {
         self.state.shared.submit_and_wait(WriterWork::Writes(Vec::new()))?;
         let segments = self.segments.iter().map(|segment| segment.id()).collect();
         send(LayerFrame::Outline { position: self.position, segments })?;
+        // The changes come first, so that the reader has work while the indexes are gathered.
+        while let Some(frame) = recent.next_item::<LayerFrame>()? {
+            send(frame)?;
+        }
         for start in (0..=self.position.index).step_by(BACKUP_FRAME_INDEXES) {
             let end = (self.position.index + 1).min(start + BACKUP_FRAME_INDEXES as u64);
             let mut words = vec![0u64; (end - start).div_ceil(64) as usize];
@@ -130,9 +134,6 @@ impl LayeredCopy {
             send(LayerFrame::Indexes(words))?;
         }
         self.copy_guard.check()?;
-        while let Some(frame) = recent.next_item::<LayerFrame>()? {
-            send(frame)?;
-        }
         send(LayerFrame::LayerEnd)
     }
 

@@ -181,6 +181,21 @@ fn a_damaged_chunk_is_not_handed_on_for_ever() {
 }
 
 #[test]
+fn a_damaged_index_page_is_copied_again_by_the_next_cut() {
+    let node = BackedUpNode::new("bob", 2_000);
+    node.back_up("first", BackupReuse::Unfinished);
+    let mut writer = node.begin("second", BackupReuse::Base(&node.path("first")));
+    let pages = writer.pool.of_shard(0).find_map(|part| part.pages.first().copied()).unwrap();
+    fs::write(writer.pool.files.dir.join(pages.file(0)), vec![0; pages.len as usize]).unwrap();
+    node.copy(&mut writer).unwrap();
+    assert!(matches!(writer.check(), Err(BackupError::Content { .. })));
+    node.copy(&mut writer).unwrap();
+    assert_eq!(writer.check().unwrap(), [CheckedShard { gaps: Vec::new(), messages: 2_000, with_files: None }]);
+    writer.finish().unwrap();
+    node.assert_complete("second", 2_000);
+}
+
+#[test]
 fn a_base_of_another_cluster_key_or_history_is_not_reused() {
     let node = BackedUpNode::new("bob", 50);
     let (whole, _) = node.back_up("base", BackupReuse::Unfinished);
