@@ -6,15 +6,20 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use chat::ids::{NodeId, ShardId};
-use tokio::time::{Instant, sleep};
+use chat::level;
+use futures_util::future::join_all;
+use tokio::time::{Instant, sleep, timeout};
 
 use crate::context::ClusterInner;
+use crate::peer::message::{PeerRequest, Response};
 use crate::replica::Replica;
 
 /// Interval at which the remaining shards are checked.
 const CHECK_INTERVAL: Duration = Duration::from_millis(20);
 /// A transfer without success is repeated after this time, with another successor if there is one.
 const ATTEMPT: Duration = Duration::from_secs(1);
+/// Time in which a successor has to show that it applies entries.
+const PROBE_TIMEOUT: Duration = Duration::from_millis(250);
 /// Number of entries that the next leader may lack. It receives them before it stands for election.
 pub(crate) const LAG_MAX: u64 = 16;
 
@@ -29,6 +34,7 @@ pub(crate) async fn transfer_all(inner: &Arc<ClusterInner>, within: Duration) ->
             return led.len();
         }
         let mut has_candidates = false;
+        let mut transfers = Vec::new();
         for replica in &led {
             let candidates = candidates(inner, replica);
             has_candidates |= !candidates.is_empty();
@@ -37,16 +43,44 @@ pub(crate) async fn transfer_all(inner: &Arc<ClusterInner>, within: Duration) ->
                 continue;
             }
             let Some(to) = successor(&candidates, replica.shard, attempts) else { continue };
-            tried.insert(replica.shard, (Instant::now(), attempts + 1));
-            if !replica.transfer_leadership(to).await {
-                return led.len();
-            }
+            transfers.push(async move {
+                let to = prefer_applying(to, &candidates, move |node| applies_entries(inner, node, replica)).await;
+                let is_running = replica.leader() != Some(inner.node) || replica.transfer_leadership(to).await;
+                is_running.then_some((replica.shard, attempts + 1))
+            });
+        }
+        for transfer in join_all(transfers).await {
+            let Some((shard, attempts)) = transfer else { return led.len() };
+            tried.insert(shard, (Instant::now(), attempts));
         }
         if !has_candidates {
             return led.len();
         }
         sleep(CHECK_INTERVAL).await;
     }
+}
+
+/// Returns `chosen`, unless only the best other candidate applies entries. A node that leaves cannot wait for one.
+async fn prefer_applying<F: Future<Output = bool>>(
+    chosen: NodeId,
+    candidates: &[(NodeId, u64)],
+    applies: impl Fn(NodeId) -> F,
+) -> NodeId {
+    let Some(&(other, _)) = candidates.iter().find(|(node, _)| *node != chosen) else { return chosen };
+    for node in [chosen, other] {
+        if timeout(PROBE_TIMEOUT, applies(node)).await == Ok(true) {
+            return node;
+        }
+    }
+    chosen
+}
+
+/// A replica that rebuilds its state has a complete log, but applies nothing, and so could not answer a write.
+pub(crate) async fn applies_entries(inner: &ClusterInner, node: NodeId, replica: &Replica) -> bool {
+    let read = PeerRequest::Read { shard: replica.shard, at_least: replica.applied_index(), reads: Vec::new() };
+    // Older nodes do not know the request.
+    inner.feature_levels.enabled() < level::PLACEMENT
+        || matches!(inner.call_peer(node, read).await, Ok(Response::Read(_)))
 }
 
 /// Returns the connected voters that may lead, those with the longest logs first.
@@ -71,6 +105,7 @@ pub(crate) fn successor(candidates: &[(NodeId, u64)], shard: ShardId, attempts: 
 #[cfg(test)]
 mod tests {
     use std::collections::BTreeSet;
+    use std::future::{pending, ready};
 
     use super::*;
 
@@ -82,5 +117,15 @@ mod tests {
         let again: BTreeSet<_> = (1..4).map(|attempt| successor(&candidates, ShardId(0), attempt).unwrap()).collect();
         assert_eq!(again.len(), 3, "after failures every candidate has a turn");
         assert_eq!(successor(&[], ShardId(0), 0), None);
+    }
+
+    #[tokio::test]
+    async fn a_successor_that_applies_nothing_is_the_last_resort() {
+        let candidates = [(2, 100), (3, 100)];
+        assert_eq!(prefer_applying(3, &candidates, |_| ready(true)).await, 3);
+        assert_eq!(prefer_applying(3, &candidates, |node| ready(node == 2)).await, 2);
+        assert_eq!(prefer_applying(3, &candidates, |_| ready(false)).await, 3);
+        let third_is_silent = |node: NodeId| async move { node == 2 || pending::<bool>().await };
+        assert_eq!(prefer_applying(3, &candidates, third_is_silent).await, 2);
     }
 }

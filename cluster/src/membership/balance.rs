@@ -8,11 +8,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use chat::ids::{NodeId, ShardId};
-use chat::level;
 
 use crate::context::ClusterInner;
-use crate::leadership::transfer::{self, LAG_MAX};
-use crate::peer::message::{PeerRequest, Response};
+use crate::leadership::transfer::{self, LAG_MAX, applies_entries};
 use crate::replica::Replica;
 
 /// Interval of the check.
@@ -50,14 +48,6 @@ pub(crate) async fn run(inner: Arc<ClusterInner>) {
         }
         waiting = next_waiting;
     }
-}
-
-/// A replica that rebuilds its state has a complete log, but applies nothing, and so could not answer a write.
-async fn applies_entries(inner: &ClusterInner, node: NodeId, replica: &Replica) -> bool {
-    let read = PeerRequest::Read { shard: replica.shard, at_least: replica.applied_index(), reads: Vec::new() };
-    // Older nodes do not know the request.
-    inner.feature_levels.enabled() < level::PLACEMENT
-        || matches!(inner.call_peer(node, read).await, Ok(Response::Read(_)))
 }
 
 /// A node that should take over the leadership after that many checks in a row.

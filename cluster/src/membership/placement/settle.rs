@@ -10,7 +10,7 @@ use openraft::async_runtime::watch::WatchReceiver;
 use openraft::errors::RaftError;
 
 use crate::context::ClusterInner;
-use crate::leadership::transfer::LAG_MAX;
+use crate::leadership::transfer::{LAG_MAX, applies_entries};
 use crate::peer::PEER_TIMEOUT;
 use crate::peer::connection::PeerConnection;
 use crate::peer::message::{PeerFailure, PeerRequest, Response};
@@ -41,7 +41,7 @@ pub(crate) struct CurrentShard {
 pub(crate) enum PlacementStep {
     /// The target is reached.
     Settled,
-    /// A new voter does not have all entries yet.
+    /// A new voter does not have all entries yet, or no voter can take over.
     Wait,
     AddLearner(NodeId),
     SetVoters(BTreeSet<NodeId>),
@@ -102,9 +102,19 @@ pub(crate) async fn serve(inner: &ClusterInner, replica: &Replica, target: Shard
     }
     // Only one change at a time. The caller asks again.
     let Ok(_changing) = replica.membership_lock.try_lock() else { return Response::Failed(PeerFailure::Overloaded) };
-    let current = current_shard(inner, replica);
-    let step = next_step(&current, &target);
+    let mut current = current_shard(inner, replica);
+    let mut step = next_step(&current, &target);
     let behind = target.members.difference(&current.up_to_date).copied().collect();
+    while let PlacementStep::HandOver(to) = step
+        && !applies_entries(inner, to, replica).await
+    {
+        current.up_to_date.remove(&to);
+        step = next_step(&current, &target);
+    }
+    // An election may have begun while the successors were asked.
+    if replica.leader() != Some(inner.node) {
+        return Response::Failed(PeerFailure::NotLeader { leader: replica.leader() });
+    }
     let settled = step == PlacementStep::Settled;
     if !matches!(step, PlacementStep::Settled | PlacementStep::Wait) {
         tracing::info!(event = "placement", shard = %replica.shard, ?step, "changing the members of the shard");
