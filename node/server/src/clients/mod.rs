@@ -15,6 +15,7 @@ mod file_holders;
 pub(crate) mod link_previews;
 pub(crate) mod listener;
 pub(crate) mod long_polling;
+mod node_addresses;
 pub mod page;
 pub(crate) mod page_reads;
 pub(crate) mod server_api;

@@ -8,7 +8,6 @@
 mod assets;
 mod built;
 mod manifest;
-mod members;
 
 use std::net::IpAddr;
 use std::sync::Arc;
@@ -22,6 +21,7 @@ use node_base::net::http::get_or_head;
 use serde::Serialize;
 
 use crate::assets::{content_type, secure_response};
+use crate::clients::node_addresses;
 
 /// Browsers show the chat page without asking, which on a slow network takes seconds. The page then asks by itself
 /// whether there is a newer one.
@@ -64,7 +64,7 @@ impl ChatPage {
 
     fn nodes(&self) -> Vec<NodeHint> {
         let members = match &self.cluster {
-            Some(cluster) => members::current(&self.config, cluster.peers()),
+            Some(cluster) => node_addresses::current(&self.config, cluster.peers()),
             None => self.config.members(),
         };
         let mut nodes: Vec<NodeHint> = Vec::new();
