@@ -1,3 +1,4 @@
-import "./page/kit-4Z5PKU4T.js";
-import "./page/chunk-BD246UGW.js";
-import "./page/chunk-P5BRNVX4.js";
+import "./page/kit-RCR65XNR.js";
+import "./page/chunk-BPZRVOG4.js";
+import "./page/chunk-EWUNRUUJ.js";
+import "./page/chunk-HYIF45QB.js";
