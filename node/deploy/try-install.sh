@@ -3,7 +3,7 @@
 #
 #   try-install.sh [--to DIR] [OPTION...]
 #
-# DIR keeps the program. The options are those of `cargo install`, by default `--profile dist`: `--debug` is quicker, `--rev` names a commit.
+# DIR keeps the program. The options are those of `cargo install`: `--debug` is quicker, `--rev` names a commit.
 set -eu
 
 root=$(cd "$(dirname "$0")/../.." && pwd)
@@ -15,10 +15,9 @@ if [ "${1:-}" = --to ]; then
     to=$(realpath -m "${2:?names a directory}")
     shift 2
 fi
-[ $# -gt 0 ] || set -- --profile dist
 
 cd "$work"
-RUSTFLAGS='--cfg poly1305_backend="soft"' cargo install --locked --force --git "file://$root" --root "$to" "$@" campanile
+cargo install --force --git "file://$root" --root "$to" "$@" campanile
 PATH=$to/bin:$PATH
 
 port=$((20000 + $$ % 400 * 20))

@@ -17,7 +17,7 @@ use crate::usage::UsageSpan;
 const BUSY_SHARE: f64 = 0.85;
 const LAG_MS: f64 = 5.0;
 
-/// Includes the build profile: published figures are made with `dist`.
+/// Includes the build profile: published figures are made with `release`.
 const VERSION: &str = concat!(env!("CARGO_PKG_VERSION"), " (", env!("BUILD_PROFILE"), ")");
 
 /// Maximum number of notes of a run.

@@ -14,6 +14,7 @@ use storage::audit::Verifier;
 use super::audit_commands::read_verifiers;
 use super::evidence_args::{EvidenceCommand, EvidenceVerifyArgs, OpenArgs};
 use super::output::{print, print_json, print_result};
+use super::read_progress::ProgressReader;
 use super::{Code, CommandFailure, Exit, load_config, load_keys, read_file};
 use node_base::clock::display_utc;
 use node_base::quoting::shell_quoted;
@@ -29,9 +30,10 @@ pub(super) fn run(command: EvidenceCommand) -> Result<(), CommandFailure> {
 }
 
 /// A package can be larger than the memory.
-fn reader(file: &Path) -> Result<BufReader<File>, CommandFailure> {
+fn reader(file: &Path, passes: u64) -> Result<BufReader<ProgressReader<File>>, CommandFailure> {
     let opened = File::open(file).map_err(|error| CommandFailure::unreadable(file, &error))?;
-    Ok(BufReader::with_capacity(BUFFER_BYTES, opened))
+    let bytes = opened.metadata().map_or(0, |metadata| metadata.len());
+    Ok(BufReader::with_capacity(BUFFER_BYTES, ProgressReader::new(opened, passes * bytes)))
 }
 
 fn open_package(OpenArgs { config, file, to }: &OpenArgs) -> Result<(), CommandFailure> {
@@ -39,13 +41,15 @@ fn open_package(OpenArgs { config, file, to }: &OpenArgs) -> Result<(), CommandF
     let unopened =
         |why: String| CommandFailure::new(Code::Audit, Exit::Failed, format!("cannot open {}: {why}", file.display()));
     let identity = AgeIdentity::of_cluster(&keys.cluster).map_err(|error| unopened(error.to_string()))?;
-    let mut chunks = AgeOpener::new(reader(file)?, &identity).map_err(|error| unopened(error.to_string()))?;
+    let mut chunks = AgeOpener::new(reader(file, 1)?, &identity).map_err(|error| unopened(error.to_string()))?;
     let unwritable = |error: std::io::Error| CommandFailure::unwritable(to, &error);
     let mut new = File::options().write(true).create_new(true).mode(0o600).open(to).map_err(unwritable)?;
     let written = chunks.try_for_each(|chunk| {
         let chunk = chunk.map_err(|error| unopened(error.to_string()))?;
         new.write_all(&chunk).map_err(unwritable)
     });
+    // This clears the progress bar.
+    drop(chunks);
     // The beginning of a changed package is no evidence.
     written.inspect_err(|_| drop(std::fs::remove_file(to)))?;
     print(format_args!("next: campanile evidence verify {}", shell_quoted(to.display())));
@@ -59,7 +63,7 @@ fn verify_package(args: &EvidenceVerifyArgs) -> Result<(), CommandFailure> {
     witnesses.retain(Verifier::is_witness);
     let trust = PackageTrust { logs, witnesses };
     let verified = match args.file.is_file() {
-        true => verify(reader(&args.file)?, &trust),
+        true => verify(reader(&args.file, 2)?, &trust),
         // A package is read twice, which a pipe does not allow.
         false => verify(Cursor::new(read_file(&args.file)?), &trust),
     };

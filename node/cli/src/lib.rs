@@ -93,6 +93,7 @@ mod provider_commands;
 mod provider_login;
 mod push_args;
 mod push_commands;
+mod read_progress;
 #[cfg(test)]
 mod reference_tests;
 mod request_commands;
