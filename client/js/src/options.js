@@ -52,6 +52,6 @@ export function checkOptions({ url, storage, ...options }) {
 export function checkSendOptions(options) {
   for (const [name, value] of Object.entries(options ?? {})) {
     if (value && /^(only_?to|expires_?in_?ms|burn|file)$/i.test(name))
-      throw new TypeError(`${name} is no option: use replyTo, mentions or more`);
+      throw new TypeError(`${name} is no option of send`);
   }
 }

@@ -1,4 +1,4 @@
-import "./page/kit-RCR65XNR.js";
-import "./page/chunk-BPZRVOG4.js";
-import "./page/chunk-EWUNRUUJ.js";
+import "./page/kit-26FVDNYJ.js";
+import "./page/chunk-WJTECPZW.js";
+import "./page/chunk-667KZ6F2.js";
 import "./page/chunk-HYIF45QB.js";
