@@ -83,7 +83,7 @@ pub struct Device {
     pub platform: String,
     #[serde(default)]
     pub name: String,
-    /// The client's data about its hardware and software, for the audit log. docs/build/device-fields.md has the names.
+    /// The client's data about its hardware and software, for the audit log. docs/build/devices.md has the names.
     /// Others are ignored.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub features: BTreeMap<String, String>,

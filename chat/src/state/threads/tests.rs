@@ -1,4 +1,4 @@
-//! The cases of docs/build/thread-rules.md.
+//! The cases of docs/build/threads.md.
 
 use uuid::Uuid;
 
