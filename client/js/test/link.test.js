@@ -275,7 +275,7 @@ test("a refused new token, and closes that say so, are the end", () => {
     [4500, "connection_refused"],
     [4504, "session_ended"],
     [4505, "logged_in_elsewhere"],
-    [1002, "connection_refused"],
+    [1007, "connection_refused"],
   ]) {
     const { link, does, logIn } = scripted();
     logIn(0);
@@ -294,7 +294,7 @@ test("a refused new token, and closes that say so, are the end", () => {
 });
 
 test("closes below 4500, and those after an error that passes, are not", () => {
-  for (const code of [1001, 1006, 4000, 4001, 4002, 4003, 4008, 4009]) {
+  for (const code of [1001, 1002, 1006, 4000, 4001, 4002, 4003, 4008, 4009]) {
     const { link, does, logIn } = scripted();
     logIn(0);
     link.closed(code, 0);

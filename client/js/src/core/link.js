@@ -145,7 +145,8 @@ export class Link {
       this.#failures = 0;
       return this.#lost("the node is stopping", now, this.#goawayMs);
     }
-    const final = (code >= 4500 && code < 5000) || code === 1002 || code === 1007 || code === 4004;
+    // Some runtimes report 1002 by themselves, such as for a proxy's 502.
+    const final = (code >= 4500 && code < 5000) || code === 1007 || code === 4004;
     if (final && !refusal?.retryable) return this.#end(refusal ?? refusalOf(code));
     if (code === 4003) this.#credentials = undefined;
     this.#lost(refusal?.message ?? `the connection was lost (${code})`, now, refusal?.retry_after_ms ?? 0);

@@ -418,7 +418,8 @@ impl Link {
     pub(crate) fn on_closed(&mut self, code: u64, reason: Option<String>, shell: &mut Shell) {
         let refusal = self.attempt.refusal.take();
         // A phone that was suspended misses the time for the login (4502), and succeeds at the next attempt.
-        if matches!(code, 1002 | 1007 | 4004 | 4500..5000) && code != 4502 && refusal["retryable"] != true {
+        // Dart reports 1002 by itself for any error of the socket, such as a reset.
+        if matches!(code, 1007 | 4004 | 4500..5000) && code != 4502 && refusal["retryable"] != true {
             let error = close_error(code, &refusal);
             let loss = if code < 4503 { Loss::Nothing } else { loss_after(&error.name, false) };
             return self.end(error, loss, shell);

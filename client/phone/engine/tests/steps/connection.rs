@@ -115,6 +115,15 @@ fn the_login_of_another_account_sends_nothing() {
 }
 
 #[test]
+fn a_broken_socket_is_opened_again_whichever_code_the_system_gives_it() {
+    for code in [1001, 1002, 1005, 1006] {
+        let mut phone = Phone::online([].into());
+        phone.close(code);
+        assert_eq!(phone.log_in(hello())[0]["type"], "login", "{code}");
+    }
+}
+
+#[test]
 fn equipment_is_reported_only_while_the_user_agrees() {
     let mut phone = Phone::online([].into());
     for (group, reported) in [("C2", json!({"app_version": "1", "model": "Nine"})), ("C5", json!({"app_version": "1"}))]

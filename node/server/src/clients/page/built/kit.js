@@ -1,4 +1,4 @@
-import "./page/kit-26FVDNYJ.js";
-import "./page/chunk-WJTECPZW.js";
-import "./page/chunk-667KZ6F2.js";
+import "./page/kit-TJ3WI7O3.js";
+import "./page/chunk-TKAFIP2J.js";
+import "./page/chunk-BMY6ITKN.js";
 import "./page/chunk-HYIF45QB.js";
