@@ -1,12 +1,19 @@
 //! Mangled logs, packages and data from other nodes are rejected without a panic.
 
 use std::collections::BTreeMap;
+use std::fs::{self, File};
+use std::os::unix::fs::FileExt;
 
-use crate::audit::{AuditRecord, Day, KeyStatement, LogCheckpoint, Segment, SignedNote};
+use aws_lc_rs::digest::{SHA256, digest};
+
+use crate::audit::{
+    AuditRecord, Day, KeyStatement, LogCheckpoint, MANIFEST, PublicKey, Segment, SignedNote, Signer, TreeHead,
+    Verifier, check_manifest,
+};
 use crate::cipher::{SealContext, ValueSealer};
 use crate::files::{FileSealer, SealedPart};
-use crate::mangled;
 use crate::vault::{Subject, VaultContents};
+use crate::{SnapshotChunk, Spools, mangled};
 
 #[test]
 fn mangled_notes_and_what_they_state_are_refused_or_mean_the_same_again() {
@@ -75,4 +82,56 @@ fn mangled_contents_of_a_vault_are_refused_or_mean_the_same_again() {
         let Ok(bytes) = VaultContents::from_bytes(input).map(|read| read.to_bytes()) else { return };
         assert_eq!(VaultContents::from_bytes(&bytes).unwrap().to_bytes(), bytes);
     });
+}
+
+/// A file that is emptied and written again would be flushed by ext4, in each case.
+fn overwrite(file: &File, bytes: &[u8]) {
+    file.write_all_at(bytes, 0).unwrap();
+    file.set_len(bytes.len() as u64).unwrap();
+}
+
+#[test]
+fn a_mangled_spool_gives_its_chunk_unchanged_or_an_error() {
+    let temp = tempfile::tempdir().unwrap();
+    let spools = Spools::in_dir(temp.path()).unwrap();
+    let chunk = SnapshotChunk::State(Vec::new());
+    // Each spool has a key of its own, so the input says which bits are flipped, and where the file ends.
+    mangled::each(&[vec![0; 64]], |flips| {
+        let mut writer = spools.begin().unwrap();
+        writer.add(&chunk).unwrap();
+        let mut reader = writer.finish().unwrap();
+        let path = fs::read_dir(temp.path().join("spool")).unwrap().next().unwrap().unwrap().path();
+        let intact = fs::read(&path).unwrap();
+        let changed: Vec<u8> = intact.iter().zip(flips).map(|(byte, flip)| byte ^ flip).collect();
+        overwrite(&File::options().write(true).open(&path).unwrap(), &changed);
+        assert_eq!(reader.next_chunk().ok(), (changed == intact).then(|| Some(chunk.clone())));
+    });
+}
+
+#[test]
+fn a_mangled_manifest_of_an_export_with_a_right_signature_is_refused_or_lists_the_same_files() {
+    const ORIGIN: &str = "c/node-1/login";
+    let temp = tempfile::tempdir().unwrap();
+    let signer = Signer::generate();
+    let tree = TreeHead { size: 0, root: [0; 32] };
+    let key = KeyStatement { origin: ORIGIN.to_owned(), tree, epoch: 0, public: signer.public(), time_ms: 1 };
+    let keys = format!("{}\n", signer.sign(ORIGIN, &key.encode()).encode());
+    fs::create_dir_all(temp.path().join("proof/login")).unwrap();
+    fs::write(temp.path().join("proof/login/keys"), &keys).unwrap();
+    let hash = crate::hex(digest(&SHA256, keys.as_bytes()).as_ref());
+    let intact = format!("{ORIGIN}/export\ntime 1\nepoch 0\n{hash} proof/login/keys\n");
+    let manifest = File::create(temp.path().join(MANIFEST)).unwrap();
+    mangled::each_text(&[&intact], |text| {
+        overwrite(&manifest, signer.sign(ORIGIN, text).encode().as_bytes());
+        match check_manifest(temp.path()) {
+            Ok(log) => assert!(log == "login" && text.lines().skip(2).eq(intact.lines().skip(2))),
+            Err(error) => assert_ne!(text, intact.as_str(), "{error}"),
+        }
+    });
+}
+
+#[test]
+fn a_mangled_key_of_a_log_is_refused() {
+    let intact = Verifier::of_log("c/node-1/login", PublicKey([1; 32])).encode();
+    mangled::each_text(&[&intact], |text| assert_eq!(Verifier::decode(text).is_some(), text.trim() == intact));
 }

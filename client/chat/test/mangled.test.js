@@ -7,6 +7,7 @@ import { findLinks } from "../src/links.js";
 import { parse, plain } from "../src/markup.js";
 import { ALL, findMentions } from "../src/mentions.js";
 import { coloured } from "../src/reading/colours.js";
+import { pasted } from "../src/writing/pasted.js";
 
 const cases = JSON.parse(readFileSync(new URL("markup-cases.json", import.meta.url), "utf8"));
 const PEOPLE = [ALL, { user: "ann", name: "Ann (İK)" }];
@@ -43,3 +44,15 @@ test("a mangled piece of code loses nothing to its colours", () =>
       assert.equal(texts.join(""), code);
     }
   }));
+
+test("a mangled piece of pasted HTML adds nothing to the text but links to pages and mail", () => {
+  const paste = (html) => pasted({ plain: "Ann & Ben or Cy", html }, { text: "", start: 0, end: 0 });
+  const examples = [
+    `<!-- a --><style>b{}</style><a href="https://a.example/(b)?c&amp;d">Ann &#x26; <b>Ben</b></a>`,
+    "<a href='javascript:a'>Ben</a>&nbsp;&#111;r <A title='>' href=mailto:cy@a.example>Cy</A>",
+  ];
+  assert.equal(paste(examples[1]), "Ann & Ben or [Cy](mailto:cy@a.example)");
+  return eachMangled(examples, (html) => {
+    assert.equal(paste(html).replace(/\[(.+?)\]\((?:https?:\/\/|mailto:)[^\s()]*\)/g, "$1"), "Ann & Ben or Cy");
+  });
+});

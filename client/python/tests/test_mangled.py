@@ -1,7 +1,9 @@
-"""Mangled names of files and pictures. CAMPANILE_CASES is the number of cases, and CAMPANILE_SEED the first seed."""
+"""Mangled names, pictures and webhooks. CAMPANILE_CASES is the number of cases, and CAMPANILE_SEED the first seed."""
 
 from __future__ import annotations
 
+import base64
+import hmac
 import os
 import random
 import runpy
@@ -48,6 +50,22 @@ class Mangled(unittest.TestCase):
                 size = picture_size(data)
                 self.assertTrue(size == {} or min(size["width"], size["height"]) > 0)
                 self.assertTrue(data not in pictures or size == {"width": 80, "height": 60})
+
+    def test_a_webhook_is_refused_or_says_the_same(self) -> None:
+        webhooks = runpy.run_path(str(SOURCE / "webhooks.py"))
+        key = bytes(24)
+        intact = b"a\n7\nv1," + base64.b64encode(hmac.digest(key, b"a.7.[1]", "sha256")) + b" v2,b\n[1]"
+        for seed, data in mangled([intact]):
+            with self.subTest(CAMPANILE_SEED=seed):
+                # aiohttp decodes headers in this way.
+                name, when, signature, body, *_ = (data + b"\n\n\n").decode(errors="surrogateescape").split("\n")
+                headers = {"webhook-id": name, "webhook-timestamp": when, "webhook-signature": signature}
+                try:
+                    verified = webhooks["verify_webhook"](base64.b64encode(key).decode(), headers, body, now=7)
+                except webhooks["WebhookError"]:
+                    self.assertNotEqual(data, intact)
+                else:
+                    self.assertEqual(verified, ("a", 7, [1]))
 
 
 if __name__ == "__main__":

@@ -254,3 +254,15 @@ proptest! {
         prop_assert!(found.is_err() || !found.unwrap().damages.is_empty(), "{} byte {at}", path.display());
     }
 }
+
+#[test]
+fn a_mangled_entry_of_a_shared_chunk_or_of_the_journal_is_refused_or_means_the_same_again() {
+    crate::mangled::each_text(&[&format!("{} 9", blake3::hash(b"")), "00ff7Ac3"], |text| {
+        if let Ok(entry) = parts::ChunkEntry::try_from(text.to_owned()) {
+            assert_eq!(parts::ChunkEntry::try_from(String::from(entry)), Ok(entry));
+        }
+        if let Some(bytes) = parts::parse_hex(text) {
+            assert_eq!(crate::hex(&bytes), text.to_ascii_lowercase());
+        }
+    });
+}

@@ -6,7 +6,8 @@ use std::io;
 use std::path::Path;
 use std::time::Instant;
 
-use super::page_file::PAGES;
+use super::page::runs;
+use super::page_file::{KeyPageFile, PAGES};
 use super::store::{FILE, NEXT};
 use super::{SealedFiles, Subject, Vault, VaultContents};
 use crate::NodeKey;
@@ -191,4 +192,18 @@ fn failed_writes_lose_nothing_and_can_be_repeated() {
         vault.destroy(&[user(number)]).unwrap();
         assert_eq!(stored(dir), held(&vault));
     }
+}
+
+#[test]
+fn a_mangled_head_leads_to_no_pages_but_those_that_were_written() {
+    let temp = tempfile::tempdir().unwrap();
+    let contents = VaultContents::generate();
+    let written = runs(&contents.generations[&1].0);
+    let head = KeyPageFile::create(temp.path()).unwrap().write(&contents, 0).unwrap();
+    crate::mangled::each(&[head.to_vec()], |input| match KeyPageFile::read(temp.path(), input) {
+        Ok((_, found, _)) => {
+            assert!(found.generations.values().flat_map(|tree| runs(&tree.0)).all(|run| written.contains(&run)))
+        }
+        Err(_) => assert_ne!(input, head.as_slice()),
+    });
 }

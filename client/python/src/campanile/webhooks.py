@@ -52,7 +52,7 @@ def verify_webhook(
     timestamp = int(when) if re.fullmatch(r"[0-9]{1,15}", when) else None
     if timestamp is None or abs((time.time() if now is None else now) - timestamp) > tolerance_seconds:
         raise WebhookError(f"webhook-timestamp: {when!r} is not within {tolerance_seconds} s of now")
-    signed = f"{webhook_id}.{when}.".encode() + content
+    signed = f"{webhook_id}.{when}.".encode(errors="surrogatepass") + content
     expected = [b"v1," + base64.b64encode(hmac.digest(key, signed, "sha256")) for key in keys]
     if not any(hmac.compare_digest(one.encode(errors="replace"), mine) for one in signatures for mine in expected):
         raise WebhookError("webhook-signature: no signature is of this secret and this body")

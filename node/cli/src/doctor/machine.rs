@@ -155,4 +155,16 @@ mod tests {
         assert_eq!(read("0: 00000000000000000000000001000000:0050 0:0 0A"), Some("[::1]:80".into()));
         assert_eq!(read("  sl  local_address rem_address   st"), None);
     }
+
+    #[test]
+    fn a_mangled_line_of_the_kernel_gives_only_numbers_that_it_has() {
+        let examples =
+            ["0: 0100007F:1CF3 0:0 0A", "1: 00000000000000000000000001000000:1CF3 0:0 0A", "Max open files 1024 4096"];
+        crate::mangled::each_text(&examples, |line| {
+            if let Some(address) = parse_listener(line) {
+                assert!(line.contains("0A") && line.to_ascii_uppercase().contains(&format!("{:X}", address.port())));
+            }
+            assert!(parse_open_files(line, 1).is_none_or(|limit| line.contains(&limit.to_string())));
+        });
+    }
 }

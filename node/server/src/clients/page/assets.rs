@@ -66,3 +66,19 @@ fn gzip(text: &str) -> Vec<u8> {
     let mut encoder = GzEncoder::new(Vec::new(), Compression::best());
     encoder.write_all(text.as_bytes()).and_then(|()| encoder.finish()).expect("writing to memory cannot fail")
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_mangled_list_of_encodings_accepts_gzip_only_by_name_and_hides_no_later_entry() {
+        let accepts = |text: &str| HeaderValue::from_str(text).ok().map(|header| accepts_gzip(&header));
+        crate::mangled::each_text(&["deflate, GZip;q=0.5, br", "gzip; q=0, *;q=1"], |text| {
+            let Some(is_accepted) = accepts(text) else { return };
+            assert!(!is_accepted || text.to_ascii_lowercase().contains("gzip"));
+            assert_eq!(accepts(&format!("{text}, gzip;q=0")), Some(is_accepted));
+            assert_eq!(accepts(&format!("{text}, gzip")), Some(text.is_ascii()));
+        });
+    }
+}

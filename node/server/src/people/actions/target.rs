@@ -127,3 +127,33 @@ pub(super) fn net(text: &str, _: &StepInput<'_>) -> Result<IpNet, String> {
 pub(super) fn key(text: &str) -> Result<KeyId, String> {
     KeyId::new(text).map_err(|error| format!("key {text:?}: {error}"))
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_mangled_target_is_refused_or_stays_in_the_app_that_it_or_the_alert_names() {
+        let verb = security::playbook::Verb::AccountLock;
+        let action = Action { verb, targets: Vec::new(), args: BTreeMap::new(), verify: None };
+        let values = BTreeMap::from([("alert.app".to_owned(), vec!["main".to_owned()])]);
+        let context = Context { values, ..Context::default() };
+        let input = StepInput { action: &action, context: &context };
+        let examples = ["ann", "shop/ann", "shop/p:ann:ben", "https://ann:pw@a.example:8443/b?c#d", "2001:db8::/32"];
+        crate::mangled::each_text(&examples, |text| {
+            let whole = if text.contains('/') { text.to_owned() } else { format!("main/{text}") };
+            if let Ok((of, name)) = user(text, &input) {
+                assert_eq!(format!("{of}/{name}"), whole);
+            }
+            if let Ok((of, _)) = conversation(text, &input) {
+                assert!(whole.starts_with(&format!("{of}/")));
+            }
+            if let Ok((_, host)) = link(text, &input) {
+                assert!(text.contains(host.as_str()) && !host.contains(['@', ':']));
+            }
+            if let Ok(network) = net(text, &input) {
+                assert_eq!(net(&network.to_string(), &input), Ok(network));
+            }
+        });
+    }
+}

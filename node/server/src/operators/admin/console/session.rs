@@ -220,4 +220,18 @@ mod tests {
         }
         assert!(sessions.token(&ann.cookie, &ann.page, now).is_some());
     }
+
+    #[test]
+    fn mangled_cookies_give_only_a_value_with_the_name_of_the_console() {
+        crate::mangled::each_text(&["a=\"1\"; b", "x__Host-campanile=2; __Host-campanile2=3"], |text| {
+            let line = format!("{text}; {COOKIE_NAME}=secret");
+            let Ok(value) = actix_web::http::header::HeaderValue::from_str(&line) else { return };
+            let headers: HeaderMap = [(COOKIE, value)].into_iter().collect();
+            let Some(secret) = cookie_secret(&headers) else {
+                assert!(!text.is_ascii());
+                return;
+            };
+            assert!(!secret.contains(';') && line.contains(&format!("{COOKIE_NAME}={secret}")));
+        });
+    }
 }
