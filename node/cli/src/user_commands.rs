@@ -56,8 +56,10 @@ pub(super) async fn add(
     let admin = at.client()?;
     let new = NewUser { app: app.clone(), user: user.clone(), password: Some(password.as_str().to_owned()) };
     let is_named = name.is_some() || mail_address.is_some();
-    let list =
-        UserList { users: vec![ListedUser { user: user.clone(), name, mail_address, password: new.password.clone() }] };
+    let list = UserList {
+        users: vec![ListedUser { user: user.clone(), name, mail_address, password: new.password.clone() }],
+        must_change: Vec::new(),
+    };
     // An import would complete an account that exists. The other request refuses it, and says why.
     if is_named && admin.compare_users(&app, &list).await? == [ListedAccount::None] {
         let imported = admin.import_users(&app, &list).await?;

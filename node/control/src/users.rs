@@ -47,6 +47,9 @@ pub enum ListedAccount {
 #[serde(deny_unknown_fields)]
 pub struct UserList {
     pub users: Vec<ListedUser>,
+    /// These users have to replace the password of the list at their first login, within a week.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub must_change: Vec<UserId>,
 }
 
 /// The response to an import, in the order of the list.

@@ -122,7 +122,7 @@ export async function tryPassword(url, from, user, password, device = `pc-at-${f
  * A user who stays logged in.
  * @param {string} url @param {string} user @param {string} password
  */
-export async function logIn(url, user, password) {
+export async function logIn(url, user, password, firstPassword = "") {
   const socket = new WebSocket(url, ["campanile.v1.json"], { rejectUnauthorized: false });
   /** @type {any[]} */
   const frames = [];
@@ -145,7 +145,8 @@ export async function logIn(url, user, password) {
     return answer;
   }
   const auth = { password: { app: "main", user, password } };
-  await ask({ type: "login", auth, device: { id: "laptop", platform: "web" } });
+  const change = { new_password: { app: "main", user, password: firstPassword, new: password } };
+  await ask({ type: "login", auth: firstPassword ? change : auth, device: { id: "laptop", platform: "web" } });
   await ask({ type: "resume", have: [] });
   return { auth, ask, frame, close: () => socket.terminate() };
 }

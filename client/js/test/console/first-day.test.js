@@ -93,7 +93,9 @@ async function makeGroup({ page, cluster, say, go, unfold, submit, check }) {
 
 /** Two users connect, one of them to all nodes, who sends twelve messages twice. @param {Cluster} cluster @param {Record<string, string>} passwords @param {string} group */
 async function talk(cluster, passwords, group) {
-  const removed = await logIn(cluster.clients, "cy", passwords.cy);
+  await assert.rejects(logIn(cluster.clients, "cy", passwords.cy), /password_change_required/);
+  const chosen = "seven bells at noon";
+  const removed = await logIn(cluster.clients, "cy", chosen, passwords.cy);
   await assert.rejects(removed.ask({ type: "join", group }), /not_a_member/);
   const { url } = await removed.ask({ type: "upload", size: FILE_BYTES });
   const headers = { "upload-offset": 0, "content-type": "application/offset+octet-stream" };
@@ -108,7 +110,8 @@ async function talk(cluster, passwords, group) {
     const bo = await logIn(
       cluster.clients.replace(/:(\d+)/, (_, port) => `:${Number(port) + 10 * node}`),
       "bo",
-      passwords.bo,
+      chosen,
+      node === 0 ? passwords.bo : "",
     );
     for (const to of [{ group }, { user: "ann" }, { user: "di" }, { user: "jm" }]) {
       const message = { type: "send", to, client_msg_id: crypto.randomUUID(), body: { kind: "text", text: "hello" } };

@@ -52,7 +52,7 @@ pub(super) async fn plan(
     let listed: Vec<ListedUser> =
         people.iter().map(|person| ListedUser { password: None, ..ListedUser::from(person) }).collect();
     let requests = batches(&listed, limits::API_USERS).map(|batch| {
-        let list = UserList { users: batch.to_vec() };
+        let list = UserList { users: batch.to_vec(), must_change: Vec::new() };
         async move { admin.compare_users(app, &list).await }
     });
     let accounts: Vec<Vec<ListedAccount>> = stream::iter(requests).buffered(AT_ONCE).try_collect().await?;

@@ -75,7 +75,7 @@ pub(super) async fn import(
         let requests = batches(&users, most).map(|batch| {
             let (own, rest) = places.split_at(batch.len());
             places = rest;
-            let list = UserList { users: batch.to_vec() };
+            let list = UserList { users: batch.to_vec(), must_change: Vec::new() };
             let node = &patient;
             async move { (own, node.import_users(app, &list).await) }
         });

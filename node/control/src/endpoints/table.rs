@@ -274,7 +274,7 @@ endpoints! {
     /// adds one: `app`, `user`, and `password` unless only tokens are used. Command: `user add`
     POST "/v1/users" add_user() body: NewUser => IgnoredAny, [Operator, AppAdmin], Change("user.add", ".app .user");
     // Operators may add one user, but no list: an import gives passwords and mail addresses to accounts that exist.
-    /// imports up to 100 `users`, each with `user`, `name`, `mail_address`, `password`. Existing accounts only get what they lack. Command: `user import`
+    /// imports up to 100 `users`, each with `user`, `name`, `mail_address`, `password`. Ids in `must_change` must replace it within 7 days. Existing accounts only get what they lack. Command: `user import`
     POST "/v1/apps/{app}/users/import" import_users(app) body: UserList => ListedUserResults,
         [AppAdmin], Change("user.import", "app={app} .users");
     /// shows which of them exist. Command: `user import --dry-run`

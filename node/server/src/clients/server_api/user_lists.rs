@@ -6,13 +6,16 @@ use actix_web::HttpRequest;
 use chat::command::UserCommand;
 use chat::errors::ErrorCode;
 use chat::ids::{AppId, UserId};
+use chat::limits;
 use chat::login::folded_id;
 use chat::state::query;
 use chat::user::{ItemKey, ItemValue};
 use cluster::Cluster;
 use futures_util::future::join_all;
+use node_auth::new_password;
 use node_auth::registration::ignores_capitals;
-use node_control::users::{ListedAccount, ListedUser};
+use node_base::clock::unix_ms;
+use node_control::users::{ListedAccount, ListedUser, UserList};
 use storage::{StorageError, TextKind};
 
 use super::call::{ApiCall, storage_problem};
@@ -49,10 +52,16 @@ impl StaffApi {
         app: AppId,
         staff: StaffName<'_>,
         request: &HttpRequest,
-        mut list: Vec<ListedUser>,
+        UserList { users: mut list, must_change }: UserList,
     ) -> Result<Imported, ApiProblem> {
         let call = self.call(app, staff, request).await?;
         users::check_count(list.len())?;
+        // An account can be created only with a permanent password, so these are set afterwards.
+        let mut temporary = Vec::new();
+        for ListedUser { user, password, .. } in &mut list {
+            let user = user.clone();
+            temporary.push(password.take_if(|_| must_change.contains(&user)).map(|password| (user, password)));
+        }
         let first_passwords = set_first_passwords(&call, &mut list).await?;
         let mut imported = users::import(&call, list.into_iter().map(Into::into).collect()).await?;
         for (result, first_password) in imported.results.iter_mut().zip(first_passwords) {
@@ -61,6 +70,13 @@ impl StaffApi {
                 // The import found the password that was just set.
                 Some(Ok(())) => drop(result.problem.take_if(|problem| problem.is(ErrorCode::AccountExists))),
                 None => {}
+            }
+        }
+        for (result, temporary) in imported.results.iter_mut().zip(temporary) {
+            // An account that has a password keeps it, because its result is `account_exists`.
+            if let Some((user, password)) = temporary.filter(|_| result.problem.is_none()) {
+                let set = Box::pin(set_temporary_password(&call, user, &password)).await;
+                result.problem = set.err().map(|problem| problem.to_body());
             }
         }
         Ok(imported)
@@ -135,6 +151,15 @@ async fn set_first_passwords(
         }
     });
     Ok(join_all(set).await)
+}
+
+async fn set_temporary_password(call: &ApiCall, user: UserId, password: &str) -> Result<(), ApiProblem> {
+    call.write_audit_record("api.user.password", &format!("user={user}")).await?;
+    let sealed = seal_password(call, &user, password).await?;
+    let identity = call.app.user(user.clone());
+    let until_ms = unix_ms() + limits::FIRST_PASSWORD_MS;
+    new_password::set_first_password(&call.services().cluster, &identity, sealed, until_ms).await?;
+    call.on_password_set(user).await
 }
 
 /// The user had no password, so there are no sessions to end.

@@ -27,7 +27,7 @@ pub(super) async fn import(
     list: web::Json<UserList>,
     request: HttpRequest,
 ) -> HttpResponse {
-    match api.import_users(app.into_inner(), caller.staff_name(), &request, list.into_inner().users).await {
+    match api.import_users(app.into_inner(), caller.staff_name(), &request, list.into_inner()).await {
         Ok(imported) => HttpResponse::Ok().json(imported),
         Err(problem) => problem.error_response(),
     }

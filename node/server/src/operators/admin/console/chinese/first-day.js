@@ -45,8 +45,8 @@ export const ofFirstDay = {
   "The import has stopped ({why}). Press the button again to continue.": "导入已中断（{why}）。再次点击按钮即可继续。",
   "There are no new people in this file.": "此文件中没有新人员。",
   "Download it again": "重新下载",
-  "Give each person their password from passwords.csv, then delete the file. These passwords do not expire: ask everybody to change theirs.":
-    "请将 passwords.csv 中的密码分别交给本人，然后删除该文件。这些密码不会过期，请提醒每个人自行修改。",
+  "Give each person their password from passwords.csv, then delete the file. With it, they choose their own within 7 days.":
+    "请将 passwords.csv 中的密码分别交给本人，然后删除该文件。每个人须在 7 天内用它登录并设置自己的密码。",
   "User ids cannot be changed later.": "用户 ID 之后无法更改。",
   "Add {n} person": "添加 {n} 人",
   "Add {n} people": "添加 {n} 人",

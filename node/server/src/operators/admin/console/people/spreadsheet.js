@@ -72,6 +72,7 @@ async function send(app, { users, problems }, progress) {
     try {
       const { results } = await ask("POST", `/apps/${part(app)}/users/import`, {
         users: batch.map((one) => one.listed),
+        must_change: batch.filter(getsPassword).map((one) => one.listed.user),
       });
       for (const [place, one] of batch.entries()) {
         one.result = resultOf(one, results[place]);
@@ -105,7 +106,7 @@ function preview(app, list, changed) {
     details.replaceChildren(...report(list));
     const again = make("button", { type: "button", className: "link", onclick: save }, t("Download it again"));
     const advice = t(
-      "Give each person their password from passwords.csv, then delete the file. These passwords do not expire: ask everybody to change theirs.",
+      "Give each person their password from passwords.csv, then delete the file. With it, they choose their own within 7 days.",
     );
     form.replaceWith(hasPasswords() ? make("p", { className: "secret" }, advice, " ", again) : "");
     status.focus();
