@@ -418,6 +418,8 @@ async fn an_account_can_be_kept_in_time_and_a_court_keeps_data_but_allows_no_log
             .map(|out| serde_json::from_str::<Value>(&out).unwrap_or_default())
     };
     ensure!(user_command("erase", &["--dry-run"]).await?["stage"] == "none");
+    let forecast = done(&["user", "erase", "--config", &config, "wren", "--dry-run"]).await?;
+    ensure!(forecast.contains("would be erased at once") && forecast.contains("case-17"), "{forecast}");
     user_command("erase", &["--yes"]).await?;
     until("it is held", async || Ok(user_command("erased", &[]).await?["stage"] == "held")).await?;
     ensure!(login(&stage, "wren", 3).await? == erasing);

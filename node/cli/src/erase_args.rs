@@ -32,7 +32,7 @@ pub(crate) struct EraseArgs {
     /// Do not ask for confirmation
     #[arg(long)]
     pub(crate) yes: bool,
-    /// Only show the current state
+    /// Only show the current state, and what would happen
     #[arg(long)]
     pub(crate) dry_run: bool,
 }

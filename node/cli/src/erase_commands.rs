@@ -1,16 +1,22 @@
 //! `campanile user erase | erased | keep`.
 
 use super::erase_args::{EraseArgs, ErasedArgs, UserTarget};
-use super::output::confirm;
+use super::output::{confirm, print};
 use super::{Code, CommandFailure, Exit, when};
+use chat::containment::Contained;
 use node_base::quoting::shell_quoted;
+use node_control::client::AdminClient;
 use node_control::privacy::{ErasureInfo, ErasureStage};
 
 pub(super) async fn erase(EraseArgs { target, yes, dry_run }: EraseArgs) -> Result<(), CommandFailure> {
     let UserTarget { at, app, user } = &target;
     let admin = at.client()?;
     if dry_run {
-        return show(&target, &admin.erasure(app, user).await?);
+        let info = admin.erasure(app, user).await?;
+        if info.stage == ErasureStage::None && !at.json {
+            print(Box::pin(forecast(&admin, &target)).await?);
+        }
+        return show(&target, &info);
     }
     let question = format!("user {user} of app {app} will be erased; type the user's id to continue: ");
     if !yes && !confirm(&question, user.as_str()) {
@@ -18,6 +24,22 @@ pub(super) async fn erase(EraseArgs { target, yes, dry_run }: EraseArgs) -> Resu
             .next("--yes confirms without a question"));
     }
     show(&target, &admin.erase_user(app, user).await?)
+}
+
+/// Says what an erasure would do. Only staff who may list the holds learn of one.
+async fn forecast(admin: &AdminClient, UserTarget { app, user, .. }: &UserTarget) -> Result<String, CommandFailure> {
+    let may_list = admin.me().await?.may.iter().any(|route| route.path == "/v1/containments");
+    let measures = if may_list { admin.list_containments().await? } else { Vec::new() };
+    let kept = Contained::UserKept { app: app.clone(), user: user.clone() };
+    let hold = match measures.iter().find(|measure| measure.what == kept) {
+        Some(hold) => format!("but not before the legal hold on the user ends ({})", hold.containment.reason),
+        None => "unless a legal hold on the user, a contact or a group keeps it".to_owned(),
+    };
+    let delay = match admin.app(app).await?.settings.cooling_off_ms {
+        0 => "at once".to_owned(),
+        ms => format!("after {}", when::span(ms)),
+    };
+    Ok(format!("{user} could no longer log in, and the user's data would be erased {delay}, {hold}"))
 }
 
 pub(super) async fn keep(target: UserTarget) -> Result<(), CommandFailure> {
