@@ -70,7 +70,8 @@ async fn who_looked_is_known_after_a_loss_a_removal_and_a_restore() -> Result<()
     done(&["keys", "copy", "--config", &config, "--key", &key, &people]).await?;
     let port = LocalCluster::free_port(1)?.to_string();
     let restore = ["backup", "restore", &backup, "--key", &key, "--people", &people, "--to", &to];
-    done(&[&restore[..], &["--nodes", "1", "--port", &port]].concat()).await?;
+    let report = done(&[&restore[..], &["--nodes", "1", "--port", &port]].concat()).await?;
+    ensure!(report.contains("every shard of every node matches the backup"), "{report}");
     std::fs::write(Path::new(&to).join("apps/main.key"), stage.cluster.app_key_pem())?;
     let mut restored = LocalCluster::open(Path::new(&to))?;
     restored.start_all()?;

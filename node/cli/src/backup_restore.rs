@@ -309,7 +309,7 @@ fn report(restored: &RestoredCluster, manifest: &BackupManifest, started: Instan
         filled => format!("\n{filled} messages are not in the backup: each is replaced by an event without text"),
     };
     format!(
-        "{}\n\ncluster {} with {} node(s) is in {}: every shard of every node has the digest above ({:.1} s)\n\
+        "{}\n\ncluster {} with {} node(s) is in {}: every shard of every node matches the backup ({:.1} s)\n\
          its epoch is {}: clients of the old cluster read everything again. {} list entries were corrected; {apps}\n\
          the destroyed keys of {} users and apps stay destroyed{filled}\n\n\
          next:\n{}\nthen:\n  campanile cluster verify --dir {}",
