@@ -233,7 +233,12 @@ impl Connection {
         let now_ms = millis(self.started);
         self.core.tick(now_ms);
         if self.first_login.is_some() && now_ms >= millis_of(self.options.connect_timeout) {
-            let last = std::mem::take(&mut self.last_failure);
+            let last = match (self.last_failure.as_str(), &self.link) {
+                ("", Link::Open(_)) => "the node did not finish the login; it may not reach a majority of the nodes",
+                ("", _) => "the node did not answer",
+                (failure, _) => failure,
+            };
+            let last = last.to_owned();
             self.fail_first_login(ConnectError::Unreachable { last });
         }
     }

@@ -176,4 +176,11 @@ async fn a_dead_first_node_is_passed_over_and_a_stranger_is_not_trusted() {
     let wary = ClientOptions { tls, connect_timeout: Duration::from_millis(500), ..options(&double) };
     let error = Client::connect(wary).await.map(drop).unwrap_err();
     assert!(matches!(&error, ConnectError::Unreachable { last } if last.contains("TLS")), "{error:?}");
+
+    // The time ends during the first attempt.
+    let silent = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+    let urls = vec![format!("wss://{}", silent.local_addr().unwrap())];
+    let hasty = ClientOptions { urls, connect_timeout: Duration::from_millis(50), ..options(&double) };
+    let error = Client::connect(hasty).await.map(drop).unwrap_err();
+    assert!(matches!(&error, ConnectError::Unreachable { last } if !last.is_empty()), "{error:?}");
 }
