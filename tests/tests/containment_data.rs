@@ -80,6 +80,9 @@ async fn staff_that_is_suspended_is_let_in_by_no_node_until_it_is_over() -> Resu
     let stage = TestStage::start(3, 1).await?;
     let file = stage.cluster.dir().join("ann.token").display().to_string();
     let root = stage.config_file(1);
+    let nowhere = format!("{file}/missing");
+    refused(&["staff", "add", "--config", &root, "ann", "--role", "security", "--to", &nowhere], 3, &nowhere).await?;
+    ensure!(done(&["staff", "list", "--config", &root]).await?.contains("no account but the root account"));
     done(&["staff", "add", "--config", &root, "ann", "--role", "security", "--to", &file]).await?;
     let other = stage.config_file(3);
     let looks = ["incident", "list", "--config", &other, "--token-file", &file];

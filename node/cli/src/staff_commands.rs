@@ -78,8 +78,12 @@ pub(super) async fn run(command: StaffSubcommand) -> Result<(), CommandFailure> 
 
 async fn add(at: &AdminTarget, wanted: &AddStaff, to: Option<&Path>) -> Result<(), CommandFailure> {
     if let Some(file) = to.filter(|file| file.exists()) {
-        // Checked first, so that no account is created whose token is lost.
         return Err(CommandFailure::new(Code::File, Exit::Configuration, format!("{} already exists", file.display())));
+    }
+    if let Some(file) = to {
+        // The file is tried first, so that no account is created whose token is lost.
+        private_file(file, "").map_err(|error| CommandFailure::of_file(&error))?;
+        std::fs::remove_file(file).map_err(|error| CommandFailure::unwritable(file, &error))?;
     }
     let made = at.client()?.call(wanted).await?;
     let end = day(made.expires_ms);
