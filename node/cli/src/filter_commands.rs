@@ -5,6 +5,7 @@ use node_control::filters::SilentHook;
 use node_control::filters::{FilterConfig, FilterInfo, FilterTest, FilterTested};
 use serde_json::json;
 
+use super::copies::pluralize;
 use super::filter_args::{FilterSubcommand, FilterTarget};
 use super::output::{eprint, table, warn_nothing_removed};
 use super::{CommandFailure, read_text_file};
@@ -13,8 +14,8 @@ pub(super) async fn run(command: FilterSubcommand) -> Result<(), CommandFailure>
     match command {
         FilterSubcommand::Words { filter, words: file, action } => {
             let words = parse_words(&read_text_file(&file)?);
-            let count = words.len();
-            set(filter, FilterConfig::Words { words, action: action.into() }, &format!("looks for {count} words")).await
+            let count = pluralize(words.len() as u64, "word", "words");
+            set(filter, FilterConfig::Words { words, action: action.into() }, &format!("looks for {count}")).await
         }
         FilterSubcommand::Links { filter, allowed, action } => {
             set(filter, FilterConfig::Links { allowed, action: action.into() }, "looks for links").await
@@ -110,7 +111,9 @@ fn list(all: &[FilterInfo]) -> String {
     let mut rows = vec![["FILTER", "LOOKS AT", "ACTION"].map(str::to_owned).to_vec()];
     rows.extend(all.iter().map(|FilterInfo { id, filter, off }| {
         let (what, action) = match filter {
-            FilterConfig::Words { words, action } => (format!("{} words", words.len()), name(*action).to_owned()),
+            FilterConfig::Words { words, action } => {
+                (pluralize(words.len() as u64, "word", "words"), name(*action).to_owned())
+            }
             FilterConfig::Links { allowed, action } if allowed.is_empty() => {
                 ("links".to_owned(), name(*action).to_owned())
             }
@@ -136,5 +139,8 @@ mod tests {
     #[test]
     fn a_file_of_words_has_remarks_and_empty_lines() {
         assert_eq!(parse_words("# mild\r\nspam\r\n\r\n  buy now \n"), ["spam", "buy now"]);
+        let filter = FilterConfig::Words { words: parse_words("# mild\nspam"), action: FilterAction::Hold };
+        let id = chat::ids::KeyId::new("mild").unwrap();
+        assert!(list(&[FilterInfo { id, filter, off: false }]).contains("1 word "));
     }
 }
