@@ -3,7 +3,7 @@
 
 import { focused, icon, make, onceAFrame, set, tell } from "./dom.js";
 import { counted, t } from "./language.js";
-import { answersIn, changeContents, fileToCome, messageContents } from "./message.js";
+import { answersIn, changeContents, fileToCome, isInReview, messageContents } from "./message.js";
 import { nameOf, peopleIn } from "./people.js";
 import { isAtEnd, onScreen, placeOf } from "./scrolling.js";
 import { dayName, dayOf } from "./time.js";
@@ -247,7 +247,7 @@ export function makeConversation(client, { scroller, list, newest, act, signal }
     const marks = {
       own,
       grouped: context.grouped,
-      failed: item.status === "failed",
+      failed: item.status === "failed" && !isInReview(item),
       named: named && !own,
       growing: !own && !item.seq,
     };

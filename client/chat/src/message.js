@@ -178,7 +178,7 @@ function foot(message, { own, read, time }) {
     message.imported && make("span", {}, t("imported")),
     message.edited && message.body && make("span", {}, t("edited")),
     time,
-    own && icon(state, t(state === "failed" ? "not sent" : state)),
+    own && !isInReview(message) && icon(state, t(state === "failed" ? "not sent" : state)),
   );
 }
 
@@ -230,12 +230,16 @@ function buttons({ seq, body }) {
   return make("div", { className: "chips" }, all);
 }
 
+/** The service has such a message, and delivers it once a moderator approves. */
+export const isInReview = ({ status, error }) => status === "failed" && error?.name === "held_for_review";
+
 function failure(message) {
+  const waits = isInReview(message);
   return make(
     "div",
-    { className: "failure" },
-    make("span", {}, `${t("Not sent.")} ${refusal(message.error)}`),
-    make("button", { className: "link", type: "button", "data-act": "resend" }, t("Try again")),
-    make("button", { className: "link", type: "button", "data-act": "discard" }, t("Remove")),
+    { className: waits ? "failure hint" : "failure" },
+    make("span", {}, !waits && `${t("Not sent.")} `, refusal(message.error)),
+    !waits && make("button", { className: "link", type: "button", "data-act": "resend" }, t("Try again")),
+    make("button", { className: "link", type: "button", "data-act": "discard" }, waits ? t("Hide") : t("Remove")),
   );
 }

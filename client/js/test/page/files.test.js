@@ -108,6 +108,9 @@ test("a file on its way can pause, go on, fail and try again", { skip }, async (
   await pause.click();
   await message.getByRole("button", { name: "Go on sending" }).click();
   await pause.waitFor();
+  await step({ status: "failed", error: { name: "held_for_review" } });
+  await message.getByText("A moderator has to approve it.", { exact: true }).waitFor();
+  assert.equal(await message.getByRole("button", { name: "Try again" }).count(), 0);
   await step({ status: "failed", error: { name: "file_unreadable" } });
   await message.getByText("The file cannot be read any more.").waitFor();
   await message.getByRole("button", { name: "Try again" }).click();

@@ -1,4 +1,4 @@
-import "./page/kit-TJ3WI7O3.js";
-import "./page/chunk-TKAFIP2J.js";
-import "./page/chunk-BMY6ITKN.js";
+import "./page/kit-ITLQIHAL.js";
+import "./page/chunk-OUBFNYLJ.js";
+import "./page/chunk-4577Z64H.js";
 import "./page/chunk-HYIF45QB.js";
