@@ -52,6 +52,6 @@ test("Jest, require and TypeScript without modules load the packages", (t) => {
   for (const name of ["client", "server"]) {
     const installed = join(directory, "node_modules/@campanile", name);
     const { main, types } = JSON.parse(readFileSync(join(installed, "package.json"), "utf8"));
-    for (const file of [main, types]) assert.ok(existsSync(join(installed, file)), file);
+    for (const file of [main, types, "LICENSE"]) assert.ok(existsSync(join(installed, file)), file);
   }
 });
