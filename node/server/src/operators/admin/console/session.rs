@@ -97,8 +97,9 @@ fn hash_secret(secret: &str) -> blake3::Hash {
 }
 
 fn cookie_secret(headers: &HeaderMap) -> Option<&str> {
-    let cookies = headers.get_all(COOKIE).filter_map(|value| value.to_str().ok());
-    let mut all = cookies.flat_map(|value| value.split(';')).filter_map(|cookie| cookie.trim().split_once('='));
+    // The header also has the cookies of other services on this host, which may contain any bytes.
+    let cookies = headers.get_all(COOKIE).flat_map(|value| value.as_bytes().split(|byte| *byte == b';'));
+    let mut all = cookies.filter_map(|cookie| std::str::from_utf8(cookie).ok()?.trim().split_once('='));
     all.find(|(name, _)| *name == COOKIE_NAME).map(|(_, secret)| secret)
 }
 
@@ -223,14 +224,11 @@ mod tests {
 
     #[test]
     fn mangled_cookies_give_only_a_value_with_the_name_of_the_console() {
-        crate::mangled::each_text(&["a=\"1\"; b", "x__Host-campanile=2; __Host-campanile2=3"], |text| {
+        crate::mangled::each_text(&["a=\"1\"; b", "city=Zürich", "x__Host-campanile=2; __Host-campanile2=3"], |text| {
             let line = format!("{text}; {COOKIE_NAME}=secret");
             let Ok(value) = actix_web::http::header::HeaderValue::from_str(&line) else { return };
             let headers: HeaderMap = [(COOKIE, value)].into_iter().collect();
-            let Some(secret) = cookie_secret(&headers) else {
-                assert!(!text.is_ascii());
-                return;
-            };
+            let secret = cookie_secret(&headers).unwrap();
             assert!(!secret.contains(';') && line.contains(&format!("{COOKIE_NAME}={secret}")));
         });
     }
