@@ -1,15 +1,17 @@
 //! `campanile hooks`.
 
+use std::net::IpAddr;
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use chat::webhook::WebhookOff;
+use node_base::net::outbound::is_public_address;
 use node_control::webhooks::{AddWebhook, CallResult, CreatedWebhook, Delivery, EventOutcome, Replay, WebhookInfo};
 use serde_json::json;
 
 use super::at::AdminTarget;
 use super::hooks_args::{HookTarget, HooksSubcommand};
-use super::output::{print, table, warn_nothing_removed};
-use super::{Code, CommandFailure, Exit, hooks_listen, when};
+use super::output::{eprint, print, table, warn_nothing_removed};
+use super::{Code, CommandFailure, Exit, hooks_listen, load_config, when};
 
 pub(super) async fn run(command: HooksSubcommand) -> Result<(), CommandFailure> {
     match command {
@@ -18,6 +20,9 @@ pub(super) async fn run(command: HooksSubcommand) -> Result<(), CommandFailure> 
             let made = at.client()?.add_webhook(&app, &wanted).await?;
             show_secret(&at, &made)?;
             if !at.json {
+                if let Some(ip) = private_address(&wanted.url).filter(|ip| !is_allowed_for_all_apps(&at, *ip)) {
+                    eprint(format!("warning: {ip} is not public: nodes call it only if [outbound] private allows it"));
+                }
                 if made.own_messages && !own_messages {
                     print(
                         "it also gets the messages that the app's backend sent. To leave them out, run campanile cluster \
@@ -80,6 +85,18 @@ pub(super) async fn run(command: HooksSubcommand) -> Result<(), CommandFailure> 
         }
         HooksSubcommand::Listen(args) => hooks_listen::run(args).await,
     }
+}
+
+/// A name is not looked up, because the nodes may get another answer.
+fn private_address(url: &str) -> Option<IpAddr> {
+    let url = reqwest::Url::parse(url).ok()?;
+    let ip: IpAddr = url.host_str()?.trim_matches(['[', ']']).parse().ok()?;
+    (!is_public_address(ip)).then_some(ip)
+}
+
+fn is_allowed_for_all_apps(at: &AdminTarget, ip: IpAddr) -> bool {
+    let Some(config) = at.config.as_deref().and_then(|file| load_config(file).ok()) else { return false };
+    config.outbound.private.as_ref().unwrap_or(&config.notify.private).iter().any(|network| network.contains(&ip))
 }
 
 fn show_done(HookTarget { at, app, id }: &HookTarget, what: &str) -> Result<(), CommandFailure> {
@@ -161,6 +178,12 @@ mod tests {
     use node_control::webhooks::OffInfo;
 
     use super::*;
+
+    #[test]
+    fn a_private_address_is_recognized_without_a_lookup() {
+        assert!(private_address("http://127.0.0.1:3000/x").is_some() && private_address("https://[::1]/").is_some());
+        assert_eq!(private_address("https://a.example/x"), None);
+    }
 
     #[test]
     fn a_list_says_how_each_webhook_does() {
