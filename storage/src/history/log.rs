@@ -83,7 +83,9 @@ impl LogSegment {
         shard: ShardId,
         (key, sealed): &RawRecord,
     ) -> Result<Self, StorageError> {
-        let (Some(span), Some(name)) = (key::span_of(key), SegmentName::in_key(key)) else {
+        // The span of a damaged key must not size a bitmap.
+        let fits = |span: &Range<u64>| span.end.checked_sub(span.start).is_some_and(|len| u32::try_from(len).is_ok());
+        let (Some(span), Some(name)) = (key::span_of(key).filter(fits), SegmentName::in_key(key)) else {
             return Err(corrupt(key, "the key names no segment".to_owned()));
         };
         let mut bitmap = match disk.open_value(key, sealed) {

@@ -81,7 +81,8 @@ impl KeyPageFile {
     /// Reads the page of the next link, with the `levels` below it.
     fn read_page(&mut self, file: &File, links: &mut ContentsReader<'_>, levels: u8) -> io::Result<Arc<KeyPage>> {
         let number = required(links.number())?;
-        let mut sealed = vec![0; required(links.number())? as usize];
+        let len = required(links.number().filter(|len| *len as usize <= VAULT_PAGE_BYTES))?;
+        let mut sealed = vec![0; len as usize];
         let key: Box<TreeKey> = Box::new(Zeroizing::new(required(links.take())?));
         file.read_exact_at(&mut sealed, offset(number))?;
         let plain = ValueSealer::new(&key).open(&SealContext::named(NAME), &sealed);
