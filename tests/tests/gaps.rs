@@ -86,10 +86,13 @@ async fn a_gap_in_one_shard_is_noticed_by_its_clients_alone() -> Result<()> {
     let stage = TestStage::configured(3, SHARDS, PURGE_SOON).await?;
     let (alice, _events) = stage.connect("alice", &[1, 2]).await?;
     let names: Vec<String> = (0..sized(24, 500)).map(|number| format!("reader{number}")).collect();
-    let mut readers = Vec::new();
     for some in names.chunks(50) {
         try_join_all(some.iter().map(|name| stage.logged_in(name, "desk", 1))).await?;
         try_join_all(some.iter().map(|name| alice.send_text(Target::User(user(name)), "hello"))).await?;
+    }
+    // Readers answer no heartbeat while they wait, so they connect as late as possible.
+    let mut readers = Vec::new();
+    for some in names.chunks(50) {
         readers.extend(try_join_all(some.iter().map(|name| Reader::connect(&stage, name.clone()))).await?);
     }
     let applied = stage.cluster.admin(FROZEN)?.status().await?.cluster.shards[usize::from(MISSED.0)].applied;
