@@ -25,11 +25,13 @@ const TYPES = {
   epoch: "number",
 };
 
+/** @param {unknown} isRight @param {string} rule */
+function demand(isRight, rule) {
+  if (!isRight) throw new TypeError(rule);
+}
+
 /** Throws if something is wrong with them. @param {ClientOptions} options */
 export function checkOptions({ url, storage, ...options }) {
-  const demand = (/** @type {unknown} */ isRight, /** @type {string} */ rule) => {
-    if (!isRight) throw new TypeError(rule);
-  };
   const urls = [url].flat();
   demand(urls[0] && urls.every((address) => /^wss?:\/\/[^/]/.test(address)), "url must begin with ws:// or wss://");
   const methods = ["get", "set", "delete", "keys"];
@@ -51,7 +53,6 @@ export function checkOptions({ url, storage, ...options }) {
  */
 export function checkSendOptions(options) {
   for (const [name, value] of Object.entries(options ?? {})) {
-    if (value && /^(only_?to|expires_?in_?ms|burn|file)$/i.test(name))
-      throw new TypeError(`${name} is no option of send`);
+    demand(!value || !/^(only_?to|expires_?in_?ms|burn|file)$/i.test(name), `there is no option ${name}`);
   }
 }

@@ -1,4 +1,4 @@
-import "./page/kit-ITLQIHAL.js";
-import "./page/chunk-OUBFNYLJ.js";
-import "./page/chunk-4577Z64H.js";
+import "./page/kit-ZHANFENN.js";
+import "./page/chunk-BXYH4ISD.js";
+import "./page/chunk-TTJWUA6F.js";
 import "./page/chunk-HYIF45QB.js";
