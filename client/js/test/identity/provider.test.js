@@ -256,7 +256,7 @@ test("staff sign in to the console with a button, and out at the provider", { sk
   }
   await page.goto(`${office.cluster.console(1)}/#/staff`);
   await signIn("");
-  await page.getByText("did not succeed. Try again, or ask").waitFor();
+  await page.getByText("has refused the login: access_denied").waitFor();
   await signIn("2");
   const signOut = page.getByRole("button", { name: "Sign out ann" });
   await signOut.waitFor();

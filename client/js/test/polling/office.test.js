@@ -175,7 +175,11 @@ test("behind nginx, the kit chats without a setting, also while a node is killed
       t.diagnostic(`colleagues who had to connect again before the kill: ${cut()} of ${COLLEAGUES}`);
       cluster.nodes[(await page.evaluate(() => window.client.getConnection().node)) - 1].kill("SIGKILL");
     }
-    delays.push(((await eventually(() => heard[number], `answer ${number}`)).at - sentAt) / 2);
+    const answer = await eventually(() => heard[number], `answer ${number}`).catch(async (error) => {
+      const alice = await page.evaluate(() => [window.client.getConnection(), window.heard.at(-1)]);
+      assert.fail(`${error.message}: ${JSON.stringify({ alice, bob: bob.getConnection(), cut: cut() })}`);
+    });
+    delays.push((answer.at - sentAt) / 2);
   }
   t.diagnostic(
     `median delay of ${MESSAGES} messages: ${Math.round(delays.sort((a, b) => a - b)[delays.length / 2])} ms`,
