@@ -14,7 +14,7 @@ use node_control::apps::AddApiKey;
 use serde_json::{Value, json};
 use tests::figures::figure;
 use tests::http::HttpBackend;
-use tests::{DEADLINE, TestStage, app, breath, sized, until, user};
+use tests::{DEADLINE, TestStage, app, breath, scale, sized, until, user};
 use uuid::Uuid;
 
 const BROADCASTS: &str = "/v1/broadcasts";
@@ -39,7 +39,7 @@ async fn chat(what: &str, alice: &Client, mut is_enough: impl AsyncFnMut(usize) 
     let mut times: Vec<Duration> = Vec::new();
     let begun = Instant::now();
     while times.is_empty() || !is_enough(times.len()).await? {
-        ensure!(begun.elapsed() < DEADLINE, "no end of the chat {what}");
+        ensure!(begun.elapsed() < DEADLINE * scale() as u32, "no end of the chat {what}");
         let started = Instant::now();
         alice.send_text(Target::User(user("bob")), "Are you there?").await?;
         times.push(started.elapsed());
