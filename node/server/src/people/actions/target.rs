@@ -141,7 +141,8 @@ mod tests {
         let input = StepInput { action: &action, context: &context };
         let examples = ["ann", "shop/ann", "shop/p:ann:ben", "https://ann:pw@a.example:8443/b?c#d", "2001:db8::/32"];
         crate::mangled::each_text(&examples, |text| {
-            let whole = if text.contains('/') { text.to_owned() } else { format!("main/{text}") };
+            let (app, rest) = text.split_once('/').unwrap_or(("main", text));
+            let whole = format!("{}/{}", app.trim(), rest.trim());
             if let Ok((of, name)) = user(text, &input) {
                 assert_eq!(format!("{of}/{name}"), whole);
             }
