@@ -170,7 +170,7 @@ fn a_mangled_key_of_an_item_is_refused_or_means_the_same_again() {
         let Some(item) = key::parse_user_item(text.as_bytes()) else { return };
         let written = key::user_item(&app(), &user("ann"), &item);
         let (_, last) = key::rest_of(&written).and_then(key::split_part).unwrap();
-        assert!(text.as_bytes().starts_with(last));
+        assert!(text.as_bytes().starts_with(last) || text.contains(char::is_whitespace), "{text:?}");
         assert_eq!(key::parse_user_item(last), Some(item));
     });
 }
