@@ -113,7 +113,8 @@ export class Connector {
     const fallBack = async () => {
       if (!mayBeBlocked || this.#socket !== socket) return;
       const code = await import("./polling/fallback.js").catch(() => {});
-      this.#fallback ??= code?.withFallback(this.#dial, () => isOpen && mayBeBlocked);
+      const reconnect = () => this.#input((now) => this.link.reconnect(now));
+      this.#fallback ??= code?.withFallback(this.#dial, () => isOpen && mayBeBlocked, reconnect);
       if (code && !isOpen) input(() => this.#open(url, socket));
     };
     try {

@@ -152,6 +152,12 @@ export class Link {
     this.#lost(refusal?.message ?? `the connection was lost (${code})`, now, refusal?.retry_after_ms ?? 0);
   }
 
+  /** The connection has ended for a better one, so nothing has failed. @param {number} now */
+  reconnect(now) {
+    this.#leave(undefined);
+    this.#attempt(now, false);
+  }
+
   /** The network is back, somebody looks at the page, or the machine has slept. @param {number} now */
   wake(now) {
     if (this.#phase === "waiting") this.#attempt(now);
@@ -225,8 +231,8 @@ export class Link {
   }
 
   /** @param {number} now */
-  #attempt(now) {
-    const state = this.#failures ? { status: "recovering", reason: this.#reason } : { status: "connecting" };
+  #attempt(now, hasFailed = this.#failures > 0) {
+    const state = hasFailed ? { status: "recovering", reason: this.#reason } : { status: "connecting" };
     this.#effects.push({ state: /** @type {State} */ (state) });
     if (this.#credentials && this.#credentialsEndAt > now + OPEN_MS) return this.#open(now);
     this.#enter("credentials", now + CREDENTIALS_MS);

@@ -18,11 +18,12 @@ const PAUSE_MS = 600_000;
 /**
  * Returns what makes a client's connections from now on. It can take over a socket that has had its head start.
  * @param {Dial} dial @param {Memory["wasMute"]} wasMute
+ * @param {() => void} reconnect Closes the connection and makes the next one at once.
  */
-export function withFallback(dial, wasMute) {
+export function withFallback(dial, wasMute, reconnect) {
   const memory = { headStartMs: HEAD_START_MS, wasMute };
   return (/** @type {string} */ url, /** @type {WebSocket | undefined} */ unopened) =>
-    /** @type {WebSocket} */ (/** @type {unknown} */ (new FallbackSocket(url, unopened, dial, memory)));
+    /** @type {WebSocket} */ (/** @type {unknown} */ (new FallbackSocket(url, unopened, dial, memory, reconnect)));
 }
 
 /** Has as much of a WebSocket's interface as the connector uses. */
@@ -36,6 +37,7 @@ class FallbackSocket {
   #socket;
   #polling;
   #memory;
+  #reconnect;
   /** @type {WebSocket | PollingSocket | undefined} */
   #chosen;
   #isClosed = false;
@@ -46,8 +48,12 @@ class FallbackSocket {
   /** @type {Set<ReturnType<typeof setTimeout>>} */
   #timers = new Set();
 
-  /** @param {string} url @param {WebSocket | undefined} unopened @param {Dial} dial @param {Memory} memory */
-  constructor(url, unopened, dial, memory) {
+  /**
+   * @param {string} url @param {WebSocket | undefined} unopened @param {Dial} dial @param {Memory} memory
+   * @param {() => void} reconnect
+   */
+  constructor(url, unopened, dial, memory, reconnect) {
+    this.#reconnect = reconnect;
     this.#dial = () => dial(url);
     this.#socket = unopened ?? (memory.wasMute() ? undefined : dial(url));
     this.#polling = new PollingSocket(url);
@@ -141,10 +147,10 @@ class FallbackSocket {
 
   /** It waits until no request would be cut. A login with a second factor could not even be repeated. */
   #leavePolling() {
-    if (!this.#socketWorks || !this.#hasResumed || this.#unanswered.size) return;
+    if (this.#isClosed || !this.#socketWorks || !this.#hasResumed || this.#unanswered.size) return;
     // Otherwise a slow socket would lose again, and the client would go back and forth.
     this.#memory.headStartMs = PROBE_MS;
-    this.#end(1000);
+    this.#reconnect();
   }
 
   /** @param {number} code */

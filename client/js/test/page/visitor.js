@@ -18,6 +18,14 @@ function find(selector, text = "") {
   );
 }
 
+/** Runs in the page. */
+function visibleText() {
+  const roots = [...document.querySelectorAll("*")].flatMap((node) => [...(node.shadowRoot?.children ?? [])]);
+  // biome-ignore lint/performance/useDomNodeTextContent: hidden text would mislead
+  const texts = [document.body, ...roots].map((node) => node.innerText);
+  return texts.join(" ").replace(/\s+/g, " ").slice(-2_000);
+}
+
 const chromium = async (browser, isPhone) => chromiumTab(await newPage(browser, isPhone ? PHONE : { viewport: DESK }));
 
 export function chromiumTab(page) {
@@ -110,7 +118,9 @@ export function visitorAt(driver, isPhone = false) {
       () => driver.run(expression).catch(() => undefined),
       `${selector} ${text ?? ""}`,
       PATIENCE_MS,
-    );
+    ).catch(async (error) => {
+      assert.fail(`${error.message}. The page shows: ${await driver.run(`(${visibleText})()`).catch(String)}`);
+    });
     return value;
   }
   const focus = (selector, text) => see(selector, text, (node) => node.focus());

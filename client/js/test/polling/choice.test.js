@@ -83,7 +83,11 @@ function start(t, conditions, options) {
     since() {},
   };
   const shell = { WebSocket, longPolling: true, getCredentials: async () => ({ token: "t" }), answered() {} };
-  const connector = new Connector({ ...link, ...shell, ...options }, () => {});
+  const statuses = [];
+  const connector = new Connector(
+    { ...link, ...shell, ...options },
+    ({ state }) => state && statuses.push(state.status),
+  );
   t.after(() => {
     connector.drop();
     globalThis.fetch = fetch;
@@ -97,7 +101,7 @@ function start(t, conditions, options) {
     }
     return network.logins;
   }
-  return { network, connector, pass };
+  return { network, connector, pass, statuses };
 }
 
 for (const [sockets, withinMs] of Object.entries({ refused: 500, ignored: 3_500, muted: 16_000 })) {
@@ -122,6 +126,17 @@ test("if the node came back just after the socket failed, it polls for a second"
   await pass(500);
   network.sockets = "passed";
   assert.deepEqual(await pass(2_000), ["polling", "socket"]);
+});
+
+test("after a long outage, the return to a socket has no pause and is no lost connection", async (t) => {
+  const { network, connector, pass, statuses } = start(t, { sockets: "refused", hasHttp: false });
+  await pass(120_000);
+  network.hasHttp = true;
+  connector.wake();
+  assert.deepEqual(await pass(500), ["polling"]);
+  network.sockets = "passed";
+  assert.deepEqual(await pass(2_000), ["polling", "socket"]);
+  assert.deepEqual(statuses.slice(statuses.indexOf("online")), ["online", "connecting", "online"]);
 });
 
 test("it cuts no request to return to a socket", async (t) => {

@@ -1,4 +1,4 @@
-import "./page/kit-ZHANFENN.js";
-import "./page/chunk-BXYH4ISD.js";
-import "./page/chunk-TTJWUA6F.js";
+import "./page/kit-YJNFHBKU.js";
+import "./page/chunk-UDPCWY4Q.js";
+import "./page/chunk-JLQN3GXP.js";
 import "./page/chunk-HYIF45QB.js";
