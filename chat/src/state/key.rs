@@ -25,6 +25,8 @@ pub(crate) mod ldap;
 mod ledger;
 mod list;
 mod login;
+#[cfg(test)]
+mod mangled_tests;
 mod notice;
 mod poll;
 mod privacy;

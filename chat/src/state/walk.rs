@@ -69,7 +69,7 @@ pub fn entries_in_use<V: View>(
     // The key prefix and the oldest seq of the current conversation.
     let mut floor: Option<(Bytes, u64)> = None;
     for (page_key, value) in &records {
-        let Some((app, part, page)) = parse_index_page_key(page_key) else { continue };
+        let Some((app, part, first_seq)) = parse_index_page_key(page_key) else { continue };
         let conversation_key = page_key.slice(..page_key.len() - size_of::<u64>());
         let oldest_seq = match &floor {
             Some((cached, oldest_seq)) if *cached == conversation_key => *oldest_seq,
@@ -80,7 +80,6 @@ pub fn entries_in_use<V: View>(
                 oldest_seq
             }
         };
-        let first_seq = page * PAGE_SLOTS + 1;
         for (seq, slot) in (first_seq..).zip(IndexPage::from_bytes(value).slots) {
             match slot {
                 Slot::Message { log_index, .. } | Slot::Edit { log_index, .. } if seq >= oldest_seq => mark(log_index),
@@ -129,8 +128,7 @@ pub fn is_floor(key: &[u8]) -> bool {
 /// Parses a pair without a view of the whole state. Returns none for pairs of other types.
 pub fn parse_event_index(key: &[u8], value: &[u8]) -> Option<(AppId, ConversationId, EventIndexRecord)> {
     if Walk::IndexPages.is_of(key) {
-        let (app, conversation, page) = parse_index_page_key(key)?;
-        let first_seq = page * PAGE_SLOTS + 1;
+        let (app, conversation, first_seq) = parse_index_page_key(key)?;
         let slots = IndexPage::from_bytes(value).slots;
         return Some((app, conversation, EventIndexRecord::Slots { first_seq, slots }));
     }
@@ -140,19 +138,14 @@ pub fn parse_event_index(key: &[u8], value: &[u8]) -> Option<(AppId, Conversatio
 
 /// Parses a pair of the state if it is a scheduled message or a reminder, with its owner and its id.
 pub fn parse_later_item(item_key: &[u8], value: &[u8]) -> Option<(AppId, UserId, ClientMsgId, StoredLater)> {
-    let (user, id) = key::rest_of(item_key).and_then(key::split_part)?;
-    let id = ClientMsgId(uuid::Uuid::from_slice(id).ok()?);
-    let user = UserId::new(std::str::from_utf8(user).ok()?).ok()?;
-    let app = key::app_of(item_key)?;
-    let is_item = key::later::item(&app, &user, id) == item_key;
-    is_item.then(|| (app, user, id, StoredLater::from_bytes(value)))
+    key::later::parse_item(item_key).map(|(app, user, id)| (app, user, id, StoredLater::from_bytes(value)))
 }
 
-/// Parses the app, the conversation and the page number.
-fn parse_index_page_key(page_key: &[u8]) -> Option<(AppId, ConversationId, u64)> {
+/// Parses the app, the conversation and the first seq of the page.
+pub(super) fn parse_index_page_key(page_key: &[u8]) -> Option<(AppId, ConversationId, u64)> {
     let (part, page) = key::rest_of(page_key).and_then(key::split_part)?;
     let page = u64::from_be_bytes(page.try_into().ok()?);
-    Some((key::app_of(page_key)?, key::conversation_of(part)?, page))
+    Some((key::app_of(page_key)?, key::conversation_of(part)?, page.checked_mul(PAGE_SLOTS)? + 1))
 }
 
 /// A record of used message ids.

@@ -14,6 +14,14 @@ pub(crate) fn item(app: &AppId, user: &UserId, id: ClientMsgId) -> Bytes {
     of_app(app, Space::Later, &[user.as_str().as_bytes()], id.0.as_bytes())
 }
 
+pub(crate) fn parse_item(key: &[u8]) -> Option<(AppId, UserId, ClientMsgId)> {
+    let (user, id) = super::rest_of(key).and_then(super::split_part)?;
+    let id = ClientMsgId(Uuid::from_slice(id).ok()?);
+    let user = UserId::new(std::str::from_utf8(user).ok()?).ok()?;
+    let app = super::app_of(key)?;
+    (item(&app, &user, id) == key).then_some((app, user, id))
+}
+
 pub(crate) fn count(app: &AppId, user: &UserId) -> Bytes {
     of_app(app, Space::LaterCount, &[], user.as_str().as_bytes())
 }

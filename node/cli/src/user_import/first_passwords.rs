@@ -85,17 +85,20 @@ impl PasswordFile {
     fn write(&self) -> io::Result<()> {
         let directory = self.path.parent().filter(|parent| !parent.as_os_str().is_empty());
         let mut file = tempfile::NamedTempFile::new_in(directory.unwrap_or(Path::new(".")))?;
+        self.write_to(&mut file)?;
+        file.as_file().sync_all()?;
+        file.persist(&self.path).map(drop).map_err(|error| error.error)
+    }
+
+    fn write_to(&self, file: &mut dyn Write) -> io::Result<()> {
         write!(file, "{MARK}")?;
         let delimiter = u8::try_from(self.separator).unwrap_or(b',');
-        let mut writer = WriterBuilder::new().delimiter(delimiter).from_writer(&mut file);
+        let mut writer = WriterBuilder::new().delimiter(delimiter).from_writer(file);
         writer.write_record(TITLES)?;
         for (user, [name, mail_address, password]) in &self.users {
             writer.write_record([user, name.as_str(), mail_address.as_str(), password.as_str()])?;
         }
-        writer.flush()?;
-        drop(writer);
-        file.as_file().sync_all()?;
-        file.persist(&self.path).map(drop).map_err(|error| error.error)
+        writer.flush()
     }
 }
 
@@ -134,5 +137,21 @@ mod tests {
     fn another_file_is_not_replaced() {
         assert!(PasswordFile::parse(Path::new("a"), "user,name,mail address,password,phone\n").is_none());
         assert!(PasswordFile::parse(Path::new("a"), "name\nAnna\n").is_none());
+    }
+
+    #[test]
+    fn a_mangled_file_is_refused_or_keeps_its_passwords_when_it_is_written() {
+        crate::mangled::each_text(
+            &["user;name;mail address;password\nbob;\"Lee; Bo\";b@a.example;one\ncy;;;two\n"],
+            |text| {
+                let Some(file) = PasswordFile::parse(Path::new("a"), text) else { return };
+                let mut written = Vec::new();
+                file.write_to(&mut written).unwrap();
+                assert_eq!(
+                    PasswordFile::parse(&file.path, str::from_utf8(&written).unwrap()).unwrap().users,
+                    file.users
+                );
+            },
+        );
     }
 }

@@ -77,4 +77,12 @@ mod tests {
             assert_eq!(parse(path), None, "{path}");
         }
     }
+
+    #[test]
+    fn a_mangled_path_is_refused_or_stays_in_the_directory_of_its_log() {
+        crate::mangled::each_text(&[&format!("login/{}.seg", Day(20_000)), "login/keys", "../login/../keys"], |path| {
+            let Some((log, _)) = parse(path) else { return };
+            assert_eq!(std::path::Path::new(path).parent(), Some(std::path::Path::new(log.as_str())));
+        });
+    }
 }

@@ -250,4 +250,15 @@ mod tests {
             assert_eq!(parsed(wrong), None, "{wrong}");
         }
     }
+
+    #[test]
+    fn a_mangled_address_is_refused_or_has_a_host_and_nothing_else() {
+        crate::mangled::each_text(
+            &["ldaps://DC.example:3269/", "ldap://[::1]", "ldap://me@127.0.0.1/dc=a?cn"],
+            |text| {
+                let Some(LdapAddress { host, .. }) = LdapAddress::parse(text) else { return };
+                assert!(!host.is_empty() && !host.contains(['/', '@', '?', '#', ' ', '\n']), "{text:?}");
+            },
+        );
+    }
 }
