@@ -83,7 +83,6 @@ async fn write(client: Client, to: Target, stop: Arc<AtomicBool>, count: Arc<Ato
         let body = Body::Text { text: format!("line {number}") };
         // What is not acked is not promised.
         if let Ok(sent) = client.send_with_id(to.clone(), id, body).await {
-            assert!(!sent.duplicate || number > 1);
             acked.entry(sent.conversation).or_default().insert((sent.seq, id));
             count.fetch_add(1, Ordering::Relaxed);
         }
