@@ -50,13 +50,17 @@ test("an upload that is held and cut goes on where it was, on any node", async (
   const { cluster, chat } = await start(t, { nodes: 2 });
   const content = bytes(4 * MIB);
   const cut = new Set();
-  cluster.fault = ({ method, offset }) => {
-    if (method !== "PATCH" || cut.size > 1 || cut.has(offset)) return undefined;
-    cut.add(offset);
-    return { cutAfter: MIB / 2 };
-  };
+  // The rest may arrive within one pause of `until`.
+  const restIsOnItsWay = new Promise((resolve) => {
+    cluster.fault = ({ method, offset }) => {
+      if (method !== "PATCH" || cut.has(offset)) return undefined;
+      if (cut.size > 1) return resolve();
+      cut.add(offset);
+      return { cutAfter: MIB / 2 };
+    };
+  });
   const sent = chat.send(BOB, { file: document(content) });
-  await until(() => cluster.sent() > MIB, "a part of it has arrived");
+  await restIsOnItsWay;
   const { id } = last(chat);
   chat.pauseUpload(id);
   assert.equal(last(chat).attachment.paused, true);
