@@ -86,7 +86,9 @@ async fn backends_wait_for_events_of_many_shards_and_ask_no_other_node() -> Resu
     }
     let waiting = waiting.spent()?;
     let asked = questions(&stage).await? - before;
-    ensure!(asked <= QUESTIONS, "{PAGES} pages and {CALLERS} quiet waits made nodes ask each other {asked} times");
+    // Once a minute, background work on one node reads each shard a few times. Pages that asked would cost five times this.
+    let allowed = QUESTIONS + u64::from(shards);
+    ensure!(asked <= allowed, "{PAGES} pages and {CALLERS} quiet waits made nodes ask each other {asked} times");
 
     let send = async {
         let sent = Instant::now();
