@@ -3,6 +3,7 @@
 use std::ffi::OsStr;
 use std::fs::{self, File};
 use std::net::TcpStream;
+use std::os::unix::fs::symlink;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 
@@ -10,9 +11,9 @@ use anyhow::{Context, Result, ensure};
 use serde_json::Value;
 use tempfile::TempDir;
 
+use crate::TestStage;
 use crate::cli::done;
 use crate::outside::free_port;
-use crate::{TestStage, retry};
 
 /// The directories of our packages for Node.
 const NODE_PACKAGES: [&str; 2] = ["js", "node"];
@@ -42,30 +43,50 @@ fn run(command: &mut Command) -> Result<()> {
     Ok(())
 }
 
-/// Makes an environment for Python in `folder`, installs packages there, and returns its program. None: this machine
-/// cannot make one.
-pub fn python_with<P: AsRef<OsStr>>(folder: &Path, packages: &[P]) -> Result<Option<PathBuf>> {
-    let succeeds = |command: &mut Command| command.output().is_ok_and(|done| done.status.success());
+/// Returns the path of something that `tests/setup` has fetched.
+fn fetched(name: &str) -> Result<PathBuf> {
+    let path = repository().join("target/tools").join(name);
+    path.canonicalize().with_context(|| format!("target/tools/{name} is missing: run tests/setup for this part"))
+}
+
+/// Makes an environment for Python in `folder`, installs packages there, and returns its program. It asks no registry: each
+/// package is a directory, or is in a lock file of `tests/tools`.
+pub fn python_with<P: AsRef<OsStr>>(folder: &Path, packages: &[P]) -> Result<PathBuf> {
+    let with_pip = fetched("pip")?.join("bin/python");
     let python = folder.join("bin/python");
     // A pip of its own takes longer to make than everything else.
-    let is_shared = succeeds(Command::new("python3").args(["-m", "pip", "--version"]));
-    let own_pip = if is_shared { &["--without-pip"][..] } else { &[] };
-    if !succeeds(Command::new("python3").args(["-m", "venv"]).args(own_pip).arg(folder)) {
-        return Ok(None);
-    }
-    let program = if is_shared { Path::new("python3") } else { &python };
+    run(Command::new(&with_pip).args(["-m", "venv", "--without-pip"]).arg(folder))?;
+    let mut pip = Command::new(&with_pip);
+    pip.args(["-m", "pip", "--isolated", "--python"]).arg(&python);
     // Most of what is installed is never imported, so nothing is compiled before.
-    let install = ["install", "--quiet", "--no-compile"];
-    retry::install(Command::new(program).args(["-m", "pip", "--python"]).arg(&python).args(install).args(packages))?;
-    Ok(Some(python))
+    pip.args(["install", "--quiet", "--no-compile", "--no-index", "--no-cache-dir"]);
+    for wheels in fs::read_dir(fetched("wheels")?)? {
+        pip.arg("--find-links").arg(wheels?.path());
+    }
+    run(pip.args(packages))?;
+    Ok(python)
+}
+
+/// Links packages of `tests/tools/node/package.json` into the `node_modules` of `dir`. The lock file decides their versions, also
+/// for a name such as `express@5`.
+pub fn npm_install(dir: &Path, packages: &[&str]) -> Result<()> {
+    for &package in packages {
+        let name = package.rsplit_once('@').map(|(name, _)| name).filter(|name| !name.is_empty()).unwrap_or(package);
+        let link = dir.join("node_modules").join(name);
+        fs::create_dir_all(link.parent().context("it is in the directory")?)?;
+        symlink(fetched(&format!("node/node_modules/{name}"))?, link)?;
+    }
+    Ok(())
 }
 
 impl Project {
-    /// With Node, our packages, and `more` of npm's. None: this machine has no npm.
-    pub fn with_node(more: &[&str]) -> Result<Option<Self>> {
-        if Command::new("npm").arg("--version").output().is_err() {
-            return Ok(None);
-        }
+    /// With Node, our packages, and `more` of npm's.
+    pub fn with_node(more: &[&str]) -> Result<Self> {
+        let npm = |dir: &Path| {
+            let mut npm = Command::new("npm");
+            npm.args(["--offline", "--no-update-notifier", "--cache", "npm-cache"]).current_dir(dir);
+            npm
+        };
         let dir = tempfile::tempdir()?;
         let packed = dir.path().join("packed");
         let mut files = Vec::new();
@@ -77,24 +98,26 @@ impl Project {
             run(Command::new("cp").arg("-r").args(["src", "package.json", "README.md"]).arg(&copy).current_dir(&from))?;
         }
         let packages = NODE_PACKAGES.map(|package| format!("./{package}"));
-        run(Command::new("npm").args(["pack", "--ignore-scripts"]).args(packages).current_dir(&packed))?;
+        run(npm(&packed).args(["pack", "--ignore-scripts"]).args(packages))?;
         for entry in fs::read_dir(&packed)? {
             files.extend(Some(entry?.path()).filter(|path| path.extension().is_some_and(|end| end == "tgz")));
         }
         let project = Self { dir, program: "node".into() };
         project.write("package.json", r#"{ "private": true, "type": "module" }"#)?;
-        let quietly = ["install", "--no-audit", "--no-fund", "--loglevel", "error"];
-        retry::install(Command::new("npm").args(quietly).args(files).args(more).current_dir(project.path()))?;
-        Ok(Some(project))
+        // Otherwise npm would ask a registry about the optional peers.
+        let quietly = ["install", "--legacy-peer-deps", "--no-audit", "--no-fund", "--loglevel", "error"];
+        run(npm(project.path()).args(quietly).args(files))?;
+        npm_install(project.path(), more)?;
+        Ok(project)
     }
 
-    /// With Python, our package, and `more` of PyPI's. None: this machine cannot make an environment for it.
-    pub fn with_python(more: &[&str]) -> Result<Option<Self>> {
+    /// With Python, our package, and `more` of PyPI's.
+    pub fn with_python(more: &[&str]) -> Result<Self> {
         let dir = tempfile::tempdir()?;
         let package = repository().join("client/python").display().to_string();
         let packages = [&[package.as_str()], more].concat();
         let program = python_with(&dir.path().join("environment"), &packages)?;
-        Ok(program.map(|program| Self { dir, program }))
+        Ok(Self { dir, program })
     }
 
     pub fn path(&self) -> &Path {
