@@ -175,7 +175,7 @@ fn nothing_installs_an_unpublished_package_from_a_registry() {
     let ends = [".md", ".rs", ".js", ".py", ".html", ".toml", ".sh"];
     let texts = files(&workspace()).into_iter().filter(|path| ends.iter().any(|end| path.ends_with(end)));
     let mut findings = Vec::new();
-    for path in texts.filter(|path| path != "tests/tests/manual.rs") {
+    for path in texts.filter(|path| path != "tests/tests/core/operators/manual.rs") {
         let text = read(&path);
         let wrong = text.lines().filter(|line| line.contains("campanile") && installs_from_a_registry(line));
         findings.extend(wrong.map(|line| format!("{path}: {}", line.trim())));

@@ -13,15 +13,14 @@ use node_control::init::InitOptions;
 use node_control::local::LocalCluster;
 use serde_json::{Value, json};
 use tempfile::TempDir;
+use tests::TestStage;
 use tests::attachments::{ask, brought, client};
 use tests::cli::done;
 use tests::http::HttpBackend;
 use tests::outside::HookReceiver;
 use tests::places::{PlaceValue, database, named};
 use tests::raw::Raw;
-use tests::slapd::Slapd;
 use tests::slow_mail::SlowMailServer;
-use tests::{TestStage, until};
 use uuid::Uuid;
 
 use super::provider::StandInProvider;
@@ -29,8 +28,6 @@ use super::words::{MarkedWord, WordMarker};
 use crate::second_factor::text;
 
 pub(super) const SHARDS: u16 = 2;
-/// Shorter than the harness's deadline, so that a run with several failures still reaches its report.
-const PATIENCE: Duration = Duration::from_secs(40);
 
 pub(super) struct Scene {
     pub(super) stage: TestStage,
@@ -44,7 +41,6 @@ pub(super) struct Scene {
     pub(super) hooks: HookReceiver,
     pub(super) mail: SlowMailServer,
     pub(super) provider: StandInProvider,
-    pub(super) ldap: Slapd,
     /// What the APIs showed after the last intended change, by question.
     pub(super) shown: BTreeMap<String, Value>,
     /// The stored types that a backup has had.
@@ -56,8 +52,8 @@ pub(super) struct Scene {
 }
 
 impl Scene {
-    /// Three nodes at the feature level of the last release.
-    pub(super) async fn found(ldap: Slapd) -> Result<Self> {
+    /// Three nodes at feature level 6, so that the story has an upgrade.
+    pub(super) async fn found() -> Result<Self> {
         let dir = tempfile::tempdir()?;
         let hooks = HookReceiver::plain(0).await?;
         let mail = SlowMailServer::start(Duration::ZERO).await?;
@@ -88,7 +84,6 @@ impl Scene {
             hooks,
             mail,
             provider: StandInProvider::start().await?,
-            ldap,
             shown: BTreeMap::new(),
             types: BTreeSet::new(),
             words: RefCell::default(),
@@ -103,9 +98,12 @@ impl Scene {
     }
 
     /// Keeps an error for the report.
+    #[allow(clippy::print_stderr, reason = "a run that is ended early makes no report")]
     pub(super) fn note<T: Default>(&self, result: Result<T>) -> T {
         result.unwrap_or_else(|error| {
-            self.failures.borrow_mut().push(format!("- {}: {error:#}", self.step));
+            let failure = format!("- {}: {error:#}", self.step);
+            eprintln!("{failure}");
+            self.failures.borrow_mut().push(failure);
             T::default()
         })
     }
@@ -117,11 +115,6 @@ impl Scene {
     pub(super) fn check_none(&self, failure: impl Display, found: impl IntoIterator<Item = impl Display>) {
         let found: Vec<String> = found.into_iter().map(|one| one.to_string()).collect();
         self.check(found.is_empty(), format_args!("{failure}: {}", found.join(", ")));
-    }
-
-    pub(super) async fn eventually(&self, what: &str, condition: impl AsyncFnMut() -> Result<bool>) {
-        let waited = tokio::time::timeout(PATIENCE, Box::pin(until(what, condition))).await;
-        self.note(waited.unwrap_or_else(|_| Err(anyhow!("not in time: {what}"))));
     }
 
     pub(super) fn mark(&self, user: &str, is_own: bool, field: &str, value: Value) -> Value {

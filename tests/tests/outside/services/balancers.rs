@@ -15,7 +15,7 @@ use tests::outside::free_port;
 use tests::raw::{Offered, Raw};
 use tests::{TestStage, secret, skip, until};
 
-const SAMPLE: &str = include_str!("../../node/deploy/proxy/haproxy.cfg");
+const SAMPLE: &str = include_str!("../../../../node/deploy/proxy/haproxy.cfg");
 /// People who connect one after the other. Each node would get some of them.
 const PEOPLE: usize = 6;
 
@@ -125,5 +125,5 @@ async fn no_client_notices_that_a_node_is_drained_and_another_one_dies() -> Resu
 #[test]
 fn the_samples_drop_the_forwarded_header_of_a_visitor() {
     assert!(SAMPLE.contains("http-request del-header Forwarded"));
-    assert!(include_str!("../../node/deploy/proxy/nginx.conf").contains("proxy_set_header Forwarded \"\";"));
+    assert!(include_str!("../../../../node/deploy/proxy/nginx.conf").contains("proxy_set_header Forwarded \"\";"));
 }

@@ -35,21 +35,21 @@ struct Release {
 
 const LEVEL_4: Release = Release {
     archive: "level-4.tar.gz",
-    histories: include_str!("../fixtures/level-4.json"),
+    histories: include_str!("../../../fixtures/level-4.json"),
     files: "{}",
     answers: "[]",
 };
 const LEVEL_5: Release = Release {
     archive: "level-5.tar.gz",
-    histories: include_str!("../fixtures/level-5.json"),
-    files: include_str!("../fixtures/level-5-files.json"),
+    histories: include_str!("../../../fixtures/level-5.json"),
+    files: include_str!("../../../fixtures/level-5-files.json"),
     answers: "[]",
 };
 const LEVEL_6: Release = Release {
     archive: "level-6.tar.gz",
-    histories: include_str!("../fixtures/level-6.json"),
-    files: include_str!("../fixtures/level-6-files.json"),
-    answers: include_str!("../fixtures/level-6-answers.json"),
+    histories: include_str!("../../../fixtures/level-6.json"),
+    files: include_str!("../../../fixtures/level-6-files.json"),
+    answers: include_str!("../../../fixtures/level-6-answers.json"),
 };
 
 /// Unpacks the directory, and gives its node ports that are free here.

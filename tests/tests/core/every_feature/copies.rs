@@ -3,11 +3,11 @@
 use std::collections::BTreeMap;
 use std::io::{Cursor, Read};
 use std::path::{Path, PathBuf};
-use std::process::Command;
 
 use anyhow::{Context, Result};
+use security::evidence::age::{AgeIdentity, AgeOpener};
 use serde_json::{Value, json};
-use tests::machine::output;
+use storage::ClusterKey;
 use uuid::Uuid;
 
 use super::scene::{Scene, items};
@@ -71,12 +71,11 @@ pub(super) async fn disclosure(scene: &Scene, name: &str) -> Result<Unpacked> {
 
 /// Unpacks an export as the scene's `NAME/export`.
 pub(super) async fn export(scene: &Scene, name: &str) -> Result<Unpacked> {
-    let key = scene.path(&format!("{name}.key"));
-    output(Command::new("age-keygen").arg("-o").arg(&key))?;
-    let reader = output(Command::new("age-keygen").arg("-y").arg(&key))?;
-    let sealed = by_two(scene, "export", &format!("--for-reader {reader}"), "age").await?;
-    let opened = sealed.with_extension("tar");
-    output(Command::new("age").args(["--decrypt", "-i"]).arg(&key).arg("-o").arg(&opened).arg(&sealed))?;
-    tar::Archive::new(std::fs::File::open(opened)?).unpack(scene.path(name))?;
+    let identity = AgeIdentity::of_cluster(&ClusterKey::from_bytes([1; 32]))?;
+    // The identity's public half. In the part `services`, the tool `age` opens an export.
+    let reader = "age1e6ryeapdtz0xrvj2qsmhwem3hyq6p0ue5uy4ny3w5vufqxpz7axscq890u";
+    let sealed = std::fs::read(by_two(scene, "export", &format!("--for-reader {reader}"), "age").await?)?;
+    let opened = AgeOpener::new(&sealed[..], &identity)?.collect::<Result<Vec<_>, _>>()?.concat();
+    tar::Archive::new(&opened[..]).unpack(scene.path(name))?;
     Unpacked::of_folder(&scene.path(name))
 }

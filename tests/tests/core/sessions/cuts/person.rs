@@ -304,7 +304,7 @@ impl Person {
 /// The frame that docs/asyncapi.json has as the answer to this request.
 fn described(request: &str) -> Result<String> {
     static DOCUMENT: LazyLock<Value> =
-        LazyLock::new(|| serde_json::from_str(include_str!("../../../docs/asyncapi.json")).unwrap_or_default());
+        LazyLock::new(|| serde_json::from_str(include_str!("../../../../../docs/asyncapi.json")).unwrap_or_default());
     let answer = DOCUMENT["operations"][request]["reply"]["messages"][0]["$ref"].as_str();
     let answer = answer
         .and_then(|answer| answer.rsplit_once("/tell_"))

@@ -22,11 +22,11 @@ use tokio::net::TcpStream;
 
 use crate::clocks::{ahead, library};
 
-const RULES: &str = include_str!("../../node/deploy/prometheus/alerts.yml");
-const CONFIG: &str = include_str!("../../node/deploy/prometheus/prometheus.yml");
-const UNIT_TESTS: &str = include_str!("../../node/deploy/prometheus/alerts.test.yml");
-const PAGE: &str = include_str!("../../docs/operate/alerts.md");
-const METRICS: &str = include_str!("../../docs/reference/metrics.md");
+const RULES: &str = include_str!("../../../../node/deploy/prometheus/alerts.yml");
+const CONFIG: &str = include_str!("../../../../node/deploy/prometheus/prometheus.yml");
+const UNIT_TESTS: &str = include_str!("../../../../node/deploy/prometheus/alerts.test.yml");
+const PAGE: &str = include_str!("../../../../docs/operate/alerts.md");
+const METRICS: &str = include_str!("../../../../docs/reference/metrics.md");
 const MIB: u64 = 1 << 20;
 
 fn shipped(place: &str) -> PathBuf {

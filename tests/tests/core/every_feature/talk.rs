@@ -8,7 +8,7 @@ use chat::limits;
 use node_base::clock::unix_ms;
 use serde_json::{Value, json};
 use tests::attachments::ask_all;
-use tests::user;
+use tests::{until, user};
 use uuid::Uuid;
 
 use super::scene::{Scene, SceneUser, plain};
@@ -95,7 +95,7 @@ pub(super) async fn parties(scene: &Scene) -> Result<()> {
         json!({"from": WITNESS, "to": {"group": CHOIR}, "client_msg_id": Uuid::now_v7(), "body": plain("doubtful")});
     scene.backend()?.ask("POST", "/v1/messages", Some(held)).await?;
     let is_mailed = async || Ok(scene.mail.recipients().iter().any(|to| to.starts_with("max@")));
-    scene.eventually("an absent member gets a mail", is_mailed).await;
+    Box::pin(until("an absent member gets a mail", is_mailed)).await?;
     Ok(())
 }
 
@@ -229,7 +229,7 @@ async fn in_private(scene: &Scene, user: &mut SceneUser<'_>, party: &Party) -> R
     let describe =
         json!({"type": "describe_contact", "user": party.peer, "remark": "<StoredItem>", "tags": ["<StoredItem>"]});
     let describe = scene.mark(party.name, true, "describe_contact", describe);
-    scene.eventually("they are contacts", async || Ok(user.tries(describe.clone()).await?["type"] == "done")).await;
+    Box::pin(until("they are contacts", async || Ok(user.tries(describe.clone()).await?["type"] == "done"))).await?;
 
     let regretted = user.sends(json!({"to": to, "body": plain("Sent by mistake")})).await?;
     let kept = user.sends(json!({"to": to, "body": plain("<Messages>")})).await?;

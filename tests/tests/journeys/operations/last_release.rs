@@ -7,13 +7,14 @@ use std::process::Command;
 use anyhow::{Context, Result, ensure};
 use campanile_client::Range;
 use chat::ids::{ConversationId, NodeId};
+use chat::level;
 use chat::wire::Target;
 use node_control::local::{LocalCluster, find_binary};
 use serde_json::json;
 use tests::attachments::{address, brought, client, content, fetched, file_of, send};
 use tests::cli::done;
 use tests::machine::output;
-use tests::{DEADLINE, TestStage, sized, skip, user};
+use tests::{DEADLINE, TestStage, sized, until, user};
 
 const CONVERSATION: &str = "p:alice:bob";
 
@@ -55,14 +56,24 @@ async fn restart(stage: &mut TestStage, node: NodeId, program: &Path) -> Result<
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn nodes_of_the_last_release_are_upgraded_one_by_one_and_one_goes_back() -> Result<()> {
-    let Some(released) = std::env::var_os("CAMPANILE_RELEASED").map(|dir| PathBuf::from(dir).join("campanile")) else {
-        return skip::journey("upgrade");
-    };
+    Box::pin(upgrade_from(level::CLOSED)).await
+}
+
+/// The level rises here even while this program has no newer one than the last release.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn nodes_of_the_last_release_that_stayed_a_level_behind_reach_the_newest() -> Result<()> {
+    Box::pin(upgrade_from(level::CLOSED - 1)).await
+}
+
+async fn upgrade_from(first_level: u16) -> Result<()> {
+    let released = std::env::var_os("CAMPANILE_RELEASED").context("run this with `just journeys upgrade`")?;
+    let released = PathBuf::from(released).join("campanile");
     let current = find_binary().context("cargo build -p campanile")?;
     let dir = tempfile::tempdir()?;
     let home = dir.path().join("cluster");
     let port = LocalCluster::free_port(3)?.to_string();
-    output(Command::new(&released).args(["cluster", "init", "--shards", "4", "--port", &port, "--dir"]).arg(&home))?;
+    let init = ["cluster", "init", "--shards", "4", "--port", &port, "--level", &first_level.to_string(), "--dir"];
+    output(Command::new(&released).args(init).arg(&home))?;
     let mut cluster = LocalCluster::open(&home)?;
     cluster.use_binary(released.clone());
     let mut stage = TestStage::of(cluster, dir).await?;
@@ -73,7 +84,11 @@ async fn nodes_of_the_last_release_are_upgraded_one_by_one_and_one_goes_back() -
         restart(&mut stage, node, program).await?;
         chat(&stage, &mut pictures).await.with_context(|| format!("node {node} runs {}", program.display()))?;
     }
+    let admin = stage.cluster.admin(1)?;
+    ensure!(admin.status().await?.cluster.level == first_level, "the level has risen unasked");
     done(&["cluster", "upgrade", "--config", &stage.config_file(1), "--yes"]).await?;
+    until("the cluster has the newest level", async || Ok(admin.status().await?.cluster.level == level::NEWEST))
+        .await?;
     chat(&stage, &mut pictures).await?;
     stage.equal_digests().await
 }

@@ -3,9 +3,9 @@
 use anyhow::{Context, Result};
 use chat::lifecycle::Remainder;
 use serde_json::{Value, json};
-use tests::TestStage;
 use tests::attachments::with_pieces;
 use tests::person::signed;
+use tests::{TestStage, until};
 use uuid::Uuid;
 
 use super::copies::{disclosure, export, own_copy};
@@ -48,6 +48,12 @@ pub(super) async fn export_and_import(scene: &mut Scene) -> Result<()> {
     scene.check_none("the export neither has nor lists", left.iter().filter(|word| !word.is_listed(&left_out)));
 
     let home = std::mem::replace(&mut scene.stage, TestStage::start(1, 1).await?);
+    let imported = Box::pin(import(scene, &moved)).await;
+    scene.stage = home;
+    imported
+}
+
+async fn import(scene: &Scene, moved: &[MarkedWord]) -> Result<()> {
     scene.run("import run @moving/export").await;
     let arrived = json!(shown::read_as_user(scene, MEMBER.name).await?);
     let all = arrived.to_string();
@@ -65,9 +71,7 @@ pub(super) async fn export_and_import(scene: &mut Scene) -> Result<()> {
     // The app is a party too, and this cluster is not needed any more.
     scene.run("keys destroy --app main --yes").await;
     let has_ended = async || Ok(voter.tries(json!({"type": "ping"})).await.is_err());
-    scene.eventually("the connections of a destroyed app end", has_ended).await;
-    scene.stage = home;
-    Ok(())
+    Box::pin(until("the connections of a destroyed app end", has_ended)).await
 }
 
 pub(super) async fn hold(scene: &mut Scene) -> Result<()> {
@@ -89,7 +93,7 @@ pub(super) async fn hold(scene: &mut Scene) -> Result<()> {
     all_is_there("the owner, the backend and retention").await?;
     scene.note(calls::are_in(scene, &disclosure(scene, name).await?));
     scene.run(&format!("user erase {name} --yes")).await;
-    wait_for_erasure(scene, name, "held").await;
+    wait_for_erasure(scene, name, "held").await?;
     // A refusal is as good as a delay.
     drop(scene.command(&format!("keys destroy --app main --user {name} --yes --config @")).await);
     let after_staff = all_is_there("staff").await;
@@ -212,7 +216,7 @@ pub(super) async fn erase_each_party(scene: &Scene) -> Result<()> {
 }
 
 async fn is_erased(scene: &Scene, name: &str, remaining: &[&str]) -> Result<()> {
-    wait_for_erasure(scene, name, "erased").await;
+    wait_for_erasure(scene, name, "erased").await?;
     let certificate = certificate(scene, name).await?;
     scene.check(certificate["kept"].is_array(), format_args!("the certificate of {name} has no list `kept`"));
     let mut gone = scene.words_of(name);
@@ -261,7 +265,7 @@ async fn certificate(scene: &Scene, name: &str) -> Result<Value> {
         }
         Ok(claims["pending"] == json!([]))
     };
-    scene.eventually(&format!("the certificate of {name} is complete"), is_complete).await;
+    Box::pin(until(&format!("the certificate of {name} is complete"), is_complete)).await?;
     Ok(claims)
 }
 

@@ -1,12 +1,14 @@
 //! One fixture with every feature goes through every operation. A stored type that the fixture lacks fails the test.
 //!
 //! `talk`, `calls`, `accounts` and `office` make the fixture. `operations` must change nothing of what `shown` reads, and
-//! `promises` follows the marked `words`. The story goes on after a failed expectation, so that one run reports all.
+//! `promises` follows the marked `words`. Each failure names its step, and the story goes on after a failed operation, so
+//! that one run reports all. It is one test, because each further one would have to make the fixture again.
 
 mod accounts;
 mod calls;
 mod census;
 mod copies;
+mod ldap;
 mod office;
 mod operations;
 mod promises;
@@ -17,18 +19,12 @@ mod talk;
 mod words;
 
 use anyhow::{Context, Result, ensure};
-use tests::skip;
-use tests::slapd::Slapd;
 
 use self::scene::Scene;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn one_fixture_goes_through_every_operation() -> Result<()> {
-    if skip::without(&["age"])? {
-        return Ok(());
-    }
-    let Some(ldap) = Slapd::start().await? else { return skip::tool("slapd") };
-    let mut scene = Box::pin(Scene::found(ldap)).await?;
+    let mut scene = Box::pin(Scene::found()).await?;
     let ended = Box::pin(story(&mut scene)).await;
     scene.note(ended.context("the story ends early"));
     let failures = scene.failures.take();
@@ -43,6 +39,15 @@ async fn story(scene: &mut Scene) -> Result<()> {
             Box::pin($step(scene)).await?;
         )*};
     }
+    macro_rules! operations {
+        ($($operation:path),* $(,)?) => {$(
+            scene.step = stringify!($operation);
+            if let Err(error) = Box::pin($operation(scene)).await {
+                scene.note::<()>(Err(error));
+                Box::pin(operations::recover(scene)).await?;
+            }
+        )*};
+    }
     steps![
         office::set_up_app,
         accounts::local,
@@ -53,16 +58,18 @@ async fn story(scene: &mut Scene) -> Result<()> {
         talk::groups,
         talk::parties,
         talk::crowd,
-        shown::remember,
         census::take,
+        shown::remember,
         operations::upgrade,
         accounts::forgotten_password,
-        talk::deferred_by_backend,
         talk::pictures,
         talk::live_room,
+        talk::deferred_by_backend,
         calls::make,
         office::level_7,
         shown::remember,
+    ];
+    operations![
         operations::kill_leader,
         operations::replace_node,
         operations::back_up_drill_and_restore,

@@ -5,8 +5,8 @@ use node_auth::ticket::{digest_of, new_verifier};
 use serde_json::{Value, json};
 use tests::attachments::ask;
 use tests::secret;
-use tests::slapd::{BIND_DN, BIND_PASSWORD, PEOPLE};
 
+use super::ldap;
 use super::scene::Scene;
 use crate::password_reset::proved_wish;
 use crate::passwords::{login, password};
@@ -60,10 +60,9 @@ pub(super) async fn of_directories(scene: &Scene) -> Result<()> {
     scene.call(&scim, "POST /scim/v2/Users", scene.mark("dana", true, "scim", dana)).await?;
     scene.call(&scim, "POST /scim/v2/Groups", json!({"displayName": "Sales", "members": [{"value": "dana"}]})).await?;
 
-    scene.ldap.add_person("lena", "Lena Lind", PASSWORD)?;
-    secret(&scene.path("bind"), BIND_PASSWORD)?;
-    let server = format!("--url ldap://127.0.0.1:{} --no-tls --base {PEOPLE}", scene.ldap.port);
-    scene.run(&format!("ldap set bell --app main {server} --bind-dn {BIND_DN} --bind-password-file @bind")).await;
+    secret(&scene.path("bind"), PASSWORD)?;
+    let server = format!("--url ldap://127.0.0.1:{} --no-tls --base dc=bell", ldap::start().await?);
+    scene.run(&format!("ldap set bell --app main {server} --bind-dn cn=chat --bind-password-file @bind")).await;
     logs_in(scene, password("lena", PASSWORD)).await?;
 
     scene.run(&format!("provider add acme --app main --issuer {} --client-id chat", scene.provider.issuer)).await;

@@ -1,7 +1,6 @@
 //! Lock screens follow conversations: edited, recalled and expired texts leave them. Hidden read receipts
 //! reach no other user.
 
-#[path = "lock_screens/screens.rs"]
 mod screens;
 
 use std::collections::HashMap;

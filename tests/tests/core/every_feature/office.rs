@@ -5,9 +5,9 @@ use node_auth::ticket::{digest_of, new_verifier};
 use node_base::clock::unix_ms;
 use node_control::local::LocalCluster;
 use serde_json::{Value, json};
-use tests::DEADLINE;
 use tests::attachments::client;
 use tests::person::publish;
+use tests::{DEADLINE, until};
 use uuid::Uuid;
 
 use super::accounts::{add_code, logs_in_by_provider};
@@ -116,7 +116,7 @@ pub(super) async fn incident(scene: &mut Scene) -> Result<()> {
     let drafts = json!({"id": Uuid::now_v7(), "action": "report.draft", "app": "main", "args": {"forms": ["gdpr33"]}});
     scene.call(&sam, &format!("{incident}/notices"), drafts).await?;
     let path = format!("/v1/incidents/{}", declared["incident"]["id"]);
-    scene.eventually("a playbook runs", async || Ok(sam.get(&path).await?.to_string().contains("pb.declared"))).await;
+    Box::pin(until("a playbook runs", async || Ok(sam.get(&path).await?.to_string().contains("pb.declared")))).await?;
     // From here on, playbooks would take the fixture's haste for an attack.
     reopen(scene).await
 }

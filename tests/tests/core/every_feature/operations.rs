@@ -6,7 +6,7 @@ use anyhow::{Context, Result, ensure};
 use node_base::clock::unix_ms;
 use node_control::local::LocalCluster;
 use serde_json::{Value, json};
-use tests::{DEADLINE, TestStage, breath};
+use tests::{DEADLINE, TestStage, breath, until};
 use uuid::Uuid;
 
 use super::accounts::{PASSWORD, logs_in, logs_in_by_provider};
@@ -20,12 +20,25 @@ const SCHEDULED: u64 = 24;
 /// Enough conversations to have one in each shard.
 const FANS: std::ops::Range<u64> = 1..7;
 
+/// Gives the next operation running nodes and true expectations, after one that has ended halfway.
+pub(super) async fn recover(scene: &mut Scene) -> Result<()> {
+    let cluster = &mut scene.stage.cluster;
+    for node in cluster.nodes() {
+        if !cluster.is_running(node) {
+            cluster.start(node)?;
+        }
+    }
+    cluster.wait_all_ready(DEADLINE).await?;
+    scene.node = 1;
+    remember(scene).await
+}
+
 pub(super) async fn upgrade(scene: &mut Scene) -> Result<()> {
     scene.run("cluster upgrade --yes").await;
     for node in scene.stage.cluster.nodes() {
         let admin = scene.stage.cluster.admin(node)?;
         let has_heard = async || Ok(admin.status().await?.cluster.level == chat::level::NEWEST);
-        scene.eventually("each node has the newest level", has_heard).await;
+        Box::pin(until("each node has the newest level", has_heard)).await?;
     }
     is_unchanged(scene).await
 }
@@ -40,12 +53,12 @@ pub(super) async fn kill_leader(scene: &mut Scene) -> Result<()> {
         let shards = admin.status().await?.cluster.shards;
         Ok(shards.iter().all(|shard| shard.leader.is_some_and(|node| node != leader)))
     };
-    scene.eventually("the other nodes lead", others_lead).await;
+    Box::pin(until("the other nodes lead", others_lead)).await?;
     is_unchanged(scene).await?;
 
     // The certificate of this erasure waits for the absent node.
     scene.run("user erase gus --yes").await;
-    wait_for_erasure(scene, "gus", "erased").await;
+    wait_for_erasure(scene, "gus", "erased").await?;
     census::take(scene).await?;
     scene.stage.cluster.start(leader)?;
     scene.stage.cluster.wait_ready(leader, DEADLINE).await?;
@@ -54,10 +67,10 @@ pub(super) async fn kill_leader(scene: &mut Scene) -> Result<()> {
     remember(scene).await
 }
 
-pub(super) async fn wait_for_erasure(scene: &Scene, user: &str, stage: &str) {
+pub(super) async fn wait_for_erasure(scene: &Scene, user: &str, stage: &str) -> Result<()> {
     let path = format!("GET /v1/users/{user}/erasure");
     let is_there = async || Ok(scene.api(&path, Value::Null).await?["stage"] == stage);
-    scene.eventually(&format!("{user} is {stage}"), is_there).await;
+    Box::pin(until(&format!("{user} is {stage}"), is_there)).await
 }
 
 pub(super) async fn replace_node(scene: &mut Scene) -> Result<()> {
@@ -117,7 +130,7 @@ pub(super) async fn back_up_drill_and_restore(scene: &mut Scene) -> Result<()> {
 
     let mut tina = scene.user("tina").await?;
     let is_sent = async || Ok(tina.does(json!({"type": "later"})).await?["items"] == json!([]));
-    scene.eventually("no scheduled message waits", is_sent).await;
+    Box::pin(until("no scheduled message waits", is_sent)).await?;
     let mut sent = String::new();
     for fan in FANS {
         sent += &tina.tries(json!({"type": "history", "conversation": format!("p:fan{fan}:tina")})).await?.to_string();
@@ -176,7 +189,7 @@ pub(super) async fn wait_for_sweep(scene: &Scene) -> Result<()> {
     for fan in FANS {
         let history = json!({"type": "history", "conversation": format!("p:fan{fan}:tina")});
         let is_empty = async || Ok(items(&tina.does(history.clone()).await?["events"]).count() == 0);
-        scene.eventually("retention deletes", is_empty).await;
+        Box::pin(until("retention deletes", is_empty)).await?;
     }
     Ok(())
 }

@@ -7,13 +7,13 @@ use std::process::Command;
 use anyhow::{Context, Result, ensure};
 use tests::skip;
 
-const NODES: &str = include_str!("../../node/deploy/kubernetes/campanile.yaml");
-const BACKUP: &str = include_str!("../../node/deploy/kubernetes/backup.yaml");
-const FILES: &str = include_str!("../../node/deploy/kubernetes/files.yaml");
-const VALUES: &str = include_str!("../../node/deploy/helm/values.yaml");
+const NODES: &str = include_str!("../../../../node/deploy/kubernetes/campanile.yaml");
+const BACKUP: &str = include_str!("../../../../node/deploy/kubernetes/backup.yaml");
+const FILES: &str = include_str!("../../../../node/deploy/kubernetes/files.yaml");
+const VALUES: &str = include_str!("../../../../node/deploy/helm/values.yaml");
 const CHART: [(&str, &str); 2] = [
-    (include_str!("../../node/deploy/helm/templates/campanile.yaml"), NODES),
-    (include_str!("../../node/deploy/helm/templates/backup.yaml"), BACKUP),
+    (include_str!("../../../../node/deploy/helm/templates/campanile.yaml"), NODES),
+    (include_str!("../../../../node/deploy/helm/templates/backup.yaml"), BACKUP),
 ];
 
 /// The chart's values by their paths, such as `rates.loginsPerAddress`. Its file has two levels.

@@ -1,0 +1,158 @@
+//! The core on real processes: these tests need no other program, no root and no quiet machine.
+
+mod accounts {
+    mod directory;
+    mod find_people;
+    mod impostors;
+    mod logins;
+    mod lost_phone;
+    mod mail_login;
+    mod password_reset;
+    mod passwords;
+    mod second_factor;
+    mod staff_list;
+    mod web_views;
+}
+
+mod backends {
+    mod apps;
+    mod backend_week;
+    mod filters;
+    mod lock_screens;
+    mod push;
+    mod server_api;
+    mod to_everyone;
+    mod webhooks;
+}
+
+mod backups {
+    mod backup;
+    mod backup_moment;
+}
+
+mod bench {
+    mod load;
+    mod long_history;
+    mod replay;
+    mod retries;
+}
+
+mod cluster {
+    mod addresses;
+    mod certificates;
+    mod elsewhere;
+    mod frozen;
+    mod gaps;
+    mod identity;
+    mod joining;
+    mod leaving;
+    mod local_reads;
+    mod power;
+    mod restarts;
+    mod returns;
+    mod stolen_machine;
+}
+
+mod every_feature;
+
+mod files {
+    mod broadcasts;
+    mod file_copies;
+    mod file_guards;
+    mod file_outage;
+    mod files;
+    mod link_previews;
+}
+
+mod imports {
+    mod convert;
+    mod convert_matrix;
+    mod importing;
+}
+
+mod messaging {
+    mod calls;
+    mod chat;
+    mod deferred;
+    mod expiry;
+    mod folders;
+    mod groups;
+    mod later;
+    mod lists;
+    mod live;
+    mod live_guests;
+    mod messages;
+    mod polls;
+    mod presence;
+    mod recent;
+    mod scripts;
+    mod search;
+    mod threads;
+    mod unread;
+}
+
+mod operators {
+    mod dev;
+    mod doctor;
+    mod kubernetes;
+    mod manual;
+    mod metrics;
+    mod operators;
+    mod staff;
+}
+
+mod privacy {
+    mod canary;
+    mod claims;
+    mod consent;
+    mod disclosure;
+    mod erasure;
+    mod isolation;
+    mod keys;
+    mod moved;
+    mod own_copy;
+    mod rights;
+}
+
+mod releases {
+    mod released;
+    mod upgrade;
+}
+
+mod security {
+    mod announcements;
+    mod audit;
+    mod audit_copies;
+    mod audit_proofs;
+    mod containment;
+    mod containment_data;
+    mod containment_kinds;
+    mod detection;
+    mod drill;
+    mod evidence;
+    mod hands;
+    mod incident_cli;
+    mod incidents;
+    mod officer_day;
+    mod officers;
+    mod one_attack;
+    mod places;
+    mod signals;
+}
+
+mod sessions {
+    mod cuts;
+    mod guards;
+    mod never_reads;
+    mod protocol;
+    mod proxies;
+    mod rates;
+    mod websocket;
+}
+
+mod storage {
+    mod broken_wal;
+    mod compaction;
+    mod damage;
+    mod retention;
+}
