@@ -18,16 +18,20 @@ const TEXTS = [
 ];
 const elements = (pieces) => pieces.flatMap((piece) => (piece.tag ? [piece, ...elements(piece.children)] : []));
 
-test("a mangled text keeps its letters, and links only to pages and mail", () =>
-  eachMangled([...TEXTS, ...cases.map(({ text }) => text)], (text) => {
+test("a mangled text keeps its letters, and links only to pages and mail", () => {
+  assert.ok(elements(parse(TEXTS[1])).some(({ href }) => href));
+  return eachMangled([...TEXTS, ...cases.map(({ text }) => text)], (text) => {
     const tree = parse(text);
     for (const { href } of elements(tree)) if (href) assert.match(href, /^(https?:\/\/|mailto:)/i);
     // A link with a name shows only the host of its address.
     if (!text.includes("](")) assert.equal(plain(tree).replace(/\P{L}/gu, ""), text.replace(/\P{L}/gu, ""));
-  }));
+  });
+});
 
-test("a mangled text has its links and mentions one after the other", () =>
-  eachMangled(TEXTS, (text) => {
+test("a mangled text has its links and mentions one after the other", () => {
+  assert.equal(findMentions(TEXTS[0], PEOPLE).length, 3);
+  assert.equal(findLinks(TEXTS[1]).length, 3);
+  return eachMangled(TEXTS, (text) => {
     const mentions = findMentions(text, PEOPLE);
     for (const { start } of mentions) assert.equal(text[start], "@");
     for (const found of [findLinks(text), mentions]) {
@@ -35,15 +39,18 @@ test("a mangled text has its links and mentions one after the other", () =>
         found.every(({ start, end }, at) => (found[at - 1]?.end ?? 0) <= start && start < end && end <= text.length),
       );
     }
-  }));
+  });
+});
 
-test("a mangled piece of code loses nothing to its colours", () =>
-  eachMangled(['if (a) /* é */ "b\\"" // 1.5\n`c`', `<a b='c'><!-- d --> # """e""" f: null`], (code) => {
+test("a mangled piece of code loses nothing to its colours", () => {
+  assert.ok(coloured('if (a) "b"', "js").length > 1);
+  return eachMangled(['if (a) /* é */ "b\\"" // 1.5\n`c`', `<a b='c'><!-- d --> # """e""" f: null`], (code) => {
     for (const language of ["js", "rust", "py", "json", "sql", "css", "html"]) {
       const texts = coloured(code, language).map(({ text }) => text);
       assert.equal(texts.join(""), code);
     }
-  }));
+  });
+});
 
 test("a mangled piece of pasted HTML adds nothing to the text but links to pages and mail", () => {
   const paste = (html) => pasted({ plain: "Ann & Ben or Cy", html }, { text: "", start: 0, end: 0 });

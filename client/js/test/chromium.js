@@ -1,15 +1,8 @@
-// A browser for tests, if this machine has one.
-import { existsSync } from "node:fs";
-import { delimiter, join } from "node:path";
+// A browser for tests.
 import { chromium } from "playwright-core";
+import { findProgram } from "./node.js";
 
-/** The first is the same browser without its windows, at half the work. */
-const NAMES = ["chromium-headless-shell", "chromium", "google-chrome"];
-const folders = (process.env.PATH ?? "").split(delimiter);
-const executablePath = NAMES.flatMap((name) => folders.map((folder) => join(folder, name))).find(existsSync);
-
-/** For `node:test`: why tests are left out, or false. */
-export const noBrowser = executablePath ? false : "no chromium on PATH";
+const NAMES = ["chromium", "google-chrome"];
 
 const QUIET = [
   "--disable-quic",
@@ -19,17 +12,14 @@ const QUIET = [
   "--disable-sync",
 ];
 
-const wholeChromium = NAMES.slice(1)
-  .flatMap((name) => folders.map((folder) => join(folder, name)))
-  .find(existsSync);
-export const noWholeBrowser = wholeChromium ? false : "no chromium on PATH, other than its headless shell";
-
 /** Only the whole browser with a profile on disk installs apps and shows notifications. It reaches only this machine. */
 export const launchProfile = (options) =>
   chromium.launchPersistentContext("", {
     ...options,
-    executablePath: wholeChromium,
+    executablePath: findProgram(...NAMES),
     args: [...QUIET, "--no-proxy-server", "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1"],
   });
 
-export const launch = (more = []) => chromium.launch({ executablePath, args: [...QUIET, ...more] });
+/** The headless shell is the same browser without its windows, at half the work. */
+export const launch = (more = []) =>
+  chromium.launch({ executablePath: findProgram("chromium-headless-shell", ...NAMES), args: [...QUIET, ...more] });

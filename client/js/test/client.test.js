@@ -3,11 +3,10 @@ import { spawn } from "node:child_process";
 import { after, before, test } from "node:test";
 import { WebSocket } from "ws";
 import { createClient, createLater } from "../src/index.js";
-import { noNode, startNode, startWay, until } from "./node.js";
+import { startNode, startWay, until } from "./node.js";
 
 let node, way;
 before(async () => {
-  if (noNode) return;
   node = await startNode();
   way = await startWay(node.client);
 });
@@ -34,7 +33,7 @@ test("before it connects it shows that nothing is there yet, also on a server", 
   assert.equal(chat.conversationId({ user: "Bob" }), "p:Bob:alice");
 });
 
-test("a program ends after close()", { skip: noNode }, async () => {
+test("a program ends after close()", async () => {
   const source = new URL("../src/index.js", import.meta.url);
   const program = `
     import { WebSocket } from "ws";
@@ -79,7 +78,7 @@ test("a message with an unknown option is not sent without it", () => {
   assert.deepEqual(chat.getMessages(bob).items, []);
 });
 
-test("shows a message at once, delivers it, and tells listeners once a turn", { skip: noNode }, async (t) => {
+test("shows a message at once, delivers it, and tells listeners once a turn", async (t) => {
   const [alice, bob] = [client(t, "alice"), client(t, "bob")];
   const heard = [];
   bob.on("message", ({ text }) => heard.push(text));
@@ -104,9 +103,7 @@ test("shows a message at once, delivers it, and tells listeners once a turn", { 
 });
 
 for (const upgrades of ["passed", "refused"]) {
-  test(`sends once what was said while the connection was cut, with WebSockets ${upgrades}`, {
-    skip: noNode,
-  }, async (t) => {
+  test(`sends once what was said while the connection was cut, with WebSockets ${upgrades}`, async (t) => {
     const way = await startWay(node.client, upgrades);
     t.after(() => way.close());
     const [alice, bob] = ["alice", "bob"].map((user) => client(t, user, { url: way.url, longPolling: true }));
@@ -146,7 +143,7 @@ async function hearAfterBreak(t, deeds, count) {
   return events;
 }
 
-test("a program goes on where an earlier run stopped", { skip: noNode }, async (t) => {
+test("a program goes on where an earlier run stopped", async (t) => {
   const alice = client(t, "alice");
   alice.connect();
   await alice.send({ user: "bob" }, "before");
@@ -161,7 +158,7 @@ test("a program goes on where an earlier run stopped", { skip: noNode }, async (
   );
 });
 
-test("a program hears all of a group that began while it was away", { skip: noNode }, async (t) => {
+test("a program hears all of a group that began while it was away", async (t) => {
   const begin = async (chat) => {
     const group = await chat.createGroup("New", ["bob"]);
     await chat.send(group, "welcome");
@@ -177,7 +174,7 @@ test("a program hears all of a group that began while it was away", { skip: noNo
   );
 });
 
-test("names the user of a token that is another's, and sentences are for people", { skip: noNode }, async (t) => {
+test("names the user of a token that is another's, and sentences are for people", async (t) => {
   const chat = client(t, "alice", { getToken: () => node.users.bob.token });
   chat.connect();
   const closed = await until(() => chat.getConnection().status === "closed" && chat.getConnection(), "closed");
@@ -192,7 +189,7 @@ test("names the user of a token that is another's, and sentences are for people"
   });
 });
 
-test("a closed client can begin again", { skip: noNode }, async (t) => {
+test("a closed client can begin again", async (t) => {
   const alice = client(t, "alice");
   alice.connect();
   await isOnline(alice);

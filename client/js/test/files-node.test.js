@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { WebSocket } from "ws";
 import { createClient } from "../src/index.js";
-import { noNode, startNode, startWay, until } from "./node.js";
+import { startNode, startWay, until } from "./node.js";
 
 const MIB = 1 << 20;
 /** A red picture of one pixel. */
@@ -18,7 +18,6 @@ const PNG = Buffer.from(
 
 let node, way;
 before(async () => {
-  if (noNode) return;
   node = await startNode();
   way = await startWay(node.client);
 });
@@ -43,9 +42,7 @@ const download = async (chat, message, which) => {
   return { status: answer.status, headers: answer.headers, bytes: Buffer.from(await answer.arrayBuffer()) };
 };
 
-test("a picture arrives as it was, can be forwarded, and is gone when its message is recalled", {
-  skip: noNode,
-}, async (t) => {
+test("a picture arrives as it was, can be forwarded, and is gone when its message is recalled", async (t) => {
   const [alice, bob] = [client(t, "alice", "bob"), client(t, "bob", "alice")];
   const file = new File([PNG], "red.png", { type: "image/png" });
   const sent = await alice.send({ user: "bob" }, { file, text: "so red" });
@@ -80,7 +77,7 @@ test("a picture arrives as it was, can be forwarded, and is gone when its messag
   assert.deepEqual((await download(bob, forwarded)).bytes, PNG, "what was forwarded stays");
 });
 
-test("a program sends a picture from its disk", { skip: noNode }, async (t) => {
+test("a program sends a picture from its disk", async (t) => {
   const directory = await mkdtemp(join(tmpdir(), "campanile-files-"));
   t.after(() => rm(directory, { recursive: true }));
   const path = join(directory, "red.png");
@@ -91,7 +88,7 @@ test("a program sends a picture from its disk", { skip: noNode }, async (t) => {
   assert.deepEqual([kind, type, width], ["image", "image/png", 1]);
 });
 
-test("a film goes on where a cut stopped it", { skip: noNode }, async (t) => {
+test("a film goes on where a cut stopped it", async (t) => {
   const [alice, bob] = [client(t, "alice", "bob"), client(t, "bob", "alice")];
   const content = Buffer.from(Uint32Array.from({ length: (5 * MIB) / 4 }, (_, place) => place * 7).buffer);
   const sent = alice.send({ user: "bob" }, { file: new File([content], "film.bin") });

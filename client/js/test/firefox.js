@@ -1,18 +1,11 @@
 // Firefox, driven by WebDriver BiDi, and kept from the network: only this machine is reached.
 import { spawn } from "node:child_process";
-import { existsSync } from "node:fs";
 import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
-import { delimiter, join } from "node:path";
+import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { WebSocket } from "ws";
-
-const program = (process.env.PATH ?? "")
-  .split(delimiter)
-  .flatMap((folder) => ["firefox", "firefox-esr"].map((name) => join(folder, name)))
-  .find((path) => existsSync(path));
-
-export const noFirefox = program ? false : "no firefox on PATH";
+import { findProgram } from "./node.js";
 
 const QUIET = {
   "app.update.enabled": false,
@@ -40,7 +33,7 @@ export async function launchFirefox(preferences) {
   );
   await writeFile(join(profile, "user.js"), lines.join("\n"));
   const options = ["--headless", "--no-remote", "--remote-debugging-port", "0", "--profile", profile, "about:blank"];
-  const child = spawn(program ?? "", options, {
+  const child = spawn(findProgram("firefox", "firefox-esr"), options, {
     env: { ...process.env, HOME: profile },
     stdio: ["ignore", "ignore", "pipe"],
   });

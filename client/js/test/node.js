@@ -1,18 +1,31 @@
 // A node of its own for a test, and a way to it that the test can cut.
 import { spawn } from "node:child_process";
+import { existsSync } from "node:fs";
 import { appendFile, mkdtemp, rm } from "node:fs/promises";
 import { connect, createServer } from "node:net";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { delimiter, join } from "node:path";
 import { createInterface } from "node:readline";
+import { test } from "node:test";
 
 const program = process.env.CAMPANILE_BIN;
 /** Repeats in another browser, at another width or with more seeds are left to `just journeys`. */
 export const isFullSize = Number(process.env.JOURNEY_SCALE ?? 1) >= 10;
 export const noNode = program ? false : "CAMPANILE_BIN names no campanile";
+/** Registers a test only in the journeys: a load, a long story, or a bound on time. */
+export const journeyTest = isFullSize ? test : () => {};
+
+/** Returns the path of the first of these programs that is installed. @param {string[]} names */
+export function findProgram(...names) {
+  const folders = [...(process.env.PATH ?? "").split(delimiter), "/usr/sbin"];
+  const path = names.flatMap((name) => folders.map((folder) => join(folder, name))).find(existsSync);
+  if (!path) throw new Error(`${names.join(" or ")} is not on the PATH`);
+  return path;
+}
 
 /** `campanile dev`, with more `options` if there are any. `settings` are added to its configuration. The result has its line of JSON, too. */
 export async function startNode({ directory, options: more = [], settings } = {}) {
+  if (!program) throw new Error("CAMPANILE_BIN names no campanile");
   const data = directory ?? (await mkdtemp(join(tmpdir(), "campanile-")));
   const options = ["dev", "--json", "--port", "0", "--dir", data, "--exit-with-stdin", ...more];
   const child = spawn(program, options, { stdio: ["pipe", "pipe", "inherit"] });

@@ -7,7 +7,7 @@ import { createClient } from "../src/index.js";
 import { Kept } from "../src/kept.js";
 import { sealedStorage } from "../src/offline/sealed.js";
 import { browserStorage, memoryStorage } from "../src/storage.js";
-import { noNode, startNode, startWay, until } from "./node.js";
+import { startNode, startWay, until } from "./node.js";
 import { loadClient } from "./platforms/app.js";
 import { REACT_NATIVE } from "./platforms/react-native.js";
 
@@ -77,7 +77,7 @@ test("in a full storage the copy gives way, and one that cannot keep a key gets 
   assert.match(warn.mock.calls[0].arguments[0], /encrypted: true/);
 });
 
-test("a phone reads offline until another device logs it out", { skip: noNode }, async (t) => {
+test("a phone reads offline until another device logs it out", async (t) => {
   const node = await startNode();
   const way = await startWay(node.client);
   const login = { user: "alice", getToken: () => node.users.alice.token };

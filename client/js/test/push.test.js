@@ -7,8 +7,8 @@ import { promisify } from "node:util";
 import { createClient } from "@campanile/client";
 import { build } from "esbuild";
 import { WebSocket } from "ws";
-import { launchFirefox, noFirefox } from "./firefox.js";
-import { noNode, startNode, until } from "./node.js";
+import { launchFirefox } from "./firefox.js";
+import { startNode, until } from "./node.js";
 import { startPushService } from "./push-service.js";
 
 const source = fileURLToPath(new URL("../src/", import.meta.url));
@@ -34,9 +34,7 @@ async function serveApp() {
   return { url: `http://127.0.0.1:${port}/`, close: () => server.close() };
 }
 
-test("Firefox shows a message while the app is closed, until the next one or the page opens", {
-  skip: noNode || noFirefox,
-}, async (t) => {
+test("Firefox shows a message while the app is closed, until the next one or the page opens", async (t) => {
   const [node, push, app] = await Promise.all([startNode(), startPushService(), serveApp()]);
   const firefox = await launchFirefox(push.preferences);
   t.after(async () => {

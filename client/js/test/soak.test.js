@@ -1,14 +1,13 @@
 import assert from "node:assert/strict";
-import { test } from "node:test";
-import { noBrowser } from "./chromium.js";
-import { isFullSize, noNode } from "./node.js";
+import { journeyTest } from "./node.js";
 
-for (const upgrades of isFullSize ? ["passed", "refused"] : ["passed"]) {
-  test(`nothing is lost, doubled or reordered while a node dies and tabs close, with WebSockets ${upgrades}`, {
-    skip: noNode || noBrowser,
-  }, async () => {
-    const { soak } = await import("./soak.js");
-    const result = await soak({ sends: 300, kills: 1, closes: 2, upgrades });
-    assert.deepEqual(result, { sent: 300, lost: 0, twice: 0, disordered: 0 });
-  });
+for (const upgrades of ["passed", "refused"]) {
+  journeyTest(
+    `nothing is lost, doubled or reordered while a node dies and tabs close, with WebSockets ${upgrades}`,
+    async () => {
+      const { soak } = await import("./soak.js");
+      const result = await soak({ sends: 300, kills: 1, closes: 2, upgrades });
+      assert.deepEqual(result, { sent: 300, lost: 0, twice: 0, disordered: 0 });
+    },
+  );
 }

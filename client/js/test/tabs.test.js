@@ -2,14 +2,12 @@ import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { browserStorage } from "../src/storage.js";
 import { isReady, openTab, send, servePages, shown, startChat, status } from "./browser.js";
-import { launch, noBrowser } from "./chromium.js";
-import { noNode, startNode, startWay, until } from "./node.js";
+import { launch } from "./chromium.js";
+import { startNode, startWay, until } from "./node.js";
 
-const skip = noNode || noBrowser;
 let node, way, pages, browser;
 
 before(async () => {
-  if (skip) return;
   node = await startNode();
   pages = await servePages();
   browser = await launch();
@@ -43,7 +41,7 @@ const all = async (tabs, wanted) => {
   for (const tab of tabs) assert.deepEqual(await texts(tab), wanted);
 };
 
-test("what is stored while the user leaves the page is there on the next one", { skip }, async (t) => {
+test("what is stored while the user leaves the page is there on the next one", async (t) => {
   const tab = await (await newContext(t)).newPage();
   await tab.addInitScript(`globalThis.storage = (${browserStorage})(indexedDB)`);
   await tab.goto(pages.url);
@@ -55,7 +53,7 @@ test("what is stored while the user leaves the page is there on the next one", {
   assert.equal(await tab.evaluate(() => globalThis.storage.get("message")), "unsent");
 });
 
-test("four tabs share one connection, and go on when the one that has it is closed", { skip }, async (t) => {
+test("four tabs share one connection, and go on when the one that has it is closed", async (t) => {
   const context = await newContext(t);
   const tabs = await openTabs(context, 4, "alice", "bob");
   await until(() => way.open.size === 1, "one connection");
@@ -80,7 +78,7 @@ test("four tabs share one connection, and go on when the one that has it is clos
   await all(rest, now);
 });
 
-test("when the tab with the connection freezes, another takes over", { skip }, async (t) => {
+test("when the tab with the connection freezes, another takes over", async (t) => {
   const context = await newContext(t);
   const [first, second] = await openTabs(context, 2, "alice", "bob");
   const before = (await texts(second)).length;
@@ -95,7 +93,7 @@ test("when the tab with the connection freezes, another takes over", { skip }, a
   await until(() => way.open.size === 1, "one connection");
 });
 
-test("what was written offline survives a reload and leaves once, and never as another user", { skip }, async (t) => {
+test("what was written offline survives a reload and leaves once, and never as another user", async (t) => {
   const context = await newContext(t);
   const [tab] = await openTabs(context, 1, "bob", "alice");
   const before = await texts(tab);
@@ -138,7 +136,7 @@ const keptMessages = (tab) =>
     return keys.filter((key) => key.includes("/outbox/")).length;
   });
 
-test("a logout ends the session in all tabs and forgets what was not sent", { skip }, async (t) => {
+test("a logout ends the session in all tabs and forgets what was not sent", async (t) => {
   const context = await newContext(t);
   const tabs = await openTabs(context, 3, "alice", "bob");
   await tabs[1].evaluate(() => window.chat.logout());

@@ -4,11 +4,11 @@ import { randomBytes, randomUUID } from "node:crypto";
 import { after, before, test } from "node:test";
 import { Upload } from "tus-js-client";
 import { WebSocket } from "ws";
-import { noNode, startNode } from "./node.js";
+import { startNode } from "./node.js";
 
 let node;
 before(async () => {
-  if (!noNode) node = await startNode();
+  node = await startNode();
 });
 after(async () => node?.stop());
 
@@ -46,7 +46,7 @@ async function connection(t) {
   return ask;
 }
 
-test("tus-js-client makes an upload, stops, goes on, and a message has the file", { skip: noNode }, async (t) => {
+test("tus-js-client makes an upload, stops, goes on, and a message has the file", async (t) => {
   const content = randomBytes(1_000_000);
   const host = new URL(node.client.replace(/^ws/, "http")).origin;
   const headers = { Authorization: `Bearer ${node.users.alice.token}` };
@@ -65,7 +65,7 @@ test("tus-js-client makes an upload, stops, goes on, and a message has the file"
   assert.ok(got.equals(content));
 });
 
-test("tus-js-client says why an upload is refused, and ends one for good", { skip: noNode }, async () => {
+test("tus-js-client says why an upload is refused, and ends one for good", async () => {
   const endpoint = `${new URL(node.client.replace(/^ws/, "http")).origin}/v1/files`;
   const headers = { Authorization: `Bearer ${node.users.alice.token}` };
   await assert.rejects(uploaded(Buffer.alloc(9), { endpoint }), /response code: 401/);

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { execFile, spawn, spawnSync } from "node:child_process";
+import { execFile, spawn } from "node:child_process";
 import { once } from "node:events";
 import { readdirSync, readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
@@ -9,18 +9,15 @@ import { fileURLToPath } from "node:url";
 import { createClient } from "@campanile/client";
 import { Server } from "@campanile/server";
 import { WebSocket } from "ws";
-import { noNode, startNode, startWay, until } from "../../js/test/node.js";
+import { startNode, startWay, until } from "../../js/test/node.js";
 
 const MAIN = fileURLToPath(new URL("../src/main.js", import.meta.url));
 const CLIENT = fileURLToPath(new URL("client.py", import.meta.url));
 const PYTHON = process.env.PYTHON ?? "python3";
-const hasMcp = spawnSync(PYTHON, ["-c", "import importlib.util as u; assert u.find_spec('mcp_types')"]).status === 0;
-const skip = noNode || (!hasMcp && "PYTHON has no package mcp");
 
 let node;
 let server;
 before(async () => {
-  if (skip) return;
   node = await startNode();
   server = new Server({ url: node.api, apiKey: node.api_key });
   await server.importUsers([{ user: "carol" }]);
@@ -51,7 +48,7 @@ async function startMcp(t, mode, args) {
   return { ...(await next()), call };
 }
 
-test("Alice's assistant reads her chats, and nothing of a group that she has left", { skip }, async (t) => {
+test("Alice's assistant reads her chats, and nothing of a group that she has left", async (t) => {
   const bob = createClient({ url: node.client, user: "bob", getToken: () => node.users.bob.token, WebSocket });
   bob.connect();
   t.after(bob.close);
@@ -117,7 +114,7 @@ test("Alice's assistant reads her chats, and nothing of a group that she has lef
   await until(async () => /not logged in/.test((await call("list_conversations")).error), "the assistant is out");
 });
 
-test("Bob's assistant, with the older handshake, sends only where he allows it", { skip }, async (t) => {
+test("Bob's assistant, with the older handshake, sends only where he allows it", async (t) => {
   const { group } = await server.createGroup({ name: "Team", owner: "bob", members: ["carol"] });
   const way = await startWay(node.client);
   t.after(() => way.close());

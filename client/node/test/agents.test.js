@@ -9,16 +9,14 @@ import { after, before, test } from "node:test";
 import { createClient, createStreams } from "@campanile/client";
 import { Bot, Server, signToken } from "@campanile/server";
 import WebSocket from "ws";
-import { noNode, startNode, until } from "../../js/test/node.js";
+import { startNode, until } from "../../js/test/node.js";
 import { overflow } from "../src/answer-text.js";
 
-const options = { skip: noNode };
 const YES = [{ id: "yes", text: "Yes" }];
 let node;
 let key;
 
 before(async () => {
-  if (noNode) return;
   node = await startNode();
   key = readFileSync(node.token_key_file, "utf8");
   // A filter changes how the service answers a repeated id.
@@ -82,7 +80,7 @@ test("a long text is cut between paragraphs, never in a character, and code stay
   }
 });
 
-test("a long answer reaches a late reader, never shrinks, and becomes several messages", options, async (t) => {
+test("a long answer reaches a late reader, never shrinks, and becomes several messages", async (t) => {
   const model = new PassThrough({ objectMode: true });
   await startBot(t, "writer", (message) => message.stream(model));
   const early = await reader(t, "alice", { user: "writer" });
@@ -109,7 +107,7 @@ test("a long answer reaches a late reader, never shrinks, and becomes several me
   await early.isQuiet();
 });
 
-test("an answer grows in its thread, and only the user who asked stops it", options, async (t) => {
+test("an answer grows in its thread, and only the user who asked stops it", async (t) => {
   const model = new PassThrough({ objectMode: true });
   await startBot(t, "member", (message) => message.thread && message.stream(model));
   const owner = await reader(t, "alice", { user: "bob" });
@@ -131,7 +129,7 @@ test("an answer grows in its thread, and only the user who asked stops it", opti
   assert.deepEqual(main.shown, []);
 });
 
-test("a model that fails, or is stopped before its first word, leaves no message", options, async (t) => {
+test("a model that fails, or is stopped before its first word, leaves no message", async (t) => {
   const logged = t.mock.method(console, "error", () => {});
   const models = [0, 1].map(() => new PassThrough({ objectMode: true }));
   let runs = 0;
@@ -151,7 +149,7 @@ test("a model that fails, or is stopped before its first word, leaves no message
   assert.deepEqual([alice.messages().length, runs, logged.mock.callCount()], [3, 2, 1]);
 });
 
-test("a question ends without an answer, and holds up no other conversation", options, async (t) => {
+test("a question ends without an answer, and holds up no other conversation", async (t) => {
   await startBot(t, "asking", async (message) => {
     const timeoutMs = message.text === "Hurry" ? 1 : undefined;
     const answer = await message.ask("sure", `${message.text}?`, YES, { timeoutMs });
@@ -168,7 +166,7 @@ test("a question ends without an answer, and holds up no other conversation", op
   await alice.gets("Wait?");
 });
 
-test("a restarted handler finds its answers, but not for a question that has changed", options, async (t) => {
+test("a restarted handler finds its answers, but not for a question that has changed", async (t) => {
   const start = (amount) =>
     startBot(t, "cashier", async (message) => {
       const first = await message.ask("order", "This order?", YES);
@@ -192,7 +190,7 @@ test("a restarted handler finds its answers, but not for a question that has cha
   await alice.gets("yes, undefined");
 });
 
-test("the answer of a second run replaces that of a failed one, and stopped code is closed", options, async (t) => {
+test("the answer of a second run replaces that of a failed one, and stopped code is closed", async (t) => {
   t.mock.method(console, "error", () => {});
   let runs = 0;
   async function* model() {
@@ -212,7 +210,7 @@ test("the answer of a second run replaces that of a failed one, and stopped code
   );
 });
 
-test("a restricted message gets restricted answers, and nothing waits for who is gone", options, async (t) => {
+test("a restricted message gets restricted answers, and nothing waits for who is gone", async (t) => {
   t.mock.method(console, "error", () => {});
   let signal;
   await startBot(t, "discreet", async (message) => {

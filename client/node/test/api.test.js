@@ -3,27 +3,25 @@ import { randomUUID } from "node:crypto";
 import { readFile, writeFile } from "node:fs/promises";
 import { after, before, test } from "node:test";
 import { Server, signToken } from "@campanile/server";
-import { noNode, startNode } from "../../js/test/node.js";
+import { startNode } from "../../js/test/node.js";
 
-const options = { skip: noNode };
 let node;
 let server;
 
 before(async () => {
-  if (noNode) return;
   node = await startNode();
   server = new Server({ url: node.api, apiKey: node.api_key });
 });
 after(() => node?.stop());
 
-test("docs/openapi.json is what the service says (GOLDEN=write writes it anew)", options, async () => {
+test("docs/openapi.json is what the service says (GOLDEN=write writes it anew)", async () => {
   const file = new URL("../../../docs/openapi.json", import.meta.url);
   const said = await (await fetch(`${node.api}/openapi.json`)).json();
   if (process.env.GOLDEN === "write") await writeFile(file, `${JSON.stringify(said, null, 2)}\n`);
   assert.deepEqual(JSON.parse(await readFile(file, "utf8")), said);
 });
 
-test("users", options, async () => {
+test("users", async () => {
   const { results } = await server.importUsers([{ user: "carol" }, { user: "dave", password: "short" }]);
   assert.deepEqual([results[0].created, results[1].problem?.name], [true, "invalid_field"]);
   assert.deepEqual(await server.getProfile("carol"), { name: "", avatar: "", fields: {} });
@@ -46,7 +44,7 @@ test("users", options, async () => {
   await assert.rejects(server.getUser(".."), { name: "user_not_found", code: 1303, status: 404 });
 });
 
-test("messages", options, async () => {
+test("messages", async () => {
   const clientMsgId = randomUUID();
   const { conversation, seq } = await server.send({ user: "bob" }, "hi \ud83d", { from: "alice", clientMsgId });
   const again = await server.send({ user: "bob" }, "hi \ufffd", { from: "alice", clientMsgId });
@@ -60,7 +58,7 @@ test("messages", options, async () => {
   assert.deepEqual([events[0].recalled, events[1].body, events[1].reply_to, head], [{ by: "alice" }, place, seq, 3]);
 });
 
-test("the app edits what it said, users edit their own, and a pair has one id in both orders", options, async () => {
+test("the app edits what it said, users edit their own, and a pair has one id in both orders", async () => {
   const { group } = await server.createGroup({ owner: "alice", name: "Builds", members: ["bob"] });
   for (const to of [{ user: "bob" }, { group }]) {
     const { conversation, seq } = await server.send(to, "running");
@@ -85,7 +83,7 @@ test("the app edits what it said, users edit their own, and a pair has one id in
   await assert.rejects(server.send({ user: "system" }, "hi", { from: "alice" }), { message: /--inbox open/ });
 });
 
-test("a job that runs again sends nothing twice, files included", options, async () => {
+test("a job that runs again sends nothing twice, files included", async () => {
   const invoice = () => ({ file: Buffer.from("%PDF-1.7 invoice 4711"), name: "invoice.pdf", clientMsgId });
   const clientMsgId = randomUUID();
   const first = await server.send({ user: "bob" }, "Your invoice", invoice());
@@ -95,7 +93,7 @@ test("a job that runs again sends nothing twice, files included", options, async
   await assert.rejects(other, { name: "id_conflict" });
 });
 
-test("a mistake is named with its field, its place and its user", options, async () => {
+test("a mistake is named with its field, its place and its user", async () => {
   const ask = async (path, request = {}) => {
     const headers = { authorization: `Bearer ${node.api_key}`, ...request.headers };
     const answer = await fetch(node.api + path, { ...request, headers });
@@ -131,7 +129,7 @@ test("a mistake is named with its field, its place and its user", options, async
   await assert.rejects(group, { name: "user_not_found", message: "there is no user zoe" });
 });
 
-test("groups", options, async () => {
+test("groups", async () => {
   const { group } = await server.createGroup({ owner: "alice", name: "Team", members: ["bob"] });
   await server.importUsers([{ user: "erin" }]);
   await assert.rejects(server.setRole(group, "erin", "admin"), { message: "erin is not a member of this group" });
@@ -168,7 +166,7 @@ test("groups", options, async () => {
   assert.equal((await server.getGroup(group)).dissolved, true);
 });
 
-test("requests about personal data", options, async () => {
+test("requests about personal data", async () => {
   const request = randomUUID();
   await server.fileRequest("alice", { request, right: { review: "locked on Monday" } });
   assert.deepEqual(
@@ -181,7 +179,7 @@ test("requests about personal data", options, async () => {
   assert.deepEqual([requests[0].state, requests[0].steps.at(-1)?.reason], ["refused", "the lock was right"]);
 });
 
-test("a token logs in, and one for another app does not", options, async () => {
+test("a token logs in, and one for another app does not", async () => {
   const key = (await readFile(node.token_key_file, "utf8")).replaceAll("\n", "\r\n");
   const login = async (app) => {
     const body = JSON.stringify({ auth: { token: signToken({ key, app, user: "alice" }) } });

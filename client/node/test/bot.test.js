@@ -5,16 +5,14 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { Bot, Server } from "@campanile/server";
-import { noNode, startNode, startWay, until } from "../../js/test/node.js";
+import { startNode, startWay, until } from "../../js/test/node.js";
 
-const options = { skip: noNode };
 let node;
 let key;
 let server;
 let directory;
 
 before(async () => {
-  if (noNode) return;
   node = await startNode();
   key = await readFile(node.token_key_file, "utf8");
   directory = await mkdtemp(join(tmpdir(), "bots-"));
@@ -63,7 +61,7 @@ async function texts(...users) {
 
 const said = (text, ...users) => until(async () => (await texts(...users)).includes(text), text);
 
-test("each message is answered once, also those that came while the bot was away", options, async () => {
+test("each message is answered once, also those that came while the bot was away", async () => {
   const bot = { user: "echo", store: join(directory, "echo.json") };
   const answer = (message) => message.reply(`re: ${message.text}`);
   await say("alice", "echo", "before the first start");
@@ -98,7 +96,7 @@ test("each message is answered once, also those that came while the bot was away
   assert.equal((await server.listDevices("echo")).devices.length, 1);
 });
 
-test("a handler that runs again after a crash sends no second answer", options, async () => {
+test("a handler that runs again after a crash sends no second answer", async () => {
   const bot = { user: "crashing", store: memory() };
   const answers = ["first words", "other words"];
   const handled = [];
@@ -117,7 +115,7 @@ test("a handler that runs again after a crash sends no second answer", options, 
   assert.deepEqual(await texts("bob", "crashing"), ["hello", "first words"]);
 });
 
-test("a handler that fails is tried again and blocks nobody else", options, async (t) => {
+test("a handler that fails is tried again and blocks nobody else", async (t) => {
   const told = t.mock.method(console, "error", () => {});
   const handled = [];
   const answer = (message) => {
@@ -135,7 +133,7 @@ test("a handler that fails is tried again and blocks nobody else", options, asyn
   assert.match(told.mock.calls[0].arguments[0], /message 1 of p:alice:failing is tried again/);
 });
 
-test("nothing is lost or answered twice when the connection is", options, async (t) => {
+test("nothing is lost or answered twice when the connection is", async (t) => {
   t.mock.method(console, "warn", () => {});
   const way = await startWay(node.client);
   t.after(() => way.close());
@@ -155,7 +153,7 @@ test("nothing is lost or answered twice when the connection is", options, async 
   }
 });
 
-test("a signal ends the bot once its handler has ended", options, async () => {
+test("a signal ends the bot once its handler has ended", async () => {
   const program = `
     import { readFileSync } from "node:fs";
     import { Bot } from "@campanile/server";
@@ -181,7 +179,7 @@ test("a signal ends the bot once its handler has ended", options, async () => {
   assert.ok((await state()).positions["p:dave:signalled"] >= 1);
 });
 
-test("a bot that the service does not let in says so", options, async () => {
+test("a bot that the service does not let in says so", async () => {
   const bot = new Bot({ url: node.client, user: "echo", store: memory(), key, app: "other" });
   bot.onMessage(() => {});
   await assert.rejects(bot.run(), { name: "bad_credentials" });

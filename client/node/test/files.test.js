@@ -11,10 +11,9 @@ import { promisify } from "node:util";
 import { previewPixels } from "@campanile/client";
 import { Bot, Server } from "@campanile/server";
 import sharp from "sharp";
-import { noNode, startNode, until } from "../../js/test/node.js";
+import { startNode, until } from "../../js/test/node.js";
 
 const MIB = 1 << 20;
-const options = { skip: noNode };
 const run = promisify(execFile);
 const bob = { user: "bob" };
 let node;
@@ -22,7 +21,6 @@ let server;
 let directory;
 
 before(async () => {
-  if (noNode) return;
   node = await startNode({ options: ["--tls"] });
   server = serverAt(node.api);
   directory = await mkdtemp(join(tmpdir(), "files-"));
@@ -75,7 +73,7 @@ async function startBreakingWay(t, url, bytesMax) {
   return way;
 }
 
-test("a file arrives as it was, from a path, bytes, a Blob or a stream", options, async () => {
+test("a file arrives as it was, from a path, bytes, a Blob or a stream", async () => {
   const bytes = randomBytes(MIB + 7);
   const path = join(directory, "cat.JPG");
   await writeFile(path, bytes);
@@ -99,7 +97,7 @@ test("a file arrives as it was, from a path, bytes, a Blob or a stream", options
   assert.deepEqual([body.width, body.height], [2, 1]);
 });
 
-test("one upload is for many messages, and such a message can be sent again", options, async () => {
+test("one upload is for many messages, and such a message can be sent again", async () => {
   const body = await server.upload(Buffer.from("news"), { name: "news.txt" });
   const clientMsgId = "01936f3e-7c00-7000-8000-00000000000b";
   const first = await server.send(bob, { ...body, text: "Hi" }, { clientMsgId });
@@ -109,7 +107,7 @@ test("one upload is for many messages, and such a message can be sent again", op
   assert.equal(String(await server.download(other)), "news");
 });
 
-test("a picture gets a thumbnail and a preview, and a repeated send is still one message", options, async () => {
+test("a picture gets a thumbnail and a preview, and a repeated send is still one message", async () => {
   const noise = () => sharp(randomBytes(3 * 1200 * 600), { raw: { width: 1200, height: 600, channels: 3 } });
   const camera = noise().withMetadata({ orientation: 6 });
   const photo = await camera
@@ -149,7 +147,7 @@ test("a picture gets a thumbnail and a preview, and a repeated send is still one
   }
 });
 
-test("files are saved at a path, in a directory under their name, or to a stream", options, async () => {
+test("files are saved at a path, in a directory under their name, or to a stream", async () => {
   const inbox = join(directory, "new", "inbox");
   const message = await sent(await server.send(bob, "", { file: Buffer.from("new"), name: "../../a:b.txt" }));
   assert.equal(await server.download(message, `${inbox}/`), join(inbox, "a_b.txt"));
@@ -163,7 +161,7 @@ test("files are saved at a path, in a directory under their name, or to a stream
   assert.equal((await readdir(inbox)).length, 4);
 });
 
-test("a broken line goes on where it stopped", options, async (t) => {
+test("a broken line goes on where it stopped", async (t) => {
   const bytes = randomBytes(9 * MIB);
   const way = await startBreakingWay(t, node.api, 2.5 * MIB);
   const progress = [];
@@ -176,7 +174,7 @@ test("a broken line goes on where it stopped", options, async (t) => {
   assert.deepEqual([hash(received), way.cuts >= 3, progress.at(-1)], [hash(bytes), true, 1]);
 });
 
-test("a large file takes little memory", options, async () => {
+test("a large file takes little memory", async () => {
   const path = join(directory, "large.bin");
   await writeFile(path, "");
   await truncate(path, 96 * MIB);
@@ -195,7 +193,7 @@ test("a large file takes little memory", options, async () => {
   assert.ok(Number(stdout) < 64 * 1024, `${stdout.trim()} KiB more than before`);
 });
 
-test("what cannot be sent is told", options, async () => {
+test("what cannot be sent is told", async () => {
   const path = join(directory, "growing.log");
   await writeFile(path, randomBytes(5 * MIB));
   const onProgress = () => appendFile(path, "more");
@@ -220,7 +218,7 @@ test("what cannot be sent is told", options, async () => {
   await assert.rejects(async () => server.download(await sent(await server.send(bob, "hi"))), /has no file/);
 });
 
-test("a bot gets files, and answers with some", options, async () => {
+test("a bot gets files, and answers with some", async () => {
   const key = await readFile(node.token_key_file);
   const store = { load: async () => undefined, save: async () => {} };
   const bot = new Bot({ url: node.client, user: "helper", key, store, caFile: node.ca });

@@ -6,7 +6,7 @@ import { promisify } from "node:util";
 import { createClient } from "@campanile/client";
 import { Server } from "@campanile/server";
 import { WebSocket } from "ws";
-import { noNode, startNode, until } from "../../js/test/node.js";
+import { startNode, until } from "../../js/test/node.js";
 
 const run = promisify(execFile);
 const program = process.env.CAMPANILE_BIN ?? "";
@@ -14,7 +14,6 @@ let node, server, judge, status, asked;
 
 /** An app's backend that looks at each message, and is deployed anew. */
 before(async () => {
-  if (noNode) return;
   node = await startNode();
   server = new Server({ url: node.api, apiKey: node.api_key });
   [status, asked] = [503, 0];
@@ -31,7 +30,7 @@ after(async () => {
   await node?.stop();
 });
 
-test("a message waits while the app's backend cannot check it", { skip: noNode }, async (t) => {
+test("a message waits while the app's backend cannot check it", async (t) => {
   const getToken = () => node.users.bob.token;
   const chat = createClient({ url: node.client, user: "bob", getToken, WebSocket, storage: false });
   t.after(() => chat.close());

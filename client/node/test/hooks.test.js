@@ -6,9 +6,8 @@ import { after, before, test } from "node:test";
 import { promisify } from "node:util";
 import { Server, verifyWebhook } from "@campanile/server";
 import { Webhook } from "standardwebhooks";
-import { noNode, startNode, until } from "../../js/test/node.js";
+import { startNode, until } from "../../js/test/node.js";
 
-const options = { skip: noNode };
 const run = promisify(execFile);
 const program = process.env.CAMPANILE_BIN ?? "";
 let node;
@@ -17,7 +16,6 @@ let http;
 let calls;
 
 before(async () => {
-  if (noNode) return;
   node = await startNode();
   server = new Server({ url: node.api, apiKey: node.api_key });
   calls = [];
@@ -44,7 +42,7 @@ function verified(secret) {
 
 const texts = (events) => events.map(({ data }) => data.body?.text);
 
-test("a webhook is called with what people say, and the standard's library accepts it", options, async () => {
+test("a webhook is called with what people say, and the standard's library accepts it", async () => {
   const url = `http://127.0.0.1:${http.address().port}/chat`;
   const hook = ["hooks", "add", "--config", node.config, "--json", node.app, "orders", url];
   const { secret } = JSON.parse((await run(program, [...hook, "--texts", "--own-messages"])).stdout);
@@ -54,7 +52,7 @@ test("a webhook is called with what people say, and the standard's library accep
   await run(program, ["hooks", "remove", "--config", node.config, node.app, "orders"]);
 });
 
-test("a program on this machine hears of events without any webhook", options, async (t) => {
+test("a program on this machine hears of events without any webhook", async (t) => {
   calls.length = 0;
   const secret = `whsec_${Buffer.alloc(24, 7).toString("base64")}`;
   const url = `http://127.0.0.1:${http.address().port}/chat`;

@@ -7,11 +7,16 @@ import { safeName } from "../src/file-names.js";
 import { pictureSize } from "../src/picture-size.js";
 import { verifyWebhook, WebhookError } from "../src/webhook.js";
 
-test("a mangled name stays in its directory, and is neither hidden nor a device", () =>
-  eachMangled(["../a\\con.txt", "\u00a0..\u3000", "\u00a0.bashrc", `${"猫".repeat(84)}.jpg`], (name) => {
-    assert.doesNotMatch(safeName(name), /^$|^\.|^con(\.|$)|[/\\:\p{Cc}]/u);
-    assert.ok(Buffer.byteLength(safeName(name)) <= 255);
-  }));
+test("a mangled name stays in its directory, and is neither hidden nor a device", () => {
+  assert.equal(safeName("photo.jpg"), "photo.jpg");
+  return eachMangled(
+    ["photo.jpg", "../a\\con.txt", "\u00a0..\u3000", "\u00a0.bashrc", `${"猫".repeat(84)}.jpg`],
+    (name) => {
+      assert.doesNotMatch(safeName(name), /^$|^\.|^con(\.|$)|[/\\:\p{Cc}]/u);
+      assert.ok(Buffer.byteLength(safeName(name)) <= 255);
+    },
+  );
+});
 
 test("a mangled picture has two sides or none", () => {
   const pictures = [

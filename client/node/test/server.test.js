@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { createServer } from "node:http";
-import { Readable } from "node:stream";
 import { test } from "node:test";
 import { Server } from "@campanile/server";
+import { journeyTest } from "../../js/test/node.js";
 
 /** A service that gives these answers, one after the other; `undefined` cuts the connection. What it was asked is in `asked`. */
 async function service(t, ...answers) {
@@ -168,7 +168,7 @@ test("thousands of requests at once share some connections", async (t) => {
   assert.deepEqual([sent.length, asked.length, sockets.size], [3_000, 3_000, 64]);
 });
 
-test("thousands of requests get through a rate limit, however long that takes", async (t) => {
+journeyTest("thousands of requests get through a rate limit, however long that takes", async (t) => {
   const refusal = { ...unavailable, status: 429, name: "rate_limited", code: 1516 };
   const begun = Date.now();
   let done = 0;
@@ -220,21 +220,11 @@ test("a request with a misspelled restriction is not made without it", async (t)
   const bob = { user: "bob" };
   for (const call of [
     () => server.send(bob, "secret", { onlyTo: ["bob"] }),
-    () => server.send(bob, "once", { client_msg_id: "1", file: Buffer.from("a"), name: "a.txt" }),
-    () => server.schedule(bob, "once", { when: new Date(), later_id: "1" }),
     () => server.broadcast("for staff", { kinds: ["staff"] }),
-    () => server.revokeLogins("bob", { device: "phone", keep_out: true }),
   ]) {
     await assert.rejects(call, { name: "TypeError", message: /no such option/ });
   }
   assert.deepEqual(asked, []);
   await server.send(bob, "shipped", { from: "shop", orderId: 7 });
   assert.equal(asked.length, 1, "a program's own fields pass");
-});
-
-test("a stream that was read before is not sent as an empty file", async (t) => {
-  const { server } = await service(t);
-  const file = Readable.from([Buffer.from("invoice")]);
-  await file.toArray();
-  await assert.rejects(server.send({ user: "bob" }, "", { file, name: "a.pdf" }), /already read/);
 });

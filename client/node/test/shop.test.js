@@ -3,15 +3,13 @@ import { randomUUID } from "node:crypto";
 import { readFile } from "node:fs/promises";
 import { after, before, test } from "node:test";
 import { Bot, Server } from "@campanile/server";
-import { noNode, startNode, until } from "../../js/test/node.js";
+import { startNode, until } from "../../js/test/node.js";
 
-const options = { skip: noNode };
 const lunch = { kind: "poll", question: "Lunch?", options: ["Pizza", "Sushi"] };
 let node;
 let server;
 
 before(async () => {
-  if (noNode) return;
   node = await startNode();
   server = new Server({ url: node.api, apiKey: node.api_key });
   await server.importUsers(["carol", "helper"].map((user) => ({ user })));
@@ -27,7 +25,7 @@ async function collected(entries, field = (entry) => entry) {
 const textOf = (event) => event.body?.text;
 const noticesOf = async (user) => (await server.history(`p:system:${user}`)).events;
 
-test("a shop finds an order, answers in its thread, asks, schedules and broadcasts", options, async (t) => {
+test("a shop finds an order, answers in its thread, asks, schedules and broadcasts", async (t) => {
   const { group, conversation } = await server.createGroup({ owner: "alice", name: "Orders", members: ["bob"] });
   const say = (text, more) => server.send({ group }, text, { from: "bob", ...more });
   const order = await say("📦 Where is order A-4711?");
@@ -132,7 +130,7 @@ test("a shop finds an order, answers in its thread, asks, schedules and broadcas
   });
 });
 
-test("the shop's bot stays in threads, searches and takes part in polls", options, async (t) => {
+test("the shop's bot stays in threads, searches and takes part in polls", async (t) => {
   const store = { load: async () => undefined, save: async () => {} };
   const bot = new Bot({ url: node.client, user: "helper", key: await readFile(node.token_key_file), store });
   bot.onMessage(async (message) => {
@@ -177,7 +175,7 @@ test("the shop's bot stays in threads, searches and takes part in polls", option
   await assert.rejects(bot.vote(conversation, own, [1]), { name: "poll_closed" });
 });
 
-test("the shop follows a call and ends it", options, async (t) => {
+test("the shop follows a call and ends it", async (t) => {
   const store = { load: async () => undefined, save: async () => {} };
   const key = await readFile(node.token_key_file);
   await server.importUsers([{ user: "buyer" }, { user: "desk" }]);

@@ -2,9 +2,9 @@ import assert from "node:assert/strict";
 import { readFile } from "node:fs/promises";
 import { test } from "node:test";
 import { Bot, Server } from "@campanile/server";
-import { noNode, startNode, until } from "../../js/test/node.js";
+import { startNode, until } from "../../js/test/node.js";
 
-test("with caFile, servers and bots trust the cluster's own certificate", { skip: noNode }, async (t) => {
+test("with caFile, servers and bots trust the cluster's own certificate", async (t) => {
   const node = await startNode({ options: ["--tls"] });
   t.after(() => node.stop());
   const server = new Server({ url: node.api, apiKey: node.api_key, caFile: node.ca });

@@ -141,7 +141,7 @@ export async function decryptNotification({ phone, bob, service }) {
 }
 
 export async function runExample({ bob, service }) {
-  if (!process.env.ACCEPTANCE_EXAMPLE) return "skipped: ACCEPTANCE_EXAMPLE is not set";
+  assert.ok(process.env.ACCEPTANCE_EXAMPLE, "ACCEPTANCE_EXAMPLE names no example");
   const [program, ...words] = JSON.parse(process.env.ACCEPTANCE_EXAMPLE);
   const env = {
     ...process.env,

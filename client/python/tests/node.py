@@ -11,7 +11,6 @@ import subprocess
 import tempfile
 import threading
 import time
-import unittest
 from collections.abc import Callable
 from typing import Any, TypeVar
 from urllib.parse import urlsplit
@@ -19,13 +18,13 @@ from urllib.parse import urlsplit
 Value = TypeVar("Value")
 
 PROGRAM = os.environ.get("CAMPANILE_BIN", "")
-needs_node = unittest.skipUnless(PROGRAM, "CAMPANILE_BIN names no campanile")
 
 
 class Node:
     """``campanile dev``; ``told`` is its line of JSON."""
 
     def __init__(self, *options: str) -> None:
+        assert PROGRAM, "CAMPANILE_BIN names no campanile"
         self.directory = tempfile.TemporaryDirectory()
         command = [PROGRAM, "dev", "--json", "--port", "0", "--dir", self.directory.name, "--exit-with-stdin", *options]
         self._process = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE)

@@ -10,7 +10,7 @@ from collections.abc import AsyncIterator, Callable
 from pathlib import Path
 from typing import Any
 
-from node import PROGRAM, Node, Way, needs_node
+from node import PROGRAM, Node, Way
 
 from campanile import Bot, Message, Server, Streamed, sign_token
 from campanile.answer_text import overflow
@@ -51,7 +51,6 @@ class Device:
         return await until(lambda: next(filter(matches, self.frames), None))
 
 
-@needs_node
 class Agents(unittest.IsolatedAsyncioTestCase):
     node: Node
     server: Server

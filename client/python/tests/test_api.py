@@ -10,12 +10,11 @@ from pathlib import Path
 from typing import Any
 from urllib.error import HTTPError
 
-from node import Node, needs_node
+from node import Node
 
 from campanile import Server, ServiceError, sign_token
 
 
-@needs_node
 class Api(unittest.TestCase):
     """Over TLS, with a certificate of the cluster's own."""
 

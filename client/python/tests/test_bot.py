@@ -11,7 +11,7 @@ from contextlib import AbstractContextManager
 from pathlib import Path
 from typing import Any
 
-from node import Node, Way, needs_node, until
+from node import Node, Way, until
 
 from campanile import Bot, FileStore, Message, Server, Store
 
@@ -29,7 +29,6 @@ class Memory:
         self.state = state
 
 
-@needs_node
 class Bots(unittest.TestCase):
     node: Node
     server: Server

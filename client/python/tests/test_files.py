@@ -14,7 +14,7 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
-from node import PROGRAM, Node, Way, needs_node, until
+from node import PROGRAM, Node, Way, until
 
 from campanile import Bot, Message, Server, ServiceError
 from campanile.file_names import fitting_name, kind_of, safe_name, type_of
@@ -28,7 +28,6 @@ def digest(content: bytes) -> str:
     return hashlib.sha256(content).hexdigest()
 
 
-@needs_node
 class Files(unittest.TestCase):
     """Over TLS, with a certificate of the cluster's own."""
 

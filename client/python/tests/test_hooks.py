@@ -6,13 +6,12 @@ import threading
 import unittest
 from http.server import BaseHTTPRequestHandler, HTTPServer
 
-from node import PROGRAM, Node, needs_node, until
+from node import PROGRAM, Node, until
 from standardwebhooks import Webhook
 
 from campanile import Server, verify_webhook
 
 
-@needs_node
 class Hooks(unittest.TestCase):
     def test_the_standards_own_library_accepts_what_a_node_sends(self) -> None:
         calls: list[tuple[dict[str, str], bytes]] = []

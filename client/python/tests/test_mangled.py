@@ -16,6 +16,8 @@ SOURCE = Path(__file__).resolve().parents[1] / "src" / "campanile"
 
 
 def mangled(examples: list[bytes]) -> Iterator[tuple[int, bytes]]:
+    """Yields each example as it is, with seed 0, and then its modifications."""
+    yield from ((0, example) for example in examples)
     first = int(os.environ.get("CAMPANILE_SEED", "1"))
     for seed in range(first, first + int(os.environ.get("CAMPANILE_CASES", "1500"))):
         chance = random.Random(seed)
@@ -30,7 +32,8 @@ def mangled(examples: list[bytes]) -> Iterator[tuple[int, bytes]]:
 class Mangled(unittest.TestCase):
     def test_a_name_stays_in_its_directory_and_is_neither_hidden_nor_a_device(self) -> None:
         safe_name = runpy.run_path(str(SOURCE / "file_names.py"))["safe_name"]
-        names = ["../a\\con.txt", "\u00a0..\u3000", "\u00a0.bashrc", "猫" * 84 + ".jpg"]
+        self.assertEqual(safe_name("photo.jpg"), "photo.jpg")
+        names = ["photo.jpg", "../a\\con.txt", "\u00a0..\u3000", "\u00a0.bashrc", "猫" * 84 + ".jpg"]
         for seed, data in mangled([name.encode() for name in names]):
             with self.subTest(CAMPANILE_SEED=seed):
                 name = safe_name(data.decode(errors="surrogateescape"))

@@ -8,7 +8,7 @@ import uuid
 from typing import Any
 from unittest import mock
 
-from node import Node, needs_node
+from node import Node
 from PIL import Image
 
 from campanile import Server
@@ -67,7 +67,6 @@ class Reduced(unittest.TestCase):
         self.assertEqual(reduced(photo()[:100_000]), SmallVersions())
 
 
-@needs_node
 class Sent(unittest.TestCase):
     def test_a_picture_gets_small_versions_and_a_repeated_send_is_still_one_message(self) -> None:
         node = Node()

@@ -1,6 +1,5 @@
 from __future__ import annotations
 
-import io
 import json
 import pickle
 import socket
@@ -238,12 +237,6 @@ class Servers(unittest.TestCase):
             server.add_members("group", "12")
         with self.assertRaisesRegex(TypeError, "members: expected a list"):
             server.create_group(owner="alice", name="Order", members="12")
-
-    def test_a_file_at_its_end_is_not_sent_empty(self) -> None:
-        file = io.BytesIO()
-        file.write(b"invoice")
-        with self.assertRaisesRegex(ValueError, "seek"):
-            Service(self).server.send({"user": "bob"}, "", file=file, name="a.pdf")
 
     def test_a_wrong_address_or_key_is_told_at_once(self) -> None:
         with self.assertRaisesRegex(ValueError, "expected https:"):

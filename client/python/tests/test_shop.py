@@ -8,7 +8,7 @@ from datetime import datetime, timezone
 from pathlib import Path
 from typing import Any
 
-from node import Node, needs_node, until
+from node import Node, until
 from test_bot import Memory, Running
 
 from campanile import Bot, Message, Server, ServiceError, marked_parts
@@ -17,7 +17,6 @@ from campanile.types import When
 LUNCH = {"kind": "poll", "question": "Lunch?", "options": ["Pizza", "Sushi"]}
 
 
-@needs_node
 class Shop(unittest.TestCase):
     node: Node
     server: Server

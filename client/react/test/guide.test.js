@@ -6,7 +6,7 @@ import { tmpdir } from "node:os";
 import { delimiter, join } from "node:path";
 import { after, before, test } from "node:test";
 import { fileURLToPath } from "node:url";
-import { launch, noBrowser } from "../../js/test/chromium.js";
+import { launch } from "../../js/test/chromium.js";
 import { userOfToken } from "./guide/login.js";
 import { blockWith, codeBlocks } from "./guide/page.js";
 import { startService } from "./guide/service.js";
@@ -20,7 +20,6 @@ const PYTHON_PACKAGE = fileURLToPath(new URL("../../python/src", import.meta.url
 const USUAL_ADDRESS = "ws://127.0.0.1:7400/v1/connect";
 
 const binary = process.env.CAMPANILE_BIN;
-const skip = !binary ? "CAMPANILE_BIN names no program" : noBrowser;
 
 const blocks = codeBlocks(PAGE);
 const folder = mkdtempSync(join(tmpdir(), "campanile-guide-"));
@@ -31,7 +30,6 @@ const env = { ...process.env, XDG_DATA_HOME: folder, CAMPANILE: source };
 /** @type {Awaited<ReturnType<typeof startService>>} */
 let service;
 before(async () => {
-  if (skip) return;
   mkdirSync(join(source, "client"), { recursive: true });
   const pack = blockWith(codeBlocks(PACKAGES), "sh", "npm pack").replace('cd "$CAMPANILE/client"', `cd '${CLIENT}'`);
   execFileSync("sh", ["-ec", pack], { env, stdio: "pipe" });
@@ -48,7 +46,7 @@ function shell(commands) {
   execFileSync("sh", ["-ec", `${names}\n${commands}`], { cwd: folder, env, stdio: ["ignore", "ignore", "inherit"] });
 }
 
-test("the guide's app chats", { skip }, async (t) => {
+test("the guide's app chats", async (t) => {
   shell(blockWith(blocks, "sh", "npm create"));
   const code = blockWith(blocks, "jsx", "import { createClient }");
   assert.ok(code.includes(USUAL_ADDRESS));
@@ -117,11 +115,11 @@ const LANGUAGES = {
   python: { command: process.env.PYTHON ?? "python3", file: "chat.py", say: 'print(chat_token("carol"))' },
 };
 
-test("the service takes the tokens of the guide's backends", { skip }, async (t) => {
+test("the service takes the tokens of the guide's backends", async (t) => {
   shell(`mkdir backend; cd backend; ${blockWith(codeBlocks(PACKAGES), "sh", "npm install")}`);
   for (const [language, { command, file, say }] of Object.entries(LANGUAGES)) {
     for (const [index, { text }] of blocks.filter((block) => block.language === language).entries()) {
-      await t.test(`${language}, block ${index + 1}`, async (t) => {
+      await t.test(`${language}, block ${index + 1}`, async () => {
         writeFileSync(join(folder, "backend", file), `${text}\n${say}\n`);
         const places = {
           CAMPANILE_TOKEN_KEY: service.token_key_file,
@@ -133,8 +131,7 @@ test("the service takes the tokens of the guide's backends", { skip }, async (t)
           encoding: /** @type {const} */ ("utf8"),
         };
         const { error, stdout, stderr } = spawnSync(command, [file], options);
-        if (error) return t.skip(`no ${command} here`);
-        if (stderr.includes("ModuleNotFoundError")) return t.skip(stderr.trim().split("\n").at(-1));
+        assert.ifError(error);
         assert.equal(stderr, "");
         assert.equal(await userOfToken(service.client, stdout.trim()), "carol");
       });

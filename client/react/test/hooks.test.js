@@ -2,12 +2,12 @@ import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { build } from "esbuild";
-import { launch, noBrowser as skip } from "../../js/test/chromium.js";
+import { launch } from "../../js/test/chromium.js";
 
 /** @type {import("playwright-core").Browser} */
 let browser;
 before(async () => {
-  if (!skip) browser = await launch();
+  browser = await launch();
 });
 after(() => browser?.close());
 
@@ -18,7 +18,7 @@ const REACTS = {
 };
 
 for (const [version, alias] of Object.entries(REACTS)) {
-  test(`the hooks with React ${version}`, { skip }, async (t) => {
+  test(`the hooks with React ${version}`, async (t) => {
     const page = await browser.newPage();
     /** @type {string[]} */
     const complaints = [];

@@ -4,14 +4,14 @@ import { test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { build } from "esbuild";
 import { servePages } from "../../js/test/browser.js";
-import { launch, noBrowser as skip } from "../../js/test/chromium.js";
+import { launch } from "../../js/test/chromium.js";
 import { startFiles } from "../../js/test/files-service.js";
 import { blockWith, codeBlocks } from "./guide/page.js";
 
 const README = new URL("../README.md", import.meta.url);
 const PICTURE = "iVBORw0KGgoAAAANSUhEUgAAAAMAAAACCAIAAAASFvFNAAAAEElEQVR42mP4sCAAghjgLAB0VAtBuvLh8wAAAABJRU5ErkJggg==";
 
-test("the README's album sends pictures and files, and shows them", { skip }, async (t) => {
+test("the README's album sends pictures and files, and shows them", async (t) => {
   const service = await startFiles();
   t.after(() => service.close());
   const pages = await servePages();

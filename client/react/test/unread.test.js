@@ -8,7 +8,7 @@ import { test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { build } from "esbuild";
 import { servePages } from "../../js/test/browser.js";
-import { launch, noBrowser as skip } from "../../js/test/chromium.js";
+import { launch } from "../../js/test/chromium.js";
 import { startFiles } from "../../js/test/files-service.js";
 import { until } from "../../js/test/node.js";
 import { blockWith, codeBlocks } from "./guide/page.js";
@@ -31,7 +31,7 @@ test("the example has no errors in a strict project", (t) => {
   execFileSync(here("../../node_modules/.bin/tsc"), ["-p", folder], { stdio: "inherit" });
 });
 
-test("only what was on the screen is read; an app without `at` gets all that counts as read", { skip }, async (t) => {
+test("only what was on the screen is read; an app without `at` gets all that counts as read", async (t) => {
   const cluster = await startFiles();
   t.after(() => cluster.close());
   for (let seq = 1; seq <= 400; seq++) {

@@ -3,8 +3,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { blockWith, codeBlocks } from "../../../react/test/guide/page.js";
 import { openTab, servePages } from "../browser.js";
-import { launch, noBrowser } from "../chromium.js";
-import { noNode, startNode, until } from "../node.js";
+import { launch } from "../chromium.js";
+import { startNode, until } from "../node.js";
 
 const BLOCKS = codeBlocks(new URL("../../../../docs/build/calls.md", import.meta.url));
 
@@ -35,7 +35,7 @@ async function seesFrames(tab) {
   await until(async () => (await frames()) > before + 1, "frames");
 }
 
-test("the manual's example makes a call", { skip: noNode || noBrowser }, async (t) => {
+test("the manual's example makes a call", async (t) => {
   const node = await startNode();
   t.after(() => node.stop());
   const pages = await servePages();

@@ -7,13 +7,12 @@ import { readFile } from "node:fs/promises";
 import { createRequire } from "node:module";
 import { join } from "node:path";
 import { after, afterEach, before, test } from "node:test";
-import { launch, noBrowser } from "../chromium.js";
+import { launch } from "../chromium.js";
 import { isFullSize } from "../node.js";
 import { logIn, startCluster, tryPassword } from "./cluster.js";
 import { DESKS, written } from "./officer.js";
 
 const binary = process.env.CAMPANILE_BIN;
-const skip = binary ? noBrowser : "CAMPANILE_BIN names no campanile";
 /** Enough for a machine that does much else. */
 const PATIENCE_MS = 120_000;
 const PASSWORD = "three small bells";
@@ -29,7 +28,6 @@ async function newCluster() {
 }
 
 before(async () => {
-  if (skip) return;
   await newCluster();
   browser = await launch();
 });
@@ -86,7 +84,7 @@ function hire(name, ...roles) {
     .trim();
 }
 
-test("a console that did not load completely is loaded again", { skip }, async () => {
+test("a console that did not load completely is loaded again", async () => {
   const context = await browser.newContext({ ignoreHTTPSErrors: true });
   context.setDefaultTimeout(PATIENCE_MS);
   const page = await context.newPage();
@@ -421,17 +419,20 @@ task("a role requires a second factor, which is set up, used, lost and reset", a
 // Usually each task is done at one desk. With JOURNEY_SCALE=10 the day is repeated on new nodes until each was done at all.
 const days = isFullSize ? DESKS.length : 1;
 for (let day = 0; day < days; day++) {
-  for (const [place, { name, run }] of DAY.entries()) {
-    const desk = DESKS[(day + place) % DESKS.length];
-    test(`${name}: ${desk.name}`, { skip, timeout: 600_000 }, async () => {
-      if (day > 0 && place === 0) {
-        await cluster.stop();
-        await newCluster();
-      }
-      await run(desk);
-      assert.deepEqual(desk.flaws.splice(0), []);
-    });
-  }
+  // Each task begins where the one before has ended.
+  test(`day ${day + 1} at the console`, async (t) => {
+    for (const [place, { name, run }] of DAY.entries()) {
+      const desk = DESKS[(day + place) % DESKS.length];
+      await t.test(`${name}: ${desk.name}`, { timeout: 600_000 }, async () => {
+        if (day > 0 && place === 0) {
+          await cluster.stop();
+          await newCluster();
+        }
+        await run(desk);
+        assert.deepEqual(desk.flaws.splice(0), []);
+      });
+    }
+  });
 }
 
 const PAGES = {
@@ -443,7 +444,7 @@ const PAGES = {
 };
 
 for (const [role, expected] of Object.entries(PAGES)) {
-  test(`the pages of ${role} ask for nothing that it may not have`, { skip }, async () => {
+  test(`the pages of ${role} ask for nothing that it may not have`, async () => {
     const { page, problems } = await signIn(hire(role.replace("_", "-"), role));
     const links = page.locator("#pages a");
     assert.deepEqual(await links.allTextContents(), expected);
@@ -465,7 +466,7 @@ const SCREENS = [{ locale: "zh-CN", viewport: { width: 390, height: 844 } }, { l
 
 // Pages take turns at being dark and light. At full size a second round, on a wide screen, gives each page the other colours.
 for (const [round, options] of SCREENS.slice(0, isFullSize ? 2 : 1).entries()) {
-  test(`everybody can use it: ${options.locale}`, { skip }, async () => {
+  test(`everybody can use it: ${options.locale}`, async () => {
     const { page } = await signIn(cluster.token, /** @type {any} */ ({ ...options, bypassCSP: true }));
     await page.evaluate(await readFile(axe, "utf8"));
     for (const [place, path] of [
@@ -503,7 +504,7 @@ for (const [round, options] of SCREENS.slice(0, isFullSize ? 2 : 1).entries()) {
   });
 }
 
-test("with a node dead, the others' console says so at once", { skip }, async (t) => {
+test("with a node dead, the others' console says so at once", async (t) => {
   cluster.nodes[2].kill("SIGKILL");
   const { page } = await signIn(cluster.token);
   await page.getByText("Node 3 does not answer").waitFor();

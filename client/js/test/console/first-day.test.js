@@ -8,7 +8,7 @@ import { request } from "node:https";
 import { createRequire } from "node:module";
 import { join } from "node:path";
 import { test } from "node:test";
-import { launch, noBrowser } from "../chromium.js";
+import { launch } from "../chromium.js";
 import { isFullSize } from "../node.js";
 import { logIn, startCluster } from "./cluster.js";
 import { DESKS } from "./officer.js";
@@ -17,7 +17,6 @@ import { DESKS } from "./officer.js";
 /** @typedef {import("./officer.js").Desk & { page: import("playwright-core").Page, cluster: Cluster, check: (moment: string) => Promise<void> }} Day */
 
 const binary = process.env.CAMPANILE_BIN ?? "";
-const skip = binary ? noBrowser : "CAMPANILE_BIN names no campanile";
 const PATIENCE_MS = 120_000;
 const FILE_BYTES = 1 << 20;
 const STAFF = [
@@ -147,7 +146,6 @@ async function restart({ nodes, dir }) {
 
 for (const desk of DESKS.slice(0, isFullSize ? 2 : 1)) {
   test(`five people and a group without a terminal, counted once: ${desk.name}`, {
-    skip,
     timeout: 600_000,
   }, async (t) => {
     const cluster = await startCluster(binary, 3);

@@ -8,8 +8,8 @@ import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { after, before, test } from "node:test";
 import { decodeJwt, decodeProtectedHeader, exportJWK, exportSPKI, generateKeyPair, SignJWT, UnsecuredJWT } from "jose";
-import { launch, noBrowser } from "../chromium.js";
-import { isFullSize, noNode as skip, until } from "../node.js";
+import { launch } from "../chromium.js";
+import { journeyTest, until } from "../node.js";
 import { newVerifier, serve, startOffice } from "./office.js";
 import { startProvider } from "./provider.js";
 
@@ -24,7 +24,6 @@ let acme;
 /** @typedef {ReturnType<typeof acme.browser>} Browser */
 
 before(async () => {
-  if (skip) return;
   office = await startOffice(binary);
   const alice = { preferred_username: "alice", name: "Alice Acme", email: "alice@acme.example", groups: ["sales"] };
   const accounts = { 1: alice, 2: { preferred_username: "ann@acme.example", groups: ["audit"] } };
@@ -93,7 +92,7 @@ async function logIn(browser, device, more) {
   return { ...session, auth, stay: { stay: { app: "main", user: session.answer.user, secret: session.answer.stay } } };
 }
 
-test("a user comes in with name and groups, and another provider's alice is another user", { skip }, async (t) => {
+test("a user comes in with name and groups, and another provider's alice is another user", async (t) => {
   const shown = await office.run("provider", "show", "acme");
   assert.deepEqual([shown.problem, shown.has_secret, JSON.stringify(shown).includes(SECRET)], [null, true, false]);
   assert.deepEqual(await office.ask("/v1/providers?app=main"), { providers: [{ id: "acme", name: "Acme" }] });
@@ -125,7 +124,7 @@ test("a user comes in with name and groups, and another provider's alice is anot
   assert.equal((await fetch(answer.replace("/main/acme", "/main/other"), { redirect: "manual" })).status, 400);
 });
 
-test("ID tokens that are wrong in one point are refused", { skip }, async (t) => {
+test("ID tokens that are wrong in one point are refused", async (t) => {
   t.after(() => {
     acme.alterIdToken = (token) => token;
   });
@@ -157,7 +156,7 @@ test("ID tokens that are wrong in one point are refused", { skip }, async (t) =>
   }
 });
 
-test("the provider changes its keys and goes down, and who is in stays in", { skip }, async () => {
+test("the provider changes its keys and goes down, and who is in stays in", async () => {
   const browser = acme.browser();
   const alice = await logIn(browser, "desk");
   await acme.rotateKeys("ES256");
@@ -178,7 +177,7 @@ test("the provider changes its keys and goes down, and who is in stays in", { sk
   await until(async () => (await begin()).url, "the provider's return");
 });
 
-test("a logout on either side ends that browser's login, and no other", { skip }, async () => {
+test("a logout on either side ends that browser's login, and no other", async () => {
   const atWork = acme.browser();
   const atHome = acme.browser();
   const work = await logIn(atWork, "work");
@@ -220,7 +219,7 @@ async function staffLogin(browser, account, overSsh) {
   return { code, said: said + (await printed), own: ["--token-file", tokenFile] };
 }
 
-test("staff log in on the command line, with the roles of their groups", { skip }, async () => {
+test("staff log in on the command line, with the roles of their groups", async () => {
   const refused = await staffLogin(acme.browser(), "1", false);
   assert.equal(refused.code, 5);
   assert.match(refused.said, /none of your groups at Acme/);
@@ -241,9 +240,7 @@ test("staff log in on the command line, with the roles of their groups", { skip 
   assert.deepEqual(await office.run("logout", ...own), { ended: true });
 });
 
-const skipConsole = skip || noBrowser || (!isFullSize && "journey: console");
-
-test("staff sign in to the console with a button, and out at the provider", { skip: skipConsole }, async (t) => {
+journeyTest("staff sign in to the console with a button, and out at the provider", async (t) => {
   const browser = await launch();
   t.after(() => browser.close());
   const page = await browser.newPage({ ignoreHTTPSErrors: true, locale: "en" });
@@ -267,7 +264,7 @@ test("staff sign in to the console with a button, and out at the provider", { sk
   await page.locator("input[name=login]").waitFor();
 });
 
-test("a backend signs with the keys that it has", { skip }, async (t) => {
+test("a backend signs with the keys that it has", async (t) => {
   /** @param {string} alg @param {string} kid */
   async function newKey(alg, kid) {
     const { privateKey, publicKey } = await generateKeyPair(alg);
@@ -310,7 +307,7 @@ test("a backend signs with the keys that it has", { skip }, async (t) => {
   assert.equal(calls, 0);
 });
 
-test("SCIM and the provider of one office share each account, and who leaves there is out", { skip }, async () => {
+test("SCIM and the provider of one office share each account, and who leaves there is out", async () => {
   const options = ["--name", "scim", "--directory", "acme", "--staff"];
   const { key } = await office.run("app", "api-key", "create", "main", ...options);
   /** @param {string} method @param {string} path @param {object} body @returns {Promise<any>} */

@@ -5,7 +5,7 @@ import { execFileSync } from "node:child_process";
 import { mkdir, readFile, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { after, before, test } from "node:test";
-import { noNode as skip, until } from "../node.js";
+import { until } from "../node.js";
 import { startOffice } from "./office.js";
 import { SITE, startVendor } from "./vendors.js";
 
@@ -14,7 +14,6 @@ const recipes = await readFile(new URL("../../../../docs/operate/provider-recipe
 let office;
 
 before(async () => {
-  if (skip) return;
   office = await startOffice(binary, 1);
   await office.run("app", "client", "add", "main", SITE);
   await file("client.secret", "secret");
@@ -59,9 +58,7 @@ async function importSlack(people) {
   await office.run("import", "run", history);
 }
 
-test("a company moves in from Slack with Entra ID, and everybody finds their own history alone", {
-  skip,
-}, async (t) => {
+test("a company moves in from Slack with Entra ID, and everybody finds their own history alone", async (t) => {
   const person = (id, front) => ({ id, mail: `${front}@acme.example` });
   const [anna, dirk, eva, namesake] = ["anna.schmidt", "dirk", "eva.new", "anna"].map((front) =>
     person(`id-${front}`, front),
@@ -160,7 +157,7 @@ test("a company moves in from Slack with Entra ID, and everybody finds their own
   assert.deepEqual(await office.run("incident", "list"), []);
 });
 
-test("Google lets only the company in, whose people can get their data", { skip }, async (t) => {
+test("Google lets only the company in, whose people can get their data", async (t) => {
   const google = await follow(t, "provider add google", "--take-over");
   office.cluster.run(["user", "add", "support"], "correct horse battery");
   const support = { id: "1", mail: "support@acme.example", hd: "acme.example", name: "System" };
@@ -178,7 +175,7 @@ test("Google lets only the company in, whose people can get their data", { skip 
   );
 });
 
-test("a logout at Keycloak and its removal end tickets, and another issuer gets no account", { skip }, async (t) => {
+test("a logout at Keycloak and its removal end tickets, and another issuer gets no account", async (t) => {
   const keycloak = await follow(t, "provider add keycloak");
   const kim = { id: "1", mail: "kim@acme.example", session: "first", groups: ["/chat/sales", "/Everyone"] };
   // The provider's clock is behind.
@@ -210,7 +207,7 @@ test("a logout at Keycloak and its removal end tickets, and another issuer gets 
   assert.equal((await other.visit({ ...kim, id: "2" })).user, "kim");
 });
 
-test("Okta's addresses are verified by UserInfo, and AD FS does without it", { skip }, async (t) => {
+test("Okta's addresses are verified by UserInfo, and AD FS does without it", async (t) => {
   const okta = await follow(t, "provider add okta");
   assert.equal((await okta.visit({ id: "1", mail: "olga@acme.example" })).user, "olga");
   assert.equal((await identity("show", "olga")).mail_address, "olga@acme.example");

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { after, afterEach, before, test } from "node:test";
-import { launch, noBrowser as skip } from "../chromium.js";
+import { launch } from "../chromium.js";
 import { enter, inspect, newPage, PHONE, problemsOf } from "./browser.js";
 import { servePage } from "./server.js";
 
@@ -11,7 +11,6 @@ let browser;
 /** @type {Awaited<ReturnType<typeof servePage>>} */
 let server;
 before(async () => {
-  if (skip) return;
   server = await servePage();
   browser = await launch();
 });
@@ -21,7 +20,7 @@ after(async () => {
   server?.close();
 });
 
-test("a link from the office leads to an own password, and straight into the chat", { skip }, async () => {
+test("a link from the office leads to an own password, and straight into the chat", async () => {
   const page = await newPage(browser, PHONE);
   // She pastes the link into the tab in which she could not log in.
   await page.goto(server.url);
@@ -50,7 +49,7 @@ test("a link from the office leads to an own password, and straight into the cha
   await page.getByRole("button", { name: "Log in" }).waitFor();
 });
 
-test("capitals and blanks in a name are no obstacle, and a refusal says what to do", { skip }, async () => {
+test("capitals and blanks in a name are no obstacle, and a refusal says what to do", async () => {
   const page = await newPage(browser);
   await page.goto(server.url);
   const login = async (/** @type {string} */ password) => {
@@ -67,7 +66,7 @@ test("capitals and blanks in a name are no obstacle, and a refusal says what to 
   await page.getByText("Welcome back").waitFor();
 });
 
-test("people are found by name, and nobody is offered who does not exist", { skip }, async () => {
+test("people are found by name, and nobody is offered who does not exist", async () => {
   const { page, problems } = await enter(browser, { url: server.url });
   await page.getByRole("button", { name: "New conversation", exact: true }).first().click();
   const field = page.getByLabel("With whom?");
@@ -92,7 +91,7 @@ test("people are found by name, and nobody is offered who does not exist", { ski
   assert.deepEqual(problems, []);
 });
 
-test("the page asks once what may be collected", { skip }, async () => {
+test("the page asks once what may be collected", async () => {
   const { page } = await enter(browser, { url: server.url, query: "?policy" });
   await page.getByRole("button", { name: "Choose" }).click();
   assert.equal(await page.locator("dialog input:checked").count(), 0);
@@ -101,7 +100,7 @@ test("the page asks once what may be collected", { skip }, async () => {
   await page.locator("#asks").waitFor({ state: "hidden" });
 });
 
-test("somebody else was in the account: a no leads to a new password", { skip }, async () => {
+test("somebody else was in the account: a no leads to a new password", async () => {
   const { page, problems } = await enter(browser, {
     url: server.url,
     password: "any",
@@ -129,7 +128,7 @@ test("somebody else was in the account: a no leads to a new password", { skip },
   assert.deepEqual(problems, []);
 });
 
-test("a copy needs the password once more, and appears by itself", { skip }, async () => {
+test("a copy needs the password once more, and appears by itself", async () => {
   const { page } = await enter(browser, { url: server.url, password: "any", context: PHONE });
   await page.goto(`${server.url}/my-data`);
   await page.getByRole("button", { name: "Get a copy" }).click();
@@ -148,7 +147,7 @@ test("a copy needs the password once more, and appears by itself", { skip }, asy
   await page.getByText("You can change your mind until").waitFor();
 });
 
-test("a second factor can be set up and used by everybody", { skip }, async () => {
+test("a second factor can be set up and used by everybody", async () => {
   const page = await newPage(browser, { ...PHONE, bypassCSP: true });
   const problems = problemsOf(page);
   await page.goto(`${server.url}/?factors#user=alice`);
@@ -183,7 +182,7 @@ test("a second factor can be set up and used by everybody", { skip }, async () =
   assert.deepEqual(problems, []);
 });
 
-test("everybody can manage their account", { skip }, async () => {
+test("everybody can manage their account", async () => {
   const page = await newPage(browser, { bypassCSP: true });
   await page.goto(`${server.url}/?policy#user=alice`);
   await page.getByRole("button", { name: "Log in" }).waitFor();

@@ -8,12 +8,11 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { createClient } from "@campanile/client";
 import { webSocketClass } from "../../../node/src/websocket.js";
-import { launch, noBrowser } from "../chromium.js";
+import { launch } from "../chromium.js";
 import { startCluster, tokenSigner } from "../console/cluster.js";
-import { isFullSize, noNode, startWay, until } from "../node.js";
+import { isFullSize, startWay, until } from "../node.js";
 import { enter, inspect, PATIENCE_MS, PHONE, row } from "./browser.js";
 
-const skip = noNode || noBrowser;
 const button = (page, name) => page.getByRole("button", { name, exact: true });
 const grows = (page, text) => page.locator(".growing").getByText(text, { exact: true }).waitFor();
 
@@ -60,7 +59,7 @@ async function meet(t) {
   return { cluster, way, options, bot, devices, bob, group };
 }
 
-test("an answer survives a reload and a killed node, is stopped, and an approval counts once", { skip }, async (t) => {
+test("an answer survives a reload and a killed node, is stopped, and an approval counts once", async (t) => {
   const { cluster, way, options, bot, devices, bob, group } = await meet(t);
   const [laptop, phone] = devices.map(({ page }) => page);
   async function timed(what, limitMs, promise) {

@@ -8,11 +8,10 @@ import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { blockWith, codeBlocks } from "../../../react/test/guide/page.js";
-import { launch, noBrowser } from "../chromium.js";
-import { isFullSize, noNode, startNode } from "../node.js";
+import { launch } from "../chromium.js";
+import { isFullSize, startNode } from "../node.js";
 import { newPage, problemsOf } from "./browser.js";
 
-const skip = noNode || noBrowser;
 const CLIENT = fileURLToPath(new URL("../../../", import.meta.url));
 const INSTALLED = join(CLIENT, "node_modules");
 const manual = codeBlocks(new URL("../../../../docs/build/kit.md", import.meta.url));
@@ -29,7 +28,6 @@ let dev;
 let browser;
 
 before(async () => {
-  if (skip) return;
   install();
   dev = await startNode();
   browser = await launch();
@@ -56,7 +54,7 @@ function install() {
 }
 
 for (const { template, file, lines } of APPS.slice(0, isFullSize ? APPS.length : 1)) {
-  test(`a fresh app chats: ${template}`, { skip }, async (t) => {
+  test(`a fresh app chats: ${template}`, async (t) => {
     run(
       process.execPath,
       join(INSTALLED, "create-vite/index.js"),

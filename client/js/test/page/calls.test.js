@@ -5,12 +5,11 @@ import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { notificationOf } from "../../../chat/src/notifications/wording.js";
 import { signToken } from "../../../node/src/index.js";
-import { launch, noBrowser } from "../chromium.js";
-import { noNode, startNode, until } from "../node.js";
+import { launch } from "../chromium.js";
+import { startNode, until } from "../node.js";
 import { inspect, newPage, PATIENCE_MS, PHONE, problemsOf } from "./browser.js";
 import { listen } from "./server.js";
 
-const skip = noNode || noBrowser;
 const FALSE_DEVICES = [
   "--use-fake-device-for-media-stream=fps=2",
   "--use-fake-ui-for-media-stream",
@@ -85,7 +84,7 @@ async function meet(t) {
   return { alice, bob };
 }
 
-test("a call rings above a closed box, and both sides control it while they chat", { skip }, async (t) => {
+test("a call rings above a closed box, and both sides control it while they chat", async (t) => {
   const { alice, bob } = await meet(t);
 
   // Bob misses a call, and calls back. Alice declines, although she is in a dialog.

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { after, afterEach, before, test } from "node:test";
-import { launch, noBrowser as skip } from "../chromium.js";
+import { launch } from "../chromium.js";
 import { enter, row } from "./browser.js";
 import { servePage } from "./server.js";
 
@@ -11,7 +11,6 @@ let browser;
 /** @type {Awaited<ReturnType<typeof servePage>>} */
 let server;
 before(async () => {
-  if (skip) return;
   server = await servePage();
   browser = await launch();
 });
@@ -48,7 +47,7 @@ async function chatWith(name, context) {
   return { page, problems, choose, step, field: page.getByRole("textbox", { name: "Message" }) };
 }
 
-test("chosen files wait with their caption, and belong to one conversation", { skip }, async () => {
+test("chosen files wait with their caption, and belong to one conversation", async () => {
   const { page, problems, choose, field } = await chatWith("Bob Okafor");
   await choose(file("one.png", "image/png"), file("two.pdf", "application/pdf"), file("three.txt", "text/plain"));
   const tray = page.getByRole("list", { name: "Files to send" });
@@ -66,7 +65,7 @@ test("chosen files wait with their caption, and belong to one conversation", { s
   assert.deepEqual(problems, []);
 });
 
-test("a paste or a drop brings files, and a text with its picture stays a text", { skip }, async () => {
+test("a paste or a drop brings files, and a text with its picture stays a text", async () => {
   const { page, field } = await chatWith("Bob Okafor");
   const bring = (/** @type {string} */ event, /** @type {Record<string, string>} */ texts = {}) =>
     field.evaluate(
@@ -94,7 +93,7 @@ test("a paste or a drop brings files, and a text with its picture stays a text",
   assert.equal(await waiting.count(), 2);
 });
 
-test("a file on its way can pause, go on, fail and try again", { skip }, async () => {
+test("a file on its way can pause, go on, fail and try again", async () => {
   const { page, choose, step, field } = await chatWith("Bob Okafor");
   await choose(file("plan.pdf", "application/pdf"));
   await field.press("Enter");
@@ -119,7 +118,7 @@ test("a file on its way can pause, go on, fail and try again", { skip }, async (
   assert.equal(await progress.isVisible(), false);
 });
 
-test("pictures have their size before they come", { skip }, async () => {
+test("pictures have their size before they come", async () => {
   const { page } = await chatWith("ليلى حداد");
   const pictures = page.locator(".picture .open");
   const sizes = () => pictures.evaluateAll((all) => all.map((one) => [one.clientWidth, one.clientHeight].join("×")));
@@ -150,7 +149,7 @@ test("pictures have their size before they come", { skip }, async () => {
   assert.equal(await large.locator("img").getAttribute("src"), null);
 });
 
-test("the viewer goes through the pictures by keyboard, and the focus comes back", { skip }, async () => {
+test("the viewer goes through the pictures by keyboard, and the focus comes back", async () => {
   const { page, problems } = await chatWith("ليلى حداد");
   const first = page.getByRole("button", { name: "Open the photo" }).first();
   await first.focus();
@@ -175,7 +174,7 @@ test("the viewer goes through the pictures by keyboard, and the focus comes back
   assert.deepEqual(problems, []);
 });
 
-test("a voice message is recorded, sent and heard", { skip }, async () => {
+test("a voice message is recorded, sent and heard", async () => {
   const { page, problems, step } = await chatWith("Bob Okafor");
   // A microphone that hears a tone.
   await page.evaluate(() => {
@@ -208,7 +207,7 @@ test("a voice message is recorded, sent and heard", { skip }, async () => {
   assert.deepEqual(problems, []);
 });
 
-test("a message is forwarded to somebody else", { skip }, async () => {
+test("a message is forwarded to somebody else", async () => {
   const { page } = await chatWith("ليلى حداد");
   await page.locator(".message", { hasText: "Page two is about us." }).click({ button: "right" });
   await page.getByRole("menuitem", { name: "Forward" }).click();

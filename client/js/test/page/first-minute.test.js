@@ -9,21 +9,19 @@ import { NODE_PAGE } from "../../../chat/scripts/bundle.js";
 import { Server, signToken } from "../../../node/src/index.js";
 import { blockWith, codeBlocks } from "../../../react/test/guide/page.js";
 import { createClient, createLater } from "../../src/index.js";
-import { launch, noBrowser } from "../chromium.js";
+import { launch } from "../chromium.js";
 import { startCluster } from "../console/cluster.js";
-import { noNode, startNode, until } from "../node.js";
+import { startNode, until } from "../node.js";
 import { enter, inspect, newPage, PATIENCE_MS, row } from "./browser.js";
 import { photograph } from "./photograph.js";
 import { serveFiles } from "./server.js";
 
-const skip = noNode || noBrowser;
 let dev;
 let backend;
 /** @type {import("playwright-core").Browser} */
 let browser;
 
 before(async () => {
-  if (skip) return;
   [dev, browser] = await Promise.all([startNode(), launch()]);
   backend = new Server({ url: new URL(dev.api).origin, apiKey: dev.api_key });
 });
@@ -62,7 +60,7 @@ async function sendPhoto(page) {
   await write(page, "The tower");
 }
 
-test("each view of the kit is right when it is empty, has one item, and has lost it", { skip }, async (t) => {
+test("each view of the kit is right when it is empty, has one item, and has lost it", async (t) => {
   const { user, token, client } = await newUser(t, "nina");
   const manual = codeBlocks(new URL("../../../../docs/build/kit.md", import.meta.url));
   const lines = blockWith(manual, "html", "kit.js").replace("https://chat.example.org/", dev.page);
@@ -129,7 +127,7 @@ test("each view of the kit is right when it is empty, has one item, and has lost
   await allViewsAreEmpty();
 });
 
-test("a pasted password logs in, and two colleagues of one name are told apart", { skip }, async (t) => {
+test("a pasted password logs in, and two colleagues of one name are told apart", async (t) => {
   const twins = ["lee", "lee2"].map((user) => ({ user, name: "Sam Lee" }));
   await backend.importUsers([{ user: "maya", password: "green tea at noon" }, ...twins]);
   await backend.send({ user: "maya" }, "Hello", { from: "lee" });
@@ -145,7 +143,7 @@ test("a pasted password logs in, and two colleagues of one name are told apart",
   await button(page, "Leave out Sam Lee (lee2)").waitFor();
 });
 
-test("a second link to My data in one tab shows the data of its own user", { skip }, async (t) => {
+test("a second link to My data in one tab shows the data of its own user", async (t) => {
   const page = await newPage(browser);
   t.after(() => page.context().close());
   for (const name of ["ursula", "viktor"]) {
@@ -156,9 +154,7 @@ test("a second link to My data in one tab shows the data of its own user", { ski
   }
 });
 
-test("a group is for those who are invited, until its owner opens it, and never for the removed", {
-  skip,
-}, async (t) => {
+test("a group is for those who are invited, until its owner opens it, and never for the removed", async (t) => {
   const [olga, mia, sam] = await Promise.all(["olga", "mia", "sam"].map((user) => newUser(t, user)));
   const page = await pageOf(t, olga);
   await page.locator("#new").click();
@@ -219,7 +215,7 @@ test("a group is for those who are invited, until its owner opens it, and never 
   await inspect(page, "who may join");
 });
 
-test("notifications stay on in a new tab, and a reminder says what it is about", { skip }, async (t) => {
+test("notifications stay on in a new tab, and a reminder says what it is about", async (t) => {
   const { user, token, client } = await newUser(t, "rita");
   const first = await newPage(browser);
   const context = first.context();
@@ -265,7 +261,7 @@ test("notifications stay on in a new tab, and a reminder says what it is about",
   assert.doesNotMatch(await page.locator("#chat").innerText(), /system|offline/);
 });
 
-test("when the node that served a page dies, pictures and emoji go on at another one", { skip }, async (t) => {
+test("when the node that served a page dies, pictures and emoji go on at another one", async (t) => {
   const cluster = await startCluster(process.env.CAMPANILE_BIN, 3);
   t.after(() => cluster.stop());
   const password = "bells ring at noon";

@@ -9,9 +9,8 @@ import { WebSocket } from "ws";
 import { Server, signToken } from "../../../node/src/index.js";
 import { blockWith, codeBlocks } from "../../../react/test/guide/page.js";
 import { createClient } from "../../src/index.js";
-import { launch, noBrowser } from "../chromium.js";
-import { noFirefox } from "../firefox.js";
-import { isFullSize, noNode, startNode, until } from "../node.js";
+import { launch } from "../chromium.js";
+import { isFullSize, journeyTest, startNode, until } from "../node.js";
 import { enter, newPage, row } from "./browser.js";
 import { pollsAndTidies } from "./journey-polls.js";
 import { putsThingsOff } from "./later-stories.js";
@@ -21,7 +20,6 @@ import { serveFiles, underPath } from "./server.js";
 import { releaseInThread } from "./threads-journey.js";
 import { visit } from "./visitor.js";
 
-const skip = noNode || noBrowser;
 const manual = codeBlocks(new URL("../../../../docs/build/kit.md", import.meta.url));
 
 const OAK = `<title>Oak chair &lt;b&gt;</title><meta name="description" content="Made by hand"><meta property="og:image" content="oak.jpg">`;
@@ -44,7 +42,6 @@ const fetched = [];
 let support;
 
 before(async () => {
-  if (skip) return;
   const catalogueFiles = new Map([["chairs/oak.html", OAK]]);
   catalogue = await serveFiles(catalogueFiles, () => "default-src 'none'");
   catalogue.server.on("request", ({ url }) => fetched.push(url));
@@ -116,7 +113,7 @@ function journey(name, usual, story) {
     for (const way of ["by keyboard", "on a phone"].filter(
       (one) => isFullSize || (program === "Chromium" && one === usual),
     )) {
-      test(`${name}: ${program}, ${way}`, { skip: skip || (program === "Firefox" && noFirefox) }, async (t) => {
+      test(`${name}: ${program}, ${way}`, async (t) => {
         const visitor = await visit(program === "Firefox" ? program : browser, way === "on a phone");
         t.after(() => visitor.close());
         await story(visitor);
@@ -284,7 +281,7 @@ journey("send later, a reminder and a saved message", "on a phone", (she) =>
   putsThingsOff(she, { dev, backend, newUser }),
 );
 
-test("only a registered site may frame the chat, and only for the users of its app", { skip }, async (t) => {
+test("only a registered site may frame the chat, and only for the users of its app", async (t) => {
   const policy = async (from) => (await fetch(`${dev.page}?from=${from}`)).headers.get("content-security-policy");
   assert.match(await policy("https://evil.example"), /frame-ancestors 'none'$/);
   const page = await newPage(browser);
@@ -298,7 +295,7 @@ test("only a registered site may frame the chat, and only for the users of its a
   await chat.getByText("This site may not show accounts of this app.").waitFor();
 });
 
-test("two people chat, send files, and run a group", { skip }, async (t) => {
+test("two people chat, send files, and run a group", async (t) => {
   const join = (user) => enter(browser, { url: dev.page, user, password: dev.users[user].password });
   const [alice, bob] = await Promise.all([join("alice"), join("bob")]);
   t.after(() => Promise.all([alice, bob].map(({ page }) => page.context().close())));
@@ -419,9 +416,7 @@ test("two people chat, send files, and run a group", { skip }, async (t) => {
   assert.deepEqual([...alice.problems, ...bob.problems], []);
 });
 
-const measured = { skip: skip || (!isFullSize && "journey: chat-page") };
-
-test("figure: the first paint on slow 3G", measured, async (t) => {
+journeyTest("figure: the first paint on slow 3G", async (t) => {
   const page = await newPage(browser);
   t.after(() => page.context().close());
   const inspector = await page.context().newCDPSession(page);
@@ -449,7 +444,7 @@ test("figure: the first paint on slow 3G", measured, async (t) => {
   await visit("second visit", dev.page, "#login button:enabled");
 });
 
-test("figure: a key with 3,000 messages loaded", measured, async (t) => {
+journeyTest("figure: a key with 3,000 messages loaded", async (t) => {
   const { user, token } = await newUser();
   const group = await groupWith(user, "Archive");
   await group.fill(3_000);

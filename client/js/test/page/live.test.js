@@ -9,12 +9,11 @@ import { HERE } from "../../../chat/scripts/bundle.js";
 import { signGuestToken } from "../../../node/src/index.js";
 import { blockWith, codeBlocks } from "../../../react/test/guide/page.js";
 import { createClient } from "../../src/index.js";
-import { launch, noBrowser } from "../chromium.js";
-import { noNode, startNode, startWay, until } from "../node.js";
+import { launch } from "../chromium.js";
+import { startNode, startWay, until } from "../node.js";
 import { inspect, newPage, PATIENCE_MS, PHONE, problemsOf } from "./browser.js";
 import { listen } from "./server.js";
 
-const skip = noNode || noBrowser;
 const manual = codeBlocks(new URL("../../../../docs/build/live-kit.md", import.meta.url));
 const HEAD = `<!doctype html><html lang="en"><title>Shop</title><link rel="icon" href="data:,">
   <meta name="viewport" content="width=device-width"><style>:root { color-scheme: light dark; background: Canvas }</style>`;
@@ -33,7 +32,6 @@ const line = (page, text) => page.locator(".feed li", { hasText: text });
 const button = (page, name) => page.getByRole("button", { name });
 
 before(async () => {
-  if (skip) return;
   dev = await startNode();
   way = await startWay(dev.page);
   alice = createClient({ url: dev.client, user: "alice", getToken: () => dev.users.alice.token, WebSocket });
@@ -117,7 +115,7 @@ async function moderate(seller, bob, guest) {
   for (const page of [bob, guest]) await line(page, "Junk").waitFor({ state: "detached" });
 }
 
-test("a guest watches a sale, a user writes, and the seller moderates", { skip }, async (t) => {
+test("a guest watches a sale, a user writes, and the seller moderates", async (t) => {
   await startSale();
   const guest = await openShop(t, undefined, PHONE);
   const bob = await openShop(t, "bob");
@@ -169,7 +167,7 @@ test("a guest watches a sale, a user writes, and the seller moderates", { skip }
   await guest.getByText("The chat is not available now.").waitFor();
 });
 
-test("a site's own interface watches as a guest, also with React and without WebSockets", { skip }, async (t) => {
+test("a site's own interface watches as a guest, also with React and without WebSockets", async (t) => {
   await startSale();
   way.upgrades = "refused";
   const url = `ws://${new URL(way.url).host}/v1/connect`;

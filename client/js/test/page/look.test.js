@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { after, afterEach, before, test } from "node:test";
 import { fileURLToPath } from "node:url";
-import { launch, noBrowser as skip } from "../chromium.js";
+import { launch } from "../chromium.js";
 import { enter, inspect, newPage, PHONE, problemsOf, row } from "./browser.js";
 import { managesWhatIsPutOff } from "./later-stories.js";
 import { looksAtPollsAndFolders } from "./look-polls.js";
@@ -31,7 +31,6 @@ let browser;
 /** @type {Awaited<ReturnType<typeof servePage>>} */
 let server;
 before(async () => {
-  if (skip) return;
   server = await servePage(SITE);
   browser = await launch();
 });
@@ -41,7 +40,7 @@ after(async () => {
   server?.close();
 });
 
-test("nothing typed to one person stands in front of another", { skip }, async () => {
+test("nothing typed to one person stands in front of another", async () => {
   const { page, problems } = await enter(browser, { url: server.url });
   const field = page.getByRole("textbox", { name: "Message" });
   // Every value that the field ever has, with the conversation that is open at that moment.
@@ -76,7 +75,7 @@ test("nothing typed to one person stands in front of another", { skip }, async (
   assert.deepEqual(problems, []);
 });
 
-test("the privacy policy's address may arrive after the chat has opened", { skip }, async () => {
+test("the privacy policy's address may arrive after the chat has opened", async () => {
   const page = await newPage(browser);
   const problems = problemsOf(page);
   const policy = "https://example.org/privacy";
@@ -92,7 +91,7 @@ test("the privacy policy's address may arrive after the chat has opened", { skip
   assert.deepEqual(problems, []);
 });
 
-test("an input method's Enter sends nothing, and a line break is one", { skip }, async () => {
+test("an input method's Enter sends nothing, and a line break is one", async () => {
   const { page } = await enter(browser, { url: server.url });
   await row(page, "Bob Okafor").click();
   const field = page.getByRole("textbox", { name: "Message" });
@@ -115,7 +114,7 @@ test("an input method's Enter sends nothing, and a line break is one", { skip },
   assert.equal(await field.inputValue(), "");
 });
 
-test("a page that did not load completely is loaded again", { skip }, async () => {
+test("a page that did not load completely is loaded again", async () => {
   const page = await newPage(browser);
   let lost = 1;
   await page.route("**/page/main-*.js", (route) => (lost-- > 0 ? route.abort("connectionreset") : route.continue()));
@@ -135,9 +134,7 @@ test("a page that did not load completely is loaded again", { skip }, async () =
   await page.getByRole("button", { name: "Log in", disabled: false }).waitFor();
 });
 
-test("a page from the cache goes over to a newer version, and takes a new token without a reload", {
-  skip,
-}, async (t) => {
+test("a page from the cache goes over to a newer version, and takes a new token without a reload", async (t) => {
   let isUpgraded = false;
   const node = await listen(async (request, response) => {
     const answer = await fetch(server.url + request.url);
@@ -162,7 +159,7 @@ test("a page from the cache goes over to a newer version, and takes a new token 
   assert.equal(await chat.evaluate(({ account }) => account.getToken()), "second");
 });
 
-test("texts are never markup", { skip }, async () => {
+test("texts are never markup", async () => {
   const { page, problems } = await enter(browser, { url: server.url });
   await row(page, "Bob Okafor").click();
   const text = '<img src=x onerror="document.title=1"> <b>bold</b> javascript:alert(1) `<i>`';
@@ -178,7 +175,7 @@ test("texts are never markup", { skip }, async () => {
   assert.deepEqual(problems, []);
 });
 
-test("on a phone there is the list or a conversation, and a way back", { skip }, async () => {
+test("on a phone there is the list or a conversation, and a way back", async () => {
   const { page } = await enter(browser, { url: server.url, context: PHONE });
   await row(page, "Bell ringers").tap();
   await page.getByText("See you at the door").waitFor();
@@ -195,7 +192,7 @@ test("on a phone there is the list or a conversation, and a way back", { skip },
   assert.equal(await field.isVisible(), false);
 });
 
-test("a message's menu works by keyboard alone", { skip }, async () => {
+test("a message's menu works by keyboard alone", async () => {
   const { page } = await enter(browser, { url: server.url });
   await page.keyboard.press("Control+k");
   await page.keyboard.type("okafor");
@@ -216,15 +213,13 @@ test("a message's menu works by keyboard alone", { skip }, async () => {
   await page.locator(".message", { hasText: "Yes, at six" }).locator(".quote", { hasText: "Shall we go up" }).waitFor();
 });
 
-test("polls, folders and groups that are found", { skip }, () => looksAtPollsAndFolders(browser, server.url));
+test("polls, folders and groups that are found", () => looksAtPollsAndFolders(browser, server.url));
 
-test("one field finds people, groups and messages, with filters", { skip }, () =>
-  searchesWithFilters(browser, server.url),
-);
+test("one field finds people, groups and messages, with filters", () => searchesWithFilters(browser, server.url));
 
-test("one place has what is scheduled, due and saved", { skip }, () => managesWhatIsPutOff(browser, server.url));
+test("one place has what is scheduled, due and saved", () => managesWhatIsPutOff(browser, server.url));
 
-test("a long conversation has rows only where one looks, and nothing jumps", { skip }, async () => {
+test("a long conversation has rows only where one looks, and nothing jumps", async () => {
   const { page } = await enter(browser, { url: server.url, query: "?messages=300" });
   await row(page, "Bell ringers").click();
   await page.getByText("Line 300.").waitFor();
@@ -247,7 +242,7 @@ test("a long conversation has rows only where one looks, and nothing jumps", { s
   await page.locator(".message:focus", { hasText: "Line 300." }).waitFor();
 });
 
-test("ten thousand conversations are as quick as ten", { skip }, async (t) => {
+test("ten thousand conversations are as quick as ten", async (t) => {
   const page = await newPage(browser);
   // The processor's time, not the clock's: other programs on this machine do not count.
   const inspector = await page.context().newCDPSession(page);
@@ -279,7 +274,7 @@ test("ten thousand conversations are as quick as ten", { skip }, async (t) => {
   assert.ok(most < 60, `${most} rows exist`);
 });
 
-test("names, marks, emoji, previews and growing text", { skip }, async () => {
+test("names, marks, emoji, previews and growing text", async () => {
   const { page, problems } = await enter(browser, { url: server.url });
   await row(page, "Bell ringers").click();
   await page.locator(".mention", { hasText: "@Alice Moreau" }).first().waitFor();
@@ -325,7 +320,7 @@ test("names, marks, emoji, previews and growing text", { skip }, async () => {
   assert.deepEqual(problems, []);
 });
 
-test("texts need only the first paint's code, and the rest stays when the network goes", { skip }, async () => {
+test("texts need only the first paint's code, and the rest stays when the network goes", async () => {
   const page = await newPage(browser);
   await page.route("**/page/extras-*.js", (route) => route.abort("connectionreset"));
   await page.goto(`${server.url}/#user=alice&token=any&chat=p:alice:layla`);
@@ -352,7 +347,7 @@ test("texts need only the first paint's code, and the rest stays when the networ
   await page.getByRole("menuitem", { name: "Edit" }).waitFor();
 });
 
-test("large text enlarges messages and rows, and Arabic runs from right to left", { skip }, async () => {
+test("large text enlarges messages and rows, and Arabic runs from right to left", async () => {
   const { page } = await enter(browser, { url: server.url, context: { locale: "ar-EG" } });
   await row(page, "Bell ringers").click();
   await page.getByText("٧ أعضاء").waitFor();
@@ -369,7 +364,7 @@ test("large text enlarges messages and rows, and Arabic runs from right to left"
   await page.locator('[aria-posinset="2"][style*="translateY(101.25px)"]').waitFor();
 });
 
-test("a site arranges two chats as it likes, and takes them out again", { skip }, async () => {
+test("a site arranges two chats as it likes, and takes them out again", async () => {
   const page = await newPage(browser);
   const problems = problemsOf(page);
   await page.goto(`${server.url}/site`);
@@ -401,11 +396,9 @@ test("a site arranges two chats as it likes, and takes them out again", { skip }
   assert.deepEqual(problems, []);
 });
 
-test("a thread beside its conversation, and in its place on a phone", { skip }, () =>
-  looksOfThreads(browser, server.url),
-);
+test("a thread beside its conversation, and in its place on a phone", () => looksOfThreads(browser, server.url));
 
-test("the picture of the README is small (GOLDEN=write writes it anew)", { skip }, async () => {
+test("the picture of the README is small (GOLDEN=write writes it anew)", async () => {
   const { page } = await enter(browser, { url: server.url, context: { viewport: { width: 1000, height: 620 } } });
   await row(page, "Bell ringers").click();
   await row(page, "Bell ringers").locator(".badge").first().waitFor({ state: "detached" });
@@ -419,7 +412,7 @@ test("the picture of the README is small (GOLDEN=write writes it anew)", { skip 
   if (process.env.GOLDEN === "write") writeFileSync(path, picture);
 });
 
-test("everybody can use it", { skip }, async () => {
+test("everybody can use it", async () => {
   // The page's policy lets no script in but its own, so the inspector comes by the browser's back door.
   const { page } = await enter(browser, { url: server.url, context: { bypassCSP: true } });
   await row(page, "Bell ringers").click();

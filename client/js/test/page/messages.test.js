@@ -4,9 +4,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { WebSocket } from "ws";
 import { createClient } from "../../src/index.js";
-import { launch, noBrowser } from "../chromium.js";
-import { noFirefox } from "../firefox.js";
-import { isFullSize, noNode, startNode, until } from "../node.js";
+import { launch } from "../chromium.js";
+import { isFullSize, startNode, until } from "../node.js";
 import { enter, inspect, newPage, PATIENCE_MS, row } from "./browser.js";
 import { photograph } from "./photograph.js";
 import { serveFiles } from "./server.js";
@@ -201,7 +200,7 @@ async function writesInFirefox({ dev, team }, t) {
   await he.see("#attach:focus, #newest:focus");
 }
 
-test("a group's messages, written and read", { skip: noNode || noBrowser }, async (t) => {
+test("a group's messages, written and read", async (t) => {
   const [dev, browser] = await Promise.all([startNode(), launch()]);
   const bob = createClient({ url: dev.client, user: "bob", getToken: () => dev.users.bob.token, WebSocket });
   t.after(async () => {
@@ -225,6 +224,6 @@ test("a group's messages, written and read", { skip: noNode || noBrowser }, asyn
   await t.test("each picture of an album stays a message", () => sendsAlbum(scene));
   await t.test("a long text is folded, and a hit opens it at its word", () => unfolds(scene));
   await t.test("the kit leaves the site its keys", (t) => leavesKeysToSite(scene, t));
-  if (isFullSize) await t.test("the keys work in Firefox", { skip: noFirefox }, (t) => writesInFirefox(scene, t));
+  if (isFullSize) await t.test("the keys work in Firefox", (t) => writesInFirefox(scene, t));
   assert.deepEqual(problems, []);
 });

@@ -3,11 +3,10 @@
 import assert from "node:assert/strict";
 import { readFile } from "node:fs/promises";
 import { after, before, test } from "node:test";
-import { launch, noBrowser } from "../chromium.js";
-import { noNode, startNode } from "../node.js";
+import { launch } from "../chromium.js";
+import { startNode } from "../node.js";
 import { newPage } from "./browser.js";
 
-const skip = noNode || noBrowser;
 const IPHONE =
   "Mozilla/5.0 (iPhone; CPU iPhone OS 19_1 like Mac OS X) AppleWebKit/605.1.15 (KHTML, like Gecko) Version/19.1 Mobile/15E148 Safari/604.1";
 
@@ -17,7 +16,6 @@ let dev;
 let browser;
 
 before(async () => {
-  if (skip) return;
   dev = await startNode();
   browser = await launch();
 });
@@ -26,7 +24,7 @@ after(async () => {
   await dev?.stop();
 });
 
-test("a forgotten password, a lost phone, a copy, a new name, and the end", { skip }, async () => {
+test("a forgotten password, a lost phone, a copy, a new name, and the end", async () => {
   /** @type {string[]} */
   const problems = [];
   const open = async (/** @type {any} */ options) => {
@@ -99,7 +97,7 @@ test("a forgotten password, a lost phone, a copy, a new name, and the end", { sk
   assert.deepEqual(problems, []);
 });
 
-test("a mail address logs in, and whatever else is typed gets one plain sentence", { skip }, async () => {
+test("a mail address logs in, and whatever else is typed gets one plain sentence", async () => {
   const headers = { authorization: `Bearer ${dev.api_key}`, "content-type": "application/json" };
   const password = "bells ring at noon";
   const users = [{ user: "u-7", name: "Jürgen Müller", mail_address: "j.mueller@example.org", password }];
@@ -129,7 +127,7 @@ test("a mail address logs in, and whatever else is typed gets one plain sentence
   }
 });
 
-test("only pages that an app names may frame it", { skip }, async () => {
+test("only pages that an app names may frame it", async () => {
   const policy = async (/** @type {string} */ from) =>
     (await fetch(new URL(`/my-data?from=${from}`, dev.page))).headers.get("content-security-policy");
   assert.match((await policy("https://evil.example")) ?? "", /frame-ancestors 'none'/);

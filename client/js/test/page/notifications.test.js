@@ -7,14 +7,12 @@ import { WebSocket } from "ws";
 import { inUtc, isQuiet } from "../../../chat/src/notifications/quiet.js";
 import { notificationOf } from "../../../chat/src/notifications/wording.js";
 import { createClient } from "../../src/index.js";
-import { noWholeBrowser } from "../chromium.js";
-import { isFullSize, noNode, startNode, until } from "../node.js";
+import { journeyTest, startNode, until } from "../node.js";
 import { inspect, PATIENCE_MS } from "./browser.js";
 import { chromiumDevice, notificationsAt, subscriptionsAt } from "./device.js";
 import { serveFiles, underPath } from "./server.js";
 
 process.env.TZ = "Europe/Berlin";
-const skip = noNode || noWholeBrowser || (!isFullSize && "journey: chat-page");
 const hours = (from, to) => ({ from: from * 60, to: to * 60 });
 const PASSWORD = "bells ring at noon";
 
@@ -85,7 +83,7 @@ async function logIn(device, url, user, password) {
   return tab;
 }
 
-test("accounts of two apps are notified in their language, under a path", { skip }, async (t) => {
+journeyTest("accounts of two apps are notified in their language, under a path", async (t) => {
   const { device, dev, alice, bob, run } = await begin(t, { locale: "de", timezoneId: "Europe/Berlin" });
   const way = await underPath(dev.page);
   t.after(() => way.close());
@@ -152,7 +150,7 @@ test("accounts of two apps are notified in their language, under a path", { skip
   assert.equal(await screen.run("localStorage.badge"), "0");
 });
 
-test("a site with the kit notifies by a worker of one line", { skip }, async (t) => {
+journeyTest("a site with the kit notifies by a worker of one line", async (t) => {
   const { device, dev, alice, bob } = await begin(t);
   const html = `<script type="module" src="${new URL("kit.js", dev.page)}"></script>
     <campanile-chat user="bob" token="${dev.users.bob.token}" worker="/chat-worker.js"></campanile-chat>`;
@@ -177,7 +175,7 @@ test("a site with the kit notifies by a worker of one line", { skip }, async (t)
   await until(() => screen.run("navigator.serviceWorker.getRegistrations().then((all) => !all.length)"), "no worker");
 });
 
-test("a call's notification ends with its ringing, and a missed call leaves one", { skip }, async (t) => {
+journeyTest("a call's notification ends with its ringing, and a missed call leaves one", async (t) => {
   const { device, dev, alice, bob } = await begin(t, { locale: "de" }, '[calls]\nrelay_only = "never"');
   const screen = await device.tab(new URL("v1/nodes", dev.page).href);
   const tab = await logIn(device, dev.page, "bob", dev.users.bob.password);

@@ -9,13 +9,12 @@ import { after, before, test } from "node:test";
 import { promisify } from "node:util";
 import { Server } from "../../../node/src/index.js";
 import { blockWith, codeBlocks } from "../../../react/test/guide/page.js";
-import { launch, noBrowser } from "../chromium.js";
+import { launch } from "../chromium.js";
 import { startProvider } from "../identity/provider.js";
-import { noNode, startNode, until } from "../node.js";
+import { isFullSize, startNode, until } from "../node.js";
 import { inspect, newPage, PHONE, row } from "./browser.js";
 import { serveFiles } from "./server.js";
 
-const skip = noNode || noBrowser;
 const manual = (page) => codeBlocks(new URL(`../../../../docs/${page}`, import.meta.url));
 
 const GIVEN_NAMES = ["Maria", "Lena", "Omar", "Yuki", "Jonas", "Amara", "Piotr", "Chloe", "Ravi", "Sofia"];
@@ -40,7 +39,6 @@ let chatPage;
 const problems = [];
 
 before(async () => {
-  if (skip) return;
   const claims = ({ login, name }) => ({ preferred_username: login, name, groups: ["Bell ringers"] });
   const accounts = Object.fromEntries(PEOPLE.map((person) => [`id-${person.login}`, claims(person)]));
   [dev, provider, browser] = await Promise.all([startNode(), startProvider({ accounts }), launch()]);
@@ -136,7 +134,7 @@ async function connectDirectory() {
   return scim;
 }
 
-test("an office has connected its provider, and connects its directory", { skip }, async (t) => {
+test("an office has connected its provider, and connects its directory", async (t) => {
   const scim = await connectDirectory();
   const maria = await open(dev.page);
   const lena = await open(`${intranet.url}/team?floor=2#news`, PHONE);
@@ -223,7 +221,7 @@ test("an office has connected its provider, and connects its directory", { skip 
     await button(lena, "Log in with Acme").waitFor();
     const { groups } = await backend.listUserGroups("maria");
     assert.equal(groups.find(({ name }) => name === "Launch").role, "owner");
-    assert.ok(Date.now() - leftAt < OUT_WITHIN_MS);
+    if (isFullSize) assert.ok(Date.now() - leftAt < OUT_WITHIN_MS);
     await Promise.all([lena.waitForEvent("load"), button(lena, "Log in with Acme").tap()]);
     await see(lena, "This account is deactivated.");
     await inspect(lena, "the kit's first screen");
@@ -247,7 +245,7 @@ function codeOf(key, steps = 0) {
   return String((hash.readUInt32BE(hash.at(-1) & 15) & 0x7fff_ffff) % 1_000_000).padStart(6, "0");
 }
 
-test("Nora has a password and a second factor, loses her phone, and comes in", { skip }, async () => {
+test("Nora has a password and a second factor, loses her phone, and comes in", async () => {
   const password = "bells ring at noon";
   await backend.importUsers([{ user: "nora", password }]);
   const nora = await open(chatPage);
@@ -311,7 +309,7 @@ test("Nora has a password and a second factor, loses her phone, and comes in", {
   assert.deepEqual(problems, []);
 });
 
-test("the office requires a second factor, and the page leads Paul through it", { skip }, async () => {
+test("the office requires a second factor, and the page leads Paul through it", async () => {
   const password = "bells ring at dusk";
   await backend.importUsers([{ user: "paul", password }]);
   await follow("build/required-factor.md", "--require-factor");

@@ -4,11 +4,10 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { WebSocket } from "ws";
 import { createClient } from "../../src/index.js";
-import { launch, noBrowser } from "../chromium.js";
-import { noNode, startNode, until } from "../node.js";
+import { launch } from "../chromium.js";
+import { startNode, until } from "../node.js";
 import { inspect, PATIENCE_MS, row } from "./browser.js";
 
-const skip = noNode || noBrowser;
 const see = (page, text) => page.getByText(text).first().waitFor();
 const field = (page) => page.getByRole("textbox", { name: "Message" });
 const message = (page, text) => page.locator(".message", { hasText: text });
@@ -47,7 +46,7 @@ const storedActs = () =>
     };
   });
 
-test("what is done offline waits visibly and outlives its tab, or is refused at once", { skip }, async (t) => {
+test("what is done offline waits visibly and outlives its tab, or is refused at once", async (t) => {
   const [dev, browser] = await Promise.all([startNode(), launch()]);
   const { token } = dev.users.alice;
   const phone = createClient({ url: dev.client, user: "alice", getToken: () => token, WebSocket });

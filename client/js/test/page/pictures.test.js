@@ -7,16 +7,14 @@ import sharp from "sharp";
 import { WebSocket } from "ws";
 import { Server, signToken } from "../../../node/src/index.js";
 import { createClient, createPictures } from "../../src/index.js";
-import { launch, noBrowser } from "../chromium.js";
-import { noNode, startNode, until } from "../node.js";
+import { launch } from "../chromium.js";
+import { startNode, until } from "../node.js";
 import { enter, inspect, PATIENCE_MS, row } from "./browser.js";
 
-const skip = noNode || noBrowser;
 let dev;
 let backend;
 
 before(async () => {
-  if (skip) return;
   dev = await startNode();
   backend = new Server({ url: new URL(dev.api).origin, apiKey: dev.api_key });
 });
@@ -40,7 +38,7 @@ const plain = (background, width, height = width) => sharp({ create: { width, he
 const urlOf = async (image, type = "png") =>
   `data:image/${type};base64,${(await image.toFormat(type).toBuffer()).toString("base64")}`;
 
-test("a photo becomes a small upright square without metadata, and others see each change", { skip }, async (t) => {
+test("a photo becomes a small upright square without metadata, and others see each change", async (t) => {
   const nina = await newUser(t, "nina");
   const omar = await newUser(t, "omar");
   await nina.client.createGroup("Tower", ["omar"]);
@@ -96,7 +94,7 @@ test("a photo becomes a small upright square without metadata, and others see ea
   assert.deepEqual(problems, []);
 });
 
-test("pictures have limits and readers, and end with what refers to them", { skip }, async (t) => {
+test("pictures have limits and readers, and end with what refers to them", async (t) => {
   const [owner, member, stranger] = await Promise.all(["pia", "rolf", "sven"].map((user) => newUser(t, user)));
   const picture = await urlOf(plain("teal", 512));
   for (const wrong of [await urlOf(plain("teal", 513)), `data:image/svg+xml;base64,${btoa("<svg/>")}`, ""])

@@ -21,6 +21,7 @@ import { initials, isBigEmoji, toneOf } from "../../../chat/src/text.js";
 import { dayName, lastSeen } from "../../../chat/src/time.js";
 import { distinctTitle } from "../../../chat/src/titles.js";
 import { changeParts, DELETED_USER, refusal } from "../../../chat/src/words.js";
+import { journeyTest } from "../node.js";
 
 const cases = JSON.parse(readFileSync(new URL("../../../../tests/link-cases.json", import.meta.url), "utf8"));
 
@@ -82,7 +83,7 @@ test("marks are the usual ones, and what only looks like one stays", () => {
   for (const [text, tree] of Object.entries(expected)) assert.equal(written(parse(text, people)), tree);
 });
 
-test("no text takes long to draw", () => {
+journeyTest("no text takes long to draw", () => {
   for (const piece of [
     "*a ",
     "**a ",

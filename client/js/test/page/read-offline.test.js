@@ -4,11 +4,10 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { WebSocket } from "ws";
 import { createClient } from "../../src/index.js";
-import { launch, noBrowser } from "../chromium.js";
-import { noNode, startNode, startWay, until } from "../node.js";
+import { launch } from "../chromium.js";
+import { startNode, startWay, until } from "../node.js";
 import { enter, inspect, PATIENCE_MS, row } from "./browser.js";
 
-const skip = noNode || noBrowser;
 const see = (page, text) => page.locator("#messages").getByText(text).waitFor();
 
 /** Runs in the page: all that the browser stores, `raw` and as the key opens it. */
@@ -34,7 +33,7 @@ async function storage() {
 const stores = (page, text) =>
   until(async () => (await page.evaluate(storage)).opened.includes(text), text, PATIENCE_MS);
 
-test("the page starts without a network, an answer arrives once, and a logout leaves nothing", { skip }, async (t) => {
+test("the page starts without a network, an answer arrives once, and a logout leaves nothing", async (t) => {
   const [dev, browser] = await Promise.all([startNode(), launch()]);
   const way = await startWay(dev.page);
   const bob = createClient({ url: dev.client, user: "bob", getToken: () => dev.users.bob.token, WebSocket });

@@ -8,14 +8,12 @@ import { build } from "esbuild";
 import { HERE } from "../../../chat/scripts/bundle.js";
 import { Server, signToken } from "../../../node/src/index.js";
 import { blockWith, codeBlocks } from "../../../react/test/guide/page.js";
-import { launch, noBrowser } from "../chromium.js";
-import { noFirefox } from "../firefox.js";
-import { isFullSize, noNode, startNode, until } from "../node.js";
+import { launch } from "../chromium.js";
+import { isFullSize, startNode, until } from "../node.js";
 import { enter, inspect, newPage, PATIENCE_MS, problemsOf, row } from "./browser.js";
 import { listen } from "./server.js";
 import { visit } from "./visitor.js";
 
-const skip = noNode || noBrowser;
 const manual = ["support-box.md", "visitors.md"].flatMap((name) =>
   codeBlocks(new URL(`../../../../docs/build/${name}`, import.meta.url)),
 );
@@ -47,7 +45,6 @@ const visitors = async () =>
 const answer = (user, content, more) => backend.send({ user }, content, { from: "support", ...more });
 
 before(async () => {
-  if (skip) return;
   dev = await startNode();
   service = new URL(dev.page).origin;
   backend = new Server({ url: dev.api, apiKey: dev.api_key });
@@ -115,7 +112,7 @@ async function showsAllKinds(page, user) {
   assert.equal(await page.locator(".text", { hasText: "Your order" }).isVisible(), false);
 }
 
-test("a visitor asks, is answered, comes back, and is erased", { skip }, async (t) => {
+test("a visitor asks, is answered, comes back, and is erased", async (t) => {
   const { page, problems, warnings } = await openShop(t, BOX);
   const launcher = page.locator("#launcher");
   await launcher.waitFor();
@@ -196,7 +193,7 @@ test("a visitor asks, is answered, comes back, and is erased", { skip }, async (
 });
 
 if (isFullSize) {
-  test("a visitor asks on a phone, in Firefox", { skip: skip || noFirefox }, async (t) => {
+  test("a visitor asks on a phone, in Firefox", async (t) => {
     answers.set("/phone", [200, `<!doctype html>${BOX.replace("https://chat.example.org", service)}`]);
     const she = await visit("Firefox", true);
     t.after(she.close);
@@ -228,7 +225,7 @@ const showChat = (page, attributes) =>
     document.querySelector("main").replaceChildren(chat);
   }, attributes);
 
-test("a name gives no mark, and an allowed origin's picture is shown", { skip }, async (t) => {
+test("a name gives no mark, and an allowed origin's picture is shown", async (t) => {
   await backend.importUsers([{ user: "eve" }]);
   await backend.setProfile("eve", { name: "support", avatar: `${service}/eve.png`, fields: { kind: "staff" } });
   const group = crypto.randomUUID();
@@ -266,7 +263,7 @@ const WRAPPERS = [
 ];
 
 for (const { name, lines, alias } of WRAPPERS) {
-  test(`the box and the site's own messages in ${name}`, { skip }, async (t) => {
+  test(`the box and the site's own messages in ${name}`, async (t) => {
     await backend.importUsers([{ user: name }]);
     const { conversation, seq } = await answer(name, { kind: "custom", data: { order: 7 } });
     const contents = `${lines}
@@ -300,7 +297,7 @@ for (const { name, lines, alias } of WRAPPERS) {
   });
 }
 
-test("each mistake gives one warning with its fix, and its events", { skip }, async (t) => {
+test("each mistake gives one warning with its fix, and its events", async (t) => {
   await backend.setProfile("bob", { name: "Bob", avatar: `${service}/bob.png` });
   answers.set("/401", [401]).set("/503", [503]);
   const { page, warnings } = await openShop(t);

@@ -5,10 +5,8 @@ import { test } from "node:test";
 import sharp from "sharp";
 import { WebSocket } from "ws";
 import { createClient } from "../../src/index.js";
-import { noWholeBrowser } from "../chromium.js";
 import { startCluster } from "../console/cluster.js";
-import { noFirefox } from "../firefox.js";
-import { isFullSize, noNode, startWay, until } from "../node.js";
+import { isFullSize, journeyTest, startWay, until } from "../node.js";
 import { PATIENCE_MS } from "./browser.js";
 import { chromiumDevice, firefoxDevice, notificationsAt, subscriptionsAt } from "./device.js";
 
@@ -201,11 +199,8 @@ async function journey(t, device) {
   assert.equal(await subscriptionsAt(tab), 0);
 }
 
-test("Chromium: from an empty cluster to an answer from the train", { skip: noNode || noWholeBrowser }, async (t) =>
-  journey(t, await chromiumDevice(t)),
-);
+test("Chromium: from an empty cluster to an answer from the train", async (t) => journey(t, await chromiumDevice(t)));
 
-const skip = noNode || noFirefox || (!isFullSize && "journey: chat-page");
-test("Firefox: from an empty cluster to an answer from the train", { skip }, async (t) =>
+journeyTest("Firefox: from an empty cluster to an answer from the train", async (t) =>
   journey(t, await firefoxDevice(t)),
 );

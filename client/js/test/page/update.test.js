@@ -5,7 +5,7 @@ import { readdirSync, readFileSync } from "node:fs";
 import { extname, join } from "node:path";
 import { test } from "node:test";
 import { buildWorkers, NODE_PAGE } from "../../../chat/scripts/bundle.js";
-import { launch, noBrowser } from "../chromium.js";
+import { launch } from "../chromium.js";
 import { until } from "../node.js";
 import { inspect, newPage, PATIENCE_MS } from "./browser.js";
 import { listen } from "./server.js";
@@ -29,7 +29,7 @@ async function update() {
   return installing?.state;
 }
 
-test("a tab has all files of one version, whichever nodes answer", { skip: noBrowser }, async (t) => {
+test("a tab has all files of one version, whichever nodes answer", async (t) => {
   const [old, next, browser] = await Promise.all([release("old"), release("new"), launch()]);
   let nodeFor = () => old;
   const balancer = await listen((request, response) => {

@@ -6,7 +6,7 @@ import { after, before, test } from "node:test";
 import { promisify } from "node:util";
 import { IDBFactory, IDBKeyRange } from "fake-indexeddb";
 import { blockWith, codeBlocks } from "../../../react/test/guide/page.js";
-import { noNode as skip, startNode, until } from "../node.js";
+import { startNode, until } from "../node.js";
 import { loadClient, requestBy, webView } from "./app.js";
 import { asyncStorage, NativeBlob, REACT_NATIVE } from "./react-native.js";
 
@@ -18,7 +18,6 @@ const register = (client) =>
   promisify(execFile)(process.env.CAMPANILE_BIN, ["app", "client", "add", "--config", node.config, "main", client]);
 
 before(async () => {
-  if (skip) return;
   node = await startNode();
   await register("https://shop.example.org");
 });
@@ -90,7 +89,7 @@ function photo() {
   return Buffer.concat([begin, segment(0xe1, turned), frame, scan, Buffer.from("pixels"), end]);
 }
 
-test("React Native logs in beside a website, keeps unsent texts, and sends photos", { skip }, async (t) => {
+test("React Native logs in beside a website, keeps unsent texts, and sends photos", async (t) => {
   await registerAsIn("react-native");
   const AsyncStorage = asyncStorage();
   const imports = { AsyncStorage, AppState: { addEventListener() {} }, Platform: { OS: "android" } };
@@ -109,7 +108,7 @@ test("React Native logs in beside a website, keeps unsent texts, and sends photo
   assert.equal((await until(() => nameless.getConnection().error, "a refusal")).name, "client_not_registered");
 });
 
-test("Capacitor logs in from iOS and Android, and sends files although CapacitorHttp is on", { skip }, async (t) => {
+test("Capacitor logs in from iOS and Android, and sends files although CapacitorHttp is on", async (t) => {
   await registerAsIn("capacitor");
   // The defaults of iosScheme and androidScheme in its cli/src/declarations.ts.
   for (const [platform, origin] of Object.entries({ ios: "capacitor://localhost", android: "https://localhost" })) {
@@ -125,7 +124,7 @@ test("Capacitor logs in from iOS and Android, and sends files although Capacitor
   }
 });
 
-test("Electron logs in from its own scheme and from a file, and keeps unsent texts", { skip }, async (t) => {
+test("Electron logs in from its own scheme and from a file, and keeps unsent texts", async (t) => {
   await registerAsIn("electron");
   const indexedDB = new IDBFactory();
   const view = { ...webView("app://chat"), indexedDB, IDBKeyRange };

@@ -60,7 +60,7 @@ test("when the browser goes offline, the connection is checked at once", async (
   const view = webView(SHOP);
   const { cluster } = await start(t, view);
   view.dispatchEvent(new Event("offline"));
-  await until(() => cluster.asked.some(({ type }) => type === "ping"), "a ping before the heartbeat", 10_000);
+  await until(() => cluster.asked.some(({ type }) => type === "ping"), "a ping before the heartbeat");
 });
 
 test("a frame that is refused locks has a connection of its own", async (t) => {

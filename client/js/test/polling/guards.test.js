@@ -3,12 +3,12 @@ import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
 import { after, before, test } from "node:test";
 import { promisify } from "node:util";
-import { noNode as skip, startNode, until } from "../node.js";
+import { startNode, until } from "../node.js";
 import { addressOf, openBare, post } from "./bare.js";
 
 let node;
 before(async () => {
-  if (!skip) node = await startNode({ settings: "[rates]\nconnections_per_ip = 5\nrequests_per_device = 10" });
+  node = await startNode({ settings: "[rates]\nconnections_per_ip = 5\nrequests_per_device = 10" });
 });
 after(() => node?.stop());
 
@@ -23,9 +23,7 @@ async function logIn(options) {
   return bare;
 }
 
-test("a page of an unknown origin learns why it is refused, and a known one may keep its preflight", {
-  skip,
-}, async () => {
+test("a page of an unknown origin learns why it is refused, and a known one may keep its preflight", async () => {
   const { name, close, headers } = await openBare(node.client, { headers: { origin: "https://other.example" } });
   assert.deepEqual([name, close, headers["access-control-allow-origin"]], ["forbidden", 4503, "*"]);
   const preflight = await post(addressOf(node.client, "send"), {
@@ -36,11 +34,11 @@ test("a page of an unknown origin learns why it is refused, and a known one may 
   assert.equal(preflight.headers["access-control-max-age"], "600");
 });
 
-test("it ends without a login in time", { skip }, async () => {
+test("it ends without a login in time", async () => {
   assert.equal(await (await openBare(node.client)).end(), 4502);
 });
 
-test("it ends after a wrong number, too much, bad frames and `close`", { skip }, async () => {
+test("it ends after a wrong number, too much, bad frames and `close`", async () => {
   for (const [end, ...request] of [
     [410, "send", 0, "{}"],
     [410, "send", 2, "{}"],
@@ -58,7 +56,7 @@ test("it ends after a wrong number, too much, bad frames and `close`", { skip },
   }
 });
 
-test("a user's requests count for the session, and all others for the address", { skip }, async () => {
+test("a user's requests count for the session, and all others for the address", async () => {
   const user = await logIn(from("192.0.2.7"));
   await user.ask({ type: "ping" });
   const stranger = await openBare(node.client, from("192.0.2.7"));
@@ -74,7 +72,7 @@ test("a user's requests count for the session, and all others for the address", 
   await user.call("close", 0);
 });
 
-test("the login's record names the transport, and a block ends the connection", { skip }, async () => {
+test("the login's record names the transport, and a block ends the connection", async () => {
   const bare = await logIn(from("203.0.113.7"));
   const ended = bare.end();
   await bare.send({ type: "ping" });

@@ -1,15 +1,10 @@
 // A load balancer as a careless operator sets it up: no upgrade headers, buffering, and round robin.
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { existsSync } from "node:fs";
 import { writeFile } from "node:fs/promises";
 import { userInfo } from "node:os";
-import { delimiter, join } from "node:path";
-import { until } from "../node.js";
-
-const folders = [...(process.env.PATH ?? "").split(delimiter), "/usr/sbin"];
-const program = folders.map((folder) => join(folder, "nginx")).find(existsSync);
-export const noNginx = program ? false : "no nginx on PATH";
+import { join } from "node:path";
+import { findProgram, until } from "../node.js";
 
 /** @param {string} dir @param {number} port @param {number[]} nodePorts */
 export async function startNginx(dir, port, nodePorts) {
@@ -38,7 +33,7 @@ export async function startNginx(dir, port, nodePorts) {
       }
     }`;
   await writeFile(join(dir, "nginx.conf"), config);
-  const nginx = spawn(program, ["-p", dir, "-c", "nginx.conf", "-e", "nginx.log"], { stdio: "inherit" });
+  const nginx = spawn(findProgram("nginx"), ["-p", dir, "-c", "nginx.conf", "-e", "nginx.log"], { stdio: "inherit" });
   const ended = once(nginx, "exit");
   await until(() => existsSync(join(dir, "nginx.pid")), "nginx listens");
   return {

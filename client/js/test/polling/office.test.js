@@ -9,14 +9,13 @@ import { createSecureContext } from "node:tls";
 import { WebSocket } from "ws";
 import { createClient } from "../../src/index.js";
 import { servePages } from "../browser.js";
-import { launch, noBrowser } from "../chromium.js";
+import { launch } from "../chromium.js";
 import { startCluster, tokenSigner } from "../console/cluster.js";
-import { isFullSize, noNode, until } from "../node.js";
+import { isFullSize, until } from "../node.js";
 import { newPage, PATIENCE_MS } from "../page/browser.js";
 import { openBare, post, stayConnected } from "./bare.js";
-import { noNginx, startNginx } from "./nginx.js";
+import { startNginx } from "./nginx.js";
 
-const skip = noNode || noBrowser || noNginx;
 const MESSAGES = isFullSize ? 1_000 : 40;
 const COLLEAGUES = isFullSize ? 1_500 : 6;
 /** Colleagues who use the JavaScript client. */
@@ -24,7 +23,6 @@ const WITH_CLIENT = isFullSize ? 50 : 3;
 
 let cluster, nginx, tokenOf, ca;
 before(async () => {
-  if (skip) return;
   cluster = await startCluster(process.env.CAMPANILE_BIN, 3);
   const port = Number(new URL(cluster.clients).port);
   // The cluster has reserved this port, and does not use it.
@@ -58,7 +56,7 @@ async function metric(node, name) {
 }
 
 // Behind nginx the nodes see none of the office's HTTP connections.
-test("without a load balancer, the office's connections are kept alive", { skip }, async (t) => {
+test("without a load balancer, the office's connections are kept alive", async (t) => {
   const agent = new Agent({ secureContext: createSecureContext({ ca }), keepAlive: true, localAddress: "127.0.0.7" });
   t.after(() => agent.destroy());
   const ends = [];
@@ -77,7 +75,7 @@ test("without a load balancer, the office's connections are kept alive", { skip 
   assert.equal(await metric(1, "campanile_polling_connections"), 0);
 });
 
-test("a drained node sends its clients away, takes no new ones and forwards nothing", { skip }, async (t) => {
+test("a drained node sends its clients away, takes no new ones and forwards nothing", async (t) => {
   const token = await tokenOf("dora");
   const bare = await openBare(cluster.clients, { ca });
   await bare.logIn(token);
@@ -128,7 +126,7 @@ async function markAsStaff(users) {
   }
 }
 
-test("behind nginx, the kit chats without a setting, also while a node is killed", { skip }, async (t) => {
+test("behind nginx, the kit chats without a setting, also while a node is killed", async (t) => {
   const clients = [];
   t.after(() => clients.map((chat) => chat.close()));
   const url = `${nginx.url.replace("http", "ws")}/v1/connect`;

@@ -8,7 +8,7 @@ import { json } from "node:stream/consumers";
 import { test } from "node:test";
 import { isDeepStrictEqual } from "node:util";
 import { ParticipantInfo, Room, RoomServiceClient, TokenVerifier } from "livekit-server-sdk";
-import { noNode as skip, until } from "../node.js";
+import { until } from "../node.js";
 import { openBare } from "../polling/bare.js";
 import { startWithSecret } from "./operator.js";
 
@@ -62,7 +62,7 @@ async function askOnce(node, user, frame) {
   return answer;
 }
 
-test("members get tokens for their group's room, and leave it when they lose the right", { skip }, async (t) => {
+test("members get tokens for their group's room, and leave it when they lose the right", async (t) => {
   const livekit = await startStandIn();
   t.after(livekit.close);
   const node = await startWithSecret(

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { drawNoise, openTab, servePages, startChat } from "../browser.js";
-import { launch, noBrowser } from "../chromium.js";
+import { launch } from "../chromium.js";
 import { startFiles } from "../files-service.js";
 import { until } from "../node.js";
 
@@ -10,7 +10,6 @@ const MIB = 1 << 20;
 let pages, browser;
 
 before(async () => {
-  if (noBrowser) return;
   [pages, browser] = await Promise.all([servePages(), launch()]);
 });
 after(async () => {
@@ -27,7 +26,7 @@ async function start(t) {
 
 const bodies = (cluster) => cluster.asked.filter(({ type }) => type === "send").map(({ body }) => body);
 
-test("a picture has its size, a preview and a thumbnail", { skip: noBrowser }, async (t) => {
+test("a picture has its size, a preview and a thumbnail", async (t) => {
   const { cluster, tab } = await start(t);
   await drawNoise(tab);
   await tab.evaluate(async () => {
@@ -50,7 +49,7 @@ test("a picture has its size, a preview and a thumbnail", { skip: noBrowser }, a
   assert.deepEqual(broken, { kind: "file", name: "broken.png", type: "image/png", file: broken.file });
 });
 
-test("a film and a recording have their length", { skip: noBrowser }, async (t) => {
+test("a film and a recording have their length", async (t) => {
   const { cluster, tab } = await start(t);
   await tab.evaluate(async () => {
     const record = async (stream, mimeType) => {
@@ -120,7 +119,7 @@ async function arrived({ cluster }) {
   assert.equal(cluster.sent(), 2 * MIB, "no byte was taken twice");
 }
 
-test("a file on its way survives a reload and goes on where it was", { skip: noBrowser }, async (t) => {
+test("a file on its way survives a reload and goes on where it was", async (t) => {
   const all = await start(t);
   await sendHalf(all);
   await all.tab.reload();
@@ -129,7 +128,7 @@ test("a file on its way survives a reload and goes on where it was", { skip: noB
   await until(async () => !(await all.tab.evaluate(hasFile)), "nothing is left in the storage");
 });
 
-test("another tab goes on with the file of one that was closed", { skip: noBrowser }, async (t) => {
+test("another tab goes on with the file of one that was closed", async (t) => {
   const all = await start(t);
   const other = await openTab(all.context, pages, all.options);
   await sendHalf(all);

@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { clean } from "../../src/upload/clean.js";
 import { eachMangled } from "../mangled.js";
+import { journeyTest } from "../node.js";
 
 /** Letters and numbers as bytes, one after the other. */
 const bytes = (...parts) =>
@@ -90,7 +91,7 @@ async function costMs(content) {
 }
 
 for (const [what, build] of Object.entries(COSTLY)) {
-  test(`the cost of ${what} grows in a line`, async () => {
+  journeyTest(`the cost of ${what} grows in a line`, async () => {
     const memory = process.resourceUsage().maxRSS;
     // A square would take 256 times as long. One good run is proof, because collecting garbage only adds time.
     let isLinear = false;

@@ -215,10 +215,7 @@ fn small_disk() -> Option<PathBuf> {
         command.args(["--map-root-user", "--mount", "sh", "-c", script]).env("CAMPANILE_SMALL_DISK", directory.path());
         command
     };
-    if !mounted().arg("true").status().is_ok_and(|status| status.success()) {
-        println!("SKIPPED (machine): a full disk needs a mount namespace");
-        return None;
-    }
+    assert!(mounted().arg("true").status().unwrap().success(), "a full disk needs a mount namespace");
     let test = std::thread::current().name().unwrap().to_owned();
     let child = mounted().arg(env::current_exe().unwrap()).args(["--exact", &test]).output().unwrap();
     let said = String::from_utf8_lossy(&child.stdout);
