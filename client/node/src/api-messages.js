@@ -2,7 +2,7 @@ import { isDate } from "node:util/types";
 import { ApiBase } from "./api-base.js";
 import { withFile } from "./content.js";
 import { newId } from "./ids.js";
-import { refuseIgnored } from "./options.js";
+import { idSpelled, refuseIgnored } from "./options.js";
 import { allHits, fullPage } from "./search.js";
 
 /** @import * as Api from "../types/api.js" */
@@ -33,7 +33,8 @@ export class MessageApi extends ApiBase {
    * @param {UploadOptions["thumbnail"]} [options.thumbnail] Your own small picture, or `false`. If it is missing, `sharp` makes one.
    * @param {UploadOptions["onProgress"]} [options.onProgress] Of the file.
    */
-  async send(to, content, { from = "system", clientMsgId = newId(), replyTo, thread, mentions, file, ...upload } = {}) {
+  async send(to, content, { from = "system", clientMsgId, replyTo, thread, mentions, file, ...upload } = {}) {
+    clientMsgId ??= idSpelled(upload, "client_msg_id") ?? newId();
     const body = await this.#bodyOf(content, file, upload);
     const message = { from, to, client_msg_id: clientMsgId, body, reply_to: replyTo, thread, mentions };
     return this.request("POST /messages", { body: message });
@@ -69,7 +70,8 @@ export class MessageApi extends ApiBase {
    * @param {UploadOptions["thumbnail"]} [options.thumbnail]
    * @param {UploadOptions["onProgress"]} [options.onProgress]
    */
-  async edit(conversation, seq, content, { by, clientMsgId = newId(), file, ...upload } = {}) {
+  async edit(conversation, seq, content, { by, clientMsgId, file, ...upload } = {}) {
+    clientMsgId ??= idSpelled(upload, "client_msg_id") ?? newId();
     const body = await this.#bodyOf(content, file, upload);
     return this.request("POST /conversations/{conversation}/messages/{seq}/edit", {
       conversation,
@@ -176,12 +178,12 @@ export class MessageApi extends ApiBase {
    * @param {UploadOptions["onProgress"]} [options.onProgress]
    */
   async schedule(to, content, options) {
-    const { when, from = "system", laterId = newId(), replace, replyTo, thread, mentions, file, ...upload } = options;
+    const { when, from = "system", laterId, replace, replyTo, thread, mentions, file, ...upload } = options;
     const time = timeOf(when);
     const body = await this.#bodyOf(content, file, upload);
     return this.request("PUT /users/{user}/scheduled/{later_id}", {
       user: from,
-      later_id: laterId,
+      later_id: laterId ?? idSpelled(upload, "later_id") ?? newId(),
       body: { to, body, reply_to: replyTo, thread, mentions, when: time, replace },
     });
   }
@@ -217,6 +219,8 @@ export class MessageApi extends ApiBase {
    * @param {UploadOptions["onProgress"]} [options.onProgress]
    */
   async broadcast(content, { id = newId(), filter, perSecond, file, ...upload } = {}) {
+    // Outside of `filter`, it would let the message reach all users.
+    refuseIgnored(upload, /^kinds$/i);
     const body = await this.#bodyOf(content, file, upload);
     return this.request("POST /broadcasts", { body: { id, body, filter, per_second: perSecond } });
   }

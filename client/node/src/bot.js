@@ -170,12 +170,14 @@ export class Bot {
       handle: async (event, idle) => {
         if (await isPressOnQuestion(client, event)) return;
         const message = new Message(event, sender, idle);
+        // The handler may replace it.
+        const { signal } = message;
         try {
           await handler(message);
         } catch (error) {
           // Another attempt would begin again what the user has stopped.
-          if (!message.signal.aborted) throw error;
-          if (error !== message.signal.reason) console.error("Campanile: the handler failed after a stop:", error);
+          if (!signal.aborted) throw error;
+          if (error !== signal.reason) console.error("Campanile: the handler failed after a stop:", error);
         }
       },
       onDone: () => saving.changed(),

@@ -7,7 +7,7 @@
 /** @import { More, Sender } from "./sender.js" */
 import { streamAnswer } from "./answer.js";
 import { answerId, derivedId, questionId } from "./ids.js";
-import { refuseCamelCase } from "./options.js";
+import { idSpelled, refuseCamelCase } from "./options.js";
 import { answerTo, withdrawOtherVersions } from "./question.js";
 
 const ASK_TIMEOUT_MS = 15 * 60_000;
@@ -61,6 +61,11 @@ export class Message {
     return this.#stopping.signal;
   }
 
+  /** A handler may keep a value of its own under this name. The bot does not read it. */
+  set signal(value) {
+    Object.defineProperty(this, "signal", { value, writable: true, enumerable: true, configurable: true });
+  }
+
   /**
    * Answers in the same conversation, and in the same thread if there is one. Resolves to the answer's seq.
    * If this message has `only_to`, only its author gets the answer. `only_to: []` sends it to all members.
@@ -73,7 +78,8 @@ export class Message {
    * @returns {Promise<number | undefined>}
    */
   async reply(content, more) {
-    return this.#send(this.#id(this.#replies++), content, this.#restricted(more));
+    const derived = this.#id(this.#replies++);
+    return this.#send(idSpelled(more, "clientMsgId") ?? derived, content, this.#restricted(more));
   }
 
   /**
@@ -118,7 +124,7 @@ export class Message {
     // One press would approve both.
     if (this.#steps.has(step)) throw new TypeError(`ask: the step "${step}" was already asked; give each its own name`);
     this.#steps.add(step);
-    if (this.signal.aborted) return undefined;
+    if (this.#stopping.signal.aborted) return undefined;
     const { client } = this.#sender;
     const { conversation } = this;
     const content = [user, text, ...buttons.flatMap((button) => [button.id, button.text])];

@@ -1,21 +1,40 @@
-/**
- * To ignore one of these does harm: a message for some users would reach all, or a repeated one would arrive twice.
- * Other unknown names pass, because programs hand over objects of their own as options.
- */
-const BINDING = /^(only_?to|expires_?in_?ms|burn|client_?msg_?id|later_?id|keep_?out|kinds)$/i;
+// Programs hand over objects of their own as options, so an unknown name passes, unless ignoring it would disclose a message.
 
-/** @param {object} rest The options that a method did not take. */
-export function refuseIgnored(rest) {
-  const [name] = Object.entries(rest).find(([name, value]) => value && BINDING.test(name)) ?? [];
-  if (!name) return;
-  throw new TypeError(`${name}: there is no such option${name.includes("_") ? "; options are in camel case" : ""}`);
+const RESTRICTION = /^(only_?to|expires_?in_?ms|burn)$/i;
+const UUID = /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/i;
+/** Options with one of these were spread from an event or a scheduled message. */
+const FIELDS_OF_MESSAGES = ["conversation", "seq", "time_ms", "state"];
+
+/** @param {object} options @param {RegExp} names */
+function restrictionsIn(options, names) {
+  return Object.entries(options)
+    .filter(([name, value]) => names.test(name) && value && value.length !== 0)
+    .map(([name]) => name);
+}
+
+/** @param {object} rest The options that a method did not take. @param {RegExp} [names] Those that restrict its readers. */
+export function refuseIgnored(rest, names = RESTRICTION) {
+  const [name] = restrictionsIn(rest, names);
+  if (name) throw new TypeError(`${name}: there is no such option`);
 }
 
 /** The service ignores fields of a frame that it does not know, such as `onlyTo`. @param {object} fields */
 export function refuseCamelCase(fields) {
-  for (const [name, value] of Object.entries(fields)) {
+  for (const name of restrictionsIn(fields, RESTRICTION)) {
     const spelled = name.replace(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`);
-    if (value && spelled !== name && BINDING.test(name))
-      throw new TypeError(`${name}: fields of a message are in snake case, such as ${spelled}`);
+    if (spelled !== name) throw new TypeError(`${name}: fields of a message are in snake case, such as ${spelled}`);
   }
+}
+
+/**
+ * The id that the caller gave in its other spelling. One that is no UUID or belongs to another message is left out,
+ * because the service would refuse this message, or drop it as a duplicate.
+ *
+ * @param {Record<string, unknown> | undefined} options
+ * @param {"client_msg_id" | "clientMsgId" | "later_id"} spelling
+ */
+export function idSpelled(options, spelling) {
+  if (!options || FIELDS_OF_MESSAGES.some((field) => options[field] !== undefined)) return undefined;
+  const id = options[spelling];
+  return typeof id === "string" && UUID.test(id) ? id : undefined;
 }

@@ -1,6 +1,5 @@
 import { MessageApi } from "./api-messages.js";
 import { newId } from "./ids.js";
-import { refuseIgnored } from "./options.js";
 
 /** @import * as Api from "../types/api.js" */
 
@@ -131,10 +130,9 @@ export class Server extends MessageApi {
   /**
    * Ends the user's sessions on all devices, or on one.
    * @param {string} user
-   * @param {{ device?: string, keepOut?: boolean }} [options] `keepOut` is for a lost device: it cannot log in until `allowDevice`.
+   * @param {{ device?: string, keepOut?: boolean, keep_out?: boolean }} [options] `keepOut` is for a lost device: it cannot log in until `allowDevice`.
    */
-  async revokeLogins(user, { device, keepOut = false, ...rest } = {}) {
-    refuseIgnored(rest);
+  async revokeLogins(user, { device, keep_out, keepOut = keep_out } = {}) {
     const body = keepOut ? { device, keep_out: true } : { device };
     return this.request("POST /users/{user}/revoke-logins", { user, body });
   }

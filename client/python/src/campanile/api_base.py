@@ -183,8 +183,8 @@ class ApiBase:
 
 
 def listed(name: str, values: Sequence[str]) -> list[str]:
-    """A string is a sequence, too: the user "12" would become the users "1" and "2"."""
-    if isinstance(values, str):
+    """A string is a sequence, too: the user "12" would become the users "1" and "2", who would read the group."""
+    if isinstance(values, str) and len(values) > 1:
         raise TypeError(f"{name}: expected a list, such as [{values!r}]")
     return list(values)
 

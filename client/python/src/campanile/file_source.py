@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import contextlib
 import io
+import logging
 import os
 import shutil
 import tempfile
@@ -12,6 +13,8 @@ from pathlib import Path
 from typing import IO, Any, Union
 
 from .errors import ServiceError
+
+_log = logging.getLogger("campanile")
 
 #: A path, bytes, or a file object that is open for reading bytes.
 FileSource = Union[str, "os.PathLike[str]", bytes, IO[bytes]]
@@ -28,7 +31,7 @@ class Source:
         self._start = file.tell()
         self.size = file.seek(0, os.SEEK_END) - self._start
         if self._start and self.size <= 0:
-            raise ValueError(f"file: {name} is at its end and would arrive empty: call seek(0) first")
+            _log.warning("the file %s is at its end, so it is empty: call seek(0) first", name)
         self._before = self._state()
 
     def read(self, offset: int, length: int) -> bytes:

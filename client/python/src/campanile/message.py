@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import contextlib
 import itertools
 import os
 from collections.abc import AsyncIterable, Awaitable, Callable, Iterable, Iterator, Mapping, Sequence
@@ -41,17 +42,18 @@ class Message:
     event: Mapping[str, Any] = field(repr=False)
     _send: Send = field(repr=False, compare=False)
     _download: Download = field(repr=False, compare=False)
-    _link: Link = field(repr=False, compare=False)
-    _idle: Idle = field(repr=False, compare=False)
+    # Users build messages in their tests, so each further field has a default. No default may need an event loop.
+    _link: Link | None = field(default=None, repr=False, compare=False)
+    _idle: Idle = field(default=contextlib.nullcontext, repr=False, compare=False)
     _replies: Iterator[int] = field(default_factory=itertools.count, repr=False, compare=False)
     _streams: Iterator[int] = field(default_factory=itertools.count, repr=False, compare=False)
     _steps: set[str] = field(default_factory=set, repr=False, compare=False)
-    _stopping: asyncio.Event = field(default_factory=asyncio.Event, repr=False, compare=False)
+    _stopping: asyncio.Event | None = field(default=None, repr=False, compare=False)
 
     @property
     def stopped(self) -> bool:
         """Whether the user has stopped a streamed answer to this message."""
-        return self._stopping.is_set()
+        return self._stopping is not None and self._stopping.is_set()
 
     @property
     def file(self) -> Mapping[str, Any] | None:
@@ -99,10 +101,10 @@ class Message:
         more = self._restricted(more)
         count = next(self._streams)
         answer = Answer(
-            link=self._link,
+            link=self._bot_link(),
             to=self._to,
             cause=self.event,
-            stopping=self._stopping,
+            stopping=self._stopping or asyncio.Event(),
             is_shown=_fits_thread(more) and more.get("thread", self.thread) == self.thread,
             id_of=lambda index: answer_id(self._id("stream", count, index), self.seq),
             fields=self._fields(more),
@@ -138,12 +140,17 @@ class Message:
         user = user or self.from_
         content = [user, text, *offered, *(one["text"] for one in buttons)]
         client_msg_id = question_id(self._id("ask", step), content, self.seq)
-        await withdraw_other_versions(self._link, self.event, client_msg_id)
+        await withdraw_other_versions(self._bot_link(), self.event, client_msg_id)
         seq = await self._reply(client_msg_id, body, self._restricted({}, user))
         if seq is None:
             return None
         with self._idle():
-            return await answer_to(self._link, Question(self.conversation, seq, offered, user, timeout_seconds))
+            return await answer_to(self._bot_link(), Question(self.conversation, seq, offered, user, timeout_seconds))
+
+    def _bot_link(self) -> Link:
+        if self._link is None:
+            raise RuntimeError("only a message of a running bot can stream or ask")
+        return self._link
 
     def _restricted(self, more: dict[str, Any], user: str | None = None) -> dict[str, Any]:
         """An answer would reveal a restricted message to the rest of the group."""
@@ -211,4 +218,5 @@ def read_message(event: Mapping[str, Any], send: Send, download: Download, link:
         _download=download,
         _link=link,
         _idle=idle,
+        _stopping=asyncio.Event(),
     )

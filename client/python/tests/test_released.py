@@ -1,0 +1,47 @@
+"""Calls that worked with an earlier release of this package. Only one that would disclose a message may be refused."""
+
+from __future__ import annotations
+
+import asyncio
+import io
+import unittest
+from typing import Any
+from unittest.mock import AsyncMock, Mock, patch
+
+from campanile import Message, Server
+from campanile.file_source import Source
+
+
+def message(*callbacks: Any) -> Message:
+    return Message("p:bob:bot", 1, "bob", 1, "hi", {"kind": "text", "text": "hi"}, {"client_msg_id": "1"}, *callbacks)
+
+
+class ReleasedPrograms(unittest.TestCase):
+    def test_a_string_that_cannot_be_split_is_a_list_of_users(self) -> None:
+        server = Server("http://127.0.0.1:1", "cak_1")
+        for given, users in [("", []), ("7", ["7"])]:
+            with self.subTest(given), patch.object(server, "request") as request:
+                server.create_group(owner="alice", name="Order", members=given)
+                self.assertEqual(request.call_args.kwargs["body"]["members"], users)
+                server.add_members("group", given)
+                self.assertEqual(request.call_args.kwargs["body"]["users"], users)
+
+    def test_a_message_is_built_with_nine_or_eleven_arguments(self) -> None:
+        for later in [(), (Mock(), Mock())]:
+            with self.subTest(arguments=9 + len(later)):
+                send = AsyncMock(return_value=2)
+                built = message(send, AsyncMock(), *later)
+                self.assertEqual(asyncio.run(built.reply("hello")), 2)
+                self.assertEqual(send.call_args.args, ({"user": "bob"}, "hello"))
+                self.assertFalse(built.stopped)
+
+    def test_a_message_without_a_bot_says_why_it_cannot_stream(self) -> None:
+        with self.assertRaisesRegex(RuntimeError, "running bot"):
+            asyncio.run(message(AsyncMock(), AsyncMock()).stream(["hello"]))
+
+    def test_a_file_at_its_end_is_empty_with_a_warning(self) -> None:
+        file = io.BytesIO()
+        file.write(b"invoice")
+        with self.assertLogs("campanile", "WARNING") as logged:
+            self.assertEqual(Source(file, "a.pdf").size, 0)
+        self.assertIn("seek(0)", logged.output[0])
