@@ -7,7 +7,7 @@ use node_control::local::LocalCluster;
 use serde_json::{Value, json};
 use tests::attachments::client;
 use tests::person::publish;
-use tests::{DEADLINE, until};
+use tests::{DEADLINE, TestStage, until};
 use uuid::Uuid;
 
 use super::accounts::{add_code, logs_in_by_provider};
@@ -155,7 +155,6 @@ pub(super) async fn level_7(scene: &mut Scene) -> Result<()> {
 /// Restarts all nodes without playbooks. The harness reads the root token anew.
 async fn reopen(scene: &mut Scene) -> Result<()> {
     scene.stage.cluster.stop_all(DEADLINE).await;
-    scene.stage.cluster = LocalCluster::open(&scene.path("cluster"))?;
-    scene.stage.cluster.start_all()?;
-    Ok(scene.stage.cluster.wait_all_ready(DEADLINE).await?)
+    scene.stage = Box::pin(TestStage::of(LocalCluster::open(&scene.path("cluster"))?, tempfile::tempdir()?)).await?;
+    Ok(())
 }
