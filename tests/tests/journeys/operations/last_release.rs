@@ -85,6 +85,7 @@ async fn upgrade_from(first_level: u16) -> Result<()> {
         chat(&stage, &mut pictures).await.with_context(|| format!("node {node} runs {}", program.display()))?;
     }
     let admin = stage.cluster.admin(1)?;
+    until("all nodes have reported", async || Ok(admin.status().await?.cluster.supported == level::NEWEST)).await?;
     ensure!(admin.status().await?.cluster.level == first_level, "the level has risen unasked");
     done(&["cluster", "upgrade", "--config", &stage.config_file(1), "--yes"]).await?;
     until("the cluster has the newest level", async || Ok(admin.status().await?.cluster.level == level::NEWEST))
