@@ -1,5 +1,6 @@
 //! A program that was written against the release with feature level 6. It must compile and run unchanged in every
-//! later one, so its `match` has no `_` and its struct literals have no `..`. New things belong in new types.
+//! later one, so its `match` has no `_` and its struct literals have no `..`. The workspace turns on `latest`: an arm or
+//! a field for that has `#[cfg(feature = "latest")]` here, and `tests/run interfaces` checks the types without it.
 
 #[expect(dead_code, reason = "the other tests use the rest")]
 mod double;
