@@ -143,6 +143,7 @@ mod tests {
     fn golden() -> Vec<Vec<u8>> {
         let dir = Path::new(env!("CARGO_MANIFEST_DIR")).join("golden/records");
         let mut paths: Vec<_> = fs::read_dir(dir).unwrap().map(|entry| entry.unwrap().path()).collect();
+        paths.retain(|path| path.file_name().unwrap().to_string_lossy().starts_with("entry_"));
         // The same inputs on every file system.
         paths.sort();
         paths.into_iter().map(|path| fs::read(path).unwrap()).collect()
@@ -170,6 +171,6 @@ mod tests {
 
     #[test]
     fn a_mangled_entry_of_the_log_is_refused_and_takes_no_memory_that_it_does_not_have() {
-        mangled::each(&golden(), |input| drop(decode::<EntryBatch>(Kind::Entry, input)));
+        mangled::each(&golden(), |input| decode::<EntryBatch>(Kind::Entry, input).is_ok());
     }
 }

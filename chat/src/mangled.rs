@@ -47,13 +47,22 @@ impl Xorshift {
     }
 }
 
-/// Runs `parse` for every example and its modifications. `parse` must return and not panic.
-pub(crate) fn each(examples: &[Vec<u8>], mut parse: impl FnMut(&[u8])) {
+/// Runs `parse` for every example and its modifications. `parse` must not panic, and returns whether it accepts the input.
+/// It must accept every example: modifications of an outdated one would never get past the parser's first check.
+/// For an example that is invalid on purpose, `parse` returns true as well.
+pub(crate) fn each(examples: &[Vec<u8>], parse: impl FnMut(&[u8]) -> bool) {
+    sample(1, examples, parse);
+}
+
+/// Runs a slow `parse` for every example, and for one in `step` of the modifications.
+pub(crate) fn sample(step: usize, examples: &[Vec<u8>], mut parse: impl FnMut(&[u8]) -> bool) {
     assert!(!examples.is_empty(), "something has to be mangled");
-    examples.iter().for_each(|example| parse(example));
+    for (index, example) in examples.iter().enumerate() {
+        assert!(parse(example), "example {index} is not accepted: {}", example.escape_ascii());
+    }
     let setting = |name: &str| std::env::var(name).ok().and_then(|value| value.parse::<u64>().ok());
     let first = setting("CAMPANILE_SEED").unwrap_or(1);
-    for seed in first..first.saturating_add(setting("CAMPANILE_CASES").unwrap_or(DEFAULT_CASES)) {
+    for seed in (first..first.saturating_add(setting("CAMPANILE_CASES").unwrap_or(DEFAULT_CASES))).step_by(step) {
         let mut chance = Xorshift(seed.wrapping_mul(0x9e37_79b9_7f4a_7c15));
         let mut input = examples[chance.below(examples.len())].clone();
         for _ in 0..=chance.below(6) {
@@ -66,7 +75,7 @@ pub(crate) fn each(examples: &[Vec<u8>], mut parse: impl FnMut(&[u8])) {
 }
 
 /// Runs `parse` for texts.
-pub(crate) fn each_text(examples: &[&str], mut parse: impl FnMut(&str)) {
+pub(crate) fn each_text(examples: &[&str], mut parse: impl FnMut(&str) -> bool) {
     let examples: Vec<Vec<u8>> = examples.iter().map(|example| example.as_bytes().to_vec()).collect();
     each(&examples, |input| parse(&String::from_utf8_lossy(input)));
 }

@@ -294,9 +294,12 @@ mod tests {
         (1..=2).for_each(|value| files.append(b"talk", Vec::new(), &[value]).unwrap());
         let path = files.path(b"talk");
         crate::mangled::each(&[fs::read(&path).unwrap()], |input| {
+            let mut opened = 0;
             for value in files.frames(&path, input).iter().filter_map(|frame| files.open(frame)) {
                 assert!(matches!(value[..], [1 | 2]));
+                opened += 1;
             }
+            opened == 2
         });
     }
 }

@@ -20,7 +20,7 @@ fn mangled_notes_and_what_they_state_are_refused_or_mean_the_same_again() {
     let root = "47DEQpj8HBSa+/TImW+5JCeuQeRkm5NMpJWZG3hSuFU=";
     let checkpoint = format!("c/node-1/login\n7\n{root}\nnumber 3\ntime 1800000000000\nepoch 2\n");
     let key = format!("c/node-1/login\n7\n{root}\nkey 3\npublic {root}\ntime 1800000000000\n");
-    let note = format!("{checkpoint}\n\u{2014} c/node-1/login {root}\n");
+    let note = format!("{checkpoint}\n\u{2014} c/node-1/login {}=\n", "A".repeat(91));
     mangled::each_text(&[&checkpoint, &key, &note], |text| {
         if let Some(checkpoint) = LogCheckpoint::decode(text) {
             assert_eq!(LogCheckpoint::decode(&checkpoint.encode()).as_ref(), Some(&checkpoint));
@@ -31,13 +31,18 @@ fn mangled_notes_and_what_they_state_are_refused_or_mean_the_same_again() {
         if let Ok(note) = SignedNote::parse(text.as_bytes()) {
             assert!(SignedNote::parse(note.encode().as_bytes()).is_ok());
         }
+        LogCheckpoint::decode(text).is_some()
+            || KeyStatement::decode(text).is_some()
+            || SignedNote::parse(text.as_bytes()).is_ok()
     });
 }
 
 #[test]
 fn a_mangled_record_of_an_audit_log_is_refused() {
-    let skeletons = [vec![1; 64], (0..=255).collect(), Vec::new()];
-    mangled::each(&skeletons, |input| drop(AuditRecord::read(input, &input[input.len() / 2..])));
+    // Each kind of record, with the length of its facts. They follow the format, the kind and 32 more bytes.
+    let kinds = [(0, 30), (1, 25), (2, 30), (3, 0), (4, 9), (5, 8), (6, 8)];
+    let skeletons = kinds.map(|(kind, facts)| [vec![1, kind], vec![1; 32 + facts]].concat());
+    mangled::each(&skeletons, |input| AuditRecord::read(input, &input[input.len() / 2..]).is_some());
 }
 
 #[test]
@@ -45,19 +50,22 @@ fn a_mangled_segment_of_an_audit_log_is_read_no_further_than_it_goes() {
     let intact = include_bytes!("../golden/audit-v1/2026-12-01.seg").to_vec();
     let mut without_next = intact.clone();
     without_next[8..16].fill(0xff);
-    mangled::each(&[intact, without_next], |input| {
+    mangled::each(&[intact, without_next.clone()], |input| {
         let files = BTreeMap::from([("day".to_owned(), input.to_vec())]);
-        let Ok(mut segment) = Segment::open(&files, "day") else { return };
+        let Ok(mut segment) = Segment::open(&files, "day") else { return input == without_next };
         while let Ok(Some(_)) = segment.read() {
             assert!(segment.next_sequence() > segment.first() && segment.offset() <= input.len() as u64);
         }
+        segment.next_sequence() > segment.first() || input == without_next
     });
 }
 
 #[test]
 fn a_mangled_day_is_refused_or_has_that_name() {
-    mangled::each_text(&["2026-11-30", "2024-02-29", "9223372036854775807-12-31"], |text| {
+    let refused = "9223372036854775807-12-31";
+    mangled::each_text(&["2026-11-30", "2024-02-29", refused], |text| {
         assert!(Day::named(text).is_none_or(|day| Day::of(day.start_ms()).to_string() == text));
+        Day::named(text).is_some() || text == refused
     });
 }
 
@@ -70,6 +78,7 @@ fn a_mangled_value_or_part_of_a_file_does_not_open() {
     mangled::each(&sealed, |input| {
         assert_eq!(values.open(&context, input).is_ok(), input == sealed[0]);
         assert_eq!(SealedPart::of_bytes(input).is_some_and(|part| parts.open(0, &part).is_ok()), input == sealed[1]);
+        sealed.iter().any(|example| example == input)
     });
 }
 
@@ -79,8 +88,9 @@ fn mangled_contents_of_a_vault_are_refused_or_mean_the_same_again() {
     let whole = contents.to_bytes().to_vec();
     contents.destroy(Subject { app: 7, user: None });
     mangled::each(&[whole, contents.to_bytes().to_vec()], |input| {
-        let Ok(bytes) = VaultContents::from_bytes(input).map(|read| read.to_bytes()) else { return };
+        let Ok(bytes) = VaultContents::from_bytes(input).map(|read| read.to_bytes()) else { return false };
         assert_eq!(VaultContents::from_bytes(&bytes).unwrap().to_bytes(), bytes);
+        true
     });
 }
 
@@ -105,6 +115,7 @@ fn a_mangled_spool_gives_its_chunk_unchanged_or_an_error() {
         let changed: Vec<u8> = intact.iter().zip(flips).map(|(byte, flip)| byte ^ flip).collect();
         overwrite(&File::options().write(true).open(&path).unwrap(), &changed);
         assert_eq!(reader.next_chunk().ok(), (changed == intact).then(|| Some(chunk.clone())));
+        changed == intact
     });
 }
 
@@ -123,15 +134,17 @@ fn a_mangled_manifest_of_an_export_with_a_right_signature_is_refused_or_lists_th
     let manifest = File::create(temp.path().join(MANIFEST)).unwrap();
     mangled::each_text(&[&intact], |text| {
         overwrite(&manifest, signer.sign(ORIGIN, text).encode().as_bytes());
-        match check_manifest(temp.path()) {
-            Ok(log) => assert!(log == "login" && text.lines().skip(2).eq(intact.lines().skip(2))),
-            Err(error) => assert_ne!(text, intact.as_str(), "{error}"),
-        }
+        let Ok(log) = check_manifest(temp.path()) else { return false };
+        assert!(log == "login" && text.lines().skip(2).eq(intact.lines().skip(2)));
+        true
     });
 }
 
 #[test]
 fn a_mangled_key_of_a_log_is_refused() {
     let intact = Verifier::of_log("c/node-1/login", PublicKey([1; 32])).encode();
-    mangled::each_text(&[&intact], |text| assert_eq!(Verifier::decode(text).is_some(), text.trim() == intact));
+    mangled::each_text(&[&intact], |text| {
+        assert_eq!(Verifier::decode(text).is_some(), text.trim() == intact);
+        text.trim() == intact
+    });
 }

@@ -1,19 +1,16 @@
-//! Tests of the engine from outside, on real files, also after kills and power cuts.
+//! Tests of the engine from outside, on real files, also after kills.
 
 mod compact;
 mod engine;
 mod kill;
-#[allow(dead_code, reason = "nothing here is a text")]
+#[allow(dead_code, reason = "only `sample` is used here")]
 #[path = "../../chat/src/mangled.rs"]
 mod mangled;
 mod model;
-mod power_cut;
 mod segments;
 mod snapshot;
+#[allow(dead_code, reason = "the power cuts use the rest")]
 mod support;
 
-/// Not a test: the program of a child process that tests start and kill.
-#[test]
-fn child_role() {
-    support::crash::child_role();
-}
+/// The test that a child process runs to become a writer.
+const CHILD_TEST: &str = "kill::no_acknowledged_record_is_lost_by_a_kill";

@@ -312,12 +312,7 @@ fn a_mangled_segment_gives_the_right_records_or_is_found_damaged() {
     assert!(scrub(&engine).is_empty() && files(dir.path()).len() >= 2);
     for file in files(dir.path()) {
         let intact = std::fs::read(&file).unwrap();
-        // Files are slow, so they get every 64th case, from the first one on.
-        let mut turns = (0..64).cycle();
-        crate::mangled::each(std::slice::from_ref(&intact), |input| {
-            if turns.next() != Some(1) {
-                return;
-            }
+        crate::mangled::sample(64, std::slice::from_ref(&intact), |input| {
             std::fs::write(&file, input).unwrap();
             let is_damaged = !scrub(&engine).is_empty();
             assert!(is_damaged || input.len() >= intact.len());
@@ -325,6 +320,7 @@ fn a_mangled_segment_gives_the_right_records_or_is_found_damaged() {
             for index in (0..200).step_by(7) {
                 assert!(log.get(index).map_or(is_damaged, |found| found == Some(record(1, index))), "{index}");
             }
+            !is_damaged
         });
         std::fs::write(&file, intact).unwrap();
     }

@@ -90,6 +90,7 @@ mod tests {
                 write_bytes(&mut again, &frame).now_or_never().unwrap().unwrap();
             }
             assert!(input.starts_with(&again));
+            again == input
         });
     }
 }

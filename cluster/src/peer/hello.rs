@@ -237,7 +237,7 @@ mod tests {
             if let Some(hello) = Hello::decode(input).filter(|hello| hello.release.len() + hello.cluster.len() < 200) {
                 assert_eq!(Hello::decode(&hello.encode()), Some(hello));
             }
-            let _ = Welcome::decode(input);
+            Hello::decode(input).is_some() | Welcome::decode(input).is_some()
         });
     }
 

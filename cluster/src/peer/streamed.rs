@@ -118,9 +118,9 @@ mod tests {
         let event = Committed::PrivacySet { app: AppId::new("main").unwrap(), user: UserId::new("alice").unwrap() };
         let streamed = StreamedEvents::encode(&[(&event, Some(&ByteString::from("é"))), (&event, None)]).unwrap();
         crate::mangled::each(&[codec::encode(Kind::Peer, &streamed).unwrap().to_vec()], |input| {
-            if let Ok(Ok(applied)) = codec::decode(Kind::Peer, input).map(StreamedEvents::decode) {
-                assert_eq!(applied.frames.len(), applied.events.len());
-            }
+            let Ok(Ok(applied)) = codec::decode(Kind::Peer, input).map(StreamedEvents::decode) else { return false };
+            assert_eq!(applied.frames.len(), applied.events.len());
+            true
         });
     }
 }

@@ -345,9 +345,9 @@ mod tests {
         let header = URL_SAFE_NO_PAD.encode(r#"{"alg":"EdDSA"}"#);
         crate::mangled::each_text(&[r#"{"sub":"bob","aud":["main"],"exp":1800000060,"iat":1.5}"#], |claims| {
             let token = format!("{header}.{}.c2ln", URL_SAFE_NO_PAD.encode(claims));
-            if let Err(fault) = crate::token::claimed_identity(&token) {
-                assert!(!explained(token, fault).1.is_empty());
-            }
+            let Err(fault) = crate::token::claimed_identity(&token) else { return true };
+            assert!(!explained(token, fault).1.is_empty());
+            false
         });
     }
 }

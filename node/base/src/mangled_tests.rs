@@ -30,16 +30,17 @@ fn a_mangled_address_is_refused_or_names_one_host() {
         assert!(!is_host || !text.trim().contains(['/', '@', ' ']));
         let is_for_header = text.parse::<AppClient>().is_ok() || mail_address::read(text).is_ok();
         assert!(!is_for_header || !text.contains(['\r', '\n', '\0']), "{text:?}");
+        text.parse::<RelayUrl>().is_ok() || is_host || is_for_header
     });
 }
 
 #[test]
 fn a_mangled_size_or_duration_is_refused_or_is_a_multiple_of_its_number() {
     mangled::each_text(&["512 KiB", "18446744073 GB", "250ms", "213503982334d"], |text| {
-        if let Ok(value) = parse_size(text).or_else(|_| Millis::parse(text).map(|ms| ms.0)) {
-            let number: u64 = text.replace(|c: char| !c.is_ascii_digit(), "").parse().unwrap();
-            assert!(value >= number && value.is_multiple_of(number));
-        }
+        let Ok(value) = parse_size(text).or_else(|_| Millis::parse(text).map(|ms| ms.0)) else { return false };
+        let number: u64 = text.replace(|c: char| !c.is_ascii_digit(), "").parse().unwrap();
+        assert!(value >= number && value.is_multiple_of(number));
+        true
     });
 }
 
@@ -51,12 +52,13 @@ fn a_mangled_variable_of_the_environment_names_what_is_wrong_with_it() {
         "CLIENT__TLS=true",
         "OUTBOUND__PROXY=http://a.example:1",
     ];
-    mangled::each_text(&examples, |text| {
-        // A configuration is slow to read, so it gets some of the cases, the same for each seed.
-        let is_picked = blake3::hash(text.as_bytes()).as_bytes()[0] < 16;
-        let Some((name, value)) = text.split_once('=').filter(|_| is_picked) else { return };
+    mangled::sample(16, &examples.map(Vec::from), |input| {
+        let text = String::from_utf8_lossy(input);
+        let Some((name, value)) = text.split_once('=') else { return false };
         let environment = BTreeMap::from([(format!("CAMPANILE_{name}"), value.to_owned())]);
-        assert!(NodeConfig::parse("", &environment, Path::new("/")).err().is_none_or(|problems| !problems.is_empty()));
+        NodeConfig::parse("", &environment, Path::new("/"))
+            .inspect_err(|problems| assert!(!problems.is_empty()))
+            .is_ok()
     });
 }
 
@@ -66,18 +68,21 @@ fn a_mangled_key_of_an_app_is_refused_or_is_stored_with_its_issuer() {
     let set = format!(r#"{{"keys":[{{"kty":"OKP","crv":"Ed25519","kid":"a","x":"{point}"}}]}}"#);
     let pem = format!("-----BEGIN PUBLIC KEY-----\nMCowBQYDK2VwAyEA{point}=\n-----END PUBLIC KEY-----\n");
     let issued = app_key::with_issuer(Some("https://a.example"), &set).unwrap();
-    app_key::check(&issued).unwrap();
     mangled::each_text(&[&set, &pem, &issued], |text| {
-        let Ok(stored) = app_key::to_store(text) else { return };
+        let Ok(stored) = app_key::to_store(text) else { return false };
         assert_eq!(app_key::check(&stored), Ok(()));
         assert_eq!(app_key::split_issuer(&stored).0, app_key::split_issuer(text).0);
+        true
     });
 }
 
 #[test]
 fn a_mangled_recipient_of_evidence_is_refused() {
     let intact = "age1ql3z7hjy54pw3hyww5ayyfg7zqgvc7w3j2elw8zmrj2kg5sfn9aqmcac8p";
-    mangled::each_text(&[intact], |text| assert_eq!(text.parse::<AgeRecipient>().is_ok(), text == intact));
+    mangled::each_text(&[intact], |text| {
+        assert_eq!(text.parse::<AgeRecipient>().is_ok(), text == intact);
+        text == intact
+    });
 }
 
 #[test]
@@ -88,15 +93,16 @@ fn a_mangled_text_file_is_refused_or_loses_only_its_byte_order_mark() {
             (Ok(text), _) => assert!(input.ends_with(text.as_bytes()) && input.len() <= text.len() + 3),
             (Err(_), _) => assert!(str::from_utf8(input).is_err()),
         }
+        decode_text(input).is_ok()
     });
 }
 
 #[test]
 fn a_mangled_profile_picture_is_refused_or_is_what_it_claims() {
     let intact = "data:image/png;base64,iVBORw0KGgoAAAANSUhEUgAAAAEAAAAB";
-    picture::read(intact).unwrap();
     mangled::each_text(&[intact], |url| {
-        let Ok((media_type, bytes)) = picture::read(url) else { return };
+        let Ok((media_type, bytes)) = picture::read(url) else { return false };
         assert!(media_type == "image/png" && bytes.starts_with(b"\x89PNG") && !url.contains(['"', '<', '\n']));
+        true
     });
 }

@@ -572,10 +572,11 @@ mod tests {
         crate::mangled::each_text(&examples, |text| {
             let text = &text[..text.floor_char_boundary(200)];
             assert_eq!(shown_text(&escape(text)), text);
-            let Some(shown) = ShownText::of(text) else { return };
+            let Some(shown) = ShownText::of(text) else { return false };
             let written: String = shown.written(0..shown.text.len()).map(|range| &text[range]).collect();
             let gaps = [' ', '\n', '|', '(', ')'];
             assert_eq!(written.replace(gaps, ""), shown.text.replace(gaps, ""));
+            true
         });
     }
 }

@@ -288,10 +288,11 @@ mod tests {
     #[test]
     fn a_mangled_name_is_refused_or_is_clean_and_stays_so() {
         mangled::each_text(&REAL, |text| {
-            let Ok(name) = of_user(text) else { return };
+            let Ok(name) = of_user(text) else { return false };
             assert!(name.len() <= text.len().min(limits::NAME_BYTES), "{text:?}");
             assert!(!name.contains(['\u{202e}', '\u{200b}', '\u{200f}']) && !name.contains("  "), "{text:?}");
             assert_eq!(of_user(&name).as_ref(), Ok(&name), "{text:?}");
+            true
         });
     }
 }

@@ -238,6 +238,9 @@ mod tests {
         let receipts = Receipts::new("c", &ClusterKey::from_bytes([3; 32]));
         let signed = receipts.sign(&claims());
         let key = receipts.public_key();
-        crate::mangled::each_text(&[&signed], |text| assert_eq!(verify(text, &key).is_ok(), text.trim() == signed));
+        crate::mangled::each_text(&[&signed], |text| {
+            assert_eq!(verify(text, &key).is_ok(), text.trim() == signed);
+            text.trim() == signed
+        });
     }
 }

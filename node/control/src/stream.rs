@@ -71,8 +71,10 @@ mod tests {
                 read.extend(u32::try_from(frame.len()).unwrap().to_be_bytes());
                 read.extend(frame);
             }
+            let is_whole = buffer.is_empty();
             read.extend(buffer);
             assert_eq!(read, input);
+            is_whole
         });
     }
 }

@@ -210,15 +210,18 @@ fn mangled_folders_give_only_messages_that_the_service_accepts() {
     crate::mangled::each(&[text.into_bytes(), wide], |bytes| {
         let mut lines = TextLines::new(Box::new(std::io::Cursor::new(bytes.to_vec()))).unwrap();
         let mut checker = LineChecker::new("test:1", NOW_MS);
+        let mut is_accepted = false;
         while let Some(line) = lines.read().unwrap() {
             if let TextLine::Text(json) = line {
                 checker.take(json, |path| FoundFile::Found { path: path.into(), size: 1 });
             }
             while let Some(checked) = checker.pop() {
+                is_accepted = true;
                 if let CheckedLine::Message(message) = checked {
                     assert_eq!(check_body(&message.body), Ok(()));
                 }
             }
         }
+        is_accepted
     });
 }

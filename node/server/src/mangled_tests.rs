@@ -27,16 +27,13 @@ use crate::{growth, mangled};
 fn a_mangled_configuration_names_what_is_wrong_with_it() {
     let environment = BTreeMap::new();
     let base = Path::new("/");
-    // Whole files would take too long, so each part is changed by itself.
-    let parts: Vec<&str> = DEFAULT.split("\n\n").collect();
-    mangled::each_text(&parts, |text| {
-        // A configuration takes longer to read than other input: a quarter of the cases, the same for each seed.
-        if !text.len().is_multiple_of(4) {
-            return;
-        }
-        if let Err(problems) = NodeConfig::parse(text, &environment, base) {
-            assert!(!problems.is_empty(), "{text}");
-        }
+    // Whole files would take too long, so each section is changed by itself.
+    let parts: Vec<_> = DEFAULT.split("\n[").skip(1).map(|section| format!("[{section}").into_bytes()).collect();
+    mangled::sample(4, &parts, |input| {
+        let text = String::from_utf8_lossy(input);
+        NodeConfig::parse(&text, &environment, base)
+            .inspect_err(|problems| assert!(!problems.is_empty(), "{text}"))
+            .is_ok()
     });
 }
 
@@ -49,11 +46,12 @@ fn a_mangled_header_of_a_proxy_still_gives_an_address() {
         "192.0.2.60, [2001:db8::17]:4711, 10.0.0.2",
     ];
     mangled::each_text(&examples, |text| {
-        let Ok(value) = HeaderValue::from_str(text) else { return };
+        let Ok(value) = HeaderValue::from_str(text) else { return false };
         for name in [FORWARDED, X_FORWARDED_FOR] {
             let headers: HeaderMap = [(name, value.clone())].into_iter().collect();
             assert!(client_address(&proxies, "10.1.1.1:5".parse().unwrap(), &headers).is_ok());
         }
+        true
     });
 }
 
@@ -61,13 +59,15 @@ fn a_mangled_header_of_a_proxy_still_gives_an_address() {
 fn a_mangled_range_stays_within_its_file() {
     let tag = HeaderValue::from_static("\"a\"");
     mangled::each_text(&["bytes=0-99", "bytes=-10", "bytes=512-", "bytes=1-18446744073709551615,3-4"], |text| {
-        let Ok(value) = HeaderValue::from_str(text) else { return };
+        let Ok(value) = HeaderValue::from_str(text) else { return false };
         let headers: HeaderMap = [(RANGE, value)].into_iter().collect();
         for size in [0, 1_000] {
             if let RequestedRange::Part(from, to) = requested_range(&headers, &tag, size) {
                 assert!(from < to && to <= size, "{text}");
             }
         }
+        // Several parts at once are answered with the whole file.
+        matches!(requested_range(&headers, &tag, 1_000), RequestedRange::Part(..)) || text.contains(',')
     });
 }
 
@@ -78,15 +78,21 @@ fn mangled_secrets_and_names_are_refused() {
     let join = NodeJoinToken::new(vec!["10.0.0.1:1".into()], authority.pem.as_bytes(), "ab".repeat(32).into()).unwrap();
     let bcrypt = "$2b$12$ZVTj4PSADtQ1dW4HUzjxG.4Elxe7EngifEdcEI0ObqKzdAptOpK2K";
     let agent = "Mozilla/5.0 (X11; Linux x86_64; rv:127.0) Gecko/20100101 Firefox/127.0";
-    let examples =
-        [token, &join.encode(), bcrypt, agent, "cak_0123456789abcdef_x", "/v1/users/:../devices", "https://a@b:1/c"];
+    let key = format!("cak_0123456789abcdef_{}", "x".repeat(43));
+    let url = "https://a@b:1/c";
+    let examples = [token, &join.encode(), bcrypt, agent, &key, "0123456789abcdef", "/v1/users/:../devices", url];
     mangled::each_text(&examples, |text| {
-        let _ = (
-            Authenticator::claimed_identity(&Credentials::Token(text.to_owned())),
+        // These two refuse nothing.
+        let _ = (agent::parse(text), host_in_url(text));
+        let accepted = [
+            Authenticator::claimed_identity(&Credentials::Token(text.to_owned())).is_some(),
             NodeJoinToken::decode(text).is_ok(),
-        );
-        let _ = (foreign::check(text), ApiSecret::parse(text).is_some(), parse_commitment(text));
-        let _ = (agent::parse(text), escape_dot_names(text), host_in_url(text));
+            foreign::check(text).is_ok(),
+            ApiSecret::parse(text).is_some(),
+            parse_commitment(text).is_some(),
+            escape_dot_names(text).is_some(),
+        ];
+        accepted.contains(&true) || [agent, url].contains(&text)
     });
 }
 
@@ -105,21 +111,16 @@ fn compressed(archive: &[u8]) -> Vec<u8> {
     packed.finish().unwrap()
 }
 
-/// Compression and key agreement are slow, so their tests take some of the cases, the same for each seed.
-fn is_picked(input: &[u8]) -> bool {
-    blake3::hash(input).as_bytes()[0] < 32
-}
-
 #[test]
 fn a_mangled_package_is_no_evidence() {
     let trust = PackageTrust::default();
     let names = ["logs/a.ndjson", "manifest.json", "manifest.sig.json"];
     let files = archive(Vec::new(), names.map(|name| (name.to_owned(), 9)));
-    mangled::each(&[compressed(&files), files], |input| {
-        if is_picked(input) {
-            assert!(verify(Cursor::new(input), &trust).is_err());
-            assert!(verify(Cursor::new(compressed(input)), &trust).is_err());
-        }
+    mangled::sample(8, &[compressed(&files), files], |input| {
+        assert!(verify(Cursor::new(input), &trust).is_err());
+        assert!(verify(Cursor::new(compressed(input)), &trust).is_err());
+        // No example is signed, so none is valid.
+        true
     });
 }
 
@@ -147,13 +148,11 @@ fn a_mangled_sealed_file_does_not_open_to_anything_else() {
     let identity = AgeIdentity::of_cluster(&ClusterKey::from_bytes([1; 32])).unwrap();
     let mut sealer = AgeSealer::new(Vec::new(), &[identity.recipient()]).unwrap();
     sealer.write_all(b"evidence").unwrap();
-    mangled::each(&[sealer.finish().unwrap()], |input| {
-        if is_picked(input)
-            && let Ok(chunks) = AgeOpener::new(input, &identity)
-            && let Ok(chunks) = chunks.collect::<io::Result<Vec<_>>>()
-        {
-            assert_eq!(chunks.concat(), b"evidence");
-        }
+    mangled::sample(8, &[sealer.finish().unwrap()], |input| {
+        let Ok(chunks) = AgeOpener::new(input, &identity) else { return false };
+        let Ok(chunks) = chunks.collect::<io::Result<Vec<_>>>() else { return false };
+        assert_eq!(chunks.concat(), b"evidence");
+        true
     });
 }
 

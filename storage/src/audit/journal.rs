@@ -346,10 +346,11 @@ mod tests {
             let mut files = BTreeMap::new();
             let _ = read_pending(input, "a", &mut files);
             assert!(files.values().all(|(_, bytes)| bytes == b"one" || bytes == b"onetwo"));
-            let _ = each_piece(input, &mut |piece: &FilePiece<'_>| {
+            let pieces = each_piece(input, &mut |piece: &FilePiece<'_>| {
                 assert!(Path::new(piece.path).iter().all(|part| part != ".." && part != "/"));
                 Ok(())
             });
+            !files.is_empty() || pieces.is_ok()
         });
     }
 }

@@ -214,17 +214,13 @@ mod tests {
         );
         let seal = key.sign(intact.as_bytes());
         let file = |body: &str| format!("{body}{CHECKSUM}{}\n{SEAL}{seal}\n", blake3::hash(body.as_bytes()));
-        BackupManifest::parse(&file(&intact), Some(&key)).unwrap();
-        // TOML is slow, so it gets every fourth case, from the first one on.
-        let mut turns = (0..4).cycle();
-        crate::mangled::each_text(&[&intact], |body| {
+        crate::mangled::sample(4, &[intact.clone().into_bytes()], |input| {
+            let body: &str = &String::from_utf8_lossy(input);
             assert!(BackupManifest::parse(body, None).is_err());
-            if turns.next() == Some(1)
-                && let Ok(manifest) = BackupManifest::parse(&file(body), None)
-            {
-                manifest.require_all_shards().unwrap();
-                assert_eq!(BackupManifest::parse(&file(body), Some(&key)).is_ok(), body == intact);
-            }
+            let Ok(manifest) = BackupManifest::parse(&file(body), None) else { return false };
+            manifest.require_all_shards().unwrap();
+            assert_eq!(BackupManifest::parse(&file(body), Some(&key)).is_ok(), body == intact);
+            true
         });
     }
 }

@@ -264,5 +264,6 @@ fn a_mangled_entry_of_a_shared_chunk_or_of_the_journal_is_refused_or_means_the_s
         if let Some(bytes) = parts::parse_hex(text) {
             assert_eq!(crate::hex(&bytes), text.to_ascii_lowercase());
         }
+        parts::ChunkEntry::try_from(text.to_owned()).is_ok() || parts::parse_hex(text).is_some()
     });
 }

@@ -83,6 +83,7 @@ mod tests {
             let mut again = BlockWriter::default();
             changes.iter().for_each(|(key, value)| again.add(key, value.as_deref()));
             assert_eq!(read(&again.bytes), changes);
+            changes.len() == 3
         });
     }
 }

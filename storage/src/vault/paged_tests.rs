@@ -200,10 +200,9 @@ fn a_mangled_head_leads_to_no_pages_but_those_that_were_written() {
     let contents = VaultContents::generate();
     let written = runs(&contents.generations[&1].0);
     let head = KeyPageFile::create(temp.path()).unwrap().write(&contents, 0).unwrap();
-    crate::mangled::each(&[head.to_vec()], |input| match KeyPageFile::read(temp.path(), input) {
-        Ok((_, found, _)) => {
-            assert!(found.generations.values().flat_map(|tree| runs(&tree.0)).all(|run| written.contains(&run)))
-        }
-        Err(_) => assert_ne!(input, head.as_slice()),
+    crate::mangled::each(&[head.to_vec()], |input| {
+        let Ok((_, found, _)) = KeyPageFile::read(temp.path(), input) else { return false };
+        assert!(found.generations.values().flat_map(|tree| runs(&tree.0)).all(|run| written.contains(&run)));
+        true
     });
 }

@@ -199,10 +199,11 @@ mod tests {
     #[test]
     fn mangled_writes_are_refused_or_give_the_same_bytes_again() {
         crate::mangled::each(&[frame().split_off(HEADER)], |input| {
-            let Some(writes) = writes(input) else { return };
+            let Some(writes) = writes(input) else { return false };
             let mut builder = FrameBuilder::new();
             writes.iter().for_each(|write| builder.add(write));
             assert_eq!(&builder.bytes[HEADER..], input);
+            true
         });
     }
 }

@@ -235,6 +235,7 @@ mod tests {
                 assert!(seqs.iter().all(|seq| (10..15).contains(seq)), "{seqs:?}");
                 assert!(seqs.windows(2).all(|pair| pair[0] + 1 == pair[1]), "{seqs:?}");
             }
+            files.iter().any(|other| replayed([input, other]).is_ok_and(|seqs| seqs.len() == 5))
         });
     }
 }

@@ -8,9 +8,11 @@ use super::{frame_id, frame_message, parse_frame};
 use crate::ids::ConversationId;
 use crate::{growth, limits, mangled, packed};
 
-fn golden() -> Vec<Vec<u8>> {
+/// The frames whose file names begin with `prefix`.
+fn golden(prefix: &str) -> Vec<Vec<u8>> {
     let dir = Path::new(env!("CARGO_MANIFEST_DIR")).join("../golden/frames");
     let mut paths: Vec<_> = fs::read_dir(dir).unwrap().map(|entry| entry.unwrap().path()).collect();
+    paths.retain(|path| path.file_name().unwrap().to_string_lossy().starts_with(prefix));
     // The same inputs on every file system.
     paths.sort();
     paths.into_iter().map(|path| fs::read(path).unwrap()).collect()
@@ -18,11 +20,11 @@ fn golden() -> Vec<Vec<u8>> {
 
 #[test]
 fn a_mangled_frame_is_refused_or_means_the_same_again() {
-    mangled::each(&golden(), |input| {
+    mangled::each(&golden("client"), |input| {
         let text = String::from_utf8_lossy(input);
-        if let Ok(frame) = parse_frame(&text) {
-            assert_eq!(frame_id(&text), Some(frame.id));
-        }
+        let Ok(frame) = parse_frame(&text) else { return false };
+        assert_eq!(frame_id(&text), Some(frame.id));
+        true
     });
 }
 
@@ -37,20 +39,20 @@ fn a_lone_surrogate_in_a_key_hides_no_id_of_a_refused_frame() {
 
 #[test]
 fn a_mangled_frame_of_messagepack_is_refused_or_is_json() {
-    let frames = golden().into_iter().map(|frame| packed::pack(&String::from_utf8(frame).unwrap()).unwrap());
+    let frames = golden("").into_iter().map(|frame| packed::pack(&String::from_utf8(frame).unwrap()).unwrap());
     mangled::each(&frames.collect::<Vec<_>>(), |input| {
-        if let Ok(json) = packed::unpack(input) {
-            assert!(serde_json::from_str::<serde_json::Value>(&json).is_ok(), "{json}");
-        }
+        let Ok(json) = packed::unpack(input) else { return false };
+        assert!(serde_json::from_str::<serde_json::Value>(&json).is_ok(), "{json}");
+        true
     });
 }
 
 #[test]
 fn a_mangled_name_of_a_conversation_is_refused_or_stands_for_one() {
     mangled::each_text(&["p:alice:bob", "g:0193a1b2-7c00-7000-8000-00000000000a"], |text| {
-        if let Ok(conversation) = ConversationId::from_str(text) {
-            assert_eq!(ConversationId::from_str(&conversation.to_string()).as_ref(), Ok(&conversation));
-        }
+        let Ok(conversation) = ConversationId::from_str(text) else { return false };
+        assert_eq!(ConversationId::from_str(&conversation.to_string()).as_ref(), Ok(&conversation));
+        true
     });
 }
 

@@ -94,9 +94,9 @@ mod tests {
     fn a_mangled_text_is_left_to_the_general_parser_or_means_the_same() {
         let as_list = SENDS[0].replace(r#"{"kind":"text","text":"hi"}"#, r#"["text","hi"]"#);
         mangled::each_text(&[SENDS[0], SENDS[1], SENDS[2], &as_list], |text| {
-            if let Some(frame) = read(text) {
-                assert_eq!(read_fields(text), Ok(frame), "{text}");
-            }
+            let Some(frame) = read(text) else { return text == as_list };
+            assert_eq!(read_fields(text), Ok(frame), "{text}");
+            true
         });
     }
 }

@@ -21,7 +21,7 @@ fn a_mangled_key_of_the_state_is_refused_or_is_written_alike() {
         key::later::item(&app, &ann, ClientMsgId(uuid::Uuid::max())).to_vec(),
     ];
     mangled::each(&examples, |input| {
-        let floor = walk::parse_conversation(input).filter(|_| key::Walk::Floors.is_of(input));
+        let floor = walk::parse_conversation(input).filter(|_| walk::is_floor(input));
         let written = [
             key::parse_member(input, &key::all_members(&app)).map(|(of, by)| key::member(&app, &of, &by).to_vec()),
             key::parse_held(input, &key::all_held(&app)).map(|(of, by, id)| key::held(&app, &of, &by, id).to_vec()),
@@ -45,6 +45,7 @@ fn a_mangled_key_of_the_state_is_refused_or_is_written_alike() {
                 None => assert_ne!(example.as_slice(), input),
             }
         }
+        written.iter().any(Option::is_some)
     });
 }
 
@@ -52,18 +53,20 @@ fn a_mangled_key_of_the_state_is_refused_or_is_written_alike() {
 fn a_mangled_key_of_a_list_is_refused_or_names_its_user() {
     let example = key::list_entry(&app(), &user("ann"), &group(1));
     mangled::each(&[example.to_vec()], |input| {
-        let Some(owner) = key::parse_list_entry(input, &key::all_list_entries(&app())) else { return };
+        let Some(owner) = key::parse_list_entry(input, &key::all_list_entries(&app())) else { return false };
         assert!(String::from_utf8_lossy(input).contains(owner.as_str()));
+        true
     });
 }
 
 #[test]
 fn a_mangled_key_of_an_item_is_refused_or_means_the_same_again() {
     mangled::each_text(&["p", "s", "cben", "mpann:ben", "f0123456789abcdef", "ag0123456789abcdef"], |text| {
-        let Some(item) = key::parse_user_item(text.as_bytes()) else { return };
+        let Some(item) = key::parse_user_item(text.as_bytes()) else { return false };
         let written = key::user_item(&app(), &user("ann"), &item);
         let (_, last) = key::rest_of(&written).and_then(key::split_part).unwrap();
         assert!(text.as_bytes().starts_with(last) || text.contains(char::is_whitespace), "{text:?}");
         assert_eq!(key::parse_user_item(last), Some(item));
+        true
     });
 }

@@ -99,10 +99,10 @@ mod tests {
     fn a_mangled_message_does_not_decrypt_to_anything_else() {
         let (secrets, message) = example();
         let plain = secrets.decrypt(&message).unwrap();
-        // Key agreement is slow, so it gets every 64th case, from the first one on.
-        let mut turns = (0..64).cycle();
-        crate::mangled::each(&[message], |input| {
-            assert!(turns.next() != Some(1) || secrets.decrypt(input).is_none_or(|found| found == plain));
+        crate::mangled::sample(64, &[message], |input| {
+            let Some(found) = secrets.decrypt(input) else { return false };
+            assert!(found == plain);
+            true
         });
     }
 }

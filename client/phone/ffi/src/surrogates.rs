@@ -47,6 +47,7 @@ mod tests {
             // To skip a string, serde checks its escapes but not their pairs.
             let is_json = serde_json::from_str::<serde::de::IgnoredAny>(&json).is_ok();
             assert_eq!(serde_json::from_str::<String>(&replaced).is_ok(), is_json);
+            is_json
         });
     }
 }

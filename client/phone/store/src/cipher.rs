@@ -54,6 +54,7 @@ mod tests {
         crate::mangled::each(&rows, |row| {
             let row = &row[..row.len().min(100)];
             assert_eq!(cipher.open(row).is_some(), row == rows[0]);
+            row == rows[0]
         });
     }
 }

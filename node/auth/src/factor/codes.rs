@@ -183,6 +183,7 @@ mod tests {
         mangled::each_text(&[SECRET, "287 082", "٢٨٧٠٨٢", "kf8m-3qpz-x7ta-b2cd"], |text| {
             assert!(CodeSecret::parse(text).is_none_or(|secret| secret.reveal() == text));
             assert!(normalized(text).chars().all(char::is_alphanumeric));
+            CodeSecret::parse(text).is_some() || matches!(normalized(text).len(), 6 | 16)
         });
     }
 }

@@ -95,13 +95,18 @@ fn a_mangled_passkey_proves_nothing() {
         // Longer input is read in the same way, and only takes time.
         let bytes = &bytes[..bytes.len().min(512)];
         let text = URL_SAFE_NO_PAD.encode(bytes);
-        let _ = (rp_id(&String::from_utf8_lossy(bytes)).is_some(), parse_key(ES256, bytes).is_some());
-        let _ = register(&NewPasskey { authenticator_data: text.clone(), ..new.clone() }, ORIGIN, &[], is_challenge);
+        let mut is_accepted = rp_id(&String::from_utf8_lossy(bytes)).is_some();
+        is_accepted |= parse_key(ES256, bytes).is_some();
+        let changed = NewPasskey { authenticator_data: text.clone(), ..new.clone() };
+        is_accepted |= register(&changed, ORIGIN, &[], is_challenge).is_ok();
         for changed in [
             PasskeyAssertion { client_data: text.clone(), ..assertion.clone() },
             PasskeyAssertion { authenticator_data: text, ..assertion.clone() },
         ] {
-            assert!(changed == assertion || verify(&changed, &passkey, &[], is_challenge).is_err());
+            let is_verified = verify(&changed, &passkey, &[], is_challenge).is_ok();
+            assert!(changed == assertion || !is_verified);
+            is_accepted |= is_verified;
         }
+        is_accepted
     });
 }

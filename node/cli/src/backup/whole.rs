@@ -271,6 +271,7 @@ mod tests {
     fn a_mangled_name_is_no_backup_or_is_that_of_its_time() {
         crate::mangled::each_text(&[&name(OffsetDateTime::UNIX_EPOCH)], |text| {
             assert!(time_in(text).is_none_or(|made| name(made) == text));
+            time_in(text).is_some()
         });
     }
 }

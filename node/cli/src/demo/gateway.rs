@@ -259,10 +259,12 @@ mod tests {
     fn a_mangled_request_logs_in_only_with_the_secret() {
         let requests = ["/5ec2e7/alice", "/"].map(|path| format!("GET {path} HTTP/1.1\r\nHost: localhost\r\n\r\n"));
         crate::mangled::each(&requests.map(String::into_bytes), |input| {
-            if let Ok(Some((Route::LogIn(user), length))) = route(input, "5ec2e7") {
+            let Ok(Some((found, length))) = route(input, "5ec2e7") else { return false };
+            if let Route::LogIn(user) = found {
                 let head = String::from_utf8_lossy(&input[..length]);
                 assert!(head.contains(&format!(" /5ec2e7/{user} ")) && head.contains("localhost"));
             }
+            true
         });
     }
 }

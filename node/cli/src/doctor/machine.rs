@@ -165,6 +165,7 @@ mod tests {
                 assert!(line.contains("0A") && line.to_ascii_uppercase().contains(&format!("{:X}", address.port())));
             }
             assert!(parse_open_files(line, 1).is_none_or(|limit| line.contains(&limit.to_string())));
+            parse_listener(line).is_some() || parse_open_files(line, 1).is_some()
         });
     }
 }

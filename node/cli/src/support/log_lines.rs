@@ -218,8 +218,9 @@ thread 'main' panicked at ann
         let plain = "2026 \u{1b}[32mINFO\u{1b}[0m node::start: ann event=\"ready\" (os error 28)";
         let known = [&["timestamp", "level", "target", "os_error"][..], &WORD_FIELDS, &NUMBER_FIELDS].concat();
         crate::mangled::each_text(&[json, plain], |line| {
-            let Some(kept) = clean(line) else { return };
+            let Some(kept) = clean(line) else { return false };
             assert!(kept.as_object().unwrap().keys().all(|name| known.contains(&name.as_str())), "{kept}");
+            true
         });
     }
 }

@@ -211,6 +211,7 @@ acks_bucket{le=\"+Inf\"} 40
     fn a_mangled_line_hides_no_later_one() {
         crate::mangled::each_text(&PAGE.lines().collect::<Vec<_>>(), |text| {
             assert_eq!(MetricsPage::parse(&format!("{text}\nzz_last 7")).value("zz_last"), Some(7.0));
+            true
         });
     }
 }

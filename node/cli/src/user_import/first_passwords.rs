@@ -144,13 +144,14 @@ mod tests {
         crate::mangled::each_text(
             &["user;name;mail address;password\nbob;\"Lee; Bo\";b@a.example;one\ncy;;;two\n"],
             |text| {
-                let Some(file) = PasswordFile::parse(Path::new("a"), text) else { return };
+                let Some(file) = PasswordFile::parse(Path::new("a"), text) else { return false };
                 let mut written = Vec::new();
                 file.write_to(&mut written).unwrap();
                 assert_eq!(
                     PasswordFile::parse(&file.path, str::from_utf8(&written).unwrap()).unwrap().users,
                     file.users
                 );
+                true
             },
         );
     }

@@ -78,19 +78,16 @@ fn read(file: &[u8]) -> Result<PeopleList, ListError> {
 #[test]
 fn a_mangled_spreadsheet_is_refused_or_has_each_user_once() {
     let check = |example: &[u8], pack: fn(&[u8]) -> Vec<u8>| {
-        assert_eq!(read(&pack(example)).unwrap().people.len(), 2);
-        mangled::each(&[example.to_vec()], |input| {
-            // A spreadsheet takes far longer to read than other input. Its bytes pick some cases.
-            if input.iter().fold(0_u8, |sum, byte| sum.wrapping_add(*byte)) >= 8 {
-                return;
-            }
-            match read(&pack(input)) {
+        mangled::sample(32, &[example.to_vec()], |input| {
+            let list = read(&pack(input));
+            match &list {
                 Ok(list) => {
                     let ids = list.people.iter().map(|person| person.user.as_str().to_lowercase());
                     assert_eq!(ids.collect::<BTreeSet<_>>().len(), list.people.len(), "{list:?}");
                 }
                 Err(error) => assert!(!matches!(error, ListError::TooSlow { .. }), "{error}"),
             }
+            matches!(list, Ok(list) if list.people.len() == 2)
         });
     };
     check(include_bytes!("core/data/staff.xls"), <[u8]>::to_vec);

@@ -175,10 +175,12 @@ mod tests {
         crate::mangled::each_text(
             &["a.b >= 1.5 and not c and d not in e, é", "has no f and g is h and i < 2"],
             |text| {
-                for condition in Condition::parse_all(text).unwrap_or_default() {
+                let Ok(conditions) = Condition::parse_all(text) else { return false };
+                for condition in conditions {
                     assert!(text.split_whitespace().any(|word| word == condition.name), "{text:?}");
                     assert!(!condition.holds(None) || text.contains("no"), "{text:?}");
                 }
+                true
             },
         );
     }

@@ -329,10 +329,13 @@ mod tests {
             ["2026-12-24T10:00", "1798761599", "aa:bb:cc:00:11:22", "C:\\Users\\é\\a", "7,5 %", "1080×2400@2x", "8 GB"];
         crate::mangled::each_text(&examples, |text| {
             let text = &text[..text.floor_char_boundary(100)];
+            let mut is_accepted = false;
             for form in [Date, MacAddress, Path, Percent, Screen, Size, Token, Version] {
                 let Some(value) = form.normalize(text) else { continue };
+                is_accepted = true;
                 assert!(!value.is_empty() && !value.contains(|c: char| c.is_control() || c == '\u{202e}'), "{form:?}");
             }
+            is_accepted
         });
     }
 }

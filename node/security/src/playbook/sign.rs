@@ -87,9 +87,10 @@ mod tests {
     fn of_a_mangled_playbook_all_is_signed_but_one_line() {
         crate::mangled::each_text(&["name = \"é\"\nsignature = \"ed25519:ann:c2ln\"\r\nversion = 1\n"], |text| {
             assert!(Signers::default().verify(text).is_err());
-            let Ok((signed, signature)) = split(text) else { return };
+            let Ok((signed, signature)) = split(text) else { return false };
             assert_eq!(signed, signing_input(text));
             assert!(!signature.contains('\n'));
+            true
         });
     }
 }

@@ -144,9 +144,10 @@ mod tests {
         let granted = answer(SUCCESS).with(XOR_RELAYED_ADDRESS, &[0, IPV4, 0, 0, 1, 2, 3, 4]);
         let refused = answer(CLASS_BITS).with(ERROR_CODE, &[0, 0, 4, 1]).with(REALM, b"realm").with(NONCE, b"n");
         crate::mangled::each(&[granted.0, refused.0], |input| {
-            let Some(answer) = request.read_answer(input) else { return };
+            let Some(answer) = request.read_answer(input) else { return false };
             assert_eq!(input[8..HEADER_BYTES], [7; 12]);
             assert!(HEADER_BYTES + answer.realm.len() + answer.nonce.len() <= input.len());
+            true
         });
     }
 }

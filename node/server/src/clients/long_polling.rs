@@ -244,6 +244,7 @@ mod tests {
     fn a_mangled_key_is_refused_or_means_the_same_again() {
         crate::mangled::each_text(&["3.00112233445566778899aabbccddeeff"], |text| {
             assert!(PollingKey::parse(text).is_none_or(|key| PollingKey::parse(&key.to_string()) == Some(key)));
+            PollingKey::parse(text).is_some()
         });
     }
 }

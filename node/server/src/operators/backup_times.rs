@@ -100,6 +100,7 @@ mod tests {
         crate::mangled::each_text(&["0 1798761599000\n16 7\nfiles 9\n"], |text| {
             let times = parse(text);
             assert_eq!(parse(&render(&times)), times);
+            render(&times).lines().count() == text.lines().count()
         });
     }
 }

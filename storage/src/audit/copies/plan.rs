@@ -80,9 +80,11 @@ mod tests {
 
     #[test]
     fn a_mangled_path_is_refused_or_stays_in_the_directory_of_its_log() {
-        crate::mangled::each_text(&[&format!("login/{}.seg", Day(20_000)), "login/keys", "../login/../keys"], |path| {
-            let Some((log, _)) = parse(path) else { return };
+        let refused = "../login/../keys";
+        crate::mangled::each_text(&[&format!("login/{}.seg", Day(20_000)), "login/keys", refused], |path| {
+            let Some((log, _)) = parse(path) else { return path == refused };
             assert_eq!(std::path::Path::new(path).parent(), Some(std::path::Path::new(log.as_str())));
+            true
         });
     }
 }

@@ -305,13 +305,11 @@ fn a_mangled_log_is_refused_or_has_the_same_records() {
     let root = verified(&files).unwrap().root;
     for (name, bytes) in &files {
         let mut changed = files.clone();
-        // Signatures are slow, so they get every 64th case, from the first one on.
-        let mut turns = (0..64).cycle();
-        crate::mangled::each(std::slice::from_ref(bytes), |input| {
-            if turns.next() == Some(1) {
-                changed.insert(name.clone(), input.to_vec());
-                assert!(verify(&changed, None, &trust).ok().is_none_or(|report| report.root == root), "{name}");
-            }
+        crate::mangled::sample(64, std::slice::from_ref(bytes), |input| {
+            changed.insert(name.clone(), input.to_vec());
+            let Ok(report) = verify(&changed, None, &trust) else { return false };
+            assert!(report.root == root, "{name}");
+            true
         });
     }
 }

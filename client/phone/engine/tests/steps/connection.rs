@@ -183,9 +183,10 @@ fn a_store_belongs_to_an_address_however_it_is_written() {
 fn a_mangled_address_is_refused_or_has_tls_or_is_local() {
     crate::mangled::each_text(&["wss://chat.example/é/v1/connect?a", "ws://localhost:7411", "http://[::1]"], |url| {
         let options = json!({"urls": [url], "user": "ann", "platform": "ios"}).to_string();
-        let Ok(options) = campanile_engine::EngineOptions::parse(&options) else { return };
+        let Ok(options) = campanile_engine::EngineOptions::parse(&options) else { return false };
         let account = options.account();
         assert!(["https://", "http://localhost", "http://["].iter().any(|start| account.starts_with(start)), "{url}");
         assert!(!account.contains(['@', '#', '\\', '?']), "{url}");
+        true
     });
 }

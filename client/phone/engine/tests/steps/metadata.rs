@@ -125,10 +125,12 @@ fn a_mangled_file_is_read_within_its_size_and_cleaned_alike_in_pieces() {
         let mut whole = file.to_vec();
         let half = file.len() / 2;
         let mut piece = file[half..].to_vec();
-        for blank in parser::find(file.len() as u64, &read).unwrap_or_default() {
+        let blanks = parser::find(file.len() as u64, &read).unwrap_or_default();
+        for blank in &blanks {
             blank.apply(0, &mut whole);
             blank.apply(half as u64, &mut piece);
         }
         assert_eq!(piece, whole[half..]);
+        !blanks.is_empty()
     });
 }

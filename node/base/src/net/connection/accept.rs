@@ -291,10 +291,11 @@ mod tests {
             [v2::PROTOCOL_PREFIX, &[0x21, 0x11, 0, 16], &addresses, &[0x05, 0, 1, 9], b"GET /"].concat(),
         ];
         crate::mangled::each(&examples, |input| {
-            let Ok((rest, address)) = read_in_parts(input, input.len() / 3) else { return };
+            let Ok((rest, address)) = read_in_parts(input, input.len() / 3) else { return false };
             assert!(input.ends_with(&rest), "{input:?}");
             let has_header = input.starts_with(V1) || input.starts_with(v2::PROTOCOL_PREFIX);
             assert!(has_header || address.is_none() && rest == input, "{input:?}");
+            true
         });
     }
 

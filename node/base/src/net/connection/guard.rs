@@ -231,6 +231,8 @@ mod tests {
         let fragments = [frame(0x01, 5, 5), frame(0x89, 3, 3), frame(0x80, 200, 200)].concat();
         crate::mangled::each(&[fragments, frame(0x82, 1 << 20, 9)], |input| {
             assert_eq!(violation(input, 3).is_some(), violation(input, usize::MAX).is_some());
+            // The second example is too long on purpose.
+            violation(input, 3).is_none() || input == frame(0x82, 1 << 20, 9)
         });
     }
 

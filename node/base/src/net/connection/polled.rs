@@ -254,9 +254,10 @@ mod tests {
     #[test]
     fn a_mangled_body_is_refused_or_gives_all_its_lines_within_the_limits() {
         crate::mangled::each(&["{\"type\":\"ping\"}\n{\"text\":\"é\"}\r\n".into()], |body| {
-            let Ok(frames) = split_frames(body) else { return };
+            let Ok(frames) = split_frames(body) else { return false };
             assert!(frames.len() <= SEND_FRAMES && frames.iter().all(|frame| frame.len() <= limits::FRAME_BYTES));
             assert_eq!(frames.join("\n"), str::from_utf8(body).unwrap().trim_end());
+            true
         });
     }
 }

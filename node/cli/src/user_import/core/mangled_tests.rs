@@ -13,15 +13,16 @@ fn a_mangled_list_is_refused_or_has_each_user_once() {
         "姓名\t邮箱\n张伟\twei@example.cn\n".as_bytes(),
         b"\xff\xfen\0a\0m\0e\0\n\0Z\0o\0\xeb\0 \0R\0a\0y\0",
     ];
-    mangled::each(&lists.map(<[u8]>::to_vec), |input| {
-        // A list takes far longer to read than other input, because each separator is tried. Its size picks some cases.
-        if input.len() > 1_000 || !input.len().is_multiple_of(16) {
-            return;
+    mangled::sample(16, &lists.map(<[u8]>::to_vec), |input| {
+        // A list takes far longer to read than other input, because each separator is tried.
+        if input.len() > 1_000 {
+            return false;
         }
-        let Ok(list) = read(input, None) else { return };
+        let Ok(list) = read(input, None) else { return false };
         let users: BTreeSet<String> = list.people.iter().map(|person| person.user.as_str().to_lowercase()).collect();
         assert_eq!(users.len(), list.people.len(), "{list:?}");
         assert!(!users.is_empty() || !list.problems.is_empty(), "{list:?}");
+        !users.is_empty()
     });
 }
 

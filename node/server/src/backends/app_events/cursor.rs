@@ -91,8 +91,9 @@ mod tests {
     fn a_mangled_cursor_is_refused_or_means_the_same_again() {
         let cursor = EventCursor { epoch: 300, shards: vec![ShardCursor { next: u64::MAX, received: 3 }; 2] };
         crate::mangled::each_text(&[&cursor.encode()], |text| {
-            let Ok(cursor) = EventCursor::decode(text, 2) else { return };
+            let Ok(cursor) = EventCursor::decode(text, 2) else { return false };
             assert_eq!(EventCursor::decode(&cursor.encode(), 2), Ok(cursor));
+            true
         });
     }
 }

@@ -213,12 +213,13 @@ mod tests {
     fn a_mangled_cookie_is_dropped_or_goes_back_short_and_without_attributes() {
         let address = Url::parse("https://shop.example").unwrap();
         crate::mangled::each_text(&["a=1; Path=/", "b=\"2=3\"; Domain=example; Secure"], |text| {
-            let Ok(value) = HeaderValue::from_str(text) else { return };
+            let Ok(value) = HeaderValue::from_str(text) else { return false };
             let mut cookies = RedirectCookies::default();
             cookies.keep(&address, &[(SET_COOKIE, value)].into_iter().collect());
-            let Some(header) = cookies.header_for(&address) else { return };
+            let Some(header) = cookies.header_for(&address) else { return false };
             let sent = header.to_str().unwrap();
             assert!(text.starts_with(sent) && sent.contains('=') && !sent.contains(';') && sent.len() <= COOKIE_BYTES);
+            true
         });
     }
 }

@@ -15,7 +15,7 @@ fn a_mangled_page_gives_short_plain_lines() {
     let examples = [
         "<!doctype html><meta charset=gbk><!-- a --><title>椅子 &amp;&#10;&#x202e; chairs</title><script>'</'</script>",
         "<meta property='og:title' content=\"Oak\n&ouml;\"/><meta name=description content=a><svg><title>b</title></svg>",
-        "<meta http-equiv=content-type content='a; charset=latin1'><meta property=og:site_name content='&#150;&#0;'>",
+        "<meta http-equiv=content-type content='a; charset=latin1'><meta property=og:site_name content='a&#150;&#0;'>",
     ];
     mangled::each(&examples.map(|page| page.as_bytes().to_vec()), |page| {
         let summary = summarize(page, "text/html");
@@ -24,20 +24,23 @@ fn a_mangled_page_gives_short_plain_lines() {
             (summary.site, limits::PREVIEW_TITLE_CHARS),
             (summary.description, limits::PREVIEW_DESCRIPTION_CHARS),
         ];
+        let has_text = texts.iter().any(|(text, _)| text.is_some());
         for (text, max_chars) in texts {
             let Some(text) = text else { continue };
             assert!((1..=max_chars).contains(&text.chars().count()) && text.trim() == text, "{text:?}");
             assert!(!text.contains(|c: char| c.is_control() || c == '\u{202e}'), "{text:?}");
         }
+        has_text
     });
 }
 
 #[test]
 fn a_mangled_picture_is_refused_or_keeps_a_raster_type() {
     mangled::each(&headers(300).map(|(_, image)| image), |image| {
-        let Some(url) = data_url(image) else { return };
+        let Some(url) = data_url(image) else { return false };
         let types = ["data:image/png;base64,", "data:image/jpeg;base64,", "data:image/webp;base64,"];
         assert!(types.iter().any(|start| url.starts_with(start)) && image.len() <= limits::PREVIEW_IMAGE_BYTES);
+        true
     });
 }
 

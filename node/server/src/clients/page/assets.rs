@@ -75,10 +75,11 @@ mod tests {
     fn a_mangled_list_of_encodings_accepts_gzip_only_by_name_and_hides_no_later_entry() {
         let accepts = |text: &str| HeaderValue::from_str(text).ok().map(|header| accepts_gzip(&header));
         crate::mangled::each_text(&["deflate, GZip;q=0.5, br", "gzip; q=0, *;q=1"], |text| {
-            let Some(is_accepted) = accepts(text) else { return };
+            let Some(is_accepted) = accepts(text) else { return false };
             assert!(!is_accepted || text.to_ascii_lowercase().contains("gzip"));
             assert_eq!(accepts(&format!("{text}, gzip;q=0")), Some(is_accepted));
             assert_eq!(accepts(&format!("{text}, gzip")), Some(text.is_ascii()));
+            true
         });
     }
 }

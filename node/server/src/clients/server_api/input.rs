@@ -304,12 +304,15 @@ mod tests {
     #[test]
     fn a_mangled_body_or_query_is_read_or_gets_a_reason() {
         let json = r#"{"users":[],"tags":["é"],"body":{"kind":"text","text":"a"}}"#;
-        crate::mangled::each_text(&[json, "tags=%C3%A9&users=1"], |text| {
+        let query = "tags=%C3%A9&users=1";
+        crate::mangled::each_text(&[json, query], |text| {
             match parse_json::<Example>(text.as_bytes()) {
                 Ok(_) => assert!(serde_json::from_str::<IgnoredAny>(text.trim_start_matches('\u{feff}')).is_ok()),
                 Err(reason) => assert!(!reason.is_empty()),
             }
             assert!(!parse_query::<Example>(text).unwrap_err().is_empty());
+            // No query can hold a list, so that example is always refused.
+            parse_json::<Example>(text.as_bytes()).is_ok() || text == query
         });
     }
 }

@@ -307,9 +307,10 @@ mod tests {
     #[test]
     fn a_mangled_cursor_is_refused_or_is_written_alike() {
         let intact = to_cursor(&ReviewPosition { time_ms: 1_800_000_000_000, key: b"review".to_vec().into() });
-        crate::mangled::each_text(&[&intact], |text| match read_cursor(text) {
-            Ok(position) => assert_eq!(to_cursor(&position), text),
-            Err(_) => assert_ne!(text, intact.as_str()),
+        crate::mangled::each_text(&[&intact], |text| {
+            let Ok(position) = read_cursor(text) else { return false };
+            assert_eq!(to_cursor(&position), text);
+            true
         });
     }
 }

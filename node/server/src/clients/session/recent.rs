@@ -168,8 +168,9 @@ mod tests {
     #[test]
     fn a_mangled_cursor_is_refused_or_means_the_same_again() {
         crate::mangled::each_text(&["1732400000000.p:a.b:c"], |text| {
-            let Some(place) = parse_cursor(text) else { return };
+            let Some(place) = parse_cursor(text) else { return false };
             assert_eq!(parse_cursor(&cursor(&place)), Some(place));
+            true
         });
     }
 }

@@ -279,8 +279,9 @@ mod tests {
     #[test]
     fn a_mangled_cursor_is_refused_or_means_the_same_again() {
         crate::mangled::each_text(&["1732400000000.57.p:a.b:c"], |text| {
-            let Some(place) = ThreadPlace::parse(text) else { return };
+            let Some(place) = ThreadPlace::parse(text) else { return false };
             assert_eq!(ThreadPlace::parse(&place.cursor()), Some(place));
+            true
         });
     }
 }

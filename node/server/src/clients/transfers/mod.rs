@@ -433,9 +433,11 @@ mod tests {
     fn a_mangled_checksum_is_refused_or_does_not_match() {
         let sum = "Kq5sNclPz7QV2+lfQIuc6R7oRu0=";
         crate::mangled::each_text(&[&format!("sha1 {sum}")], |text| {
-            let Some(mut checksum) = Checksum::parse(text) else { return };
+            let Some(mut checksum) = Checksum::parse(text) else { return false };
             checksum.context.update(b"hello world");
-            assert!(!checksum.matches() || text.contains(sum));
+            let is_right = checksum.matches();
+            assert!(!is_right || text.contains(sum));
+            is_right
         });
     }
 }

@@ -253,12 +253,11 @@ mod tests {
 
     #[test]
     fn a_mangled_address_is_refused_or_has_a_host_and_nothing_else() {
-        crate::mangled::each_text(
-            &["ldaps://DC.example:3269/", "ldap://[::1]", "ldap://me@127.0.0.1/dc=a?cn"],
-            |text| {
-                let Some(LdapAddress { host, .. }) = LdapAddress::parse(text) else { return };
-                assert!(!host.is_empty() && !host.contains(['/', '@', '?', '#', ' ', '\n']), "{text:?}");
-            },
-        );
+        let refused = "ldap://me@127.0.0.1/dc=a?cn";
+        crate::mangled::each_text(&["ldaps://DC.example:3269/", "ldap://[::1]", refused], |text| {
+            let Some(LdapAddress { host, .. }) = LdapAddress::parse(text) else { return text == refused };
+            assert!(!host.is_empty() && !host.contains(['/', '@', '?', '#', ' ', '\n']), "{text:?}");
+            true
+        });
     }
 }

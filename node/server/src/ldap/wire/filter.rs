@@ -171,7 +171,8 @@ mod tests {
         mangled::each_text(&["*", "ann)(uid=*", "Doe\\, Jörg (Sales)\0", "{dn}"], |value| {
             let expected = element(EQUAL, &[ber::text("uid"), ber::text(value)].concat());
             assert_eq!(encode(&format!("(uid={})", escape(value.as_bytes()))), Some(expected));
+            true
         });
-        mangled::each_text(&["(&(a=x*y)(|(b:dn:1.2:=\\2a)(!(c<=3))))"], |text| drop(encode(text)));
+        mangled::each_text(&["(&(a=x*y)(|(b:dn:1.2:=\\2a)(!(c<=3))))"], |text| encode(text).is_some());
     }
 }

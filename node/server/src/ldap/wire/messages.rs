@@ -205,7 +205,7 @@ mod tests {
 
     #[test]
     fn a_mangled_answer_does_no_harm_and_a_cut_one_is_refused() {
-        mangled::each(&[AN_ENTRY.to_vec(), A_REFUSAL.to_vec()], |bytes| drop(response(bytes)));
+        mangled::each(&[AN_ENTRY.to_vec(), A_REFUSAL.to_vec()], |bytes| response(bytes).is_some());
         assert!((0..AN_ENTRY.len()).all(|end| response(&AN_ENTRY[..end]).is_none()));
     }
 }

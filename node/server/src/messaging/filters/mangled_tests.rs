@@ -31,6 +31,7 @@ fn links_in_a_mangled_text_are_separate_words_and_hide_no_other_link() {
         let is_in_all = |link: &Range<usize>| all.iter().any(|it| it.start <= link.start && link.end <= it.end);
         assert!(foreign.iter().all(is_in_all), "{text:?}");
         assert_eq!(foreign.last().map(|range| &text[range.clone()]), Some("https://last.example"), "{text:?}");
+        all.len() > 1
     });
 }
 
@@ -55,6 +56,7 @@ fn words_in_a_mangled_text_are_whole_characters_and_hide_no_other_word() {
             let found = search.find(&text);
             assert!(found.iter().all(|range| text.get(range.clone()).is_some_and(|word| !word.is_empty())), "{text:?}");
             assert!(mask(&text, &found).ends_with(" ****"), "{text:?}");
+            found.len() > 1
         },
     );
 }

@@ -48,15 +48,16 @@ fn a_mangled_text_finds_itself_and_no_signature_rules_out_a_match() {
                 assert!(marked.is_ok_and(|marked| !marked.is_empty()), "{query:?} in {text:?}");
             }
         }
+        true
     });
 }
 
 #[test]
 fn a_mangled_cursor_is_refused_or_written_again() {
     mangled::each_text(&["1732400000000.42.g:01936f3e-7c00-7000-8000-00000000000a", "7.1.p:a.b:c"], |text| {
-        if let Some(position) = HitPosition::of_cursor(text) {
-            assert_eq!(HitPosition::of_cursor(&position.cursor()), Some(position));
-        }
+        let Some(position) = HitPosition::of_cursor(text) else { return false };
+        assert_eq!(HitPosition::of_cursor(&position.cursor()), Some(position));
+        true
     });
 }
 
@@ -78,7 +79,8 @@ fn the_time_to_fold_and_compare_grows_in_a_line_up_to_the_limit_of_a_text() {
 #[test]
 fn a_mangled_block_of_signatures_is_refused_or_means_the_same_again() {
     mangled::each(&[block_of(&SignatureKey::default(), "price list").to_bytes().to_vec()], |input| {
-        let Some(bytes) = SignatureBlock::from_bytes(input).map(|block| block.to_bytes()) else { return };
+        let Some(bytes) = SignatureBlock::from_bytes(input).map(|block| block.to_bytes()) else { return false };
         assert_eq!(SignatureBlock::from_bytes(&bytes).unwrap().to_bytes(), bytes);
+        true
     });
 }

@@ -155,6 +155,10 @@ mod tests {
             if let Ok(network) = net(text, &input) {
                 assert_eq!(net(&network.to_string(), &input), Ok(network));
             }
+            user(text, &input).is_ok()
+                || conversation(text, &input).is_ok()
+                || net(text, &input).is_ok()
+                || (text.contains("://") && link(text, &input).is_ok())
         });
     }
 }

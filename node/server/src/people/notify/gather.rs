@@ -319,8 +319,9 @@ mod tests {
     #[test]
     fn a_mangled_login_is_refused_or_keeps_its_user_and_place() {
         crate::mangled::each_text(&["ann 1800000000000 Bad Ems, 192.0.2.1", "ann 5"], |text| {
-            let Some((user, login)) = super::parse_login(text) else { return };
+            let Some((user, login)) = super::parse_login(text) else { return false };
             assert!(text.starts_with(&format!("{user} ")) && text.ends_with(&login.place));
+            true
         });
     }
 }

@@ -399,10 +399,11 @@ mod tests {
     #[test]
     fn a_mangled_link_is_refused_or_names_its_own_user() {
         crate::mangled::each_text(&["main/al.ice/0193a1b27c0070008000000000000001/s"], |text| {
-            let Some((who, _, secret)) = parse_link(&URL_SAFE_NO_PAD.encode(text)) else { return };
+            let Some((who, _, secret)) = parse_link(&URL_SAFE_NO_PAD.encode(text)) else { return false };
             // White space around an id is dropped.
             assert!(text.split('/').map(str::trim).take(2).eq([who.app.as_str(), who.user.as_str()]), "{text:?}");
             assert!(text.ends_with(&format!("/{secret}")), "{text:?}");
+            true
         });
     }
 }

@@ -21,14 +21,14 @@ use super::whatsapp::WhatsappChat;
 use super::{mrkdwn, names, readers};
 use crate::{growth, mangled};
 
-/// An export takes far longer to read than other input. Its size picks some cases.
-fn each_export(examples: &[Vec<u8>], mut convert: impl FnMut(&[u8], &mut Draft)) {
-    mangled::each(examples, |input| {
-        if input.len() > 8_000 || !input.len().is_multiple_of(8) {
-            return;
+/// `convert` returns whether it accepts the input.
+fn each_export(examples: &[Vec<u8>], mut convert: impl FnMut(&[u8], &mut Draft) -> bool) {
+    mangled::sample(8, examples, |input| {
+        if input.len() > 8_000 {
+            return false;
         }
         let mut draft = Draft::new("source", SourcePeople::default());
-        convert(input, &mut draft);
+        let is_accepted = convert(input, &mut draft);
         readers::settle(&mut draft, None);
         SourcePeople::from_text(&draft.people.to_text()).expect("the next conversion reads the user ids");
         assert!(lines::of_users_and_groups(&draft).all(|line| serde_json::to_string(&line).is_ok()));
@@ -39,6 +39,7 @@ fn each_export(examples: &[Vec<u8>], mut convert: impl FnMut(&[u8], &mut Draft))
             assert!(users.all(|user| draft.people.get(user).is_some()), "{message:?}");
             assert!(!lines::of_message((**message).clone(), &ChatPlace::of(chat)).is_empty());
         }
+        is_accepted
     });
 }
 
@@ -52,16 +53,20 @@ fn each_piece(input: &[u8], enters: JsonEntering, mut each: impl FnMut(&[String]
 #[test]
 fn a_mangled_slack_export_is_converted() {
     let files: BTreeMap<String, Value> = serde_json::from_str(include_str!("data/slack.json")).unwrap();
-    let examples: Vec<Vec<u8>> = files.values().map(|list| serde_json::to_vec(list).unwrap()).collect();
+    let examples: Vec<Vec<u8>> =
+        files.values().filter(|list| list.is_array()).map(|list| serde_json::to_vec(list).unwrap()).collect();
     each_export(&examples, |input, draft| {
         let mut export = SlackExport::default();
         export.add(SlackFile::PublicChannels, "channels.json", &json!({ "id": "C1" }), draft);
+        let mut has_records = false;
         each_piece(input, slack::enters, |_, piece| {
             let JsonPiece::Value(record) = piece else { return };
+            has_records = true;
             for kind in [SlackFile::Users, SlackFile::PrivateChats, SlackFile::PublicChannels, SlackFile::Day] {
                 export.add(kind, "C1/2023-11-14.json", record, draft);
             }
         });
+        has_records
     });
 }
 
@@ -75,6 +80,7 @@ fn a_mangled_mattermost_export_is_converted() {
                 export.add(&line, draft);
             }
         }
+        !draft.entries.is_empty()
     });
 }
 
@@ -84,6 +90,7 @@ fn a_mangled_telegram_export_is_converted() {
         let mut export = TelegramExport::new("result.json", Some(TimeZone::UTC));
         each_piece(input, telegram::enters, |path, piece| export.add(path, piece, draft).unwrap());
         export.finish_chat(draft);
+        !draft.entries.is_empty()
     });
 }
 
@@ -98,6 +105,7 @@ fn a_mangled_whatsapp_chat_is_converted() {
             has_file: &|_| true,
         };
         chat.add(&String::from_utf8_lossy(input), draft).unwrap();
+        !draft.entries.is_empty()
     });
 }
 
@@ -107,6 +115,7 @@ fn a_mangled_discord_export_is_converted() {
         let mut export = DiscordExport::default();
         each_piece(input, discord::enters, |keys, piece| export.add("general.json", keys, piece, draft));
         export.finish(draft);
+        !draft.entries.is_empty()
     });
 }
 
@@ -131,7 +140,7 @@ fn mangled_matrix_events_name_no_address_but_those_of_media() {
     ];
     let server = MatrixServer::new(&Url::parse("https://matrix.example/").unwrap(), &json!({ "versions": ["v1.11"] }));
     each_export(&examples, |input, draft| {
-        let Some(event) = json::parse(input) else { return };
+        let Some(event) = json::parse(input) else { return false };
         let room = server.add_room("!1", std::slice::from_ref(&event), draft).unwrap();
         server.add_event(&room, &event, draft);
         for (_, entry) in &draft.entries {
@@ -144,6 +153,7 @@ fn mangled_matrix_events_name_no_address_but_those_of_media() {
                 );
             }
         }
+        true
     });
 }
 
@@ -156,6 +166,7 @@ fn the_cost_of_mangled_or_long_markup_grows_in_a_line() {
             convert(text);
             names::decode_all(&[text.as_bytes().to_vec()]);
         }
+        text.len() < 1_000
     });
     for part in ["*a ", "`", "<", ":a"] {
         growth::assert_linear(part, 16 * 1_024, |bytes| part.repeat(bytes / part.len()), |text| convert(text));

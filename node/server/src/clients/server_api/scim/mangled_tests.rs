@@ -20,11 +20,12 @@ fn mangled_filters_and_paths_are_refused_or_mean_the_same_in_brackets() {
         if let Ok(path) = parse_patch_path(text) {
             assert!(!path.attribute.is_empty(), "{text:?}");
         }
-        let Ok(filter) = parse_filter(text) else { return };
+        let Ok(filter) = parse_filter(text) else { return parse_patch_path(text).is_ok() };
         // The brackets can exceed the limits of length and depth.
         if let Ok(negated) = parse_filter(&format!("not ({text})")) {
             assert_ne!(negated.matches(&person), filter.matches(&person), "{text:?}");
         }
+        true
     });
 }
 
@@ -36,8 +37,10 @@ fn mangled_patches_are_refused_or_leave_a_valid_person() {
         r#"{"Operations":[{"op":"remove","path":"emails[value pr]"},{"op":"add","path":"emails","value":"x"}]}"#,
     ];
     mangled::each_text(&examples, |text| {
-        if let Ok(after) = ScimEdit::patch(text.as_bytes()).and_then(|edit| edit.apply(USER, alice())) {
-            assert_eq!(read_resource(USER, &after), Ok(after), "{text:?}");
-        }
+        let Ok(after) = ScimEdit::patch(text.as_bytes()).and_then(|edit| edit.apply(USER, alice())) else {
+            return false;
+        };
+        assert_eq!(read_resource(USER, &after), Ok(after), "{text:?}");
+        true
     });
 }

@@ -100,10 +100,13 @@ mod tests {
     fn a_mangled_description_keeps_no_address_and_no_candidate_but_those_at_the_relay() {
         let head = "o=- 46 2 IN IP4 10.0.0.7\r\nm=audio 5 UDP 111\r\nc=IN IP4 10.0.0.7\r\na=rtcp:5 IN IP4 10.0.0.7";
         crate::mangled::each_text(&[&format!("{head}\r\na={HOST}\r\na={RELAYED}\r\na={MAPPED}\r\n")], |text| {
-            for line in cleaned(json!({"sdp": text}))["sdp"].as_str().unwrap().lines() {
+            let signal = cleaned(json!({"sdp": text}));
+            let sdp = signal["sdp"].as_str().unwrap();
+            for line in sdp.lines() {
                 assert!(!line.starts_with("a=candidate:") || line.contains(" typ relay"), "{line}");
                 assert!(!(line.starts_with("c=") || line.starts_with("a=rtcp:")) || !line.contains('7'), "{line}");
             }
+            sdp.contains(" typ relay")
         });
     }
 }

@@ -226,10 +226,11 @@ mod tests {
     fn mangled_cookies_give_only_a_value_with_the_name_of_the_console() {
         crate::mangled::each_text(&["a=\"1\"; b", "city=Zürich", "x__Host-campanile=2; __Host-campanile2=3"], |text| {
             let line = format!("{text}; {COOKIE_NAME}=secret");
-            let Ok(value) = actix_web::http::header::HeaderValue::from_str(&line) else { return };
+            let Ok(value) = actix_web::http::header::HeaderValue::from_str(&line) else { return false };
             let headers: HeaderMap = [(COOKIE, value)].into_iter().collect();
             let secret = cookie_secret(&headers).unwrap();
             assert!(!secret.contains(';') && line.contains(&format!("{COOKIE_NAME}={secret}")));
+            true
         });
     }
 }

@@ -68,10 +68,11 @@ mod tests {
     #[test]
     fn a_mangled_token_is_refused_or_is_written_alike() {
         crate::mangled::each_text(&[&format!("cst_ann_b_{}", "0f".repeat(SECRET_BYTES))], |text| {
-            let Some(token) = StaffToken::parse(text) else { return };
+            let Some(token) = StaffToken::parse(text) else { return false };
             // White space around the name is dropped.
             assert_eq!(token.reveal().replace(char::is_whitespace, ""), text.replace(char::is_whitespace, ""));
             assert!(text.ends_with(token.secret.as_str()));
+            true
         });
     }
 }

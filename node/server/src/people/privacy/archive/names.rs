@@ -180,6 +180,7 @@ mod tests {
                 assert!(!path.contains(['/', '\\', ':', '\0', '\u{202e}']), "{path:?}");
                 assert!(!path.trim_matches('.').is_empty() && path.len() <= NAME_BYTES + 1, "{path:?}");
             }
+            true
         });
     }
 

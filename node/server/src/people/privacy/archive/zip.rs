@@ -253,11 +253,7 @@ mod tests {
     fn mangled_files_come_out_of_an_archive_as_they_went_in() {
         // Users also send archives, whose headers must not be taken for ours.
         let examples = [archive(&[&b"inner"[..], &b"files"[..]]), b"some text".to_vec()];
-        mangled::each(&examples, |input| {
-            // Inflating takes longer than other parsers do. The size picks some cases.
-            if !input.len().is_multiple_of(32) {
-                return;
-            }
+        mangled::sample(32, &examples, |input| {
             let files = [input, input, &input[input.len() / 2..]];
             let mut read = ::zip::ZipArchive::new(Cursor::new(archive(&files))).unwrap();
             assert_eq!(read.len(), files.len());
@@ -266,6 +262,7 @@ mod tests {
                 read.by_index(index).unwrap().read_to_end(&mut content).unwrap();
                 assert!(content == file, "file {index} differs");
             }
+            true
         });
     }
 

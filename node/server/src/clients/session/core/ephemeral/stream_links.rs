@@ -132,9 +132,10 @@ mod tests {
     #[test]
     fn a_mangled_link_is_dropped_or_leaves_its_frame_whole() {
         crate::mangled::each_text(&[&linked("alice", 1, "", "é价")], |text| {
-            let Some(frame) = IncomingStreams::default().admit(&text.into()) else { return };
+            let Some(frame) = IncomingStreams::default().admit(&text.into()) else { return false };
             let link_bytes = if text.starts_with(MARK) { 1 + 3 * HASH_DIGITS } else { 0 };
             assert_eq!(frame.to_string(), text[link_bytes..]);
+            true
         });
     }
 }
