@@ -113,7 +113,7 @@ fn every_example_in_the_manual_is_a_frame() {
 }
 
 #[test]
-fn the_manuals_table_of_errors_is_the_catalogue() {
+fn generated_table_of_errors_is_the_catalogue() {
     let stored = reference("errors.md");
     let mut generated = stored.split("\n## ").next().unwrap().to_owned();
     let mut codes = ErrorCode::ALL.to_vec();
@@ -126,7 +126,7 @@ fn the_manuals_table_of_errors_is_the_catalogue() {
         return fs::write(crate_dir().join("../docs/reference/errors.md"), generated).unwrap();
     }
     let difference = generated.lines().zip(stored.lines()).find(|(made, written)| made != written);
-    assert!(generated == stored, "errors.md differs from the catalogue (GOLDEN=write updates it): {difference:?}");
+    assert!(generated == stored, "errors.md differs from the catalogue (`just generate` updates it): {difference:?}");
 }
 
 // The sections of errors.md: each has a heading, and says what its errors share.

@@ -97,22 +97,38 @@ async fn a_reader_that_never_reads_stops_no_send_and_loses_nothing() {
     assert_eq!(seqs(&mut events, 700).await, (1..=700).collect::<Vec<_>>());
 }
 
+/// Repeats `attempt` until it returns true. A client's deadline can also end while an answer is on its way, and its error
+/// then rightly says less.
+async fn until(what: &str, attempt: impl AsyncFn() -> bool) {
+    let attempts = async { while !attempt().await {} };
+    tokio::time::timeout(Duration::from_secs(60), attempts).await.expect(what);
+}
+
 #[tokio::test]
 async fn the_deadline_says_what_is_known() {
-    let double = double::start().await;
     let id = ClientMsgId(Uuid::from_u128(9));
-    let short = ClientOptions { request_timeout: Duration::from_millis(300), ..options(&double) };
-    let (client, _events) = Client::connect(short).await.unwrap();
-    let refuse = |code| double.state.lock().unwrap().fates = [Fate::Refuse(code); 200].into();
+    let refused_with = async |code: ErrorCode| {
+        let double = double::start().await;
+        double.state.lock().unwrap().fates = [Fate::Refuse(code); 200].into();
+        let short = ClientOptions { request_timeout: Duration::from_millis(300), ..options(&double) };
+        let (client, _events) = Client::connect(short).await.unwrap();
+        client.send_with_id(group(), id, protocol::wire::Body::Text { text: "hi".to_owned() }).await.unwrap_err()
+    };
+    until("a refused message is known to be not sent", async || {
+        let error = refused_with(ErrorCode::Overloaded).await;
+        matches!(error, SendError::NotSent { client_msg_id, last: Some(_) } if client_msg_id == id)
+    })
+    .await;
+    until("an unknown outcome stays unknown", async || {
+        let error = refused_with(ErrorCode::OutcomeUnknown).await;
+        assert!(!matches!(error, SendError::NotSent { last: Some(_), .. }), "{error:?}");
+        matches!(error, SendError::Unknown { client_msg_id, last: Some(_) } if client_msg_id == id)
+    })
+    .await;
 
-    refuse(ErrorCode::Overloaded);
-    let text = || protocol::wire::Body::Text { text: "hi".to_owned() };
-    let error = client.send_with_id(group(), id, text()).await.unwrap_err();
-    assert!(matches!(error, SendError::NotSent { client_msg_id, last: Some(_) } if client_msg_id == id), "{error:?}");
-    refuse(ErrorCode::OutcomeUnknown);
-    let error = client.send_with_id(group(), id, text()).await.unwrap_err();
-    assert!(matches!(error, SendError::Unknown { client_msg_id, last: Some(_) } if client_msg_id == id), "{error:?}");
-    refuse(ErrorCode::Forbidden);
+    let double = double::start().await;
+    double.state.lock().unwrap().fates = [Fate::Refuse(ErrorCode::Forbidden)].into();
+    let (client, _events) = Client::connect(options(&double)).await.unwrap();
     assert!(matches!(client.send_text(group(), "x").await, Err(SendError::Rejected { .. })));
     assert!(matches!(client.send_text(group(), "x".repeat(70_000)).await, Err(SendError::TooLarge { .. })));
 }
@@ -173,9 +189,12 @@ async fn a_dead_first_node_is_passed_over_and_a_stranger_is_not_trusted() {
 
     let other = rcgen::generate_simple_self_signed(vec!["127.0.0.1".to_owned()]).unwrap();
     let tls = Tls::from_ca_pem(other.cert.pem().as_bytes()).unwrap();
-    let wary = ClientOptions { tls, connect_timeout: Duration::from_millis(500), ..options(&double) };
-    let error = Client::connect(wary).await.map(drop).unwrap_err();
-    assert!(matches!(&error, ConnectError::Unreachable { last } if last.contains("TLS")), "{error:?}");
+    until("the certificate is named as the reason", async || {
+        let wary = ClientOptions { tls: tls.clone(), connect_timeout: Duration::from_millis(500), ..options(&double) };
+        let error = Client::connect(wary).await.map(drop).unwrap_err();
+        matches!(&error, ConnectError::Unreachable { last } if last.contains("TLS"))
+    })
+    .await;
 
     // The time ends during the first attempt.
     let silent = std::net::TcpListener::bind("127.0.0.1:0").unwrap();

@@ -3,10 +3,9 @@
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 use std::collections::BTreeSet;
-use std::net::{SocketAddr, TcpListener};
 use std::path::Path;
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use bytes::Bytes;
 use chat::command::{ClusterCommand, Command, ConversationCommand, Outcome, RetentionCommand, UserCommand};
@@ -22,10 +21,12 @@ use rcgen::{BasicConstraints, CertificateParams, CertifiedIssuer, IsCa, KeyPair}
 use storage::{DirectoryIdentity, Engine, EngineOptions, NodeKey};
 use uuid::Uuid;
 
+use crate::support::until;
+use crate::three_nodes::free_peers;
+
 const CLUSTER: &str = "0190aaaa-0000-7000-8000-000000000003";
 const SHARDS: u16 = 1;
 const SHARD: ShardId = ShardId(1);
-const DEADLINE: Duration = Duration::from_secs(30);
 const DAY: u64 = 86_400_000;
 
 /// The time of a machine whose clock is wrong.
@@ -62,14 +63,7 @@ impl Stage {
         let mut params = CertificateParams::new(Vec::new()).unwrap();
         params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
         let issuer = CertifiedIssuer::self_signed(params, KeyPair::generate().unwrap()).unwrap();
-        let listeners: Vec<_> = (0..nodes).map(|_| TcpListener::bind("127.0.0.1:0").unwrap()).collect();
-        let address = |listener: &TcpListener| -> SocketAddr { listener.local_addr().unwrap() };
-        let peers = listeners
-            .iter()
-            .zip(1..)
-            .map(|(listener, id)| Peer { id, address: address(listener).to_string() })
-            .collect();
-        Self { dir: tempfile::tempdir().unwrap(), issuer, peers }
+        Self { dir: tempfile::tempdir().unwrap(), issuer, peers: free_peers(nodes) }
     }
 
     fn engine(&self, node: NodeId, dir: &Path) -> Engine {
@@ -161,15 +155,6 @@ fn app() -> AppId {
 
 fn with(peer: &str) -> ConversationId {
     ConversationId::private(user("alice"), user(peer))
-}
-
-async fn until(what: &str, mut condition: impl FnMut() -> bool) {
-    let started = Instant::now();
-    let mut looks = tokio::time::interval(Duration::from_millis(20));
-    while !condition() {
-        assert!(started.elapsed() < DEADLINE, "not in time: {what}");
-        looks.tick().await;
-    }
 }
 
 /// Founds the cluster, with an app that keeps messages for 30 days, and with two users that receive messages.

@@ -78,9 +78,11 @@ async fn a_copy_that_takes_long_to_install_is_sent_once_also_if_the_connection_b
 
     for _ in 0..3 {
         stage.send(10).await;
+        let others = &stage.nodes[..2];
+        others.iter().for_each(|node| node.heard.lost.lock().clear());
         link.cut();
         let reached = || [0, 1].map(|node| connected(&stage.nodes[node], DAMAGED));
-        until("they have lost it", || reached().contains(&false)).await;
+        until("they have lost it", || others.iter().any(|node| node.heard.lost.lock().contains(&DAMAGED))).await;
         until("they have found it again", || reached() == [true; 2]).await;
         // The node's other shards continue to work.
         stage.equal(OTHER, "meanwhile").await;
@@ -88,7 +90,7 @@ async fn a_copy_that_takes_long_to_install_is_sent_once_also_if_the_connection_b
     assert!(stage.status().applied < 100, "it was to be held");
     drop(hold);
     stage.equal(SHARD, "at the end").await;
-    assert_eq!(*stage.nodes[2].heard.0.lock(), [SHARD], "one copy was enough");
+    assert_eq!(*stage.nodes[2].heard.replaced.lock(), [SHARD], "one copy was enough");
     stage.stop().await;
 }
 

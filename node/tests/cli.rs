@@ -99,11 +99,11 @@ fn cluster_of_one() -> (TempDir, PathBuf) {
 #[test]
 fn the_key_that_signs_tokens_is_one_for_other_peoples_programs() {
     let (_temp, dir) = cluster_of_one();
-    let key = dir.join("apps/main.key");
-    let Ok(read) = Command::new("openssl").args(["pkey", "-noout", "-in", text(&key)]).output() else {
-        return println!("SKIPPED (tool): openssl");
-    };
-    assert!(read.status.success(), "{}", err(&read));
+    let key = std::fs::read_to_string(dir.join("apps/main.key")).unwrap();
+    // `openssl genpkey -algorithm ed25519` writes this form, PKCS #8 version 1. Many programs refuse version 2.
+    let secret = key.strip_prefix("-----BEGIN PRIVATE KEY-----\nMC4CAQAwBQYDK2VwBCIEI");
+    let secret = secret.and_then(|rest| rest.strip_suffix("\n-----END PRIVATE KEY-----\n"));
+    assert_eq!(secret.map(str::len), Some(43), "{key}");
 }
 
 #[test]

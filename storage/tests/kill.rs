@@ -1,12 +1,13 @@
 //! `kill -9` at random moments loses no acknowledged record.
 
-use crate::support::crash::{Writer, check, random};
+use crate::support::crash::{Writer, check, random, run_if_child};
 use crate::support::{create, open};
 
 const KILLS: usize = 8;
 
 #[test]
 fn no_acknowledged_record_is_lost_by_a_kill() {
+    run_if_child();
     let dir = tempfile::tempdir().unwrap();
     create(dir.path()).close();
     let mut acknowledged = 0;

@@ -11,20 +11,10 @@ use simulation::{
 
 /// Number of seeds within which each bug is found.
 const PATIENCE: u64 = 3;
-/// The same for bugs that few simulations reach.
-const RARE_SEEDS: u64 = 400;
 
 /// A number of seeds, each of which takes a second or two: `usual`, or `full` with `JOURNEY_SCALE=10`.
 fn sized(usual: u64, full: u64) -> u64 {
     if std::env::var("JOURNEY_SCALE").is_ok_and(|scale| scale != "1") { full } else { usual }
-}
-
-/// Whether one of `seeds` finds the planted bug. They run one after the other, because the first one usually does.
-#[expect(clippy::print_stdout, reason = "a later search can begin at this seed")]
-fn is_found(mut seeds: Range<u64>, options: Options) -> bool {
-    let found = seeds.find(|seed| simulate(*seed, options).broken.total() > 0);
-    println!("{:?}: seed {found:?}", options.planted);
-    found.is_some()
 }
 
 /// Runs the simulations of `seeds` on two threads.
@@ -129,20 +119,7 @@ fn planted_mistakes_are_found() {
     ];
     for bug in soon {
         let options = Options { planted: Some(bug), ..Options::default() };
-        assert!(is_found(0..PATIENCE, options), "{bug:?} is not found in {PATIENCE} stories");
-    }
-}
-
-#[test]
-fn planted_mistakes_with_files_are_found() {
-    // Most changes of the code change the stories, and a new search takes a quarter of an hour.
-    if sized(0, RARE_SEEDS) == 0 {
-        return println!("SKIPPED (journey): planted-bugs");
-    }
-    // Few simulations have nodes that leave at the right moment for these bugs. So each search begins at a seed that found
-    // its bug. Later changes may need another seed: the next ones are tried, too.
-    for (bug, first) in [(Bug::FilesLeftBehind, 168), (Bug::FileNamesDropped, 26), (Bug::FileNamedOnce, 22)] {
-        let options = Options { kind: ClusterKind::Sharded, planted: Some(bug), ..Options::default() };
-        assert!(is_found(first..first + RARE_SEEDS, options), "{bug:?} is not found in {RARE_SEEDS} stories");
+        let is_found = (0..PATIENCE).any(|seed| simulate(seed, options).broken.total() > 0);
+        assert!(is_found, "{bug:?} is not found in {PATIENCE} stories");
     }
 }

@@ -54,6 +54,11 @@ impl SignalCorpus {
     }
 }
 
+/// Whether an alarm is about the large office whose users share one address.
+pub fn names_the_office(alarm: &str) -> bool {
+    alarm.contains(benign::CROWD) || alarm.contains(&format!("ip={}", benign::office().ip))
+}
+
 #[cfg(test)]
 mod tests {
     use std::sync::Arc;
@@ -61,29 +66,6 @@ mod tests {
     use security::detect::Ruleset;
 
     use super::*;
-
-    /// A smaller week, and another one with `JOURNEY_SCALE=10`. The published figures are from more and larger ones, made
-    /// by the command.
-    #[test]
-    fn attacks_are_found_and_people_are_left_alone() {
-        judged(12);
-        if std::env::var("JOURNEY_SCALE").is_ok_and(|scale| scale != "1") {
-            judged(11);
-        }
-    }
-
-    fn judged(seed: u64) {
-        let corpus = SignalCorpus::generate(seed, 50_000);
-        assert!(corpus.benign_logins() >= 47_500, "{}", corpus.benign_logins());
-        let score = replay(&corpus, &Arc::new(Ruleset::shipped()));
-        assert!(score.recall() >= 0.99, "{score:#?}");
-        assert!(score.false_alarms.len() <= 5, "{:#?}", score.false_alarms);
-        // A10 may report five hundred new accounts from one address: it restricts no user.
-        let office = format!("ip={}", benign::office().ip);
-        let held =
-            |alarm: &&String| (alarm.contains(benign::CROWD) || alarm.contains(&office)) && !alarm.starts_with("A10");
-        assert_eq!(score.false_alarms.iter().find(held), None);
-    }
 
     #[test]
     fn a_seed_makes_the_same_week_again_and_another_seed_another() {

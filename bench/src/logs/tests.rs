@@ -1,5 +1,4 @@
 use std::collections::BTreeSet;
-use std::path::PathBuf;
 
 use super::*;
 
@@ -46,24 +45,12 @@ fn bytes_that_are_no_text_are_replaced_and_control_characters_left_out() {
     assert_eq!(texts, ["caf\u{fffd}", "bold\ttab"]);
 }
 
-/// The sample logs are beside the checkout on the machines that measure. Elsewhere only the excerpt above is tested.
 #[test]
-fn every_line_of_the_real_logs_is_understood() {
-    let dir = PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("../../shared/data/ubuntu-irc");
-    let Ok(entries) = std::fs::read_dir(&dir) else { return };
-    let mut nicks = BTreeSet::new();
-    let mut messages = 0;
-    for path in entries.map(|entry| entry.unwrap().path()).filter(|path| path.extension().is_some_and(|e| e == "txt")) {
-        let bytes = std::fs::read(&path).unwrap();
-        let log = parse_log("log", &bytes);
-        let text = String::from_utf8_lossy(&bytes);
-        let clocked = text.lines().filter(|line| line.starts_with('[')).count();
-        // Only messages without text are left out: at most two in any of the logs.
-        assert!(clocked - log.messages.len() <= 2, "{path:?}: {clocked} {}", log.messages.len());
-        messages += log.messages.len();
-        nicks.extend(log.messages.into_iter().map(|message| message.nick));
-    }
+fn every_line_of_a_real_log_is_understood() {
+    let log = parse_log("excerpt", EXCERPT);
+    let clocked = String::from_utf8_lossy(EXCERPT).lines().filter(|line| line.starts_with('[')).count();
+    assert_eq!(log.messages.len(), clocked);
+    let nicks: BTreeSet<_> = log.messages.into_iter().map(|message| message.nick).collect();
     let users: BTreeSet<_> = nicks.iter().map(|nick| user_id(nick)).collect();
-    // 3,394 nicks are in angle brackets: two of them never wrote any text, and three others only sent actions.
-    assert_eq!((nicks.len(), users.len(), messages), (3_395, 3_395, 37_962));
+    assert_eq!((nicks.len(), users.len()), (12, 12));
 }

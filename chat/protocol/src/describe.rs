@@ -1,5 +1,5 @@
 //! Generates the description of the client protocol, docs/asyncapi.json (AsyncAPI 3.0), from the types of the frames. Only
-//! compiled for tests. `GOLDEN=write cargo test -p protocol describe` updates the document.
+//! compiled for tests. `just generate` updates the document.
 
 mod forms;
 
@@ -190,14 +190,17 @@ fn forbid_unknown_fields(schema: &mut Value, is_part: bool) {
 }
 
 #[test]
-fn the_document_is_what_the_types_say() {
+fn generated_asyncapi_is_what_the_types_say() {
     let generated = serde_json::to_string_pretty(&asyncapi()).unwrap() + "\n";
     if std::env::var_os("GOLDEN").is_some_and(|value| value == "write") {
         fs::write(document_path(), &generated).unwrap();
     }
     let stored = fs::read_to_string(document_path()).unwrap_or_default();
     let difference = generated.lines().zip(stored.lines()).find(|(made, written)| made != written);
-    assert!(generated == stored, "docs/asyncapi.json differs from the types (GOLDEN=write updates it): {difference:?}");
+    assert!(
+        generated == stored,
+        "docs/asyncapi.json differs from the types (`just generate` updates it): {difference:?}"
+    );
 }
 
 #[test]

@@ -1,5 +1,5 @@
 //! Checks that the cost of a parser grows in a line with its input. The module is also compiled into the tests of other
-//! crates.
+//! crates. Time and memory are only judged in the journeys, which run all tests with `grows_in_a_line` in their names.
 
 use std::time::{Duration, Instant};
 
@@ -17,10 +17,15 @@ const MAX_MEMORY_BYTES: usize = 512 << 20;
 const MEMORY_PER_BYTE: usize = 400;
 const BASE_MEMORY_BYTES: usize = 32 << 20;
 
-/// Runs `parse` with an `input` of about `limit` bytes, and compares its cost with that of a small one.
+/// Runs `parse` with an `input` of about `limit` bytes, and with `JOURNEY_SCALE=10` compares its cost with that of a
+/// small one.
 pub(crate) fn assert_linear<T>(what: &str, limit: usize, input: impl Fn(usize) -> T, mut parse: impl FnMut(&T)) {
-    let small = input(limit / FACTOR as usize);
     let large = input(limit);
+    let is_journey = std::env::var("JOURNEY_SCALE").is_ok_and(|scale| scale != "1");
+    if !is_journey {
+        return parse(&large);
+    }
+    let small = input(limit / FACTOR as usize);
     let mut measure = |input: &T| {
         let started = Instant::now();
         parse(input);

@@ -111,6 +111,8 @@ impl OutgoingCopy<'_> {
 
 #[cfg(test)]
 mod tests {
+    use futures_util::FutureExt;
+
     use super::*;
 
     const MS: Duration = Duration::from_millis(1);
@@ -147,14 +149,13 @@ mod tests {
 
     #[tokio::test]
     async fn one_copy_leaves_at_a_time_and_the_metadata_group_waits_for_none() {
-        let copies = ShardCopies::new(10_000_000);
+        let copies = ShardCopies::new(10_000);
         let first = copies.start_outgoing(ShardId(1)).await.unwrap();
         assert!(copies.start_outgoing(ShardId(2)).await.is_none());
-        let began = Instant::now();
-        copies.start_outgoing(ShardId::META).await.unwrap().sent(1 << 30).await;
-        assert!(began.elapsed() < 50 * MS);
-        first.sent(2_000_000).await;
-        assert!(began.elapsed() >= 100 * MS);
+        let of_metadata = copies.start_outgoing(ShardId::META).await.unwrap();
+        // At this rate, so many bytes take more than a day.
+        assert!(of_metadata.sent(1 << 30).now_or_never().is_some());
+        assert!(first.sent(1 << 30).now_or_never().is_none());
         drop(first);
         assert!(copies.start_outgoing(ShardId(2)).await.is_some());
     }

@@ -1,7 +1,7 @@
 //! Three nodes in one process, with real TLS on loopback and real storage. The third one stops and restarts.
 #![allow(clippy::unwrap_used, reason = "this is test code outside a test function")]
 
-use std::net::{SocketAddr, TcpListener};
+use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -24,27 +24,34 @@ pub(crate) const SHARDS: u16 = 2;
 /// Led by the third node while all nodes are healthy.
 pub(crate) const SHARD: ShardId = ShardId(2);
 pub(crate) const CLUSTER: &str = "0190aaaa-0000-7000-8000-000000000002";
-pub(crate) const DEADLINE: Duration = Duration::from_secs(90);
+/// It only detects hangs.
+pub(crate) const DEADLINE: Duration = Duration::from_secs(120);
 /// Longer than any test takes.
 pub(crate) const NEVER: Duration = Duration::from_secs(100_000);
 /// The node that is damaged.
 pub(crate) const DAMAGED: NodeId = 3;
 
-/// Records the shards that were replaced by a copy.
 #[derive(Default)]
-pub(crate) struct Heard(pub(crate) Mutex<Vec<ShardId>>);
+pub(crate) struct Heard {
+    /// The shards that were replaced by a copy.
+    pub(crate) replaced: Mutex<Vec<ShardId>>,
+    /// The peers whose connections have ended.
+    pub(crate) lost: Mutex<Vec<NodeId>>,
+}
 
 impl ApplyListener for Heard {
     fn applied(&self, _: ShardId, _: u64, _: AppliedEvents) {}
     fn jumped(&self, shard: ShardId, _: u64) {
-        self.0.lock().push(shard);
+        self.replaced.lock().push(shard);
     }
     fn leadership(&self, _: ShardId, _: bool) {}
 }
 
 impl PeerService for Heard {
     fn on_message(&self, _: NodeId, _: Bytes) {}
-    fn lost(&self, _: NodeId) {}
+    fn lost(&self, peer: NodeId) {
+        self.lost.lock().push(peer);
+    }
 }
 
 pub(crate) struct Node {
@@ -75,11 +82,8 @@ impl Stage {
         let mut params = CertificateParams::new(Vec::new()).unwrap();
         params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
         let issuer = CertifiedIssuer::self_signed(params, KeyPair::generate().unwrap()).unwrap();
-        let listeners: Vec<_> = (0..3).map(|_| TcpListener::bind("127.0.0.1:0").unwrap()).collect();
-        let address = |listener: &TcpListener| -> SocketAddr { listener.local_addr().unwrap() };
-        let listens: Vec<SocketAddr> = listeners.iter().map(address).collect();
-        drop(listeners);
-        let peers = listens.iter().zip(1..).map(|(address, id)| Peer { id, address: address.to_string() }).collect();
+        let peers = crate::three_nodes::free_peers(3);
+        let listens = peers.iter().map(|peer| peer.address.parse().unwrap()).collect();
         let dir = tempfile::tempdir().unwrap();
         let mut stage = Self { dir, issuer, peers, listens, nodes: Vec::new(), sent: 0, housekeeping };
         for node in 1..=3 {

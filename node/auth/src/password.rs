@@ -263,16 +263,11 @@ mod tests {
     #[tokio::test]
     async fn many_new_users_leave_a_turn_to_logins() {
         let passwords = Passwords::new(2, 1, Duration::from_secs(60));
-        let hashed = (0..8).map(|_| passwords.hash("correct horse"));
-        let logins = async {
-            for _ in 0..4 {
-                assert_eq!(passwords.verify(&app(), "correct horse", DUMMY_HASH).await, Ok(false));
-            }
-            passwords.observable_state().computed
-        };
-        let (hashes, computed) = futures_util::join!(futures_util::future::join_all(hashed), logins);
-        assert!(hashes.iter().all(Result::is_ok), "all are computed");
-        assert!(computed < 12, "four logins did not wait for eight imports: {computed}");
+        let mut hashed = Box::pin(futures_util::future::join_all((0..8).map(|_| passwords.hash("correct horse"))));
+        // All get in line, and then stand still. A login behind them would never have its turn.
+        assert!(futures_util::FutureExt::now_or_never(&mut hashed).is_none());
+        assert_eq!(passwords.verify(&app(), "correct horse", DUMMY_HASH).await, Ok(false));
+        assert!(hashed.await.iter().all(Result::is_ok), "all are computed");
     }
 
     #[tokio::test]

@@ -46,6 +46,7 @@ impl SharedBarrier {
 mod tests {
     use std::cell::Cell;
 
+    use futures_util::FutureExt;
     use futures_util::future::join_all;
 
     use super::*;
@@ -84,10 +85,10 @@ mod tests {
     async fn without_an_age_no_call_gets_an_older_answer_and_barriers_keep_their_interval() {
         let shared = SharedBarrier::default();
         let interval = Duration::from_millis(20);
-        let started = Instant::now();
         let count = barriers(&shared, Duration::ZERO, interval, Ok(())).await;
         assert_eq!(count, 2, "one for the first call, and one for those that came while it ran");
         assert_eq!(barriers(&shared, Duration::ZERO, interval, FAILED).await, 1);
-        assert!(started.elapsed() >= 2 * interval);
+        let early = shared.pass(Duration::ZERO, Duration::from_secs(3_600), async { Ok(()) });
+        assert_eq!(early.now_or_never(), None);
     }
 }

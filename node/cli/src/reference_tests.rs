@@ -1,5 +1,5 @@
 //! Generates `docs/reference/commands.md` and a page for each group of commands from the command line, and
-//! `settings.md` from the configuration with all keys. `GOLDEN=write cargo test -p campanile-cli reference` updates them.
+//! `settings.md` from the configuration with all keys. `just generate` updates them.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
@@ -210,7 +210,7 @@ fn settings_page() -> String {
 }
 
 #[test]
-fn the_pages_of_commands_and_settings_are_what_the_code_has() {
+fn generated_pages_of_commands_and_settings_are_what_the_code_has() {
     let (index, groups) = command_pages();
     is_page("commands.md", &index);
     is_page("settings.md", &settings_page());

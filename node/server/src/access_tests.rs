@@ -1,5 +1,5 @@
 //! Generates `docs/reference/access.md` from the code: the rights for each request, its cost before authentication, and
-//! its audit records. `GOLDEN=write cargo test -p node-server --lib access` updates the page.
+//! its audit records. `just generate` updates the page.
 
 mod admin_pages;
 mod calls_and_files;
@@ -346,7 +346,7 @@ fn document() -> String {
 }
 
 #[test]
-fn the_table_of_access_is_what_the_code_does() {
+fn generated_table_of_access_is_what_the_code_does() {
     is_page("access.md", &document());
 }
 

@@ -18,5 +18,5 @@ pub(crate) fn is_page(name: &str, generated: &str) {
     }
     let written = fs::read_to_string(&path).unwrap_or_default();
     let differs = generated.lines().zip(written.lines()).find(|(made, written)| made != written);
-    assert!(generated == written, "docs/reference/{name} is outdated (GOLDEN=write updates it): {differs:?}");
+    assert!(generated == written, "docs/reference/{name} is outdated (`just generate` updates it): {differs:?}");
 }

@@ -40,8 +40,8 @@ fn apply(state: &StateStore, index: u64) {
     state.apply([(state_key(index), Some(Bytes::from(vec![b'x'; 100])))], applied(1, index)).unwrap();
 }
 
-/// Runs the child. It is called by a test function, which does nothing in the parent process.
-pub(crate) fn child_role() {
+/// Writes for ever in a child process, and returns at once in any other. `CHILD_TEST` begins with it.
+pub(crate) fn run_if_child() {
     let Some(dir) = std::env::var_os(DIR) else { return };
     let engine = match std::env::var_os(COMPACT) {
         Some(_) => Engine::open_compacted(options(Path::new(&dir)), Compaction::Now).unwrap().0,
@@ -161,7 +161,7 @@ impl Writer {
 
     pub(crate) fn start_with(dir: &Path, environment: &[(&str, &str)]) -> Self {
         let mut child = Command::new(std::env::current_exe().unwrap())
-            .args(["child_role", "--exact", "--nocapture"])
+            .args([crate::CHILD_TEST, "--exact", "--nocapture"])
             .env(DIR, dir)
             .envs(environment.iter().copied())
             .stdout(Stdio::piped())

@@ -1,4 +1,4 @@
-//! The texts and positions of all problems: `golden/config-problems.txt`. `GOLDEN=write` updates it.
+//! The texts and positions of all problems: `golden/config-problems.txt`. `just generate` updates it.
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
@@ -178,7 +178,7 @@ const ENVIRONMENT: [(&str, &str); 12] = [
 ];
 
 #[test]
-fn problems_keep_their_texts_and_positions() {
+fn generated_list_of_problems_has_their_texts_and_positions() {
     let environment = ENVIRONMENT.map(|(name, value)| (name.to_owned(), value.to_owned())).into();
     let nothing = BTreeMap::new();
     let mut found = String::new();
@@ -199,5 +199,5 @@ fn problems_keep_their_texts_and_positions() {
     if std::env::var_os("GOLDEN").is_some_and(|value| value == "write") {
         std::fs::write(&path, &found).unwrap();
     }
-    assert_eq!(found, std::fs::read_to_string(&path).unwrap_or_default());
+    assert_eq!(found, std::fs::read_to_string(&path).unwrap_or_default(), "`just generate` updates the list");
 }

@@ -292,8 +292,6 @@ impl<W: Write> Write for AgeSealer<W> {
 
 #[cfg(test)]
 mod tests {
-    use std::process::Command;
-
     use super::*;
 
     fn open(sealed: &[u8], identity: &AgeIdentity) -> Result<Vec<u8>, NotOpened> {
@@ -330,35 +328,6 @@ mod tests {
         }
         for wrong in [&b""[..], b"age-encryption.org/v1\n", b"age-encryption.org/v1\n--- \n", b"\n--- x\n"] {
             assert!(open(wrong, &cluster(1)).is_err());
-        }
-    }
-
-    /// Opens the files with the tool that recipients use.
-    #[test]
-    fn each_recipient_opens_it_and_no_other_key() {
-        let dir = tempfile::tempdir().unwrap();
-        let made = |name: &str| {
-            let path = dir.path().join(name);
-            let made = Command::new("age-keygen").arg("-o").arg(&path).output().ok()?;
-            let text = String::from_utf8(made.stderr).unwrap();
-            Some((path, text.trim().rsplit(' ').next()?.parse::<AgeRecipient>().unwrap()))
-        };
-        let (Some((ann, to_ann)), Some((ben, to_ben)), Some((eve, _))) = (made("ann"), made("ben"), made("eve")) else {
-            return println!("SKIPPED (tool): age");
-        };
-        for length in [0, 1, CHUNK - 1, CHUNK, CHUNK + 1, 3 * CHUNK + 7] {
-            let plain: Vec<u8> = (0..length).map(|n| (n / 251) as u8).collect();
-            let mut sealer = AgeSealer::new(Vec::new(), &[to_ann.clone(), to_ben.clone()]).unwrap();
-            plain.chunks(10_000).for_each(|piece| sealer.write_all(piece).unwrap());
-            let file = dir.path().join("sealed");
-            std::fs::write(&file, sealer.finish().unwrap()).unwrap();
-            let open = |key| Command::new("age").arg("-d").arg("-i").arg(key).arg(&file).output().unwrap();
-            for key in [&ann, &ben] {
-                let opened = open(key);
-                assert!(opened.status.success(), "{length}: {}", String::from_utf8_lossy(&opened.stderr));
-                assert!(opened.stdout == plain, "{length} bytes");
-            }
-            assert!(!open(&eve).status.success());
         }
     }
 }

@@ -22,7 +22,7 @@ fn row(Endpoint { method, path, access, audit, sentence, .. }: &Endpoint) -> Str
 }
 
 #[test]
-fn each_request_of_the_admin_api_has_one_row_with_its_roles() {
+fn generated_pages_of_the_admin_api_have_each_request_with_its_roles() {
     let mut unlisted: Vec<&Endpoint> = ENDPOINTS.iter().filter(|endpoint| endpoint.access != Access::Open).collect();
     for name in PAGES {
         let written = fs::read_to_string(page_path(name)).unwrap();

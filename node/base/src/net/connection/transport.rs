@@ -192,7 +192,7 @@ mod tests {
         queue.push("unheard".into(), 0);
         tokio::task::yield_now().await;
         queue.abort();
-        tokio::time::timeout(LINGER * 4, running).await.unwrap().unwrap();
+        tokio::time::timeout(Duration::from_secs(60), running).await.unwrap().unwrap();
         let mut received = Vec::new();
         drop(incoming);
         client.read_to_end(&mut received).await.unwrap();

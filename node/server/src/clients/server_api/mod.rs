@@ -306,6 +306,19 @@ mod tests {
 
     use super::*;
 
+    #[test]
+    fn generated_openapi_is_what_the_endpoints_say() {
+        let path = crate::golden::page_path("../openapi.json");
+        let described = serde_json::to_value(document()).unwrap();
+        // Values are compared, because extensions have no fixed order.
+        let stored: Option<serde_json::Value> = serde_json::from_slice(&std::fs::read(&path).unwrap_or_default()).ok();
+        if stored != Some(described) {
+            let may_write = std::env::var_os("GOLDEN").is_some_and(|value| value == "write");
+            assert!(may_write, "docs/openapi.json is outdated (`just generate` updates it)");
+            std::fs::write(path, serde_json::to_string_pretty(&document()).unwrap() + "\n").unwrap();
+        }
+    }
+
     /// Counts the attributes in the sources, so that an endpoint that is missing in `endpoints!` is noticed.
     #[test]
     fn every_endpoint_that_is_written_is_described_and_served() {

@@ -22,7 +22,7 @@ use uuid::Uuid;
 
 const MIB: u64 = 1024 * 1024;
 /// The size of a part, which is also the memory that an upload needs. The smallest one that S3 accepts.
-const PART_BYTES: u64 = 5 * MIB;
+pub(super) const PART_BYTES: u64 = 5 * MIB;
 /// Maximum number of parts in S3.
 const PARTS: u64 = 10_000;
 /// The longest silence of the store, including the time to send a part.

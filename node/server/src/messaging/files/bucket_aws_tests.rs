@@ -13,7 +13,7 @@ use tokio::net::{TcpListener, TcpStream};
 
 use super::*;
 
-/// A second of these tests stands for this many.
+/// With `JOURNEY_SCALE=10`, a second of these tests stands for this many. A busy machine would miss such timeouts.
 const SPEED: u32 = 30;
 /// The store takes longer to put parts together than it may be silent, and sends a space after each pause.
 const SPACES: usize = 40;
@@ -64,8 +64,9 @@ impl AwsStandIn {
             }
         });
         let proxy = OutboundProxy::default();
+        let speed = if std::env::var("JOURNEY_SCALE").is_ok_and(|scale| scale != "1") { SPEED } else { 1 };
         let bucket =
-            Bucket::with_timeouts(&section, &proxy, None, READ_TIMEOUT / SPEED, REQUEST_TIMEOUT / SPEED).unwrap();
+            Bucket::with_timeouts(&section, &proxy, None, READ_TIMEOUT / speed, REQUEST_TIMEOUT / speed).unwrap();
         (store, bucket, dir)
     }
 
@@ -167,4 +168,17 @@ async fn a_store_may_take_long_to_put_a_large_file_together() {
     bucket.put(file, &path).await.unwrap();
     assert_eq!(store.bytes_of(file), size);
     assert_eq!(store.objects.lock().completions, 1);
+}
+
+#[tokio::test]
+async fn of_a_file_that_became_shorter_nothing_is_there() {
+    let (store, bucket, dir) = AwsStandIn::start(Versioning::Off).await;
+    let path = dir.path().join("sealed");
+    std::fs::write(&path, [7; 9]).unwrap();
+    let file = Uuid::new_v4();
+    let mut upload = bucket.store.put_multipart(&bucket.object(file)).await.unwrap();
+    let sent = send_parts(upload.as_mut(), &mut File::open(&path).await.unwrap(), 10).await;
+    assert!(matches!(sent, Err(BucketError::File(_))), "{sent:?}");
+    assert_eq!(bucket.size(file).await.unwrap(), None);
+    assert_eq!(store.objects.lock().completions, 0);
 }

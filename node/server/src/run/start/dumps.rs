@@ -21,8 +21,10 @@ mod tests {
 
     #[test]
     fn nothing_is_dumped_from_then_on() {
+        // Only root may raise a hard limit of zero.
+        let was_zero = getrlimit(Resource::Core).maximum == Some(0);
         disable();
-        assert_eq!(getrlimit(Resource::Core).current, Some(1));
+        assert!(getrlimit(Resource::Core).current == Some(1) || was_zero);
         let grown = setrlimit(Resource::Core, Rlimit { current: Some(2), maximum: Some(1) });
         assert!(grown.is_err(), "it cannot be undone");
     }

@@ -134,9 +134,9 @@ fn a_metrics_token_is_not_the_one_it_is_made_of() {
     assert_ne!(*token, *metrics_token("another admin token"));
 }
 
-/// `docs/reference/metrics.md` has every metric. `GOLDEN=write cargo test -p node-server --lib metrics` writes it again.
+/// `docs/reference/metrics.md` has every metric. `just generate` writes it again.
 #[test]
-fn the_reference_has_every_metric() {
+fn generated_reference_has_every_metric() {
     let text = page(readings(), MetricsFormat::Prometheus).unwrap();
     let mut labels: BTreeMap<&str, &str> = BTreeMap::new();
     for line in text.lines().filter(|line| !line.starts_with('#')) {

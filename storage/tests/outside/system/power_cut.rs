@@ -2,7 +2,7 @@
 //! records that were acknowledged before. Meanwhile the database is busy: shards are refilled and copied for a backup,
 //! and every other time the database is compacted.
 //!
-//! `CAMPANILE_POWER_CUTS=100 cargo test --release -p storage --test engine power_cut -- --nocapture` makes 100 of them.
+//! `CAMPANILE_POWER_CUTS=100 cargo test --release -p storage --test outside -- --nocapture` makes 100 of them.
 
 #![allow(clippy::unwrap_used, clippy::print_stdout, reason = "helpers of tests are test code too")]
 
@@ -11,7 +11,7 @@ use std::process::Command;
 
 use rustix::process::{Signal, WaitId, WaitIdOptions, kill_process, waitid};
 
-use crate::support::crash::{Acks, BUSY, COMPACT, Writer, check, random};
+use crate::support::crash::{Acks, BUSY, COMPACT, Writer, check, random, run_if_child};
 use crate::support::{create, open, sized};
 
 /// Power cuts of one database. Every check reads all of its records, so a new one is made after that.
@@ -106,14 +106,10 @@ fn cuts_of_one(dir: &Path, cuts: usize, first: usize) -> Result<(), String> {
 
 #[test]
 fn no_acknowledged_record_is_lost_by_a_power_cut() {
-    if Command::new("mkfs.ext4").arg("-V").output().is_err() {
-        return println!("SKIPPED (tool): mkfs.ext4");
-    }
+    run_if_child();
     let cuts = std::env::var("CAMPANILE_POWER_CUTS").map_or(sized(2, 4), |cuts| cuts.parse().unwrap());
     for first in (0..cuts).step_by(CUTS_OF_ONE) {
         let dir = tempfile::tempdir().unwrap();
-        if let Err(reason) = cuts_of_one(dir.path(), CUTS_OF_ONE.min(cuts - first), first) {
-            return println!("SKIPPED (machine): {reason}");
-        }
+        cuts_of_one(dir.path(), CUTS_OF_ONE.min(cuts - first), first).expect("root can make and mount an image");
     }
 }

@@ -1,11 +1,9 @@
-//! Runs a small load against each system to compare with, using the binary like a user. The broadcast server is always
-//! tested. The others are programs that must be installed (bench/systems/install.sh), and are only tested with
-//! `CAMPANILE_RIVALS=1`.
+//! Runs a small load against each system to compare with, using the binary like a user. NATS and ejabberd must be
+//! installed: `bench/systems/install.sh`.
 
 use std::process::Command;
 
 use anyhow::Result;
-use bench::progress::Progress;
 
 /// Loads four groups of three users for a second. Every delivery is checked.
 fn load(system: &str) -> Result<()> {
@@ -20,16 +18,6 @@ fn load(system: &str) -> Result<()> {
     Ok(())
 }
 
-/// Prints a message if the test is skipped.
-fn load_if_asked(system: &str) -> Result<()> {
-    if std::env::var_os("CAMPANILE_RIVALS").is_some() {
-        return load(system);
-    }
-    Progress::Lines
-        .print_line(&format!("skipped: {system} is loaded with CAMPANILE_RIVALS=1 (bench/systems/install.sh)"));
-    Ok(())
-}
-
 #[test]
 fn the_broadcast_server_keeps_every_check() -> Result<()> {
     load("bare")
@@ -37,10 +25,10 @@ fn the_broadcast_server_keeps_every_check() -> Result<()> {
 
 #[test]
 fn nats_keeps_every_check() -> Result<()> {
-    load_if_asked("nats-fsync")
+    load("nats-fsync")
 }
 
 #[test]
 fn ejabberd_keeps_every_check() -> Result<()> {
-    load_if_asked("ejabberd")
+    load("ejabberd")
 }

@@ -1,0 +1,6 @@
+//! Loads and long searches: `just journeys PART`.
+
+mod corpus;
+mod live;
+mod planted_bugs;
+mod rivals;
