@@ -3,6 +3,7 @@
 
 import { mkdir, readdir, readFile, rm, writeFile } from "node:fs/promises";
 import { dirname, extname, join } from "node:path";
+import { stamp } from "../../scripts/stamp.js";
 import { buildNodeFiles, buildPackage, HERE, NODE_PAGE, rustModule } from "./bundle.js";
 
 /** Leaves alone what is right already: cargo does not compile again, and two packs can run at once. @param {string} folder @param {Map<string, string>} files */
@@ -20,4 +21,5 @@ if (process.argv[2] === "package") await write(join(HERE, "dist"), await buildPa
 else {
   const files = await buildNodeFiles();
   await write(join(NODE_PAGE, "built"), files.set("mod.rs", rustModule(files.keys())));
+  stamp(join(HERE, "../scripts/bundle.stamp"));
 }

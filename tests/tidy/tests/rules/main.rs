@@ -1,7 +1,9 @@
 //! The rules of the house, read from the source text: who may use what, how long things are, which calls are never
 //! made and what stands for them. Every failure names file, line and the way out.
 
+mod generated;
 mod rooms;
+mod tiers;
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -223,19 +225,18 @@ fn forbidden_calls_are_not_made() {
 
 /// `(file, why)`: tests that pause, with their reason.
 const POLLERS: &[(&str, &str)] = &[
-    ("cluster/tests/three_nodes.rs", "leaders and applied positions of other replicas are only to be asked for"),
+    ("cluster/tests/three_nodes.rs", "the states of other replicas are only to be asked for"),
     ("node/server/src/messaging/files/bucket_aws_tests.rs", "the stand-in for S3 is slow on purpose"),
     ("tests/src/lib.rs", "real processes are watched from outside: ports, status, logs"),
     ("tests/src/slow_mail.rs", "stands for a mail server that is slow"),
-    ("tests/tests/many_files.rs", "measures the CPU time that idle nodes use in a fixed time"),
-    ("tests/tests/event_polling.rs", "the same"),
 ];
 
 #[test]
 fn tests_wait_on_conditions() {
     let sources = sources();
     let checked = sources.iter().filter(|source| !POLLERS.iter().any(|(path, _)| *path == source.path));
-    let checked = checked.filter(|source| source.mentions("sleep"));
+    // A journey may measure what happens in a fixed time.
+    let checked = checked.filter(|source| source.mentions("sleep") && !tiers::is_in(source, "journeys"));
     let sleeps = |line: &str, test: bool| test && (line.contains("sleep(") || line.contains("sleep_until("));
     let instead =
         "wait for what the test is about, with a deadline; a file that polls is listed in POLLERS with its reason";
@@ -270,7 +271,11 @@ fn nothing_is_left_over() {
         }
         for (at, line) in read(&path).lines().enumerate() {
             let word = words.iter().find(|word| names(line, word));
-            if let Some(found) = word.or_else(|| places.iter().find(|place| line.contains(place.as_str()))) {
+            // Tests have their temporary files below `target`.
+            let is_absolute = |(at, _): (usize, &str)| !line[..at].ends_with("target");
+            let place =
+                places.iter().find(|place| line.contains(*place) && line.match_indices(*place).any(is_absolute));
+            if let Some(found) = word.or(place) {
                 findings.push(format!("{path}:{}: {found}: {}", at + 1, line.trim()));
             }
         }
