@@ -53,6 +53,7 @@ export function checkOptions({ url, storage, ...options }) {
  */
 export function checkSendOptions(options) {
   for (const [name, value] of Object.entries(options ?? {})) {
-    demand(!value || !/^(only_?to|expires_?in_?ms|burn|file)$/i.test(name), `there is no option ${name}`);
+    const restricts = /^(only_?to|expires_?in_?ms|burn)$/i.test(name) && value && value.length !== 0;
+    demand(!restricts, `there is no option ${name}`);
   }
 }

@@ -71,7 +71,7 @@ test("options that cannot work are refused by name", () => {
 test("a message with an unknown option is not sent without it", () => {
   const chat = createClient({ url: "ws://127.0.0.1:1/v1/connect", user: "alice", getToken: () => "" });
   const bob = { user: "bob" };
-  for (const options of [{ only_to: ["bob"] }, { burn: true }, { file: new Blob(["a"]) }]) {
+  for (const options of [{ only_to: ["bob"] }, { burn: true }]) {
     assert.throws(() => chat.send(bob, "secret", options), /is no option/);
     assert.throws(() => createLater(chat).schedule(bob, "secret", 1, options), /is no option/);
   }

@@ -1,33 +1,33 @@
-// The client of the last release, from this repository's history, in one group with today's.
+// The client of the last release in one group with today's, and calls that worked with earlier releases.
 import assert from "node:assert/strict";
-import { spawnSync } from "node:child_process";
-import { mkdtemp, readFile, rm } from "node:fs/promises";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { readFile } from "node:fs/promises";
 import { test } from "node:test";
-import { fileURLToPath, pathToFileURL } from "node:url";
+import { gunzipSync } from "node:zlib";
 import { WebSocket } from "ws";
 import * as today from "../src/index.js";
-import { noNode, startNode, until } from "./node.js";
+import { startNode, until } from "./node.js";
 
-const root = fileURLToPath(new URL("../../..", import.meta.url));
-const [, commit] = /^commit=(\w+)$/m.exec(await readFile(join(root, "tests/scripts/last-release"), "utf8"));
-const archive = spawnSync("git", ["-C", root, "archive", commit, "client/js/package.json", "client/js/src"], {
-  maxBuffer: 16 << 20,
+const RELEASED = new URL("../../../tests/interfaces/released/client.mjs.gz", import.meta.url);
+
+test("a message is sent without the options that restrict nothing", (t) => {
+  const chat = today.createClient({ url: "ws://127.0.0.1:1/v1/connect", user: "alice", getToken: () => "" });
+  t.after(() => chat.close());
+  const bob = { user: "bob" };
+  // They wait for a connection until the client closes.
+  for (const options of [{ file: "4711" }, { only_to: [] }]) chat.send(bob, "hi", options).catch(() => {});
+  assert.equal(chat.getMessages(bob).items.length, 2);
 });
-const skip = noNode || (archive.status !== 0 && `machine: this checkout lacks the commit ${commit}`);
 
-test("the released client follows threads, polls and broadcasts as plain messages", { skip }, async (t) => {
-  const directory = await mkdtemp(join(tmpdir(), "campanile-released-"));
+test("the released client follows threads, polls and broadcasts as plain messages", async (t) => {
   const node = await startNode();
   const clients = [];
   t.after(async () => {
     for (const chat of clients) chat.close();
     await node.stop();
-    await rm(directory, { recursive: true });
   });
-  assert.equal(spawnSync("tar", ["-x", "-C", directory], { input: archive.stdout }).status, 0);
-  const released = await import(pathToFileURL(join(directory, "client/js/src/index.js")).href);
+  const released = await import(
+    `data:text/javascript;base64,${gunzipSync(await readFile(RELEASED)).toString("base64")}`
+  );
   const connect = async ({ createClient }, user, options) => {
     const getToken = () => node.users[user].token;
     const chat = createClient({ url: node.client, user, getToken, WebSocket, storage: false, ...options });

@@ -1,4 +1,4 @@
-import "./page/kit-YJNFHBKU.js";
-import "./page/chunk-UDPCWY4Q.js";
-import "./page/chunk-JLQN3GXP.js";
+import "./page/kit-LI7PB5W3.js";
+import "./page/chunk-75DWRMX3.js";
+import "./page/chunk-6ISMSZEE.js";
 import "./page/chunk-HYIF45QB.js";
