@@ -1,23 +1,24 @@
 //! Data of earlier releases opens, whole: in its data directory, and from its backup.
 //!
-//! `fixtures/level-N.tar.gz` is the directory of a cluster of one node of the last release with feature level N, killed with messages in
-//! its write-ahead log, and a backup made just before. `level-N.json` has the release's own answers for both conversations, and
-//! `level-N-files.json` the SHA-256 of each of their files. `level-N-answers.json` has its answers to other requests.
+//! `tests/fixtures/README.md` describes the data, and the answers that each release gave.
 
+use std::net::Ipv4Addr;
 use std::path::Path;
 
 use anyhow::{Context, Error, Result, ensure};
 use chat::ids::ShardId;
 use flate2::read::GzDecoder;
+use node_base::certificates::CertificateAuthority;
 use node_base::config::NodeConfig;
 use node_control::local::LocalCluster;
+use rcgen::{BasicConstraints, CertificateParams, IsCa, KeyPair};
 use serde_json::{Value, json};
 use sha2::{Digest, Sha256};
 use storage::damage::Database;
 use storage::{DirectoryFormat, Engine, SegmentSizes};
 use tempfile::TempDir;
 use tests::attachments::{address, ask, fetched};
-use tests::cli::done;
+use tests::cli::{Operator, done};
 use tests::raw::Raw;
 use tests::{DEADLINE, TestStage, until};
 
@@ -51,6 +52,12 @@ const LEVEL_6: Release = Release {
     files: include_str!("../../../fixtures/level-6-files.json"),
     answers: include_str!("../../../fixtures/level-6-answers.json"),
 };
+const LEVEL_7: Release = Release {
+    archive: "level-7.tar.gz",
+    histories: include_str!("../../../fixtures/level-7.json"),
+    files: include_str!("../../../fixtures/level-7-files.json"),
+    answers: include_str!("../../../fixtures/level-7-answers.json"),
+};
 
 /// Unpacks the directory, and gives its node ports that are free here.
 fn released(release: &Release) -> Result<(LocalCluster, TempDir)> {
@@ -62,7 +69,22 @@ fn released(release: &Release) -> Result<(LocalCluster, TempDir)> {
     let tens = (LocalCluster::free_port(1)? + 10) / 10;
     let moved = std::fs::read_to_string(&config)?.replace("127.0.0.1:2141", &format!("127.0.0.1:{tens}"));
     std::fs::write(&config, moved)?;
+    renew_certificates(&home, &NodeConfig::load(&config)?)?;
     Ok((LocalCluster::open(&home)?, dir))
+}
+
+/// The release's certificates expire. Its authority's key signs new ones.
+fn renew_certificates(home: &Path, config: &NodeConfig) -> Result<()> {
+    let key =
+        CertificateAuthority::open(&config.load_keys()?.node, &config.keys.ca_key, &config.peer.ca)?.private_key();
+    let mut params = CertificateParams::default();
+    params.is_ca = IsCa::Ca(BasicConstraints::Constrained(0));
+    let authority = CertificateAuthority::load(&params.self_signed(&KeyPair::from_pem(&key)?)?.pem(), &key)?;
+    let node = authority.node(&config.cluster.id, 1, Ipv4Addr::LOCALHOST.into())?;
+    std::fs::write(home.join("ca.pem"), &authority.pem)?;
+    std::fs::write(&config.peer.ca, &authority.pem)?;
+    std::fs::write(home.join("node-1/node.pem"), node.certificate)?;
+    Ok(std::fs::write(home.join("node-1/node.key"), node.private_key)?)
 }
 
 async fn connected(stage: &TestStage, user: &str) -> Result<Raw> {
@@ -100,10 +122,13 @@ async fn all_is_there(stage: &TestStage, release: &Release) -> Result<()> {
             }
         }
     }
-    for asked in serde_json::from_str::<Vec<Value>>(release.answers)? {
-        let mut user = connected(stage, asked["user"].as_str().context("a user")?).await?;
-        let now = ask(&mut user, 2, asked["request"].clone()).await?;
-        ensure!(is_kept(&asked["answer"], &now), "{asked} is not in {now}");
+    let answers: Vec<Value> = serde_json::from_str(release.answers)?;
+    for of_user in answers.chunk_by(|one, next| one["user"] == next["user"]) {
+        let mut user = connected(stage, of_user[0]["user"].as_str().context("a user")?).await?;
+        for asked in of_user {
+            let now = ask(&mut user, 2, asked["request"].clone()).await?;
+            ensure!(is_kept(&asked["answer"], &now), "{asked} is not in {now}");
+        }
     }
     Ok(())
 }
@@ -183,7 +208,7 @@ async fn data_with_files_of_an_earlier_release_opens_whole() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn data_with_threads_polls_and_folders_of_the_last_release_opens_whole() -> Result<()> {
+async fn data_with_threads_polls_and_folders_of_an_earlier_release_opens_whole() -> Result<()> {
     let (cluster, dir) = released(&LEVEL_6)?;
     let copies = cluster.dir().join("files").to_string_lossy().into_owned();
     let mut stage = TestStage::of(cluster, dir).await?;
@@ -233,17 +258,120 @@ async fn data_of_format_2_keeps_its_format_until_the_upgrade_and_survives_a_cras
 
 async fn its_backup_restores_whole(stage: &TestStage, release: &Release, more: &[&str]) -> Result<()> {
     let home = stage.cluster.dir();
-    let path = |name: &str| home.join(name).to_string_lossy().into_owned();
-    let key = path("backup.key");
-    let people = path("people.keys");
-    let to = path("again");
-    done(&["keys", "copy", "--config", &stage.config_file(1), "--key", &key, &people]).await?;
-    done(&["backup", "verify", &path("backup"), "--key", &key]).await?;
-    let port = LocalCluster::free_port(1)?.to_string();
-    let restore = ["backup", "restore", &path("backup"), "--key", &key, "--people", &people, "--to", &to];
-    done(&[&restore[..], &["--nodes", "1", "--port", &port], more].concat()).await?;
-    std::fs::create_dir_all(path("again/apps"))?;
-    std::fs::copy(path("apps/main.key"), path("again/apps/main.key"))?;
-    let again = TestStage::of(LocalCluster::open(Path::new(&to))?, tempfile::tempdir()?).await?;
+    let people = path(home, "people.keys");
+    done(&["keys", "copy", "--config", &stage.config_file(1), "--key", &path(home, "backup.key"), &people]).await?;
+    let again = restored(home, "backup", &[&["--people", people.as_str()], more].concat()).await?;
     all_is_there(&again, release).await
+}
+
+fn path(home: &Path, name: &str) -> String {
+    home.join(name).to_string_lossy().into_owned()
+}
+
+/// Verifies a backup in the fixture's directory, and starts a node from it.
+async fn restored(home: &Path, backup: &str, more: &[&str]) -> Result<TestStage> {
+    let backup = path(home, backup);
+    let key = path(home, "backup.key");
+    done(&["backup", "verify", &backup, "--key", &key]).await?;
+    let dir = tempfile::tempdir()?;
+    let to = path(dir.path(), "again");
+    let port = LocalCluster::free_port(1)?.to_string();
+    let restore = ["backup", "restore", &backup, "--key", &key, "--to", &to, "--nodes", "1", "--port", &port];
+    done(&[&restore[..], more].concat()).await?;
+    std::fs::create_dir_all(dir.path().join("again/apps"))?;
+    std::fs::copy(home.join("apps/main.key"), dir.path().join("again/apps/main.key"))?;
+    Box::pin(TestStage::of(LocalCluster::open(Path::new(&to))?, dir)).await
+}
+
+/// The two nightly backups of level 7.
+const FULL: &str = "backups/2026-12-29T135644Z";
+const INCREMENTAL: &str = "backups/2026-12-30T135657Z";
+/// What Alice wrote to Cara after each of them, and what she writes now.
+const AFTER_FULL: &str = "after the full backup";
+const AFTER_INCREMENTAL: &str = "only in the write-ahead log";
+const TODAY: &str = "and on it goes";
+
+/// Also compares what operators see, the audit records, and Alice's messages to Cara.
+async fn all_of_level_7_is_there(stage: &TestStage, home: &Path, to_cara: &[&str]) -> Result<()> {
+    Box::pin(all_is_there(stage, &LEVEL_7)).await?;
+    let config = stage.config_file(1);
+    let run = async |line: &str| done(&line.split(' ').chain(["--config", &config]).collect::<Vec<_>>()).await;
+    let commands: Value = serde_json::from_str(include_str!("../../../fixtures/level-7-commands.json"))?;
+    for (command, before) in commands.as_object().context("commands")? {
+        let now: Value = run(&format!("{command} --json")).await?.parse()?;
+        ensure!(is_kept(before, &now), "{command}: {before} is not in {now}");
+    }
+    let records = |lines: String| lines.lines().map(str::parse::<Value>).collect::<Result<Value, _>>();
+    let before = records(std::fs::read_to_string(home.join("audit.jsonl"))?)?;
+    let now = records(run("audit search --all-nodes --log login --user hugo").await?)?;
+    ensure!(is_kept(&before, &now), "{before} is not in {now}");
+
+    let history = json!({"type": "history", "conversation": "p:alice:cara"});
+    let page = ask(&mut connected(stage, "cara").await?, 2, history).await?;
+    let texts = page["events"].as_array().into_iter().flatten().filter_map(|event| event["body"]["text"].as_str());
+    ensure!(texts.eq(to_cara.iter().copied()), "{page}");
+    Ok(())
+}
+
+async fn the_hold_has_kept_a_recalled_text(stage: &TestStage) -> Result<()> {
+    let pia = Operator::hired(stage, "pia", "privacy", 1).await?;
+    let sam = Operator::hired(stage, "sam", "security", 1).await?;
+    let file = path(stage.cluster.dir(), "hugo.zip");
+    pia.does(&["disclosure", "ask", "hugo", "--part", "all", "--case", "17", "--reason", "ordered"]).await?;
+    sam.does(&["disclosure", "agree", "1"]).await?;
+    pia.does(&["disclosure", "fetch", "1", "--to", &file]).await?;
+    let mut archive = zip::ZipArchive::new(std::fs::File::open(file)?)?;
+    let mut all = String::new();
+    for index in 0..archive.len() {
+        all += &std::io::read_to_string(archive.by_index(index)?)?;
+    }
+    ensure!(all.contains("recalled under a hold"), "{all}");
+    Ok(())
+}
+
+/// Writes one more message, and makes the next nightly backup beside those of the release. Returns its report.
+async fn write_and_back_up(stage: &TestStage, home: &Path) -> Result<Value> {
+    let body = json!({"kind": "text", "text": TODAY});
+    let send = json!({"type": "send", "to": {"user": "cara"}, "client_msg_id": uuid::Uuid::now_v7(), "body": body});
+    let acked = ask(&mut connected(stage, "alice").await?, 2, send).await?;
+    ensure!(acked["type"] == "ack", "{acked}");
+    let key = path(home, "backup.key");
+    let to = path(home, "backups");
+    Ok(done(&["backup", "run", "--config", &stage.config_file(1), "--key", &key, "--to", &to, "--json"])
+        .await?
+        .parse()?)
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn data_with_segments_of_the_last_release_opens_whole_and_its_nightly_backups_go_on() -> Result<()> {
+    let (cluster, dir) = released(&LEVEL_7)?;
+    let stage = TestStage::of(cluster, dir).await?;
+    let home = stage.cluster.dir();
+    all_of_level_7_is_there(&stage, home, &[AFTER_FULL, AFTER_INCREMENTAL]).await?;
+    the_hold_has_kept_a_recalled_text(&stage).await?;
+    let [logs, keys, seen] = ["node-1/data/audit", "audit.keys", "audit.seen"].map(|name| path(home, name));
+    done(&["audit", "verify", &logs, "--log-key", &keys, "--seen", &seen]).await?;
+
+    let report = write_and_back_up(&stage, home).await?;
+    ensure!(report["reused_bytes"].as_u64() > Some(0), "nothing is taken from the release's backup: {report}");
+    let again = restored(home, report["dir"].as_str().context("its directory")?, &[]).await?;
+    all_of_level_7_is_there(&again, home, &[AFTER_FULL, AFTER_INCREMENTAL, TODAY]).await
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_full_backup_of_the_last_release_restores_whole() -> Result<()> {
+    let (cluster, _dir) = released(&LEVEL_7)?;
+    let stage = restored(cluster.dir(), FULL, &[]).await?;
+    all_of_level_7_is_there(&stage, cluster.dir(), &[]).await
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_incremental_backup_of_the_last_release_restores_whole_without_its_base() -> Result<()> {
+    let (cluster, _dir) = released(&LEVEL_7)?;
+    let home = cluster.dir();
+    std::fs::remove_dir_all(home.join(FULL))?;
+    let stage = restored(home, INCREMENTAL, &[]).await?;
+    write_and_back_up(&stage, home).await?;
+    all_of_level_7_is_there(&stage, home, &[AFTER_FULL, TODAY]).await?;
+    the_hold_has_kept_a_recalled_text(&stage).await
 }
