@@ -1,0 +1,94 @@
+//! The store that a released library wrote opens after an update of the app. `tests/fixtures/README.md` describes it.
+#![cfg(test)]
+
+#[path = "../src/disk.rs"]
+mod disk;
+
+use campanile_engine::{Engine, EngineOptions};
+use campanile_store::Store;
+use serde_json::{Value, json};
+
+const STORE: &[u8] = include_bytes!("../../../../tests/fixtures/level-7-phone.redb");
+const RECORDED: &str = include_str!("../../../../tests/fixtures/level-7-phone.json");
+
+struct UpdatedApp {
+    engine: Engine,
+    store: Store,
+    now_ms: u64,
+    _directory: tempfile::TempDir,
+}
+
+impl UpdatedApp {
+    /// Opens the store at the recorded time. `campanile_open` reads the clock, and stored history ends after two weeks.
+    fn open(recorded: &Value) -> Self {
+        let directory = tempfile::tempdir().unwrap();
+        let path = directory.path().join("chat");
+        std::fs::write(&path, STORE).unwrap();
+        let options = EngineOptions::parse(&recorded["options"].to_string()).unwrap();
+        let (store, records) = Store::open(&path, &[7; 32], &options.account()).unwrap();
+        let now_ms = recorded["now"].as_u64().unwrap();
+        let engine = Engine::new(options, records, [0; 32], now_ms, Box::new(disk::PhoneDisk)).unwrap();
+        Self { engine, store, now_ms, _directory: directory }
+    }
+
+    /// Returns the effects.
+    fn step(&mut self, input: Value) -> Vec<Value> {
+        let changes = self.engine.step(&json!({ "now": self.now_ms, "inputs": [input] }).to_string()).unwrap();
+        self.store.commit(changes.writes).unwrap();
+        let output: Value = self.engine.finish(Ok(())).parse().unwrap();
+        output["effects"].as_array().unwrap().clone()
+    }
+}
+
+/// Equal, except that objects may have more fields now.
+fn is_kept(before: &Value, now: &Value) -> bool {
+    match (before, now) {
+        (Value::Object(before), Value::Object(_)) => before.iter().all(|(name, before)| is_kept(before, &now[name])),
+        (Value::Array(before), Value::Array(now)) => {
+            before.len() == now.len() && before.iter().zip(now).all(|(before, now)| is_kept(before, now))
+        }
+        _ => before == now,
+    }
+}
+
+#[test]
+fn a_released_store_shows_offline_what_the_release_showed() {
+    let recorded: Value = RECORDED.parse().unwrap();
+    let mut app = UpdatedApp::open(&recorded);
+    for shown in recorded["views"].as_array().unwrap() {
+        let effects = app.step(json!({ "type": "watch", "id": 1, "view": shown["view"] }));
+        let view = effects.iter().find(|effect| effect["type"] == "view").unwrap();
+        assert!(is_kept(&shown["value"], &view["value"]), "{shown} is not in {view}");
+        app.step(json!({ "type": "unwatch", "id": 1 }));
+    }
+}
+
+#[test]
+fn a_released_store_logs_in_and_sends_what_the_release_sent() {
+    let recorded: Value = RECORDED.parse().unwrap();
+    let mut app = UpdatedApp::open(&recorded);
+    let mut effects = app.step(json!({ "type": "command", "id": 1, "command": { "type": "connect" } }));
+    let mut sent = Vec::new();
+    while let Some(effect) = effects.pop() {
+        let input = match effect["type"].as_str().unwrap() {
+            "describe_device" => json!({ "type": "device", "features": {} }),
+            "open_socket" => json!({ "type": "socket_opened", "socket": effect["socket"] }),
+            "send_text" => {
+                let frame: Value = effect["text"].as_str().unwrap().parse().unwrap();
+                sent.push(frame.clone());
+                let mut answer = match frame["type"].as_str().unwrap() {
+                    "login" => recorded["hello"].clone(),
+                    "resume" => json!({ "type": "resumed", "conversations": [] }),
+                    _ => continue,
+                };
+                answer["re"] = frame["id"].clone();
+                json!({ "type": "socket_text", "socket": effect["socket"], "text": answer.to_string() })
+            }
+            _ => continue,
+        };
+        effects.extend(app.step(input));
+    }
+    for frame in recorded["frames"].as_array().unwrap() {
+        assert_eq!(sent.iter().filter(|now| is_kept(frame, now)).count(), 1, "{frame} in {}", json!(sent));
+    }
+}
