@@ -11,7 +11,6 @@ import { test } from "node:test";
 const program = process.env.CAMPANILE_BIN;
 /** Repeats in another browser, at another width or with more seeds are left to `just journeys`. */
 export const isFullSize = Number(process.env.JOURNEY_SCALE ?? 1) >= 10;
-export const noNode = program ? false : "CAMPANILE_BIN names no campanile";
 /** Registers a test only in the journeys: a load, a long story, or a bound on time. */
 export const journeyTest = isFullSize ? test : () => {};
 

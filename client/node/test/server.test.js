@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { createServer } from "node:http";
 import { test } from "node:test";
 import { Server } from "@campanile/server";
-import { journeyTest } from "../../js/test/node.js";
+import { isFullSize, journeyTest } from "../../js/test/node.js";
 
 /** A service that gives these answers, one after the other; `undefined` cuts the connection. What it was asked is in `asked`. */
 async function service(t, ...answers) {
@@ -161,11 +161,12 @@ test("any id is one part of a path, and half of a character is no error", async 
   for (const user of ["", undefined, null, {}]) await assert.rejects(server.getUser(user), /user: /);
 });
 
-test("thousands of requests at once share some connections", async (t) => {
-  const { server, sockets, asked } = await service(t, ...Array.from({ length: 3_000 }, () => ({ seq: 1 })));
-  const users = Array.from({ length: 3_000 }, (_, number) => `user-${number}`);
+test("many requests at once share some connections", async (t) => {
+  const count = isFullSize ? 3_000 : 200;
+  const { server, sockets, asked } = await service(t, ...Array.from({ length: count }, () => ({ seq: 1 })));
+  const users = Array.from({ length: count }, (_, number) => `user-${number}`);
   const sent = await Promise.all(users.map((user) => server.send({ user }, "Good morning")));
-  assert.deepEqual([sent.length, asked.length, sockets.size], [3_000, 3_000, 64]);
+  assert.deepEqual([sent.length, asked.length, sockets.size], [count, count, 64]);
 });
 
 journeyTest("thousands of requests get through a rate limit, however long that takes", async (t) => {

@@ -3,14 +3,14 @@ import { execFile } from "node:child_process";
 import { appendFile, mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
+import { journeyTest } from "../node.js";
 
 const ISOLATED = ["--net", "--pid", "--fork", "--kill-child", "--mount-proc"];
 const env = { ...process.env, PATH: `${process.env.PATH}:/usr/sbin` };
 
-test("a doctor calls a patient through a relay, with UDP blocked and the leader killed", async (t) => {
+journeyTest("a doctor calls a patient through a relay, with UDP blocked and the leader killed", async (t) => {
   const TMPDIR = await mkdtemp(join(tmpdir(), "clinic-"));
   t.after(() => rm(TMPDIR, { recursive: true, force: true }));
   const words = [...ISOLATED, process.execPath, fileURLToPath(new URL("story.js", import.meta.url))];

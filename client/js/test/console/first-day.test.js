@@ -9,7 +9,7 @@ import { createRequire } from "node:module";
 import { join } from "node:path";
 import { test } from "node:test";
 import { launch } from "../chromium.js";
-import { isFullSize } from "../node.js";
+import { journeyTest } from "../node.js";
 import { logIn, startCluster } from "./cluster.js";
 import { DESKS } from "./officer.js";
 
@@ -144,52 +144,58 @@ async function restart({ nodes, dir }) {
   await Promise.all(started);
 }
 
-for (const desk of DESKS.slice(0, isFullSize ? 2 : 1)) {
-  test(`five people and a group without a terminal, counted once: ${desk.name}`, {
-    timeout: 600_000,
-  }, async (t) => {
-    const cluster = await startCluster(binary, 3);
-    t.after(cluster.stop);
-    const browser = await launch();
-    t.after(() => browser.close());
-    const page = await browser.newPage({ ignoreHTTPSErrors: true, ...desk.options });
-    page.setDefaultTimeout(PATIENCE_MS);
-    page.on("pageerror", (error) => desk.flaws.push(String(error)));
-    // The link is pasted into a tab that asks for a token already.
-    await page.goto(cluster.console(1));
-    await page.locator("[name=token]").waitFor();
-    await page.goto(`${cluster.console(1)}/#token=${cluster.token}`);
-    await page.locator("#pages a").first().waitFor();
-    await page.evaluate(await readFile(createRequire(import.meta.url).resolve("axe-core/axe.min.js"), "utf8"));
-    const check = async (/** @type {string} */ moment) => {
-      await desk.look(page, moment);
-      const found =
-        "axe.run({ resultTypes: ['violations'] }).then((all) => all.violations.map((one) => one.id + one.nodes[0].html))";
-      desk.flaws.push(.../** @type {string[]} */ (await page.evaluate(found)));
-    };
-    const day = { ...desk, page, cluster, check };
-    const passwords = await addPeople(day);
-    const group = await makeGroup(day);
-    const headers = { authorization: `Bearer ${cluster.token}` };
-    const records = await page.request.get(`${cluster.console(1)}/v1/security/log?limit=100&reason=test`, { headers });
-    assert.match(await records.text(), new RegExp(`"group.member","subject":"app=main group=${group} user=jm"`));
+for (const desk of DESKS.slice(0, 2)) {
+  journeyTest(
+    `five people and a group without a terminal, counted once: ${desk.name}`,
+    {
+      timeout: 600_000,
+    },
+    async (t) => {
+      const cluster = await startCluster(binary, 3);
+      t.after(cluster.stop);
+      const browser = await launch();
+      t.after(() => browser.close());
+      const page = await browser.newPage({ ignoreHTTPSErrors: true, ...desk.options });
+      page.setDefaultTimeout(PATIENCE_MS);
+      page.on("pageerror", (error) => desk.flaws.push(String(error)));
+      // The link is pasted into a tab that asks for a token already.
+      await page.goto(cluster.console(1));
+      await page.locator("[name=token]").waitFor();
+      await page.goto(`${cluster.console(1)}/#token=${cluster.token}`);
+      await page.locator("#pages a").first().waitFor();
+      await page.evaluate(await readFile(createRequire(import.meta.url).resolve("axe-core/axe.min.js"), "utf8"));
+      const check = async (/** @type {string} */ moment) => {
+        await desk.look(page, moment);
+        const found =
+          "axe.run({ resultTypes: ['violations'] }).then((all) => all.violations.map((one) => one.id + one.nodes[0].html))";
+        desk.flaws.push(.../** @type {string[]} */ (await page.evaluate(found)));
+      };
+      const day = { ...desk, page, cluster, check };
+      const passwords = await addPeople(day);
+      const group = await makeGroup(day);
+      const headers = { authorization: `Bearer ${cluster.token}` };
+      const records = await page.request.get(`${cluster.console(1)}/v1/security/log?limit=100&reason=test`, {
+        headers,
+      });
+      assert.match(await records.text(), new RegExp(`"group.member","subject":"app=main group=${group} user=jm"`));
 
-    await talk(cluster, passwords, group);
-    checkCounts(cluster);
-    await page.goto(`${cluster.console(1)}/#/apps/main`);
-    await page.getByRole("img", { name: desk.say("Active users") }).waitFor();
-    await desk.unfold(page, "Show the numbers");
-    await check("usage");
-    await page.goBack();
-    const ending = await desk.unfold(page, "Dissolve the group");
-    await ending.getByRole("textbox").fill("Sales");
-    await desk.submit(ending, {}, "Dissolve the group");
-    await page.getByText(desk.say("dissolved"), { exact: true }).waitFor();
-    await page.close();
-    await restart(cluster);
-    checkCounts(cluster);
-    assert.deepEqual(desk.flaws, []);
-  });
+      await talk(cluster, passwords, group);
+      checkCounts(cluster);
+      await page.goto(`${cluster.console(1)}/#/apps/main`);
+      await page.getByRole("img", { name: desk.say("Active users") }).waitFor();
+      await desk.unfold(page, "Show the numbers");
+      await check("usage");
+      await page.goBack();
+      const ending = await desk.unfold(page, "Dissolve the group");
+      await ending.getByRole("textbox").fill("Sales");
+      await desk.submit(ending, {}, "Dissolve the group");
+      await page.getByText(desk.say("dissolved"), { exact: true }).waitFor();
+      await page.close();
+      await restart(cluster);
+      checkCounts(cluster);
+      assert.deepEqual(desk.flaws, []);
+    },
+  );
 }
 
 test("an import whose answer was lost keeps its passwords, and a name is no formula", async () => {

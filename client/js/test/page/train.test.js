@@ -1,7 +1,6 @@
 // From an empty cluster to a messenger for every day. device.js says what stands in for a push service.
 
 import assert from "node:assert/strict";
-import { test } from "node:test";
 import sharp from "sharp";
 import { WebSocket } from "ws";
 import { createClient } from "../../src/index.js";
@@ -199,7 +198,9 @@ async function journey(t, device) {
   assert.equal(await subscriptionsAt(tab), 0);
 }
 
-test("Chromium: from an empty cluster to an answer from the train", async (t) => journey(t, await chromiumDevice(t)));
+journeyTest("Chromium: from an empty cluster to an answer from the train", async (t) =>
+  journey(t, await chromiumDevice(t)),
+);
 
 journeyTest("Firefox: from an empty cluster to an answer from the train", async (t) =>
   journey(t, await firefoxDevice(t)),

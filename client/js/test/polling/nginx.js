@@ -1,6 +1,7 @@
 // A load balancer as a careless operator sets it up: no upgrade headers, buffering, and round robin.
 import { spawn } from "node:child_process";
 import { once } from "node:events";
+import { existsSync } from "node:fs";
 import { writeFile } from "node:fs/promises";
 import { userInfo } from "node:os";
 import { join } from "node:path";
