@@ -157,6 +157,7 @@ type TriedServices = Result<Vec<TriedService>, String>;
 
 /// Runs the command in `arguments`, which begin with the program's name, and returns the exit code.
 pub fn run(arguments: impl IntoIterator<Item = OsString>, server: Server) -> ExitCode {
+    node_control::local::declare_own_binary();
     let arguments: Vec<OsString> = arguments.into_iter().collect();
     if arguments.get(1).is_some_and(|first| first == READ_LIST_ARGUMENT) {
         user_import::print_list(arguments.get(2).map(|sheet| sheet.to_string_lossy().into_owned()));

@@ -37,7 +37,7 @@ use crate::nodes::NewJoinToken;
 use process::NodeProcess;
 
 pub use pauses::PollPauses;
-pub use process::find_binary;
+pub use process::{declare_own_binary, find_binary};
 pub use refusals::{LoggedRefusal, RefusalLog};
 
 #[derive(Debug, thiserror::Error)]
@@ -87,6 +87,8 @@ pub struct LocalCluster {
     app_key_pem: String,
     admin_token: String,
     binary: Option<PathBuf>,
+    /// Environment variables of the nodes.
+    settings: Vec<(&'static str, String)>,
     automatic_playbooks: bool,
     logs_refusals: bool,
     is_drill: bool,
@@ -136,6 +138,7 @@ impl LocalCluster {
             configs,
             running: BTreeMap::new(),
             binary: None,
+            settings: Vec::new(),
             automatic_playbooks: false,
             logs_refusals: false,
             is_drill: false,
@@ -190,6 +193,11 @@ impl LocalCluster {
     /// configuration last.
     pub fn use_binary(&mut self, binary: PathBuf) {
         self.binary = Some(binary);
+    }
+
+    /// Replaces a setting, by its environment variable, in all nodes that start from now on, also those that join later.
+    pub fn use_setting(&mut self, variable: &'static str, value: &str) {
+        self.settings.push((variable, value.to_owned()));
     }
 
     pub fn dir(&self) -> &Path {
@@ -286,6 +294,7 @@ impl LocalCluster {
         }
         let binary = self.binary.clone().or_else(find_binary).ok_or(LocalError::NoBinary)?;
         let mut settings = vec![("CAMPANILE_SECURITY__AUTOMATIC_PLAYBOOKS", self.automatic_playbooks.to_string())];
+        settings.extend(self.settings.iter().cloned());
         if self.is_drill {
             settings.push((DRILL_VARIABLE, "1".to_owned()));
         }

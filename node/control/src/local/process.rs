@@ -4,6 +4,7 @@ use std::fs::{File, OpenOptions};
 use std::io::{self, Read, Seek, SeekFrom};
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Instant;
 
 use rustix::process::{Pid, Signal, WaitId, WaitIdOptions, kill_process, waitid};
@@ -13,6 +14,9 @@ use super::pauses::PollPauses;
 const BINARY: &str = "campanile";
 /// Bytes of a log that are shown if a node ended early.
 const TAIL_BYTES: u64 = 2_000;
+
+/// Whether this process runs `campanile`, and not the load generator or a test.
+static IS_OWN_BINARY: AtomicBool = AtomicBool::new(false);
 
 /// A running node. It is killed when dropped. Since it watches the pipe on its standard input, it also stops when this
 /// process ends without dropping anything.
@@ -100,17 +104,22 @@ impl Drop for NodeProcess {
     }
 }
 
+/// Declares that this program is `campanile`, whatever the name of its file.
+pub fn declare_own_binary() {
+    IS_OWN_BINARY.store(true, Ordering::Relaxed);
+}
+
 /// Finds the `campanile` program: CAMPANILE_BIN; this program, if it is the one; otherwise beside it or one directory
 /// up (tests and examples are in `deps` and `examples` below it).
 pub fn find_binary() -> Option<PathBuf> {
     let configured = std::env::var_os("CAMPANILE_BIN").map(PathBuf::from);
-    configured.or_else(|| search(&std::env::current_exe().ok()?))
+    configured.or_else(|| {
+        let program = std::env::current_exe().ok()?;
+        if IS_OWN_BINARY.load(Ordering::Relaxed) { Some(program) } else { search(&program) }
+    })
 }
 
 fn search(program: &Path) -> Option<PathBuf> {
-    if program.file_stem().is_some_and(|name| name == BINARY) {
-        return Some(program.to_owned());
-    }
     let name = format!("{BINARY}{}", std::env::consts::EXE_SUFFIX);
     program.ancestors().skip(1).take(2).map(|dir| dir.join(&name)).find(|path| path.is_file())
 }
