@@ -1,13 +1,13 @@
 # `just verify` never writes, `just fix` does. Plain cargo commands, for those without just.
 
-# What CI checks, on this machine and incrementally: formatting, lints, links in comments, and tests.
+# Formatting, lints, links in comments, and the core of the tests.
 verify: lint
-    tests/run --no-install
+    tests/run
 
 # The same without the tests. It generates no code, and leaves the build of the program and the tests as it is.
 lint:
     cargo fmt --all --check
-    RUSTC_WORKSPACE_WRAPPER="$PWD/.ci/rustc" cargo check --workspace --lib --bins --tests --examples
+    RUSTC_WORKSPACE_WRAPPER="$PWD/.ci/rustc" cargo check --workspace --lib --bins --tests --examples --test outside --test journeys
     cd client/phone && cargo fmt --check && cargo clippy --all-targets -- -Dwarnings
 
 # The tests of one package, and those of the source text.
@@ -20,11 +20,15 @@ fix:
     cargo fmt --all
     cd client/phone && cargo clippy --all-targets --fix --allow-dirty --allow-staged && cargo fmt
 
-# All tests, or those whose name contains FILTER.
-test FILTER="":
-    tests/run --no-install {{FILTER}}
+# Writes every generated file. Needs `tests/setup clients`.
+generate:
+    tests/generate
 
-# One part of the tests at ten times the size, with its figures. Without PART, it lists the parts.
+# The core of the tests, or those of it whose name contains FILTER.
+test FILTER="":
+    tests/run core {{FILTER}}
+
+# One part of the loads, long stories and bounds on time, with its figures. Without PART, it lists the parts.
 journeys PART="":
     tests/journeys {{PART}}
 

@@ -18,11 +18,7 @@ pub struct S3Store {
 }
 
 impl S3Store {
-    /// None: there is none on this machine.
-    pub fn start() -> Result<Option<Self>> {
-        if Command::new("weed").arg("version").output().is_err() {
-            return Ok(None);
-        }
+    pub fn start() -> Result<Self> {
         let dir = tempfile::tempdir()?;
         let port = LocalCluster::free_port(1)?.to_string();
         let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("scripts/s3-server");
@@ -31,7 +27,7 @@ impl S3Store {
         let mut endpoint = String::new();
         BufReader::new(process.stdout.take().context("its output")?).read_line(&mut endpoint)?;
         ensure!(!endpoint.is_empty(), "the store did not start");
-        Ok(Some(Self { process, dir, endpoint: endpoint.trim().to_owned() }))
+        Ok(Self { process, dir, endpoint: endpoint.trim().to_owned() })
     }
 
     /// Where what it stores lies.

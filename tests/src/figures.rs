@@ -1,14 +1,15 @@
 //! Figures of measurements. A test prints them, and each part of `just journeys` collects them in a table.
 
-use std::fmt::Display;
+use std::fmt::{Debug, Display};
 use std::fs::OpenOptions;
 use std::io::Write;
+use std::ops::RangeBounds;
 use std::time::{Duration, Instant};
 
-use anyhow::{Context, Result};
+use anyhow::{Context, Result, ensure};
 use bench::usage::WatchedProcess;
 
-use crate::TestStage;
+use crate::{TestStage, is_journey};
 
 /// The file that gets a row of the table for each figure.
 const TABLE: &str = "JOURNEY_FIGURES";
@@ -22,6 +23,13 @@ pub fn figure(what: impl Display, value: impl Display) -> Result<()> {
         // One write, because other tests may add rows at the same time.
         OpenOptions::new().create(true).append(true).open(table)?.write_all(row.as_bytes())?;
     }
+    Ok(())
+}
+
+/// Records a figure that depends on the machine. Only a journey, which has the machine for itself, requires it to be in `allowed`.
+pub fn bound<T: PartialOrd + Debug>(what: &str, value: T, allowed: impl RangeBounds<T> + Debug) -> Result<()> {
+    figure(what, format!("{value:.1?}"))?;
+    ensure!(!is_journey() || allowed.contains(&value), "{what}: {value:?} is not in {allowed:?}");
     Ok(())
 }
 
@@ -63,4 +71,11 @@ impl Spent {
 fn cpu_us(nodes: &[WatchedProcess]) -> Result<u64> {
     let each = nodes.iter().map(|node| Ok(node.usage().context("the node runs")?.cpu_us));
     each.sum()
+}
+
+/// The size of the search's cache on the first node.
+pub async fn search_cache_bytes(stage: &TestStage) -> Result<usize> {
+    let metrics = stage.cluster.admin(1)?.metrics().await?;
+    let bytes = metrics.lines().find_map(|line| line.strip_prefix("campanile_search_cache_bytes "));
+    Ok(bytes.context("a size")?.parse()?)
 }

@@ -3,25 +3,31 @@
 pub mod attachments;
 pub mod bucket;
 pub mod cli;
+pub mod converted;
 pub mod cutting;
+pub mod dev_node;
 pub mod developer;
+pub mod faketime;
 pub mod figures;
 pub mod files;
 pub mod http;
+pub mod logins;
+mod logs;
 pub mod machine;
+pub mod manual;
+pub mod monitoring;
 pub mod outside;
 pub mod person;
 pub mod places;
 pub mod raw;
-pub mod retry;
+pub mod scheduled;
+pub mod scim;
 pub mod sentences;
-pub mod skip;
 pub mod slack;
 pub mod slapd;
 pub mod slow_mail;
 pub mod source_server;
 pub mod volume;
-mod waiting;
 pub mod written;
 
 use std::fs::OpenOptions;
@@ -39,11 +45,18 @@ use node_control::incidents::IncidentInfo;
 use node_control::local::{LocalCluster, PollPauses};
 use tempfile::TempDir;
 
+use crate::logs::NodeLogs;
 use crate::raw::Raw;
-use crate::waiting::WaitingReads;
 
 /// No condition may take longer.
 pub const DEADLINE: Duration = Duration::from_secs(180);
+
+/// With the defaults, a node that waits for a processor would lose its shards to others. Journeys keep the defaults.
+const PATIENT_ELECTIONS: [(&str, &str); 3] = [
+    ("CAMPANILE_CLUSTER__HEARTBEAT", "200ms"),
+    ("CAMPANILE_CLUSTER__ELECTION_MIN", "1500ms"),
+    ("CAMPANILE_CLUSTER__ELECTION_MAX", "1800ms"),
+];
 
 /// A running cluster in a temporary directory; its processes end with it.
 pub struct TestStage {
@@ -51,7 +64,7 @@ pub struct TestStage {
     pub tls: Tls,
     signer: TokenSigner,
     /// Looks into the nodes' logs: dropped behind the nodes and before their directory.
-    _waiting: WaitingReads,
+    _logs: NodeLogs,
     _dir: TempDir,
 }
 
@@ -104,12 +117,22 @@ impl TestStage {
     }
 
     async fn run(mut cluster: LocalCluster, dir: TempDir) -> Result<Self> {
+        let is_a_cluster = cluster.nodes().len() > 1;
+        if is_a_cluster && !is_journey() {
+            for (variable, value) in PATIENT_ELECTIONS {
+                cluster.use_setting(variable, value);
+            }
+        }
         cluster.start_all()?;
         cluster.wait_all_ready(DEADLINE).await?;
         let tls = Tls::from_ca_pem(cluster.ca_pem())?;
         let signer = TokenSigner::new(app(), cluster.app_key_pem())?;
-        let waiting = WaitingReads { cluster_dir: cluster.dir().to_owned() };
-        Ok(Self { cluster, tls, signer, _waiting: waiting, _dir: dir })
+        let logs = NodeLogs { cluster_dir: cluster.dir().to_owned() };
+        let stage = Self { cluster, tls, signer, _logs: logs, _dir: dir };
+        if is_a_cluster {
+            stage.settled().await?;
+        }
+        Ok(stage)
     }
 
     /// The configuration of a node, for the command line.
@@ -205,6 +228,11 @@ pub async fn breath() {
 /// How many times as much as in a usual run a journey has of everything: `JOURNEY_SCALE`, 1 unless it is set.
 pub fn scale() -> usize {
     std::env::var("JOURNEY_SCALE").ok().and_then(|scale| scale.parse().ok()).unwrap_or(1)
+}
+
+/// Whether the test runs in a journey: at full size, alone on the machine, with the optimised program.
+pub fn is_journey() -> bool {
+    scale() > 1
 }
 
 /// `usual`, or `full` with `JOURNEY_SCALE=10`: for amounts that do not grow evenly.

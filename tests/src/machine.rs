@@ -9,10 +9,7 @@ use anyhow::{Context, Result, ensure};
 use tempfile::TempDir;
 
 use crate::developer::code_blocks;
-use crate::{skip, until};
-
-/// What the machines are made with.
-const TOOLS: &[&str] = &["unshare", "nsenter", "setpriv", "ip", "systemctl"];
+use crate::until;
 
 /// A network of its own with a switch, until its standard input ends.
 const SWITCH: &str = "ip link add switch type bridge && ip link set switch up && echo up && exec cat";
@@ -88,18 +85,6 @@ pub struct Machine {
     init: String,
     /// Variables for its commands.
     environment: Vec<String>,
-}
-
-/// Whether this machine has the tools and rights for such machines, and `more` programs. If not, the test is skipped.
-pub fn can_start(more: &[&str]) -> Result<bool> {
-    if skip::without(&[TOOLS, more].concat())? {
-        return Ok(false);
-    }
-    let spaces = ["--mount", "--net", "--pid", "--cgroup", "--fork", "mount", "-t", "tmpfs", "none", "/mnt"];
-    match output(Command::new("unshare").args(spaces)) {
-        Ok(_) => Ok(true),
-        Err(_) => skip::machine("no right to make namespaces").map(|()| false),
-    }
 }
 
 /// Runs a command that has to succeed, and returns what it printed.

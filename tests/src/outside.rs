@@ -40,18 +40,18 @@ pub fn free_port() -> Result<u16> {
 }
 
 impl MailServer {
-    /// With TLS from the first byte on. None: this machine has none.
-    pub async fn start(port: u16, dir: &Path, certificate: &Path, key: &Path) -> Result<Option<Self>> {
+    /// With TLS from the first byte on.
+    pub async fn start(port: u16, dir: &Path, certificate: &Path, key: &Path) -> Result<Self> {
         Self::encrypted(["--smtpscert", "--smtpskey"], port, dir, [certificate, key]).await
     }
 
     /// With STARTTLS, without which it takes nothing.
-    pub async fn with_starttls(port: u16, dir: &Path, certificate: &Path, key: &Path) -> Result<Option<Self>> {
+    pub async fn with_starttls(port: u16, dir: &Path, certificate: &Path, key: &Path) -> Result<Self> {
         Self::encrypted(["--tlscert", "--tlskey"], port, dir, [certificate, key]).await
     }
 
-    async fn encrypted(options: [&str; 2], port: u16, dir: &Path, files: [&Path; 2]) -> Result<Option<Self>> {
-        let Some(python) = python() else { return Ok(None) };
+    async fn encrypted(options: [&str; 2], port: u16, dir: &Path, files: [&Path; 2]) -> Result<Self> {
+        let python = python().context("no Python has aiosmtpd")?;
         let mails = dir.join("mails");
         let process = Command::new(python)
             .args(["-m", "aiosmtpd", "-n", "-c", "aiosmtpd.handlers.Mailbox", "-l", &format!("127.0.0.1:{port}")])
@@ -67,7 +67,7 @@ impl MailServer {
         let server = Self { port, dir: mails, process };
         until("the mail server listens", async || Ok(std::net::TcpStream::connect(("127.0.0.1", port)).is_ok()))
             .await?;
-        Ok(Some(server))
+        Ok(server)
     }
 
     /// Every mail that it took, as it came.

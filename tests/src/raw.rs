@@ -2,7 +2,6 @@
 
 use std::net::SocketAddr;
 use std::sync::Arc;
-use std::time::Duration;
 
 use anyhow::{Context, Result, bail};
 use futures_util::{SinkExt, StreamExt};
@@ -15,9 +14,6 @@ use tokio_rustls::{TlsConnector, rustls};
 use tokio_tungstenite::WebSocketStream;
 use tokio_tungstenite::tungstenite::client::IntoClientRequest;
 use tokio_tungstenite::tungstenite::{self, Message};
-
-/// Longer than the login timeout of the service.
-const PATIENCE: Duration = Duration::from_secs(60);
 
 /// A connection with or without TLS.
 trait RawStream: AsyncRead + AsyncWrite + Unpin + Send {}
@@ -137,7 +133,7 @@ impl Raw {
     /// The next frame or the end.
     pub async fn hear(&mut self) -> Result<RawHeard> {
         loop {
-            let next = timeout(PATIENCE, self.socket.next()).await.context("nothing was heard in time")?;
+            let next = timeout(crate::DEADLINE, self.socket.next()).await.context("nothing was heard in time")?;
             match next {
                 Some(Ok(Message::Text(text))) if !self.packed => {
                     return Ok(RawHeard::Frame(serde_json::from_str(&text)?));

@@ -3,21 +3,26 @@
 use std::path::{Path, PathBuf};
 
 use anyhow::Result;
-use bench::logs::parse_log;
+use bench::logs::{ChannelLog, parse_log};
 use chat::text::check_message;
 
-/// What people said in a public channel: the logs beside the checkout, or the excerpt inside it. At most `files` of them
-/// are read.
+use crate::is_journey;
+
+/// The logs of a public channel: an excerpt, or in a journey the directory that `CHANNEL_LOGS` names. At most `files` are listed.
+pub fn channel_files(files: usize) -> Vec<PathBuf> {
+    let named = std::env::var_os("CHANNEL_LOGS").filter(|_| is_journey());
+    let dir = named.map_or_else(|| Path::new(env!("CARGO_MANIFEST_DIR")).join("../bench/tests/data"), PathBuf::from);
+    files_of(&dir, "txt").into_iter().take(files).collect()
+}
+
+pub fn channel_logs(files: usize) -> Result<Vec<ChannelLog>> {
+    channel_files(files).iter().map(|path| Ok(parse_log(&path.to_string_lossy(), &std::fs::read(path)?))).collect()
+}
+
+/// What people said in these logs.
 pub fn of_a_channel(files: usize) -> Result<Vec<String>> {
-    let here = Path::new(env!("CARGO_MANIFEST_DIR"));
-    let beside = here.join("../../shared/data/ubuntu-irc");
-    let dir = if beside.is_dir() { beside } else { here.join("../bench/tests/data") };
-    let mut lines = Vec::new();
-    for path in files_of(&dir, "txt").iter().take(files) {
-        let log = parse_log(&path.to_string_lossy(), &std::fs::read(path)?);
-        lines.extend(log.messages.into_iter().map(|said| said.text).filter(|text| check_message(text).is_ok()));
-    }
-    Ok(lines)
+    let messages = channel_logs(files)?.into_iter().flat_map(|log| log.messages);
+    Ok(messages.map(|said| said.text).filter(|text| check_message(text).is_ok()).collect())
 }
 
 /// The messages of this machine's programs in a language, such as `zh_CN`. There may be none.

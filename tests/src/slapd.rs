@@ -51,11 +51,8 @@ pub struct Slapd {
 }
 
 impl Slapd {
-    /// Starts a directory without people and groups. None: this machine has no OpenLDAP.
-    pub async fn start() -> Result<Option<Self>> {
-        if !fs::exists(PROGRAM)? || Command::new("ldapmodify").arg("-VV").output().is_err() {
-            return Ok(None);
-        }
+    /// Starts a directory without people and groups.
+    pub async fn start() -> Result<Self> {
         let mut server =
             Self { dir: tempfile::tempdir()?, port: free_port()?, ldaps_port: free_port()?, process: None };
         fs::create_dir(server.file("db"))?;
@@ -69,7 +66,7 @@ impl Slapd {
              dn: {PEOPLE}\nobjectClass: organizationalUnit\n\n\
              dn: {GROUPS}\nobjectClass: organizationalUnit\n"
         ))?;
-        Ok(Some(server))
+        Ok(server)
     }
 
     pub fn file(&self, name: &str) -> String {

@@ -1,5 +1,5 @@
 //! Looks up the network and the city of an address in databases that the operator supplies, in MaxMind's format
-//! (GeoLite2, GeoIP2, DB-IP). They are optional. `tests/tests/places.rs` tests this with generated databases.
+//! (GeoLite2, GeoIP2, DB-IP). They are optional. Tests use generated ones.
 
 use std::net::IpAddr;
 use std::path::{Path, PathBuf};

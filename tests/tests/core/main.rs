@@ -97,6 +97,7 @@ mod operators {
     mod kubernetes;
     mod manual;
     mod metrics;
+    mod monitoring;
     mod operators;
     mod staff;
 }

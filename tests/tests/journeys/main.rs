@@ -1,20 +1,30 @@
 //! Loads, long stories and measurements. `just journeys PART` runs them one after the other, with the optimised program.
 
 mod backends {
+    mod api_rate;
     mod backend_waits;
     mod event_polling;
     mod order_system;
     mod saml;
+    mod scim;
+}
+
+mod imports {
+    mod large_export;
+    mod synapse;
 }
 
 mod loads {
+    mod budget;
     mod crowds;
     mod growth;
     mod idle;
     mod many_files;
     mod overload;
     mod resumes;
+    mod rolling;
     mod search_speed;
+    mod soak;
     mod subscribers;
     mod uninvited;
 }
@@ -22,6 +32,7 @@ mod loads {
 mod operations {
     mod last_release;
     mod new_machines;
+    mod reproducible;
     mod year;
 }
 

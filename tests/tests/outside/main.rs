@@ -2,19 +2,26 @@
 
 mod clients {
     mod receivers;
+    mod tokens;
 }
 
 mod services {
     mod acme;
     mod balancers;
+    mod bucket;
     mod clocks;
+    mod helm;
     mod ldap;
     mod moving_in;
+    mod night;
     mod notices;
+    mod reader;
+    mod shell;
 }
 
 mod system {
     mod alerts;
+    mod dev_network;
     mod disk_faults;
     mod disk_full;
     mod images;

@@ -1,8 +1,6 @@
 //! A user's logins on real nodes: the list of devices, ending sessions everywhere at once, tokens that are too old then, and the
-//! tokens of apps' backends in their own languages, with their own clocks.
+//! tokens of apps' backends with their own clocks.
 
-use std::path::{Path, PathBuf};
-use std::process::{Command, Stdio};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::{SystemTime, UNIX_EPOCH};
@@ -17,9 +15,8 @@ use chat::errors::{CloseCode, ErrorCode};
 use chat::ids::{DeviceId, NodeId};
 use chat::wire::Credentials;
 use serde_json::{Value, json};
-use tests::developer::python_with;
 use tests::raw::Raw;
-use tests::{TestStage, closed, retry, skip, until, user};
+use tests::{TestStage, closed, until, user};
 
 async fn on(stage: &TestStage, device: &str, node: NodeId) -> Result<(Client, Events)> {
     let mut options = stage.options("alice", &[node])?;
@@ -110,73 +107,5 @@ async fn the_clock_of_an_apps_server_is_ahead_and_clients_go_on_once_it_is_right
     let (alice, _events) = Client::connect(ClientOptions { auth, ..stage.options("alice", &[1])? }).await?;
     alice.ping().await?;
     assert_eq!(asked.load(Ordering::Relaxed), 5);
-    Ok(())
-}
-
-/// An example of the manual, and how it is run.
-struct Example {
-    language: &'static str,
-    /// A program that must be here.
-    needs: &'static str,
-    file: &'static str,
-    /// Prints the token of carol.
-    call: &'static str,
-    /// Installs the library that the example names, in a directory. Returns the program.
-    install: fn(&Path) -> Result<PathBuf>,
-}
-
-const EXAMPLES: [Example; 3] = [
-    Example {
-        language: "js",
-        needs: "npm",
-        file: "token.mjs",
-        call: "console.log(await chatToken('carol'));",
-        install: |dir| {
-            retry::install(
-                Command::new("npm").args(["install", "--no-audit", "--no-fund", "--prefix"]).arg(dir).arg("jose"),
-            )?;
-            Ok("node".into())
-        },
-    },
-    Example {
-        language: "python",
-        needs: "python3",
-        file: "token_of_carol.py",
-        call: "print(chat_token('carol'))",
-        install: |dir| python_with(&dir.join("python"), &["pyjwt[crypto]"])?.context("an environment for Python"),
-    },
-    Example {
-        language: "php",
-        needs: "php",
-        file: "token.php",
-        call: "echo chat_token('carol');",
-        install: |_| Ok("php".into()),
-    },
-];
-
-/// It succeeds: what it printed.
-fn run(command: &mut Command) -> Result<String> {
-    let done = command.stdin(Stdio::null()).output()?;
-    ensure!(done.status.success(), "{command:?}: {}", String::from_utf8_lossy(&done.stderr));
-    Ok(String::from_utf8(done.stdout)?.trim().to_owned())
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn the_service_takes_the_tokens_of_the_manuals_examples() -> Result<()> {
-    let page = std::fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs/build/tokens.md"))?;
-    let stage = TestStage::start(1, 1).await?;
-    let dir = tempfile::tempdir()?;
-    let key = stage.cluster.dir().join("apps/main.key");
-    for Example { language, needs, file, call, install } in EXAMPLES {
-        if skip::without(&[needs])? {
-            continue;
-        }
-        let block = page.split_once(&format!("```{language}\n")).and_then(|(_, rest)| rest.split_once("```"));
-        let (code, _) = block.with_context(|| format!("no example for {language}"))?;
-        let program = install(dir.path())?;
-        std::fs::write(dir.path().join(file), format!("{code}\n{call}\n"))?;
-        let token = run(Command::new(program).arg(dir.path().join(file)).env("CAMPANILE_TOKEN_KEY", &key))?;
-        let _carol = stage.let_in(&token, "phone", 1).await.with_context(|| format!("{language}: {token}"))?;
-    }
     Ok(())
 }

@@ -8,10 +8,9 @@ use node_control::webhooks::AddWebhook;
 use serde_json::{Value, json};
 use tests::cli::done;
 use tests::http::HttpBackend;
+use tests::logins::{ask, login, password, stay};
 use tests::outside::HookReceiver;
 use tests::{TestStage, app, until};
-
-use crate::passwords::{ask, login, password, stay};
 
 const PASSWORD: &str = "correct horse";
 

@@ -5,9 +5,8 @@ use chat::ids::NodeId;
 use serde_json::{Value, json};
 use tests::cli::done;
 use tests::http::HttpBackend;
+use tests::logins::{login, password};
 use tests::{TestStage, until};
-
-use crate::passwords::{login, password};
 
 const PASSWORD: &str = "correct horse";
 

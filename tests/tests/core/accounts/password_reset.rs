@@ -10,11 +10,11 @@ use chat::proof::Challenge;
 use serde_json::{Value, json};
 use tests::cli::done;
 use tests::http::HttpBackend;
+use tests::logins::{ask, login, password, stay};
 use tests::slow_mail::SlowMailServer;
 use tests::{TestStage, until};
 
-use crate::passwords::{ask, login, password, stay};
-use crate::second_factor::{code, login_with, text};
+use super::second_factor::{code, login_with, text};
 
 const OLD: &str = "correct horse";
 const NEW: &str = "battery staple";

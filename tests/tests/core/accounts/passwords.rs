@@ -3,43 +3,17 @@
 
 use anyhow::{Context, Result, ensure};
 use chat::errors::CloseCode;
-use chat::ids::NodeId;
 use serde_json::{Value, json};
 use tests::cli::{done, refused};
 use tests::http::HttpBackend;
-use tests::raw::Raw;
+use tests::logins::{ask, login, password, stay};
 use tests::{DEADLINE, TestStage, secret, until};
 
 const OLD: &str = "correct horse";
 const NEW: &str = "battery staple";
 
-/// A client that logs in on `node`, and the answer.
-pub(crate) async fn login(stage: &TestStage, node: NodeId, device: &str, auth: Value) -> Result<(Raw, Value)> {
-    let mut raw = Raw::connect(&stage.cluster.client_url(node)?, stage.cluster.ca_pem()).await?;
-    let device = json!({"id": device, "platform": "test", "name": device});
-    raw.text(json!({"id": 1, "type": "login", "auth": auth, "device": device, "stay": true}).to_string()).await?;
-    let answer = raw.frame().await?;
-    Ok((raw, answer))
-}
-
-pub(crate) fn password(user: &str, password: &str) -> Value {
-    json!({"password": {"app": "main", "user": user, "password": password}})
-}
-
 fn new_password(user: &str, password: &str, new: &str) -> Value {
     json!({"new_password": {"app": "main", "user": user, "password": password, "new": new}})
-}
-
-/// The credentials of a device that stays logged in.
-pub(crate) fn stay(hello: &Value) -> Result<Value> {
-    let secret = hello["stay"].as_str().with_context(|| format!("a secret: {hello}"))?;
-    Ok(json!({"stay": {"app": "main", "user": hello["user"], "secret": secret}}))
-}
-
-/// Sends a request, and returns the answer.
-pub(crate) async fn ask(raw: &mut Raw, request: Value) -> Result<Value> {
-    raw.text(request.to_string()).await?;
-    raw.frame().await
 }
 
 async fn add_user(stage: &TestStage, name: &str) -> Result<()> {

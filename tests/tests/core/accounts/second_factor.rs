@@ -11,10 +11,9 @@ use node_base::clock::unix_ms;
 use serde_json::{Value, json};
 use tests::cli::{Operator, done};
 use tests::http::HttpBackend;
+use tests::logins::{ask, login, password, stay};
 use tests::raw::Raw;
 use tests::{TestStage, app, until, user};
-
-use crate::passwords::{ask, login, password, stay};
 
 const PASSWORD: &str = "correct horse";
 

@@ -8,7 +8,7 @@ use chat::errors::{CloseCode, ErrorCode};
 use chat::ids::{AppId, DeviceId, KeyId};
 use chat::limits;
 use chat::wire::{Body, Credentials, EventContent};
-use futures_util::future::{select_all, try_join_all};
+use futures_util::future::try_join_all;
 use node_control::apps::{AddApiKey, NewApp};
 use serde_json::{Value, json};
 use tests::http::HttpBackend;
@@ -338,7 +338,7 @@ async fn the_document_is_what_is_served() -> Result<()> {
     ensure!(operations >= 24, "only {operations} operations");
     backend.refused("GET", "/v1/no/such", None, 404, "no_such_resource").await?;
 
-    // Bodies that are too large, or none; and who asks too often.
+    // Bodies that are too large, or none.
     let large = format!("{{\"users\": \"{}\"}}", "x".repeat(limits::API_BODY_BYTES));
     let answer = backend.send("POST", "/v1/users/import", large).await?;
     assert_eq!((answer.status, answer.name()), (413, "frame_too_large"));
@@ -346,11 +346,6 @@ async fn the_document_is_what_is_served() -> Result<()> {
         let answer = backend.send("POST", "/v1/users/import", body.to_owned()).await?;
         assert_eq!((answer.status, answer.name()), (400, "invalid_field"), "{body}");
     }
-    let often = select_all((0..16).map(|_| Box::pin(backend.until_refused("/v1/app"))));
-    let (limited, ..) = tokio::time::timeout(DEADLINE, often).await.context("the rate limit is never reached")?;
-    let limited = limited?;
-    assert_eq!((limited.status, limited.name()), (429, "rate_limited"));
-    ensure!(limited.retry_after.is_some() && limited.body["retry_after_ms"].is_u64(), "{limited:?}");
     Ok(())
 }
 

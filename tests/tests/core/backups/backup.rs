@@ -3,12 +3,12 @@
 //! messages says so, and becomes a cluster all the same. A drill proves either, and leaves nothing.
 
 use std::collections::BTreeMap;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 
 use anyhow::{Context, Result, bail, ensure};
-use bench::logs::{ChannelLog, parse_log, user_id};
+use bench::logs::{ChannelLog, user_id};
 use campanile_client::{Client, ClientEvent, Events, Range, Tls};
 use chat::codec::{self, Kind};
 use chat::command::{Command, ConversationCommand, EntryBatch};
@@ -21,24 +21,13 @@ use node_control::retention::{RetentionChange, RetentionLimits};
 use serde_json::Value;
 use storage::backup::{About, Backup, BackupKey, BackupManifest, BackupWriter};
 use storage::{AppliedPosition, LogPayload, LogRecord, ShardCut, SnapshotChunk};
+use tests::sentences::channel_logs;
 use tests::{DEADLINE, TestStage, app, until, user};
 use uuid::Uuid;
 
 const GROUPS: usize = 3;
 /// Those of a channel who speak in this test.
 const SPEAKERS: usize = 4;
-
-/// The logs beside the checkout, or the excerpt inside it.
-fn logs() -> Result<Vec<ChannelLog>> {
-    let here = Path::new(env!("CARGO_MANIFEST_DIR"));
-    let beside = here.join("../../shared/data/ubuntu-irc");
-    let dir = if beside.is_dir() { beside } else { here.join("../bench/tests/data") };
-    let mut paths: Vec<PathBuf> = std::fs::read_dir(dir)?.map(|entry| Ok(entry?.path())).collect::<Result<_>>()?;
-    paths.retain(|path| path.extension().is_some_and(|ext| ext == "txt"));
-    paths.sort();
-    let parse = |path: &PathBuf| Ok(parse_log(&path.to_string_lossy(), &std::fs::read(path)?));
-    paths.iter().cycle().take(GROUPS).map(parse).collect()
-}
 
 /// Runs `campanile` to its end: what it printed, or what it complained of.
 async fn campanile(arguments: &[&str]) -> Result<std::result::Result<Value, String>> {
@@ -112,7 +101,7 @@ async fn speak(stage: &TestStage) -> Result<Channels> {
     let mut groups = Vec::new();
     let mut replays = Vec::new();
     let mut kept = Vec::new();
-    for (number, log) in logs()?.into_iter().enumerate() {
+    for (number, log) in channel_logs(GROUPS)?.into_iter().cycle().take(GROUPS).enumerate() {
         let mut clients: Vec<(UserId, Client)> = Vec::new();
         for said in &log.messages {
             let user = user_id(&said.nick);

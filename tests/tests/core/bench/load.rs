@@ -5,26 +5,23 @@
 use std::time::Duration;
 
 use anyhow::{Context, Result};
-use bench::budget;
 use bench::engine::{Load, LoadPhase, Loop};
 use bench::progress::Progress;
+use bench::run::RunPlan;
 use bench::run::subject::SystemUnderTest;
 use bench::run::summarize::summarize;
-use bench::run::{RunError, RunPlan};
 use bench::spawn::SpawnOptions;
 use bench::summary::Summary;
 use bench::workload::Shape;
-use tests::skip;
 
 /// A second of load, over TLS; half way all connections are cut.
 #[test]
 fn a_load_is_measured_and_every_promise_checked() -> Result<()> {
-    let _place = crate::in_a_thread(crate::with_another());
     let spawn = SpawnOptions { nodes: 3, shards: 4, tls: true };
     let mut subject = SystemUnderTest::spawn(spawn, Progress::Silent)?;
     let pace = Some(Loop::Closed { window: 1 });
     let second = Duration::from_secs(1);
-    let mut load = Load::steady(pace, Duration::from_millis(200), second, Duration::from_secs(30));
+    let mut load = Load::steady(pace, Duration::from_millis(200), second, tests::DEADLINE);
     load.phases.push(LoadPhase { begin: second / 2, cut: 1.0, ..LoadPhase::of(pace) });
     let plan = RunPlan::new("group", Shape::groups(4, 5, 2), load);
     let measured = subject.run(&plan, None, Progress::Silent);
@@ -36,13 +33,12 @@ fn a_load_is_measured_and_every_promise_checked() -> Result<()> {
 /// `campanile-bench connect --login-rate`, with more accounts than the admin listener accepts connections at once.
 #[test]
 fn a_storm_of_logins_is_measured() -> Result<()> {
-    let _place = crate::in_a_thread(crate::with_another());
     let mut subject = SystemUnderTest::spawn(SpawnOptions { nodes: 1, shards: 2, tls: false }, Progress::Silent)?;
     let mut shape = Shape::groups(1, 5, 1);
     let first = shape.users;
     shape.users += 60;
     let second = Duration::from_secs(1);
-    let load = Load::steady(Some(Loop::Closed { window: 1 }), second / 5, second, Duration::from_secs(30));
+    let load = Load::steady(Some(Loop::Closed { window: 1 }), second / 5, second, tests::DEADLINE);
     let mut plan = RunPlan::new("connect", shape, Load { logins_per_s: Some(60.0), ..load });
     plan.first = first;
     plan.accounts_first = true;
@@ -54,30 +50,6 @@ fn a_storm_of_logins_is_measured() -> Result<()> {
     let summary = summarize(&plan, described, 1, measured?);
     assert_eq!(summary.checks.broken(), 0, "{:?}", summary.checks);
     assert!(summary.latencies.get("login").context("no login latencies")?.count > 0);
-    Ok(())
-}
-
-/// `campanile-bench group --budget`. It fails if a step's functions were renamed.
-#[test]
-fn a_budget_finds_the_steps_of_a_message() -> Result<()> {
-    if skip::without(&["perf"])? {
-        return Ok(());
-    }
-    let _place = crate::in_a_thread(crate::with_another());
-    let subject = SystemUnderTest::spawn(SpawnOptions { nodes: 3, shards: 2, tls: false }, Progress::Silent)?;
-    let second = Duration::from_secs(1);
-    let load = Load::steady(Some(Loop::Closed { window: 16 }), second, 3 * second, Duration::from_secs(30));
-    let measured = budget::measure(&subject, &RunPlan::new("group", Shape::groups(4, 2, 2), load), Progress::Silent);
-    subject.stop(false, Progress::Silent);
-    let (summary, budget) = match measured {
-        Err(RunError::Usage(reason)) => return skip::machine(reason),
-        measured => measured?,
-    };
-    assert_eq!(summary.checks.broken(), 0, "{:?}", summary.checks);
-    let steps = ["client sockets", "session", "route", "admit", "Raft", "send to peers", "decode", "index", "deliver"];
-    for step in steps.into_iter().chain(["parse", "seal", "open, write JSON"]) {
-        assert!(budget.step_us(step) > 0.0, "{step}\n{budget}");
-    }
     Ok(())
 }
 

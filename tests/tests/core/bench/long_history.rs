@@ -1,7 +1,5 @@
 //! `campanile-bench years` at a small size: a real node serves the history that was written into its directory.
 
-use std::time::Duration;
-
 use anyhow::{Result, ensure};
 use bench::progress::Progress;
 use bench::years::{self, YearsOptions, YearsStep, YearsValue};
@@ -17,7 +15,7 @@ async fn a_filled_node_serves_its_history_and_a_second_run_goes_on_with_it() -> 
         shards: 2,
         level: chat::level::NEWEST,
         through_sled: 1_000,
-        timeout: Duration::from_secs(120),
+        timeout: tests::DEADLINE,
     };
     let table = years::run(&options, Progress::Silent).await?;
     ensure!(table.exit_code() == 0 && table.figures.iter().any(|figure| figure.name == "restore"), "{table}");

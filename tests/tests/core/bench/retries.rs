@@ -13,7 +13,6 @@ const KILLS: u32 = 2;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_message_is_there_once_however_often_it_is_sent() -> Result<()> {
-    let _place = crate::with_another().await;
     let mut cluster = Spawned::start(SpawnOptions { nodes: 3, shards: 8, tls: true }).await?;
     let count = sized(1_200, 3_000) as u64;
     let retries = retries::run(&mut cluster, count, KILLS, Progress::Silent).await?;

@@ -1,6 +1,6 @@
-//! A leader stands still for 15 s (SIGSTOP), the others go on without it, and it wakes up believing that it still leads.
+//! A leader stands still (SIGSTOP), the others go on without it, and it wakes up believing that it still leads.
 
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use anyhow::{Context, Result};
 use campanile_client::Range;
@@ -9,7 +9,6 @@ use chat::wire::Target;
 use tests::{TestStage, app, until, user};
 
 const SHARDS: u16 = 4;
-const FROZEN: Duration = Duration::from_secs(15);
 
 async fn leader(stage: &TestStage, asked: NodeId, shard: ShardId) -> Result<Option<NodeId>> {
     let status = stage.cluster.admin(asked)?.status().await?;
@@ -43,7 +42,6 @@ async fn a_leader_that_wakes_up_shows_and_acks_nothing_stale() -> Result<()> {
     let mut last = alice.send_text(to_bob(), "before").await?.seq;
 
     stage.cluster.freeze(frozen)?;
-    let since = Instant::now();
     // What they ask meanwhile waits in the sockets: it is the first that the node sees when it wakes up.
     let reading = tokio::spawn({
         let bob = bob.clone();
@@ -52,7 +50,8 @@ async fn a_leader_that_wakes_up_shows_and_acks_nothing_stale() -> Result<()> {
     });
     let writing = tokio::spawn(async move { bob_too.send_text(Target::User(user("alice")), "from a dream").await });
     let mut pace = tokio::time::interval(Duration::from_millis(50));
-    while since.elapsed() < FROZEN {
+    // In a journey, this outlasts the deadlines of requests and of connections between nodes.
+    for _ in 0..sized(20, 300) {
         pace.tick().await;
         let sent = alice.send_text(to_bob(), format!("while you sleep, {last}")).await?;
         assert_eq!(sent.seq, last + 1, "nothing is lost and nothing comes twice");

@@ -1,7 +1,6 @@
 //! A node refuses a data directory that is not its own, and says why.
 
 use std::path::PathBuf;
-use std::time::Duration;
 
 use anyhow::Result;
 use node_control::local::{LocalCluster, LocalError};
@@ -22,7 +21,7 @@ fn make() -> Result<Made> {
 /// Starts node 1 and gives what it says when it refuses.
 async fn refusal(made: &mut Made) -> Result<String> {
     made.cluster.start(1)?;
-    match made.cluster.wait_ready(1, Duration::from_secs(20)).await {
+    match made.cluster.wait_ready(1, tests::DEADLINE).await {
         Err(LocalError::Ended { tail, .. }) => Ok(tail),
         other => anyhow::bail!("it should have refused: {other:?}"),
     }

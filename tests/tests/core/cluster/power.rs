@@ -1,7 +1,5 @@
 //! All three nodes are killed at once under load, and come back with every acknowledged message.
 
-use std::time::Duration;
-
 use anyhow::Result;
 use tests::TestStage;
 use tests::written::Writers;
@@ -18,7 +16,7 @@ async fn every_acked_message_survives_the_death_of_all_nodes() -> Result<()> {
         stage.cluster.kill(node)?;
     }
     stage.cluster.start_all()?;
-    stage.cluster.wait_all_ready(Duration::from_secs(60)).await?;
+    stage.cluster.wait_all_ready(tests::DEADLINE).await?;
     writers.more(100).await?;
     writers.nothing_is_lost().await?;
     stage.equal_digests().await

@@ -1,4 +1,4 @@
-//! Copies of files: in a backup, in a real S3 store, and for a node that stays away. And what a cluster that was made from a backup
+//! Copies of files: in a backup, and for a node that stays away. And what a cluster that was made from a backup
 //! tells whom.
 
 use std::collections::BTreeSet;
@@ -14,24 +14,16 @@ use node_control::local::LocalCluster;
 use node_control::push_credentials::PushCredentials;
 use serde_json::{Value, json};
 use storage::files::FileStore;
-use tests::attachments::{
-    address, ask, brought, client, content, fetched, file_of, pieces, send, with_pieces, written,
-};
-use tests::bucket::S3Store;
+use tests::attachments::{address, ask, brought, client, content, fetched, file_of, send};
 use tests::cli::done;
+use tests::figures::bound;
 use tests::outside::HookReceiver;
 use tests::raw::Raw;
-use tests::{DEADLINE, TestStage, app, skip, until, user};
+use tests::{DEADLINE, TestStage, app, until, user};
 use uuid::Uuid;
 
-const OFTEN: &str = "\n[retention]\nsweep_every = \"200ms\"\n";
 /// Receivers on this machine may be called.
 const LOOPBACK: &str = "\n[notify]\nprivate = [\"127.0.0.0/8\"]\n";
-
-/// Where the parts of a node's files are.
-fn disk(stage: &TestStage, node: NodeId) -> Result<u64> {
-    Ok(written(&stage.cluster.config(node)?.node.data_dir.join("files")))
-}
 
 /// The app's backend carries notifications to bob's phone, and is asked about each message.
 async fn call_backend(stage: &TestStage, backend: &HookReceiver, bob: &mut Raw) -> Result<()> {
@@ -141,50 +133,6 @@ async fn a_backup_with_its_files_becomes_a_cluster_that_has_them() -> Result<()>
     calls_no_backend_until_it_is_switched_on(&restored, &backend).await
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_store_has_files_and_can_read_none_of_them() -> Result<()> {
-    let Some(store) = S3Store::start()? else {
-        return skip::tool("weed");
-    };
-    let stage = TestStage::configured(3, 2, &[OFTEN, &store.section()].concat()).await?;
-    let files = client(&stage, 2)?;
-    let mut alice = stage.logged_in("alice", "phone", 1).await?;
-    let mut film = content(1_500_000, 5);
-    film[700_000..700_006].copy_from_slice(b"canary");
-    let url = brought(&files, &mut alice, &film).await?;
-    let seq = send(&mut alice, &json!({ "user": "alice" }), &url, json!({})).await?;
-    until("it is in the store, and on no disk", async || {
-        let left = (1..=3).map(|node| disk(&stage, node)).sum::<Result<u64>>()?;
-        Ok(left == 0 && store.objects().await? == 1)
-    })
-    .await?;
-    ensure!(with_pieces(store.dir(), &[film[699_990..700_022].to_vec()])?.is_empty(), "the store can read it");
-
-    let talk = "p:alice:alice";
-    let file = file_of(&mut alice, talk, seq).await?;
-    let hers = address(&mut alice, talk, seq, &file).await?;
-    for node in 1..=3 {
-        ensure!(fetched(&stage, node, &hers).await?.body == film, "node {node}");
-    }
-    let path = hers["url"].as_str().context("a url")?;
-    let part = files.ask("GET", path, &[("range", "bytes=1200000-1200099")], b"").await?;
-    ensure!(part.body == film[1_200_000..1_200_100], "{}", part.status);
-
-    // A copy has it, or names it, as is wanted.
-    let temp = tempfile::tempdir()?;
-    let config = stage.config_file(3);
-    let to = temp.path().to_string_lossy().into_owned();
-    let mirror = ["backup", "files", "--config", &config, "--to", &to];
-    done(&[&mirror[..], &["--without-bucket"]].concat()).await?;
-    ensure!(written(temp.path()) == 0);
-    done(&mirror).await?;
-    ensure!(pieces(temp.path())?.len() == 1 && written(temp.path()) > 1_500_000);
-
-    let recall = json!({ "type": "recall", "conversation": talk, "seq": seq });
-    ensure!(ask(&mut alice, 1, recall).await?["type"] == "ack");
-    until("the store has nothing", async || Ok(store.objects().await? == 0)).await
-}
-
 /// Returns the files of one part that the node's disk has, with a message that refers to them.
 fn stored(stage: &TestStage, node: NodeId) -> Result<BTreeSet<Uuid>> {
     let config = stage.cluster.config(node)?;
@@ -209,8 +157,8 @@ async fn lacking(stage: &TestStage) -> Result<Option<u64>> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn files_survive_two_nodes_that_die_one_after_the_other() -> Result<()> {
-    // The shortest time that the default election timeout allows.
-    let replace_after = Duration::from_millis(7_500);
+    // The shortest time that the election timeout allows.
+    let replace_after = Duration::from_secs(18);
     let dir = tempfile::tempdir()?;
     let cluster = LocalCluster::init(&dir.path().join("cluster"), 3, 1, 0)?;
     for node in cluster.nodes() {
@@ -246,7 +194,8 @@ async fn files_survive_two_nodes_that_die_one_after_the_other() -> Result<()> {
     stage.cluster.kill(3)?;
     until("node 3's files lack a copy", async || Ok(lacking(&stage).await? == Some(before[2].len() as u64))).await?;
     until("node 1 gets a further file", async || Ok(stored(&stage, 1)? != before[0])).await?;
-    ensure!(killed.elapsed() >= replace_after, "a restart would have copied files");
+    // Any earlier, and a restart would copy files.
+    bound("until a dead node's files are copied", killed.elapsed(), replace_after..)?;
     until("no file lacks a copy", async || Ok(lacking(&stage).await? == Some(0))).await?;
     ensure!(stored(&stage, 2)? == all);
 

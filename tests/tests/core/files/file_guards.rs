@@ -1,7 +1,5 @@
 //! What one user cannot take from others by uploads, and what ends the address of a file.
 
-use std::time::Duration;
-
 use anyhow::{Context, Result, ensure};
 use chat::app::{AppChange, FileLimit};
 use chat::limits::USER_UNNAMED_FILES;
@@ -81,7 +79,7 @@ async fn slow_uploads_stop_no_others(stage: &TestStage) -> Result<u64> {
     });
     let mut alice = stage.logged_in("alice", "phone", 1).await?;
     let picture = content(MIB / 4, 5);
-    let url = timeout(Duration::from_secs(20), brought(&files, &mut alice, &picture)).await??;
+    let url = timeout(tests::DEADLINE, brought(&files, &mut alice, &picture)).await??;
     if trickling.is_finished() {
         let ended: Result<()> = trickling.await?;
         ended.context("a slow upload was ended")?;

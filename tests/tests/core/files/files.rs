@@ -15,9 +15,10 @@ use tests::attachments::{
     with_pieces,
 };
 use tests::cli::done;
+use tests::figures::bound;
 use tests::files::BadLine;
 use tests::http::HttpBackend;
-use tests::{TestStage, app, retry, sized, until};
+use tests::{TestStage, app, sized, until};
 use tokio::task::JoinSet;
 use uuid::Uuid;
 
@@ -25,15 +26,8 @@ const OFTEN: &str = "\n[retention]\nsweep_every = \"200ms\"\n";
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_file_arrives_once_over_a_line_that_is_cut_while_nodes_die() -> Result<()> {
-    // A node that waits for a processor has more bytes in memory when it is killed, and those are sent again.
-    retry::measurement(upload_over_a_bad_line).await
-}
-
-/// Fails unless the file arrives whole. Returns the share of bytes that were sent twice, if that is too large.
-async fn upload_over_a_bad_line() -> Result<Option<String>> {
-    // One cut in five MiB.
     let cuts_wanted = sized(8, 20) as u64;
-    let size = cuts_wanted as usize * 5 * 1024 * 1024;
+    let size = cuts_wanted as usize * sized(512, 5 * 1024) * 1024;
     // Before anybody is there: it takes a while, and who says nothing meanwhile is sent away.
     let content = content(size, 7);
     let mut stage = TestStage::start(3, 2).await?;
@@ -88,7 +82,8 @@ async fn upload_over_a_bad_line() -> Result<Option<String>> {
     let copies: Vec<usize> =
         (1..=3).map(|node| on_disk(&stage, node).map(|files| files.len() / 2)).collect::<Result<_>>()?;
     ensure!(copies.iter().sum::<usize>() >= 2, "{copies:?}");
-    Ok((twice >= 0.02).then(|| format!("{:.2} % came twice", twice * 100.0)))
+    // A node that waits for a processor has more bytes in memory when it is killed, and those are sent again.
+    bound("percent of a file that came twice", twice * 100.0, ..2.0)
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -262,8 +257,10 @@ async fn a_node_that_was_away_learns_which_messages_have_its_files() -> Result<(
     let file: Uuid = file_of(&mut alice, "p:alice:alice", seq).await?.parse()?;
     stage.cluster.start(away)?;
     stage.cluster.wait_ready(away, tests::DEADLINE).await?;
-    let admin = stage.cluster.admin(away)?;
-    until("all files were looked at", async || Ok(admin.status().await?.uptime_ms > 3_000)).await?;
+    let returned = stage.cluster.config(away)?;
+    let store = FileStore::at(&returned.node.data_dir.join("files"), &returned.load_keys()?.cluster)?;
+    until("it knows the message", async || Ok(store.facts(file)?.is_some_and(|facts| !facts.named_by.is_empty())))
+        .await?;
 
     // What it knows by now is all that is left of the file.
     stage.cluster.kill(kept)?;

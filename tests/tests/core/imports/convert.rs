@@ -10,32 +10,13 @@ use anyhow::{Context, Result, ensure};
 use serde_json::{Value, json};
 use tests::attachments::content;
 use tests::cli::{campanile, done, refused};
-use tests::figures::figure;
+use tests::converted::{checked, left_out, lines, text};
+use tests::secret;
 use tests::slack::{SlackPlan, SlackWorkspace};
 use tests::source_server::{SourceAnswer, SourceServer};
-use tests::{scale, secret, skip};
 use tidy::read;
 
 const SAMPLES: &str = "node/cli/src/import/convert/core/data";
-
-pub(crate) fn text(path: &Path) -> String {
-    path.display().to_string()
-}
-
-/// The report of `import check`, which must find no fault.
-pub(crate) async fn checked(folder: &Path) -> Result<Value> {
-    Ok(serde_json::from_str(&done(&["import", "check", &text(folder), "--json"]).await?)?)
-}
-
-pub(crate) fn lines(folder: &Path) -> Result<Vec<Value>> {
-    fs::read_to_string(folder.join("lines.jsonl"))?.lines().map(|line| Ok(serde_json::from_str(line)?)).collect()
-}
-
-/// The number of things that a conversion has left out for a reason.
-pub(crate) fn left_out(report: &Value, reason: &str) -> u64 {
-    let mut all = report["left_out"].as_array().into_iter().flatten();
-    all.find(|omission| omission["reason"] == reason).and_then(|omission| omission["count"].as_u64()).unwrap_or(0)
-}
 
 fn write(path: &Path, content: impl AsRef<[u8]>) -> Result<()> {
     fs::create_dir_all(path.parent().context("it is in a folder")?)?;
@@ -187,35 +168,5 @@ async fn downloads_go_on_and_the_token_stays_with_the_source() -> Result<()> {
     let written =
         ["lines.jsonl", "left-out.txt"].map(|name| fs::read_to_string(history.join(name)).unwrap_or_default());
     ensure!(!format!("{refused:?} {ended:?} {written:?}").contains("xox"), "no token is shown");
-    Ok(())
-}
-
-#[tokio::test]
-async fn a_million_slack_messages_convert_in_little_memory() -> Result<()> {
-    if scale() == 1 {
-        return skip::journey("imports");
-    }
-    let dir = tempfile::tempdir()?;
-    let slack =
-        SlackWorkspace::generate(dir.path(), SlackPlan { seed: 1, days: 1_000, messages_per_day: 1_000 }).await?;
-    let mut command =
-        tokio::process::Command::new(node_control::local::find_binary().context("cargo build -p campanile")?);
-    command.args(["import", "convert", "slack"]).arg(&slack.zip).arg("--to").arg(dir.path().join("history"));
-    command.arg("--token-file").arg(&slack.token_file).args(["--file-host", &slack.file_host]).kill_on_drop(true);
-    let begun = std::time::Instant::now();
-    let mut process = command.spawn()?;
-    let status = format!("/proc/{}/status", process.id().context("it runs")?);
-    let mut peak_kib = 0_u64;
-    let mut ticks = tokio::time::interval(std::time::Duration::from_millis(100));
-    while process.try_wait()?.is_none() {
-        let status = fs::read_to_string(&status).unwrap_or_default();
-        let peak = status.lines().find_map(|line| line.strip_prefix("VmHWM:")?.strip_suffix("kB")?.trim().parse().ok());
-        peak_kib = peak.unwrap_or(peak_kib);
-        ticks.tick().await;
-    }
-    let what = format!("Converting {} Slack messages with {} pictures", slack.counts.messages, slack.counts.pictures);
-    figure(what, format!("{:.0} s, {} MiB", begun.elapsed().as_secs_f64(), peak_kib >> 10))?;
-    ensure!(process.wait().await?.success() && peak_kib < 256 << 10, "{peak_kib} KiB");
-    ensure!(checked(&dir.path().join("history")).await?["counts"]["messages"] == slack.counts.messages);
     Ok(())
 }

@@ -1,60 +1,13 @@
-//! `campanile import convert matrix` reads the same history from a stand-in and from a real Synapse. The real one runs
-//! only with `JOURNEY_SCALE=10`: from the Python in `SYNAPSE_PYTHON`, or installed from PyPI.
+//! `campanile import convert matrix` reads a stand-in for Synapse. A journey reads the same history from a real one.
 
-use std::io::{BufRead, BufReader};
-use std::path::Path;
-use std::process::{Command, Stdio};
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use anyhow::{Context, Result, ensure};
+use anyhow::Result;
 use serde_json::{Value, json};
-use tests::cli::{done, refused};
-use tests::developer::python_with;
-use tests::outside::free_port;
+use tests::converted::convert_matrix;
 use tests::source_server::{SourceAnswer, SourceServer};
-use tests::{scale, secret, skip};
-use tidy::workspace;
-
-use crate::convert::{checked, left_out, lines, text};
 
 const TOKEN: &str = "syt_admin";
-
-/// Converts the history of `tests/scripts/synapse.py`.
-async fn convert_and_compare(server: &str, token: &str, dir: &Path) -> Result<()> {
-    let [right, wrong, to] = ["right", "wrong", "history"].map(|name| text(&dir.join(name)));
-    secret(Path::new(&right), token)?;
-    secret(Path::new(&wrong), "syt_wrong")?;
-    let command = ["import", "convert", "matrix", "--server", server, "--to", &to, "--json", "--token-file"];
-    refused(&[&command[..], &[wrong.as_str()][..]].concat(), 5, "server admin").await?;
-    let command = [&command[..], &[right.as_str()][..]].concat();
-    let report: Value = serde_json::from_str(&done(&command).await?)?;
-    let omitted = ["encrypted_message", "erased_author", "deleted_message"].map(|reason| left_out(&report, reason));
-    ensure!(omitted == [1, 1, 2], "{report}");
-
-    let history = Path::new(&to);
-    let counts = json!({ "users": 5, "groups": 2, "memberships": 3, "messages": 4, "reactions": 1, "files": 1, "file_bytes": 9 });
-    let check = checked(history).await?;
-    ensure!(check["counts"] == counts && report["counts"] == counts, "{check} {report}");
-    let all = lines(history)?;
-    let line = |field: &str, value: &str| {
-        all.iter().find(|line| line[field] == value).with_context(|| format!("{value}: {all:?}"))
-    };
-    ensure!(line("user", "anna")?["email"] == "anna@example.org" && line("user", "dora")?["deactivated"] == true);
-    ensure!(line("name", "General")?["findable"] == true && line("name", "Board")?["kind"] == "work");
-    let question = line("text", "Where is the stopcock?")?;
-    ensure!(question["pinned"] == true && question["edited"].is_string());
-    let picture = line("text", "Here")?;
-    ensure!(picture["thread"] == question["id"] && picture["reply_to"].is_null());
-    ensure!(picture["files"][0] == line("name", "valve.png")?["id"]);
-    let reply = line("text", "Ask Anna")?;
-    ensure!(reply["reply_to"] == question["id"] && reply["mentions"]["users"] == json!(["@ben:example.org"]));
-    ensure!(line("reaction", "👍")?["message"] == question["id"]);
-    ensure!(line("text", "Lunch?")?["private"] == json!(["@anna:example.org", "@ben:example.org"]));
-
-    done(&command).await?;
-    ensure!(lines(history)? == all, "a second conversion is the same");
-    Ok(())
-}
 
 fn event(sender: &str, kind: &str, content: Value) -> Value {
     json!({ "type": kind, "sender": format!("@{sender}:example.org"), "content": content })
@@ -179,28 +132,5 @@ async fn matrix_is_read_in_pages_from_a_server_that_limits_requests() -> Result<
         }
     })
     .await?;
-    convert_and_compare(&format!("http://{}", server.host), TOKEN, tempfile::tempdir()?.path()).await
-}
-
-#[tokio::test]
-async fn matrix_is_read_from_a_real_synapse() -> Result<()> {
-    if scale() == 1 {
-        return skip::journey("imports");
-    }
-    let dir = tempfile::tempdir()?;
-    let python = match std::env::var_os("SYNAPSE_PYTHON") {
-        Some(python) => Some(python.into()),
-        None => python_with(&dir.path().join("venv"), &["matrix-synapse"])?,
-    };
-    let Some(python) = python else { return skip::tool("python3-venv") };
-    let port = free_port()?;
-    let mut script = Command::new(python);
-    script.arg(workspace().join("tests/scripts/synapse.py")).arg(dir.path()).arg(port.to_string());
-    let mut script = script.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn()?;
-    let mut token = String::new();
-    BufReader::new(script.stdout.take().context("it is piped")?).read_line(&mut token)?;
-    let result = convert_and_compare(&format!("http://127.0.0.1:{port}"), token.trim(), dir.path()).await;
-    // This closes its input, and so ends the server.
-    ensure!(script.wait()?.success(), "Synapse was not filled");
-    result
+    convert_matrix(&format!("http://{}", server.host), TOKEN, tempfile::tempdir()?.path()).await
 }

@@ -19,10 +19,10 @@ use node_interchange::{CheckedLine, FolderReader};
 use serde_json::{Value, json};
 use tests::attachments::{address, ask, content, fetched};
 use tests::cli::{Operator, done, refused};
-use tests::figures::figure;
+use tests::figures::{bound, figure};
 use tests::http::HttpBackend;
 use tests::raw::Raw;
-use tests::{DEADLINE, TestStage, app, breath, scale, sized, until, user};
+use tests::{DEADLINE, TestStage, app, breath, sized, until, user};
 use uuid::Uuid;
 
 const DAY_MS: u64 = 24 * 3_600_000;
@@ -433,7 +433,6 @@ async fn a_million_messages_move_in_while_people_chat() -> Result<()> {
 
     let took = took.get().context("the import has ended")?;
     let record = |what: &str, value: String| figure(format!("import of {messages} messages: {what}"), value);
-    record(&format!("time, with {} files", messages / 100), format!("{took:.1?}"))?;
     record("time to an ack before it", before)?;
     record("time to an ack during it", during)?;
     for (process, name) in ["node", "command"].into_iter().enumerate() {
@@ -441,6 +440,5 @@ async fn a_million_messages_move_in_while_people_chat() -> Result<()> {
         let most: Vec<u64> = quarters.filter_map(|samples| samples.iter().map(|both| both[process]).max()).collect();
         record(&format!("memory of the {name} in each quarter"), format!("{most:?} MiB"))?;
     }
-    ensure!(scale() != 10 || took < Duration::from_secs(600), "it took {took:?}");
-    Ok(())
+    bound(&format!("import of {messages} messages with {} files", messages / 100), took, ..Duration::from_secs(600))
 }

@@ -3,13 +3,14 @@
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
-use anyhow::{Context, Result, bail, ensure};
+use anyhow::{Context, Result, bail};
 use campanile_client::{Client, ClientEvent, Events, Privacy, RequestError};
 use chat::errors::ErrorCode;
 use chat::ids::{ConversationId, GroupId, NodeId, ShardId, UserId};
 use chat::limits;
 use chat::wire::{Appearance, Audience, EventContent, PresenceState, SignalBody, Target, UserPresence};
 use node_control::client::AdminClient;
+use tests::figures::bound;
 use tests::{DEADLINE, TestStage, app, until, user};
 use tokio::time::timeout;
 use uuid::Uuid;
@@ -211,8 +212,8 @@ async fn a_killed_node_takes_whom_it_served_with_it_but_not_who_comes_back() -> 
     stage.cluster.kill(1)?;
     let killed = Instant::now();
     watcher.sees("stays", PresenceState::Offline).await?;
-    let took = killed.elapsed();
-    ensure!(took < Duration::from_millis(limits::HEARTBEAT_TIMEOUT_MS), "a ghost stayed for {took:?}");
+    let heartbeats_missed = Duration::from_millis(limits::HEARTBEAT_TIMEOUT_MS);
+    bound("until a killed node's user is offline", killed.elapsed(), ..heartbeats_missed)?;
     assert!(watcher.sees[&user("stays")].last_seen_ms.is_some());
     assert_eq!(watcher.states("moves"), [], "gone for no longer than a connection takes");
 

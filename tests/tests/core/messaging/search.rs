@@ -14,7 +14,7 @@ use node_control::apps::AddApiKey;
 use serde_json::{Value, json};
 use storage::thief::Thief;
 use tests::cli::done;
-use tests::figures::figure;
+use tests::figures::{figure, search_cache_bytes};
 use tests::http::HttpBackend;
 use tests::{DEADLINE, TestStage, app, attachments, sample, sized, until, user};
 use uuid::Uuid;
@@ -264,7 +264,7 @@ async fn signatures_outlast_a_kill_and_hide_no_edit() -> Result<()> {
     }
     until("the list has the group", async || Ok(!ann.conversations(None).await?.items.is_empty())).await?;
     ensure!(finds(&ann, "coffee").await?.is_empty());
-    let built = crate::search_speed::cache_bytes(&stage).await?;
+    let built = search_cache_bytes(&stage).await?;
     ann.edit(ConversationId::Group(group), 2, Body::Text { text: "coffee".to_owned() }).await?;
     drop(ann);
     stage.cluster.kill(1)?;
@@ -274,7 +274,7 @@ async fn signatures_outlast_a_kill_and_hide_no_edit() -> Result<()> {
     // The newest hit needs the signatures of eight events. All others are from the file.
     let (ann, _events) = stage.connect("ann", &[1]).await?;
     assert_eq!(ann.search(&MessageQuery::of_text("tea"), None, Some(1)).await?.hits.len(), 1);
-    let loaded = crate::search_speed::cache_bytes(&stage).await?;
+    let loaded = search_cache_bytes(&stage).await?;
     ensure!(built / 2 < loaded && loaded < built, "{loaded} of {built} bytes");
     assert_eq!(finds(&ann, "coffee").await?, [2]);
     Ok(())

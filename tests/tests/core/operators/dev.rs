@@ -1,91 +1,19 @@
-//! The node for developing an app, as a developer uses it; completions and pages of the manual.
+//! The node for developing an app, as a developer uses it.
 
-use std::io::{BufRead, BufReader, Read};
-use std::path::Path;
-use std::process::{Child, ChildStdout, Command, ExitStatus, Stdio};
+use std::io::Read;
+use std::process::{Command, Stdio};
 
 use anyhow::{Context, Result, ensure};
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use node_control::local::find_binary;
 use serde_json::{Value, json};
-use tempfile::NamedTempFile;
-use tests::cli::{campanile, done, refused};
+use tests::cli::{done, refused};
+use tests::dev_node::{Dev, text};
 use tests::http::HttpBackend;
+use tests::machine::output;
 use tests::outside::HookReceiver;
 use tests::raw::Raw;
-use tests::{skip, until};
-
-/// `campanile dev` with its data in a directory. Ends with this, as its standard input does.
-struct Dev {
-    process: Child,
-    out: BufReader<ChildStdout>,
-    /// What it prints on standard error.
-    errors: NamedTempFile,
-}
-
-impl Dev {
-    fn start(dir: &str, more: &[&str]) -> Result<Self> {
-        Self::run(&mut Command::new(find_binary().context("cargo build -p campanile")?), dir, more)
-    }
-
-    fn run(command: &mut Command, dir: &str, more: &[&str]) -> Result<Self> {
-        let errors = NamedTempFile::new()?;
-        let mut process = command
-            .args(["dev", "--exit-with-stdin", "--dir", dir])
-            .args(more)
-            .stdin(Stdio::piped())
-            .stdout(Stdio::piped())
-            .stderr(errors.reopen()?)
-            .spawn()?;
-        let out = BufReader::new(process.stdout.take().context("its output")?);
-        Ok(Self { process, out, errors })
-    }
-
-    /// Starts it on free ports: what it prints for programs.
-    fn for_programs(dir: &str, more: &[&str]) -> Result<(Self, Value)> {
-        let mut dev = Self::start(dir, &[&["--json", "--port", "0"], more].concat())?;
-        let card = dev.card()?;
-        Ok((dev, card))
-    }
-
-    fn card(&mut self) -> Result<Value> {
-        let line = self.line()?;
-        serde_json::from_str(&line).with_context(|| format!("one line of JSON: {line:?} {:?}", self.errors()))
-    }
-
-    fn errors(&self) -> Result<String> {
-        Ok(std::fs::read_to_string(self.errors.path())?)
-    }
-
-    /// Waits until it prints a refusal that has this text.
-    async fn says(&self, text: &str) -> Result<()> {
-        let said = until(text, async || Ok(self.errors()?.contains(text))).await;
-        said.with_context(|| self.errors().unwrap_or_default())
-    }
-
-    fn line(&mut self) -> Result<String> {
-        let mut line = String::new();
-        self.out.read_line(&mut line)?;
-        Ok(line)
-    }
-
-    fn end(mut self) -> Result<ExitStatus> {
-        drop(self.process.stdin.take());
-        Ok(self.process.wait()?)
-    }
-}
-
-impl Drop for Dev {
-    fn drop(&mut self) {
-        drop(self.process.stdin.take());
-        drop(self.process.wait());
-    }
-}
-
-fn text<'a>(card: &'a Value, pointer: &str) -> Result<&'a str> {
-    card.pointer(pointer).and_then(Value::as_str).with_context(|| format!("{pointer} in {card}"))
-}
 
 async fn logged_in(mut raw: Raw, token: &str, device: &str) -> Result<Raw> {
     let hello = raw.login(token, device).await?;
@@ -201,118 +129,27 @@ async fn the_developer_learns_why_something_was_refused_and_the_client_does_not(
     Ok(())
 }
 
-/// A network with one machine, whose address is 192.0.2.5.
-const NETWORK: &str = "ip link set lo up && ip link add lan0 type veth peer name lan1 && \
-                       ip addr add 192.0.2.5/24 dev lan0 && ip link set lan0 up && ip link set lan1 up && exec \"$@\"";
-
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_phone_on_the_same_network_connects_to_the_address_that_is_printed() -> Result<()> {
-    if skip::without(&["unshare", "ip", "curl"])? {
-        return Ok(());
-    }
-    let network = || {
-        let mut command = Command::new("unshare");
-        command.args(["--net", "sh", "-c", NETWORK, "sh"]);
+async fn dev_and_demo_run_from_a_file_of_any_name() -> Result<()> {
+    let temporary = tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR"))?;
+    let path = |name: &str| temporary.path().join(name).display().to_string();
+    let program = path("chat 0.1.0-linux (1).bin");
+    let built = find_binary().context("cargo build -p campanile")?;
+    std::fs::hard_link(&built, &program).or_else(|_| std::fs::copy(&built, &program).map(drop))?;
+    // Another release may lie beside it.
+    std::fs::write(path("campanile"), "")?;
+    let renamed = || {
+        let mut command = Command::new(&program);
+        command.env_remove("CAMPANILE_BIN");
         command
     };
-    if !network().args(["curl", "--version"]).output().is_ok_and(|tried| tried.status.success()) {
-        return skip::machine("no right to make a network namespace");
-    }
-    let binary = find_binary().context("cargo build -p campanile")?;
-    let temporary = tempfile::tempdir()?;
-    let dir = temporary.path().join("dev").display().to_string();
-    for (host, more) in [("0.0.0.0", &[][..]), ("192.0.2.5", &["--tls"])] {
-        let arguments = [&["--json", "--port", "7400", "--host", host], more].concat();
-        let mut dev = Dev::run(network().arg(&binary), &dir, &arguments)?;
-        let card = dev.card()?;
-        // Others reach a container by the port that its machine publishes.
-        let is_in_container = ["/.dockerenv", "/run/.containerenv"].iter().any(|file| Path::new(file).exists());
-        let shown = if is_in_container && host == "0.0.0.0" { "127.0.0.1" } else { "192.0.2.5" };
-        let url = text(&card, "/client")?;
-        assert_eq!(url.split_once("://").context("a url")?.1, format!("{shown}:7400/v1/connect"));
-        let process = dev.process.id().to_string();
-        let inside = |program: &Path, arguments: &[&str]| {
-            let mut command = Command::new("nsenter");
-            command.args(["--net", "--target", &process, "--"]).arg(program).args(arguments);
-            command.output().context("in the network")
-        };
-        let page = text(&card, "/page")?.replace(shown, "192.0.2.5");
-        let trust = card["ca"].as_str().map_or_else(Vec::new, |ca| vec!["--cacert", ca]);
-        let opened = inside(Path::new("curl"), &[&["--silent", "--show-error", &page][..], &trust].concat())?;
-        ensure!(String::from_utf8_lossy(&opened.stdout).contains("<!doctype html>"), "{page}: {opened:?}");
-        // Commands on the machine itself find the node as well.
-        let config = text(&card, "/config")?;
-        let status = inside(&binary, &["cluster", "status", "--config", config])?;
-        ensure!(status.status.success(), "{host}: {status:?}");
-        ensure!(dev.end()?.success());
-    }
-    Ok(())
-}
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn what_is_printed_for_people_works_as_it_is() -> Result<()> {
-    let temporary = tempfile::tempdir()?;
-    let dir = |name: &str| temporary.path().join(name).display().to_string();
-    let mut dev = Dev::start(&dir("my data"), &["--port", "0"])?;
-    let mut lines = Vec::new();
-    while lines.last().is_none_or(|line: &String| !line.starts_with("Ctrl-C")) {
-        lines.push(dev.line()?);
-        ensure!(lines.last().is_some_and(|line| !line.is_empty()), "it ended: {lines:?}");
-    }
-    let curl = lines.iter().find(|line| line.starts_with("curl ")).context("a line to copy")?;
-    match Command::new("curl").arg("--version").output() {
-        Err(_) => skip::tool("curl")?,
-        Ok(_) => {
-            for seq in 1..=2 {
-                let answer = Command::new("sh").args(["-c", curl]).output()?;
-                let sent: Value = serde_json::from_slice(&answer.stdout).with_context(|| format!("{answer:?}"))?;
-                assert_eq!(sent, json!({"conversation": "p:alice:bob", "seq": seq, "duplicate": false}));
-            }
-        }
-    }
-    let address = lines.iter().find_map(|line| line.split_once("ws://")?.1.split('/').next()).context("an address")?;
-    let port = address.rsplit(':').next().context("a port")?;
-    refused(&["dev", "--dir", &dir("other"), "--port", port], 1, &format!("port {port} is taken")).await?;
+    let mut dev = Dev::run(&mut renamed(), &path("dev"), &["--json", "--port", "0"])?;
+    let card = dev.card()?;
+    logged_in(Raw::connect(text(&card, "/client")?, &[]).await?, text(&card, "/users/alice/token")?, "phone").await?;
     ensure!(dev.end()?.success());
-    Ok(())
-}
 
-#[tokio::test]
-async fn a_shell_completes_commands() -> Result<()> {
-    let script = done(&["completions", "bash"]).await?;
-    let complete =
-        "COMP_WORDS=(campanile nod); COMP_CWORD=1; _campanile campanile nod campanile; echo \"${COMPREPLY[@]}\"";
-    // The script is longer than an argument may be.
-    let dir = tempfile::tempdir()?;
-    let file = dir.path().join("complete.bash");
-    std::fs::write(&file, format!("{script}\n{complete}"))?;
-    match Command::new("bash").arg("--norc").arg(&file).output() {
-        Err(error) if error.kind() == std::io::ErrorKind::NotFound => skip::tool("bash")?,
-        output => assert_eq!(String::from_utf8(output?.stdout)?.trim(), "node"),
-    }
-    ensure!(campanile(&["completions", "tcsh"]).await?.code == Some(2));
+    let shown = output(renamed().args(["demo", "--no-input", "--keys", "kq"]).stdin(Stdio::null()))?;
+    ensure!(shown.contains("acknowledged messages lost: 0 of "), "{shown}");
     Ok(())
-}
-
-#[tokio::test]
-async fn the_manual_has_a_page_for_each_command() -> Result<()> {
-    let temporary = tempfile::tempdir()?;
-    let dir = temporary.path().join("man/man1");
-    done(&["manual", dir.to_str().context("a path")?]).await?;
-    let page = dir.join("campanile-cluster-init.1");
-    ensure!(dir.join("campanile.1").is_file() && page.is_file());
-    if let Some(shown) = shown(&page)? {
-        ensure!(shown.contains("campanile cluster init --dir chat --nodes 3\n"), "examples can be copied:\n{shown}");
-    }
-    Ok(())
-}
-
-/// The page as a terminal shows it, if there is a program for that.
-fn shown(page: &Path) -> Result<Option<String>> {
-    let run =
-        Command::new("man").args(["-l", "-P", "cat"]).arg(page).env("MANWIDTH", "120").env("LC_ALL", "C").output();
-    match run {
-        Ok(output) if output.status.success() => Ok(Some(String::from_utf8_lossy(&output.stdout).into_owned())),
-        _ => skip::tool("man").map(|()| None),
-    }
 }

@@ -1,18 +1,19 @@
 //! What the doctor finds on a real cluster, what a bundle for a helper contains, and what `top` shows to a script.
 
-use std::io::{ErrorKind, Read};
+use std::io::Read;
 use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
-use std::process::Command;
+use std::time::{Duration, SystemTime};
 
 use anyhow::{Context, Result, ensure};
 use chat::ids::NodeId;
 use chat::wire::{Body, SUBPROTOCOL, Target};
 use node_control::local::LocalCluster;
+use rcgen::{CertificateParams, KeyPair};
 use serde_json::Value;
 use tests::cli::{campanile, done, refused};
 use tests::raw::Raw;
-use tests::{TestStage, skip, until, user};
+use tests::{TestStage, secret, until, user};
 
 /// What may be wrong with the machine that runs the tests.
 const MACHINE: [&str; 5] = ["clock", "disk speed", "disk space", "memory", "open files"];
@@ -36,32 +37,27 @@ async fn problems(stage: &TestStage, node: NodeId) -> Result<Vec<String>> {
     Ok(told)
 }
 
-/// A certificate that ends in three days, for clients of a node. Whether there is `openssl` to make it.
-fn short_lived(key: &str, certificate: &str) -> Result<bool> {
-    let words = "req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -days 3 -subj /CN=localhost";
-    let made = Command::new("openssl").args(words.split(' ')).args(["-keyout", key, "-out", certificate]).output();
-    match made {
-        Err(error) if error.kind() == ErrorKind::NotFound => Ok(false),
-        made => Ok(made?.status.success()),
-    }
+/// A certificate that ends in two and a half days, for clients of a node.
+fn short_lived(key_file: &str, certificate_file: &str) -> Result<()> {
+    let key = KeyPair::generate()?;
+    let mut certificate = CertificateParams::new(["localhost".to_owned()])?;
+    certificate.not_after = (SystemTime::now() + Duration::from_secs(60 * 3_600)).into();
+    std::fs::write(certificate_file, certificate.self_signed(&key)?.pem())?;
+    secret(Path::new(key_file), &key.serialize_pem())
 }
 
 /// Does to a node's files what the doctor is to find: as which problems.
 fn neglect(stage: &TestStage, node: NodeId) -> Result<Vec<&'static str>> {
     let dir = stage.cluster.dir().join(format!("node-{node}"));
     let file = |name: &str| dir.join(name).display().to_string();
-    let mut wanted = vec!["disk space: ", "secret files: others can read it (mode 644)"];
+    let wanted = vec!["certificates: ends in 2 d", "disk space: ", "secret files: others can read it (mode 644)"];
     std::fs::set_permissions(dir.join("keys/node.secret"), std::fs::Permissions::from_mode(0o644))?;
     let mut config = std::fs::read_to_string(file("campanile.toml"))?;
     config += "\n[storage]\nwarn_below = \"900000 GiB\"\nstop_below = \"800000 GiB\"\n";
-    if short_lived(&file("short.key"), &file("short.pem"))? {
-        let (before, client) = config.split_once("\n[client]\n").context("a section for clients")?;
-        let client = client.replacen("node.pem", "short.pem", 1).replacen("node.key", "short.key", 1);
-        config = format!("{before}\n[client]\n{client}");
-        wanted.push("certificates: ends in 2 d");
-    } else {
-        skip::tool("openssl")?;
-    }
+    short_lived(&file("short.key"), &file("short.pem"))?;
+    let (before, client) = config.split_once("\n[client]\n").context("a section for clients")?;
+    let client = client.replacen("node.pem", "short.pem", 1).replacen("node.key", "short.key", 1);
+    config = format!("{before}\n[client]\n{client}");
     std::fs::write(file("campanile.toml"), config)?;
     Ok(wanted)
 }

@@ -1,11 +1,8 @@
-//! The manifests for Kubernetes are what the Helm chart makes of its own values. Where `helm` is installed, it is asked, too.
+//! The manifests for Kubernetes are what the Helm chart makes of its own values.
 
 use std::collections::BTreeMap;
-use std::path::Path;
-use std::process::Command;
 
 use anyhow::{Context, Result, ensure};
-use tests::skip;
 
 const NODES: &str = include_str!("../../../../node/deploy/kubernetes/campanile.yaml");
 const BACKUP: &str = include_str!("../../../../node/deploy/kubernetes/backup.yaml");
@@ -72,20 +69,6 @@ fn the_manifests_are_what_the_chart_makes() -> Result<()> {
         let differs = made.lines().zip(manifest.lines()).find(|(made, shipped)| made != shipped);
         ensure!(made == manifest, "the chart and its manifest differ: {differs:?}");
     }
-    let chart = Path::new(env!("CARGO_MANIFEST_DIR")).join("../node/deploy/helm");
-    let helm = Command::new("helm").args(["template", "campanile", "--set", "backup.enabled=true"]).arg(chart).output();
-    let Ok(helm) = helm else {
-        return skip::tool("helm");
-    };
-    let made = String::from_utf8(helm.stdout)?;
-    let lines = |text: &str| -> Vec<String> {
-        let mut lines: Vec<String> = text.lines().map(str::to_owned).collect();
-        lines.retain(|line| !line.starts_with("# Source: ") && !line.is_empty() && line != "---");
-        // It sorts the objects of all files.
-        lines.sort();
-        lines
-    };
-    ensure!(lines(&made) == lines(&format!("{NODES}{BACKUP}")), "{}", String::from_utf8_lossy(&helm.stderr));
     Ok(())
 }
 

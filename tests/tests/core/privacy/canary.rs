@@ -3,7 +3,6 @@
 
 use std::fs;
 use std::path::{Path, PathBuf};
-use std::time::Duration;
 
 use anyhow::{Result, ensure};
 use node_control::status::NewUser;
@@ -14,8 +13,6 @@ use tests::{TestStage, app, user};
 use uuid::Uuid;
 
 const TALKATIVE: &str = "\n[log]\nlevel = \"trace\"\n";
-/// Passwords are hashed beside everything else that runs.
-const STOPPED: Duration = Duration::from_secs(20);
 
 /// Strings that appear nowhere else, by what they are.
 struct Canaries(Vec<(&'static str, String)>);
@@ -93,7 +90,7 @@ async fn no_secret_and_no_word_is_in_a_log_or_legible_in_a_file() -> Result<()> 
         admin.get::<Value>("/v1/apps/main").await?,
     ];
     let mut found = canaries.found("what staff is shown", json!(shown).to_string().as_bytes());
-    ensure!(stage.cluster.stop(1, STOPPED).await?, "it stops in time");
+    ensure!(stage.cluster.stop(1, tests::DEADLINE).await?, "it stops in time");
     for file in files(stage.cluster.dir())? {
         found.extend(canaries.found(&file.display().to_string(), &fs::read(&file)?));
     }

@@ -6,7 +6,6 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, ensure};
-use bench::logs::parse_log;
 use campanile_client::chat::user::Profile;
 use campanile_client::{Client, ClientEvent, ConnectError, Mark, Range};
 use chat::app::{AppChange, DELETED_USER, GroupMessages};
@@ -47,15 +46,7 @@ const CANARIES: [&str; 11] = [
 
 /// What people said in a real channel.
 fn lines() -> Result<Vec<String>> {
-    let here = Path::new(env!("CARGO_MANIFEST_DIR"));
-    let beside = here.join("../../shared/data/ubuntu-irc");
-    let dir = if beside.is_dir() { beside } else { here.join("../bench/tests/data") };
-    let mut paths: Vec<PathBuf> = std::fs::read_dir(dir)?.map(|entry| Ok(entry?.path())).collect::<Result<_>>()?;
-    paths.retain(|path| path.extension().is_some_and(|ext| ext == "txt"));
-    paths.sort();
-    let path = paths.first().context("a channel's log")?;
-    let log = parse_log(&path.to_string_lossy(), &std::fs::read(path)?);
-    Ok(log.messages.into_iter().map(|said| said.text).filter(|text| !text.trim().is_empty()).cycle().take(60).collect())
+    Ok(tests::sentences::of_a_channel(1)?.into_iter().cycle().take(60).collect())
 }
 
 /// Users of the app can keep their accounts for so long.

@@ -2,7 +2,6 @@
 
 use std::collections::BTreeMap;
 use std::io::{Cursor, Read};
-use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 use campanile_client::chat::user::Profile;
@@ -93,9 +92,9 @@ async fn a_user_opens_the_copy_of_her_data_and_finds_who_looked_at_it() -> Resul
     alice.ask_right(request, Right::Access, stage.credentials("alice")?).await?;
     ensure!(pia.does(&["privacy", "requests"]).await?.contains("no request waits"));
     drop((alice, phone));
-    stage.cluster.stop(1, Duration::from_secs(30)).await?;
+    stage.cluster.stop(1, tests::DEADLINE).await?;
     stage.cluster.start(1)?;
-    stage.cluster.wait_ready(1, Duration::from_secs(60)).await?;
+    stage.cluster.wait_ready(1, tests::DEADLINE).await?;
     let (alice, _events) = stage.connect("alice", &[1]).await?;
     let backend = HttpBackend::of(&stage, 1).await?;
     let files = fetched(&backend, &alice, request).await?;
@@ -174,9 +173,9 @@ async fn what_a_backend_reads_is_listed_at_once_and_survives_a_stop() -> Result<
     note("carl", json!({ "kind": "text", "text": "never read" })).await?;
     let sent = note("bob", json!({ "kind": "poll", "question": "Tea?", "options": ["yes", "no"] })).await?;
     backend.get(&format!("/v1/conversations/p:bob:bob/messages/{}/poll", sent["seq"])).await?;
-    stage.cluster.stop(1, Duration::from_secs(30)).await?;
+    stage.cluster.stop(1, tests::DEADLINE).await?;
     stage.cluster.start(1)?;
-    stage.cluster.wait_ready(1, Duration::from_secs(60)).await?;
+    stage.cluster.wait_ready(1, tests::DEADLINE).await?;
     ensure!(is_listed(&stage, "bob").await?, "the stop has lost a read");
     ensure!(!is_listed(&stage, "carl").await?, "sending is no read");
     Ok(())

@@ -1,6 +1,7 @@
 //! An officer declares a leak and says what happened; others approve; and every inbox has exactly that text.
 
 use std::io::Write;
+use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 use base64::Engine;
@@ -13,9 +14,10 @@ use node_control::local::LocalCluster;
 use node_control::staff::{AddStaff, CreatedStaff};
 use serde_json::{Value, json};
 use tests::http::{HttpAnswer, HttpBackend};
-use tests::outside::{MailServer, free_port, only};
+use tests::outside::only;
 use tests::person::publish;
-use tests::{DEADLINE, TestStage, skip, until};
+use tests::slow_mail::SlowMailServer;
+use tests::{DEADLINE, TestStage, until};
 use tokio::time::timeout;
 
 const INCIDENT: &str = "/v1/incidents/1";
@@ -28,7 +30,7 @@ const NAMES: [&str; 3] = ["alice", "bob", "carol"];
 /// One node that sends mail, and the console of three officers.
 struct Office {
     stage: TestStage,
-    mail: Option<MailServer>,
+    mail: SlowMailServer,
     officers: [HttpBackend; 3],
 }
 
@@ -38,14 +40,12 @@ impl Office {
         let mut cluster = LocalCluster::init(&dir.path().join("cluster"), 1, 1, 0)?;
         cluster.enable_playbooks();
         let node = cluster.dir().join("node-1");
-        let port = free_port()?;
-        let mail = MailServer::start(port, dir.path(), &node.join("node.pem"), &node.join("node.key")).await?;
-        let ca = node.join("ca.pem");
-        let mut config = format!("\n[notify]\nservice = \"Bell\"\nca = {ca:?}\n");
-        if mail.is_some() {
-            config +=
-                &format!("[notify.mail]\nserver = \"127.0.0.1:{port}\"\nfrom = \"Bell <security@bell.example>\"\n");
-        }
+        let mail = SlowMailServer::start(Duration::ZERO).await?;
+        let config = format!(
+            "\n[notify]\nservice = \"Bell\"\n[notify.mail]\nserver = \"127.0.0.1:{}\"\ntls = false\n\
+             from = \"Bell <security@bell.example>\"\n",
+            mail.port
+        );
         let file = node.join("campanile.toml");
         std::fs::OpenOptions::new().append(true).open(file)?.write_all(config.as_bytes())?;
         let stage = TestStage::of(cluster, dir).await?;
@@ -89,9 +89,8 @@ impl Office {
     }
 
     /// The subject and the text of the only mail to a user.
-    fn mail_to(&self, user: &str) -> Result<Option<(String, String)>> {
-        let Some(server) = &self.mail else { return Ok(None) };
-        let mails = server.mails()?;
+    fn mail_to(&self, user: &str) -> Result<(String, String)> {
+        let mails = self.mail.texts();
         let to_user: Vec<&String> = mails.iter().filter(|mail| mail.contains(&format!("To: {user}@"))).collect();
         let mail = only(&to_user)?.replace("\r\n", "\n");
         let (head, body) = mail.split_once("\n\n").context("a mail has a head")?;
@@ -103,7 +102,7 @@ impl Office {
             body.to_owned()
         };
         let subject = head.lines().find_map(|line| line.strip_prefix("Subject: ")).context("a subject")?;
-        Ok(Some((subject.to_owned(), body.replace("\r\n", "\n"))))
+        Ok((subject.to_owned(), body.replace("\r\n", "\n")))
     }
 }
 
@@ -207,16 +206,10 @@ async fn every_inbox_has_exactly_the_text_that_was_approved_in_its_language() ->
     let notice = office.waiting("tell").await?;
     ensure!(office.approve(1, "tell", &notice).await?.status == 200);
     assert_eq!(message(&mut inboxes[2].1).await?, in_app(corrected), "carol has no mail address");
-    if office.mail.is_none() {
-        return skip::tool("aiosmtpd");
-    }
-    until("both mails are there", async || {
-        Ok(office.mail.as_ref().map_or(Ok(0), |mail| mail.mails().map(|all| all.len()))? >= 2)
-    })
-    .await?;
-    let (subject, body) = office.mail_to("bob")?.context("a mail")?;
+    until("both mails are there", async || Ok(office.mail.texts().len() >= 2)).await?;
+    let (subject, body) = office.mail_to("bob")?;
     assert_eq!((subject.as_str(), body.trim_end()), (corrected.0, corrected.1.trim_end()));
-    assert_eq!(office.mail_to("alice")?.context("a mail")?.1.trim_end(), CHINESE.1.trim_end());
+    assert_eq!(office.mail_to("alice")?.1.trim_end(), CHINESE.1.trim_end());
     Ok(())
 }
 

@@ -1,18 +1,13 @@
 //! A drill plays an attack for each playbook, with the times that are allowed, and reaches no real user.
 
-use std::time::{Duration, Instant};
-
 use anyhow::{Context, Result, bail, ensure};
 use campanile_client::{ClientEvent, Events};
-use chat::ids::ShardId;
 use chat::wire::{Body, EventContent, Target, WireEvent};
 use serde_json::Value;
 use tests::cli::{Operator, campanile};
-use tests::{DEADLINE, TestStage, until, user};
+use tests::http::HttpBackend;
+use tests::{DEADLINE, TestStage, user};
 use tokio::time::timeout;
-
-/// Longer than replicas take to hear of the last entries, and nodes to look for what is still to be written.
-const SETTLED_AFTER: Duration = Duration::from_secs(3);
 
 /// The text of each message to come, until `last`; anything else that the client is told is an error.
 async fn only_messages(events: &mut Events, last: &str) -> Result<Vec<String>> {
@@ -35,31 +30,21 @@ async fn only_messages(events: &mut Events, last: &str) -> Result<Vec<String>> {
     Ok(heard)
 }
 
+/// All accounts, and what two of them have said.
+async fn people(backend: &HttpBackend) -> Result<[Value; 2]> {
+    Ok([backend.get("/v1/users").await?, backend.get("/v1/conversations/p:alice:bob/messages").await?["events"].take()])
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_drill_plays_every_playbook_and_reaches_no_real_user() -> Result<()> {
-    let _alone = crate::alone().await;
     let stage = TestStage::guarded(3, 2).await?;
     let ann = Operator::hired(&stage, "ann", "security", 1).await?;
     let (alice, _) = stage.connect("alice", &[1]).await?;
     let (_bob, mut bobs) = stage.connect("bob", &[2]).await?;
     alice.send_text(Target::User(user("bob")), "before").await?;
     assert_eq!(only_messages(&mut bobs, "before").await?, ["before"]);
-    // What is of people lies in the other shards.
-    let of_people = async || -> Result<Vec<String>> {
-        let all = stage.cluster.admin(3)?.digests().await?.into_iter();
-        Ok(all.filter(|digest| digest.shard != ShardId::META).map(|digest| digest.digest).collect())
-    };
-    let mut before = of_people().await?;
-    let mut since = Instant::now();
-    let settled = async || {
-        let now = of_people().await?;
-        if now != before {
-            before = now;
-            since = Instant::now();
-        }
-        Ok(since.elapsed() > SETTLED_AFTER)
-    };
-    until("nothing is written of people", settled).await?;
+    let backend = HttpBackend::of(&stage, 3).await?;
+    let before = people(&backend).await?;
 
     let ended = campanile(&ann.with(&["incident", "drill", "--wait", "60s", "--json"])).await?;
     let table: Vec<Value> = serde_json::from_str(&ended.out).with_context(|| format!("{ended:?}"))?;
@@ -68,7 +53,7 @@ async fn a_drill_plays_every_playbook_and_reaches_no_real_user() -> Result<()> {
     assert_eq!((found.len(), missed), (13, vec![]), "every attack is found");
     ensure!(table.iter().any(|row| row["what"] != "found"), "something is done about them: {table:?}");
 
-    assert_eq!(of_people().await?, before, "nothing of people has changed");
+    assert_eq!(people(&backend).await?, before, "nothing of people has changed");
     ensure!(ann.does(&["security", "blocks"]).await?.contains("nothing is held back"));
     alice.send_text(Target::User(user("bob")), "after").await?;
     assert_eq!(only_messages(&mut bobs, "after").await?, ["after"]);

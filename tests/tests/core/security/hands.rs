@@ -2,7 +2,6 @@
 
 use std::collections::BTreeMap;
 use std::io::Write;
-use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 use aws_lc_rs::signature::{Ed25519KeyPair, KeyPair};
@@ -114,7 +113,6 @@ async fn stuff(stage: &TestStage, node: NodeId) -> Result<()> {
     for row in (0..NAMES).collect::<Vec<_>>().chunks(ROW) {
         let guesses = row.iter().map(|n| {
             let mut options = stage.options("mallory", &[node])?;
-            options.connect_timeout = Duration::from_secs(10);
             let app = app();
             let user = user(&format!("name{n}"));
             options.auth = Credentials::Password { app, user, password: "a good guess".to_owned() }.into();

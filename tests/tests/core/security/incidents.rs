@@ -23,6 +23,7 @@ use node_control::incidents::{IncidentInfo, IncidentView, LineInfo};
 use node_control::local::LocalCluster;
 use security::playbook::sign::signing_input;
 use serde_json::Value;
+use tests::figures::bound;
 use tests::outside::HookReceiver;
 use tests::{TestStage, app, sized, until, user};
 
@@ -30,15 +31,13 @@ use tests::{TestStage, app, sized, until, user};
 const NAMES: usize = 21;
 /// At once: a node hashes one password per core, and refuses what waits for too long.
 const ROW: usize = 3;
-/// What a rule of one node, and one of the whole cluster, may take to find it (F5, F6).
+/// What a rule of one node, and one of the whole cluster, may take to find it.
 const ALONE_MS: u64 = 1_000;
 const TOGETHER_MS: u64 = 3_000;
-/// From an alarm to its containment on every node (F7), on a machine that does little else.
+/// From an alarm to its containment on every node, on a machine that does little else.
 const CONTAINED_MS: u64 = 500;
 /// How a connection ends that was open when its address was blocked.
 const REVOKED: u16 = CloseCode::Revoked as u16;
-/// Other tests may have the machine.
-const PATIENCE: u64 = 5;
 
 /// Three nodes that go by a playbook of the operator's, and a receiver of webhooks.
 struct Town {
@@ -104,7 +103,6 @@ impl Town {
     /// One guess: false if logins from this address are refused by now.
     async fn guess(&self, name: &str, node: NodeId) -> Result<bool> {
         let mut options = self.stage.options("mallory", &[node])?;
-        options.connect_timeout = Duration::from_secs(10);
         options.auth =
             Credentials::Password { app: app(), user: user(name), password: "a good guess".to_owned() }.into();
         match Client::connect(options).await {
@@ -179,7 +177,7 @@ phase = "contain"
 action = "net.block"
 targets = ["$alert.networks"]
 retry = 3
-ttl = "6s"
+ttl = "10m"
 timeout = "5s"
 
 [[step]]
@@ -192,8 +190,7 @@ timeout = "30s"
 "#;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn an_attack_over_three_nodes_is_found_and_blocked_on_each_until_its_time_is_over() -> Result<()> {
-    let _alone = crate::alone().await;
+async fn an_attack_over_three_nodes_is_found_and_blocked_on_each() -> Result<()> {
     let town = town(BLOCK).await?;
     let (_ann, _events) = town.stage.connect("ann", &[2]).await?;
     let last_ms = town.stuff(&[1, 2, 3]).await?;
@@ -205,8 +202,7 @@ async fn an_attack_over_three_nodes_is_found_and_blocked_on_each_until_its_time_
     .await?;
     let net = Contained::NetBlocked { net: "127.0.0.1/32".parse()? };
     let held: Vec<ActiveContainment> = town.stage.cluster.admin(3)?.get("/v1/containments").await?;
-    let held = held.into_iter().find(|held| held.what == net).context("the net is blocked")?;
-    let since_ms = held.containment.since_ms;
+    ensure!(held.iter().any(|held| held.what == net), "the net is not blocked");
 
     let incident = town.incident(1, "A03.ip").await?.context("there is an incident")?;
     until("it is known to be contained", async || {
@@ -219,35 +215,30 @@ async fn an_attack_over_three_nodes_is_found_and_blocked_on_each_until_its_time_
     let done_ms = lines.iter().find(done).context("it is on record")?.at_ms;
     let found_in = found_ms.saturating_sub(last_ms);
     let contained_in = done_ms.saturating_sub(found_ms);
-    println!(
-        "spread over three nodes: found {found_in} ms after the last guess, blocked on all {contained_in} ms later"
-    );
-    ensure!(found_in <= PATIENCE * TOGETHER_MS && contained_in <= PATIENCE * CONTAINED_MS);
+    bound("an attack on three nodes: ms from the last guess to the alert", found_in, ..=TOGETHER_MS)?;
+    bound("ms from the alert until all nodes block", contained_in, ..=CONTAINED_MS)?;
     until("people on call were told", async || Ok(!town.webhook.calls().is_empty())).await?;
     ensure!(town.webhook.calls().len() == 1, "once");
-
-    until("they are let in again when the time is over", async || {
-        Ok(try_join_all((1..=3).map(|node| town.is_blocked(node))).await?.iter().all(|blocked| !blocked))
-    })
-    .await?;
-    ensure!(unix_ms()? >= since_ms + 6_000, "not earlier");
-    until("that is on record", async || {
-        let view = town.view(3, incident.id).await?;
-        Ok(view.runs[0].steps[0].status == StepStatus::Undone)
-    })
-    .await
+    Ok(())
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn one_node_finds_alone_what_happens_on_it_alone() -> Result<()> {
-    let _alone = crate::alone().await;
-    let town = town(BLOCK).await?;
+async fn one_node_finds_an_attack_alone_and_the_block_ends_by_time() -> Result<()> {
+    let town = town(&BLOCK.replace("10m", "3s")).await?;
     let last_ms = town.stuff(&[2]).await?;
     until("the rule has found it", async || Ok(town.found("A03.ip").await?.is_some())).await?;
-    let found_in = town.found("A03.ip").await?.context("it was there")?.saturating_sub(last_ms);
-    println!("on one node: found {found_in} ms after the last guess");
-    ensure!(found_in <= PATIENCE * ALONE_MS);
-    Ok(())
+    let found_ms = town.found("A03.ip").await?.context("it was there")?;
+    bound("an attack on one node: ms from the last guess to the alert", found_ms.saturating_sub(last_ms), ..=ALONE_MS)?;
+    until("the end of the block is on record", async || {
+        let Some(incident) = town.incident(3, "A03.ip").await? else { return Ok(false) };
+        Ok(town.view(3, incident.id).await?.runs.first().is_some_and(|run| run.steps[0].status == StepStatus::Undone))
+    })
+    .await?;
+    bound("ms from the alert to the end of a block of 3 s", unix_ms()? - found_ms, 3_000..)?;
+    until("every node lets them in again", async || {
+        Ok(try_join_all((1..=3).map(|node| town.is_blocked(node))).await?.iter().all(|blocked| !blocked))
+    })
+    .await
 }
 
 /// Six people on call, one after the other: a second page of the same step would be seen.
@@ -266,7 +257,6 @@ const PAGES: usize = 6;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_coordinator_killed_between_steps_leaves_each_done_once() -> Result<()> {
-    let _alone = crate::alone().await;
     for place in [2, 0, 4].into_iter().take(sized(1, 3)) {
         let (out, within) = killed_after(place).await.with_context(|| format!("killed after {place} pages"))?;
         println!("killed when {out} of {PAGES} pages were out: each left once, the last {within:?} later");

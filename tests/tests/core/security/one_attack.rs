@@ -12,12 +12,11 @@ use serde_json::{Value, json};
 use tests::cli::Operator;
 use tests::developer::repository;
 use tests::http::HttpBackend;
+use tests::logins::{ask, login, password};
 use tests::outside::HookReceiver;
 use tests::raw::Raw;
 use tests::{TestStage, until};
 use tokio::net::TcpSocket;
-
-use crate::passwords::{ask, login, password};
 
 const PASSWORD: &str = "correct horse";
 /// Names that are tried from each address.

@@ -94,7 +94,6 @@ async fn group(client: &mut Raw, id: u64) -> Result<Uuid> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn who_writes_the_same_to_many_and_who_calls_many_by_name_is_found() -> Result<()> {
-    let _place = crate::with_another().await;
     let stage = stage(3).await?;
     know_the_same(&stage).await?;
     // One account on two nodes.
@@ -124,7 +123,6 @@ async fn who_writes_the_same_to_many_and_who_calls_many_by_name_is_found() -> Re
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_rule_is_put_on_trial_on_every_node_and_taken_off_it() -> Result<()> {
-    let _place = crate::with_another().await;
     let mut stage = stage(3).await?;
     let config = stage.config_file(1);
     let scrape = async |stage: &TestStage, name: &str, node: NodeId| -> Result<()> {
@@ -179,7 +177,6 @@ async fn a_rule_is_put_on_trial_on_every_node_and_taken_off_it() -> Result<()> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_token_of_two_devices_and_knocks_at_the_port_of_the_nodes_are_found() -> Result<()> {
-    let _place = crate::with_another().await;
     let stage = stage(3).await?;
     one_token(&stage, "bob", &[("phone", 1), ("phone", 2), ("phone", 3)]).await?;
     ensure!(standings(&stage, "A08.device").await?.is_empty(), "one device, wherever");

@@ -284,7 +284,6 @@ async fn cut_at(stage: &TestStage, part: &Part, number: u32, cut: FrameCut, expe
 
 #[tokio::test(flavor = "multi_thread")]
 async fn wherever_a_connection_is_cut_nothing_is_missed_or_doubled() -> Result<()> {
-    let _place = crate::with_another().await;
     let dir = tempfile::tempdir()?;
     let port = LocalCluster::free_port(3)?;
     let options = InitOptions { client_tls: false, ..InitOptions::local(dir.path().join("cluster"), 3, 4, port) };

@@ -18,6 +18,7 @@ use node_control::apps::AddApiKey;
 use node_control::client::AdminClient;
 use node_control::containments::{NewContainment, Release};
 use serde_json::{Value, json};
+use tests::figures::bound;
 use tests::http::{HalfSent, HttpBackend};
 use tests::{TestStage, app, until, user};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
@@ -109,7 +110,7 @@ async fn what_is_sent_for_nothing_costs_little_and_keeps_no_client_out() -> Resu
     let begun = Instant::now();
     let slow = anonymous.half_send("/v1/account/keep", 1_000).await?.answer().await;
     ensure!(slow.starts_with("HTTP/1.1 400"), "{slow}");
-    ensure!(begun.elapsed() < Duration::from_millis(3 * limits::BODY_TIMEOUT_MS), "{:?}", begun.elapsed());
+    bound("until half a body is refused", begun.elapsed(), ..Duration::from_millis(limits::BODY_TIMEOUT_MS + 1_000))?;
 
     // Operators have their own listener, and it has places for them.
     let url = admin_url(&stage)?;

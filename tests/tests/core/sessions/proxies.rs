@@ -146,3 +146,10 @@ async fn a_proxy_says_whom_it_brings_in_each_of_the_usual_ways() -> Result<()> {
     assert_eq!(status(&both, b"").await?, 400, "one of them is forged");
     Ok(())
 }
+
+/// A node answers 400 if the visitor's `Forwarded` contradicts the proxy's `X-Forwarded-For`.
+#[test]
+fn the_samples_drop_the_forwarded_header_of_a_visitor() {
+    assert!(include_str!("../../../../node/deploy/proxy/haproxy.cfg").contains("http-request del-header Forwarded"));
+    assert!(include_str!("../../../../node/deploy/proxy/nginx.conf").contains("proxy_set_header Forwarded \"\";"));
+}

@@ -13,8 +13,8 @@ use chat::ids::{ClientMsgId, ConversationId, NodeId, ShardId};
 use chat::wire::{Body, EventContent, Target};
 use node_control::status::NodeStatus;
 use serde_json::Value;
-use storage::Engine;
 use storage::damage::{Database, StoredRecord};
+use tests::figures::bound;
 use tests::{DEADLINE, TestStage, breath, until, user};
 use uuid::Uuid;
 
@@ -171,7 +171,6 @@ async fn scrubbed(stage: &TestStage) -> Result<NodeStatus> {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn damaged_records_are_repaired_under_load_and_no_wrong_byte_is_served() -> Result<()> {
-    let _place = crate::with_another().await;
     let mut stage = TestStage::start(3, SHARDS).await?;
     let load = Load::start(&stage).await?;
     load.goes_on(300).await?;
@@ -207,7 +206,6 @@ async fn damaged_records_are_repaired_under_load_and_no_wrong_byte_is_served() -
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_replica_that_differs_is_found_by_a_comparison_and_rebuilt_under_load() -> Result<()> {
-    let _place = crate::with_another().await;
     let mut stage = TestStage::start(3, SHARDS).await?;
     let load = Load::start(&stage).await?;
     load.goes_on(100).await?;
@@ -245,7 +243,6 @@ async fn a_replica_that_differs_is_found_by_a_comparison_and_rebuilt_under_load(
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_node_whose_vote_is_damaged_does_not_start_and_says_why() -> Result<()> {
-    let _place = crate::with_another().await;
     let mut stage = TestStage::start(3, SHARDS).await?;
     for name in ["vote", "applied", "identity"] {
         stage.cluster.stop(DAMAGED, DEADLINE).await?;
@@ -259,7 +256,7 @@ async fn a_node_whose_vote_is_damaged_does_not_start_and_says_why() -> Result<()
             Ok(said.contains(&format!("corrupt meta record {name}")) && said.contains("docs/operate/verify-data.md"))
         })
         .await?;
-        ensure!(running.elapsed() < Duration::from_secs(30), "it took {:?}", running.elapsed());
+        bound("until a node with a damaged vote says so", running.elapsed(), ..Duration::from_secs(30))?;
         until("the process is gone", async || Ok(!stage.cluster.is_running(DAMAGED))).await?;
         // The same bit again.
         harm(&stage, Database::flip, pick)?;

@@ -5,15 +5,14 @@ use std::fmt::Write as _;
 use std::path::Path;
 
 use anyhow::{Context, Result, ensure};
-use bench::progress::Progress;
-use bench::soak::{self, Flat, SoakOptions};
 use campanile_client::{Client, ClientEvent, Events, Range};
 use chat::ids::{ConversationId, NodeId};
 use chat::wire::{EventContent, Position, ResyncReason, Target};
 use futures_util::future::try_join_all;
 use node_control::client::AdminClient;
 use node_control::retention::{RetentionChange, RetentionLimits, RetentionStatus, RetentionTarget};
-use tests::{TestStage, app, sized, until, user};
+use tests::figures::bound;
+use tests::{TestStage, app, until, user};
 
 /// What takes minutes otherwise.
 const HURRIED: &str = r#"
@@ -187,7 +186,7 @@ async fn a_node_that_was_away_too_long_catches_up_by_a_copy_under_load() -> Resu
             && log_says(&cluster.log(3), "snapshot received")?)
     })
     .await?;
-    assert!(slowest < std::time::Duration::from_secs(5), "a row took {slowest:?} while a copy was sent");
+    bound("the slowest messages while a copy is sent", slowest, ..std::time::Duration::from_secs(5))?;
     let last = say(&alice, "bob", 10).await?;
     stage.equal_digests().await?;
     let oldest = trimmed(&admin, &ab, KEPT).await?;
@@ -209,26 +208,5 @@ async fn a_node_that_was_away_too_long_catches_up_by_a_copy_under_load() -> Resu
     options.have = vec![Position { conversation: ab.clone(), seq: before }];
     let (_bob, mut events) = Client::connect(options).await?;
     assert_eq!(followed(&mut events, &ab, last).await?, expected(Some(oldest), oldest..=last));
-    Ok(())
-}
-
-/// `campanile-bench soak` is the same, longer: ten million messages.
-#[tokio::test(flavor = "multi_thread")]
-async fn what_is_stored_stays_flat_while_much_is_said() -> Result<()> {
-    let options = SoakOptions {
-        nodes: 3,
-        shards: 2,
-        groups: 3,
-        messages: sized(6_000, 12_000) as u64,
-        keep: 100,
-        window: 32,
-        text_bytes: 100,
-        id_window_ms: 300_000,
-        samples: 4,
-    };
-    let samples = soak::run(&options, Progress::Silent).await?;
-    assert_eq!(samples.len(), 4);
-    let flat = Flat::of(&samples, 3 * 100).context("there are samples")?;
-    assert_eq!(flat, Flat { memory: true, disk: true, kept: true }, "{samples:?}");
     Ok(())
 }

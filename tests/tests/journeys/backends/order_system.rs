@@ -13,7 +13,7 @@ use serde_json::{Value, json};
 use tests::cli::done;
 use tests::developer::{Backend, Project, Service, api_key, repository};
 use tests::figures::figure;
-use tests::{DEADLINE, TestStage, sized, skip, until, user};
+use tests::{DEADLINE, TestStage, sized, until, user};
 
 /// Customers who write to carol every day.
 const CURIOUS: usize = 5;
@@ -316,9 +316,7 @@ async fn week(shop: &mut Shop) -> Result<()> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_shop_and_its_customers_get_through_a_week() -> Result<()> {
-    let Some(project) = Project::with_node(&["express@5", "uuid"])? else {
-        return skip::tool("npm");
-    };
+    let project = Project::with_node(&["express@5", "uuid"])?;
     let mut shop = Shop::open(project).await?;
     let done = week(&mut shop).await;
     done.with_context(|| shop.backend.log())

@@ -10,12 +10,11 @@ use rcgen::{BasicConstraints, CertificateParams, DnType, IsCa, Issuer, KeyPair};
 use serde_json::json;
 use tests::developer::{code_blocks, python_with, repository};
 use tests::http::HttpBackend;
+use tests::logins::login;
+use tests::manual::{manual_block, printed};
 use tests::outside::free_port;
-use tests::{TestStage, scale, skip, until};
+use tests::{TestStage, until};
 use tokio::process::{Child, Command};
-
-use crate::ldap::{manual_block, printed};
-use crate::passwords::login;
 
 const PAGE: &str = "operate/saml.md";
 const SIMPLE_SAML: &str = "/usr/share/simplesamlphp/www";
@@ -62,21 +61,13 @@ async fn start_provider(dir: &Path) -> Result<Child> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_office_with_saml_logs_in_through_a_bridge() -> Result<()> {
-    if scale() == 1 {
-        return skip::journey("backends");
-    }
-    if ![SIMPLE_SAML, "/usr/bin/xmlsec1"].iter().all(|path| Path::new(path).exists()) {
-        return skip::tool("simplesamlphp or xmlsec1");
-    }
     let folder = tempfile::tempdir()?;
     let dir = folder.path();
     let install = code_blocks(PAGE, "sh")?.concat();
     let packages =
         install.lines().find_map(|line| line.split_once("pip install ")).context("the page names packages")?.1;
     let packages: Vec<&str> = packages.split(' ').collect();
-    let Some(python) = python_with(&dir.join("venv"), &packages)? else {
-        return skip::tool("python3-venv");
-    };
+    let python = python_with(&dir.join("venv"), &packages)?;
     let ca = dir.join("ca.pem");
     let authority = write_certificate(dir)?;
     fs::write(&ca, &authority)?;

@@ -12,7 +12,6 @@ const SENDS: u32 = 100;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn what_a_send_stores_does_not_depend_on_the_members() -> Result<()> {
-    let _alone = crate::alone().await;
     let cluster = Spawned::start(SpawnOptions { nodes: 3, shards: 4, tls: true }).await?;
     let measured = crowds::run(&cluster, &[10, sized(200, 2_000)], SENDS, Progress::Silent).await?;
     cluster.stop(false).await;

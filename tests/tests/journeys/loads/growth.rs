@@ -19,7 +19,6 @@ use tests::sized;
 /// `campanile-bench growth --rate 500` is the same with more of everything.
 #[test]
 fn a_cluster_grows_and_shrinks_under_load_and_loses_nothing() -> Result<()> {
-    let _place = crate::in_a_thread(crate::with_another());
     let options = SpawnOptions { nodes: 1, shards: sized(5, 8) as u16, tls: true };
     let pace = Some(Loop::Open { per_second: 100.0 });
     // It ends with the last change.
@@ -42,7 +41,6 @@ fn a_cluster_grows_and_shrinks_under_load_and_loses_nothing() -> Result<()> {
 #[test]
 fn five_nodes_that_held_everything_are_upgraded_under_load_and_keep_their_share() -> Result<()> {
     const SHARDS: u16 = 8;
-    let _place = crate::in_a_thread(crate::with_another());
     let options = SpawnOptions { nodes: 5, shards: SHARDS, tls: true };
     let pace = Some(Loop::Open { per_second: 100.0 });
     let load = Load::steady(pace, Duration::from_millis(500), Duration::from_secs(120), Duration::from_secs(60));

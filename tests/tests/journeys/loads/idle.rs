@@ -4,9 +4,8 @@
 
 use std::time::Duration;
 
-use anyhow::Result;
+use anyhow::{Result, ensure};
 use bench::idle;
-use tests::retry;
 
 const SHARDS: [u16; 2] = [16, 128];
 /// Eight times the shards may cost this many times as much; with a clock and heartbeats for each it is four times.
@@ -16,12 +15,9 @@ const NOTHING: f64 = 0.01;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_idle_cluster_costs_by_its_nodes_and_not_by_its_shards() -> Result<()> {
-    let _alone = crate::alone().await;
-    retry::measurement(async || {
-        let idle = idle::run(3, &SHARDS, Duration::from_secs(16), Duration::from_secs(10)).await?;
-        idle.iter().for_each(|idle| println!("{idle}"));
-        let [few, many] = &idle[..] else { unreachable!("a cluster for each number") };
-        Ok((many.cpu_share > TIMES * few.cpu_share.max(NOTHING)).then(|| format!("{idle:?}")))
-    })
-    .await
+    let idle = idle::run(3, &SHARDS, Duration::from_secs(16), Duration::from_secs(10)).await?;
+    idle.iter().for_each(|idle| println!("{idle}"));
+    let [few, many] = &idle[..] else { unreachable!("a cluster for each number") };
+    ensure!(many.cpu_share <= TIMES * few.cpu_share.max(NOTHING), "{idle:?}");
+    Ok(())
 }

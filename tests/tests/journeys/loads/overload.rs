@@ -53,7 +53,6 @@ fn measure(mut subject: SystemUnderTest, pace: Loop) -> Result<Summary> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_overloaded_cluster_does_what_it_can_and_answers_those_who_manage_it() -> Result<()> {
-    let _alone = crate::alone().await;
     let stage = TestStage::start(3, 4).await?;
     let closed = subject(&stage)?;
     let peak = tokio::task::spawn_blocking(move || measure(closed, Loop::Closed { window: 4 })).await??;

@@ -1,17 +1,17 @@
-//! The search in a million messages of one user, while others write and after a kill. A usual run has few messages, and
-//! checks the results only. There is one node: a search reads one replica, and further ones only slow the filling.
+//! The search in a million messages of one user, while others write and after a kill.
+//! There is one node: a search reads one replica, and further ones only slow the filling.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::time::{Duration, Instant};
 
-use anyhow::{Context, Result, ensure};
+use anyhow::{Result, ensure};
 use campanile_client::Client;
 use chat::limits;
 use chat::wire::MessageQuery;
 use futures_util::future::try_join_all;
 use serde_json::json;
 use tests::attachments::{ask, ask_all};
-use tests::figures::figure;
+use tests::figures::{figure, search_cache_bytes};
 use tests::raw::Raw;
 use tests::{DEADLINE, TestStage, breath, sentences, sized, until};
 use uuid::Uuid;
@@ -139,7 +139,7 @@ impl Office {
         let first = time(&reader, &common[0], |hits| hits > 0).await?;
         let all = time(&reader, &absent[0], |hits| hits == 0).await?;
         report("without signatures, the first page and then all messages", format!("{first:.1?}, {all:.1?}"))?;
-        report("memory for each message", format!("{} bytes", cache_bytes(stage).await? / messages))?;
+        report("memory for each message", format!("{} bytes", search_cache_bytes(stage).await? / messages))?;
 
         let rare = (0..count).map(|n| order_number(messages / ORDER_EVERY * n / count * ORDER_EVERY)).collect();
         let pairs = common.iter().zip(common.iter().rev()).map(|(one, other)| format!("{one} {other}")).collect();
@@ -170,12 +170,6 @@ impl Office {
         }
         report("from the ack until the message is found", percentiles(times))
     }
-}
-
-pub(crate) async fn cache_bytes(stage: &TestStage) -> Result<usize> {
-    let metrics = stage.cluster.admin(1)?.metrics().await?;
-    let bytes = metrics.lines().find_map(|line| line.strip_prefix("campanile_search_cache_bytes "));
-    Ok(bytes.context("a size")?.parse()?)
 }
 
 async fn listed(reader: &Client) -> Result<usize> {

@@ -4,7 +4,6 @@ use std::time::Duration;
 
 use anyhow::Result;
 use bench::engine::{Load, Loop};
-use bench::namespaces::NodeNetworks;
 use bench::progress::Progress;
 use bench::run::RunPlan;
 use bench::run::failover::{FailureKind, Kills, leaders};
@@ -12,7 +11,6 @@ use bench::run::subject::SystemUnderTest;
 use bench::run::summarize::summarize;
 use bench::spawn::SpawnOptions;
 use bench::workload::Shape;
-use tests::skip;
 
 const NODES: u16 = 5;
 const EVERY: Duration = Duration::from_secs(5);
@@ -28,13 +26,6 @@ fn failures() -> Kills {
 /// `campanile-bench failover --spawn 7`, with `--freeze` and with `--cut`, is the same, longer.
 #[test]
 fn nodes_that_listen_to_one_that_fails_miss_nothing_and_hear_nothing_twice() -> Result<()> {
-    let _place = crate::in_a_thread(crate::with_another());
-    if skip::without(&["ip"])? {
-        return Ok(());
-    }
-    if let Err(error) = NodeNetworks::new(1) {
-        return skip::machine(error);
-    }
     let options = SpawnOptions { nodes: NODES, shards: 8, tls: true };
     let mut subject = SystemUnderTest::spawn_apart(options, Progress::Silent)?;
     let pace = Some(Loop::Open { per_second: 100.0 });

@@ -174,7 +174,6 @@ async fn greed(stage: &TestStage, outside: &Runtime) -> Result<()> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_uninvited_take_no_room_and_no_time_of_others() -> Result<()> {
-    let _alone = crate::alone().await;
     let stage = TestStage::start(1, 2).await?;
     let how_long = seconds()?;
     let (ann, _) = stage.connect("ann", &[1]).await?;

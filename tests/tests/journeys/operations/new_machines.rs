@@ -15,9 +15,8 @@ use sha2::{Digest, Sha256};
 use tempfile::TempDir;
 use tests::attachments::{address, brought, client, content, fetched, file_of, send};
 use tests::cli::done;
-use tests::{DEADLINE, TestStage, sized, skip, until, user};
-
-use crate::clocks::{ahead, library};
+use tests::faketime::{ahead, library};
+use tests::{DEADLINE, TestStage, until, user};
 
 const PICTURE_BYTES: usize = 100_000;
 /// How often nodes check their files in the two days that last seconds here.
@@ -182,10 +181,7 @@ async fn a_chat_moves_to_new_machines_with_every_text_and_picture() -> Result<()
         said.is_on(&stage, node).await?;
     }
     copies.back_up(&stage, second, "moved").await?;
-    match library() {
-        Some(library) => two_days_pass(&mut stage, &library).await?,
-        None => skip::tool("faketime")?,
-    }
+    two_days_pass(&mut stage, &library()?).await?;
     for node in [second, third] {
         said.is_on(&stage, node).await.context("two days later")?;
     }

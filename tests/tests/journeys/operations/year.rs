@@ -1,5 +1,5 @@
 //! An operator's year with the Debian package, on four machines, by the commands of the manual. Needs root, systemd and the programs in
-//! [`TOOLS`]; without them it says that it was skipped.
+//! systemd, faketime and three proxies.
 //!
 //! The year begins with the last release if `CAMPANILE_RELEASED` names a directory with its package, as under
 //! `just journeys operations`.
@@ -19,12 +19,11 @@ use node_control::local::find_binary;
 use serde_json::Value;
 use tests::developer::repository;
 use tests::figures::figure;
-use tests::machine::{Machine, Network, can_start, manual_block, output};
+use tests::machine::{Machine, Network, manual_block, output};
 use tests::{sized, until};
 
 use office::{Door, Office, PEOPLE};
 
-const TOOLS: &[&str] = &["apt", "readelf", "curl", "openssl", "faketime", "nginx", "haproxy", "caddy"];
 const INSTALL: &str = "operate/install-debian.md";
 const BACKUP: &str = "operate/backup.md";
 const RESTORE: &str = "operate/restore.md";
@@ -78,9 +77,6 @@ async fn machine(network: &Network, number: u8) -> Result<Machine> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn nothing_is_lost_in_an_operators_year() -> Result<()> {
-    if !can_start(TOOLS)? {
-        return Ok(());
-    }
     let dir = tempfile::tempdir()?;
     let network = Network::new(dir.path())?;
     make_packages(&network.shared)?;
@@ -270,7 +266,7 @@ fn back_up_nightly(machine: &Machine, door: Door<'_>, office: &mut Office) -> Re
 
 /// All machines are off, and start 380 days later: their certificates end in two weeks, and they renew them.
 async fn let_a_year_pass(proxy: &mut Machine, mut nodes: [&mut Machine; 3]) -> Result<()> {
-    let library = crate::clocks::library().context("faketime has a library")?;
+    let library = tests::faketime::library()?;
     let clock =
         [&format!("LD_PRELOAD={library}"), "FAKETIME=+380d", "FAKETIME_DONT_FAKE_MONOTONIC=1"].map(str::to_owned);
     stop_proxy(proxy, "nginx -s stop").await?;

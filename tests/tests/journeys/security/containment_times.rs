@@ -1,6 +1,5 @@
 //! Measures over many rounds how soon a containment holds on every node, and a locked user's sessions end.
-//! A usual run shares its machine with other tests, and only checks that nothing takes ten times its target. `just journeys security`
-//! checks the targets themselves. docs/internals/security-figures.md has the figures.
+//! docs/internals/security-figures.md has the figures.
 
 use std::time::{Duration, Instant};
 
@@ -13,7 +12,7 @@ use node_control::containments::NewContainment;
 use serde_json::json;
 use tests::figures::figure;
 use tests::raw::{Raw, RawHeard};
-use tests::{TestStage, app, scale, sized, until, user};
+use tests::{TestStage, app, sized, until, user};
 use tokio::net::TcpSocket;
 use tokio::time::error::Elapsed;
 
@@ -28,10 +27,6 @@ const ALL_WITHIN: Duration = Duration::from_secs(5);
 /// Logins at once.
 const AT_ONCE: usize = 50;
 
-fn allowed(target: Duration) -> Duration {
-    if scale() == 1 { 10 * target } else { target }
-}
-
 /// When the node told the session that it is over.
 async fn cut(raw: &mut Raw) -> Result<Instant> {
     loop {
@@ -44,7 +39,6 @@ async fn cut(raw: &mut Raw) -> Result<Instant> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn who_is_locked_is_cut_on_every_node() -> Result<()> {
-    let _alone = crate::alone().await;
     let stage = TestStage::start(3, 4).await?;
     let rounds = sized(21, 100);
     let mut times = Vec::new();
@@ -65,7 +59,7 @@ async fn who_is_locked_is_cut_on_every_node() -> Result<()> {
     let slowest = times[rounds - 1];
     let what = format!("until the last of three nodes has cut its session, {rounds} rounds");
     figure(what, format!("median {median:?}, p99 {p99:?}, slowest {slowest:?}"))?;
-    ensure!(p99 < allowed(HOLDS_WITHIN) && slowest < allowed(CUT_WITHIN), "p99 {p99:?}, slowest {slowest:?}");
+    ensure!(p99 < HOLDS_WITHIN && slowest < CUT_WITHIN, "p99 {p99:?}, slowest {slowest:?}");
     Ok(())
 }
 
@@ -76,7 +70,6 @@ fn many() -> usize {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn all_sessions_of_an_app_are_cut() -> Result<()> {
-    let _alone = crate::alone().await;
     let stage = TestStage::configured(3, 4, "\n[rates]\nlogins_per_ip = 0\nconnections_per_ip = 0\n").await?;
     let numbers: Vec<usize> = (0..many()).collect();
     let mut open = Vec::new();
@@ -103,14 +96,13 @@ async fn all_sessions_of_an_app_are_cut() -> Result<()> {
     let ends: Vec<Instant> = try_join_all(open).await?.into_iter().collect::<Result<_>>()?;
     let last = ends.into_iter().max().context("sessions")? - begun;
     figure(format!("until the last of {count} sessions of an app was cut"), format!("{last:?}"))?;
-    ensure!(last < allowed(ALL_WITHIN), "{last:?}");
+    ensure!(last < ALL_WITHIN, "{last:?}");
     Ok(())
 }
 
 /// A client that does not read: what waits for it stands in front of the close frame.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_socket_whose_client_does_not_read_is_shut() -> Result<()> {
-    let _alone = crate::alone().await;
     let stage = TestStage::start(1, 2).await?;
     let socket = TcpSocket::new_v4()?;
     socket.set_recv_buffer_size(4_096)?;
@@ -130,7 +122,7 @@ async fn a_socket_whose_client_does_not_read_is_shut() -> Result<()> {
     until("only ann's socket is open", async || Ok(stage.cluster.admin(1)?.status().await?.sessions == 1)).await?;
     let shut = begun.elapsed();
     figure("until the socket of a client that does not read was shut", format!("{shut:?}"))?;
-    ensure!(shut < allowed(CUT_WITHIN));
+    ensure!(shut < CUT_WITHIN);
     drop(eve);
     Ok(())
 }

@@ -25,7 +25,6 @@ fn sizes() -> PeopleSizes {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn people_get_what_they_are_owed_and_others_go_on_talking() -> Result<()> {
-    let _alone = crate::alone().await;
     let cluster = Spawned::start(SpawnOptions { nodes: 3, shards: 4, tls: true }).await?;
     let found = people::run(&cluster, sizes(), Progress::Silent).await?;
     cluster.stop(false).await;

@@ -11,9 +11,9 @@ use campanile_client::Client;
 use chat::wire::Target;
 use serde_json::{Value, json};
 use tests::developer::{Backend, Project, Service, code_blocks};
-use tests::figures::figure;
+use tests::figures::bound;
 use tests::http::HttpBackend;
-use tests::{DEADLINE, TestStage, breath, skip, until, user};
+use tests::{DEADLINE, TestStage, breath, until, user};
 
 /// Receivers on this machine may be called.
 const LOOPBACK: &str = "\n[notify]\nprivate = [\"127.0.0.0/8\"]\n";
@@ -123,9 +123,7 @@ impl Receivers<'_> {
         until("it is called", async || Ok(handled(backend, "received") > before)).await?;
         let waited = left.elapsed() - away;
         let what = format!("{}: first call after {:.1} s without a receiver", self.name, away.as_secs_f64());
-        figure(what, format!("{:.1} s", waited.as_secs_f64()))?;
-        // A busy machine takes longer to start it, and the pauses between two calls grow meanwhile.
-        ensure!(waited < FIRST_CALL.max(2 * away), "away for {away:?}, first call after {waited:?}");
+        bound(&what, waited, ..FIRST_CALL)?;
 
         // Everything else dies once.
         follower.restart()?;
@@ -204,9 +202,7 @@ await sendInvoice({ number: 4711, customer: "customer-0" });
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn programs_of_the_manual_for_node_miss_nothing_and_repeat_nothing() -> Result<()> {
-    let Some(project) = Project::with_node(&["express@5", "uuid", "@electric-sql/pglite"])? else {
-        return skip::tool("npm");
-    };
+    let project = Project::with_node(&["express@5", "uuid", "@electric-sql/pglite"])?;
     copy_programs(&project, "build/receivers.md", "js", &["receiver.js", "loop.js"])?;
     copy_programs(&project, "build/jobs.md", "js", &["jobs.js"])?;
     project.write("db.js", DATABASE)?;
@@ -251,9 +247,7 @@ urlpatterns = [path("chat-events", chat_events)]
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn programs_of_the_manual_for_python_miss_nothing_and_repeat_nothing() -> Result<()> {
-    let Some(project) = Project::with_python(&["django"])? else {
-        return skip::tool("python3-venv");
-    };
+    let project = Project::with_python(&["django"])?;
     for command in [&["-m", "django", "startproject", "shop", "."][..], &["manage.py", "startapp", "chat"]] {
         project.done(&mut project.command(command))?;
     }

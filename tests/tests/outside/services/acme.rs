@@ -1,5 +1,4 @@
-//! Three nodes get one certificate for their name from Pebble, the test authority of Let's Encrypt. Needs `pebble`; without it it says
-//! that it was skipped.
+//! Three nodes get one certificate for their name from Pebble, the test authority of Let's Encrypt. Needs `pebble`.
 
 use std::fs::{self, File, OpenOptions};
 use std::io::Write;
@@ -15,7 +14,7 @@ use serde_json::json;
 use tests::cli::campanile;
 use tests::machine::output;
 use tests::outside::free_port;
-use tests::{DEADLINE, TestStage, skip, until};
+use tests::{DEADLINE, TestStage, until};
 
 const NAME: &str = "chat.example.org";
 
@@ -28,8 +27,8 @@ struct Pebble {
 }
 
 impl Pebble {
-    /// It checks names on `port`. `files` are a certificate and a key for its own listener. `None` if it is not installed.
-    async fn start(dir: &Path, files: &Path, port: u16) -> Result<Option<Self>> {
+    /// It checks names on `port`. `files` are a certificate and a key for its own listener.
+    async fn start(dir: &Path, files: &Path, port: u16) -> Result<Self> {
         let address = || Ok::<_, anyhow::Error>(format!("127.0.0.1:{}", free_port()?));
         let [listen, management, dns, dns_management] = [address()?, address()?, address()?, address()?];
         let config = json!({ "pebble": {
@@ -40,7 +39,7 @@ impl Pebble {
         let mut names = Command::new("pebble-challtestsrv");
         names.args(["-dns01", &dns, "-management", &dns_management, "-defaultIPv6", ""]);
         names.args(["-http01", "", "-https01", "", "-tlsalpn01", ""]);
-        let Ok(names) = names.stdout(Stdio::null()).stderr(Stdio::null()).spawn() else { return Ok(None) };
+        let names = names.stdout(Stdio::null()).stderr(Stdio::null()).spawn().context("pebble-challtestsrv")?;
         let mut authority = Command::new("pebble");
         authority.args(["-config", "pebble.json", "-dnsserver", &dns]).current_dir(dir);
         authority.envs([("PEBBLE_VA_NOSLEEP", "1"), ("PEBBLE_WFE_NONCEREJECT", "0")]);
@@ -50,7 +49,7 @@ impl Pebble {
         for address in [listen, management, dns_management] {
             until("Pebble listens", async || Ok(std::net::TcpStream::connect(&address).is_ok())).await?;
         }
-        Ok(Some(pebble))
+        Ok(pebble)
     }
 }
 
@@ -82,9 +81,7 @@ async fn nodes_share_one_certificate_of_a_public_authority_and_say_why_they_get_
     let cluster = LocalCluster::init(&home.join("cluster"), 3, 1, 0)?;
     // The name leads to the last node, and the first one orders.
     let port = cluster.config(3)?.client.listen.port();
-    let Some(pebble) = Pebble::start(&home, &cluster.dir().join("node-1"), port).await? else {
-        return skip::tool("pebble");
-    };
+    let pebble = Pebble::start(&home, &cluster.dir().join("node-1"), port).await?;
     let ca = cluster.dir().join("ca.pem");
     let mut curl = Command::new("curl");
     let root = home.join("root.pem");

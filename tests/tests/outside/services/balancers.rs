@@ -1,5 +1,4 @@
-//! People chat through a real HAProxy with the sample of the manual, while one node is drained and another one dies. Needs `haproxy`; without
-//! it it says that it was skipped.
+//! People chat through a real HAProxy with the sample of the manual, while one node is drained and another one dies. Needs `haproxy`.
 
 use std::fs;
 use std::process::{Child, Command, Stdio};
@@ -13,7 +12,7 @@ use tests::cli::done;
 use tests::files::FileClient;
 use tests::outside::free_port;
 use tests::raw::{Offered, Raw};
-use tests::{TestStage, secret, skip, until};
+use tests::{TestStage, secret, until};
 
 const SAMPLE: &str = include_str!("../../../../node/deploy/proxy/haproxy.cfg");
 /// People who connect one after the other. Each node would get some of them.
@@ -28,8 +27,7 @@ struct Balancer {
 }
 
 impl Balancer {
-    /// `None` if this machine has no HAProxy.
-    async fn start(stage: &TestStage) -> Result<Option<Self>> {
+    async fn start(stage: &TestStage) -> Result<Self> {
         let dir = tempfile::tempdir()?;
         let port = free_port()?;
         let node = stage.cluster.dir().join("node-1");
@@ -51,11 +49,11 @@ impl Balancer {
         fs::write(dir.path().join("haproxy.cfg"), config)?;
         let mut command = Command::new("haproxy");
         command.args(["-db", "-f", &at("haproxy.cfg")]).stdout(Stdio::null()).stderr(fs::File::create(at("log"))?);
-        let Ok(process) = command.spawn() else { return Ok(None) };
+        let process = command.spawn().context("haproxy")?;
         let url = format!("wss://127.0.0.1:{port}/v1/connect");
         let balancer = Self { process, url, _dir: dir };
         until("the proxy listens", async || Ok(std::net::TcpStream::connect(("127.0.0.1", port)).is_ok())).await?;
-        Ok(Some(balancer))
+        Ok(balancer)
     }
 
     /// Logs `name` in, with a header that the visitor's own proxy has written.
@@ -92,9 +90,7 @@ async fn health(stage: &TestStage, node: NodeId, method: &str) -> Result<u16> {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn no_client_notices_that_a_node_is_drained_and_another_one_dies() -> Result<()> {
     let mut stage = TestStage::behind_a_proxy(3, 2).await?;
-    let Some(balancer) = Balancer::start(&stage).await? else {
-        return skip::tool("haproxy");
-    };
+    let balancer = Balancer::start(&stage).await?;
     balancer.all_log_in(&stage).await?;
     let files = FileClient::new(&balancer.url, stage.cluster.ca_pem())?;
     let mut alice = balancer.logged_in(&stage, "alice").await?;
@@ -119,11 +115,4 @@ async fn no_client_notices_that_a_node_is_drained_and_another_one_dies() -> Resu
     stage.cluster.kill(2)?;
     balancer.all_log_in(&stage).await?;
     Ok(())
-}
-
-/// A node answers 400 if the visitor's `Forwarded` contradicts the proxy's `X-Forwarded-For`.
-#[test]
-fn the_samples_drop_the_forwarded_header_of_a_visitor() {
-    assert!(SAMPLE.contains("http-request del-header Forwarded"));
-    assert!(include_str!("../../../../node/deploy/proxy/nginx.conf").contains("proxy_set_header Forwarded \"\";"));
 }

@@ -1,10 +1,8 @@
 //! A node alone whose machine shows a time 400 days ahead for a moment, with `faketime` around the real binary: nothing is deleted,
-//! until an operator says that the time is right. Needs `faketime`; without it it says that it was skipped.
+//! until an operator says that the time is right. Needs `faketime`.
 
 use std::fs;
-use std::os::unix::fs::PermissionsExt;
-use std::path::{Path, PathBuf};
-use std::process::Command;
+use std::path::Path;
 
 use anyhow::{Context, Result, ensure};
 use campanile_client::Range;
@@ -13,28 +11,12 @@ use chat::wire::Target;
 use node_control::local::find_binary;
 use node_control::retention::{RetentionChange, RetentionLimits, RetentionTarget};
 use tests::cli::done;
-use tests::{DEADLINE, TestStage, app, skip, until, user};
+use tests::faketime::{ahead, library};
+use tests::{DEADLINE, TestStage, app, until, user};
 
 const HURRIED: &str = "\n[retention]\nsweep_every = \"300ms\"\n";
 const DAY_MS: u64 = 86_400_000;
 const MESSAGES: u64 = 20;
-
-/// What the loader is to load before a program whose clock is wrong; none: there is no `faketime` here.
-pub(crate) fn library() -> Option<String> {
-    let said = Command::new("faketime").args(["-f", "+0", "printenv", "LD_PRELOAD"]).output().ok()?;
-    let library = String::from_utf8(said.stdout).ok()?.trim().to_owned();
-    (said.status.success() && !library.is_empty()).then_some(library)
-}
-
-/// A program that runs `campanile` with a clock so much ahead: `400d`, `1h`.
-pub(crate) fn ahead(dir: &Path, library: &str, binary: &Path, by: &str) -> Result<PathBuf> {
-    let program = dir.join("ahead");
-    let clock = format!("FAKETIME=+{by} FAKETIME_DONT_FAKE_MONOTONIC=1");
-    let binary = binary.display();
-    fs::write(&program, format!("#!/bin/sh\nexec env LD_PRELOAD='{library}' {clock} '{binary}' \"$@\"\n"))?;
-    fs::set_permissions(&program, fs::Permissions::from_mode(0o755))?;
-    Ok(program)
-}
 
 /// The node's audit logs, by day.
 fn audit_days(stage: &TestStage) -> Result<Vec<String>> {
@@ -69,9 +51,7 @@ async fn oldest(stage: &TestStage, conversation: &ConversationId) -> Result<u64>
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_moment_400_days_ahead_deletes_nothing_until_an_operator_confirms_the_time() -> Result<()> {
-    let Some(library) = library() else {
-        return skip::tool("faketime");
-    };
+    let library = library()?;
     let mut stage = TestStage::configured(1, 1, HURRIED).await?;
     let binary = find_binary().context("the program is built")?;
     let ahead = ahead(stage.cluster.dir(), &library, &binary, "400d")?;

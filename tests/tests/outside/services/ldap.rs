@@ -1,27 +1,23 @@
 //! An office connects its OpenLDAP as docs/operate/ldap.md says. People and staff log in, change and leave, and the
 //! directory fails.
 
-use std::path::Path;
-use std::process::Stdio;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, ensure};
 use chat::errors::CloseCode;
 use node_auth::factor::CodeSecret;
 use node_base::clock::unix_ms;
-use node_control::local::find_binary;
 use serde_json::{Value, json};
 use tests::cli::{done, refused};
-use tests::developer::code_blocks;
+use tests::figures::bound;
 use tests::http::HttpBackend;
+use tests::logins::{ask, login, password, stay};
+use tests::manual::{manual_block, printed};
 use tests::raw::{Raw, RawHeard};
 use tests::slapd::{BIND_DN, BIND_PASSWORD, GROUPS, PEOPLE, Slapd};
-use tests::{TestStage, secret, skip, until};
+use tests::{TestStage, secret, until};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
-use tokio::process::Command;
-
-use crate::passwords::{ask, login, password, stay};
 
 const PASSWORD: &str = "Glöckchen im Turm";
 /// Shorter than the passwords of local accounts may be.
@@ -32,32 +28,6 @@ struct Office {
     directory: Slapd,
     backend: HttpBackend,
     config: String,
-}
-
-/// The page's commands with these words, as a shell in `dir` runs them with the node's configuration.
-pub(crate) fn manual_block(
-    page: &str,
-    words: &str,
-    changes: &[(&str, &str)],
-    dir: &Path,
-    config: &str,
-) -> Result<Command> {
-    let block = code_blocks(page, "sh")?.into_iter().find(|block| block.contains(words));
-    let block = block.with_context(|| format!("{page} has no block with {words}"))?;
-    let block = changes.iter().fold(block, |block, (from, to)| block.replace(from, to));
-    let mut shell = Command::new("bash");
-    shell.args(["-e", "-c", &format!("campanile() {{ \"$PROGRAM\" \"$@\"; }}\n{block}")]).current_dir(dir);
-    shell.env("PROGRAM", find_binary().context("cargo build -p campanile")?).env("CAMPANILE_CONFIG", config);
-    shell.stdin(Stdio::null()).kill_on_drop(true);
-    Ok(shell)
-}
-
-/// It succeeds: what it printed.
-pub(crate) async fn printed(mut command: Command) -> Result<String> {
-    let output = command.output().await?;
-    let text = String::from_utf8(output.stdout)?;
-    ensure!(output.status.success(), "{command:?}\n{text}{}", String::from_utf8_lossy(&output.stderr));
-    Ok(text)
 }
 
 /// The answer to a request. Groups send events in between.
@@ -122,9 +92,7 @@ impl Office {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_office_logs_in_with_its_directory() -> Result<()> {
-    let Some(directory) = Slapd::start().await? else {
-        return skip::tool("slapd or ldap-utils");
-    };
+    let directory = Slapd::start().await?;
     let alice = directory.add_person("alice", "Alice Müller", PASSWORD)?;
     let bob = directory.add_person("bob", "Bob", SHORT)?;
     let sales = directory.add_group("Sales", &[&alice, &bob])?;
@@ -295,7 +263,7 @@ async fn people_change_and_leave(office: &Office, alice: &str, bob: &str, sales:
     directory.delete(bob)?;
     let changed = Instant::now();
     assert_eq!(tokio::try_join!(is_logged_out(&mut phone), is_logged_out(&mut bobs))?, (true, true));
-    ensure!(changed.elapsed() < Duration::from_secs(60), "they were out after {:?}", changed.elapsed());
+    bound("until people whom LDAP has locked are out", changed.elapsed(), ..Duration::from_secs(60))?;
     ensure!(login(&office.stage, 1, "phone", stay(&hello)?).await?.1["type"] == "error");
     ensure!(office.refusal("alice.lee", PASSWORD).await?.is_string());
     done(&office.ldap(&["sync"])).await?;

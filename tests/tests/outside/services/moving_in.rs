@@ -13,7 +13,7 @@ use tests::cli::{Operator, done, refused};
 use tests::figures::figure;
 use tests::raw::Raw;
 use tests::slack::{self, SlackPlan, SlackWorkspace};
-use tests::{TestStage, sample, sized, skip};
+use tests::{TestStage, sample, sized};
 use uuid::Uuid;
 
 /// A user who asks for her erasure before the export.
@@ -199,9 +199,6 @@ async fn a_team_moves_in_from_slack_and_on_to_another_cluster() -> Result<()> {
     }
     works(&stage, &team, &channel, answer).await?;
 
-    if skip::without(&["age"])? {
-        return Ok(());
-    }
     let key = dir.path().join("reader.key");
     run("age-keygen", &["-o", text(&key)])?;
     let first = export(&stage, 1, &key, &dir.path().join("first")).await?;

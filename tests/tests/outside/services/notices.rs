@@ -25,7 +25,7 @@ use tests::cli::{campanile, done};
 use tests::http::HttpBackend;
 use tests::outside::{HookReceiver, MailServer, free_port, only, pager_in_deployment};
 use tests::slow_mail::{SLOW_RECIPIENT, SlowMailServer};
-use tests::{DEADLINE, TestStage, app, secret, skip, until, user};
+use tests::{DEADLINE, TestStage, app, secret, until, user};
 use uuid::Uuid;
 
 const KEY: &str = "a key of webhooks with more than 32 characters";
@@ -33,7 +33,7 @@ const KEY: &str = "a key of webhooks with more than 32 characters";
 /// Three nodes that can reach a mail server and a webhook, and those.
 struct Town {
     stage: TestStage,
-    mail: Option<MailServer>,
+    mail: MailServer,
     webhook: HookReceiver,
 }
 
@@ -54,7 +54,7 @@ async fn town(refusals: usize) -> Result<Town> {
     let ca = node.join("ca.pem");
     let signing = dir.path().join("webhook.secret");
     secret(&signing, KEY)?;
-    let mut config = format!(
+    let config = format!(
         r#"
 [notify]
 service = "Bell"
@@ -80,15 +80,6 @@ webhooks = ["https://127.0.0.1:{hook}/backend"]
 mail = ["controller@bell.example"]
 "#
     );
-    if mail.is_none() {
-        // What cannot be sent would be an error.
-        let is_of_mail = |line: &&str| {
-            ["[notify.mail]", "server =", "from =", "starttls =", "away_after =", "mail ="]
-                .iter()
-                .any(|key| line.starts_with(key))
-        };
-        config = config.lines().filter(|line| !is_of_mail(line)).map(|line| format!("{line}\n")).collect();
-    }
     for node in cluster.nodes() {
         let file = cluster.dir().join(format!("node-{node}/campanile.toml"));
         // Links in mails need the address of the service.
@@ -99,21 +90,21 @@ mail = ["controller@bell.example"]
     Ok(Town { stage: TestStage::of(cluster, dir).await?, mail, webhook })
 }
 
-impl Town {
-    async fn incident(&self, drill: bool) -> Result<u64> {
-        let new = NewIncident {
-            id: Uuid::now_v7(),
-            category: Category::DataSecurity,
-            level: Level::III,
-            reason: "somebody called".to_owned(),
-            app: Some("main".to_owned()),
-            subjects: 1,
-            users: vec!["alice".to_owned()],
-            drill,
-        };
-        Ok(self.stage.cluster.admin(1)?.call(&new).await?.incident.id)
-    }
+async fn declare(stage: &TestStage, drill: bool) -> Result<u64> {
+    let new = NewIncident {
+        id: Uuid::now_v7(),
+        category: Category::DataSecurity,
+        level: Level::III,
+        reason: "somebody called".to_owned(),
+        app: Some("main".to_owned()),
+        subjects: 1,
+        users: vec!["alice".to_owned()],
+        drill,
+    };
+    Ok(stage.cluster.admin(1)?.call(&new).await?.incident.id)
+}
 
+impl Town {
     async fn backend(&self) -> Result<HttpBackend> {
         let cluster = &self.stage.cluster;
         let wanted =
@@ -129,7 +120,7 @@ impl Town {
     }
 
     fn mails_to(&self, address: &str) -> Result<Vec<String>> {
-        let mails = self.mail.as_ref().map_or(Ok(Vec::new()), MailServer::mails)?;
+        let mails = self.mail.mails()?;
         Ok(mails.into_iter().filter(|mail| mail.contains(&format!("To: {address}"))).collect())
     }
 }
@@ -170,7 +161,7 @@ async fn people_are_told_once_by_mail_webhook_and_in_the_app_whichever_node_is_a
     let address = json!({ "address": "alice@example.org" });
     backend.done("PUT", "/v1/users/alice/mail-address", Some(address)).await?;
 
-    let incident = town.incident(false).await?;
+    let incident = declare(&town.stage, false).await?;
     let notes = town.twice(incident, &ask(Verb::NotifyUser, &["alice", "nobody"], &["email", "push", "app"])).await?;
     println!("{notes:?}");
     let history = town.stage.cluster.admin(1)?.get::<Value>(&format!("/v1/incidents/{incident}")).await?.to_string();
@@ -185,16 +176,13 @@ async fn people_are_told_once_by_mail_webhook_and_in_the_app_whichever_node_is_a
 
     town.stage.cluster.admin(1)?.notify(incident, &ask(Verb::Page, &[], &["webhook", "email"])).await?;
     assert_eq!(town.webhook.calls().len(), 2);
-    if town.mail.is_none() {
-        return skip::tool("aiosmtpd");
-    }
     let mail = only(&town.mails_to("alice@example.org")?)?;
     ensure!(
         mail.contains("Subject: A safety notice from Bell") && mail.contains("Auto-Submitted: auto-generated"),
         "{mail}"
     );
     only(&town.mails_to("oncall@bell.example")?)?;
-    assert_eq!(town.mail.as_ref().map(MailServer::mails).transpose()?.map(|mails| mails.len()), Some(2));
+    assert_eq!(town.mail.mails()?.len(), 2);
     Ok(())
 }
 
@@ -227,14 +215,14 @@ mail = ["{SLOW_RECIPIENT}", "{INTERNATIONAL}"]
     );
     let file = node.join("campanile.toml");
     std::fs::write(&file, std::fs::read_to_string(&file)? + &config)?;
-    let town = Town { stage: TestStage::of(cluster, dir).await?, mail: None, webhook: pager };
-    let incident = town.incident(false).await?;
-    let admin = town.stage.cluster.admin(1)?;
+    let stage = TestStage::of(cluster, dir).await?;
+    let incident = declare(&stage, false).await?;
+    let admin = stage.cluster.admin(1)?;
     let paging =
         tokio::spawn(async move { admin.notify(incident, &ask(Verb::Page, &[], &["webhook", "email"])).await });
 
     until("the pager is called again with the same id", async || {
-        let calls = town.webhook.calls();
+        let calls = pager.calls();
         Ok(calls.iter().skip(1).any(|call| call.id == calls[0].id))
     })
     .await?;
@@ -265,9 +253,6 @@ const MANY: usize = 40;
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn no_user_gets_a_mail_twice_though_the_node_that_sends_them_is_killed() -> Result<()> {
     let mut town = town(0).await?;
-    if town.mail.is_none() {
-        return skip::tool("aiosmtpd");
-    }
     let backend = town.backend().await?;
     let names: Vec<String> = (0..MANY).map(|number| format!("user{number}")).collect();
     let users: Vec<_> = names.iter().map(|name| json!({ "user": name })).collect();
@@ -276,19 +261,18 @@ async fn no_user_gets_a_mail_twice_though_the_node_that_sends_them_is_killed() -
         let address = json!({ "address": format!("{name}@example.org") });
         backend.done("PUT", &format!("/v1/users/{name}/mail-address"), Some(address)).await?;
     }
-    let incident = town.incident(false).await?;
+    let incident = declare(&town.stage, false).await?;
     let asked = ask(Verb::NotifyUser, &names.iter().map(String::as_str).collect::<Vec<_>>(), &["email"]);
     let second = town.stage.cluster.admin(2)?;
     let again = asked.clone();
     let told = tokio::spawn(async move { second.notify(incident, &again).await });
-    let mails = |town: &Town| town.mail.as_ref().map_or(Ok(Vec::new()), MailServer::mails);
-    until("the first mails are there", async || Ok(mails(&town)?.len() >= 5)).await?;
+    until("the first mails are there", async || Ok(town.mail.mails()?.len() >= 5)).await?;
     town.stage.cluster.kill(2)?;
     ensure!(told.await?.is_err(), "it was killed before it was done");
-    let before = mails(&town)?.len();
+    let before = town.mail.mails()?.len();
     let note = town.stage.cluster.admin(3)?.notify(incident, &asked).await?.note;
     println!("{before} mails of {MANY} before the kill; then: {note}");
-    let all = mails(&town)?;
+    let all = town.mail.mails()?;
     let to = |name: &String| all.iter().filter(|mail| mail.contains(&format!("To: {name}@"))).count();
     let counts: Vec<usize> = names.iter().map(to).collect();
     ensure!(counts.iter().all(|count| *count <= 1), "{counts:?}");
@@ -301,7 +285,7 @@ async fn no_user_gets_a_mail_twice_though_the_node_that_sends_them_is_killed() -
 async fn a_drill_reaches_only_those_named_for_drills() -> Result<()> {
     let town = town(0).await?;
     let (_alice, mut events) = town.stage.connect("alice", &[1]).await?;
-    let incident = town.incident(true).await?;
+    let incident = declare(&town.stage, true).await?;
     for asked in [
         ask(Verb::NotifyUser, &["alice"], &["email", "push", "app"]),
         ask(Verb::NotifyController, &["main"], &[]),
@@ -318,15 +302,11 @@ async fn a_drill_reaches_only_those_named_for_drills() -> Result<()> {
     }
     // What the plan for declared incidents says comes on top.
     ensure!(town.webhook.calls().len() >= 3, "{:?}", town.webhook.calls().len());
-    if let Some(mail) = &town.mail {
-        let all = mail.mails()?.len();
-        let drills = town.mails_to("drills@bell.example")?.len();
-        ensure!(all >= 3 && all == drills, "{drills} of {all}");
-    } else {
-        skip::tool("aiosmtpd")?;
-    }
+    let all = town.mail.mails()?.len();
+    let drills = town.mails_to("drills@bell.example")?.len();
+    ensure!(all >= 3 && all == drills, "{drills} of {all}");
     // What the app says to alice next is the first that she hears.
-    let real = town.incident(false).await?;
+    let real = declare(&town.stage, false).await?;
     town.stage.cluster.admin(2)?.notify(real, &ask(Verb::NotifyUser, &["alice"], &["app"])).await?;
     let (_, text) = notice(&mut events).await?;
     ensure!(!text.contains("DRILL"), "{text}");
@@ -336,7 +316,7 @@ async fn a_drill_reaches_only_those_named_for_drills() -> Result<()> {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn reports_are_drafted_in_both_languages_and_wait_in_the_cluster() -> Result<()> {
     let mut town = town(0).await?;
-    let incident = town.incident(false).await?;
+    let incident = declare(&town.stage, false).await?;
     let all = ManualStep { args: Default::default(), ..ask(Verb::ReportDraft, &[], &[]) };
     town.stage.cluster.admin(1)?.notify(incident, &all).await?;
     assert!(town.stage.cluster.stop(1, DEADLINE).await?);
@@ -358,9 +338,6 @@ async fn reports_are_drafted_in_both_languages_and_wait_in_the_cluster() -> Resu
     // The running node tries what it calls.
     let tried = done(&["doctor", "--outbound", "--config", &town.stage.config_file(2)]).await?;
     ensure!(tried.contains("incident notices: 127.0.0.1") && tried.contains("answers 200 OK"), "{tried}");
-    if town.mail.is_none() {
-        return skip::tool("aiosmtpd");
-    }
     ensure!(tried.contains("answers with STARTTLS, and accepts the sender"), "{tried}");
     // The first node does not run.
     let settings = std::fs::read_to_string(town.stage.config_file(1))?;
@@ -375,7 +352,8 @@ async fn reports_are_drafted_in_both_languages_and_wait_in_the_cluster() -> Resu
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn who_is_away_gets_one_mail_of_what_they_missed() -> Result<()> {
     let town = town(0).await?;
-    let (Some(mail), admin) = (&town.mail, town.stage.cluster.admin(1)?) else { return skip::tool("aiosmtpd") };
+    let mail = &town.mail;
+    let admin = town.stage.cluster.admin(1)?;
     let backend = HttpBackend::of(&town.stage, 1).await?;
     let (alice, _events) = town.stage.connect("alice", &[1]).await?;
     drop(town.stage.logged_in("bob", "phone", 2).await?);

@@ -1,9 +1,7 @@
 //! A real Prometheus reads a real cluster, with the alerts and dashboards that are shipped: alerts fire when they should, and every
-//! panel shows something. Needs `prometheus` and `promtool`; what else is missing (root for a disk, `faketime`) is left out and said.
+//! panel shows something. Needs `prometheus`, `promtool`, `faketime`, and root for a disk.
 
-use std::collections::BTreeSet;
 use std::fs::{self, File};
-use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 
 use anyhow::{Context, Result, ensure};
@@ -14,85 +12,19 @@ use node_control::local::{LocalCluster, find_binary};
 use serde_json::Value;
 use tempfile::TempDir;
 use tests::cli::done;
+use tests::faketime::{ahead, library};
+use tests::monitoring::{Panel, RULES, panels, shipped};
 use tests::outside::free_port;
 use tests::volume::Volume;
-use tests::{TestStage, skip, until, user};
+use tests::{TestStage, until, user};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 
-use crate::clocks::{ahead, library};
-
-const RULES: &str = include_str!("../../../../node/deploy/prometheus/alerts.yml");
 const CONFIG: &str = include_str!("../../../../node/deploy/prometheus/prometheus.yml");
-const UNIT_TESTS: &str = include_str!("../../../../node/deploy/prometheus/alerts.test.yml");
-const PAGE: &str = include_str!("../../../../docs/operate/alerts.md");
-const METRICS: &str = include_str!("../../../../docs/reference/metrics.md");
 const MIB: u64 = 1 << 20;
-
-fn shipped(place: &str) -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("../node/deploy").join(place)
-}
-
-/// What follows `start` on each line that begins with it.
-fn after<'a>(text: &'a str, start: &str) -> Vec<&'a str> {
-    text.lines().filter_map(|line| line.trim_start().strip_prefix(start)).map(str::trim).collect()
-}
-
-/// A query of a dashboard.
-struct Panel {
-    /// Of dashboard and panel.
-    name: String,
-    query: String,
-    /// It says what it means when there is nothing to show.
-    may_be_empty: bool,
-}
-
-fn panels() -> Result<Vec<Panel>> {
-    let mut panels = Vec::new();
-    for file in fs::read_dir(shipped("grafana"))? {
-        let dashboard: Value = serde_json::from_slice(&fs::read(file?.path())?)?;
-        for panel in dashboard["panels"].as_array().context("panels")? {
-            let name = format!("{}: {}", dashboard["title"], panel["title"]);
-            let may_be_empty = panel["fieldConfig"]["defaults"]["noValue"].is_string();
-            for target in panel["targets"].as_array().into_iter().flatten() {
-                let query = target["expr"].as_str().context("a query")?.to_owned();
-                panels.push(Panel { name: name.clone(), query, may_be_empty });
-            }
-        }
-    }
-    Ok(panels)
-}
-
-#[test]
-fn every_alert_has_its_section_and_its_test() {
-    let alerts = after(RULES, "- alert: ");
-    let set: BTreeSet<&str> = alerts.iter().copied().collect();
-    assert_eq!(set, after(PAGE, "### ").into_iter().collect());
-    let sections: Vec<String> =
-        alerts.iter().map(|name| format!("docs/operate/alerts.md#{}", name.to_lowercase())).collect();
-    assert_eq!(after(RULES, "runbook: "), sections);
-    let untested: Vec<&&str> = set.iter().filter(|name| !UNIT_TESTS.contains(&format!("\"{name}\""))).collect();
-    assert!(untested.is_empty(), "alerts.test.yml lets these never fire: {untested:?}");
-}
-
-#[test]
-fn alerts_and_dashboards_ask_for_metrics_that_exist() {
-    let queries = panels().unwrap().into_iter().map(|panel| panel.query);
-    for text in queries.chain([RULES.to_owned()]) {
-        let words = text.split(|c: char| !c.is_ascii_alphanumeric() && c != '_');
-        for word in words.filter(|word| word.starts_with("campanile_") || word.starts_with("process_")) {
-            // A histogram has three.
-            let name = ["_bucket", "_count", "_sum"].iter().find_map(|part| word.strip_suffix(part)).unwrap_or(word);
-            assert!(METRICS.contains(&format!("`{name}`")), "docs/reference/metrics.md lacks {name}: {text}");
-        }
-    }
-}
 
 #[test]
 fn promtool_finds_no_fault_in_the_alerts() -> Result<()> {
-    if skip::without(&["promtool"])? {
-        return Ok(());
-    }
     for arguments in [["check", "rules", "alerts.yml"], ["test", "rules", "alerts.test.yml"]] {
         let output = Command::new("promtool").args(arguments).current_dir(shipped("prometheus")).output().unwrap();
         let said = [output.stdout, output.stderr].concat();
@@ -191,16 +123,14 @@ fn instance(stage: &TestStage, node: NodeId) -> Result<String> {
     Ok(stage.cluster.admin_url(node)?.trim_start_matches("https://").to_owned())
 }
 
-/// Three nodes, the first on a small disk of its own where one can be made.
-async fn stage() -> Result<(TestStage, Result<Volume>)> {
+/// Three nodes, the first on a small disk of its own.
+async fn stage() -> Result<(TestStage, Volume)> {
     let dir = tempfile::tempdir()?;
     let cluster = LocalCluster::init(&dir.path().join("cluster"), 3, 2, 0)?;
-    let volume = Volume::under(&cluster.config(1)?.node.data_dir, dir.path(), 256 * MIB);
-    if volume.is_ok() {
-        let file = cluster.dir().join("node-1/campanile.toml");
-        let config = fs::read_to_string(&file)?;
-        fs::write(&file, config + "\n[storage]\nwarn_below = \"128 MiB\"\nstop_below = \"128 MiB\"\n")?;
-    }
+    let volume = Volume::under(&cluster.config(1)?.node.data_dir, dir.path(), 256 * MIB)?;
+    let file = cluster.dir().join("node-1/campanile.toml");
+    let config = fs::read_to_string(&file)?;
+    fs::write(&file, config + "\n[storage]\nwarn_below = \"128 MiB\"\nstop_below = \"128 MiB\"\n")?;
     Ok((TestStage::of(cluster, dir).await?, volume))
 }
 
@@ -231,9 +161,6 @@ async fn metrics_are_well_formed(stage: &TestStage) -> Result<()> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn alerts_fire_when_a_node_dies_a_disk_fills_up_and_a_clock_is_wrong() -> Result<()> {
-    if skip::without(&["prometheus", "mkfs.ext4"])? {
-        return Ok(());
-    }
     let (mut stage, volume) = stage().await?;
     let prometheus = Prometheus::start(&stage).await?;
     let (bob, _news) = stage.connect("bob", &[2]).await?;
@@ -252,16 +179,9 @@ async fn alerts_fire_when_a_node_dies_a_disk_fills_up_and_a_clock_is_wrong() -> 
 
     stage.cluster.kill(3)?;
     prometheus.alerts("CampanileNodeDown", &instance(&stage, 3)?).await?;
-    match &volume {
-        Ok(volume) => {
-            volume.fill(100 * MIB)?;
-            prometheus.alerts("CampanileDiskFull", &instance(&stage, 1)?).await?;
-        }
-        Err(reason) => skip::machine(reason)?,
-    }
-    let Some(library) = library() else {
-        return skip::tool("faketime");
-    };
+    volume.fill(100 * MIB)?;
+    prometheus.alerts("CampanileDiskFull", &instance(&stage, 1)?).await?;
+    let library = library()?;
     let binary = find_binary().context("the program is built")?;
     let ahead = ahead(stage.cluster.dir(), &library, &binary, "1h")?;
     stage.cluster.use_binary(ahead);

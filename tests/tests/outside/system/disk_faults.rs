@@ -1,5 +1,5 @@
 //! The disk of a running node fails under load: the kernel's answers to its writes are exchanged for errors, one kind on each
-//! of three nodes. Needs `strace` and the right to use it; without them it says that it was skipped.
+//! of three nodes. Needs `strace` and the right to use it.
 
 use std::process::{Child, Command, Stdio};
 
@@ -7,7 +7,7 @@ use anyhow::{Context, Result, bail};
 use chat::ids::NodeId;
 use node_control::local::LocalError;
 use tests::written::Writers;
-use tests::{DEADLINE, TestStage, skip};
+use tests::{DEADLINE, TestStage};
 
 /// The call that fails, how, and what becomes of the process.
 const FAULTS: [(&str, &str, &str, &str); 3] = [
@@ -22,13 +22,6 @@ fn inject(pid: u32, call: &str, error: &str) -> Result<Child> {
     let mut strace = Command::new("strace");
     strace.args(["-f", "-qq", "-o", "/dev/null", "-e", &format!("trace={call}"), "-e", &inject, "-p"]);
     Ok(strace.arg(pid.to_string()).stdin(Stdio::null()).stderr(Stdio::null()).spawn()?)
-}
-
-/// Whether another process may be traced here.
-fn can_trace() -> bool {
-    let mut traced = Command::new("strace");
-    traced.args(["-f", "-qq", "-o", "/dev/null", "-e", "inject=fdatasync:error=EIO", "true"]);
-    traced.status().is_ok_and(|status| status.success())
 }
 
 async fn ended(stage: &mut TestStage, node: NodeId) -> Result<(String, String)> {
@@ -48,12 +41,6 @@ async fn ended(stage: &mut TestStage, node: NodeId) -> Result<(String, String)> 
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_node_whose_disk_fails_ends_with_the_reason_and_nothing_acked_is_lost() -> Result<()> {
-    if skip::without(&["strace"])? {
-        return Ok(());
-    }
-    if !can_trace() {
-        return skip::machine("no right to trace a process");
-    }
     let mut stage = TestStage::start(3, 4).await?;
     let writers = Writers::start(&stage, 6).await?;
     for (node, (call, error, code, said)) in (1..).zip(FAULTS) {

@@ -1,5 +1,5 @@
 //! The disk of one of three nodes fills up under load, goes read-only, and comes back: on a loop-mounted volume. Needs
-//! root and `mkfs.ext4`; without them it says that it was skipped.
+//! root and `mkfs.ext4`.
 
 use std::fs::OpenOptions;
 use std::io::Write;
@@ -11,28 +11,22 @@ use node_control::local::{LocalCluster, LocalError};
 use node_control::status::DiskSpace;
 use tests::volume::Volume;
 use tests::written::Writers;
-use tests::{DEADLINE, TestStage, skip, until, user};
+use tests::{DEADLINE, TestStage, until, user};
 
 const MIB: u64 = 1 << 20;
 const VOLUME_BYTES: u64 = 768 * MIB;
 const STOP_BELOW: u64 = 128 * MIB;
 
-/// Three nodes, the first on a small disk of its own; none where a disk cannot be made.
-async fn stage() -> Result<Option<(Volume, TestStage)>> {
-    if skip::without(&["mkfs.ext4"])? {
-        return Ok(None);
-    }
+/// Three nodes, the first on a small disk of its own.
+async fn stage() -> Result<(Volume, TestStage)> {
     let dir = tempfile::tempdir()?;
     let cluster = LocalCluster::init(&dir.path().join("cluster"), 3, 4, 0)?;
     let data = cluster.config(1)?.node.data_dir.clone();
-    let volume = match Volume::under(&data, dir.path(), VOLUME_BYTES) {
-        Ok(volume) => volume,
-        Err(reason) => return skip::machine(reason).map(|()| None),
-    };
+    let volume = Volume::under(&data, dir.path(), VOLUME_BYTES)?;
     let config = data.parent().map(|node| node.join("campanile.toml")).unwrap_or_default();
     let mut config = OpenOptions::new().append(true).open(config)?;
     writeln!(config, "\n[storage]\nwarn_below = \"256 MiB\"\nstop_below = \"{} MiB\"", STOP_BELOW / MIB)?;
-    Ok(Some((volume, TestStage::of(cluster, dir).await?)))
+    Ok((volume, TestStage::of(cluster, dir).await?))
 }
 
 /// Waits until node 1 says that it has this much room and leads as many shards as it may.
@@ -55,7 +49,7 @@ async fn ended(stage: &mut TestStage) -> Result<(String, String)> {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_node_whose_disk_fills_up_steps_back_and_returns_by_itself() -> Result<()> {
-    let Some((volume, mut stage)) = stage().await? else { return Ok(()) };
+    let (volume, mut stage) = stage().await?;
     let writers = Writers::start(&stage, 6).await?;
     writers.more(200).await?;
     has_room(&stage, DiskSpace::Ample).await?;
@@ -119,7 +113,7 @@ async fn a_node_whose_disk_fills_up_steps_back_and_returns_by_itself() -> Result
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_node_whose_disk_becomes_read_only_ends_and_says_so_until_it_is_writable() -> Result<()> {
-    let Some((volume, mut stage)) = stage().await? else { return Ok(()) };
+    let (volume, mut stage) = stage().await?;
     let writers = Writers::start(&stage, 6).await?;
     writers.more(200).await?;
     // Files that are open for writing keep a volume from being remounted by hand; the kernel itself does not ask.

@@ -1,5 +1,5 @@
 //! The container image, built as the manual says from the program under test, and run as its user on a volume of its own. Needs
-//! root and `buildah`; without them it says that it was skipped.
+//! root and `buildah`.
 
 use std::io::{BufRead, BufReader};
 use std::os::unix::fs::chown;
@@ -14,10 +14,9 @@ use node_auth::signer::TokenSigner;
 use node_control::local::{LocalCluster, find_binary};
 use serde_json::Value;
 use tempfile::TempDir;
-use tests::developer::repository;
-use tests::machine::{ImageStorage, manual_block};
+use tests::machine::ImageStorage;
 use tests::raw::Raw;
-use tests::{DEADLINE, app, sized, skip, until, user};
+use tests::{DEADLINE, app, until, user};
 
 const IMAGE: &str = "localhost/campanile-test";
 /// The image's user.
@@ -85,13 +84,6 @@ fn words(config: &Value, path: &str) -> Result<Vec<String>> {
     Ok(serde_json::from_value(found.clone())?)
 }
 
-fn can_build() -> Result<bool> {
-    if !rustix::process::geteuid().is_root() {
-        return skip::machine("buildah needs root").map(|()| false);
-    }
-    Ok(!skip::without(&["buildah"])?)
-}
-
 /// A node in a container ends once its standard input does, also if the test fails.
 struct Serving(Child);
 
@@ -116,9 +108,6 @@ async fn connect(containers: &Containers, port: u16, name: &str) -> Result<(Clie
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn two_people_chat_over_a_node_in_a_container() -> Result<()> {
-    if !can_build()? {
-        return Ok(());
-    }
     let containers = Containers::new()?;
     let build = Path::new(env!("CARGO_MANIFEST_DIR")).join("../node/deploy/container/build.sh");
     let program = find_binary().context("cargo build -p campanile")?;
@@ -163,34 +152,6 @@ async fn two_people_chat_over_a_node_in_a_container() -> Result<()> {
     assert_eq!(tokio::time::timeout(DEADLINE, heard).await?.as_deref(), Some("hello"));
     node.stopped().await?;
     develop(&containers, &container, &entrypoint[0]).await
-}
-
-/// Two runs of the one command give the same files, and the manual's commands accept their signed list.
-#[test]
-fn a_release_is_made_twice_with_the_same_bytes() -> Result<()> {
-    // Compressing takes most of a minute.
-    if sized(0, 1) == 0 {
-        return skip::journey("operations");
-    }
-    if !can_build()? {
-        return Ok(());
-    }
-    let program = find_binary().context("cargo build -p campanile")?;
-    let dir = tempfile::tempdir()?;
-    let shell = |line: &str| said(Command::new("sh").args(["-ec", line]).current_dir(&dir).output()?);
-    shell("ssh-keygen -q -t ed25519 -N '' -f release.key")?;
-    for to in ["first", "second"] {
-        let containers = Containers::new()?;
-        let mut release = containers.command(&repository().join("node/deploy/release.sh"));
-        said(release.args(["--sign", "release.key", "--to", to]).arg(&program).current_dir(&dir).output()?)?;
-    }
-    shell("diff --recursive first second")?;
-    let check = manual_block("internals/release.md", "-Y verify")?;
-    let checked = shell(&format!("cp release.key.pub first; cd first; {check}"))?;
-    ensure!(checked.matches(": OK").count() == 3, "{checked}");
-    let version = shell("tar -xf first/*-linux-*.tar.gz; campanile-*/bin/campanile --version")?;
-    ensure!(version.contains(env!("CARGO_PKG_VERSION")), "{version}");
-    Ok(())
 }
 
 /// A developer runs a node in the container, and connects from outside.

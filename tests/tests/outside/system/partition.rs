@@ -1,7 +1,7 @@
 //! Two of three nodes do not reach each other any more: a blackhole route in the network namespace of one of them, which
-//! lets what the other says come through. Needs root and `ip`; without them it says that it was skipped.
+//! lets what the other says come through. Needs root and `ip`.
 
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result};
 use bench::namespaces::NodeNetworks;
@@ -13,13 +13,13 @@ use node_control::init::InitOptions;
 use node_control::local::LocalCluster;
 use node_control::status::NewUser;
 use tempfile::TempDir;
-use tests::{TestStage, app, skip, until, user};
-use tokio::time::timeout;
+use tests::figures::bound;
+use tests::{TestStage, app, until, user};
 
 const NODES: u8 = 3;
 const FRIENDS: usize = 8;
-/// What an operator is promised is ten seconds, measured in docs/internals/benchmarks.md; a test machine may be busy.
-const RESUMES_WITHIN: Duration = Duration::from_secs(25);
+/// What an operator is promised.
+const RESUMES_WITHIN: Duration = Duration::from_secs(10);
 
 async fn stage(net: &NodeNetworks) -> Result<TestStage> {
     let dir: TempDir = tempfile::tempdir()?;
@@ -47,13 +47,7 @@ async fn leaders(stage: &TestStage, asked: NodeId) -> Result<Vec<Option<NodeId>>
 
 #[tokio::test(flavor = "multi_thread")]
 async fn two_nodes_that_do_not_reach_each_other_both_serve_on() -> Result<()> {
-    if skip::without(&["ip"])? {
-        return Ok(());
-    }
-    let net = match NodeNetworks::new(NODES) {
-        Ok(net) => net,
-        Err(error) => return skip::machine(error),
-    };
+    let net = NodeNetworks::new(NODES)?;
     let mut stage = stage(&net).await?;
     for friend in 0..FRIENDS {
         let user = NewUser { app: app(), user: user(&format!("friend{friend}")), password: None };
@@ -72,10 +66,11 @@ async fn two_nodes_that_do_not_reach_each_other_both_serve_on() -> Result<()> {
     let before = terms(&stage).await?;
 
     net.cut(1, 2)?;
-    let all = try_join_all(writers.iter().map(|writer| write(writer, "while 1 does not reach 2")));
-    timeout(RESUMES_WITHIN, all).await.context("writes resume, from every node to every shard")??;
+    let cut = Instant::now();
+    try_join_all(writers.iter().map(|writer| write(writer, "while 1 does not reach 2"))).await?;
+    bound("until writes resume from every node to every shard", cut.elapsed(), ..RESUMES_WITHIN)?;
     let elections: Vec<u64> = terms(&stage).await?.iter().zip(&before).map(|(now, then)| now - then).collect();
-    assert!(elections.iter().all(|count| *count <= 3), "elections of each shard: {elections:?}");
+    bound("the most elections of a shard meanwhile", elections.into_iter().max().context("shards")?, ..=3)?;
 
     net.mend(1, 2)?;
     until("nodes 1 and 2 reach each other and lead again", async || {

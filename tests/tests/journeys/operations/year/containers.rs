@@ -5,8 +5,7 @@ use anyhow::{Context, Result, ensure};
 use node_control::local::find_binary;
 use serde_json::Value;
 use tests::developer::repository;
-use tests::machine::{ImageStorage, Machine, Network, can_start, manual_block, output};
-use tests::{sized, skip};
+use tests::machine::{ImageStorage, Machine, Network, manual_block, output};
 
 use super::office::{Door, Office};
 
@@ -57,12 +56,6 @@ fn install(machine: &Machine) -> Result<Office> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_node_in_a_container_becomes_three_and_is_backed_up() -> Result<()> {
-    if sized(0, 1) == 0 {
-        return skip::journey("operations");
-    }
-    if !can_start(&["podman", "crun", "iptables", "buildah", "curl"])? {
-        return Ok(());
-    }
     let dir = tempfile::tempdir()?;
     let network = Network::new(dir.path())?;
     make_image(&network)?;
