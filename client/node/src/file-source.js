@@ -35,7 +35,7 @@ export async function openSource(file, name) {
     throw new TypeError("file: expected a path, bytes, a Blob or a stream");
   }
   const { path, readableEnded } = /** @type {{ path?: unknown, readableEnded?: boolean }} */ (file);
-  if (readableEnded) console.warn("Campanile: the stream was already read, so the file is empty: open it again");
+  if (readableEnded) throw new TypeError("file: the stream was already read and would arrive empty: open it again");
   return openStream(file, demand(name ?? (typeof path === "string" ? basename(path) : undefined)));
 }
 

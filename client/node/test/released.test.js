@@ -90,12 +90,8 @@ test("a handler keeps values of its own in a message, under names that came late
   }
 });
 
-test("a stream that was read before is an empty file, with a warning", async (t) => {
-  const warn = t.mock.method(console, "warn", () => {});
+test("a stream that was read before is not sent as an empty file", async () => {
   const file = Readable.from([Buffer.from("invoice")]);
   await file.toArray();
-  const source = await openSource(file, "a.pdf");
-  await source.close();
-  assert.equal(source.size, 0);
-  assert.match(warn.mock.calls[0].arguments[0], /already read/);
+  await assert.rejects(openSource(file, "a.pdf"), /already read/);
 });

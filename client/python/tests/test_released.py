@@ -1,4 +1,4 @@
-"""Calls that worked with an earlier release of this package. Only one that would disclose a message may be refused."""
+"""Calls that worked with an earlier release of this package. Only one that would disclose or lose data may be refused."""
 
 from __future__ import annotations
 
@@ -39,9 +39,8 @@ class ReleasedPrograms(unittest.TestCase):
         with self.assertRaisesRegex(RuntimeError, "running bot"):
             asyncio.run(message(AsyncMock(), AsyncMock()).stream(["hello"]))
 
-    def test_a_file_at_its_end_is_empty_with_a_warning(self) -> None:
+    def test_a_file_at_its_end_is_not_sent_empty(self) -> None:
         file = io.BytesIO()
         file.write(b"invoice")
-        with self.assertLogs("campanile", "WARNING") as logged:
-            self.assertEqual(Source(file, "a.pdf").size, 0)
-        self.assertIn("seek(0)", logged.output[0])
+        with self.assertRaisesRegex(ValueError, "would arrive empty"):
+            Source(file, "a.pdf")

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import contextlib
 import io
-import logging
 import os
 import shutil
 import tempfile
@@ -13,8 +12,6 @@ from pathlib import Path
 from typing import IO, Any, Union
 
 from .errors import ServiceError
-
-_log = logging.getLogger("campanile")
 
 #: A path, bytes, or a file object that is open for reading bytes.
 FileSource = Union[str, "os.PathLike[str]", bytes, IO[bytes]]
@@ -31,7 +28,7 @@ class Source:
         self._start = file.tell()
         self.size = file.seek(0, os.SEEK_END) - self._start
         if self._start and self.size <= 0:
-            _log.warning("the file %s is at its end, so it is empty: call seek(0) first", name)
+            raise ValueError(f"file: {name} is at its end and would arrive empty: call seek(0) first")
         self._before = self._state()
 
     def read(self, offset: int, length: int) -> bytes:
