@@ -7,9 +7,9 @@ mod accounts {
     mod logins;
     mod lost_phone;
     mod mail_login;
-    mod password_reset;
+    pub(crate) mod password_reset;
     mod passwords;
-    mod second_factor;
+    pub(crate) mod second_factor;
     mod staff_list;
     mod web_views;
 }
@@ -56,11 +56,11 @@ mod cluster {
 mod every_feature;
 
 mod files {
+    mod attachments;
     mod broadcasts;
     mod file_copies;
     mod file_guards;
     mod file_outage;
-    mod files;
     mod link_previews;
 }
 
@@ -92,13 +92,13 @@ mod messaging {
 }
 
 mod operators {
+    mod admin_listener;
     mod dev;
     mod doctor;
     mod kubernetes;
     mod manual;
     mod metrics;
     mod monitoring;
-    mod operators;
     mod staff;
 }
 

@@ -6,7 +6,7 @@ use anyhow::{Context, Result};
 use campanile_client::Range;
 use chat::ids::{ConversationId, NodeId, ShardId};
 use chat::wire::Target;
-use tests::{TestStage, app, until, user};
+use tests::{TestStage, app, sized, until, user};
 
 const SHARDS: u16 = 4;
 

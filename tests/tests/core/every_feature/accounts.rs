@@ -4,13 +4,13 @@ use anyhow::Result;
 use node_auth::ticket::{digest_of, new_verifier};
 use serde_json::{Value, json};
 use tests::attachments::ask;
+use tests::logins::{login, password};
 use tests::secret;
 
 use super::ldap;
 use super::scene::Scene;
-use crate::password_reset::proved_wish;
-use crate::passwords::{login, password};
-use crate::second_factor::{code, text};
+use crate::accounts::password_reset::proved_wish;
+use crate::accounts::second_factor::{code, text};
 
 pub(super) const PASSWORD: &str = "correct horse";
 

@@ -12,7 +12,7 @@ use uuid::Uuid;
 
 use super::accounts::{add_code, logs_in_by_provider};
 use super::scene::Scene;
-use crate::second_factor::text;
+use crate::accounts::second_factor::text;
 
 pub(super) async fn set_up_app(scene: &mut Scene) -> Result<()> {
     let key =

@@ -6,6 +6,7 @@ use anyhow::{Context, Result, ensure};
 use node_base::clock::unix_ms;
 use node_control::local::LocalCluster;
 use serde_json::{Value, json};
+use tests::logins::password;
 use tests::{DEADLINE, TestStage, breath, until};
 use uuid::Uuid;
 
@@ -13,7 +14,6 @@ use super::accounts::{PASSWORD, logs_in, logs_in_by_provider};
 use super::census;
 use super::scene::{Scene, configure, items, plain};
 use super::shown::{is_unchanged, remember};
-use crate::passwords::password;
 
 /// Messages that fall due during and after the backup.
 const SCHEDULED: u64 = 24;

@@ -15,7 +15,7 @@ use super::shown::{self, READERS};
 use super::talk::{CLUB, HELD, MEMBER, OWNER, Party, SALE, WITNESS};
 use super::words::MarkedWord;
 use super::{calls, census};
-use crate::second_factor::text;
+use crate::accounts::second_factor::text;
 
 pub(super) async fn copy(scene: &Scene) -> Result<()> {
     let shown = json!(scene.shown).to_string();

@@ -25,7 +25,7 @@ use uuid::Uuid;
 
 use super::provider::StandInProvider;
 use super::words::{MarkedWord, WordMarker};
-use crate::second_factor::text;
+use crate::accounts::second_factor::text;
 
 pub(super) const SHARDS: u16 = 2;
 

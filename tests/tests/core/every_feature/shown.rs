@@ -10,7 +10,7 @@ use tests::attachments::fetched;
 use super::scene::{Scene, SceneUser, items};
 use super::talk::{CROWD, HELD, MEMBER, OWNER, WITNESS};
 use super::words::PREFIX;
-use crate::second_factor::text;
+use crate::accounts::second_factor::text;
 
 pub(super) type Answers = BTreeMap<String, Value>;
 

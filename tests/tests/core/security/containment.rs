@@ -3,16 +3,17 @@
 
 use std::time::{Duration, Instant};
 
-use anyhow::{Result, bail, ensure};
+use anyhow::{Result, ensure};
 use campanile_client::{Client, ConnectError, SendError};
 use chat::containment::Contained;
 use chat::errors::{CloseCode, ErrorCode};
 use chat::ids::{GroupId, NodeId};
-use chat::wire::Target;
+use chat::wire::{SUBPROTOCOL, Target};
 use node_control::containments::{NewContainment, Release};
 use serde_json::Value;
 use tests::cli::{done, refused};
 use tests::figures::bound;
+use tests::raw::Raw;
 use tests::{DEADLINE, TestStage, app, closed, until, user};
 use uuid::Uuid;
 
@@ -144,10 +145,9 @@ async fn no_client_is_let_in_from_a_blocked_net_nor_into_a_frozen_app() -> Resul
     contain(&stage, 1, net.clone(), HOUR_MS).await?;
     assert_eq!(closed(&mut events).await?, CloseCode::Revoked as u16);
     for node in 1..=3 {
-        let mut options = stage.options("ann", &[node])?;
-        options.connect_timeout = CUT_WITHIN;
-        let Err(ConnectError::Unreachable { last }) = Client::connect(options).await else { bail!("it was let in") };
-        ensure!(last.contains("403"), "{last}");
+        let (status, _) =
+            Raw::refused(&stage.cluster.client_url(node)?, Some(SUBPROTOCOL), stage.cluster.ca_pem()).await?;
+        assert_eq!(status, 403);
     }
     release(&stage, 2, net).await?;
     for node in 1..=3 {

@@ -13,6 +13,7 @@ use chat::ids::{ClientMsgId, ConversationId, NodeId, ShardId};
 use chat::wire::{Body, EventContent, Target};
 use node_control::status::NodeStatus;
 use serde_json::Value;
+use storage::Engine;
 use storage::damage::{Database, StoredRecord};
 use tests::figures::bound;
 use tests::{DEADLINE, TestStage, breath, until, user};
