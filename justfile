@@ -7,7 +7,8 @@ verify: lint
 # The same without the tests. It generates no code, and leaves the build of the program and the tests as it is.
 lint:
     cargo fmt --all --check
-    RUSTC_WORKSPACE_WRAPPER="$PWD/.ci/rustc" cargo check --workspace --lib --bins --tests --examples --test outside --test journeys
+    RUSTC_WORKSPACE_WRAPPER="$PWD/.ci/rustc" cargo check --workspace --lib --bins --tests --examples
+    RUSTC_WORKSPACE_WRAPPER="$PWD/.ci/rustc" cargo check --workspace --test outside --test journeys
     cd client/phone && cargo fmt --check && cargo clippy --all-targets -- -Dwarnings
 
 # The tests of one package, and those of the source text.

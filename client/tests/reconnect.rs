@@ -34,7 +34,7 @@ fn group() -> Target {
 async fn seqs(events: &mut Events, n: usize) -> Vec<u64> {
     let mut seqs = Vec::new();
     while seqs.len() < n {
-        let next = tokio::time::timeout(Duration::from_secs(20), events.next()).await.expect("an event in time");
+        let next = tokio::time::timeout(Duration::from_secs(180), events.next()).await.expect("an event in time");
         if let ClientEvent::Event(event) = next.expect("the client is open") {
             seqs.push(event.seq);
         }

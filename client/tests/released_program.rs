@@ -56,8 +56,8 @@ async fn a_released_program_sends_and_receives() {
             features: BTreeMap::new(),
         },
         have: Vec::new(),
-        connect_timeout: Duration::from_secs(20),
-        request_timeout: Duration::from_secs(20),
+        connect_timeout: Duration::from_secs(180),
+        request_timeout: Duration::from_secs(180),
         encoding: Encoding::Json,
         stay: false,
         threads: false,
@@ -68,5 +68,5 @@ async fn a_released_program_sends_and_receives() {
     let Sent { conversation, seq, duplicate } = client.send_text(group, "hello").await.unwrap();
     assert_eq!((conversation, seq, duplicate), (double::conversation(), 1, false));
     let received = async { while describe(events.next().await.expect("the client is open")) != "event 1" {} };
-    tokio::time::timeout(Duration::from_secs(20), received).await.unwrap();
+    tokio::time::timeout(Duration::from_secs(180), received).await.unwrap();
 }

@@ -19,6 +19,8 @@ def _command(words: list[str]) -> Iterator[Fact]:
     text = subprocess.check_output([*words, "--help"], text=True, env={"COLUMNS": "1000"})
     text = text[text.index("Usage: ") :].partition("\nExample")[0]
     yield from arguments(text)
+    for aliases in re.findall(r"\[alias(?:es)?:([^]]*)", text):
+        yield from ((f"alias {alias.strip()}",) for alias in aliases.split(","))
     for name in re.findall(r"^  ([a-z][\w-]*)(?:  |$)", text.partition("\nOptions:")[0], re.MULTILINE):
         if name != "help":
             yield from below(name, _command([*words, name]))

@@ -54,6 +54,8 @@ export function checkOptions({ url, storage, ...options }) {
 export function checkSendOptions(options) {
   for (const [name, value] of Object.entries(options ?? {})) {
     const restricts = /^(only_?to|expires_?in_?ms|burn)$/i.test(name) && value && value.length !== 0;
-    demand(!restricts, `there is no option ${name}`);
+    // A program may keep its own reference under this name, but bytes would be lost.
+    const isFile = name === "file" && (value?.size ?? value?.byteLength) !== undefined;
+    demand(!restricts && !isFile, `there is no option ${name}`);
   }
 }

@@ -13,6 +13,8 @@ test("a message is sent without the options that restrict nothing", (t) => {
   const chat = today.createClient({ url: "ws://127.0.0.1:1/v1/connect", user: "alice", getToken: () => "" });
   t.after(() => chat.close());
   const bob = { user: "bob" };
+  for (const file of [new Blob(["invoice"]), new Uint8Array(1)])
+    assert.throws(() => chat.send(bob, "hi", { file }), /no option file/);
   // They wait for a connection until the client closes.
   for (const options of [{ file: "4711" }, { only_to: [] }]) chat.send(bob, "hi", options).catch(() => {});
   assert.equal(chat.getMessages(bob).items.length, 2);

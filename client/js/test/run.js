@@ -59,12 +59,15 @@ function repeatCommand(file, name) {
  */
 async function runFile(file, only, results) {
   const testNamePatterns = only?.replace(/[^\w ]/g, ".");
+  let unfinished = 0;
   for await (const { type, data } of run({ files: [resolve(file)], timeout: DEADLINE_MS, testNamePatterns })) {
     if (type === "test:stdout" || type === "test:stderr") process.stdout.write(data.message);
     if (type === "test:diagnostic" && data.file) console.log(`     ${data.message}`);
+    if (type === "test:enqueue" && !data.name.endsWith(file)) unfinished += 1;
     if (type !== "test:pass" && type !== "test:fail") continue;
     // Node reports the file itself if it crashes or has no test, and Node 20 reports other names as skipped.
     const isFile = data.name.endsWith(file);
+    if (!isFile) unfinished -= 1;
     if (type === "test:pass" && (isFile || data.skip === "test name does not match pattern")) continue;
     const hasPassed = type === "test:pass" && !data.skip && !data.todo;
     const { duration_ms, error = "A test may not be skipped." } = data.details;
@@ -75,6 +78,9 @@ async function runFile(file, only, results) {
     if (hasPassed) results.passed += 1;
     else results.repeats.push(repeatCommand(file, isFile || data.nesting > 0 ? undefined : data.name));
   }
+  if (unfinished <= 0) return;
+  console.log(`FAIL ${file} has ended before ${unfinished} of its tests`);
+  results.repeats.push(repeatCommand(file));
 }
 
 const [part, choice, name] = process.argv.slice(2);

@@ -70,8 +70,7 @@ export class MessageApi extends ApiBase {
    * @param {UploadOptions["thumbnail"]} [options.thumbnail]
    * @param {UploadOptions["onProgress"]} [options.onProgress]
    */
-  async edit(conversation, seq, content, { by, clientMsgId, file, ...upload } = {}) {
-    clientMsgId ??= idSpelled(upload, "client_msg_id") ?? newId();
+  async edit(conversation, seq, content, { by, clientMsgId = newId(), file, ...upload } = {}) {
     const body = await this.#bodyOf(content, file, upload);
     return this.request("POST /conversations/{conversation}/messages/{seq}/edit", {
       conversation,
@@ -218,9 +217,10 @@ export class MessageApi extends ApiBase {
    * @param {UploadOptions["thumbnail"]} [options.thumbnail]
    * @param {UploadOptions["onProgress"]} [options.onProgress]
    */
-  async broadcast(content, { id = newId(), filter, perSecond, file, ...upload } = {}) {
-    // Outside of `filter`, it would let the message reach all users.
-    refuseIgnored(upload, /^kinds$/i);
+  async broadcast(content, { id, filter, perSecond, file, ...upload } = {}) {
+    id ??= idSpelled(upload, "clientMsgId") ?? idSpelled(upload, "client_msg_id") ?? newId();
+    // Outside of `filter`, these would let the message reach all users.
+    refuseIgnored(upload, /^(kinds|group|fields|(created|seen)_?(after|before)_?ms)$/i);
     const body = await this.#bodyOf(content, file, upload);
     return this.request("POST /broadcasts", { body: { id, body, filter, per_second: perSecond } });
   }

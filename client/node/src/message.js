@@ -7,7 +7,7 @@
 /** @import { More, Sender } from "./sender.js" */
 import { streamAnswer } from "./answer.js";
 import { answerId, derivedId, questionId } from "./ids.js";
-import { idSpelled, refuseCamelCase } from "./options.js";
+import { refuseCamelCase } from "./options.js";
 import { answerTo, withdrawOtherVersions } from "./question.js";
 
 const ASK_TIMEOUT_MS = 15 * 60_000;
@@ -78,8 +78,7 @@ export class Message {
    * @returns {Promise<number | undefined>}
    */
   async reply(content, more) {
-    const derived = this.#id(this.#replies++);
-    return this.#send(idSpelled(more, "clientMsgId") ?? derived, content, this.#restricted(more));
+    return this.#send(this.#id(this.#replies++), content, this.#restricted(more));
   }
 
   /**

@@ -1,9 +1,12 @@
 // Programs hand over objects of their own as options, so an unknown name passes, unless ignoring it would disclose a message.
 
 const RESTRICTION = /^(only_?to|expires_?in_?ms|burn)$/i;
-const UUID = /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/i;
-/** Options with one of these were spread from an event or a scheduled message. */
-const FIELDS_OF_MESSAGES = ["conversation", "seq", "time_ms", "state"];
+const UUID = /^[0-9a-f]{8}(-?[0-9a-f]{4}){3}-?[0-9a-f]{12}$/i;
+/** Options with both fields of a pair were spread from an event or a scheduled message. */
+const FIELDS_OF_MESSAGES = [
+  ["conversation", "seq"],
+  ["later_id", "state"],
+];
 
 /** @param {object} options @param {RegExp} names */
 function restrictionsIn(options, names) {
@@ -34,7 +37,7 @@ export function refuseCamelCase(fields) {
  * @param {"client_msg_id" | "clientMsgId" | "later_id"} spelling
  */
 export function idSpelled(options, spelling) {
-  if (!options || FIELDS_OF_MESSAGES.some((field) => options[field] !== undefined)) return undefined;
+  if (!options || FIELDS_OF_MESSAGES.some((pair) => pair.every((field) => field in options))) return undefined;
   const id = options[spelling];
   return typeof id === "string" && UUID.test(id) ? id : undefined;
 }

@@ -1,5 +1,6 @@
-// Calls that worked with an earlier release of this package. Only one that would disclose a message may be refused.
+// Calls that worked with an earlier release of this package. Only one that would disclose or lose data may be refused.
 import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
 import { Readable } from "node:stream";
 import { test } from "node:test";
 import { Message, Server } from "@campanile/server";
@@ -35,11 +36,11 @@ async function requestOf(method, options) {
 for (const [method, options, field, value] of [
   ["send", { client_msg_id: ID }, "client_msg_id", ID],
   ["send", { clientMsgId: ID, client_msg_id: OTHER_ID }, "client_msg_id", ID],
-  ["edit", { client_msg_id: ID }, "client_msg_id", ID],
+  ["send", { client_msg_id: ID.replaceAll("-", ""), state: "shipped" }, "client_msg_id", ID.replaceAll("-", "")],
+  ["broadcast", { clientMsgId: ID }, "id", ID],
   ["schedule", { later_id: ID }, "later_id", ID],
   ["revokeLogins", { device: "phone", keep_out: true }, "keep_out", true],
   ["bot.send", { clientMsgId: ID }, "client_msg_id", ID],
-  ["reply", { clientMsgId: ID }, "client_msg_id", ID],
   ["reply", { client_msg_id: ID, clientMsgId: OTHER_ID }, "client_msg_id", ID],
 ]) {
   test(`${method} takes its ${field} from ${Object.keys(options).join(" before ")}`, async () => {
@@ -55,7 +56,8 @@ for (const [method, what, options] of [
   ["reply", "an id that is no UUID", { clientMsgId: "order-7" }],
   ["send", "options of other methods", { laterId: ID, keepOut: true, kinds: ["order"] }],
   ["schedule", "options of other methods", { clientMsgId: ID }],
-  ["broadcast", "options of other methods", { clientMsgId: ID }],
+  ["edit", "the id with which the message was sent", { client_msg_id: ID }],
+  ["reply", "an id that its other replies may share", { clientMsgId: ID }],
   ["revokeLogins", "options of other methods", { burn: true, kinds: ["phone"] }],
   ["reply", "options of other methods", { laterId: ID, keepOut: true }],
   ["send", "empty restrictions", { only_to: [], burn: false, expires_in_ms: null }],
@@ -67,13 +69,15 @@ for (const [method, what, options] of [
   });
 }
 
+const api = JSON.parse(readFileSync(new URL("../../../docs/openapi.json", import.meta.url)));
+const filters = Object.keys(api.components.schemas.BroadcastFilter.properties);
 const camelCase = [{ onlyTo: ["bob"] }, { OnlyTo: "bob" }, { expiresInMs: 5 }];
 const anyCase = [...camelCase, { only_to: ["bob"] }, { expires_in_ms: 5 }, { burn: true }];
 for (const [method, restrictions] of Object.entries({
   send: [...anyCase, { ...event, only_to: ["bot"] }],
   edit: anyCase,
   schedule: anyCase,
-  broadcast: [...anyCase, { kinds: ["staff"] }],
+  broadcast: [...anyCase, ...filters.map((name) => ({ [name]: "some" }))],
   "bot.send": camelCase,
   reply: camelCase,
 })) {

@@ -1,7 +1,7 @@
 //! An anonymous client asks for all that needs no login, all at once; then one app's backend does the same with
 //! its key. The node's memory and disk hardly grow, people go on talking, and operators get in.
 //!
-//! `CAMPANILE_UNINVITED_S=600 cargo test -p tests --test alone uninvited -- --nocapture` takes ten minutes for each, and prints the
+//! `CAMPANILE_UNINVITED_S=600 cargo test -p tests --test journeys uninvited -- --nocapture` takes ten minutes for each, and prints the
 //! figures.
 
 use std::net::Ipv4Addr;

@@ -1,4 +1,4 @@
-//! Tests of the records of requests, with a real audit log. Whole nodes are asked in `tests/tests/core/operators/operators.rs`.
+//! Tests of the records of requests, with a real audit log. Whole nodes are asked in `tests/tests/core/operators`.
 
 use std::net::Ipv4Addr;
 use std::path::Path;

@@ -1,4 +1,4 @@
-import "./page/kit-LI7PB5W3.js";
-import "./page/chunk-75DWRMX3.js";
-import "./page/chunk-6ISMSZEE.js";
+import "./page/kit-FYULX7U6.js";
+import "./page/chunk-2BPITISE.js";
+import "./page/chunk-6MUGZCEL.js";
 import "./page/chunk-HYIF45QB.js";
