@@ -4,6 +4,7 @@
 use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::sync::Arc;
+use std::sync::LazyLock;
 
 use chat::incident::Level;
 use serde::Deserialize;
@@ -144,10 +145,15 @@ const BEGIN_MS: u64 = 1_800_000_000_000;
 
 /// The signals of a shipped trace in which the rule fires, from [`BEGIN_MS`] on. None if all of them contain silence.
 pub(super) fn positive_signals(rule: &str) -> Option<Vec<Signal>> {
-    let cases =
-        SHIPPED.iter().filter_map(|(file, text)| data::read::<TracesFile>(file, text).ok()).flat_map(|file| file.case);
-    let shows = |case: &TraceCase| case.rule == rule && case.shows == TraceKind::Positive && case.fires > 0;
-    cases.filter(shows).find_map(|case| case.signals())
+    // A drill asks for many rules.
+    static POSITIVE: LazyLock<Vec<TraceCase>> = LazyLock::new(|| {
+        let cases = SHIPPED
+            .iter()
+            .filter_map(|(file, text)| data::read::<TracesFile>(file, text).ok())
+            .flat_map(|file| file.case);
+        cases.filter(|case| case.shows == TraceKind::Positive && case.fires > 0).collect()
+    });
+    POSITIVE.iter().filter(|case| case.rule == rule).find_map(TraceCase::signals)
 }
 
 impl TraceCase {

@@ -19,6 +19,7 @@ use std::fs::{self, File};
 use std::io::{self, Read, Write};
 use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
+use std::sync::OnceLock;
 
 use aws_lc_rs::digest::{SHA256, digest};
 use base64::Engine;
@@ -357,11 +358,15 @@ impl Packer {
 
     fn node(&self) -> Value {
         // The hash of the running program, even if its file was replaced since.
-        let program = PackageContent::of(Path::new("/proc/self/exe"), None).map(|read| storage::hex(&read.sha256));
+        static PROGRAM: OnceLock<String> = OnceLock::new();
+        let program = PROGRAM.get().or_else(|| {
+            let read = PackageContent::of(Path::new("/proc/self/exe"), None).ok()?;
+            Some(PROGRAM.get_or_init(|| storage::hex(&read.sha256)))
+        });
         json!({
             "node": self.parts.cluster.node(),
             "version": env!("CARGO_PKG_VERSION"),
-            "program_sha256": program.ok(),
+            "program_sha256": program,
             "config": self.parts.config,
         })
     }
