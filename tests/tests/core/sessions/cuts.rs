@@ -27,7 +27,7 @@ const CONNECTIONS: u32 = 10;
 /// How much longer a play may go on until its cut: what a node says unasked varies by some frames.
 const FRAMES_MORE: u32 = 40;
 /// A usual run cuts at one of so many places. Their kinds repeat after nine, so each kind is among them.
-const PLACES_STEP: usize = 4;
+const PLACES_STEP: usize = 7;
 /// What is said while a client is away.
 const MEANWHILE: &str = "meanwhile";
 
