@@ -16,7 +16,7 @@ use tempfile::TempDir;
 use tests::attachments::{address, brought, client, content, fetched, file_of, send};
 use tests::cli::done;
 use tests::faketime::{ahead, library};
-use tests::{DEADLINE, TestStage, until, user};
+use tests::{DEADLINE, TestStage, sized, until, user};
 
 const PICTURE_BYTES: usize = 100_000;
 /// How often nodes check their files in the two days that last seconds here.
