@@ -110,8 +110,13 @@ proptest! {
             let copy = engine.state(ShardId(2)).unwrap();
             copy.install(&mut state.snapshot()).unwrap();
             assert_eq!(copy.digest().unwrap(), state.digest().unwrap());
+            assert!(!files(dir.path()).is_empty());
+            // Until they are old, the number of segments depends on how the two threads have met.
+            if day == 9 {
+                [100, 200].into_iter().for_each(|day| seal(&state, day * DAY_MS));
+                assert_eq!((files(dir.path()).len(), state.digest().unwrap()), (1, copy.digest().unwrap()));
+            }
         }
-        assert!((1..10).contains(&files(dir.path()).len()));
     }
 }
 

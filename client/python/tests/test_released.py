@@ -1,4 +1,4 @@
-"""Calls that worked with an earlier release of this package. Only one that would disclose or lose data may be refused."""
+"""Calls that worked with an earlier release. Only one that would disclose or lose data may be refused."""
 
 from __future__ import annotations
 

@@ -29,7 +29,6 @@ async fn an_address_opens_its_one_account_on_every_node() -> Result<()> {
         { "user": "successor", "mail_address": "desk@example.org", "password": PASSWORD },
     ] });
     office.done("POST", "/v1/users/import", Some(users)).await?;
-    stage.settled().await?;
     for node in stage.cluster.nodes() {
         assert_eq!(outcome(&stage, node, " j.MUELLER@Example.org", PASSWORD).await?, "u-1", "node {node}");
     }

@@ -35,7 +35,6 @@ fn picture_bytes() -> Vec<u8> {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_picture_is_unavailable_while_its_nodes_are_and_is_there_afterwards() -> Result<()> {
     let mut stage = TestStage::start(NODES, 1).await?;
-    stage.settled().await?;
     let shards = stage.cluster.admin(1)?.status().await?.cluster.shards;
     let node = shards.last().and_then(|shard| shard.leader).context("the leader of the conversation")?;
     let mut alice = stage.logged_in("alice", "phone", node).await?;

@@ -108,7 +108,6 @@ async fn one_tab_gets_a_strangers_call_and_keeps_it_when_the_leader_dies() -> Re
     secret(&file, "9f86d081884c7d659a2feaa0c55ad015")?;
     let settings = format!("\n[calls]\nrelays = ['turn:127.0.0.1']\nrelay_secret_file = '{}'\n", file.display());
     let mut stage = TestStage::configured(3, SHARDS, &settings).await?;
-    stage.settled().await?;
     let shard = ShardId::of_conversation(&app(), &conversation(), SHARDS);
     let shards = stage.cluster.admin(1)?.status().await?.cluster.shards;
     let leader = shards.iter().find(|seen| seen.shard == shard).and_then(|seen| seen.leader).context("a leader")?;

@@ -22,7 +22,6 @@ async fn message_ids(reader: &Client, conversation: ConversationId) -> Result<Ve
 async fn scheduled_messages_arrive_once_when_their_leader_dies_among_them() -> Result<()> {
     const MESSAGES: u64 = 12;
     let mut stage = TestStage::start(3, 1).await?;
-    stage.settled().await?;
     let shard = ShardId::of_user(&app(), &user("alice"), 1);
     let shards = stage.cluster.admin(1)?.status().await?.cluster.shards;
     let leader = shards.iter().find(|status| status.shard == shard).and_then(|status| status.leader);

@@ -46,7 +46,10 @@ impl LunchGroup {
         admin.set_app(&app(), vec![AppChange::CoolingOffMs(0)]).await?;
         let words = FilterConfig::Words { words: vec!["spam".to_owned()], action: FilterAction::Mask };
         admin.set_filter(&app(), &KeyId::new("words")?, &words).await?;
-        stage.settled().await?;
+        // Other nodes follow within a second, or as soon as they list the filters.
+        for node in stage.cluster.nodes() {
+            ensure!(stage.cluster.admin(node)?.list_filters(&app()).await?.len() == 1);
+        }
         let group = GroupId(Uuid::now_v7());
         let shard = ShardId::of_conversation(&app(), &group.into(), SHARDS);
         let shards = admin.status().await?.cluster.shards;

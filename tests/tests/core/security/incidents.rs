@@ -91,7 +91,6 @@ webhooks = ["https://127.0.0.1:{port}/page"]
         std::fs::OpenOptions::new().append(true).open(file)?.write_all(config.as_bytes())?;
     }
     let stage = TestStage::of(cluster, dir).await?;
-    stage.settled().await?;
     Ok(Town { stage, webhook })
 }
 

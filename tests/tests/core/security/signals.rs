@@ -18,9 +18,7 @@ const SPAM: &str = "Earn much money from home, write to me at once";
 async fn stage(nodes: u16) -> Result<TestStage> {
     let rates =
         "\n[rates]\nlogins_per_ip = 0\nconnections_per_ip = 0\nrequests_per_device = 0\nrequests_per_user = 0\n";
-    let stage = TestStage::configured(nodes, 2, rates).await?;
-    stage.settled().await?;
-    Ok(stage)
+    TestStage::configured(nodes, 2, rates).await
 }
 
 /// How the rules found something that begin so, on any node.
