@@ -4,6 +4,17 @@
 import { Login } from "./credentials.js";
 import { Line } from "./line.js";
 
+const DEVICE = "campanile/device";
+
+/** The same for everybody on this device. @param {import("./kept.js").Kept} kept @param {() => string} makeId */
+async function deviceId(kept, makeId) {
+  const known = await kept.queued(() => kept.storage.get(DEVICE));
+  if (typeof known === "string") return known;
+  const id = makeId();
+  await kept.queued(() => kept.storage.set(DEVICE, id));
+  return id;
+}
+
 /** What the user lets the app report about the device. @param {string[]} groups */
 async function agreedFeatures(groups) {
   // Other groups have nothing that a browser knows, and everybody has C0 and C1.
@@ -14,10 +25,10 @@ async function agreedFeatures(groups) {
 
 /**
  * @param {import("./engine.js").Engine} engine
- * @param {Pick<LineOptions, "inherit" | "take" | "catchUp">} hooks
+ * @param {LineOptions["catchUp"]} catchUp
  * @param {(news: import("./connector.js").News) => void} tell
  */
-export function dial(engine, hooks, tell) {
+export function dial(engine, catchUp, tell) {
   engine.login ??= new Login(engine.options, engine.kept);
   const { options, kept, login, account: name, tab } = engine;
   const { user, shareTabs = true, platform = "web", deviceName = "" } = options;
@@ -38,7 +49,7 @@ export function dial(engine, hooks, tell) {
     positions: (epoch, now) => engine.store.getPositions(epoch, now),
     since: () => engine.since,
     async getCredentials() {
-      device.id ||= await kept.deviceId(engine.store.makeId);
+      device.id ||= await deviceId(kept, engine.store.makeId);
       const agreed = await agreedFeatures(await kept.agreed());
       device.features = options.deviceFeatures ? { ...options.deviceFeatures, ...agreed } : agreed;
       return login.credentials();
@@ -47,5 +58,13 @@ export function dial(engine, hooks, tell) {
   };
   // Only pages have tabs, and browsers before 2022 and pages without TLS have no locks.
   const locks = shareTabs && globalThis.document ? navigator.locks : undefined;
-  return new Line({ name, tab, locks, link, heirless: () => kept.tabs(), ...hooks }, tell);
+  /** @type {LineOptions["inherit"]} */
+  const inherit = async (from) => {
+    const { store } = engine;
+    const entries = await kept.inherit(from);
+    if (entries?.length && store === engine.store) engine.act(() => store.adopt(entries));
+  };
+  /** @type {LineOptions["take"]} */
+  const take = (act) => engine.act(() => engine.store.acts.take([act]));
+  return new Line({ name, tab, locks, link, heirless: () => kept.tabs(), inherit, take, catchUp }, tell);
 }

@@ -121,12 +121,10 @@ export class Engine {
   }
 
   #dial() {
-    const inherit = (/** @type {string} */ from) => this.#inherit(from);
-    const take = (/** @type {Act} */ act) => this.act(() => this.store.acts.take([act]));
     const catchUp = () => this.#catchUp();
     const dialing = loadDial().then((code) => {
       if (dialing !== this.#dialing) return;
-      this.#line = code?.dial(this, { inherit, take, catchUp }, (news) => this.#news(news));
+      this.#line = code?.dial(this, catchUp, (news) => this.#news(news));
       if (this.#line) return this.#line.start();
       this.#news({ state: { status: "recovering", reason: "the client's code did not load" } });
       setTimeout(() => dialing === this.#dialing && this.#dial(), LOAD_AGAIN_MS);
@@ -226,13 +224,6 @@ export class Engine {
 
   serviceTime() {
     return Date.now() + this.#clockOffsetMs;
-  }
-
-  /** @param {string} tab */
-  async #inherit(tab) {
-    const { store } = this;
-    const entries = await this.kept.inherit(tab);
-    if (entries?.length && store === this.store) this.act(() => store.adopt(entries));
   }
 
   /** @param {News} news */

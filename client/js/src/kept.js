@@ -2,9 +2,7 @@
 /** @import { Stored } from "./core/outbox.js" */
 /** @import { KeyValueStorage } from "./types.js" */
 
-const DEVICE = "campanile/device";
-
-/** What outlives the page: the device's id, waiting changes, and messages on their way, each under the tab that sends it. */
+/** What outlives the page: waiting changes, and messages on their way, each under the tab that sends it. */
 export class Kept {
   /** Writes are done one after the other: some storages would mix them up. @type {Promise<unknown>} */
   #written = Promise.resolve();
@@ -70,15 +68,6 @@ export class Kept {
         await storage.delete(key);
       }
     })().catch(() => {});
-  }
-
-  /** The same for everybody on this device. @param {() => string} makeId */
-  async deviceId(makeId) {
-    const known = await this.queued(() => this.storage.get(DEVICE));
-    if (typeof known === "string") return known;
-    const id = makeId();
-    await this.queued(() => this.storage.set(DEVICE, id));
-    return id;
   }
 
   /** Of a login that lasts: with it the user needs no password on this device. @param {string} app */

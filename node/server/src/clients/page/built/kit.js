@@ -1,4 +1,4 @@
-import "./page/kit-FYULX7U6.js";
-import "./page/chunk-2BPITISE.js";
-import "./page/chunk-6MUGZCEL.js";
+import "./page/kit-EKQD6QCF.js";
+import "./page/chunk-AH3S3DFW.js";
+import "./page/chunk-IJWNHU4I.js";
 import "./page/chunk-HYIF45QB.js";
