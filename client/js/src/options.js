@@ -55,7 +55,7 @@ export function checkSendOptions(options) {
   for (const [name, value] of Object.entries(options ?? {})) {
     const restricts = /^(only_?to|expires_?in_?ms|burn)$/i.test(name) && value && value.length !== 0;
     // A program may keep its own reference under this name, but bytes would be lost.
-    const isFile = name === "file" && (value?.size ?? value?.byteLength) !== undefined;
+    const isFile = name === "file" && (value?.arrayBuffer ?? value?.byteLength) !== undefined;
     demand(!restricts && !isFile, `there is no option ${name}`);
   }
 }

@@ -16,8 +16,9 @@ test("a message is sent without the options that restrict nothing", (t) => {
   for (const file of [new Blob(["invoice"]), new Uint8Array(1)])
     assert.throws(() => chat.send(bob, "hi", { file }), /no option file/);
   // They wait for a connection until the client closes.
-  for (const options of [{ file: "4711" }, { only_to: [] }]) chat.send(bob, "hi", options).catch(() => {});
-  assert.equal(chat.getMessages(bob).items.length, 2);
+  for (const options of [{ file: "4711" }, { file: { id: 1, size: 3 } }, { only_to: [] }])
+    chat.send(bob, "hi", options).catch(() => {});
+  assert.equal(chat.getMessages(bob).items.length, 3);
 });
 
 test("the released client follows threads, polls and broadcasts as plain messages", async (t) => {

@@ -2,11 +2,9 @@
 
 const RESTRICTION = /^(only_?to|expires_?in_?ms|burn)$/i;
 const UUID = /^[0-9a-f]{8}(-?[0-9a-f]{4}){3}-?[0-9a-f]{12}$/i;
-/** Options with both fields of a pair were spread from an event or a scheduled message. */
-const FIELDS_OF_MESSAGES = [
-  ["conversation", "seq"],
-  ["later_id", "state"],
-];
+/** Options with one of these beside an id were spread from an event or a scheduled message, whatever was taken out. */
+const FIELDS_OF_EVENTS = ["conversation", "seq", "event", "time_ms"];
+const FIELDS_OF_SCHEDULED = ["state", "message", "from_backend"];
 
 /** @param {object} options @param {RegExp} names */
 function restrictionsIn(options, names) {
@@ -37,7 +35,8 @@ export function refuseCamelCase(fields) {
  * @param {"client_msg_id" | "clientMsgId" | "later_id"} spelling
  */
 export function idSpelled(options, spelling) {
-  if (!options || FIELDS_OF_MESSAGES.some((pair) => pair.every((field) => field in options))) return undefined;
+  const isScheduled = options?.later_id !== undefined && FIELDS_OF_SCHEDULED.some((field) => field in options);
+  if (!options || isScheduled || FIELDS_OF_EVENTS.some((field) => field in options)) return undefined;
   const id = options[spelling];
   return typeof id === "string" && UUID.test(id) ? id : undefined;
 }

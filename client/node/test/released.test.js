@@ -50,6 +50,12 @@ for (const [method, options, field, value] of [
 
 for (const [method, what, options] of [
   ["send", "the id of an event", event],
+  ...["conversation", "seq", "event", "time_ms"].map((field) => [
+    "send",
+    `an id beside an event's ${field}`,
+    { client_msg_id: ID, [field]: event[field] },
+  ]),
+  ["schedule", "the id of a listed message without its state", { later_id: ID, from_backend: true }],
   ["edit", "the id of an event", event],
   ["schedule", "the id of a listed message", { later_id: ID, state: "failed" }],
   ["send", "an id that is no UUID", { client_msg_id: "order-7" }],

@@ -1,4 +1,4 @@
-import "./page/kit-EKQD6QCF.js";
-import "./page/chunk-AH3S3DFW.js";
-import "./page/chunk-IJWNHU4I.js";
+import "./page/kit-QJEYYUZ6.js";
+import "./page/chunk-MSVZDZZH.js";
+import "./page/chunk-IQD2W47A.js";
 import "./page/chunk-HYIF45QB.js";
