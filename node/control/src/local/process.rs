@@ -4,7 +4,7 @@ use std::fs::{File, OpenOptions};
 use std::io::{self, Read, Seek, SeekFrom};
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::OnceLock;
 use std::time::Instant;
 
 use rustix::process::{Pid, Signal, WaitId, WaitIdOptions, kill_process, waitid};
@@ -16,7 +16,7 @@ const BINARY: &str = "campanile";
 const TAIL_BYTES: u64 = 2_000;
 
 /// Whether this process runs `campanile`, and not the load generator or a test.
-static IS_OWN_BINARY: AtomicBool = AtomicBool::new(false);
+static OWN_BINARY: OnceLock<PathBuf> = OnceLock::new();
 
 /// A running node. It is killed when dropped. Since it watches the pipe on its standard input, it also stops when this
 /// process ends without dropping anything.
@@ -106,17 +106,17 @@ impl Drop for NodeProcess {
 
 /// Declares that this program is `campanile`, whatever the name of its file.
 pub fn declare_own_binary() {
-    IS_OWN_BINARY.store(true, Ordering::Relaxed);
+    // Once a build or an upgrade has replaced the file, the system no longer gives its path.
+    if let Ok(program) = std::env::current_exe() {
+        OWN_BINARY.get_or_init(|| program);
+    }
 }
 
 /// Finds the `campanile` program: CAMPANILE_BIN; this program, if it is the one; otherwise beside it or one directory
 /// up (tests and examples are in `deps` and `examples` below it).
 pub fn find_binary() -> Option<PathBuf> {
-    let configured = std::env::var_os("CAMPANILE_BIN").map(PathBuf::from);
-    configured.or_else(|| {
-        let program = std::env::current_exe().ok()?;
-        if IS_OWN_BINARY.load(Ordering::Relaxed) { Some(program) } else { search(&program) }
-    })
+    let configured = std::env::var_os("CAMPANILE_BIN").filter(|path| !path.is_empty()).map(PathBuf::from);
+    configured.or_else(|| OWN_BINARY.get().cloned()).or_else(|| search(&std::env::current_exe().ok()?))
 }
 
 fn search(program: &Path) -> Option<PathBuf> {

@@ -11,7 +11,6 @@ use serde_json::{Value, json};
 use tests::cli::{done, refused};
 use tests::dev_node::{Dev, text};
 use tests::http::HttpBackend;
-use tests::machine::output;
 use tests::outside::HookReceiver;
 use tests::raw::Raw;
 
@@ -135,7 +134,8 @@ async fn dev_and_demo_run_from_a_file_of_any_name() -> Result<()> {
     let path = |name: &str| temporary.path().join(name).display().to_string();
     let program = path("chat 0.1.0-linux (1).bin");
     let built = find_binary().context("cargo build -p campanile")?;
-    std::fs::hard_link(&built, &program).or_else(|_| std::fs::copy(&built, &program).map(drop))?;
+    let install = || std::fs::hard_link(&built, &program).or_else(|_| std::fs::copy(&built, &program).map(drop));
+    install()?;
     // Another release may lie beside it.
     std::fs::write(path("campanile"), "")?;
     let renamed = || {
@@ -149,7 +149,15 @@ async fn dev_and_demo_run_from_a_file_of_any_name() -> Result<()> {
     logged_in(Raw::connect(text(&card, "/client")?, &[]).await?, text(&card, "/users/alice/token")?, "phone").await?;
     ensure!(dev.end()?.success());
 
-    let shown = output(renamed().args(["demo", "--no-input", "--keys", "kq"]).stdin(Stdio::null()))?;
-    ensure!(shown.contains("acknowledged messages lost: 0 of "), "{shown}");
+    let mut demo =
+        renamed().args(["demo", "--no-input", "--keys", "krq"]).stdin(Stdio::null()).stdout(Stdio::piped()).spawn()?;
+    let mut out = demo.stdout.take().context("its output")?;
+    out.read_exact(&mut [0])?;
+    // A build replaces the file while the demo runs.
+    std::fs::hard_link(&program, path("earlier"))?;
+    std::fs::remove_file(&program)?;
+    install()?;
+    let shown = std::io::read_to_string(out)?;
+    ensure!(demo.wait()?.success() && shown.contains("acknowledged messages lost: 0 of "), "{shown}");
     Ok(())
 }
