@@ -24,6 +24,8 @@ def c_header() -> Iterable[Fact]:
     """Each declaration, without the names of its parameters."""
     header = re.sub(r"#include.*", "", Path("client/phone/ffi/include/campanile.h").read_text())
     code = subprocess.check_output(["cc", "-E", "-P", "-"], input=header, text=True)
+    if 'extern "C"' in header:
+        yield ("linkage for C++",)
     for declaration in code.split(";")[:-1]:
         yield (re.sub(r"(?:(?<=\w) |(?<=\*))\w+(?=[,)])", "", " ".join(declaration.split())),)
 

@@ -56,7 +56,7 @@ def _function(function: griffe.Function) -> Iterator[Fact]:
 
 def _received(annotation: str | griffe.Expr | None) -> Iterator[Fact]:
     for (word,) in _alternatives(annotation):
-        yield from below(word, required=word == "None")
+        yield from below(word, required=True)
 
 
 def _alternatives(annotation: str | griffe.Expr | None) -> Iterator[Fact]:

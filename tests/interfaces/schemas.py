@@ -20,10 +20,7 @@ class Document:
             yield (reference.split("/")[-1],)
             if reference.startswith("#") and (reference, sent) not in self._references:
                 self._references.append((reference, sent))
-        types = schema.get("type", [])
-        for word in _values(schema) or ([types] if isinstance(types, str) else types):
-            if word != "object" or "properties" not in schema:
-                yield from below(word, required=word == "null" and not sent)
+        yield from _types(schema, sent=sent)
         for name, field in schema.get("properties", {}).items():
             is_required = name in schema.get("required", [])
             yield from below(f".{name}", self.shape(field, sent=sent), required=is_required and sent)
@@ -50,6 +47,17 @@ class Document:
             yield from below(f"{name}, {'sent' if sent else 'received'}", self.shape(schema, sent=sent))
 
 
+def _types(schema: Any, *, sent: bool) -> Iterator[Fact]:
+    types = schema.get("type", [])
+    values = _values(schema)
+    for word in values or ([types] if isinstance(types, str) else types):
+        if word != "object" or "properties" not in schema:
+            # Programs expect further values of a list, but no further types.
+            yield from below(word, required=not sent and (word == "null" or not values))
+    if sent and schema.get("additionalProperties") is False:
+        yield from below("no other fields", required=True)
+
+
 def _values(schema: Any) -> list[str]:
     if isinstance(schema, bool):
         return []
@@ -64,6 +72,9 @@ def _tag(variant: Any) -> str:
 
 def openapi() -> Iterator[Fact]:
     document = Document("docs/openapi.json")
+    yield from ((f"server {server['url']}",) for server in document.root["servers"])
+    for name, scheme in document.root["components"]["securitySchemes"].items():
+        yield (f"security {name}", scheme["type"], scheme["scheme"])
     for path, methods in document.root["paths"].items():
         for method, operation in methods.items():
             yield from below(f"{method.upper()} {path}", _operation(document, operation))

@@ -26,7 +26,9 @@ class Rules(unittest.TestCase):
         released = record("a", a=TEXT, b=TEXT)
         for today, if_sent, if_received in [
             (record("a", a=TEXT), [".b"], [".b"]),
-            (record("a", a=TEXT, b={"type": "integer"}), [".b > string"], [".b > string"]),
+            (record("a", a=TEXT, b={"type": "integer"}), [".b > string"], [".b > string", ".b > integer"]),
+            (record("a", a=TEXT, b={"type": ["string", "integer"]}), [], [".b > integer"]),
+            ({**released, "additionalProperties": False}, ["no other fields"], []),
             (record("a", a=TEXT, b={"type": ["string", "null"]}), [], [".b > null"]),
             (record("a", "b", "c", a=TEXT, b=TEXT, c=TEXT), [".b", ".c"], []),
             (record(a=TEXT, b=TEXT), [], [".a > always"]),
