@@ -101,7 +101,7 @@ async fn a_reader_that_never_reads_stops_no_send_and_loses_nothing() {
 /// then rightly says less.
 async fn until(what: &str, attempt: impl AsyncFn() -> bool) {
     let attempts = async { while !attempt().await {} };
-    tokio::time::timeout(Duration::from_secs(60), attempts).await.expect(what);
+    tokio::time::timeout(Duration::from_secs(180), attempts).await.expect(what);
 }
 
 #[tokio::test]

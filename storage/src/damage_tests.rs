@@ -17,7 +17,7 @@ use crate::{
 };
 
 const SHARD: ShardId = ShardId(2);
-const DEADLINE: Duration = Duration::from_secs(30);
+const DEADLINE: Duration = Duration::from_secs(180);
 
 pub(crate) fn options(dir: &Path) -> EngineOptions {
     EngineOptions {

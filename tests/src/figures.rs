@@ -3,7 +3,7 @@
 use std::fmt::{Debug, Display};
 use std::fs::OpenOptions;
 use std::io::Write;
-use std::ops::RangeBounds;
+use std::ops::{Bound, RangeBounds};
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, ensure};
@@ -26,10 +26,12 @@ pub fn figure(what: impl Display, value: impl Display) -> Result<()> {
     Ok(())
 }
 
-/// Records a figure that depends on the machine. Only a journey, which has the machine for itself, requires it to be in `allowed`.
+/// Records a figure that depends on the machine. Only a journey, which has the machine for itself, requires it to be in
+/// `allowed`. A range without an end always counts: it must be for a wait, which a busy machine only makes longer.
 pub fn bound<T: PartialOrd + Debug>(what: &str, value: T, allowed: impl RangeBounds<T> + Debug) -> Result<()> {
     figure(what, format!("{value:.1?}"))?;
-    ensure!(!is_journey() || allowed.contains(&value), "{what}: {value:?} is not in {allowed:?}");
+    let counts = is_journey() || allowed.end_bound() == Bound::Unbounded;
+    ensure!(!counts || allowed.contains(&value), "{what}: {value:?} is not in {allowed:?}");
     Ok(())
 }
 

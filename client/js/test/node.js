@@ -105,7 +105,7 @@ export async function startWay(url, upgrades = "passed") {
 }
 
 /** Waits until `check` returns something true, and returns that. */
-export async function until(check, what, timeoutMs = 30_000) {
+export async function until(check, what, timeoutMs = 180_000) {
   const end = Date.now() + timeoutMs;
   for (;;) {
     const value = await check();

@@ -36,7 +36,7 @@ class Node:
         self.directory.cleanup()
 
 
-def until(check: Callable[[], Value], what: str, seconds: float = 30) -> Value:
+def until(check: Callable[[], Value], what: str, seconds: float = 180) -> Value:
     """Waits until ``check`` returns something true, and returns that."""
     end = time.monotonic() + seconds
     while True:

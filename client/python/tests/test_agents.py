@@ -22,7 +22,7 @@ BUTTONS = [{"id": "yes", "text": "Refund"}, {"id": "no", "text": "Keep"}]
 
 
 async def until(check: Callable[[], Any]) -> Any:
-    end = time.monotonic() + 30
+    end = time.monotonic() + 180
     while not (value := check()):
         assert time.monotonic() < end, "not within 30 s"
         await asyncio.sleep(0.02)

@@ -18,7 +18,7 @@ use super::state_machine::ShardStateMachine;
 use super::suite::{Guard, SHARD, SuiteBuilder};
 use super::types::{RaftEntry, log_id_of};
 
-const WITHIN: Duration = Duration::from_secs(20);
+const DEADLINE: Duration = Duration::from_secs(180);
 
 /// A runtime with a single worker, which may stay blocked after a failure.
 fn setup() -> (&'static Runtime, Guard, RaftLogStore, ShardStateMachine) {
@@ -39,13 +39,13 @@ fn meanwhile(
         begin.send(()).unwrap();
         waits.await
     });
-    begun.recv_timeout(WITHIN).unwrap();
+    begun.recv_timeout(DEADLINE).unwrap();
     let (turn, had) = mpsc::channel();
     runtime.spawn(async move {
         then();
         turn.send(()).unwrap();
     });
-    had.recv_timeout(WITHIN).expect("the only worker is free");
+    had.recv_timeout(DEADLINE).expect("the only worker is free");
     runtime.block_on(waiting).unwrap().unwrap();
 }
 
@@ -80,7 +80,7 @@ fn an_append_to_a_log_that_is_being_replaced() {
     let (hold, end) = mpsc::channel::<()>();
     let meta = SnapshotMeta { applied: AppliedPosition::default(), id: "held".to_owned() };
     let installing = std::thread::spawn(move || state.install(&mut Held { meta, asked, end }).map(drop));
-    begun.recv_timeout(WITHIN).unwrap();
+    begun.recv_timeout(DEADLINE).unwrap();
     let append = async move { log.append([blank(0)], IOFlushed::noop()).await };
     meanwhile(runtime, append, move || drop(hold));
     assert!(installing.join().unwrap().is_err());

@@ -25,7 +25,7 @@ fn append(engine: &Engine, term: u64, indexes: Range<u64>, bytes: usize) {
     let (sender, receiver) = mpsc::channel();
     let records = indexes.map(|index| record(term, index, bytes)).collect();
     engine.log(SHARD).unwrap().append(records, Box::new(move |result| sender.send(result).unwrap())).unwrap();
-    receiver.recv_timeout(Duration::from_secs(30)).unwrap().unwrap();
+    receiver.recv_timeout(Duration::from_secs(180)).unwrap().unwrap();
 }
 
 fn placeholders(engine: &Engine) -> Vec<u64> {

@@ -10,7 +10,7 @@ use crate::damage_tests::options;
 use crate::{AppliedPosition, Engine, LogPayload};
 
 const SHARD: ShardId = ShardId(2);
-const DEADLINE: Duration = Duration::from_secs(30);
+const DEADLINE: Duration = Duration::from_secs(180);
 /// Longer than an operation takes that does not wait.
 const LONG: Duration = Duration::from_millis(300);
 

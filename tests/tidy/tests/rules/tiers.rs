@@ -97,6 +97,18 @@ fn no_test_is_skipped() {
 }
 
 #[test]
+fn each_outside_test_is_in_a_part_that_runs() {
+    const PARTS: [&str; 3] = ["clients", "services", "system"];
+    let paths = sources().iter().filter_map(|source| source.path.strip_prefix("tests/tests/outside/"));
+    let is_run =
+        |path: &&str| *path == "main.rs" || path.split_once('/').is_some_and(|(part, _)| PARTS.contains(&part));
+    report(
+        "`tests/run` runs only the folders of these parts",
+        paths.filter(|path| !is_run(path)).map(str::to_owned).collect(),
+    );
+}
+
+#[test]
 fn no_test_reads_beside_the_checkout() {
     report("commit a small sample, or let the test make its data", findings(paths_beside_the_checkout));
 }
