@@ -55,11 +55,15 @@ fn fill(engine: &Engine, entries: u64, events: u64) -> StateStore {
 }
 
 fn scrub(engine: &Engine) -> Vec<Damage> {
+    scrub_errors(engine).iter().map(|error| error.damage().unwrap()).collect()
+}
+
+fn scrub_errors(engine: &Engine) -> Vec<storage::StorageError> {
     let mut damaged = Vec::new();
     let mut cursor = None;
     loop {
         let piece = engine.scrub(Some(SHARD), cursor.as_ref(), 3_000).unwrap();
-        damaged.extend(piece.damaged.iter().map(|error| error.damage().unwrap()));
+        damaged.extend(piece.damaged);
         cursor = piece.next;
         if cursor.is_none() {
             return damaged;
@@ -304,6 +308,29 @@ fn a_copy_that_broke_off_goes_on_behind_its_last_segment() {
     snapshot.skip_records_through(167);
     state.install(&mut snapshot).unwrap();
     assert!((0..200).all(|index| log.get(index).unwrap() == Some(large(index))));
+}
+
+#[test]
+fn a_damaged_filter_is_reported_and_costs_no_record() {
+    let dir = tempfile::tempdir().unwrap();
+    let engine = create(dir.path());
+    let state = fill(&engine, 1, 16);
+    let mut filter_bytes = 0;
+    for file in files(dir.path()) {
+        let intact = std::fs::read(&file).unwrap();
+        for place in (0..intact.len()).step_by(32) {
+            let mut damaged = intact.clone();
+            damaged[place] ^= 1;
+            std::fs::write(&file, damaged).unwrap();
+            if scrub_errors(&engine).iter().any(|error| error.to_string().contains("a filter has changed")) {
+                filter_bytes += 1;
+                assert!((0..16).all(|seq| state.get(&history_key(0, seq)).unwrap().is_some()));
+                assert_eq!(state.get(&history_key(0, 16)).unwrap(), None);
+            }
+        }
+        std::fs::write(&file, intact).unwrap();
+    }
+    assert!(filter_bytes > 0);
 }
 
 #[test]

@@ -140,8 +140,9 @@ impl StateSegment {
     /// Asks the filter for a key, or for a conversation's keys from `key` on. `hash` is that of the one or the other.
     pub(crate) fn may_have(&self, key: &[u8], hash: &FilterHash) -> Result<bool, StorageError> {
         let Some(section) = self.sections()?.get(self.section_of(key)?) else { return Ok(false) };
-        let line = self.filter_lines(section, filter::line_of(hash, section.filter_lines), 1)?;
-        Ok(filter::passes(&line, hash))
+        // A filter only saves reads, so a damaged line rules nothing out. The scrub reports it.
+        let line = self.filter_lines(section, filter::line_of(hash, section.filter_lines), 1);
+        Ok(line.ok().is_none_or(|line| filter::passes(&line, hash)))
     }
 
     /// Returns the changes from `from` on.
