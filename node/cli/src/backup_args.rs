@@ -5,6 +5,8 @@ use std::path::PathBuf;
 
 use clap::{Args, Subcommand};
 
+use crate::backup::KeepRule;
+
 #[derive(Debug, Subcommand)]
 pub(crate) enum BackupCommand {
     /// Back up everything that a restore needs, and remove old backups. Run it every night
@@ -24,6 +26,13 @@ Examples:
   campanile backup run --config chat/node-1/campanile.toml --key backup.key --to /mnt/backups
   campanile backup run --config chat/node-1/campanile.toml --key backup.key --to /mnt/backups --keep 14 --keep-monthly 12")]
     Run(RunArgs),
+    /// Remove old backups without making a new one
+    #[command(after_help = "\
+Keeps what `backup run` would keep with the same options, and always the newest complete backup. It also removes an unfinished one.
+
+Example:
+  campanile backup prune --config chat/node-1/campanile.toml --to /mnt/backups --keep 2 --keep-weekly 0")]
+    Prune(PruneArgs),
     /// Create a backup of a running cluster
     #[command(after_help = "\
 Run this where a node's configuration and keys are: a node gives its data only to a holder of the cluster key. The backup contains that
@@ -47,9 +56,9 @@ Example:
     Files(FilesArgs),
     /// Verify that a backup is complete and unchanged
     #[command(after_help = "\
-Without the key, files are compared with their checksums: this works wherever a backup is stored. With the key, everything is also
-decrypted and counted, every message that the backup knows is looked for, and a backup that was made or changed without the key is
-detected. Exit code 1 if anything is wrong.
+BACKUP is a backup, or a directory of backups, of which the newest is checked. Without the key, files are compared with their checksums:
+this works wherever a backup is stored. With the key, this is the check that a restore begins with. It also finds missing messages and
+files, and changes that were made without the key. It names what it has not checked. Exit code 1 if anything is wrong.
 
 Examples:
   campanile backup verify backups/monday
@@ -122,10 +131,28 @@ pub(crate) struct RunArgs {
     /// Directory of the backups. It must exist
     #[arg(long, value_name = "DIR", env = "CAMPANILE_BACKUP_DIR", hide_env_values = true)]
     pub(crate) to: PathBuf,
+    #[command(flatten)]
+    pub(crate) keep: KeepArgs,
+    /// Copy only the list of files that are in the S3 store, which keeps their content
+    #[arg(long)]
+    pub(crate) without_bucket: bool,
+    /// Copy everything from the nodes: reuse nothing of an earlier or interrupted backup
+    #[arg(long)]
+    pub(crate) full: bool,
+    /// Record that the files which no node and no backup has are lost. Later backups are complete without them
+    #[arg(long)]
+    pub(crate) accept_loss: bool,
+    /// Print JSON
+    #[arg(long)]
+    pub(crate) json: bool,
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct KeepArgs {
     /// Number of days whose last backup is kept
     #[arg(long, value_name = "DAYS", default_value_t = 7, env = "CAMPANILE_BACKUP_KEEP", hide_env_values = true,
           value_parser = clap::value_parser!(u16).range(1..))]
-    pub(crate) keep: u16,
+    keep: u16,
     /// Number of weeks whose last backup is kept
     #[arg(
         long,
@@ -134,7 +161,7 @@ pub(crate) struct RunArgs {
         env = "CAMPANILE_BACKUP_KEEP_WEEKLY",
         hide_env_values = true
     )]
-    pub(crate) keep_weekly: u16,
+    keep_weekly: u16,
     /// Number of months whose last backup is kept
     #[arg(
         long,
@@ -143,13 +170,25 @@ pub(crate) struct RunArgs {
         env = "CAMPANILE_BACKUP_KEEP_MONTHLY",
         hide_env_values = true
     )]
-    pub(crate) keep_monthly: u16,
-    /// Copy only the list of files that are in the S3 store, which keeps their content
-    #[arg(long)]
-    pub(crate) without_bucket: bool,
-    /// Copy everything from the nodes: reuse nothing of an earlier or interrupted backup
-    #[arg(long)]
-    pub(crate) full: bool,
+    keep_monthly: u16,
+}
+
+impl KeepArgs {
+    pub(crate) fn rule(&self) -> KeepRule {
+        KeepRule { days: self.keep, weeks: self.keep_weekly, months: self.keep_monthly }
+    }
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct PruneArgs {
+    /// Configuration of a node. Only the backups of its cluster are removed, and it need not run
+    #[arg(long, value_name = "FILE")]
+    pub(crate) config: PathBuf,
+    /// Directory of the backups
+    #[arg(long, value_name = "DIR", env = "CAMPANILE_BACKUP_DIR", hide_env_values = true)]
+    pub(crate) to: PathBuf,
+    #[command(flatten)]
+    pub(crate) keep: KeepArgs,
     /// Print JSON
     #[arg(long)]
     pub(crate) json: bool,
@@ -205,7 +244,7 @@ pub(crate) struct FilesArgs {
 
 #[derive(Debug, Args)]
 pub(crate) struct BackupVerifyArgs {
-    /// The backup
+    /// A backup, or a directory of backups: the newest is checked
     pub(crate) backup: PathBuf,
     /// The backup key, to decrypt and check everything
     #[arg(long, value_name = "FILE")]
@@ -252,6 +291,9 @@ pub(crate) struct RestoreArgs {
     /// Create new signing keys for the apps, because the old ones are lost or stolen
     #[arg(long)]
     pub(crate) new_app_keys: bool,
+    /// Restore a damaged backup without its damaged files, and list what is lost
+    #[arg(long)]
+    pub(crate) accept_loss: bool,
     /// Check everything, and only show what would be created
     #[arg(long)]
     pub(crate) dry_run: bool,

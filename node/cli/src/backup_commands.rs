@@ -4,18 +4,20 @@ use std::path::Path;
 use std::time::Instant;
 
 use serde_json::json;
-use storage::backup::{Backup, BackupError, BackupKey, BackupManifest, BackupReuse, FileDamage, VerifiedBackup};
+use storage::backup::{BackupError, BackupKey, BackupManifest, BackupReuse};
 
 use super::args::NodesArgs;
-use super::backup_args::{BackupCommand, BackupVerifyArgs, CreateArgs, FilesArgs, KeyCommand};
+use super::backup_args::{BackupCommand, CreateArgs, FilesArgs, KeyCommand};
 use super::backup_note::note_backup;
 use super::cluster_status::{admin_failure, bytes, client_from_config, targets};
 use super::output::{eprint, print, print_json, print_result, table};
 use super::{
-    Code, CommandFailure, Exit, backup_drill, backup_lacks, backup_restore, backup_run, load_config, load_keys,
-    read_secret,
+    Code, CommandFailure, Exit, backup_check, backup_drill, backup_lacks, backup_restore, backup_run, backup_verify,
+    load_config, load_keys, read_secret,
 };
-use crate::backup::{self, BackupParts, CreateError, CreateProgress, CreatedBackup, MirrorError, Mirrored};
+use crate::backup::{
+    self, CreateError, CreateOptions, CreateProgress, CreatedBackup, MirrorError, MirrorOptions, Mirrored,
+};
 use node_base::config::NodeConfig;
 use node_base::quoting::shell_quoted;
 use node_control::backups::BackupPart;
@@ -27,9 +29,10 @@ const RESUMES: &str = "from feature level 7 on, the next run goes on with what w
 pub(super) async fn run(command: BackupCommand) -> Result<(), CommandFailure> {
     match command {
         BackupCommand::Run(args) => backup_run::run(args).await,
+        BackupCommand::Prune(args) => backup_run::prune(&args),
         BackupCommand::Create(args) => create(args).await,
         BackupCommand::Files(args) => files(args).await,
-        BackupCommand::Verify(args) => run_blocking(move || verify(&args)).await,
+        BackupCommand::Verify(args) => run_blocking(move || backup_verify::run(&args)).await,
         BackupCommand::Restore(args) => backup_restore::run(args).await,
         BackupCommand::Drill(args) => backup_drill::run(args).await,
         BackupCommand::Key(KeyCommand::New { file }) => new_key(&file),
@@ -74,8 +77,6 @@ pub(super) fn load_key(file: &Path) -> Result<BackupKey, CommandFailure> {
     })
 }
 
-// --- create ----------------------------------------------------------------------------------------------------------
-
 async fn create(args: CreateArgs) -> Result<(), CommandFailure> {
     let key = load_key(&args.key)?;
     let (config, admin) = reachable_source(&args).await?;
@@ -87,13 +88,15 @@ async fn create(args: CreateArgs) -> Result<(), CommandFailure> {
         CreateProgress::Retry { error } if !quiet => eprint(format_args!("{error}; retrying")),
         _ => {}
     };
-    let base = args.base.as_deref().map(Backup::newest).transpose().map_err(|error| backup_failure(&error))?;
+    let newest = |path| Ok::<_, CommandFailure>(backup_check::newest(&backup_check::catalog(path)?)?.messages.clone());
+    let base = args.base.as_deref().map(newest).transpose()?;
     let reuse = match &base {
         Some(base) => BackupReuse::Base(base),
         None if args.full => BackupReuse::Nothing,
         None => BackupReuse::Unfinished,
     };
-    let creating = Box::pin(backup::create(&admin, &config.cluster.id, &keys.cluster, &key, &args.to, reuse, progress));
+    let wanted = CreateOptions { target: &args.to, reuse, needs_logs: true };
+    let creating = Box::pin(backup::create(&admin, &config.cluster.id, &keys.cluster, &key, wanted, progress));
     let created = tokio::select! {
         created = creating => created,
         _ = tokio::signal::ctrl_c() => return Err(interrupted_backup()),
@@ -173,14 +176,18 @@ async fn files(args: FilesArgs) -> Result<(), CommandFailure> {
     let config = load_config(&args.config)?;
     let keys = load_keys(&config)?;
     let (_, admin) = client_from_config(&args.config, args.token_file.as_deref())?;
-    let done =
-        backup::mirror(&admin, &keys.cluster, &args.to, !args.without_bucket).await.map_err(|error| match error {
-            MirrorError::Admin(error) => admin_failure(&error),
-            error => CommandFailure::new(Code::Backup, Exit::Failed, error.to_string())
-                .because(&error)
-                .next("run the same command again: it continues where this one stopped"),
-        })?;
-    let Mirrored { files, copied, bytes: size, removed, incomplete } = done;
+    let failure = |error| match error {
+        MirrorError::Admin(error) => admin_failure(&error),
+        error => CommandFailure::new(Code::Backup, Exit::Failed, error.to_string())
+            .because(&error)
+            .next("run the same command again: it continues where this one stopped"),
+    };
+    let options = MirrorOptions { with_bucket: !args.without_bucket, removes: true };
+    let done = backup::mirror(&admin, &keys.cluster, &args.to, options).await.map_err(failure)?;
+    let Mirrored { files, copied, bytes: size, removed, incomplete, unreadable } = done;
+    if let Some(file) = unreadable.first() {
+        return Err(failure(MirrorError::CutShort(*file)));
+    }
     if !incomplete {
         note_backup(&admin, [BackupPart::Files]).await;
     }
@@ -264,84 +271,6 @@ pub(super) fn mebibytes(bytes: u64) -> f64 {
     bytes as f64 / 1_048_576.0
 }
 
-// --- verify ----------------------------------------------------------------------------------------------------------
-
-fn verify(args: &BackupVerifyArgs) -> Result<(), CommandFailure> {
-    let key = args.key.as_deref().map(load_key).transpose()?;
-    let BackupParts { messages: backup, files, .. } = BackupParts::find(&args.backup).or_else(|error| match error {
-        // This says what is wrong with the directory itself.
-        BackupError::None { .. } => Ok(BackupParts::bare(&args.backup)),
-        error => Err(backup_failure(&error)),
-    })?;
-    let (manifest, verified) = examine(&backup, key.as_ref())?;
-    let VerifiedBackup { damages, gaps, messages, with_files } = &verified;
-    if args.json {
-        let damages: Vec<_> =
-            damages.iter().map(|damage| json!({ "file": damage.file, "what": damage.what })).collect();
-        let mut output = summary(&manifest, &backup);
-        output["opened"] = json!(key.is_some());
-        output["damages"] = json!(damages);
-        if key.is_some() {
-            output["messages"] = json!(messages);
-            output["messages_with_files"] = json!(with_files);
-            output["missing"] = backup_lacks::as_json(gaps);
-        }
-        print_json(&output);
-    }
-    if !damages.is_empty() {
-        return Err(damaged(damages));
-    }
-    if let Some(missing) = backup_lacks::failure(gaps) {
-        return Err(missing);
-    }
-    if !args.json {
-        warn_of_moments(&manifest);
-        print(cuts(&manifest));
-        let checked = match key {
-            Some(_) => {
-                format!("every chunk decrypts, all shards match the manifest, and {messages} messages are complete")
-            }
-            None => "every file matches its checksum; --key also checks the content".to_owned(),
-        };
-        let files_note = match (&key, with_files) {
-            (Some(_), 0) => String::new(),
-            _ if files.is_some() => {
-                "\nthe files of messages are beside it: campanile backup drill tests them, too".to_owned()
-            }
-            (Some(_), count) => {
-                let messages = backup_lacks::message_count(*count);
-                format!("\nthe files of {messages} are not in a backup: campanile backup files copies them")
-            }
-            (None, _) => "\nfiles of messages are not in a backup: campanile backup files copies them".to_owned(),
-        };
-        print(format_args!("\nbackup {} of {} is complete: {checked}{files_note}", manifest.backup, manifest.created));
-    }
-    Ok(())
-}
-
-/// Reads the manifest of a backup and verifies it. Missing messages are found only with the key, and only if no file is
-/// damaged.
-pub(super) fn examine(dir: &Path, key: Option<&BackupKey>) -> Result<(BackupManifest, VerifiedBackup), CommandFailure> {
-    let failure = |error: BackupError| backup_failure(&error);
-    // A wrong key is reported before damage.
-    let opened = key.map(|key| Backup::open(dir, key)).transpose().map_err(failure)?;
-    let (manifest, damages) = Backup::check_files(dir).map_err(failure)?;
-    let verified = match opened {
-        Some(backup) if damages.is_empty() => backup.verify().map_err(failure)?,
-        _ => VerifiedBackup { damages, ..VerifiedBackup::default() },
-    };
-    Ok((manifest, verified))
-}
-
-pub(super) fn damaged(damages: &[FileDamage]) -> CommandFailure {
-    let what = format!("the backup is damaged: {} of its files were changed or are missing", damages.len());
-    damages
-        .iter()
-        .fold(CommandFailure::new(Code::BackupDamaged, Exit::Failed, what), CommandFailure::detail)
-        .detail("backups share unchanged files, so make the next one with --full")
-        .next("use another copy, or another backup: a damaged one cannot be restored")
-}
-
 pub(super) fn backup_failure(error: &BackupError) -> CommandFailure {
     let message = error.to_string();
     match error {
@@ -351,7 +280,10 @@ pub(super) fn backup_failure(error: &BackupError) -> CommandFailure {
         BackupError::WrongKey => CommandFailure::new(Code::BackupKey, Exit::Configuration, message),
         BackupError::None { .. } => CommandFailure::new(Code::File, Exit::Configuration, message)
             .next("name a backup, or a directory with backups: campanile backup create makes one"),
-        BackupError::Damaged(damage) => damaged(std::slice::from_ref(damage)),
+        BackupError::Damaged(_) => CommandFailure::new(Code::BackupDamaged, Exit::Failed, "the backup is damaged")
+            .detail(message)
+            .detail("backups share unchanged files, so make the next one with --full")
+            .next("use another copy, or another backup"),
         BackupError::Manifest { .. } | BackupError::NotABackup { .. } => {
             CommandFailure::new(Code::BackupDamaged, Exit::Failed, message).next("use another copy, or another backup")
         }

@@ -3,41 +3,42 @@
 use std::path::Path;
 
 use serde_json::json;
-use storage::backup::{Backup, BackupManifest};
+use storage::backup::BackupManifest;
 
 use super::backup_args::DrillArgs;
-use super::backup_commands::{
-    backup_failure, damaged, examine, interrupted, load_key, run_blocking, summary, warn_of_moments,
-};
-use super::backup_restore::{listen_for_signals, load_vault, people_file, restore_failure};
+use super::backup_check::{BackupChoice, catalog, newest};
+use super::backup_commands::{backup_failure, interrupted, load_key, run_blocking, summary, warn_of_moments};
+use super::backup_restore::{listen_for_signals, restore_failure};
 use super::output::{eprint, print, print_json};
 use super::{Code, CommandFailure, Exit, backup_lacks};
-use crate::backup::{BackupParts, DrillError, DrillOptions, OpenedFiles, Proof, drill};
+use crate::backup::{CheckedBackup, DrillError, DrillOptions, FoundBackup, OpenedFiles, Proof, drill};
 
 /// Maximum number of differences in the output.
 const LISTED_DIFFERENCES: usize = 20;
 
 pub(super) async fn run(args: DrillArgs) -> Result<(), CommandFailure> {
     let key = load_key(&args.key)?;
-    let parts = BackupParts::find(&args.backups).map_err(|error| backup_failure(&error))?;
-    let path = parts.messages.clone();
+    let catalog = catalog(&args.backups)?;
     if !args.json {
-        eprint(format_args!("{}: verifying the backup", path.display()));
+        eprint(format_args!("{}: verifying the backup", newest(&catalog)?.dir.display()));
     }
-    let dir = path.clone();
-    let backup_key = key.clone();
-    let (manifest, verified) = run_blocking(move || examine(&dir, Some(&backup_key))).await?;
-    if !verified.damages.is_empty() {
-        return Err(damaged(&verified.damages));
+    let choice = BackupChoice { key: Some(key), people: args.people.clone(), files: args.files.clone() };
+    let chosen = run_blocking(move || choice.check(&catalog)).await?;
+    if args.files.is_none() && args.people.is_none() {
+        chosen.checked.note_damage();
     }
+    chosen.require_restorable(false)?;
+    let lack = chosen.lack_failure();
+    let CheckedBackup { found, opened, verified, vault, files_dir, .. } = chosen.checked;
+    let FoundBackup { messages: path, manifest, .. } = found;
+    let (backup, vault) = opened.zip(vault).expect("a backup that can be restored is open");
     let options = DrillOptions {
-        vault: load_vault(people_file(args.people.as_deref(), &parts)?, &key, &manifest)?,
+        vault,
         nodes: args.nodes,
         conversations: args.conversations,
-        files: args.files.clone().or(parts.files),
+        files: files_dir.map(|dir| dir.0).filter(|dir| dir.exists()),
         scratch: args.scratch.clone().unwrap_or_else(std::env::temp_dir),
     };
-    let backup = Backup::open(&path, &key).map_err(|error| backup_failure(&error))?;
     let mut interrupt = listen_for_signals()?;
     let on_step = |step: &str| {
         if !args.json {
@@ -68,7 +69,7 @@ pub(super) async fn run(args: DrillArgs) -> Result<(), CommandFailure> {
         print(describe_files(proof.files.as_ref(), verified.with_files + proof.waiting_with_files));
         warn_of_moments(&manifest);
     }
-    backup_lacks::failure(&verified.gaps).map_or(Ok(()), Err)
+    lack.map_or(Ok(()), Err)
 }
 
 fn files_json(files: &OpenedFiles) -> serde_json::Value {
@@ -119,6 +120,10 @@ fn difference_failure(proof: &Proof, path: &Path) -> CommandFailure {
         format!("{} was restored, but {} things differ from the backup", path.display(), proof.differences.len());
     let failure = CommandFailure::new(Code::BackupDrill, Exit::Failed, message);
     let failure = proof.differences.iter().take(LISTED_DIFFERENCES).fold(failure, CommandFailure::detail);
+    if proof.differences.iter().all(|difference| difference.contains("audit log")) {
+        return failure
+            .next("campanile audit verify shows whether the nodes have this damage. Repair it, and make a new backup");
+    }
     failure.next("is this the newest copy of user keys (--people)? If so, try another backup, and create a new one")
 }
 

@@ -1,14 +1,15 @@
-//! Describes messages that a backup refers to but does not contain.
+//! Describes messages, files and audit logs that a backup refers to but does not contain.
 
 use std::collections::BTreeMap;
 
 use chat::ids::{AppId, ConversationId, ShardId};
 use serde_json::json;
+use uuid::Uuid;
 
 use super::{Code, CommandFailure, Exit};
 use crate::backup::Gaps;
 
-/// Maximum number of conversations in the output.
+/// Maximum number of conversations, and of files, in the output.
 const LISTED_CONVERSATIONS: usize = 20;
 
 /// First and last seq of each range of missing messages, by conversation.
@@ -57,20 +58,51 @@ pub(super) fn failure_of_new(gaps: &Gaps) -> Option<CommandFailure> {
     (!gaps.is_empty()).then(|| with_details(gaps, message).next(next))
 }
 
+/// Describes missing files. Returns `None` if there are none.
+pub(super) fn of_files(files: &BTreeMap<Uuid, String>) -> Option<CommandFailure> {
+    let message = format!("the backup lacks {} files of its messages, which no node had whole", files.len());
+    let failure = CommandFailure::new(Code::BackupLacks, Exit::Failed, message);
+    (!files.is_empty()).then(|| file_lines(files).into_iter().fold(failure, CommandFailure::detail))
+}
+
+pub(super) fn of_logs(reason: Option<&str>) -> Option<CommandFailure> {
+    let failure =
+        CommandFailure::new(Code::BackupLacks, Exit::Failed, "the backup lacks the audit logs").detail(reason?);
+    Some(failure.next(
+        "it can be restored without them. Repair the logs (campanile audit verify), or back up from another node",
+    ))
+}
+
+/// Lists what a restore would lack.
+pub(super) fn lost_lines(gaps: &Gaps, files: &BTreeMap<Uuid, String>) -> Vec<String> {
+    let messages = gap_lines(gaps).into_iter().map(|line| format!("no text: {line}"));
+    messages.chain(file_lines(files).into_iter().map(|line| format!("no {line}"))).collect()
+}
+
+pub(super) fn file_lines(files: &BTreeMap<Uuid, String>) -> Vec<String> {
+    let more = files.len().checked_sub(LISTED_CONVERSATIONS).filter(|more| *more > 0);
+    let lines =
+        files.iter().take(LISTED_CONVERSATIONS).map(|(file, message)| format!("file {}: {message}", file.simple()));
+    lines.chain(more.map(|more| format!("file in {more} more cases; --json lists all"))).collect()
+}
+
 fn with_details(gaps: &Gaps, message: String) -> CommandFailure {
+    gap_lines(gaps)
+        .into_iter()
+        .fold(CommandFailure::new(Code::BackupLacks, Exit::Failed, message), CommandFailure::detail)
+}
+
+fn gap_lines(gaps: &Gaps) -> Vec<String> {
     let ranges = missing_ranges(gaps);
-    let mut failure = CommandFailure::new(Code::BackupLacks, Exit::Failed, message);
+    let mut lines = Vec::new();
     for ((shard, app, conversation), seqs) in ranges.iter().take(LISTED_CONVERSATIONS) {
         let seqs: Vec<String> = seqs.iter().map(|[first, last]| range_text(*first, *last)).collect();
-        failure = failure.detail(format_args!("shard {shard}, app {app}, {conversation}: seq {}", seqs.join(", ")));
+        lines.push(format!("shard {shard}, app {app}, {conversation}: seq {}", seqs.join(", ")));
     }
     if ranges.len() > LISTED_CONVERSATIONS {
-        failure = failure.detail(format_args!(
-            "and in {} more conversations; --json lists all",
-            ranges.len() - LISTED_CONVERSATIONS
-        ));
+        lines.push(format!("and in {} more conversations; --json lists all", ranges.len() - LISTED_CONVERSATIONS));
     }
-    failure
+    lines
 }
 
 fn range_text(first: u64, last: u64) -> String {

@@ -1,53 +1,50 @@
 //! `campanile backup restore`.
 
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 use std::time::Instant;
 
 use chat::state::outside::{OutsideKind, OutsideLink};
 use serde_json::{Value, json};
-use storage::backup::{Backup, BackupError, BackupKey, BackupManifest, VerifiedBackup};
-use storage::vault::VaultContents;
+use storage::backup::{Backup, BackupError, BackupKey, BackupManifest};
 
 use super::backup_args::RestoreArgs;
-use super::backup_commands::{backup_failure, cuts, damaged, examine, interrupted, load_key, run_blocking, summary};
+use super::backup_check::{BackupChoice, catalog};
+use super::backup_commands::{backup_failure, cuts, interrupted, load_key, run_blocking, summary};
 use super::backup_left::{left_to_do, missing_files_notice, numbered};
 use super::output::{eprint, print, print_json};
 use super::set_aside::{self, EarlierNode};
-use super::{Code, CommandFailure, Exit, backup_lacks, installed, load_config};
-use crate::backup::{self, BackupParts, BackupRestoreError, Interrupt, RestoreOptions, RestoredCluster};
+use super::{Code, CommandFailure, Exit, backup_lacks, installed};
+use crate::backup::{
+    self, BackupRestoreError, Catalog, CheckedBackup, FoundBackup, Interrupt, RestoreOptions, RestoredCluster,
+};
 use node_base::quoting::shell_quoted;
-use node_control::init::{ClusterLayout, InitError, InitOptions};
-use node_control::saved_settings::SavedSettings;
+use node_control::init::{InitError, InitOptions};
 
 pub(super) async fn run(args: RestoreArgs) -> Result<(), CommandFailure> {
     let key = load_key(&args.key)?;
-    let parts = BackupParts::find(&args.backup).map_err(|error| backup_failure(&error))?;
+    let catalog = catalog(&args.backup)?;
     let named = args.backup.clone();
-    let backup_key = key.clone();
-    run_blocking(move || refuse_several_clusters(&named, &backup_key)).await?;
-    let dir = parts.messages.clone();
-    let backup_key = key.clone();
+    let choice = BackupChoice { key: Some(key.clone()), people: args.people.clone(), files: args.files.clone() };
     // Nothing is written yet, so a signal may end the process at once.
-    let (manifest, verified) = run_blocking(move || examine(&dir, Some(&backup_key))).await?;
-    if !verified.damages.is_empty() {
-        return Err(damaged(&verified.damages));
-    }
-    let mut source = RestoreSource::open(&args, parts, key, manifest, verified)?;
-    let target = RestoreTarget::of(&args, source.manifest.shards)?;
+    let chosen = run_blocking(move || {
+        refuse_several_clusters(&named, &catalog, &key)?;
+        choice.check(&catalog)
+    });
+    let source = chosen.await?;
+    source.require_restorable(args.accept_loss)?;
+    let target = RestoreTarget::of(&args, source.checked.found.manifest.shards)?;
     if args.dry_run {
-        return target.describe(&source);
+        return target.describe(&source.checked);
     }
     // Without --to, the restored node takes the place of the one that the package made.
     let earlier = match target.config.as_ref().filter(|_| args.to.is_none()) {
         Some(config) => EarlierNode::set_aside(config, args.replace).await?,
         None => None,
     };
-    source.reports_progress = !args.json;
     let interrupt = listen_for_signals()?;
     let flag = interrupt.flag();
-    let restoring = run_blocking(move || restore_blocking(&args, &source, &target, &flag)).await;
+    let restoring = run_blocking(move || restore_blocking(&args, &source.checked, &target, &flag)).await;
     match (&restoring, earlier) {
         (Err(_), Some(earlier)) => earlier.bring_back(),
         (Ok(as_json), Some(earlier)) if !as_json => print(format_args!("\n{}", earlier.report())),
@@ -57,23 +54,22 @@ pub(super) async fn run(args: RestoreArgs) -> Result<(), CommandFailure> {
 }
 
 /// The newest backup of a directory may be of the wrong cluster: the timer of a new machine backs up its empty one.
-fn refuse_several_clusters(dir: &Path, key: &BackupKey) -> Result<(), CommandFailure> {
-    let newest = backup::newest_of_each_cluster(dir).map_err(|error| CommandFailure::unreadable(dir, &error))?;
+fn refuse_several_clusters(dir: &Path, catalog: &Catalog, key: &BackupKey) -> Result<(), CommandFailure> {
+    let newest = catalog.newest_of_each_cluster();
     if newest.len() < 2 {
         return Ok(());
     }
-    let describe = |(messages, manifest): &(PathBuf, BackupManifest)| {
+    let describe = |FoundBackup { dir, messages, manifest, .. }: &FoundBackup| {
         let content = match Backup::open(messages, key).and_then(|backup| backup.verify()) {
             Ok(verified) if verified.damages.is_empty() => backup_lacks::message_count(verified.messages),
             Ok(_) => "damaged".to_owned(),
             Err(error) => error.to_string(),
         };
-        let named = messages.parent().filter(|whole| *whole != dir).unwrap_or(messages);
-        format!("{}: cluster {}, made {}, {content}", named.display(), manifest.cluster, manifest.created)
+        format!("{}: cluster {}, made {}, {content}", dir.display(), manifest.cluster, manifest.created)
     };
     let message = format!("{} has backups of {} clusters; these are the newest of each", dir.display(), newest.len());
     let failure = CommandFailure::new(Code::Argument, Exit::Usage, message);
-    Err(newest.iter().map(describe).fold(failure, CommandFailure::detail).next("name the backup to restore"))
+    Err(newest.into_iter().map(describe).fold(failure, CommandFailure::detail).next("name the backup to restore"))
 }
 
 /// Handles signals from now on, so that an interruption leaves no files.
@@ -82,68 +78,22 @@ pub(super) fn listen_for_signals() -> Result<Interrupt, CommandFailure> {
     Interrupt::listen().map_err(failure)
 }
 
-/// Reads the copy of user keys that belongs to the backup's cluster.
-pub(super) fn load_vault(
-    file: &Path,
-    key: &BackupKey,
-    manifest: &BackupManifest,
-) -> Result<VaultContents, CommandFailure> {
-    key.load_vault(file, &manifest.cluster).map_err(|error| {
-        CommandFailure::new(
-            Code::File,
-            Exit::Configuration,
-            format!("{} has no usable copy of user keys", file.display()),
-        )
-        .because(&error)
-        .next("campanile keys copy copies those of a node; without them the messages in a backup cannot be read")
-    })
+/// The number of messages with a file, if the operator has named no copy of files.
+fn without_files(source: &CheckedBackup) -> u64 {
+    if source.files_dir.is_none() { source.verified.with_files } else { 0 }
 }
 
-/// A verified backup with everything that the restore needs.
-struct RestoreSource {
-    parts: BackupParts,
-    key: BackupKey,
-    manifest: BackupManifest,
-    verified: VerifiedBackup,
-    vault: VaultContents,
-    settings: Option<Arc<SavedSettings>>,
-    reports_progress: bool,
+/// Describes what the restored cluster lacks of the old one at the time of the backup.
+fn losses(source: &CheckedBackup) -> Option<String> {
+    let damages = source.damages.iter().map(|damage| format!("left out {damage}"));
+    let logs = source.missing_logs.iter().map(|reason| format!("no audit logs: {reason}"));
+    let lines: Vec<_> =
+        damages.chain(backup_lacks::lost_lines(&source.verified.gaps, &source.missing_files)).chain(logs).collect();
+    (!lines.is_empty()).then(|| lines.join("\n"))
 }
 
-impl RestoreSource {
-    fn open(
-        args: &RestoreArgs,
-        parts: BackupParts,
-        key: BackupKey,
-        manifest: BackupManifest,
-        verified: VerifiedBackup,
-    ) -> Result<Self, CommandFailure> {
-        let vault = load_vault(people_file(args.people.as_deref(), &parts)?, &key, &manifest)?;
-        let files = args.files.clone().or_else(|| parts.files.clone());
-        let load = |path: &PathBuf| {
-            let settings = key.load_settings(path, manifest.backup).and_then(|bytes| SavedSettings::from_bytes(&bytes));
-            settings.map(Arc::new).map_err(|error| CommandFailure::of_file(&error))
-        };
-        let settings = parts.settings.as_ref().map(load).transpose()?;
-        let parts = BackupParts { files, ..parts };
-        Ok(Self { parts, key, manifest, verified, vault, settings, reports_progress: false })
-    }
-
-    fn without_files(&self) -> u64 {
-        if self.parts.files.is_none() { self.verified.with_files } else { 0 }
-    }
-}
-
-/// The copy of user keys: the named one, or that in the backup.
-pub(super) fn people_file<'a>(named: Option<&'a Path>, parts: &'a BackupParts) -> Result<&'a Path, CommandFailure> {
-    named.or(parts.people.as_deref()).ok_or_else(|| {
-        CommandFailure::new(
-            Code::Argument,
-            Exit::Usage,
-            "the backup has no user keys: name their newest copy with --people FILE",
-        )
-        .next("campanile keys copy makes one; without them the messages in a backup cannot be read")
-    })
+fn origin(source: &CheckedBackup) -> String {
+    format!("the backup {} of {}", source.found.dir.display(), source.found.manifest.created)
 }
 
 /// Where the new cluster goes.
@@ -190,25 +140,25 @@ impl RestoreTarget {
     }
 
     /// For `--dry-run`.
-    fn describe(&self, source: &RestoreSource) -> Result<(), CommandFailure> {
+    fn describe(&self, source: &CheckedBackup) -> Result<(), CommandFailure> {
         let addresses = node_control::init::check(&self.init).map_err(|error| restore_failure(&error.into()))?;
         let dir = &self.init.dir;
         if std::fs::read_dir(dir).is_ok_and(|mut entries| entries.next().is_some()) {
             return Err(backup_failure(&BackupError::Exists { dir: dir.clone() }));
         }
-        print(cuts(&source.manifest));
+        print(cuts(&source.found.manifest));
         print(format_args!(
-            "\n{}; the restore would create {} node(s) with {} shards in {}, clients at {}{}\n\
+            "\n{}\nthe restore would create {} node(s) with {} shards in {}, clients at {}{}\n\
              next: the same without --dry-run",
-            match backup_lacks::missing_messages(&source.verified.gaps) {
-                0 => "the backup is complete".to_owned(),
-                missing => format!("the backup lacks {missing} messages, which would have no text"),
+            match losses(source) {
+                None => format!("{} is complete", origin(source)),
+                Some(losses) => format!("{} is not complete:\n{losses}", origin(source)),
             },
             addresses.len(),
             self.init.shards,
             dir.display(),
             addresses.iter().map(|node| node.client.to_string()).collect::<Vec<_>>().join(", "),
-            missing_files(source.without_files())
+            missing_files(without_files(source))
         ));
         Ok(())
     }
@@ -217,55 +167,54 @@ impl RestoreTarget {
 /// Restores the cluster and reports it. Returns whether the report is JSON.
 fn restore_blocking(
     args: &RestoreArgs,
-    source: &RestoreSource,
+    source: &CheckedBackup,
     target: &RestoreTarget,
     interrupted: &AtomicBool,
 ) -> Result<bool, CommandFailure> {
-    let backup = Backup::open(&source.parts.messages, &source.key).map_err(|error| backup_failure(&error))?;
+    let (backup, vault) =
+        source.opened.as_ref().zip(source.vault.clone()).expect("a backup that can be restored is open");
+    let manifest = &source.found.manifest;
     let begun = Instant::now();
     let on_node_done = |node, nodes| {
-        if source.reports_progress {
+        if !args.json {
             eprint(format_args!("node {node} of {nodes}"));
         }
     };
     let options = RestoreOptions {
         init: target.init.clone(),
-        vault: source.vault.clone(),
+        vault,
+        files: source.files_dir.clone().map(|dir| (dir, source.intact_files.clone())),
         new_app_keys: args.new_app_keys,
         settings: source.settings.clone(),
         old_is_gone: args.old_is_gone,
     };
-    let restored = backup::restore(&backup, &source.verified.gaps, &options, interrupted, on_node_done)
+    let restored = backup::restore(backup, &source.verified.gaps, &options, interrupted, on_node_done)
         .map_err(|error| restore_failure(&error))?;
     let layout = &restored.created.layout;
-    let files = source.parts.files.as_deref().map_or(Ok(0), |files| restore_files(files, layout))?;
     if let Some(config) = &target.config {
         backup::move_config(&layout.config(1), config).map_err(|error| CommandFailure::unwritable(config, &error))?;
         node_control::init::hand_over(config).map_err(|error| CommandFailure::of_file(&error))?;
     }
     node_control::init::hand_over(layout.dir()).map_err(|error| CommandFailure::of_file(&error))?;
-    let left = left_to_do(&restored, args, source.without_files());
+    let lost = losses(source)
+        .map(|losses| format!("tell those concerned what this backup lacked, or try another one:\n{losses}"));
+    let left: Vec<_> = lost.into_iter().chain(left_to_do(&restored, args, without_files(source))).collect();
     if args.json {
-        let mut output = restored_json(&restored, &source.manifest);
-        output["files"] = json!(files);
-        output["messages_without_files"] = json!(source.without_files());
+        let mut output = restored_json(&restored, manifest);
+        output["from"] = json!(source.found.dir);
+        output["files"] = json!(source.intact_files.len());
+        output["missing_files"] = json!(source.missing_files);
+        output["missing"] = backup_lacks::as_json(&source.verified.gaps);
+        output["messages_without_files"] = json!(without_files(source));
         output["left_to_do"] = json!(left);
         print_json(&output);
     } else {
         let restart = target.config.as_deref().and_then(installed::restart_command);
-        print(report(&restored, &source.manifest, begun, restart));
+        print(format_args!("restored {}\n", origin(source)));
+        print(report(&restored, manifest, begun, restart));
         print(format_args!("\nleft to do by hand:\n{}", numbered(&left)));
     }
     Ok(args.json)
-}
-
-/// Copies the files of messages to the first node, which passes them on. Returns their number.
-fn restore_files(files: &Path, layout: &ClusterLayout) -> Result<u64, CommandFailure> {
-    let config = load_config(&layout.config(1))?;
-    backup::restore_files(files, &config.node.data_dir).map_err(|error| {
-        let what = format!("the cluster was created, but without the files of {}", files.display());
-        CommandFailure::new(Code::Backup, Exit::Failed, what).because(&error)
-    })
 }
 
 fn missing_files(messages: u64) -> String {

@@ -1,21 +1,22 @@
-//! `campanile backup run`.
+//! `campanile backup run` and `campanile backup prune`.
 
-use std::error::Error;
 use std::io::{self, IsTerminal};
 use std::path::Path;
 
 use serde_json::json;
 
-use super::backup_args::RunArgs;
+use super::backup_args::{PruneArgs, RunArgs};
 use super::backup_commands::{
     backup_failure, create_failure, interrupted_backup, load_key, sizes, summary, warn_of_moments,
 };
 use super::backup_note::note_backup;
 use super::backup_restore::listen_for_signals;
 use super::cluster_status::{admin_failure, client_from_config};
-use super::output::{eprint, print, print_json};
+use super::output::{eprint, print, print_json, print_result};
 use super::{Code, CommandFailure, Exit, backup_lacks, load_config, load_keys};
-use crate::backup::{CreateProgress, KeepRule, MirrorError, NightlyBackup, NightlyError, NightlyOptions, back_up};
+use crate::backup::{
+    self, CreateProgress, MirrorError, NightlyBackup, NightlyError, NightlyOptions, Rotation, back_up,
+};
 use node_base::quoting::shell_quoted;
 use node_control::backups::BackupPart;
 
@@ -41,32 +42,72 @@ pub(super) async fn run(args: RunArgs) -> Result<(), CommandFailure> {
         keys: &keys,
         key: &key,
         dir: &args.to,
-        keep: KeepRule { days: args.keep, weeks: args.keep_weekly, months: args.keep_monthly },
+        keep: args.keep.rule(),
         with_bucket: !args.without_bucket,
         full: args.full,
+        accept_loss: args.accept_loss,
     };
     let mut interrupt = listen_for_signals()?;
-    let made = tokio::select! {
-        made = Box::pin(back_up(&options, progress)) => made.map_err(|error| failure(&error, &args))?,
+    let (made, rotation) = tokio::select! {
+        made = Box::pin(back_up(&options, progress)) => made.map_err(|error| failure(&error, &args.to).detail("no backup was made, and none was removed"))?,
         () = interrupt.signalled() => return Err(interrupted_backup()),
     };
-    let is_complete = made.gaps.is_empty();
-    let parts = [(BackupPart::Messages, is_complete), (BackupPart::Files, !made.files.incomplete)];
+    let parts = [(BackupPart::Messages, made.has_all_messages()), (BackupPart::Files, made.has_all_files())];
     let parts = parts.into_iter().filter(|(_, is_complete)| *is_complete).map(|(part, _)| part);
     note_backup(&admin, parts.chain([BackupPart::Keys, BackupPart::Settings])).await;
-    report(&made, &args);
-    if let Some(missing) = backup_lacks::failure_of_new(&made.gaps) {
-        return Err(missing);
-    }
-    if let Some(error) = &made.removal_error {
-        return Err(removal_failure(error, &made.dir));
-    }
-    if made.files.incomplete {
-        let message = "the backup was made, but not all nodes were reached, so it may lack files";
-        return Err(CommandFailure::new(Code::BackupLacks, Exit::Failed, message)
-            .next("start all nodes: the next backup has the files, too"));
-    }
-    Ok(())
+    warn_of_strays(&rotation);
+    report(&made, &rotation, &args);
+    let removal = rotation.error.as_ref().map(|error| removal_failure(error, &made.dir));
+    let mut failures = lacks(&made).into_iter().chain(removal);
+    // The exit code is that of the first, and the operator reads all.
+    let Some(first) = failures.next() else { return Ok(()) };
+    failures.for_each(eprint);
+    Err(first)
+}
+
+/// What a new backup lacks, and what the cluster has lost.
+fn lacks(made: &NightlyBackup) -> Vec<CommandFailure> {
+    let lack = |message: String| CommandFailure::new(Code::BackupLacks, Exit::Failed, message);
+    let unreached = made.mirrored.incomplete.then(|| {
+        lack("the backup was made, but not all nodes were reached, so it may lack files".to_owned())
+            .next("start all nodes: the next backup has the files, too")
+    });
+    let missing = backup_lacks::of_files(&made.files.missing).map(|failure| {
+        let damaged = made.mirrored.unreadable.iter().filter(|file| made.files.missing.contains_key(file));
+        let damaged = damaged.map(|file| format!("the nodes have file {}, but it is damaged", file.simple()));
+        damaged.fold(failure, CommandFailure::detail).next(
+            "see that the nodes' data/files is mounted. If these files are lost for good, run this command with --accept-loss",
+        )
+    });
+    let rescued = &made.files.rescued;
+    let lost = (!rescued.is_empty() && unreached.is_none()).then(|| {
+        let message = format!("no node has {} files of messages; the new backup has them from an earlier one", rescued.len());
+        let from = shell_quoted(made.dir.join("files/.").display()).to_string();
+        backup_lacks::file_lines(rescued).into_iter().fold(lack(message), CommandFailure::detail).next(format!(
+            "see that the nodes' data/files is mounted. If it is, stop a node and give them back: cp -rn {from} DATA_DIR/files"
+        ))
+    });
+    let logs = backup_lacks::of_logs(made.missing_logs.as_deref());
+    [backup_lacks::failure_of_new(&made.gaps), unreached, missing, lost, logs].into_iter().flatten().collect()
+}
+
+fn warn_of_strays(rotation: &Rotation) {
+    rotation.warnings.iter().for_each(|warning| eprint(format_args!("warning: {warning}")));
+}
+
+pub(super) fn prune(args: &PruneArgs) -> Result<(), CommandFailure> {
+    let cluster = load_config(&args.config)?.cluster.id;
+    let rotation = backup::prune(&args.to, &cluster, args.keep.rule()).map_err(|error| failure(&error, &args.to))?;
+    warn_of_strays(&rotation);
+    let Rotation { kept, removed, error, .. } = &rotation;
+    print_result(args.json, &json!({ "kept": kept, "removed": removed }), || {
+        let names: String = removed.iter().map(|dir| format!("removed {}\n", dir.display())).collect();
+        format!(
+            "{names}{kept} backups of this cluster kept, {} removed\nnext: campanile backup run --help",
+            removed.len()
+        )
+    })?;
+    error.as_ref().map_or(Ok(()), |error| Err(failure(error, &args.to)))
 }
 
 /// Replaces a host name by its address: a node's certificate names the address of its machine or pod.
@@ -82,15 +123,17 @@ async fn by_number(url: &str) -> String {
 }
 
 /// Only warns without a terminal, because cron mails every word. The system's journal gets one line.
-fn report(made: &NightlyBackup, args: &RunArgs) {
+fn report(made: &NightlyBackup, rotation: &Rotation, args: &RunArgs) {
     if args.json {
         let mut output = summary(&made.manifest, &made.dir);
         output["messages"] = json!(made.messages);
         output["missing"] = backup_lacks::as_json(&made.gaps);
-        output["files"] =
-            json!({ "files": made.files.files, "copied": made.files.copied, "complete": !made.files.incomplete });
-        output["kept"] = json!(made.kept);
-        output["removed"] = json!(made.removed);
+        output["files"] = json!({
+            "files": made.files.count(), "copied": made.mirrored.copied, "complete": made.has_all_files(),
+            "missing": made.files.missing, "only_in_backups": made.files.rescued, "accepted_as_lost": made.files.accepted(),
+        });
+        output["kept"] = json!(rotation.kept);
+        output["removed"] = json!(rotation.removed);
         return print_json(&output);
     }
     warn_of_moments(&made.manifest);
@@ -103,10 +146,10 @@ fn report(made: &NightlyBackup, args: &RunArgs) {
         made.dir.display(),
         made.messages,
         sizes(&made.manifest),
-        made.files.files,
-        made.files.copied,
-        made.kept,
-        made.removed.len(),
+        made.files.count(),
+        made.mirrored.copied,
+        rotation.kept,
+        rotation.removed.len(),
     ));
     if has_terminal {
         let (to, key) = (shell_quoted(args.to.display()), shell_quoted(args.key.display()));
@@ -123,9 +166,9 @@ fn removal_failure(error: &NightlyError, made: &Path) -> CommandFailure {
         .next("make them removable: they may have the keys of erased users. The next backup tries again")
 }
 
-fn failure(error: &NightlyError, args: &RunArgs) -> CommandFailure {
+fn failure(error: &NightlyError, dir: &Path) -> CommandFailure {
     let message = error.to_string();
-    let to = shell_quoted(args.to.display());
+    let to = shell_quoted(dir.display());
     let failure = match error {
         NightlyError::NoDirectory { .. } => {
             return CommandFailure::new(Code::File, Exit::Configuration, message)
@@ -135,28 +178,24 @@ fn failure(error: &NightlyError, args: &RunArgs) -> CommandFailure {
             return CommandFailure::new(Code::Backup, Exit::Unreachable, message)
                 .next("try again when that one is complete");
         }
+        NightlyError::OldKeys(_) => CommandFailure::new(Code::Backup, Exit::Failed, message)
+            .because(error)
+            .next("name the configuration of a running node with --config"),
         NightlyError::Create(error) => create_failure(error),
         NightlyError::Files(MirrorError::Admin(error)) => admin_failure(error),
         NightlyError::Backup(error) => backup_failure(error),
         NightlyError::Keys(error) => CommandFailure::of_file(error),
         NightlyError::Settings(error) => CommandFailure::of_file(error),
-        NightlyError::Disk { .. } | NightlyError::Files(_) => {
+        NightlyError::Disk { .. } | NightlyError::Reserve { .. } | NightlyError::Files(_) => {
             CommandFailure::new(Code::Backup, Exit::Failed, message).because(error)
         }
     };
-    let failure = failure.detail("no backup was made, and none was removed");
-    match is_disk_full(error) {
-        true => failure.next(format!("make room in {to}, or keep fewer backups (--keep)")),
+    match error.is_lack_of_space() {
+        true => {
+            failure.next(format!("use another disk, or make room in {to}: campanile backup prune removes old backups"))
+        }
         false => failure,
     }
-}
-
-fn is_disk_full(error: &(dyn Error + 'static)) -> bool {
-    let mut causes = std::iter::successors(Some(error), |&error| error.source());
-    causes.any(|cause| {
-        let kind = cause.downcast_ref::<io::Error>().map(io::Error::kind);
-        matches!(kind, Some(io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded))
-    })
 }
 
 #[cfg(test)]

@@ -73,7 +73,7 @@ codes! {
     BackupDamaged = 2602;
     /// The key is not that of the backup.
     BackupKey = 2603;
-    /// The backup lacks messages that it knows.
+    /// The backup lacks messages, files or audit logs, or the cluster has lost files.
     BackupLacks = 2604;
     /// A restored backup differs from the original.
     BackupDrill = 2605;

@@ -16,7 +16,7 @@ use chat::import::ImportContent;
 use chat::state::record::Slot;
 use chat::state::walk::{self, EventIndexRecord};
 
-use super::{Backup, BackupError, ShardReader};
+use super::{Backup, BackupError, EntrySelection, ShardReader};
 use crate::limits::BACKUP_SEARCH_MESSAGES;
 use crate::record::{LogPayload, LogPosition, LogRecord, SnapshotChunk};
 
@@ -50,6 +50,9 @@ pub struct FoundMessage<'a> {
     pub time_ms: u64,
     pub author: &'a UserId,
     pub client_msg_id: ClientMsgId,
+    /// The id of the message that an edit changes. A message has its own id here.
+    pub original: ClientMsgId,
+    pub log_index: u64,
     pub body: &'a SealedBody,
     pub is_edit: bool,
 }
@@ -104,6 +107,8 @@ struct ExpectedMessage {
 
 pub(super) struct GapSearch {
     max_messages: usize,
+    /// Messages of other entries are not expected.
+    entries: EntrySelection,
     /// The current pass covers the entries from here on and before `until`. The next pass begins there.
     from: u64,
     until: Option<u64>,
@@ -124,6 +129,7 @@ impl GapSearch {
     pub(super) fn new(max_messages: usize, cut: LogPosition) -> Self {
         Self {
             max_messages,
+            entries: EntrySelection::default(),
             from: 0,
             until: None,
             expected: BTreeMap::new(),
@@ -133,6 +139,10 @@ impl GapSearch {
             fallback: Near { position: cut, time_ms: 0 },
             gaps: Vec::new(),
         }
+    }
+
+    pub(super) fn within(self, entries: EntrySelection) -> Self {
+        Self { entries, ..self }
     }
 
     /// Takes the next chunk of the shard: first the state, then the log. `reread` must read the state into the search
@@ -198,7 +208,7 @@ impl GapSearch {
     }
 
     /// Takes pairs of the state.
-    fn read_pairs(&mut self, pairs: &[(Bytes, Bytes)]) {
+    pub(super) fn read_pairs(&mut self, pairs: &[(Bytes, Bytes)]) {
         for (key, value) in pairs {
             match walk::parse_event_index(key, value) {
                 Some((app, conversation, EventIndexRecord::Slots { first_seq, slots })) => {
@@ -220,7 +230,8 @@ impl GapSearch {
                 Slot::Edit { log_index, position } => ((log_index, position), true),
                 Slot::Inline => continue,
             };
-            if location.0 < self.from || self.until.is_some_and(|until| until <= location.0) {
+            let is_in_pass = self.from <= location.0 && self.until.is_none_or(|until| location.0 < until);
+            if !is_in_pass || !self.entries.has_any(location.0, location.0) {
                 continue;
             }
             // A conversation is stored once, and only if it has an expected message.
@@ -262,7 +273,8 @@ impl GapSearch {
         }
         while let Some(((_, position), expected)) = self.next_before(index + 1) {
             let (app, conversation) = &self.conversations[expected.conversation];
-            let message = batch.as_ref().and_then(|batch| message(batch, position, (app, conversation), &expected));
+            let message =
+                batch.as_ref().and_then(|batch| message(batch, (index, position), (app, conversation), &expected));
             match message {
                 Some(_) if self.is_deleted(&expected) => {}
                 Some(message) if !found(message) => return false,
@@ -305,14 +317,14 @@ impl GapSearch {
 /// Returns the expected message if the entry contains it.
 fn message<'a>(
     batch: &'a EntryBatch,
-    position: u32,
+    (log_index, position): (u64, u32),
     of: (&AppId, &ConversationId),
     expected: &ExpectedMessage,
 ) -> Option<FoundMessage<'a>> {
     if let Some((app, conversation, item)) = batch.imported(position).filter(|(app, at, _)| (*app, *at) == of) {
-        let body = match &item.content {
-            ImportContent::Message { body, .. } if !expected.is_edit => body,
-            ImportContent::Edit { body, .. } if expected.is_edit => body,
+        let (original, body) = match &item.content {
+            ImportContent::Message { body, .. } if !expected.is_edit => (item.id, body),
+            ImportContent::Edit { message, body, .. } if expected.is_edit => (*message, body),
             _ => return None,
         };
         return Some(FoundMessage {
@@ -322,6 +334,8 @@ fn message<'a>(
             time_ms: item.time_ms,
             author: &item.user,
             client_msg_id: item.id,
+            original,
+            log_index,
             body,
             is_edit: expected.is_edit,
         });
@@ -331,13 +345,15 @@ fn message<'a>(
     else {
         return None;
     };
-    let (client_msg_id, body) = match command {
-        ConversationCommand::Send { client_msg_id, body, .. } if !expected.is_edit => (client_msg_id, body),
-        ConversationCommand::Edit { client_msg_id, body, .. }
-        | ConversationCommand::EditWithMentions { client_msg_id, body, .. }
+    let (client_msg_id, original, body) = match command {
+        ConversationCommand::Send { client_msg_id, body, .. } if !expected.is_edit => {
+            (client_msg_id, *client_msg_id, body)
+        }
+        ConversationCommand::Edit { client_msg_id, original, body, .. }
+        | ConversationCommand::EditWithMentions { client_msg_id, original, body, .. }
             if expected.is_edit =>
         {
-            (client_msg_id, body)
+            (client_msg_id, original.client_msg_id, body)
         }
         _ => return None,
     };
@@ -351,6 +367,8 @@ fn message<'a>(
         time_ms,
         author: actor,
         client_msg_id,
+        original,
+        log_index,
         body,
         is_edit: expected.is_edit,
     })

@@ -8,7 +8,7 @@ use super::count::MessageCounter;
 use super::error::{BackupError, io_error};
 use super::gaps::BackupGap;
 use super::key::BackupKey;
-use super::manifest::{BackupManifest, FILE, SHARED_FORMAT};
+use super::manifest::{BackupManifest, MANIFEST, SHARED_FORMAT};
 use super::parts::{PartFiles, SharedPart, write_synced};
 use super::pool::PartPool;
 use super::read::Backup;
@@ -104,7 +104,7 @@ impl IncrementalWriter {
 
     fn check_all(&mut self) -> Result<Vec<CheckedShard>, BackupError> {
         let has_base = self.manifest.round.is_some();
-        let backup = Backup { files: self.pool.files.clone(), manifest: self.manifest.clone() };
+        let backup = Backup { files: self.pool.files.clone(), manifest: self.manifest.clone(), left_out: Vec::new() };
         if has_base {
             self.reread_new_chunks()?;
         } else {
@@ -161,7 +161,7 @@ impl IncrementalWriter {
         let chunks = manifest.parts.iter().flat_map(|part| part.all_chunks());
         let reused_bytes: u64 = chunks.filter(|chunk| pool.is_adopted(chunk)).map(|chunk| chunk.len).sum();
         manifest.reused_bytes = Some(reused_bytes);
-        let path = staging.dir().join(FILE);
+        let path = staging.dir().join(MANIFEST);
         if path.exists() {
             std::fs::remove_file(&path).map_err(io_error("cannot remove", &path))?;
         }

@@ -56,7 +56,9 @@ impl BackupKey {
             Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error),
             _ => secret::write_private(next, &sealed)?,
         }
-        std::fs::rename(next, path)
+        std::fs::rename(next, path)?;
+        let dir = path.parent().filter(|dir| !dir.as_os_str().is_empty()).unwrap_or(Path::new("."));
+        std::fs::File::open(dir)?.sync_all()
     }
 
     /// Reads the result of [`BackupKey::save_vault`] for the same cluster.
@@ -67,7 +69,7 @@ impl BackupKey {
         let why = match contents {
             Ok(Ok(contents)) => return Ok(contents),
             Ok(Err(error)) => error.to_string(),
-            Err(_) => format!("was made with another backup key, or of another cluster than {cluster}"),
+            Err(_) => format!("is damaged, was made with another backup key, or is of another cluster than {cluster}"),
         };
         Err(secret::invalid(path, &why))
     }
@@ -96,7 +98,7 @@ impl BackupKey {
     }
 
     /// Returns a value that distinguishes a wrong key from damage.
-    pub(super) fn check(&self) -> String {
+    pub fn check(&self) -> String {
         hex(&blake3::keyed_hash(&blake3::derive_key(CHECK, &self.0), b"campanile").as_bytes()[..16])
     }
 }

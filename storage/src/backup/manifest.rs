@@ -12,7 +12,8 @@ use super::parts::{SharedPart, parse_chunk};
 use super::{AUDIT_PART, BackupKey};
 use crate::limits::MANIFEST_BYTES;
 
-pub(super) const FILE: &str = "manifest.toml";
+/// The name of the manifest in a backup's directory.
+pub const MANIFEST: &str = "manifest.toml";
 /// The layout of the directory. Another layout needs another number.
 pub(super) const FORMAT: u32 = 1;
 /// The layout with parts that backups share.
@@ -122,18 +123,12 @@ impl BackupManifest {
     pub(super) fn to_text(&self, key: &BackupKey) -> Result<String, BackupError> {
         let body = toml::to_string(self).map_err(|error| damaged(error.to_string()))?;
         let body = if self.one_moment { format!("{ONE_MOMENT}{body}") } else { body };
-        let checksum = blake3::hash(body.as_bytes());
-        let seal = key.sign(body.as_bytes());
-        Ok(format!("{body}{CHECKSUM}{checksum}\n{SEAL}{seal}\n"))
+        Ok(sealed_text(&body, key))
     }
 
     /// Parses a manifest. Without a key only the checksum is verified, and the author of the manifest is unknown.
     pub(super) fn parse(text: &str, key: Option<&BackupKey>) -> Result<Self, BackupError> {
-        let (body, seal) = cut_line(text, SEAL)?;
-        let (body, checksum) = cut_line(body, CHECKSUM)?;
-        if blake3::hash(body.as_bytes()) != checksum {
-            return Err(damaged("its checksum is wrong".to_owned()));
-        }
+        let body = unsealed_text(text, None)?;
         let format: FormatOnly = toml::from_str(body).map_err(|error| damaged(error.message().to_owned()))?;
         if !matches!(format.format, FORMAT | SHARED_FORMAT) {
             return Err(BackupError::Format { found: format.format, known: SHARED_FORMAT });
@@ -143,16 +138,14 @@ impl BackupManifest {
             if manifest.key_check != key.check() {
                 return Err(BackupError::WrongKey);
             }
-            if key.sign(body.as_bytes()) != seal {
-                return Err(damaged("its seal is invalid: it was changed".to_owned()));
-            }
+            unsealed_text(text, Some(key))?;
         }
         manifest.check()?;
         Ok(Self { one_moment: body.starts_with(ONE_MOMENT), ..manifest })
     }
 
     pub(super) fn load(dir: &Path, key: Option<&BackupKey>) -> Result<Self, BackupError> {
-        let path = dir.join(FILE);
+        let path = dir.join(MANIFEST);
         match std::fs::metadata(&path) {
             Ok(found) if found.len() > MANIFEST_BYTES => return Err(damaged(format!("{} bytes", found.len()))),
             Ok(_) => {}
@@ -178,6 +171,24 @@ impl BackupManifest {
 #[derive(Deserialize)]
 struct FormatOnly {
     format: u32,
+}
+
+/// Adds the checksum and the seal to a text that ends with a line break.
+pub fn sealed_text(body: &str, key: &BackupKey) -> String {
+    format!("{body}{CHECKSUM}{}\n{SEAL}{}\n", blake3::hash(body.as_bytes()), key.sign(body.as_bytes()))
+}
+
+/// Returns the body of a [`sealed_text`]. Without a key, only its checksum is verified.
+pub fn unsealed_text<'t>(text: &'t str, key: Option<&BackupKey>) -> Result<&'t str, BackupError> {
+    let (body, seal) = cut_line(text, SEAL)?;
+    let (body, checksum) = cut_line(body, CHECKSUM)?;
+    if blake3::hash(body.as_bytes()) != checksum {
+        return Err(damaged("its checksum is wrong".to_owned()));
+    }
+    if key.is_some_and(|key| key.sign(body.as_bytes()) != seal) {
+        return Err(damaged("its seal is invalid: it was changed".to_owned()));
+    }
+    Ok(body)
 }
 
 /// Returns the text before the last line, and the hash in that line, which begins with `name`.

@@ -13,6 +13,7 @@
 //!
 //! From feature level 7 on, a backup has format 2: it consists of [`parts`] that it can share with others. [`incremental`]
 //! writes it, [`pool`] has the parts that it can reuse, and [`log_plan`] and [`receive`] get the rest (ADR 141).
+//! [`partial`] reads only some parts.
 
 mod count;
 mod error;
@@ -22,6 +23,7 @@ mod key;
 mod log_plan;
 mod manifest;
 mod parallel;
+mod partial;
 mod parts;
 mod pool;
 mod read;
@@ -38,8 +40,10 @@ pub use error::{BackupError, FileDamage};
 pub use gaps::{BackupGap, FoundMessage, Near};
 pub use incremental::{BackupReuse, CheckedShard, IncrementalWriter};
 pub use key::BackupKey;
-pub use manifest::{BackupManifest, ShardManifest};
-pub use read::{Backup, MESSAGES, ShardReader};
+pub use manifest::{BackupManifest, MANIFEST, ShardManifest, sealed_text, unsealed_text};
+pub use partial::EntrySelection;
+pub use parts::FileChecksum;
+pub use read::{Backup, ShardReader};
 pub use receive::{AuditFileReceiver, LayerReceiver};
 pub use staging::Staging;
 pub use stream::{AuditFileStamp, StreamFrame, StreamSealer};

@@ -17,6 +17,7 @@ use super::key::ChunkSealer;
 use super::shard_dir;
 use crate::history::{Change, MergedChanges};
 use crate::key::hex;
+use crate::limits::BACKUP_REREAD_ROUNDS;
 use crate::record::{self, LogRecord, SnapshotChunk};
 use crate::shard::in_batches;
 
@@ -74,6 +75,10 @@ impl ChunkEntry {
         format!("{}/{}.chunk", shard_dir(ShardId(shard)), hex(&self.hash.as_bytes()[..16]))
     }
 
+    pub(super) fn is_due(&self, round: u64) -> bool {
+        u64::from(self.hash.as_bytes()[0]) % BACKUP_REREAD_ROUNDS == round % BACKUP_REREAD_ROUNDS
+    }
+
     /// Reads the sealed bytes, and compares them with the checksum.
     pub(super) fn read(&self, dir: &Path, shard: u16) -> Result<Vec<u8>, BackupError> {
         let file = self.file(shard);
@@ -96,6 +101,29 @@ impl TryFrom<String> for ChunkEntry {
 impl From<ChunkEntry> for String {
     fn from(chunk: ChunkEntry) -> Self {
         format!("{} {}", chunk.hash, chunk.len)
+    }
+}
+
+/// The BLAKE3 and the length of a file that a backup has beside its chunks.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(transparent)]
+pub struct FileChecksum(ChunkEntry);
+
+impl FileChecksum {
+    /// Reads the whole file.
+    pub fn of(path: &Path) -> std::io::Result<Self> {
+        let mut hasher = blake3::Hasher::new();
+        hasher.update_reader(File::open(path)?)?;
+        Ok(Self(ChunkEntry { hash: hasher.finalize(), len: hasher.count() }))
+    }
+
+    pub fn bytes(&self) -> u64 {
+        self.0.len
+    }
+
+    /// True if the backup with this number reads the file again, although it shares it with the one before.
+    pub fn is_due(&self, number: u64) -> bool {
+        self.0.is_due(number)
     }
 }
 

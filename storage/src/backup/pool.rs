@@ -19,7 +19,6 @@ use super::staging::sync_dir;
 use super::syncer::FileSyncer;
 use super::{AUDIT_PART, shard_dir};
 use crate::key::hex;
-use crate::limits::BACKUP_REREAD_ROUNDS;
 use crate::record;
 
 /// Lists the copied parts, one sealed part in each line. It is not synced: a lost line costs only its part.
@@ -78,7 +77,7 @@ impl PartPool {
 
     /// Takes the parts of an earlier backup in `dir`. One that cannot be taken is left to the nodes.
     pub(super) fn adopt_base(&mut self, dir: &Path, base: BackupManifest) {
-        let round = base.round.unwrap_or(0) % BACKUP_REREAD_ROUNDS;
+        let round = base.round.unwrap_or(0);
         let mut parts = base.parts;
         // A part that was copied again may replace a damaged one.
         let mut known: HashSet<(u16, String)> = self.parts.keys().cloned().collect();
@@ -96,8 +95,7 @@ impl PartPool {
         let file = chunk.file(shard);
         let from = dir.join(&file);
         let to = self.files.dir.join(&file);
-        let is_due = u64::from(chunk.hash.as_bytes()[0]) % BACKUP_REREAD_ROUNDS == round;
-        if is_due || fs::metadata(&from).map_err(io_error("cannot read", &from))?.len() != chunk.len {
+        if chunk.is_due(round) || fs::metadata(&from).map_err(io_error("cannot read", &from))?.len() != chunk.len {
             chunk.read(dir, shard)?;
         }
         // Not every file system has links, and none has any number of them.

@@ -1,16 +1,16 @@
 //! Reads a backup's directory, and finds damage in it.
 
-use std::collections::{BTreeSet, HashMap};
-use std::path::{Path, PathBuf};
+use std::collections::HashMap;
+use std::path::Path;
 
 use bytes::Bytes;
 use chat::ids::ShardId;
 use uuid::Uuid;
 
-use super::error::{BackupError, FileDamage, io_error};
+use super::error::{BackupError, FileDamage};
 use super::key::ChunkSealer;
-use super::manifest::{FILE, SHARED_FORMAT};
-use super::parts::{CHANGED, ChunkedItems, PartFiles, parse_hex, read_chunk};
+use super::manifest::SHARED_FORMAT;
+use super::parts::{CHANGED, ChunkedItems, PartFiles, SharedPart, parse_hex, read_chunk};
 use super::{AUDIT_PART, BackupKey, BackupManifest, ShardManifest, chunk_name, shard_dir};
 use crate::audit::copies::LogPiece;
 use crate::key::hex;
@@ -18,35 +18,15 @@ use crate::record::{self, LogPosition, SnapshotChunk};
 use crate::secret::ClusterKey;
 use crate::shard::PairHasher;
 
-/// The name of the backup in a directory that also has its files and settings.
-pub const MESSAGES: &str = "messages";
-
 /// A backup with a valid manifest.
 pub struct Backup {
     pub(super) files: PartFiles,
     pub(super) manifest: BackupManifest,
+    /// Parts that the manifest no longer lists, see [`Self::leave_out`].
+    pub(super) left_out: Vec<SharedPart>,
 }
 
 impl Backup {
-    /// Returns `dir` if it is a backup, otherwise the newest backup in it, whatever its key is. A backup may also be in
-    /// the part [`MESSAGES`] of its directory.
-    pub fn newest(dir: &Path) -> Result<PathBuf, BackupError> {
-        if let Some(found) = backup_in(dir) {
-            return Ok(found);
-        }
-        let mut newest: Option<(Uuid, PathBuf)> = None;
-        for entry in std::fs::read_dir(dir).map_err(io_error("cannot read", dir))? {
-            let path = entry.map_err(io_error("cannot read", dir))?.path();
-            let is_unfinished = path.extension().is_some_and(|end| end == "partial");
-            if let Some(path) = backup_in(&path).filter(|_| !is_unfinished) {
-                // The ids of backups begin with their time.
-                let found = (BackupManifest::load(&path, None)?.backup, path);
-                newest = newest.max(Some(found));
-            }
-        }
-        newest.map(|(_, path)| path).ok_or_else(|| BackupError::None { dir: dir.to_owned() })
-    }
-
     /// Reads what a backup says about itself. Without its key, the author is unknown.
     pub fn describe(dir: &Path) -> Result<BackupManifest, BackupError> {
         BackupManifest::load(dir, None)
@@ -55,7 +35,7 @@ impl Backup {
     /// Opens a backup; its chunks are checked when they are read.
     pub fn open(dir: &Path, key: &BackupKey) -> Result<Self, BackupError> {
         let manifest = BackupManifest::load(dir, Some(key))?;
-        Ok(Self { files: PartFiles { dir: dir.into(), sealer: key.sealer() }, manifest })
+        Ok(Self { files: PartFiles { dir: dir.into(), sealer: key.sealer() }, manifest, left_out: Vec::new() })
     }
 
     pub fn manifest(&self) -> &BackupManifest {
@@ -75,7 +55,8 @@ impl Backup {
         let manifest = self.manifest.cuts.get(usize::from(shard.0))?;
         let files = ChunkFiles { dir: &self.files.dir, backup: self.manifest.backup, sealer: &self.files.sealer };
         let parts = (self.manifest.format == SHARED_FORMAT).then(|| self.files.shard(shard.0, &self.manifest.parts));
-        Some(ShardReader { parts, ..files.shard(manifest) })
+        let has_all_records = self.left_out.iter().all(|part| part.shard != shard.0);
+        Some(ShardReader { parts, has_all_records, ..files.shard(manifest) })
     }
 
     /// Passes on the pieces of the audit logs. Each is checked before.
@@ -103,8 +84,8 @@ impl Backup {
         Ok(())
     }
 
-    /// Checks all files without a key. Returns those that are missing, too short, changed, swapped or not in the
-    /// manifest.
+    /// Checks all files without a key. Returns those that are missing, too short, changed or swapped. Files that the
+    /// manifest does not list are never read.
     pub fn check_files(dir: &Path) -> Result<(BackupManifest, Vec<FileDamage>), BackupError> {
         let manifest = BackupManifest::load(dir, None)?;
         let listed = ListedChunks::of(&manifest)?;
@@ -112,15 +93,9 @@ impl Backup {
         for (file, (hash, len)) in &listed.files {
             damages.extend(listed.check_file(dir, file, *hash, *len)?);
         }
-        damages.extend(find_unlisted(dir, &listed)?);
         damages.sort_by(|a, b| a.file.cmp(&b.file));
         Ok((manifest, damages))
     }
-}
-
-/// Returns the directory with the manifest: `dir`, or its part with the messages.
-fn backup_in(dir: &Path) -> Option<PathBuf> {
-    [dir.to_owned(), dir.join(MESSAGES)].into_iter().find(|dir| dir.join(FILE).exists())
 }
 
 /// The chunk files of a backup, and their sealer.
@@ -133,7 +108,15 @@ pub(super) struct ChunkFiles<'b> {
 impl<'b> ChunkFiles<'b> {
     pub(super) fn shard(self, manifest: &'b ShardManifest) -> ShardReader<'b> {
         let content = ShardContent::new(ShardId(manifest.shard), manifest.index);
-        ShardReader { files: self, manifest, content, next_chunk: 0, frames: Bytes::new(), parts: None }
+        ShardReader {
+            files: self,
+            manifest,
+            content,
+            next_chunk: 0,
+            frames: Bytes::new(),
+            parts: None,
+            has_all_records: true,
+        }
     }
 }
 
@@ -147,6 +130,8 @@ pub struct ShardReader<'b> {
     frames: Bytes,
     /// Takes the place of numbered chunk files in format 2.
     parts: Option<ChunkedItems<'b, SnapshotChunk>>,
+    /// False if a damaged part of the log is left out.
+    has_all_records: bool,
 }
 
 impl ShardReader<'_> {
@@ -168,7 +153,10 @@ impl ShardReader<'_> {
         };
         let checked = match &chunk {
             Some(chunk) => self.content.add(chunk),
-            None => self.content.compare(self.manifest),
+            None if self.has_all_records => self.content.compare(self.manifest),
+            None => {
+                self.content.compare(&ShardManifest { log_records: self.content.log_records, ..self.manifest.clone() })
+            }
         };
         checked.map_err(|what| self.damage(what))?;
         Ok(chunk)
@@ -268,27 +256,6 @@ impl ListedChunks {
         }
         Ok(damage(self.by_hash.get(&found).map_or_else(|| CHANGED.to_owned(), |other| format!("it is {other}"))))
     }
-}
-
-/// Returns the files that are not in the manifest.
-fn find_unlisted(dir: &Path, listed: &ListedChunks) -> Result<Vec<FileDamage>, BackupError> {
-    let known: BTreeSet<&str> = listed.files.iter().map(|(file, _)| file.as_str()).chain([FILE]).collect();
-    let mut damages = Vec::new();
-    let mut pending = vec![dir.to_owned()];
-    while let Some(at) = pending.pop() {
-        for entry in std::fs::read_dir(&at).map_err(io_error("cannot read", &at))? {
-            let path = entry.map_err(io_error("cannot read", &at))?.path();
-            if path.is_dir() {
-                pending.push(path);
-                continue;
-            }
-            let file = path.strip_prefix(dir).unwrap_or(&path).to_string_lossy().into_owned();
-            if !known.contains(file.as_str()) {
-                damages.push(FileDamage { file, what: "it is not in the manifest".to_owned() });
-            }
-        }
-    }
-    Ok(damages)
 }
 
 /// The order, the counts and the digest of a shard's pieces.

@@ -163,7 +163,7 @@ fn every_damage_is_found_and_named() {
 }
 
 #[test]
-fn a_changed_manifest_another_key_and_a_stray_file_are_found() {
+fn a_changed_manifest_and_another_key_are_found_and_a_stray_file_is_ignored() {
     let temp = tempfile::tempdir().unwrap();
     let dir = temp.path().join("backup");
     write(&dir, &usual()).unwrap();
@@ -190,8 +190,7 @@ fn a_changed_manifest_another_key_and_a_stray_file_are_found() {
 
     fs::write(&path, &text).unwrap();
     fs::write(dir.join("shard-0001/note"), "x").unwrap();
-    let (_, found) = Backup::check_files(&dir).unwrap();
-    assert_eq!(found[0].file, "shard-0001/note");
+    assert_eq!(Backup::check_files(&dir).unwrap().1, []);
     fs::remove_file(&path).unwrap();
     assert!(matches!(Backup::open(&dir, &key()), Err(BackupError::NotABackup { .. })));
 }

@@ -24,12 +24,18 @@ pub struct VerifiedBackup {
 impl Backup {
     /// Opens and counts everything, and looks up the log record of every message to which a shard's state refers.
     pub fn verify(&self) -> Result<VerifiedBackup, BackupError> {
+        self.verify_with(|_, _| {})
+    }
+
+    /// As [`Self::verify`], and passes on each message with its shard.
+    pub fn verify_with(&self, mut take: impl FnMut(ShardId, &FoundMessage<'_>)) -> Result<VerifiedBackup, BackupError> {
         self.cluster_key()?;
         let mut verified = VerifiedBackup::default();
         for shard in (0..=self.manifest().shards).map(ShardId) {
             let count = |found: FoundMessage<'_>| {
                 verified.messages += 1;
                 verified.with_files += u64::from(found.has_file());
+                take(shard, &found);
                 true
             };
             match self.follow(shard, count) {

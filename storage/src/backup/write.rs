@@ -10,7 +10,7 @@ use uuid::Uuid;
 use super::error::{BackupError, io_error};
 use super::gaps::{BackupGap, FoundMessage, GapSearch};
 use super::key::ChunkSealer;
-use super::manifest::{FILE, FORMAT};
+use super::manifest::{FORMAT, MANIFEST};
 use super::parts::write_synced;
 use super::read::{ChunkFiles, ShardContent};
 use super::staging::{self, Staging};
@@ -122,7 +122,7 @@ impl BackupWriter {
     /// Writes the manifest and renames the directory. The backup is complete on return.
     pub fn finish(self) -> Result<BackupManifest, BackupError> {
         self.manifest.require_all_shards()?;
-        write_synced(&self.staging.dir().join(FILE), self.manifest.to_text(&self.key)?.as_bytes())?;
+        write_synced(&self.staging.dir().join(MANIFEST), self.manifest.to_text(&self.key)?.as_bytes())?;
         self.staging.commit()?;
         Ok(self.manifest)
     }

@@ -70,7 +70,7 @@ impl VaultContents {
 
     /// Adds the generations that only `other` has, and destroys all keys that are destroyed in either vault. Returns
     /// true if anything changed. Ignores the vault of another cluster.
-    pub(super) fn merge(&mut self, other: &Self) -> bool {
+    pub fn merge(&mut self, other: &Self) -> bool {
         let (Some(ours), Some(theirs)) = (self.generations.values().next(), other.generations.values().next()) else {
             return false;
         };

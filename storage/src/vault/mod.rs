@@ -85,6 +85,11 @@ impl Vault {
         Ok(Self::new(store, contents))
     }
 
+    /// Returns a vault that only opens data. It is stored nowhere, and every change of it fails.
+    pub fn for_reading(contents: VaultContents) -> Self {
+        Self::new(Store::nowhere(), contents)
+    }
+
     fn new(store: Store, contents: VaultContents) -> Self {
         let active = contents.generations.keys().next().copied().unwrap_or_default();
         Self(Arc::new(VaultInner {

@@ -24,8 +24,8 @@ pub(super) const FILE: &str = "vault.secret";
 pub(super) const NEXT: &str = "vault.next";
 
 pub(super) struct Store {
-    /// Held while the store is open: two writers would destroy each other's keys.
-    _lock: File,
+    /// Held while the store is open: two writers would destroy each other's keys. Nothing is written without it.
+    lock: Option<File>,
     dir: PathBuf,
     provider: Box<dyn RootProvider>,
     pub(super) state: VaultFileState,
@@ -43,7 +43,8 @@ pub(super) struct VaultFileState {
 
 impl Store {
     pub(super) fn create(dir: &Path, provider: Box<dyn RootProvider>, contents: &VaultContents) -> io::Result<Self> {
-        let mut store = Self { _lock: lock(dir)?, dir: dir.to_owned(), provider, state: VaultFileState::default() };
+        let mut store =
+            Self { lock: Some(lock(dir)?), dir: dir.to_owned(), provider, state: VaultFileState::default() };
         store.replace(contents)?;
         Ok(store)
     }
@@ -53,13 +54,24 @@ impl Store {
         let (state, contents) = read(dir, &*provider)?;
         // The process may have ended between two steps of `replace`. Its rename must be durable before the old key goes.
         lock.sync_all()?;
-        let mut store = Self { _lock: lock, dir: dir.to_owned(), provider, state };
+        let mut store = Self { lock: Some(lock), dir: dir.to_owned(), provider, state };
         store.provider.destroy_others(store.state.epoch)?;
         Ok((store, contents))
     }
 
+    pub(super) fn nowhere() -> Self {
+        let dir = PathBuf::new();
+        let provider = Box::new(super::SealedFiles::new(&dir, &crate::NodeKey::generate()));
+        Self { lock: None, dir, provider, state: VaultFileState::default() }
+    }
+
+    fn require_lock(&self) -> io::Result<()> {
+        self.lock.as_ref().map(drop).ok_or_else(|| io::Error::other("this vault is only for reading"))
+    }
+
     /// Writes pages from now on. If their first write fails, the next change repeats it.
     pub(super) fn use_pages(&mut self, contents: &VaultContents) -> io::Result<()> {
+        self.require_lock()?;
         if self.state.pages.is_some() {
             return Ok(());
         }
@@ -70,6 +82,7 @@ impl Store {
     /// Writes the vault again. The file can be opened whenever the process ends, because each step keeps the key of the
     /// current file.
     pub(super) fn replace(&mut self, contents: &VaultContents) -> io::Result<()> {
+        self.require_lock()?;
         let _writing = lock_pages(&self.dir, File::lock)?;
         // After a failure it is unknown which file is the current one, so no epoch is used twice.
         self.state.epoch += 1;

@@ -27,6 +27,7 @@ mod backends {
 
 mod backups {
     mod backup;
+    mod backup_damage;
     mod backup_moment;
 }
 

@@ -87,6 +87,16 @@ pub(crate) struct CreatedBackup {
     pub(crate) messages: Option<u64>,
     /// Number of messages with a file, if all were read. Files are copied separately.
     pub(crate) with_files: Option<u64>,
+    /// The reason why it has no audit logs.
+    pub(crate) missing_logs: Option<String>,
+}
+
+/// The place of a new backup, and its sources.
+pub(crate) struct CreateOptions<'a> {
+    pub(crate) target: &'a Path,
+    pub(crate) reuse: BackupReuse<'a>,
+    /// Fails if the audit logs cannot be copied. Otherwise the caller must record that they are missing.
+    pub(crate) needs_logs: bool,
 }
 
 /// Progress of a backup.
@@ -102,8 +112,7 @@ pub(crate) async fn create(
     cluster: &str,
     cluster_key: &ClusterKey,
     key: &BackupKey,
-    target: &Path,
-    reuse: BackupReuse<'_>,
+    CreateOptions { target, reuse, needs_logs }: CreateOptions<'_>,
     mut progress: impl FnMut(CreateProgress<'_>),
 ) -> Result<CreatedBackup, CreateError> {
     let admin = &admin.keeping_alive()?;
@@ -135,18 +144,21 @@ pub(crate) async fn create(
         }
     }
     let mut writer = IncrementalWriter::begin(target, key, cluster_key, about, reuse)?;
-    let checked = loop {
+    let (checked, missing_logs) = loop {
         match Box::pin(source.attempt_incremental(shards, &mut writer, &mut progress)).await {
             Ok(checked) => break checked,
             Err(error) => source.choice.retry(error, &mut progress)?,
         }
         sleep(PAUSE).await;
     };
+    if let Some(reason) = missing_logs.clone().filter(|_| needs_logs) {
+        return Err(CreateError::AuditLogs(reason));
+    }
     let messages = Some(checked.iter().map(|shard| shard.messages).sum());
     let with_files = checked.iter().map(|shard| shard.with_files).sum();
     let gaps = (0..=shards).map(ShardId).zip(checked.into_iter().map(|shard| shard.gaps));
     let gaps = gaps.filter(|(_, gaps)| !gaps.is_empty()).collect();
-    Ok(CreatedBackup { manifest: writer.finish()?, gaps, messages, with_files })
+    Ok(CreatedBackup { manifest: writer.finish()?, gaps, messages, with_files, missing_logs })
 }
 
 /// A node that has the shard or will have it.
@@ -269,16 +281,23 @@ impl BackupSource<'_> {
             }
             progress(CreateProgress::Copied { shard, shards });
         }
-        Ok(CreatedBackup { manifest: writer.finish()?, gaps, messages: None, with_files: Some(with_files) })
+        Ok(CreatedBackup {
+            manifest: writer.finish()?,
+            gaps,
+            messages: None,
+            with_files: Some(with_files),
+            missing_logs: None,
+        })
     }
 
-    /// Cuts all shards, copies what `writer` lacks of them and of the audit logs, and checks the result.
+    /// Cuts all shards, copies what `writer` lacks of them and of the audit logs, and checks the result. Also returns the
+    /// reason if the logs could not be copied.
     async fn attempt_incremental(
         &mut self,
         shards: u16,
         writer: &mut IncrementalWriter,
         progress: &mut impl FnMut(CreateProgress<'_>),
-    ) -> Result<Vec<CheckedShard>, CreateError> {
+    ) -> Result<(Vec<CheckedShard>, Option<String>), CreateError> {
         let status = self.admin.status().await?.cluster;
         let sources = self.sources(&status, shards, Some(&*writer))?;
         let moment = Box::pin(cut_at_one_moment(&sources, self.backup)).await;
@@ -296,7 +315,7 @@ impl BackupSource<'_> {
             progress(CreateProgress::Copied { shard, shards });
         }
         let logs = back_up_logs(self.admin, status.node, &self.sealer, self.backup, writer);
-        Box::pin(logs).await.map_err(CreateError::AuditLogs)?;
+        let missing_logs = Box::pin(logs).await.err();
         // The check comes last, because nothing renews the cut meanwhile.
         let checked = writer.check()?;
         let mut lack = None;
@@ -307,7 +326,7 @@ impl BackupSource<'_> {
                 lack = Some(self.choice.note(node, CreateError::MissingTexts { node, shard, messages }));
             }
         }
-        lack.map_or(Ok(checked), Err)
+        lack.map_or(Ok((checked, missing_logs)), Err)
     }
 
     /// As [`Self::copy`], for the parts of the shard that `writer` lacks.

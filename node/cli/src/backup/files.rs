@@ -34,30 +34,52 @@ pub(crate) struct Mirrored {
     pub(crate) removed: u64,
     /// Some nodes were not reached. Nothing was removed, and files may be missing.
     pub(crate) incomplete: bool,
+    /// Files that the nodes list, but cannot give whole.
+    pub(crate) unreadable: Vec<Uuid>,
 }
 
-/// Updates the copy in `to`. Without the bucket, only the names of the files in it are copied.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct MirrorOptions {
+    /// Without the bucket, only the names of the files in it are copied.
+    pub(crate) with_bucket: bool,
+    /// Removes the files that the nodes no longer have.
+    pub(crate) removes: bool,
+}
+
+/// Updates the copy in `to`.
 pub(crate) async fn mirror(
     admin: &AdminClient,
     key: &ClusterKey,
     to: &Path,
-    with_bucket: bool,
+    MirrorOptions { with_bucket, removes }: MirrorOptions,
 ) -> Result<Mirrored, MirrorError> {
+    let admin = &admin.keeping_alive()?;
     let copy = FileStore::at(to, key)?;
     let mut done = Mirrored::default();
     for batch in 0..=u8::MAX {
         let FileList { files, complete, names } = admin.list_files(&format!("{batch:02x}")).await?;
         done.incomplete |= !complete;
         for (index, file) in files.iter().enumerate() {
-            let is_copied = copy.facts(*file)?.is_some_and(|facts| facts.is_whole && !(facts.in_bucket && with_bucket));
+            // A file with damaged metadata is copied again.
+            let is_copied = copy
+                .facts(*file)
+                .ok()
+                .flatten()
+                .is_some_and(|facts| facts.is_whole && !(facts.in_bucket && with_bucket));
             if is_copied && let Some(names) = names.get(index) {
                 done.incomplete |= !update_names(admin, &copy, *file, names).await?;
             }
-            if is_copied || copy_file(admin, &copy, (*file, with_bucket), &mut done).await? {
-                done.files += 1;
+            let copied =
+                if is_copied { Ok(true) } else { copy_file(admin, &copy, (*file, with_bucket), &mut done).await };
+            match copied {
+                Err(MirrorError::CutShort(file)) => {
+                    copy.remove(file)?;
+                    done.unreadable.push(file);
+                }
+                copied => done.files += u64::from(copied?),
             }
         }
-        for removed in copy.batch(batch)?.into_iter().filter(|file| complete && !files.contains(file)) {
+        for removed in copy.batch(batch)?.into_iter().filter(|file| removes && complete && !files.contains(file)) {
             copy.remove(removed)?;
             done.removed += 1;
         }
@@ -117,20 +139,7 @@ async fn copy_file(
     Err(cut())
 }
 
-/// Copies files to the directory of a node that was never started. The node passes them on to the other nodes.
-pub(crate) fn restore_files(from: &Path, data_dir: &Path) -> io::Result<u64> {
-    let mut files = 0;
-    let to = data_dir.join("files");
-    std::fs::create_dir_all(&to)?;
-    for batch in std::fs::read_dir(from)? {
-        let batch = batch?;
-        let target = to.join(batch.file_name());
-        std::fs::create_dir_all(&target)?;
-        for file in std::fs::read_dir(batch.path())? {
-            let file = file?;
-            std::fs::copy(file.path(), target.join(file.file_name()))?;
-            files += u64::from(file.path().extension().is_some_and(|end| end == "about"));
-        }
-    }
-    Ok(files)
+pub(super) fn copy_synced(from: &Path, to: &Path) -> io::Result<()> {
+    std::fs::copy(from, to)?;
+    std::fs::File::open(to)?.sync_all()
 }

@@ -1,23 +1,40 @@
 //! Backups of a cluster, and clusters made from them. [`storage::backup`] defines the format. [`create()`] copies the
 //! shards of running nodes, [`restore()`] creates the directory of a new cluster like `campanile cluster init`, and
-//! [`drill()`] tests that a backup can be restored. [`back_up()`] makes a backup with files, keys and settings every night.
+//! [`drill()`] tests that a backup can be restored. [`back_up()`] makes a backup with files, keys and settings every night,
+//! and [`check()`] says what a restore would get from it.
 
 mod audit_logs;
+mod catalog;
+mod check;
 mod create;
 mod cut;
 mod drill;
+mod error;
 mod files;
 mod keep;
+mod layout;
+mod manifest;
+mod needed;
 mod nightly;
+mod nightly_files;
+mod reserve;
 mod restore;
+mod rotation;
 mod settings;
-mod whole;
+mod stored_files;
+#[cfg(test)]
+mod tests;
+mod user_keys;
+mod waiting;
 
-pub(crate) use create::{CreateError, CreateProgress, CreatedBackup, create};
+pub(crate) use catalog::{Catalog, FoundBackup};
+pub(crate) use check::{BackupDamage, CheckOptions, CheckedBackup, check};
+pub(crate) use create::{CreateError, CreateOptions, CreateProgress, CreatedBackup, create};
 pub(crate) use drill::{DrillError, DrillOptions, Interrupt, OpenedFiles, Proof, drill};
-pub(crate) use files::{MirrorError, Mirrored, mirror, restore_files};
+pub(crate) use error::NightlyError;
+pub(crate) use files::{MirrorError, MirrorOptions, Mirrored, mirror};
 pub(crate) use keep::KeepRule;
-pub(crate) use nightly::{NightlyBackup, NightlyError, NightlyOptions, back_up};
+pub(crate) use nightly::{NightlyBackup, NightlyOptions, back_up};
 pub(crate) use restore::{BackupRestoreError, Gaps, RestoreOptions, RestoredCluster, restore};
+pub(crate) use rotation::{Rotation, prune};
 pub(crate) use settings::{OUTSIDE, RestoredSettings, move_config};
-pub(crate) use whole::{BackupParts, newest_of_each_cluster};

@@ -21,6 +21,7 @@ use cluster::{RestoredShard, RestoredView};
 use storage::backup::{Backup, BackupError, BackupGap, Staging};
 use storage::vault::VaultContents;
 use storage::{Engine, OpenError, SnapshotChunk, StorageError, WordSealer, hex};
+use uuid::Uuid;
 
 use node_base::config::{ConfigError, NodeConfig, SecretError};
 use node_control::init::{self, AppOrigin, ClusterLayout, Created, InitError, InitOptions, Origin};
@@ -29,6 +30,7 @@ use node_control::saved_settings::SavedSettings;
 
 use super::audit_logs::restore_logs;
 use super::settings::{RestoredSettings, restore_settings};
+use super::stored_files::FileDirectory;
 
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum BackupRestoreError {
@@ -56,6 +58,8 @@ pub(crate) enum BackupRestoreError {
     Read(#[from] StorageError),
     #[error("cannot write the settings")]
     Settings(#[source] std::io::Error),
+    #[error("cannot copy the files of messages")]
+    Files(#[source] std::io::Error),
     #[error("the system gives no random bytes")]
     Random(#[from] getrandom::Error),
     #[error("interrupted")]
@@ -76,6 +80,8 @@ pub(crate) struct RestoreOptions {
     pub(crate) new_app_keys: bool,
     /// The settings of the old nodes, if the backup has them.
     pub(crate) settings: Option<Arc<SavedSettings>>,
+    /// Files of messages, and their directory. The first node gets them, and passes them on.
+    pub(crate) files: Option<(FileDirectory, BTreeSet<Uuid>)>,
     /// The old cluster does not run any more, so the new one may reach the same people and systems.
     pub(crate) old_is_gone: bool,
 }
@@ -161,6 +167,16 @@ pub(crate) fn restore(
     for config in &configs {
         restore_logs(backup, &meta, &NodeConfig::load(config)?.audit_dir())?;
     }
+    if let Some((from, files)) = &options.files {
+        let to = FileDirectory(NodeConfig::load(&configs[0])?.node.data_dir.join("files"));
+        for file in files {
+            if interrupted.load(Ordering::Relaxed) {
+                return Err(BackupRestoreError::Interrupted);
+            }
+            to.take(from, *file, false).map_err(BackupRestoreError::Files)?;
+        }
+        to.sync().map_err(BackupRestoreError::Files)?;
+    }
     let settings = options.settings.as_ref().map(|saved| restore_settings(saved, &configs, options.old_is_gone));
     let settings = settings.transpose().map_err(BackupRestoreError::Settings)?;
     staging.commit()?;
@@ -202,6 +218,11 @@ fn metadata(backup: &Backup) -> Result<MemoryState, BackupRestoreError> {
         }
     }
     Ok(meta)
+}
+
+/// Returns the user keys without those that were destroyed before the backup. Fails if they are too old for it.
+pub(super) fn current_keys(backup: &Backup, vault: VaultContents) -> Result<VaultContents, BackupRestoreError> {
+    Ok(destroy_erased_keys(&metadata(backup)?, vault)?.0)
 }
 
 /// Removes the keys that the backup's ledger lists as destroyed, and returns their number. Erased data stays unreadable

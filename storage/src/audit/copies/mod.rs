@@ -58,7 +58,9 @@ fn names_in(dir: &Path) -> io::Result<Vec<String>> {
 pub fn read_piece(dir: &Path, path: &str, offset: u64, end: u64) -> io::Result<Bytes> {
     plan::parse(path).ok_or_else(|| invalid(path))?;
     let mut bytes = vec![0; end.saturating_sub(offset).min(AUDIT_PIECE_BYTES as u64) as usize];
-    File::open(dir.join(path))?.read_exact_at(&mut bytes, offset)?;
+    let path = dir.join(path);
+    let read = File::open(&path).and_then(|file| file.read_exact_at(&mut bytes, offset));
+    read.map_err(|error| io::Error::new(error.kind(), format!("{}: {error}", path.display())))?;
     Ok(bytes.into())
 }
 

@@ -244,3 +244,31 @@ fn an_unchanged_audit_file_is_reused_and_an_unknown_one_is_asked_for() {
     Backup::open(&node.path("backup"), &key()).unwrap().read_audit_logs(keep).unwrap();
     assert_eq!(found, [piece]);
 }
+
+#[test]
+fn only_the_chosen_entries_are_followed_and_a_damaged_range_becomes_gaps() {
+    let mut node = BackedUpNode::new("bob", 100);
+    node.back_up("first", BackupReuse::Nothing);
+    node.talk("bob", 101..104);
+    node.back_up("second", BackupReuse::Base(&node.path("first")));
+    let dir = node.path("second");
+    let mut backup = Backup::open(&dir, &key()).unwrap();
+    let mut indexes = Vec::new();
+    let entries = crate::backup::EntrySelection { from: 102, earlier: [7].into() };
+    let note = |found: crate::backup::FoundMessage<'_>| {
+        indexes.push(found.log_index);
+        true
+    };
+    backup.follow_entries(SHARD, &entries, note).unwrap();
+    assert_eq!(indexes, [7, 102, 103]);
+
+    let parts = backup.manifest.parts.clone();
+    let [state, log] = [&parts[0], parts.last().unwrap()].map(|part| part.chunks[0].file(0));
+    let damage = |file: &str| crate::backup::FileDamage { file: file.to_owned(), what: String::new() };
+    std::fs::remove_file(dir.join(&log)).unwrap();
+    assert!(backup.leave_out(&damage(&log)) && !backup.leave_out(&damage(&state)));
+    let range = parts.last().unwrap().log.clone().unwrap();
+    let verified = backup.verify().unwrap();
+    assert!(verified.gaps[&SHARD].iter().map(|gap| gap.log_index).eq(range.first..=range.last), "{verified:?}");
+    assert_eq!((verified.messages, verified.damages), (range.first - 1, Vec::new()));
+}

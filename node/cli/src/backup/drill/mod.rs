@@ -3,13 +3,11 @@
 //!
 //! - `scratch`: the temporary directory. `said`: the messages in the backup. `reading`: the messages in the cluster.
 //! - `files`: the files of messages, which are copied separately from backups.
-//! - `waiting`: scheduled messages and reminders.
 
 mod files;
 mod reading;
 mod said;
 mod scratch;
-mod waiting;
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -18,12 +16,13 @@ use std::time::{Duration, Instant};
 
 use chat::ids::{NodeId, ShardId};
 use storage::backup::{Backup, BackupError};
-use storage::vault::{SealedFiles, Vault, VaultContents};
-use storage::{BodySealer, NodeKey, Texts};
+use storage::vault::{Vault, VaultContents};
+use storage::{BodySealer, Texts};
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::task::JoinHandle;
 
 use super::audit_logs::verify_restored_logs;
+use super::waiting::WaitingItems;
 use super::{BackupRestoreError, Gaps, RestoreOptions, restore};
 use files::FilesCopy;
 pub(crate) use files::OpenedFiles;
@@ -34,7 +33,6 @@ use node_control::local::{LocalCluster, LocalError};
 use reading::DrillReader;
 use said::ConversationSample;
 use scratch::ScratchDirectory;
-use waiting::DrilledItems;
 
 /// A start may have to read the last checkpoint of every shard.
 const READY: Duration = Duration::from_secs(600);
@@ -57,8 +55,6 @@ pub(crate) enum DrillError {
     Keys(#[from] SecretError),
     #[error("cannot use the restored configuration")]
     Config(#[from] ConfigError),
-    #[error("cannot write the user keys to {}", path.display())]
-    Vault { path: PathBuf, source: std::io::Error },
     #[error("there is no copy of files in {}", path.display())]
     Files { path: PathBuf, source: std::io::Error },
     #[error("cannot find the path of this program")]
@@ -166,7 +162,7 @@ pub(crate) async fn drill(
     let init = InitOptions::local(&dir, options.nodes, backup.manifest().shards, port);
     // All apps get new keys, so that the drill can read as their backends do.
     let vault = options.vault.clone();
-    let wanted = RestoreOptions { vault, init, new_app_keys: true, settings: None, old_is_gone: false };
+    let wanted = RestoreOptions { vault, init, new_app_keys: true, settings: None, files: None, old_is_gone: false };
     let flag = interrupt.flag();
     // Always awaited: it checks the flag itself, and writes into the directory that is removed.
     let restoring = tokio::task::spawn_blocking(move || {
@@ -232,7 +228,8 @@ async fn check_restored(
         proof.differences.extend(compared.divergent().into_iter().map(differs));
         proof.differences.extend(compared.silent().into_iter().map(is_silent));
     }
-    let vault = open_vault(&cluster, dir)?;
+    let config = cluster.config(1)?;
+    let vault = Vault::for_reading(config.vault_contents(&config.load_keys()?)?);
     let sealer = BodySealer::new(vault.clone());
     let reader = DrillReader::new(&cluster).await?;
     for (number, shard) in (0..).zip(shards) {
@@ -246,7 +243,7 @@ async fn check_restored(
         let files = files.clone();
         let sample = move || {
             let sample = ConversationSample::of(&backup, shard, &sealer, limit, &interrupted)?;
-            let mut waiting = DrilledItems::of(&backup, shard, &texts, &interrupted)?;
+            let mut waiting = WaitingItems::of(&backup, shard, &texts)?;
             let mut keys = sample.files();
             keys.append(&mut waiting.files);
             let opened = files.map(|copy| copy.read(&keys, &interrupted));
@@ -267,16 +264,6 @@ async fn check_restored(
     proof.read_in = begun.elapsed();
     on_step("read");
     Ok(())
-}
-
-/// Opens a vault with the user keys of the restored cluster, so that this process can decrypt the backup.
-fn open_vault(cluster: &LocalCluster, dir: &Path) -> Result<Vault, DrillError> {
-    let config = cluster.config(1)?;
-    let contents = config.vault_contents(&config.load_keys()?)?;
-    let path = dir.join("people");
-    let failed = |source| DrillError::Vault { path: path.clone(), source };
-    std::fs::create_dir(&path).map_err(failed)?;
-    Vault::create(&path, Box::new(SealedFiles::new(&path, &NodeKey::generate())), contents).map_err(failed)
 }
 
 #[cfg(test)]

@@ -1,8 +1,6 @@
-//! Checks that the scheduled messages and reminders of a backup can be decrypted, and finds their files. The digests
-//! show that the restored cluster has the same records.
+//! Checks that the scheduled messages and reminders of a backup can be decrypted, and finds their files.
 
 use std::collections::BTreeMap;
-use std::sync::atomic::{AtomicBool, Ordering};
 
 use chat::body::FileKey;
 use chat::ids::ShardId;
@@ -10,7 +8,7 @@ use chat::later::LaterStage;
 use chat::state::walk::parse_later_item;
 use serde::Deserialize;
 use storage::backup::{Backup, BackupError};
-use storage::{SnapshotChunk, TextKind, Texts};
+use storage::{TextKind, Texts};
 use uuid::Uuid;
 
 /// The fields of an item's sealed part that are needed here.
@@ -22,31 +20,18 @@ struct WaitingContent {
 
 /// The items of one shard that are still to be carried out.
 #[derive(Default)]
-pub(super) struct DrilledItems {
+pub(super) struct WaitingItems {
     pub(super) opened: usize,
     pub(super) with_files: u64,
     pub(super) files: BTreeMap<Uuid, FileKey>,
     pub(super) differences: Vec<String>,
 }
 
-impl DrilledItems {
-    /// Reads the state of a shard, unless it is `interrupted`. Blocks.
-    pub(super) fn of(
-        backup: &Backup,
-        shard: ShardId,
-        texts: &Texts,
-        interrupted: &AtomicBool,
-    ) -> Result<Self, BackupError> {
+impl WaitingItems {
+    /// Reads the state of a shard. Blocks.
+    pub(super) fn of(backup: &Backup, shard: ShardId, texts: &Texts) -> Result<Self, BackupError> {
         let mut items = Self::default();
-        let Some(mut reader) = backup.shard(shard) else { return Ok(items) };
-        while let Some(SnapshotChunk::State(pairs)) = reader.next_chunk()? {
-            if interrupted.load(Ordering::Relaxed) {
-                break;
-            }
-            for (key, value) in &pairs {
-                items.add(texts, key, value);
-            }
-        }
+        backup.read_current_state(shard, |key, value| items.add(texts, key, value))?;
         Ok(items)
     }
 

@@ -1,0 +1,114 @@
+//! Finds the files that the messages of a backup have. Only the sealed bodies name them, so this needs the user keys.
+
+use std::collections::{BTreeMap, BTreeSet, HashMap};
+
+use chat::body::files_of;
+use chat::event::BodyKind;
+use chat::ids::{AppId, ClientMsgId, ConversationId, ShardId, UserId};
+use storage::backup::{Backup, BackupError, BackupManifest, EntrySelection, FoundMessage};
+use storage::vault::{Vault, VaultContents};
+use storage::{BodyContext, BodySealer};
+use uuid::Uuid;
+
+use super::manifest::FileUses;
+use super::waiting::WaitingItems;
+
+/// The files of a message, as its last edit has them.
+struct MessageFiles {
+    files: Vec<Uuid>,
+    seq: u64,
+    entry: (u16, u64),
+}
+
+/// Collects the files of messages, which come in the order of each shard's log.
+pub(super) struct NeededFiles {
+    sealer: BodySealer,
+    messages: HashMap<(AppId, ConversationId, UserId, ClientMsgId), MessageFiles>,
+    scheduled: BTreeSet<Uuid>,
+}
+
+impl NeededFiles {
+    pub(super) fn new(keys: VaultContents) -> Self {
+        Self { sealer: BodySealer::new(Vault::for_reading(keys)), messages: HashMap::new(), scheduled: BTreeSet::new() }
+    }
+
+    /// Reads the scheduled messages, and at least those in the selected entries of each shard.
+    fn of(backup: &Backup, keys: &VaultContents, select: impl Fn(u16) -> EntrySelection) -> Result<Self, BackupError> {
+        let mut needed = Self::new(keys.clone());
+        for shard in (0..=backup.manifest().shards).map(ShardId) {
+            backup.follow_entries(shard, &select(shard.0), |found| {
+                needed.add(shard, &found);
+                true
+            })?;
+        }
+        needed.add_scheduled(backup)?;
+        Ok(needed)
+    }
+
+    /// Reads all messages.
+    pub(super) fn of_all(backup: &Backup, keys: &VaultContents) -> Result<Self, BackupError> {
+        Self::of(backup, keys, |_| EntrySelection::default())
+    }
+
+    pub(super) fn add(&mut self, shard: ShardId, found: &FoundMessage<'_>) {
+        let FoundMessage { app, conversation, author, client_msg_id, body, .. } = *found;
+        if body.kind != BodyKind::File {
+            return;
+        }
+        // Nobody can get the files of a body whose key was destroyed.
+        let plain = self.sealer.open(&BodyContext { app, conversation, author, client_msg_id }, body).ok();
+        let files = plain.and_then(|plain| files_of(&plain).ok()).into_iter().flatten().map(|file| file.id).collect();
+        let message = (app.clone(), conversation.clone(), author.clone(), found.original);
+        let seq = self.messages.get(&message).filter(|_| found.is_edit).map_or(found.seq, |original| original.seq);
+        self.messages.insert(message, MessageFiles { files, seq, entry: (shard.0, found.log_index) });
+    }
+
+    pub(super) fn add_scheduled(&mut self, backup: &Backup) -> Result<(), BackupError> {
+        for shard in (0..=backup.manifest().shards).map(ShardId) {
+            self.scheduled.extend(WaitingItems::of(backup, shard, &self.sealer.texts())?.files.into_keys());
+        }
+        Ok(())
+    }
+
+    pub(super) fn uses(&self) -> FileUses {
+        let mut uses: FileUses = self.scheduled.iter().map(|file| (*file, BTreeSet::new())).collect();
+        for message in self.messages.values() {
+            message.files.iter().for_each(|file| _ = uses.entry(*file).or_default().insert(message.entry));
+        }
+        uses
+    }
+
+    /// Returns the needed files that are not there, each with a message that has it.
+    pub(super) fn missing(&self, is_there: impl Fn(&Uuid) -> bool) -> BTreeMap<Uuid, String> {
+        let scheduled = self.scheduled.iter().filter(|file| !is_there(file));
+        let mut missing: BTreeMap<_, _> = scheduled.map(|file| (*file, "a scheduled message".to_owned())).collect();
+        for ((app, conversation, ..), MessageFiles { files, seq, .. }) in &self.messages {
+            let files = files.iter().filter(|file| !is_there(file));
+            missing.extend(files.map(|file| (*file, format!("app {app}, {conversation}: seq {seq}"))));
+        }
+        missing
+    }
+}
+
+/// Brings the uses of an earlier backup up to date. It reads only newer messages, and those of files that are no longer
+/// there. The result may have too many files, because it can miss an edit.
+pub(super) fn update_uses(
+    backup: &Backup,
+    keys: &VaultContents,
+    (earlier, mut uses): (&BackupManifest, FileUses),
+    is_there: impl Fn(&Uuid) -> bool,
+) -> Result<FileUses, BackupError> {
+    let doubtful: Vec<(u16, u64)> =
+        uses.extract_if(.., |file, _| !is_there(file)).flat_map(|(_, entries)| entries).collect();
+    let select = |shard: u16| {
+        let index = |manifest: &BackupManifest| manifest.cuts.get(usize::from(shard)).map_or(0, |cut| cut.index);
+        // A log that has become shorter was set back, and has other entries now.
+        let from = if index(earlier) <= index(backup.manifest()) { index(earlier) + 1 } else { 0 };
+        let earlier = doubtful.iter().filter(|(of, _)| *of == shard).map(|(_, index)| *index).collect();
+        EntrySelection { from, earlier }
+    };
+    for (file, entries) in NeededFiles::of(backup, keys, select)?.uses() {
+        uses.entry(file).or_default().extend(entries);
+    }
+    Ok(uses)
+}

@@ -1,0 +1,30 @@
+//! Ends a backup before it takes the disk space that a node on the same volume needs.
+
+use std::os::unix::fs::MetadataExt;
+use std::path::Path;
+use std::time::Duration;
+
+use node_base::config::NodeConfig;
+use rustix::fs::statvfs;
+
+use super::catalog::directories_in;
+use super::error::NightlyError;
+
+const LOOK_EVERY: Duration = Duration::from_millis(5);
+/// More than a backup writes between two looks.
+const MARGIN_BYTES: u64 = 64 << 20;
+
+/// Returns when the free space in `dir` comes near `[storage] stop_below`, and never on another volume than the node's.
+pub(super) async fn reached(dir: &Path, config: &NodeConfig) -> NightlyError {
+    let volume = |path: &Path| path.metadata().ok().map(|metadata| metadata.dev());
+    let data_dir = &config.node.data_dir;
+    let mut of_node = directories_in(data_dir).into_iter().flatten().chain([data_dir.clone()]);
+    if !of_node.any(|path| volume(&path) == volume(dir)) {
+        return std::future::pending().await;
+    }
+    let bytes = config.storage.stop_below_bytes.saturating_add(MARGIN_BYTES);
+    while !statvfs(dir).is_ok_and(|space| space.f_bavail.saturating_mul(space.f_frsize) < bytes) {
+        tokio::time::sleep(LOOK_EVERY).await;
+    }
+    NightlyError::Reserve { dir: dir.to_owned(), bytes }
+}
