@@ -123,6 +123,7 @@ mkdir -m 700 backups
 follow operate/monitor 4
 follow operate/disk 1
 follow operate/backup
+follow operate/backup-damage
 follow operate/restore 1
 [ "$WHOLE" = 1 ] || exit 0
 
