@@ -198,7 +198,12 @@ task("who logged in is found, and a correction is answered", async (desk) => {
 
   await go(page, "People");
   const request = page.locator("tr", { hasText: "I am called Carola" });
+  // The present name comes late, and would overwrite what is typed meanwhile.
+  const asked = new Promise((resolve) => page.route("**/person", resolve, { times: 1 }));
   const correction = await unfold(request, "Correct it");
+  const held = await asked;
+  assert.ok(await correction.locator("input[name=name]").isDisabled());
+  await held.fallback();
   await correction.getByLabel(say("What {user} reads", { user: "carol" })).fill("It is Carola now");
   await submit(correction, { Name: "Carola Ñuñez" }, "Correct it and answer");
   await request.waitFor({ state: "detached" });

@@ -113,6 +113,27 @@ export function deed({ verb, run, command: write, done, danger }, fields, then) 
 }
 
 /**
+ * Fills a form when its fold is opened. Until then the form takes no input, which the answer would overwrite.
+ * @param {HTMLDetailsElement} part @param {() => Promise<void>} fill
+ */
+export function fillWhenOpened(part, fill) {
+  const controls = [...part.querySelectorAll("input, textarea, button")];
+  for (const control of controls) control.toggleAttribute("disabled", true);
+  let isAsked = false;
+  part.addEventListener("toggle", async () => {
+    if (!part.open || isAsked) return;
+    isAsked = true;
+    try {
+      await fill();
+      for (const control of controls) control.toggleAttribute("disabled", false);
+    } catch (error) {
+      isAsked = false;
+      tell(error instanceof Error ? error.message : String(error));
+    }
+  });
+}
+
+/**
  * Folded away until the reader opens it.
  * @param {string} title @param {...Child} children
  */

@@ -2,7 +2,7 @@
 
 import { ask, get, save } from "../api.js";
 import { make, section } from "../dom.js";
-import { deed, field, fold, oneEffect } from "../forms.js";
+import { deed, field, fillWhenOpened, fold, oneEffect } from "../forms.js";
 import { language, languageName, t, time } from "../words.js";
 
 /** Lines where an officer has to add words. @param {string[] | undefined} gaps @param {string} lang Of the text. */
@@ -62,11 +62,10 @@ export function reports(view, drafts, redraw) {
       open,
       form,
     );
-    part.addEventListener("toggle", async () => {
+    fillWhenOpened(part, async () => {
       const [head, text] = [subject, body].map(
         (label) => /** @type {HTMLInputElement} */ (label.querySelector("input, textarea")),
       );
-      if (!part.open || head.value) return;
       const draft = await get(`/incidents/${view.id}/drafts/${name}`);
       [head.value, text.value] = [draft.subject, draft.body];
       open.replaceChildren(missing(draft.gaps, lang));

@@ -2,7 +2,7 @@
 
 import { ask, get, may, part } from "../api.js";
 import { badge, make, table } from "../dom.js";
-import { deed, field, fold, quoted } from "../forms.js";
+import { deed, field, fillWhenOpened, fold, quoted } from "../forms.js";
 import { span, t } from "../words.js";
 import { personLink } from "./find.js";
 
@@ -81,8 +81,7 @@ function correct({ app, user, request }, redraw) {
     redraw,
   );
   const shown = fold(t("Correct it"), form);
-  shown.addEventListener("toggle", async () => {
-    if (!shown.open || known.name || known.mail) return;
+  fillWhenOpened(shown, async () => {
     const found = await get(`${at}/person`);
     known = { name: found.name ?? "", mail: found.mail_address ?? "" };
     [inputs[0].value, inputs[1].value] = [known.name, known.mail];
