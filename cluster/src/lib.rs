@@ -74,6 +74,6 @@ pub use peer::tls::{LiveCertificate, PeerTls};
 pub use peer::trust::{LiveAuthorities, PeerTlsError};
 pub use proposal::{Fence, ProposeError, ProposeReply, Proposed};
 pub use replica::ShardLeader;
-pub use restore::{RestoredShard, RestoredView, ShardRestoreError};
+pub use restore::{LostEvents, RestoredShard, RestoredView, ShardRestoreError, StoppedShard};
 pub use roster::Peer;
 pub use start_error::StartError;

@@ -65,6 +65,8 @@ pub(crate) struct AppliedEntry {
 /// The reason why an entry was not written.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum WriteRefused {
+    /// The entry needs damaged data, and was not appended.
+    Damaged,
     NotLeader {
         leader: Option<NodeId>,
     },
@@ -263,6 +265,7 @@ async fn propose(shard: ShardId, log: &impl EntryLog, batch: EntryBatch) -> Resu
             WriteRefused::LeaseExpired => return Err(ProposeError::NotLeader { leader: None }),
             WriteRefused::NotLeader { leader } => return Err(ProposeError::NotLeader { leader }),
             WriteRefused::Unknown => return Err(ProposeError::Unknown),
+            WriteRefused::Damaged => return Err(ProposeError::Unavailable),
             WriteRefused::Storage => return Err(ProposeError::Storage),
         }
     }

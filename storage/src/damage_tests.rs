@@ -435,7 +435,7 @@ fn a_scrub_finds_every_damaged_record_and_named_ones_are_written_again_from_memo
     found.sort();
     let meta = Damage::Meta;
     assert_eq!(found, [Damage::Log { index: 6 }, meta, meta, meta]);
-    assert_eq!(scrub(&engine, None), (4, vec![meta, meta]));
+    assert_eq!(scrub(&engine, None), (5, vec![meta, meta]));
 
     state.rewrite_meta().unwrap();
     engine.rewrite_engine_records().unwrap();

@@ -73,6 +73,7 @@ pub(crate) mod meta {
     pub(crate) const INSTALLING: &str = "installing";
     pub(crate) const LEAVING: &str = "leaving";
     pub(crate) const WAL: &str = "wal";
+    pub(crate) const SYNCED: &str = "synced";
     pub(crate) const LIVE: &str = "live";
     pub(crate) const SHARDS: &str = "shards";
     pub(crate) const FRESH: &str = "fresh";

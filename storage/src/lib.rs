@@ -44,6 +44,7 @@ pub use engine::{Compacted, DirectoryIdentity, Engine, EngineOptions, EngineStat
 pub use error::{CompactError, Damage, DiskFault, OpenError, SealError, StorageError};
 pub use format::DirectoryFormat;
 pub use history::log::SegmentCursor;
+pub use history::{Change, KeyRange};
 pub use key::hex;
 pub use limits::{
     AUDIT_BLOB_BYTES, AUDIT_KEY_MS, AUDIT_NOTE_BYTES, AUDIT_SILENCE_MS, AUDIT_SKELETON_BYTES, BACKUP_FRAME_BYTES,
@@ -58,7 +59,7 @@ pub use shard::{
     Collected, FrozenState, LogStore, PinnedShard, RecordReceiver, ReplacedState, SegmentSizes, ShardCopy, ShardCut,
     ShardRemoval, Snapshot, SnapshotSource, StagedState, StateDigest, StateStore,
 };
-pub use shard::{LayerFrame, LayerRequest, LayeredCopy};
+pub use shard::{DamagedSegment, HistoryPage, LayerFrame, LayerRequest, LayeredCopy, MendedSegment};
 pub use spool::{Scratch, ScratchWriter, SpoolReader, SpoolWriter, Spools};
 pub use writer::{FailureHook, OnDurable};
 

@@ -144,6 +144,8 @@ pub(crate) const CHECKPOINT_BYTES: usize = 4 * 1024 * 1024;
 pub(crate) const EARLY_CHECKPOINT_RECORDS: usize = 192;
 /// Bytes of one shard's recently read or written state that are kept in memory.
 pub(crate) const STATE_CACHE_BYTES: usize = 2 * 1024 * 1024;
+/// Memory for a shard's last changes that are in sled already. A replica that has stopped at damage asks for them.
+pub(crate) const KEPT_CHANGES_BYTES: usize = 256 * 1024;
 /// Bytes of applied state without a checkpoint at which `apply` waits.
 pub(crate) const MEMTABLE_BYTES: usize = 64 * 1024 * 1024;
 

@@ -54,6 +54,13 @@ pub struct AppliedPosition {
     pub membership: Bytes,
 }
 
+impl AppliedPosition {
+    /// The index of the entry, or 0 before the first one.
+    pub fn index(&self) -> u64 {
+        self.position.map_or(0, |position| position.index)
+    }
+}
+
 /// The id of a snapshot and the entry up to which it was applied.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SnapshotMeta {

@@ -6,6 +6,7 @@ mod kill;
 #[allow(dead_code, reason = "only `sample` is used here")]
 #[path = "../../chat/src/mangled.rs"]
 mod mangled;
+mod mending;
 mod model;
 mod segments;
 mod snapshot;

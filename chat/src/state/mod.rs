@@ -30,6 +30,7 @@ mod privacy;
 pub mod query;
 pub mod record;
 mod roster;
+pub mod salvage;
 mod sequence;
 mod threads;
 mod users;

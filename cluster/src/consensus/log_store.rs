@@ -4,11 +4,13 @@ use std::fmt::Debug;
 use std::io;
 use std::ops::{Bound, RangeBounds};
 use std::sync::Arc;
+use std::time::Duration;
 
 use chat::codec::{self, Kind};
+use chat::limits::REPAIR_RETRY_MS;
 use openraft::OptionalSend;
 use openraft::storage::{IOFlushed, LogState, RaftLogReader, RaftLogStorage};
-use storage::{LogPosition, LogStore};
+use storage::{LogPosition, LogStore, StorageError};
 
 use super::types::{LogId, RaftEntry, Types, Vote, entry_of, io_error, log_id_of, position_of, record_of};
 use crate::integrity::LogRepair;
@@ -30,12 +32,24 @@ impl RaftLogStore {
         Self { log, log_repair: repair, forgets_committed }
     }
 
-    /// Repairs a damaged record from the other members first, because openraft stops after an error here.
-    async fn read(&self, from: u64, to: u64, max_bytes: usize) -> io::Result<Vec<RaftEntry>> {
+    /// Repairs a damaged record from the other members first. If that fails while consensus runs, the inner error is
+    /// returned, because openraft stops after an outer one.
+    async fn read(&self, from: u64, to: u64, max_bytes: usize) -> io::Result<Result<Vec<RaftEntry>, StorageError>> {
         loop {
-            match self.log.read(from, to, max_bytes) {
-                Ok(records) => return records.iter().map(|record| entry_of(record).map_err(io_error)).collect(),
-                Err(error) => self.log_repair.repair_after(error).await.map_err(io_error)?,
+            let error = match self.log.read(from, to, max_bytes) {
+                Ok(records) => {
+                    return records
+                        .iter()
+                        .map(|record| entry_of(record).map_err(io_error))
+                        .collect::<Result<_, _>>()
+                        .map(Ok);
+                }
+                Err(error) => error,
+            };
+            match self.log_repair.repair_after(error.clone()).await {
+                Ok(()) => {}
+                Err(_) if error.damage().is_some() && self.log_repair.health().is_running() => return Ok(Err(error)),
+                Err(error) => return Err(io_error(error)),
             }
         }
     }
@@ -56,11 +70,22 @@ impl RaftLogReader<Types> for RaftLogStore {
             Bound::Excluded(index) => *index,
             Bound::Unbounded => u64::MAX,
         };
-        self.read(from, to, usize::MAX).await
+        loop {
+            match self.read(from, to, usize::MAX).await? {
+                Ok(entries) => return Ok(entries),
+                Err(error) => self.log_repair.health().wait_readable(error).await.map_err(io_error)?,
+            }
+        }
     }
 
     async fn limited_get_log_entries(&mut self, start: u64, end: u64) -> Result<Vec<RaftEntry>, io::Error> {
-        self.read(start, end, READ_BYTES).await
+        // Only replication reads this way, and takes no entries for a heartbeat. It must not wait for long, because
+        // openraft waits for it when the members change.
+        let read = self.read(start, end, READ_BYTES).await?;
+        if read.is_err() {
+            tokio::time::sleep(Duration::from_millis(REPAIR_RETRY_MS)).await;
+        }
+        Ok(read.unwrap_or_default())
     }
 
     async fn read_vote(&mut self) -> Result<Option<Vote>, io::Error> {
@@ -123,7 +148,7 @@ impl RaftLogStorage<Types> for RaftLogStore {
             .into_iter()
             .map(|entry| record_of(entry).map(Arc::new).map_err(io_error))
             .collect::<Result<Vec<_>, _>>()?;
-        let durable = Box::new(move |result: Result<(), storage::StorageError>| {
+        let durable = Box::new(move |result: Result<(), StorageError>| {
             callback.io_completed(result.map_err(io_error));
         });
         if self.log.would_wait() {
@@ -158,7 +183,7 @@ impl RaftLogStorage<Types> for RaftLogStore {
 }
 
 pub(crate) async fn blocking<T: Send + 'static>(
-    work: impl FnOnce() -> Result<T, storage::StorageError> + Send + 'static,
+    work: impl FnOnce() -> Result<T, StorageError> + Send + 'static,
 ) -> Result<T, io::Error> {
     tokio::task::spawn_blocking(work).await.map_err(io::Error::other)?.map_err(io_error)
 }

@@ -14,12 +14,13 @@ use openraft::raft::{
     AppendEntriesRequest, AppendEntriesResponse, SnapshotResponse, StreamAppendResult, TransferLeaderRequest,
     TransferLeaderResponse, VoteRequest, VoteResponse,
 };
-use storage::SnapshotChunk;
+use storage::{SnapshotChunk, StorageError};
 
 use super::copies::ShardCopies;
 use super::patience::SnapshotTimeouts;
 use super::state_machine::{RaftSnapshot, SnapshotData};
-use super::types::{Types, Vote, io_error, log_id_of, position_of, record_of, stored_members_to_bytes};
+use super::types::{Types, Vote, log_id_of, position_of, record_of, stored_members_to_bytes};
+use crate::integrity::Health;
 use crate::peer::PEER_TIMEOUT;
 use crate::peer::connection::CallError;
 use crate::peer::message::{Append, AppendOutcome, PeerFailure, PeerRequest, Response, VoteRecord};
@@ -30,11 +31,17 @@ pub(crate) struct ShardNetwork {
     shard: ShardId,
     peers: Arc<PeerPool>,
     shard_copies: Arc<ShardCopies>,
+    health: Arc<Health>,
 }
 
 impl ShardNetwork {
-    pub(crate) fn new(shard: ShardId, peers: Arc<PeerPool>, shard_copies: Arc<ShardCopies>) -> Self {
-        Self { shard, peers, shard_copies }
+    pub(crate) fn new(
+        shard: ShardId,
+        peers: Arc<PeerPool>,
+        shard_copies: Arc<ShardCopies>,
+        health: Arc<Health>,
+    ) -> Self {
+        Self { shard, peers, shard_copies, health }
     }
 }
 
@@ -42,7 +49,8 @@ impl RaftNetworkFactory<Types> for ShardNetwork {
     type Network = PeerClient;
 
     async fn new_client(&mut self, target: NodeId, _node: &openraft::EmptyNode) -> PeerClient {
-        PeerClient { shard: self.shard, target, peers: self.peers.clone(), shard_copies: self.shard_copies.clone() }
+        let Self { shard, peers, shard_copies, health } = self.clone();
+        PeerClient { shard, target, peers, shard_copies, health }
     }
 }
 
@@ -53,9 +61,21 @@ pub(crate) struct PeerClient {
     /// Looked up for each call, because a peer may get another address.
     peers: Arc<PeerPool>,
     shard_copies: Arc<ShardCopies>,
+    health: Arc<Health>,
 }
 
 type RpcError = RPCError<Types>;
+
+/// Longest wait for a repair before a copy that has met damage begins again.
+const REPAIR_WAIT: Duration = Duration::from_secs(600);
+
+#[derive(Debug, thiserror::Error)]
+enum CopyError {
+    #[error(transparent)]
+    Storage(StorageError),
+    #[error(transparent)]
+    Peer(#[from] RpcError),
+}
 
 fn rpc_error(error: CallError) -> RpcError {
     match error {
@@ -113,16 +133,38 @@ impl PeerClient {
         }
     }
 
+    /// Sends a copy, and notes for operators why it has failed.
+    async fn copy_shard(&self, vote: &Vote, snapshot: RaftSnapshot) -> Result<SnapshotResponse<Types>, RpcError> {
+        match self.send_snapshot(vote, snapshot).await {
+            Ok(response) => {
+                self.health.copy_completed(self.target);
+                Ok(response)
+            }
+            // The node is away or busy.
+            Err(CopyError::Peer(error @ RPCError::Unreachable(_))) => Err(error),
+            Err(CopyError::Peer(error)) => {
+                self.health.copy_failed(self.target, error.to_string(), false);
+                Err(error)
+            }
+            Err(CopyError::Storage(error)) => {
+                self.health.copy_failed(self.target, error.to_string(), error.damage().is_some());
+                if let Some(damage) = error.damage() {
+                    let _ = tokio::time::timeout(REPAIR_WAIT, self.health.wait_gone(damage)).await;
+                }
+                Err(RPCError::Network(NetworkError::new(&error)))
+            }
+        }
+    }
+
     async fn send_snapshot(
         &self,
         vote: &Vote,
         mut snapshot: RaftSnapshot,
-    ) -> Result<SnapshotResponse<Types>, RpcError> {
-        let storage_error = |error: std::io::Error| RPCError::Network(NetworkError::new(&error));
+    ) -> Result<SnapshotResponse<Types>, CopyError> {
         let applied = storage::AppliedPosition {
             position: snapshot.meta.last_log_id.as_ref().map(position_of),
             membership: stored_members_to_bytes(&snapshot.meta.last_membership)
-                .map_err(|e| storage_error(io_error(e)))?,
+                .map_err(|error| RpcError::Network(NetworkError::new(&error)))?,
         };
         let id = snapshot.snapshot.meta().id.clone();
         let copy = self
@@ -134,7 +176,7 @@ impl PeerClient {
         // peer that is not connected.
         match self.try_call(PeerRequest::Holds { shard: self.shard }, PEER_TIMEOUT).await {
             Ok(Response::Failed(PeerFailure::Overloaded)) => {
-                return Err(retry_later("the peer is receiving a copy of another shard"));
+                return Err(retry_later("the peer is receiving a copy of another shard").into());
             }
             answer => {
                 if let Response::Holds(Some(index)) = check_response(answer)? {
@@ -156,9 +198,9 @@ impl PeerClient {
             let source = snapshot.snapshot;
             let (source, chunk) = tokio::task::spawn_blocking(move || next_chunk(source))
                 .await
-                .map_err(|error| storage_error(std::io::Error::other(error)))?;
+                .map_err(|_| CopyError::Storage(StorageError::Closed))?;
             snapshot.snapshot = source;
-            match chunk.map_err(|error| storage_error(io_error(error)))? {
+            match chunk.map_err(CopyError::Storage)? {
                 Some(chunk) => {
                     let bytes = chunk.size_hint();
                     let sent =
@@ -175,7 +217,7 @@ impl PeerClient {
         let installed = timeouts.finish(|deadline| self.try_call(request(number, None), deadline));
         match check_response(installed.await)? {
             Response::Snapshot { vote } => Ok(SnapshotResponse::new(vote.into())),
-            _ => Err(unexpected("unexpected response to a snapshot")),
+            _ => Err(unexpected("unexpected response to a snapshot").into()),
         }
     }
 }
@@ -190,7 +232,7 @@ fn append_of(rpc: AppendEntriesRequest<Types>) -> Result<Append, NetworkError<Ty
     })
 }
 
-fn next_chunk(mut source: SnapshotData) -> (SnapshotData, Result<Option<SnapshotChunk>, storage::StorageError>) {
+fn next_chunk(mut source: SnapshotData) -> (SnapshotData, Result<Option<SnapshotChunk>, StorageError>) {
     let chunk = source.next();
     (source, chunk)
 }
@@ -259,7 +301,7 @@ impl RaftNetworkV2<Types> for PeerClient {
         _option: RPCOption,
     ) -> Result<SnapshotResponse<Types>, StreamingError<Types>> {
         tokio::select! {
-            sent = self.send_snapshot(&vote, snapshot) => sent.map_err(StreamingError::from),
+            sent = self.copy_shard(&vote, snapshot) => sent.map_err(StreamingError::from),
             closed = cancel => Err(StreamingError::Closed(closed)),
         }
     }
@@ -287,7 +329,7 @@ impl RaftNetworkV2<Types> for PeerClient {
 mod tests {
     use std::future::pending;
 
-    use storage::{AppliedPosition, SnapshotMeta, SnapshotSource, StorageError};
+    use storage::{AppliedPosition, SnapshotMeta, SnapshotSource};
 
     use super::super::state_machine::snapshot_meta;
     use super::*;
@@ -312,6 +354,7 @@ mod tests {
             target: 2,
             peers: Arc::new(PeerPool::empty()),
             shard_copies: Arc::new(ShardCopies::new(1)),
+            health: Arc::new(Health::new(ShardId(1), Arc::new(super::super::suite::NoFeed), Default::default())),
         };
         let applied = AppliedPosition::default();
         let meta = snapshot_meta(&applied).unwrap();

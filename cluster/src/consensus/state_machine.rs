@@ -51,6 +51,13 @@ impl View for ApplyView<'_> {
     }
 }
 
+/// True if the entry needs data that cannot be read. The caller holds the lock, so that the state is of one moment.
+pub(crate) fn meets_damage(state: &StateStore, entry: &[u8]) -> bool {
+    let index = state.applied().index() + 1;
+    let batch = codec::decode::<EntryBatch>(Kind::Entry, entry);
+    batch.is_ok_and(|batch| chat::state::apply(&ApplyView(state), index, &batch).is_err())
+}
+
 /// The reason why an entry was not applied.
 enum ApplyError {
     Storage(StorageError),
@@ -160,7 +167,7 @@ impl ShardStateMachine {
                 Err(ApplyError::Entry(error)) => return Err(io_error(error)),
                 Err(ApplyError::Storage(error)) => {
                     drop(gate);
-                    health.wait_rebuilt(error).await.map_err(io_error)?;
+                    health.wait_readable(error).await.map_err(io_error)?;
                 }
             }
         }
@@ -227,7 +234,7 @@ impl ShardStateMachine {
             self.state.checkpoint_early()?;
         }
         if is_comparison {
-            self.digests.make(index, self.state.freeze(), &self.health);
+            self.digests.make(index, self.state.freeze());
             self.state_source.start_copy(|| self.state.freeze(), &self.health);
         }
         if changes_roster {

@@ -16,7 +16,7 @@ use crate::callbacks::{AppliedEvents, ApplyListener};
 use crate::integrity::{Health, LogRepair, StateSource};
 use crate::peer::pool::PeerPool;
 
-struct NoFeed;
+pub(super) struct NoFeed;
 
 impl ApplyListener for NoFeed {
     fn applied(&self, _: ShardId, _: u64, _: AppliedEvents) {}

@@ -92,7 +92,7 @@ impl ClusterInner {
         let applied = metrics.last_applied.map_or(0, |id| id.index);
         let last = metrics.last_log_index.unwrap_or(0);
         let is_stalled = replica.commit_progress.is_stalled(Instant::now(), applied, last);
-        let takes_writes = self.disk_space.disk_space().may_lead() && !is_stalled;
+        let takes_writes = self.disk_space.disk_space().may_lead() && !is_stalled && !replica.health.is_stalled();
         Some(ActiveLeader { node: self.node, term: metrics.current_term, takes_writes })
     }
 

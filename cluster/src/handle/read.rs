@@ -129,7 +129,7 @@ impl Cluster {
         let Some(replica) = self.inner.readable_replica(shard) else {
             return Ok(self.entries(shard, &[log_index])?.pop().flatten());
         };
-        match replica.health.check(replica.log.get_near(log_index, cursor))? {
+        match replica.log.get_near(log_index, cursor)? {
             Some(record) => match &record.payload {
                 LogPayload::Batch(bytes) => Ok(Some(codec::decode(Kind::Entry, bytes)?)),
                 LogPayload::Blank | LogPayload::Membership(_) => Ok(None),
@@ -149,7 +149,7 @@ impl Cluster {
         let replica = self.inner.replica(shard).ok_or(ReplicaReadError::NoShard(shard))?;
         let state = replica.state.clone();
         let digest = tokio::task::spawn_blocking(move || state.digest()).await;
-        let digest = replica.health.check(digest.map_err(|_| ReplicaReadError::NoShard(shard))?)?;
+        let digest = digest.map_err(|_| ReplicaReadError::NoShard(shard))??;
         let applied = digest.applied.map_or(0, |position| position.index);
         Ok(ShardDigest { shard, applied, digest: storage::hex(&digest.digest), records: digest.records })
     }

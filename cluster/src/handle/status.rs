@@ -80,6 +80,7 @@ impl ClusterStatus {
         let away: Vec<String> = away.collect();
         let has_leaders = self.stopped_shards().all(|shard| shard.leader.is_some());
         let cause = match (has_leaders, away.is_empty()) {
+            _ if self.stopped_shards().all(|shard| shard.integrity.stalled) => "stored data is damaged".to_owned(),
             (true, _) => "disks are nearly full, or do not answer".to_owned(),
             (false, true) => "a leader is being elected, or too few voters answer".to_owned(),
             (false, false) => format!("too few voters are reached; away: {}", away.join(", ")),
@@ -275,6 +276,8 @@ fn local_status(inner: &ClusterInner, replica: &Replica) -> ShardStatus {
     let members = replica.members();
     let metrics = replica.raft.metrics().borrow_watched().clone();
     let leader = inner.active_leader(replica.shard);
+    let purged = replica.log.bounds().purged.map_or(0, |position| position.index);
+    let needs_copy = |node| replica.progress().0.get(&node).is_some_and(|matched| *matched < purged);
     ShardStatus {
         shard: replica.shard,
         leader: leader.map(|leader| leader.node),
@@ -288,8 +291,8 @@ fn local_status(inner: &ClusterInner, replica: &Replica) -> ShardStatus {
         applied: replica.applied_index(),
         failed: metrics.running_state.err().map(|error| error.to_string()),
         diverged: replica.digests.diverged(),
-        integrity: replica.health.integrity(),
-        purged: replica.log.bounds().purged.map_or(0, |position| position.index),
+        integrity: Integrity { copy_failure: replica.health.copy_failure(needs_copy), ..replica.health.integrity() },
+        purged,
         snapshots: replica.health.snapshots.load(Ordering::Relaxed),
     }
 }

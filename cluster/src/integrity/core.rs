@@ -1,6 +1,7 @@
 //! Decisions about damaged data: the order of repairs, and which record or state of a peer may replace a damaged one.
 
 use std::collections::BTreeSet;
+use std::ops::Bound;
 
 use chat::limits::REPAIR_DAMAGES;
 use storage::{Damage, LogPosition, LogRecord};
@@ -21,8 +22,10 @@ pub(super) struct DamageRegistry {
     pub(super) last: Option<String>,
     /// The reason for the last failed attempt, until one succeeds.
     pub(super) last_failure: Option<String>,
-    /// True if the last failed attempt was for a log record.
-    pub(super) has_log_failed: bool,
+    /// No other node can help with it.
+    pub(super) is_hopeless: bool,
+    /// The damage of the last failed attempt.
+    failed: Option<Damage>,
 }
 
 impl DamageRegistry {
@@ -37,10 +40,26 @@ impl DamageRegistry {
         true
     }
 
-    /// Returns the damage to repair next. Log and state take turns after a failure, because each repair may need the other.
+    /// Returns the damage to repair next. After a failure, the log and each other damage take turns, because each repair
+    /// may need the other.
     pub(super) fn next(&self) -> Option<Damage> {
-        let other = self.pending.range(Damage::State..).next().filter(|_| self.has_log_failed);
-        other.or(self.pending.first()).copied()
+        let later = |failed| match failed {
+            Damage::Log { .. } => Damage::Log { index: u64::MAX },
+            other => other,
+        };
+        let turn = self
+            .failed
+            .and_then(|failed| self.pending.range((Bound::Excluded(later(failed)), Bound::Unbounded)).next());
+        turn.or(self.pending.first()).copied()
+    }
+
+    pub(super) fn has(&self, damage: Damage) -> bool {
+        self.pending.contains(&damage)
+    }
+
+    /// True if a command may need damaged data whose repair has failed.
+    pub(super) fn may_stall(&self) -> bool {
+        self.last_failure.is_some() && self.pending.last().is_some_and(|last| !matches!(last, Damage::Log { .. }))
     }
 
     pub(super) fn pending(&self) -> usize {
@@ -74,7 +93,9 @@ impl DamageRegistry {
     }
 
     /// Returns whether the reason is new.
-    pub(super) fn failed(&mut self, why: &str) -> bool {
+    pub(super) fn failed(&mut self, damage: Damage, why: &str, is_hopeless: bool) -> bool {
+        self.failed = Some(damage);
+        self.is_hopeless = is_hopeless;
         let is_news = self.last_failure.as_deref() != Some(why);
         self.last_failure = Some(why.to_owned());
         is_news

@@ -28,7 +28,7 @@ fn what_no_node_needs_is_counted_apart() {
         assert!(book.report(damage, String::new()));
     }
     assert_eq!((book.records(29), book.records(30)), (BTreeSet::from([3]), BTreeSet::from([3, 30])));
-    book.failed("no node has it");
+    book.failed(Damage::State, "no node has it", false);
     assert!(book.dropped(Damage::Log { index: 3 }));
     assert!(!book.dropped(Damage::Log { index: 3 }) && !book.repaired(Damage::Log { index: 3 }));
     assert_eq!((book.found, book.repaired, book.dropped, book.pending(), book.last_failure), (3, 0, 1, 2, None));
@@ -99,7 +99,9 @@ fn logs_are_looked_after_before_the_state_and_nothing_twice() {
     assert!(book.report(Damage::Log { index: 4 }, "log".to_owned()));
     assert!(!book.report(Damage::State, "state again".to_owned()));
     assert_eq!((book.found, book.next()), (2, Some(Damage::Log { index: 4 })));
-    assert!(book.failed("nobody") && !book.failed("nobody"));
+    let mut failed = || book.failed(Damage::Log { index: 4 }, "nobody", false);
+    assert!(failed() && !failed());
+    assert_eq!(book.next(), Some(Damage::State), "the other repair may be the one that helps");
     assert!(book.repaired(Damage::Log { index: 4 }) && !book.repaired(Damage::Log { index: 4 }));
     assert_eq!((book.next(), book.repaired, book.last_failure.is_none()), (Some(Damage::State), 1, true));
     for index in 0..2 * REPAIR_DAMAGES as u64 {

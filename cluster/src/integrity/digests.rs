@@ -30,10 +30,9 @@ pub(crate) struct Digests {
 
 impl Digests {
     /// Makes the digest of the state after entry `index`, in the background.
-    pub(crate) fn make(self: &Arc<Self>, index: u64, state: FrozenState, health: &Arc<Health>) {
+    pub(crate) fn make(self: &Arc<Self>, index: u64, state: FrozenState) {
         let digests = self.clone();
-        let health = health.clone();
-        tokio::task::spawn_blocking(move || match health.check(state.digest()) {
+        tokio::task::spawn_blocking(move || match state.digest() {
             Ok(Some(digest)) => digests.keep(index, digest),
             // Another state was installed, so there is no digest for this entry.
             Ok(None) => {}

@@ -1,14 +1,14 @@
 //! The known damage of a replica, and the tasks that wait for its repair.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
-use chat::ids::ShardId;
+use chat::ids::{NodeId, ShardId};
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
-use storage::{Damage, StorageError};
+use storage::{Damage, StateStore, StorageError};
 use tokio::sync::{Notify, watch};
 use tokio::time::{Instant, timeout};
 
@@ -37,6 +37,29 @@ pub struct Integrity {
     /// The reason for the last failed repair, which is retried.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub stuck: Option<String>,
+    /// No other node can repair it, so an operator has to.
+    #[serde(default)]
+    pub hopeless: bool,
+    /// A part of the database's file cannot be read.
+    #[serde(default)]
+    pub database_unreadable: bool,
+    /// The replica applies no entries, because the next one needs damaged data.
+    #[serde(default)]
+    pub stalled: bool,
+    /// The reason why the shard's copy for another node keeps failing.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub copy_failure: Option<String>,
+}
+
+/// The failures of copies for one node since its last complete one.
+struct FailedCopies {
+    count: u32,
+    why: String,
+}
+
+impl FailedCopies {
+    /// Fewer are usual when a node restarts.
+    const REPORTED: u32 = 3;
 }
 
 /// Limits the lines in the node's log, because one damaged segment has thousands of records.
@@ -67,8 +90,11 @@ pub(crate) struct Health {
     quarantined: AtomicBool,
     /// The replica is being removed from this node.
     is_removed: AtomicBool,
-    /// Consensus runs, and there are other members to repair from.
-    repairable: AtomicBool,
+    /// Consensus runs, and so do repairs.
+    is_running: AtomicBool,
+    /// The number of tasks that keep entries from being applied until a repair is done.
+    stalls: AtomicU64,
+    failed_copies: Mutex<BTreeMap<NodeId, FailedCopies>>,
     damage_found: Notify,
     /// Signals that damage was repaired or is no longer relevant.
     damage_handled: Notify,
@@ -90,7 +116,9 @@ impl Health {
             handled_lines: LineBudget::default(),
             quarantined: AtomicBool::new(false),
             is_removed: AtomicBool::new(false),
-            repairable: AtomicBool::new(false),
+            is_running: AtomicBool::new(false),
+            stalls: AtomicU64::new(0),
+            failed_copies: Mutex::default(),
             damage_found: Notify::new(),
             damage_handled: Notify::new(),
             rebuild_count: watch::Sender::new(0),
@@ -98,24 +126,38 @@ impl Health {
         }
     }
 
-    /// Sets whether there are other members to repair from. Called once consensus runs, and when members come or go.
-    pub(crate) fn set_has_peers(&self, has_peers: bool) {
-        if self.repairable.swap(has_peers, Ordering::AcqRel) != has_peers {
-            self.damage_found.notify_one();
-        }
+    /// From now on, storage reports all damage of the shard here, whoever has read it.
+    pub(crate) fn listen_to(self: &Arc<Self>, state: &StateStore) {
+        let health = Arc::downgrade(self);
+        state.on_damage(move |error| health.upgrade().iter().for_each(|health| health.report(error)));
+    }
+
+    pub(crate) fn mark_running(&self) {
+        self.is_running.store(true, Ordering::Release);
+    }
+
+    pub(crate) fn is_running(&self) -> bool {
+        self.is_running.load(Ordering::Acquire)
     }
 
     /// Records the damage that an error reports. Other errors are ignored.
     pub(crate) fn report(&self, error: &StorageError) {
         let Some(damage) = error.damage() else { return };
         let mut damages = self.damages.lock();
-        if damages.report(damage, error.to_string()) {
-            if error.lost_file().is_some_and(|file| !damages.lost_files.insert(file.to_owned())) {
-                damages.same_file += 1;
-            } else if self.found_lines.take() {
-                tracing::error!(event = "record_damaged", %error, "damaged record found: it is not served until it is repaired");
-            }
+        if !damages.report(damage, error.to_string()) {
+            return;
         }
+        if error.lost_file().is_some_and(|file| !damages.lost_files.insert(file.to_owned())) {
+            damages.same_file += 1;
+        } else if self.found_lines.take() {
+            tracing::error!(event = "record_damaged", %error, "damaged record found: it is not served until it is repaired");
+        }
+        self.damage_found.notify_one();
+    }
+
+    /// Ends the pause after a failed repair.
+    pub(crate) fn retry(&self) {
+        self.damages.lock().is_hopeless = false;
         self.damage_found.notify_one();
     }
 
@@ -145,7 +187,7 @@ impl Health {
         if self.is_quarantined() {
             return Err(StorageError::Quarantined { shard: self.shard });
         }
-        let found = self.check(read())?;
+        let found = read()?;
         // The result may come from a state that was emptied in the meantime.
         match self.is_removed.load(Ordering::Acquire) {
             true => Err(StorageError::Elsewhere { shard: self.shard }),
@@ -153,27 +195,46 @@ impl Health {
         }
     }
 
-    /// Returns the result unchanged, after recording the damage that it reports.
-    pub(crate) fn check<T>(&self, result: Result<T, StorageError>) -> Result<T, StorageError> {
-        if let Err(error) = &result {
-            self.report(error);
-        }
-        result
-    }
-
-    /// Waits until the state that caused `error` is rebuilt. The caller must not hold the lock that the rebuild needs.
+    /// Waits until the damage that keeps the next entry from being applied may be gone. The caller must not hold the lock
+    /// that a repair needs.
     ///
     /// # Errors
     ///
-    /// Returns the same error if it reports no damage of the state, or if there is no member to rebuild from.
-    pub(crate) async fn wait_rebuilt(&self, error: StorageError) -> Result<(), StorageError> {
-        let mut rebuilt = self.rebuild_count.subscribe();
-        self.report(&error);
-        if error.damage() != Some(Damage::State) || !self.repairable.load(Ordering::Acquire) {
-            return Err(error);
+    /// Returns the same error if it reports no damage, or if consensus has not started.
+    pub(crate) async fn wait_readable(&self, error: StorageError) -> Result<(), StorageError> {
+        let Some(damage) = error.damage().filter(|_| self.is_running()) else { return Err(error) };
+        let _stall = self.stall();
+        let handled = self.damage_handled.notified();
+        if self.damages.lock().has(damage) {
+            handled.await;
         }
-        // The sender lives as long as `self`.
-        rebuilt.changed().await.map_err(|_| error)
+        Ok(())
+    }
+
+    /// The replica counts as stalled while the result lives.
+    pub(crate) fn stall(&self) -> impl Drop + Send + use<'_> {
+        struct Stall<'a>(&'a AtomicU64);
+        impl Drop for Stall<'_> {
+            fn drop(&mut self) {
+                self.0.fetch_sub(1, Ordering::AcqRel);
+            }
+        }
+        self.stalls.fetch_add(1, Ordering::AcqRel);
+        Stall(&self.stalls)
+    }
+
+    pub(crate) fn is_stalled(&self) -> bool {
+        self.stalls.load(Ordering::Acquire) > 0
+    }
+
+    /// False if the replica applies no entries, or will stop for a rebuild.
+    pub(crate) fn can_lead(&self) -> bool {
+        let damages = self.damages.lock();
+        !self.is_stalled() && !damages.has(Damage::State) && !damages.has(Damage::Database)
+    }
+
+    pub(crate) fn may_stall(&self) -> bool {
+        self.damages.lock().may_stall()
     }
 
     /// The number of rebuilds of the state.
@@ -184,20 +245,24 @@ impl Health {
     /// The state was replaced by another replica's after entry `index`. The caller holds the lock.
     pub(crate) fn state_replaced(&self, index: u64) {
         self.quarantined.store(false, Ordering::Release);
+        self.entries_skipped(index);
+    }
+
+    /// The state has the changes up to entry `index` from another replica. The caller holds the lock.
+    pub(crate) fn entries_skipped(&self, index: u64) {
         self.rebuild_count.send_modify(|times| *times += 1);
         self.applied.send_replace(index);
         // Sessions may have positions from before. They read the missing events from the log.
         self.listener.jumped(self.shard, index);
+        self.damage_handled.notify_waiters();
     }
 
-    /// Returns once all known damage is repaired, or a node without peers has failed to, or after `within`.
+    /// Returns once all known damage is repaired, or no node can repair it, or after `within`.
     pub(crate) async fn wait_repaired(&self, within: Duration) {
         let repaired = async {
             loop {
                 let mended = self.damage_handled.notified();
-                let is_hopeless =
-                    !self.repairable.load(Ordering::Acquire) && self.damages.lock().last_failure.is_some();
-                if is_hopeless || self.next_damage().is_none() {
+                if self.integrity().hopeless || self.next_damage().is_none() {
                     return;
                 }
                 mended.await;
@@ -237,12 +302,46 @@ impl Health {
         self.damage_handled.notify_waiters();
     }
 
-    pub(crate) fn failed(&self, damage: Damage, why: String) {
-        self.damages.lock().has_log_failed = matches!(damage, Damage::Log { .. });
-        if self.damages.lock().failed(&why) {
+    pub(crate) fn failed(&self, damage: Damage, why: &str, is_hopeless: bool) {
+        if self.damages.lock().failed(damage, why, is_hopeless) {
             let shard = self.shard;
             tracing::warn!(event = "repair_failed", %shard, ?damage, why, "repair failed, will retry");
         }
+        self.damage_handled.notify_waiters();
+    }
+
+    /// A copy of the shard for `node` has failed. Damage needs no repetition to be reported.
+    pub(crate) fn copy_failed(&self, node: NodeId, why: String, is_damage: bool) {
+        let mut failed = self.failed_copies.lock();
+        let before = failed.get(&node).map_or(0, |failed| failed.count);
+        let count = before.saturating_add(if is_damage { FailedCopies::REPORTED } else { 1 });
+        if before < FailedCopies::REPORTED && count >= FailedCopies::REPORTED {
+            tracing::warn!(event = "copy_failed", shard = %self.shard, node, why, "cannot copy the shard to another node, will retry");
+        }
+        failed.insert(node, FailedCopies { count, why });
+    }
+
+    pub(crate) fn copy_completed(&self, node: NodeId) {
+        self.failed_copies.lock().remove(&node);
+    }
+
+    /// Returns when `damage` is no longer pending.
+    pub(crate) async fn wait_gone(&self, damage: Damage) {
+        loop {
+            let handled = self.damage_handled.notified();
+            if !self.damages.lock().has(damage) {
+                return;
+            }
+            handled.await;
+        }
+    }
+
+    /// Describes the failing copies for nodes that still need one.
+    pub(crate) fn copy_failure(&self, needs_copy: impl Fn(NodeId) -> bool) -> Option<String> {
+        let failed = self.failed_copies.lock();
+        let (node, failed) =
+            failed.iter().find(|(node, failed)| failed.count >= FailedCopies::REPORTED && needs_copy(**node))?;
+        Some(format!("the copy for node {node} keeps failing: {}", failed.why))
     }
 
     pub(crate) fn integrity(&self) -> Integrity {
@@ -256,6 +355,10 @@ impl Health {
             quarantined: self.is_quarantined(),
             last: book.last.clone(),
             stuck: book.last_failure.clone(),
+            hopeless: book.is_hopeless && book.last_failure.is_some(),
+            database_unreadable: book.has(Damage::Database),
+            stalled: self.is_stalled(),
+            copy_failure: None,
         }
     }
 }

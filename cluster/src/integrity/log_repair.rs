@@ -58,8 +58,11 @@ impl LogRepair {
     /// Returns the same error if it names no log record, or the reason why the record cannot be repaired.
     pub(crate) async fn repair_after(&self, error: StorageError) -> Result<(), NotRepaired> {
         let Some(Damage::Log { index }) = error.damage() else { return Err(error.into()) };
-        self.health.report(&error);
         self.repair(index).await
+    }
+
+    pub(crate) fn health(&self) -> &Health {
+        &self.health
     }
 
     /// Repairs the end of a log whose last records were damaged when it was opened.
@@ -97,12 +100,9 @@ impl LogRepair {
                     return Ok(());
                 }
                 RepairVerdict::Refuse(why) => why,
-                RepairVerdict::Wait if begun.elapsed() < RESPONSE_TIMEOUT && !self.peers.is_empty() => {
+                RepairVerdict::Wait if begun.elapsed() < RESPONSE_TIMEOUT => {
                     sleep(RETRY_PAUSE).await;
                     continue;
-                }
-                RepairVerdict::Wait if self.peers.is_empty() => {
-                    "there is no other node: put a missing file back, or restore a backup".to_owned()
                 }
                 RepairVerdict::Wait => "too few members responded".to_owned(),
             };
@@ -111,9 +111,7 @@ impl LogRepair {
             {
                 return Ok(());
             }
-            let error = NotRepaired::Undecided { shard: self.shard, index, why };
-            self.health.failed(Damage::Log { index }, error.to_string());
-            return Err(error);
+            return Err(NotRepaired::Undecided { shard: self.shard, index, why });
         }
     }
 
@@ -151,7 +149,10 @@ impl LogRepair {
         let non_members = answers.iter().filter(|answer| matches!(answer, RecordAnswer::NoReplica)).count();
         let held = |answer| if let RecordAnswer::Held(held) = answer { Some(held) } else { None };
         let answers: Vec<HeldRecord> = answers.into_iter().filter_map(held).collect();
-        decide(&known, &answers, peers.len() + 1 - non_members)
+        match peers.len() - non_members {
+            0 => RepairVerdict::Refuse("no other node has the shard".to_owned()),
+            others => decide(&known, &answers, others + 1),
+        }
     }
 }
 

@@ -1,6 +1,6 @@
 //! Detects and repairs damaged data of a replica, and differences from the other replicas (ADR 16).
 //!
-//! A read that finds a damaged record reports it to the replica's [`Health`], and one task per replica repairs it. A
+//! Storage reports every damaged record that a read meets to the replica's [`Health`], and one task per replica repairs it. A
 //! log record is replaced by another member's ([`LogRepair`]), or removed if it is no longer needed. A state is
 //! replaced by a copy from another replica ([`StateSource`]), if its digest agrees with the others ([`Digests`]).
 

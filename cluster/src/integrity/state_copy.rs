@@ -78,8 +78,7 @@ impl StateSource {
         });
         let (files, copied) = mpsc::channel(FILES);
         let spools = self.spools.clone();
-        let health = health.clone();
-        tokio::task::spawn_blocking(move || copy(state, &spools, &files, &health));
+        tokio::task::spawn_blocking(move || copy(state, &spools, &files));
         tokio::spawn(send_parts(copied, sender));
         tokio::spawn(end_when_idle(self.clone(), stream.clone()));
         self.stream.send_replace(Some(stream));
@@ -108,7 +107,7 @@ enum CopiedPart {
 }
 
 /// Runs on the blocking pool. An incomplete copy has no digest, and the peer chooses another source.
-fn copy(state: FrozenState, spools: &Spools, files: &mpsc::Sender<CopiedPart>, health: &Health) {
+fn copy(state: FrozenState, spools: &Spools, files: &mpsc::Sender<CopiedPart>) {
     let mut copier = Copier { spools, files, file: None, target_bytes: FIRST_FILE_BYTES, pairs: Vec::new(), bytes: 0 };
     let mut failed = None;
     let digest = state.read(|pair| match copier.add(pair) {
@@ -118,7 +117,7 @@ fn copy(state: FrozenState, spools: &Spools, files: &mpsc::Sender<CopiedPart>, h
             false
         }
     });
-    let end = match (failed, health.check(digest)) {
+    let end = match (failed, digest) {
         (None, Ok(Some(digest))) => copier.finish().map(|wanted| wanted.then_some(digest)),
         (Some(error), _) | (None, Err(error)) => Err(error),
         (None, Ok(None)) => Ok(None),

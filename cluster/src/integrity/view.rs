@@ -1,4 +1,4 @@
-//! Views of a shard's state. Those of a local replica report damage and hide a state that is known to be wrong.
+//! Views of a shard's state. Those of a local replica hide a state that is known to be wrong.
 
 use std::sync::Arc;
 

@@ -44,7 +44,9 @@ pub(crate) async fn transfer_all(inner: &Arc<ClusterInner>, within: Duration) ->
             }
             let Some(to) = successor(&candidates, replica.shard, attempts) else { continue };
             transfers.push(async move {
-                let to = prefer_applying(to, &candidates, move |node| applies_entries(inner, node, replica)).await;
+                // A node that leaves cannot wait for a successor that applies entries.
+                let applying = first_applying(to, &candidates, move |node| applies_entries(inner, node, replica));
+                let to = if candidates.len() > 1 { applying.await.unwrap_or(to) } else { to };
                 let is_running = replica.leader() != Some(inner.node) || replica.transfer_leadership(to).await;
                 is_running.then_some((replica.shard, attempts + 1))
             });
@@ -60,19 +62,26 @@ pub(crate) async fn transfer_all(inner: &Arc<ClusterInner>, within: Duration) ->
     }
 }
 
-/// Returns `chosen`, unless only the best other candidate applies entries. A node that leaves cannot wait for one.
-async fn prefer_applying<F: Future<Output = bool>>(
+/// Returns `chosen` or else the best candidate, if it applies entries.
+async fn first_applying<F: Future<Output = bool>>(
     chosen: NodeId,
     candidates: &[(NodeId, u64)],
     applies: impl Fn(NodeId) -> F,
-) -> NodeId {
-    let Some(&(other, _)) = candidates.iter().find(|(node, _)| *node != chosen) else { return chosen };
-    for node in [chosen, other] {
+) -> Option<NodeId> {
+    let others = candidates.iter().map(|(node, _)| *node).filter(|node| *node != chosen);
+    for node in [chosen].into_iter().chain(others).collect::<Vec<_>>() {
         if timeout(PROBE_TIMEOUT, applies(node)).await == Ok(true) {
-            return node;
+            return Some(node);
         }
     }
-    chosen
+    None
+}
+
+/// Returns a successor for a damaged leader. Replicas that are all damaged must not pass the leadership around.
+pub(crate) async fn applying_successor(inner: &ClusterInner, replica: &Replica, attempts: usize) -> Option<NodeId> {
+    let candidates = candidates(inner, replica);
+    let chosen = successor(&candidates, replica.shard, attempts)?;
+    first_applying(chosen, &candidates, |node| applies_entries(inner, node, replica)).await
 }
 
 /// A replica that rebuilds its state has a complete log, but applies nothing, and so could not answer a write.
@@ -84,7 +93,7 @@ pub(crate) async fn applies_entries(inner: &ClusterInner, node: NodeId, replica:
 }
 
 /// Returns the connected voters that may lead, those with the longest logs first.
-pub(crate) fn candidates(inner: &ClusterInner, replica: &Replica) -> Vec<(NodeId, u64)> {
+fn candidates(inner: &ClusterInner, replica: &Replica) -> Vec<(NodeId, u64)> {
     let voters = replica.members().voters;
     let may_lead =
         |node| node != inner.node && voters.contains(&node) && inner.connected(node) && !inner.leaving.contains(node);
@@ -95,7 +104,7 @@ pub(crate) fn candidates(inner: &ClusterInner, replica: &Replica) -> Vec<(NodeId
 }
 
 /// Spreads shards over the members with similar progress. After a failed attempt another one is chosen.
-pub(crate) fn successor(candidates: &[(NodeId, u64)], shard: ShardId, attempts: usize) -> Option<NodeId> {
+fn successor(candidates: &[(NodeId, u64)], shard: ShardId, attempts: usize) -> Option<NodeId> {
     let furthest = candidates.first()?.1;
     let good = candidates.iter().take_while(|(_, matched)| *matched + LAG_MAX >= furthest).count();
     let among = if attempts == 0 { good } else { candidates.len() };
@@ -120,12 +129,12 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_successor_that_applies_nothing_is_the_last_resort() {
-        let candidates = [(2, 100), (3, 100)];
-        assert_eq!(prefer_applying(3, &candidates, |_| ready(true)).await, 3);
-        assert_eq!(prefer_applying(3, &candidates, |node| ready(node == 2)).await, 2);
-        assert_eq!(prefer_applying(3, &candidates, |_| ready(false)).await, 3);
+    async fn a_successor_that_applies_nothing_is_passed_over() {
+        let candidates = [(2, 100), (3, 100), (4, 100)];
+        assert_eq!(first_applying(3, &candidates, |_| ready(true)).await, Some(3));
+        assert_eq!(first_applying(3, &candidates, |node| ready(node == 4)).await, Some(4));
+        assert_eq!(first_applying(3, &candidates, |_| ready(false)).await, None);
         let third_is_silent = |node: NodeId| async move { node == 2 || pending::<bool>().await };
-        assert_eq!(prefer_applying(3, &candidates, third_is_silent).await, 2);
+        assert_eq!(first_applying(3, &candidates, third_is_silent).await, Some(2));
     }
 }

@@ -17,6 +17,7 @@ pub(crate) mod retention;
 mod retention_plan;
 mod retention_schedule;
 pub(crate) mod scrub;
+mod segment_repair;
 pub(crate) mod segments;
 mod state_rebuild;
 pub(crate) mod verify;

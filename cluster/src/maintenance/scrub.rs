@@ -100,12 +100,15 @@ pub(crate) async fn run(inner: Arc<ClusterInner>, scrub: Arc<Scrub>, engine: Eng
 }
 
 async fn scrub_all(inner: &ClusterInner, scrub: &Scrub, engine: &Engine, bytes_per_s: u64) -> Result<(), StorageError> {
+    inner.replicas().iter().for_each(|replica| replica.health.retry());
+    // A shard that cannot be read to its end keeps no other one from being checked.
+    let mut result = Ok(());
     for shard in inner.replicas().iter().map(|replica| replica.shard) {
         scrub.progress.lock().at = Some(shard);
-        scrub_shard(inner, scrub, engine, Some(shard), bytes_per_s).await?;
+        result = result.and(scrub_shard(inner, scrub, engine, Some(shard), bytes_per_s).await);
         scrub.progress.lock().shards_done += 1;
     }
-    scrub_shard(inner, scrub, engine, None, bytes_per_s).await
+    result.and(scrub_shard(inner, scrub, engine, None, bytes_per_s).await)
 }
 
 async fn scrub_shard(

@@ -43,7 +43,7 @@ async fn step(inner: &ClusterInner, replica: &Replica) -> bool {
         true => state.seal_history(SegmentSizes::default(), now_ms()),
         false => state.sweep_segments().map(|()| false),
     });
-    replica.health.check(done.await).unwrap_or_else(|error| {
+    done.await.unwrap_or_else(|error| {
         if !matches!(error, storage::StorageError::Closed) {
             tracing::warn!(event = "history_stays", shard = %replica.shard, %error, "cannot move old history into segments, will retry");
         }

@@ -7,7 +7,7 @@ use chat::command::Command;
 use chat::ids::NodeId;
 use chat::limits::{DIGEST_TIMEOUT_MS, PEER_TIMEOUT_MS, REPAIR_PART_TIMEOUT_MS, REPAIR_PARTS};
 use futures_util::future::join_all;
-use storage::{AppliedPosition, SnapshotChunk, StagedState, StateDigest, StorageError};
+use storage::{AppliedPosition, LogPosition, SnapshotChunk, StagedState, StateDigest, StorageError};
 use tokio::sync::mpsc;
 use tokio::time::{Instant, sleep, timeout};
 
@@ -25,7 +25,7 @@ const PART_TIMEOUT: Duration = Duration::from_millis(REPAIR_PART_TIMEOUT_MS + PE
 /// Time limit until the log has the entry after which the copy was made.
 const LOG_TIMEOUT: Duration = Duration::from_millis(DIGEST_TIMEOUT_MS);
 /// Interval at which the log and the leadership are checked.
-const CHECK_INTERVAL: Duration = Duration::from_millis(20);
+pub(super) const CHECK_INTERVAL: Duration = Duration::from_millis(20);
 /// Time limit for another node to take over the leadership.
 const TRANSFER_TIMEOUT: Duration = Duration::from_secs(5);
 
@@ -39,6 +39,10 @@ pub(super) enum RebuildError {
     Elected,
     #[error("node {node} did not send a copy of its state")]
     NoCopy { node: NodeId },
+    #[error("node {node} cannot give the damaged keys: {why}")]
+    NoRange { node: NodeId, why: String },
+    #[error("the other replicas can give only their whole state")]
+    NeedsWholeState,
     #[error("the copy from node {node} does not match its digest")]
     Changed { node: NodeId },
     #[error("the replicas do not agree with node {node} after entry {index}")]
@@ -74,8 +78,7 @@ async fn transfer_leadership(inner: &Arc<ClusterInner>, replica: &Replica) -> Re
     let begun = Instant::now();
     let mut attempts = 0;
     while replica.leader() == Some(inner.node) {
-        let candidates = transfer::candidates(inner, replica);
-        let successor = transfer::successor(&candidates, replica.shard, attempts).ok_or(RebuildError::Leads)?;
+        let successor = transfer::applying_successor(inner, replica, attempts).await.ok_or(RebuildError::Leads)?;
         if begun.elapsed() > TRANSFER_TIMEOUT || !replica.transfer_leadership(successor).await {
             return Err(RebuildError::Leads);
         }
@@ -107,6 +110,7 @@ async fn while_following<T>(
 async fn rebuild_from(inner: &Arc<ClusterInner>, replica: &Replica, node: NodeId) -> Result<(), RebuildError> {
     let shard = replica.shard;
     let _gate = replica.health.apply_lock.lock().await;
+    let _stall = replica.health.stall();
     let begun = Instant::now();
     let connection = inner.peer_connection(node).ok_or(RebuildError::NoSource)?;
     match connection.call(PeerRequest::RequestStateCopy { shard }, PEER_TIMEOUT).await {
@@ -128,7 +132,7 @@ async fn rebuild_from(inner: &Arc<ClusterInner>, replica: &Replica, node: NodeId
     if !is_trusted(digest.digest, &others, members.len()) {
         return Err(RebuildError::NotTrusted { node, index });
     }
-    wait_for_log(replica, &digest, index).await?;
+    wait_for_log(replica, digest.applied).await?;
     tokio::task::spawn_blocking(move || staged.install()).await.map_err(|_| StorageError::Closed)??;
     replica.health.state_replaced(index);
     replica.digests.rebuilt(index, digest);
@@ -202,15 +206,16 @@ async fn request_part(
 }
 
 /// Waits for the log, because a state ahead of its log would count entries as applied that the log may not have.
-async fn wait_for_log(replica: &Replica, digest: &StateDigest, index: u64) -> Result<(), RebuildError> {
+pub(super) async fn wait_for_log(replica: &Replica, applied: Option<LogPosition>) -> Result<(), RebuildError> {
+    let index = applied.map_or(0, |position| position.index);
     let begun = Instant::now();
     loop {
         let last = replica.log.bounds().last;
         if last.is_some_and(|last| last.index >= index) {
             let log = replica.log.clone();
             let record = tokio::task::spawn_blocking(move || log.get(index)).await.map_err(|_| StorageError::Closed)?;
-            match replica.health.check(record)? {
-                Some(record) if Some(record.position) == digest.applied => return Ok(()),
+            match record? {
+                Some(record) if Some(record.position) == applied => return Ok(()),
                 // The leader replaces this record.
                 Some(_) | None => {}
             }

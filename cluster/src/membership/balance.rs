@@ -1,6 +1,6 @@
 //! Balances leadership. Each shard has a preferred leader ([`super::placement`]). Another leader hands over once the
 //! preferred node has been connected and up to date for a while. A leader also hands over if another node reaches more
-//! members, because its own writes would not reach the others.
+//! members, because its own writes would not reach the others, or if damage keeps it from applying entries.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -33,6 +33,13 @@ pub(crate) async fn run(inner: Arc<ClusterInner>) {
         let mut next_waiting = BTreeMap::new();
         let reach = inner.reach_counts();
         for replica in &inner.replicas() {
+            if replica.leader() == Some(inner.node)
+                && !replica.health.can_lead()
+                && let Some(to) = transfer::applying_successor(&inner, replica, 0).await
+            {
+                replica.transfer_leadership(to).await;
+                continue;
+            }
             let Some(BetterLeader { node: to, checks: looks }) = find_better_leader(&inner, replica, &reach) else {
                 continue;
             };

@@ -27,8 +27,6 @@ pub(crate) async fn run(inner: Arc<ClusterInner>) {
 
 /// Starts watching the connections that have no watcher.
 pub(crate) fn watch(inner: &Arc<ClusterInner>) {
-    let alone = inner.peers.is_empty();
-    inner.replicas().iter().for_each(|replica| replica.health.set_has_peers(!alone));
     inner.peers.spawn_watchers(|peer, connection| {
         let watchers: [AbortHandle; 3] = [
             tokio::spawn(watch_connection(inner.clone(), peer, connection.clone())).abort_handle(),

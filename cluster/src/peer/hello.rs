@@ -18,6 +18,8 @@ pub(crate) const GREETING_BYTES: usize = 4 * 1024;
 pub const PROTOCOL_5: u16 = 5;
 /// The peer protocol version since which leaders say whether their shards take writes.
 pub(crate) const PROTOCOL_6: u16 = 6;
+/// The peer protocol version since which replicas give each other ranges of their history.
+pub(crate) const PROTOCOL_7: u16 = 7;
 
 /// The range of peer protocol versions that a node supports, both ends included.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -29,7 +31,7 @@ pub struct Versions {
 impl Default for Versions {
     /// The range of this build. Versions 1 and 2 had another handshake. Since version 4 nodes compare their clocks.
     fn default() -> Self {
-        Self { oldest: 3, newest: PROTOCOL_6 }
+        Self { oldest: 3, newest: PROTOCOL_7 }
     }
 }
 

@@ -7,7 +7,7 @@ use bytes::Bytes;
 use chat::command::{Command, Outcome};
 use chat::ids::{NodeId, ShardId};
 use serde::{Deserialize, Serialize};
-use storage::{AppliedPosition, LogPosition, LogRecord, SnapshotChunk, StateDigest};
+use storage::{AppliedPosition, Change, HistoryPage, KeyRange, LogPosition, LogRecord, SnapshotChunk, StateDigest};
 
 use super::streamed::StreamedEvents;
 use crate::load::ShardLoads;
@@ -257,6 +257,17 @@ pub(crate) enum PeerRequest {
     Pause {
         paused: bool,
     },
+    /// Reads history from a replica that has applied entry `at_least`. Since [`super::hello::PROTOCOL_7`].
+    History {
+        shard: ShardId,
+        at_least: u64,
+        range: KeyRange,
+    },
+    /// Returns the changes of the state behind an entry. Since [`super::hello::PROTOCOL_7`].
+    Changes {
+        shard: ShardId,
+        since: u64,
+    },
 }
 
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -326,6 +337,9 @@ pub(crate) enum Response {
     Read(Vec<ReadAnswer>),
     IsMember(bool),
     Loads(ShardLoads),
+    History(HistoryPage),
+    /// The changes, and the position that they lead to. `None` if they are too old or too many.
+    Changes(Option<(Vec<Change>, AppliedPosition)>),
 }
 
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -377,6 +391,8 @@ impl PeerRequest {
             | Self::Read { shard, .. }
             | Self::Leave { shard }
             | Self::IsMember { shard }
+            | Self::History { shard, .. }
+            | Self::Changes { shard, .. }
             | Self::Submit { shard, .. } => Some(*shard),
             Self::Leaving { .. } | Self::Reach | Self::Clock | Self::Loads | Self::Pause { .. } => None,
         }
@@ -413,6 +429,8 @@ impl PeerRequest {
             | Self::Unsubscribe { .. }
             | Self::Leave { .. }
             | Self::IsMember { .. }
+            | Self::History { .. }
+            | Self::Changes { .. }
             | Self::Reach
             | Self::Clock
             | Self::Pause { .. }

@@ -91,10 +91,6 @@ impl PeerPool {
         self.peers.read().values().map(|peer| peer.connection.clone()).collect()
     }
 
-    pub(crate) fn is_empty(&self) -> bool {
-        self.peers.read().is_empty()
-    }
-
     pub(crate) fn connected(&self, node: NodeId) -> bool {
         self.peers.read().get(&node).is_some_and(|peer| peer.connection.connected())
     }

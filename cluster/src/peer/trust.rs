@@ -82,6 +82,10 @@ impl LiveAuthorities {
         Some(CertificateFacts::read(self.get().certificates.first()?)?.ends_s)
     }
 
+    pub fn certificates(&self) -> Vec<CertificateDer<'static>> {
+        self.get().certificates.clone()
+    }
+
     /// The number of authorities. Two while one takes the place of the other.
     pub fn count(&self) -> usize {
         self.get().certificates.len()

@@ -1,13 +1,13 @@
-//! Serves nodes that have no replica of a shard.
+//! Serves nodes that have no replica of a shard, or a damaged one.
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
 use chat::ids::{NodeId, ShardId};
-use chat::limits::REMOTE_READ_BYTES;
+use chat::limits::{PEER_FRAME_BYTES, REMOTE_READ_BYTES};
 use chat::state::View;
-use storage::{LogPayload, StorageError};
+use storage::{Change, KeyRange, LogPayload, StorageError};
 
 use crate::context::ClusterInner;
 use crate::peer::message::{PeerFailure, ReadAnswer, Response, ShardRead};
@@ -60,13 +60,32 @@ pub(crate) fn update_subscription(
 }
 
 pub(crate) async fn read(replica: Arc<Replica>, at_least: u64, reads: Vec<ShardRead>) -> Response {
-    if replica.wait_applied(at_least, CATCH_UP_TIMEOUT).await.is_err() {
+    // A request without reads asks whether this replica can take over. In a quiet shard, its position does not show that.
+    let is_unfit = reads.is_empty() && !replica.health.can_lead();
+    if is_unfit || replica.wait_applied(at_least, CATCH_UP_TIMEOUT).await.is_err() {
         return Response::Failed(PeerFailure::Unavailable);
     }
     // Another node may have an intact copy of a damaged record.
     blocking(move || answer_reads(&replica, reads))
         .await
         .map_or(Response::Failed(PeerFailure::Unavailable), Response::Read)
+}
+
+/// Reads history for a replica whose own is damaged.
+pub(crate) async fn history(replica: Arc<Replica>, at_least: u64, range: KeyRange) -> Response {
+    if replica.wait_applied(at_least, CATCH_UP_TIMEOUT).await.is_err() {
+        return Response::Failed(PeerFailure::Unavailable);
+    }
+    let page = blocking(move || replica.health.read_state(|| replica.state.history_page(&range))).await;
+    page.map_or_else(|error| Response::Failed(PeerFailure::Fault(error.to_string())), Response::History)
+}
+
+/// Returns the changes behind an entry for a replica that cannot apply the next one.
+pub(crate) fn changes(replica: &Replica, since: u64) -> Response {
+    let bytes = |(key, value): &Change| 16 + key.len() + value.as_ref().map_or(0, Bytes::len);
+    let fits = |(changes, _): &(Vec<Change>, _)| changes.iter().map(bytes).sum::<usize>() <= PEER_FRAME_BYTES / 2;
+    let changes = replica.health.read_state(|| Ok(replica.state.changes_since(since).filter(fits)));
+    changes.map_or(Response::Failed(PeerFailure::Unavailable), Response::Changes)
 }
 
 /// Answers as many reads as fit into a response.
@@ -116,7 +135,7 @@ fn answer_read(replica: &Replica, read: ShardRead) -> Result<ReadAnswer, Storage
             let mut entries = Vec::with_capacity(indexes.len());
             let mut bytes = 0;
             for index in indexes {
-                let record = replica.health.check(replica.log.get(index))?;
+                let record = replica.log.get(index)?;
                 let payload = record.and_then(|record| match &record.payload {
                     LogPayload::Batch(payload) => Some(payload.clone()),
                     LogPayload::Blank | LogPayload::Membership(_) => None,

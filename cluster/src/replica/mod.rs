@@ -37,7 +37,7 @@ use crate::consensus::copies::ShardCopies;
 use crate::consensus::log_store::{RaftLogStore, blocking};
 use crate::consensus::network::ShardNetwork;
 use crate::consensus::serve::{Raft, SnapshotReceiver};
-use crate::consensus::state_machine::{MachineShared, MaintenanceHints, ShardStateMachine};
+use crate::consensus::state_machine::{MachineShared, MaintenanceHints, ShardStateMachine, meets_damage};
 use crate::consensus::timing::Timing;
 use crate::consensus::types::{EncodedProposal, Types};
 use crate::gathering::SharedDelay;
@@ -157,11 +157,23 @@ async fn initialize(raft: &Raft, founders: Option<&BTreeSet<NodeId>>) -> Result<
     }
 }
 
+/// A state is durable before its entries are purged. If it is behind them all the same, the database has lost writes.
+fn check_purged(shard: ShardId, log: &LogStore, state: &StateStore) -> Result<(), StartError> {
+    let applied = state.applied().index();
+    match log.bounds().purged.filter(|purged| purged.index > applied) {
+        Some(LogPosition { index, .. }) => Err(StartError::Damaged {
+            what: format!("the database has lost the state of shard {shard} from entry {applied} to {index}"),
+        }),
+        None => Ok(()),
+    }
+}
+
 impl Replica {
     pub(crate) async fn start(options: ReplicaOptions<'_>) -> Result<Self, StartError> {
         let shard = options.shard;
         let log = options.engine.log(shard).map_err(StartError::Storage)?;
         let state = options.engine.state(shard).map_err(StartError::Storage)?;
+        check_purged(shard, &log, &state)?;
         // The first entry is the membership that every member starts with. There was no leader before it.
         let was_used = log.bounds().last.is_some_and(|last| last.index > 0);
         let (applied_sender, applied) = watch::channel(0);
@@ -173,6 +185,7 @@ impl Replica {
         let state_source = Arc::new(StateSource::new(options.engine.spools()));
         options.event_streams.replica_started(shard, state.applied().position.map_or(0, |position| position.index));
         let health = Arc::new(Health::new(shard, options.event_streams.clone(), applied_sender.clone()));
+        health.listen_to(&state);
         let log_repair =
             Arc::new(LogRepair::new(shard, log.clone(), state.clone(), options.peers.clone(), health.clone()));
         log_repair.repair_end().await.map_err(|error| StartError::Damaged { what: error.to_string() })?;
@@ -191,7 +204,7 @@ impl Replica {
                 changed_conversations: changed_conversations.clone(),
             };
             let machine = ShardStateMachine::new(shard, state.clone(), shared);
-            let network = ShardNetwork::new(shard, options.peers.clone(), options.shard_copies.clone());
+            let network = ShardNetwork::new(shard, options.peers.clone(), options.shard_copies.clone(), health.clone());
             let log = RaftLogStore::new(log.clone(), log_repair.clone(), forgets_committed);
             Raft::new(options.node, config.clone(), network, log, machine).await
         };
@@ -202,12 +215,15 @@ impl Replica {
             Err(_) if health.integrity().pending > 0 => raft(true).await,
             started => started,
         };
-        let raft = raft.map_err(consensus)?;
+        let raft = raft.map_err(|error| match health.integrity().pending {
+            0 => consensus(error),
+            _ => StartError::Damaged { what: format!("shard {shard}: {error}") },
+        })?;
         initialize(&raft, options.founders).await.map_err(consensus)?;
-        health.set_has_peers(!options.peers.is_empty());
+        health.mark_running();
         let stamps = EntryTimestamps::new(options.clock.clone(), log.clone());
-        let proposer =
-            Proposer::start(shard, RaftWriter(raft.clone()), options.feature_levels, stamps, options.shared_delay);
+        let writer = RaftWriter { raft: raft.clone(), state: state.clone(), health: health.clone() };
+        let proposer = Proposer::start(shard, writer, options.feature_levels, stamps, options.shared_delay);
         Ok(Self {
             shard,
             metrics: raft.server_metrics(),
@@ -416,17 +432,38 @@ async fn renew_lease(raft: &Raft) {
 }
 
 /// The log that the proposer writes to.
-struct RaftWriter(Raft);
+struct RaftWriter {
+    raft: Raft,
+    state: StateStore,
+    health: Arc<Health>,
+}
+
+impl RaftWriter {
+    /// True if the entry would wait for a repair that has failed before. In the log, it would stop all later ones.
+    async fn would_stall(&self, entry: &Bytes) -> bool {
+        if !self.health.may_stall() {
+            return false;
+        }
+        if self.health.is_stalled() {
+            return true;
+        }
+        let _gate = self.health.apply_lock.lock().await;
+        meets_damage(&self.state, entry)
+    }
+}
 
 impl EntryLog for RaftWriter {
     async fn replicate(&self, entry: Bytes) -> Result<AppliedEntry, WriteRefused> {
+        if self.would_stall(&entry).await {
+            return Err(WriteRefused::Damaged);
+        }
         let (responder, outcome) = ProgressResponder::<Types, _>::complete_only();
-        self.0.client_write_ff(EncodedProposal(entry), Some(responder)).await.map_err(|_| WriteRefused::Storage)?;
+        self.raft.client_write_ff(EncodedProposal(entry), Some(responder)).await.map_err(|_| WriteRefused::Storage)?;
         match outcome.await {
             Ok(Ok(written)) => Ok(AppliedEntry { index: written.log_id.index, outcomes: written.data.outcomes }),
             // The entry was rejected before it was appended.
             Ok(Err(ClientWriteError::ForwardToLeader(to))) if to.reason == ForwardReason::LeaseExpired => {
-                renew_lease(&self.0).await;
+                renew_lease(&self.raft).await;
                 Err(WriteRefused::LeaseExpired)
             }
             Ok(Err(ClientWriteError::ForwardToLeader(to))) => Err(WriteRefused::NotLeader { leader: to.leader_id }),

@@ -73,7 +73,7 @@ impl ClusterInner {
                 replica.digests.compare(&replica.health, shard, index, digest);
                 Response::Done
             }
-            PeerRequest::LogRecord { index, .. } => match replica.health.check(record_at(&replica.log, index)) {
+            PeerRequest::LogRecord { index, .. } => match record_at(&replica.log, index) {
                 Ok((record, before)) => Response::LogRecord { record, before, committed: replica.applied_index() },
                 Err(_) => Response::Failed(PeerFailure::Unavailable),
             },
@@ -123,6 +123,8 @@ impl ClusterInner {
                 Response::Done
             }
             PeerRequest::Read { at_least, reads, .. } => remote::read(replica.clone(), at_least, reads).await,
+            PeerRequest::History { at_least, range, .. } => remote::history(replica.clone(), at_least, range).await,
+            PeerRequest::Changes { since, .. } => remote::changes(replica, since),
             PeerRequest::Leave { shard } => match self.switch_to_remote(shard).await {
                 true => Response::Done,
                 false => Response::Failed(PeerFailure::Unavailable),

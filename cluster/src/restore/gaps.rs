@@ -18,7 +18,8 @@ use storage::backup::BackupGap;
 use storage::{BodySealer, LogPayload, LogPosition, LogRecord, LogStore, StorageError};
 use uuid::Uuid;
 
-use super::shard::{RestoredShard, RestoredView, ShardRestoreError};
+use super::shard::{RestoredShard, ShardRestoreError};
+use super::view::RestoredView;
 
 /// Records that are written at once.
 const AT_ONCE: usize = 256;

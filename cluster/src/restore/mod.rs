@@ -1,6 +1,10 @@
-//! Creates the data directories of a new cluster from a backup of another one.
+//! Creates the data directories of a new cluster from a backup of another one, and mends that of a stopped node.
 
 mod gaps;
+mod salvage;
 mod shard;
+mod view;
 
-pub use shard::{RestoredShard, RestoredView, ShardRestoreError};
+pub use salvage::{LostEvents, StoppedShard};
+pub use shard::{RestoredShard, ShardRestoreError};
+pub use view::RestoredView;

@@ -6,16 +6,16 @@
 
 use std::collections::BTreeSet;
 
-use bytes::Bytes;
 use chat::codec::{self, CodecError, Kind};
 use chat::command::EntryBatch;
 use chat::ids::{NodeId, ShardId};
-use chat::state::View;
 use storage::{
     AppliedPosition, Engine, LogPayload, LogPosition, LogRecord, SnapshotChunk, SnapshotMeta, SnapshotSource,
-    StateDigest, StateStore, StorageError,
+    StateDigest, StorageError, Texts,
 };
 
+use super::salvage::{LostEvents, StoppedShard};
+use super::view::RestoredView;
 use crate::consensus::types::{MembershipRecord, RaftMembers};
 use crate::peer::message::VoteRecord;
 
@@ -68,7 +68,12 @@ impl RestoredShard {
     /// A view of the state at the cut.
     pub fn view(&self) -> Result<RestoredView, ShardRestoreError> {
         let state = self.engine.state(self.shard);
-        state.map(RestoredView).map_err(|source| ShardRestoreError::Storage { shard: self.shard, source })
+        state.map(RestoredView::of).map_err(|source| ShardRestoreError::Storage { shard: self.shard, source })
+    }
+
+    /// Completes a state of which history was left out, and returns the events that are lost with it.
+    pub fn salvage(&self, texts: &Texts) -> Result<Vec<LostEvents>, StorageError> {
+        StoppedShard::open(&self.engine, self.shard)?.salvage(texts, true)
     }
 
     /// Appends an entry after the cut for each of `batches`, the same on every node. The entries are applied when the
@@ -92,27 +97,6 @@ impl RestoredShard {
         log.append(records, answer).map_err(stored)?;
         durable.recv().unwrap_or(Err(StorageError::Closed)).map_err(stored)?;
         log.save_committed(Some(last)).map_err(stored)
-    }
-}
-
-/// A view of a state without a running replica.
-pub struct RestoredView(StateStore);
-
-impl RestoredView {
-    pub(crate) fn of(state: StateStore) -> Self {
-        Self(state)
-    }
-}
-
-impl View for RestoredView {
-    type Error = StorageError;
-
-    fn get(&self, key: &[u8]) -> Result<Option<Bytes>, StorageError> {
-        self.0.get(key)
-    }
-
-    fn scan(&self, prefix: &[u8], after: Option<&[u8]>, limit: usize) -> Result<Vec<(Bytes, Bytes)>, StorageError> {
-        self.0.scan(prefix, after, limit)
     }
 }
 

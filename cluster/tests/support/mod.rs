@@ -197,6 +197,24 @@ impl Stage {
         self.nodes.push(node);
     }
 
+    /// Stops all nodes, lets `change` work on the directory of each, and starts them again.
+    pub(crate) async fn restart_all(&mut self, change: impl Fn(&Self, NodeId)) {
+        for Node { cluster, engine, .. } in std::mem::take(&mut self.nodes) {
+            cluster.shutdown().await;
+            close(engine).await;
+        }
+        for node in 1..=3 {
+            self.wait_released(node).await;
+            change(self, node);
+            let node = self.open(node).await.unwrap();
+            self.nodes.push(node);
+        }
+    }
+
+    pub(crate) fn status_of(&self, node: NodeId) -> ShardStatus {
+        self.nodes[node as usize - 1].cluster.status().shards.into_iter().find(|shard| shard.shard == SHARD).unwrap()
+    }
+
     pub(crate) async fn restart(&mut self, node: NodeId) {
         let at = node as usize - 1;
         let Node { cluster, engine, .. } = self.nodes.remove(at);

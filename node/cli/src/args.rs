@@ -9,7 +9,7 @@ use security::data::Millis;
 
 use super::args_apps::AppSubcommand;
 use super::args_nodes::{
-    AuthorityArgs, JoinTokenArgs, MetricsTokenArgs, NodeJoinArgs, NodeListenArgs, NodeRemoveArgs, SetArgs,
+    AuthorityArgs, JoinTokenArgs, MetricsTokenArgs, NodeJoinArgs, NodeListenArgs, NodeRemoveArgs, RepairArgs, SetArgs,
     ShardCommand, TrustArgs, UpgradeArgs,
 };
 use super::at::AdminTarget;
@@ -263,6 +263,8 @@ Example:
         #[arg(long)]
         json: bool,
     },
+    /// Repair the damaged data of a stopped node from a backup, or accept its loss
+    Repair(RepairArgs),
     /// Issue a new certificate and key for a node, signed by the cluster's authority
     #[command(after_help = "\
 A running node uses them for new connections within seconds. To use a certificate of another authority, write it into the files
@@ -274,6 +276,9 @@ Example:
         /// The node's configuration
         #[arg(long, value_name = "FILE")]
         config: PathBuf,
+        /// Renew although another node does not trust the new authority yet
+        #[arg(long)]
+        insist: bool,
         /// Print JSON
         #[arg(long)]
         json: bool,

@@ -303,3 +303,31 @@ pub(crate) struct MetricsTokenArgs {
     #[arg(long, value_name = "FILE")]
     pub(crate) config: Option<PathBuf>,
 }
+
+#[derive(Debug, Args)]
+#[command(after_help = "\
+For damage that no other node can repair, as on a single node. It reads all of the node's data, and takes damaged history and files from
+the backup. Newer messages stay. If the backup lacks something, it lists the lost messages and ends with exit code 1.
+
+With --accept-loss, lost messages appear as recalled, and everything else goes on. The node's next start records that in the audit log.
+
+Examples:
+  campanile node repair --config chat/node-1/campanile.toml --backup /mnt/backups --key backup.key
+  campanile node repair --config chat/node-1/campanile.toml --backup /mnt/backups --key backup.key --accept-loss")]
+pub(crate) struct RepairArgs {
+    /// The node's configuration
+    #[arg(long, value_name = "FILE")]
+    pub(crate) config: PathBuf,
+    /// A backup of this cluster, or a directory of backups, of which the newest is taken
+    #[arg(long, value_name = "DIR", requires = "key")]
+    pub(crate) backup: Option<PathBuf>,
+    /// The backup key
+    #[arg(long, value_name = "FILE", requires = "backup")]
+    pub(crate) key: Option<PathBuf>,
+    /// Give up what cannot be repaired. This cannot be undone
+    #[arg(long)]
+    pub(crate) accept_loss: bool,
+    /// Print JSON
+    #[arg(long)]
+    pub(crate) json: bool,
+}

@@ -1,8 +1,8 @@
-//! What `verify`, `restore` and `drill` share: they choose a backup, check it, and say what is wrong with it.
+//! The common steps of `verify`, `restore`, `drill` and `node repair`: they choose a backup, check it, and say what is wrong with it.
 
-use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
+use chat::ids::ShardId;
 use node_base::quoting::shell_quoted;
 use serde_json::{Value, json};
 use storage::backup::BackupKey;
@@ -10,12 +10,12 @@ use storage::backup::BackupKey;
 use super::backup_commands::backup_failure;
 use super::output::eprint;
 use super::{Code, CommandFailure, Exit, backup_lacks};
-use crate::backup::{BackupDamage, Catalog, CheckOptions, CheckedBackup, FoundBackup, check};
+use crate::backup::{BackupDamage, Catalog, CheckOptions, CheckedBackup, FoundBackup, check, is_shared};
 
 /// Maximum number of damaged files in a message.
 const LISTED_DAMAGES: usize = 20;
 
-/// What the operator has named beside the backup.
+/// The files that the operator has named beside the backup.
 pub(super) struct BackupChoice {
     pub(super) key: Option<BackupKey>,
     pub(super) people: Option<PathBuf>,
@@ -78,6 +78,15 @@ impl BackupChoice {
     }
 }
 
+/// Lists what a restore would lack.
+pub(super) fn lost_lines(checked: &CheckedBackup) -> Vec<String> {
+    let lacks_history = |shard: &ShardId| checked.opened.as_ref().is_some_and(|backup| backup.lacks_history(*shard));
+    let history = (0..=checked.found.manifest.shards).map(ShardId).filter(lacks_history).map(|shard| {
+        format!("shard {shard}: edits, recalls, reactions, votes and threads may be undone, and a restore lists lost messages")
+    });
+    history.chain(backup_lacks::lost_lines(&checked.verified.gaps, &checked.missing_files)).collect()
+}
+
 fn unusable_keys(file: &Path) -> CommandFailure {
     CommandFailure::new(Code::File, Exit::Configuration, format!("{} has no usable copy of user keys", file.display()))
         .next("campanile keys copy copies those of a node; without them the messages in a backup cannot be read")
@@ -101,10 +110,11 @@ impl ChosenBackup {
         if checked.damages.is_empty() {
             return None;
         }
-        let (dir, count) = (checked.found.dir.display(), checked.damages.len());
+        let dir = checked.found.dir.display();
+        let count = checked.damages.len();
         let message = format!("the backup {dir} is damaged: {count} of its files were changed or are missing");
         let mut failure = self.with_damages(CommandFailure::new(Code::BackupDamaged, Exit::Failed, message));
-        failure.details.extend(backup_lacks::lost_lines(&checked.verified.gaps, &checked.missing_files));
+        failure.details.extend(lost_lines(checked));
         if !checked.found.is_whole() {
             failure = failure.detail("backups share unchanged files, so make the next one with --full");
         }
@@ -125,12 +135,9 @@ impl ChosenBackup {
 
     /// True if another backup has a link to one of the damaged files.
     fn shares_damage(&self, other: &Path) -> bool {
-        let inode = |path: &Path| path.metadata().ok().map(|found| found.ino());
-        self.checked.damages.iter().any(|damage| {
-            let there =
-                damage.path.strip_prefix(&self.checked.found.dir).ok().and_then(|file| inode(&other.join(file)));
-            there.is_some() && there == inode(&damage.path)
-        })
+        let dir = &self.checked.found.dir;
+        let mut files = self.checked.damages.iter().filter_map(|damage| damage.path.strip_prefix(dir).ok());
+        files.any(|file| is_shared(dir, other, file))
     }
 
     fn with_damages(&self, failure: CommandFailure) -> CommandFailure {

@@ -2,8 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use chat::ids::{AppId, ConversationId, ShardId};
+use chat::ids::ShardId;
+use cluster::LostEvents;
 use serde_json::json;
+use storage::backup::BackupGap;
 use uuid::Uuid;
 
 use super::{Code, CommandFailure, Exit};
@@ -12,20 +14,28 @@ use crate::backup::Gaps;
 /// Maximum number of conversations, and of files, in the output.
 const LISTED_CONVERSATIONS: usize = 20;
 
-/// First and last seq of each range of missing messages, by conversation.
-fn missing_ranges(gaps: &Gaps) -> BTreeMap<(ShardId, &AppId, &ConversationId), Vec<[u64; 2]>> {
-    let mut ranges: BTreeMap<_, Vec<[u64; 2]>> = BTreeMap::new();
-    for (shard, gaps) in gaps {
+/// Events that are lost, by shard.
+pub(super) type LostByShard = BTreeMap<ShardId, Vec<LostEvents>>;
+
+/// The missing messages, by conversation.
+pub(super) fn lost_events(gaps: &Gaps) -> LostByShard {
+    let of_shard = |gaps: &[BackupGap]| {
+        let mut runs: BTreeMap<_, Vec<[u64; 2]>> = BTreeMap::new();
         // Gaps are in the order of the log, which is also the order of each conversation.
         for gap in gaps {
-            let conversation = ranges.entry((*shard, &gap.app, &gap.conversation)).or_default();
-            match conversation.last_mut() {
+            let seqs = runs.entry((gap.app.clone(), gap.conversation.clone())).or_default();
+            match seqs.last_mut() {
                 Some([_, last]) if *last + 1 == gap.seq => *last = gap.seq,
-                _ => conversation.push([gap.seq, gap.seq]),
+                _ => seqs.push([gap.seq, gap.seq]),
             }
         }
-    }
-    ranges
+        runs.into_iter().map(|((app, conversation), seqs)| LostEvents { app, conversation, seqs }).collect()
+    };
+    gaps.iter().map(|(shard, gaps)| (*shard, of_shard(gaps))).collect()
+}
+
+fn each(lost: &LostByShard) -> impl Iterator<Item = (ShardId, &LostEvents)> {
+    lost.iter().flat_map(|(shard, all)| all.iter().map(|events| (*shard, events)))
 }
 
 pub(super) fn message_count(count: u64) -> String {
@@ -37,11 +47,15 @@ pub(super) fn missing_messages(gaps: &Gaps) -> usize {
 }
 
 pub(super) fn as_json(gaps: &Gaps) -> serde_json::Value {
-    let range_json = |((shard, app, conversation), seqs): ((ShardId, _, &ConversationId), _)| {
+    events_json(&lost_events(gaps))
+}
+
+pub(super) fn events_json(lost: &LostByShard) -> serde_json::Value {
+    let one = |(shard, LostEvents { app, conversation, seqs }): (ShardId, &LostEvents)| {
         let conversation = conversation.to_string();
         json!({ "shard": shard.0, "app": app, "conversation": conversation, "seqs": seqs })
     };
-    missing_ranges(gaps).into_iter().map(range_json).collect()
+    each(lost).map(one).collect()
 }
 
 /// Describes the missing messages. Returns `None` if there are none.
@@ -75,8 +89,11 @@ pub(super) fn of_logs(reason: Option<&str>) -> Option<CommandFailure> {
 
 /// Lists what a restore would lack.
 pub(super) fn lost_lines(gaps: &Gaps, files: &BTreeMap<Uuid, String>) -> Vec<String> {
-    let messages = gap_lines(gaps).into_iter().map(|line| format!("no text: {line}"));
-    messages.chain(file_lines(files).into_iter().map(|line| format!("no {line}"))).collect()
+    event_lines(&lost_events(gaps)).chain(file_lines(files).into_iter().map(|line| format!("no {line}"))).collect()
+}
+
+pub(super) fn event_lines(lost: &LostByShard) -> impl Iterator<Item = String> + use<> {
+    seq_lines(lost).into_iter().map(|line| format!("no text: {line}"))
 }
 
 pub(super) fn file_lines(files: &BTreeMap<Uuid, String>) -> Vec<String> {
@@ -87,21 +104,19 @@ pub(super) fn file_lines(files: &BTreeMap<Uuid, String>) -> Vec<String> {
 }
 
 fn with_details(gaps: &Gaps, message: String) -> CommandFailure {
-    gap_lines(gaps)
+    seq_lines(&lost_events(gaps))
         .into_iter()
         .fold(CommandFailure::new(Code::BackupLacks, Exit::Failed, message), CommandFailure::detail)
 }
 
-fn gap_lines(gaps: &Gaps) -> Vec<String> {
-    let ranges = missing_ranges(gaps);
+fn seq_lines(lost: &LostByShard) -> Vec<String> {
     let mut lines = Vec::new();
-    for ((shard, app, conversation), seqs) in ranges.iter().take(LISTED_CONVERSATIONS) {
+    for (shard, LostEvents { app, conversation, seqs }) in each(lost).take(LISTED_CONVERSATIONS) {
         let seqs: Vec<String> = seqs.iter().map(|[first, last]| range_text(*first, *last)).collect();
         lines.push(format!("shard {shard}, app {app}, {conversation}: seq {}", seqs.join(", ")));
     }
-    if ranges.len() > LISTED_CONVERSATIONS {
-        lines.push(format!("and in {} more conversations; --json lists all", ranges.len() - LISTED_CONVERSATIONS));
-    }
+    let more = each(lost).skip(LISTED_CONVERSATIONS).count();
+    lines.extend((more > 0).then(|| format!("and in {more} more conversations; --json lists all")));
     lines
 }
 
@@ -111,9 +126,9 @@ fn range_text(first: u64, last: u64) -> String {
 
 #[cfg(test)]
 mod tests {
-    use chat::ids::UserId;
+    use chat::ids::{AppId, ConversationId, UserId};
     use storage::LogPosition;
-    use storage::backup::{BackupGap, Near};
+    use storage::backup::Near;
 
     use super::*;
 

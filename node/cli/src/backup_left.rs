@@ -180,6 +180,7 @@ mod tests {
             stream_epoch: 2,
             one_moment: true,
             repaired_list_entries: 0,
+            lost_events: Default::default(),
             missing_messages: 0,
             destroyed_keys: 0,
             apps_without_key: Vec::new(),

@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 use storage::backup::{Backup, BackupError, BackupKey, BackupManifest};
 
 use super::backup_args::RestoreArgs;
-use super::backup_check::{BackupChoice, catalog};
+use super::backup_check::{self, BackupChoice, catalog};
 use super::backup_commands::{backup_failure, cuts, interrupted, load_key, run_blocking, summary};
 use super::backup_left::{left_to_do, missing_files_notice, numbered};
 use super::output::{eprint, print, print_json};
@@ -87,8 +87,7 @@ fn without_files(source: &CheckedBackup) -> u64 {
 fn losses(source: &CheckedBackup) -> Option<String> {
     let damages = source.damages.iter().map(|damage| format!("left out {damage}"));
     let logs = source.missing_logs.iter().map(|reason| format!("no audit logs: {reason}"));
-    let lines: Vec<_> =
-        damages.chain(backup_lacks::lost_lines(&source.verified.gaps, &source.missing_files)).chain(logs).collect();
+    let lines: Vec<_> = damages.chain(backup_check::lost_lines(source)).chain(logs).collect();
     (!lines.is_empty()).then(|| lines.join("\n"))
 }
 
@@ -196,15 +195,18 @@ fn restore_blocking(
         node_control::init::hand_over(config).map_err(|error| CommandFailure::of_file(&error))?;
     }
     node_control::init::hand_over(layout.dir()).map_err(|error| CommandFailure::of_file(&error))?;
+    let events: String = backup_lacks::event_lines(&restored.lost_events).map(|line| format!("\n{line}")).collect();
     let lost = losses(source)
-        .map(|losses| format!("tell those concerned what this backup lacked, or try another one:\n{losses}"));
+        .map(|losses| format!("tell those concerned what this backup lacked, or try another one:\n{losses}{events}"));
     let left: Vec<_> = lost.into_iter().chain(left_to_do(&restored, args, without_files(source))).collect();
     if args.json {
         let mut output = restored_json(&restored, manifest);
         output["from"] = json!(source.found.dir);
         output["files"] = json!(source.intact_files.len());
         output["missing_files"] = json!(source.missing_files);
-        output["missing"] = backup_lacks::as_json(&source.verified.gaps);
+        let mut missing = backup_lacks::lost_events(&source.verified.gaps);
+        restored.lost_events.iter().for_each(|(shard, lost)| missing.entry(*shard).or_default().extend(lost.clone()));
+        output["missing"] = backup_lacks::events_json(&missing);
         output["messages_without_files"] = json!(without_files(source));
         output["left_to_do"] = json!(left);
         print_json(&output);

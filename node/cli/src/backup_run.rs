@@ -65,7 +65,7 @@ pub(super) async fn run(args: RunArgs) -> Result<(), CommandFailure> {
     Err(first)
 }
 
-/// What a new backup lacks, and what the cluster has lost.
+/// Describes what a new backup lacks, and what the cluster has lost.
 fn lacks(made: &NightlyBackup) -> Vec<CommandFailure> {
     let lack = |message: String| CommandFailure::new(Code::BackupLacks, Exit::Failed, message);
     let unreached = made.mirrored.incomplete.then(|| {
@@ -82,9 +82,10 @@ fn lacks(made: &NightlyBackup) -> Vec<CommandFailure> {
     let rescued = &made.files.rescued;
     let lost = (!rescued.is_empty() && unreached.is_none()).then(|| {
         let message = format!("no node has {} files of messages; the new backup has them from an earlier one", rescued.len());
-        let from = shell_quoted(made.dir.join("files/.").display()).to_string();
+        let from = shell_quoted(made.dir.display()).to_string();
         backup_lacks::file_lines(rescued).into_iter().fold(lack(message), CommandFailure::detail).next(format!(
-            "see that the nodes' data/files is mounted. If it is, stop a node and give them back: cp -rn {from} DATA_DIR/files"
+            "see that the nodes' data/files is mounted. If it is, run campanile cluster scrub, stop a node that misses files, and \
+             give them back: campanile node repair --config FILE --backup {from} --key FILE"
         ))
     });
     let logs = backup_lacks::of_logs(made.missing_logs.as_deref());

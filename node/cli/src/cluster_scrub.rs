@@ -11,7 +11,7 @@ use super::cluster_status::targets;
 use super::output::{print_result, table};
 use super::{Code, CommandFailure, Exit};
 use node_control::client::AdminClient;
-use node_control::status::{NodeStatus, shard_name};
+use node_control::status::NodeStatus;
 
 /// Interval of the progress check.
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
@@ -27,8 +27,12 @@ struct NodeScrub {
     found: u64,
     repaired: u64,
     pending: u64,
-    /// Shards with unrepaired damage, and the reason.
+    /// Files of messages that no node has whole.
+    missing_files: u64,
+    /// The damage that is left, and the reason.
     stuck: Vec<String>,
+    #[serde(skip)]
+    next: Option<&'static str>,
 }
 
 pub(super) async fn run(args: ScrubArgs) -> Result<(), CommandFailure> {
@@ -54,9 +58,10 @@ async fn wait_until_done(admin: &AdminClient) -> Result<NodeStatus, CommandFailu
     let mut scrub_ended: Option<Instant> = None;
     loop {
         let status = status(admin).await?;
-        if status.cluster.scrub.at.is_none() {
+        if status.cluster.scrub.at.is_none() && !status.files.checking {
             let waited = scrub_ended.get_or_insert_with(Instant::now).elapsed();
-            let pending = status.cluster.shards.iter().any(|shard| shard.integrity.pending > 0);
+            let pending =
+                status.cluster.shards.iter().any(|shard| shard.integrity.pending > 0 && !shard.integrity.hopeless);
             if !pending || waited > REPAIR_TIMEOUT {
                 return Ok(status);
             }
@@ -68,17 +73,16 @@ async fn wait_until_done(admin: &AdminClient) -> Result<NodeStatus, CommandFailu
 fn summarize(status: &NodeStatus) -> NodeScrub {
     let shards = &status.cluster.shards;
     let sum = |count: fn(&ShardStatus) -> u64| shards.iter().map(count).sum();
-    let stuck = shards.iter().filter(|shard| shard.integrity.pending > 0).map(|shard| {
-        let why = shard.integrity.stuck.as_deref().or(shard.integrity.last.as_deref()).unwrap_or("not repaired yet");
-        format!("{}: {why}", shard_name(shard.shard))
-    });
+    let damage = status.damage();
     NodeScrub {
         node: status.cluster.node,
         scrub: status.cluster.scrub.clone(),
         found: sum(|shard| shard.integrity.found),
         repaired: sum(|shard| shard.integrity.repaired),
         pending: sum(|shard| shard.integrity.pending),
-        stuck: stuck.collect(),
+        missing_files: status.files.missing,
+        next: damage.iter().max_by_key(|damage| damage.needs_operator).map(|damage| damage.next),
+        stuck: damage.into_iter().map(|damage| damage.what).collect(),
     }
 }
 
@@ -95,24 +99,16 @@ fn report(scrubbed: &[NodeScrub]) -> String {
 
 /// Succeeds if every record was checked and no damage is left.
 fn verdict(scrubbed: &[NodeScrub]) -> Result<(), CommandFailure> {
-    if let Some((node, why)) = scrubbed.iter().find_map(|node| Some((node.node, node.scrub.failed.as_deref()?))) {
-        return Err(CommandFailure::new(
-            Code::Damaged,
-            Exit::Failed,
-            format!("node {node} did not check all records: {why}"),
-        ));
-    }
-    let damaged_nodes: Vec<String> =
-        scrubbed.iter().filter(|node| node.pending > 0).map(|node| node.node.to_string()).collect();
-    if damaged_nodes.is_empty() {
-        return Ok(());
-    }
-    Err(CommandFailure::new(
-        Code::Damaged,
-        Exit::Failed,
-        format!("damaged records are left on node {}", damaged_nodes.join(", ")),
-    )
-    .next("campanile cluster status shows why; repairs need the other nodes, and continue automatically"))
+    let unfinished = scrubbed.iter().find_map(|node| Some((node.node, node.scrub.failed.as_deref()?)));
+    let damaged = scrubbed.iter().filter(|node| node.pending + node.missing_files > 0);
+    let damaged: Vec<String> = damaged.map(|node| node.node.to_string()).collect();
+    let message = match unfinished {
+        Some((node, why)) => format!("node {node} did not check all records: {why}"),
+        None if damaged.is_empty() => return Ok(()),
+        None => format!("damaged records are left on node {}", damaged.join(", ")),
+    };
+    let next = scrubbed.iter().find_map(|node| node.next).unwrap_or("campanile cluster status");
+    Err(CommandFailure::new(Code::Damaged, Exit::Failed, message).next(next))
 }
 
 #[cfg(test)]
@@ -124,7 +120,7 @@ mod tests {
         let scrub =
             ScrubProgress { shards_done: 5, records: 70, bytes: 9_000, damaged, failed, ..ScrubProgress::default() };
         let stuck = if pending > 0 { vec!["shard 2: no peer answers".to_owned()] } else { Vec::new() };
-        NodeScrub { node: 2, scrub, found: damaged, repaired, pending, stuck }
+        NodeScrub { node: 2, scrub, found: damaged, repaired, pending, missing_files: 0, stuck, next: None }
     }
 
     #[test]

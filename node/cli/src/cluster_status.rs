@@ -18,6 +18,7 @@ use super::output::{print_result, table};
 use super::when::span;
 use super::{Code, CommandFailure, Exit, load_config, read_file, read_secret};
 use node_control::client::{AdminClient, AdminError};
+use node_control::damage::KnownDamage;
 use node_control::deferred::DeferredWait;
 use node_control::files::{ClusterFiles, FileCounts};
 use node_control::local::LocalCluster;
@@ -303,13 +304,18 @@ fn damage(answered: &[(&NodeAnswer, &NodeStatus)]) -> Option<String> {
         let node = status.cluster.node;
         for shard in &status.cluster.shards {
             let Integrity { found, repaired, dropped, pending, quarantined, last, stuck, .. } = &shard.integrity;
+            let name = shard_name(shard.shard);
+            lines.extend(shard.integrity.copy_failure.iter().map(|why| format!("COPY on node {node}, {name}: {why}")));
             if *found == 0 {
                 continue;
             }
-            let name = shard_name(shard.shard);
             let state = match (quarantined, pending) {
                 (true, _) => ", its state is hidden and being rebuilt".to_owned(),
                 (false, 0) => String::new(),
+                (false, pending) if shard.integrity.stalled => {
+                    format!(", it applies no entries until {pending} are repaired")
+                }
+                (false, pending) if shard.integrity.hopeless => format!(", {pending} that no node can repair"),
                 (false, pending) => format!(", {pending} being repaired"),
             };
             let removed = match dropped {
@@ -322,6 +328,9 @@ fn damage(answered: &[(&NodeAnswer, &NodeStatus)]) -> Option<String> {
                 "DAMAGE on node {node}, {name}: {found} found, {repaired} repaired{removed}{state}{last}{stuck}"
             ));
         }
+        lines.extend(
+            KnownDamage::of_files(&status.files).map(|damage| format!("DAMAGE on node {node}: {}", damage.what)),
+        );
         let scrub = &status.cluster.scrub;
         if scrub.began_ms > 0 {
             let progress = scrub.at.map_or_else(|| "ended".to_owned(), |shard| format!("at {}", shard_name(shard)));
@@ -432,6 +441,12 @@ fn uptime(uptime_ms: u64) -> String {
 
 fn next(args: &StatusArgs, answers: &[NodeAnswer]) -> String {
     let nodes = node_options(&args.node);
+    let damage = |status: &NodeStatus| {
+        Some((status.cluster.node, status.damage().into_iter().max_by_key(|damage| damage.needs_operator)?))
+    };
+    if let Some((node, damage)) = answers.iter().filter_map(|answer| answer.status.as_ref()).find_map(damage) {
+        return format!("\nnext, for node {node}: {}", damage.next);
+    }
     let is_settled = |answer: &NodeAnswer| {
         let peers = answer.status.iter().flat_map(|status| &status.cluster.peers);
         let files = answer.cluster_files.as_ref();

@@ -48,6 +48,7 @@ fn node(id: NodeId, applied: u64) -> NodeAnswer {
         passwords: Default::default(),
         files: Default::default(),
         shared_address: None,
+        authorities: Vec::new(),
         cluster: ClusterStatus {
             cluster: "c".into(),
             node: id,
@@ -153,6 +154,7 @@ fn damage_and_scrubs_are_shown_once_there_are_any() {
         quarantined: false,
         last: Some("corrupt log record 4 of shard 1".to_owned()),
         stuck: Some("no peer answers".to_owned()),
+        ..Integrity::default()
     };
     status.cluster.scrub = ScrubProgress {
         at: Some(ShardId(1)),

@@ -82,6 +82,7 @@ mod node_listen;
 mod node_membership;
 mod node_removal;
 mod node_renew;
+mod node_repair;
 mod node_start;
 mod node_trust;
 pub(crate) mod output;
@@ -193,8 +194,14 @@ fn dispatch(command: CliCommand, server: Server) -> Result<(), CommandFailure> {
         CliCommand::Node(NodeCommand::Remove(args)) => block_on(node_removal::run(args)),
         CliCommand::Node(NodeCommand::Drain { at, over }) => block_on(node_duty::drain(&at, over)),
         CliCommand::Node(NodeCommand::Compact { config, json }) => node_compact::run(&config, json),
-        CliCommand::Node(NodeCommand::Listen(args)) => node_listen::run(&args),
-        CliCommand::Node(NodeCommand::Renew { config, json }) => node_renew::run(&config, json),
+        CliCommand::Node(NodeCommand::Listen(args)) => {
+            block_on(node_renew::require_trusted(&args.config))?;
+            node_listen::run(&args)
+        }
+        CliCommand::Node(NodeCommand::Renew { config, insist, json }) => {
+            block_on(node_renew::run(&config, insist, json))
+        }
+        CliCommand::Node(NodeCommand::Repair(args)) => node_repair::run(&args),
         CliCommand::Node(NodeCommand::Trust(args)) => block_on(node_trust::trust(args)),
         CliCommand::Cluster(ClusterSubcommand::Authority(args)) => node_trust::authority(&args),
         CliCommand::Node(NodeCommand::ConfirmTime { at, yes }) => block_on(node_clock::confirm_time(&at, yes)),

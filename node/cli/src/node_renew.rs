@@ -1,14 +1,57 @@
 //! `campanile node renew`.
 
 use std::path::Path;
+use std::time::{Duration, Instant};
 
 use serde_json::json;
 
-use super::output::print_result;
-use super::{CommandFailure, load_config, load_keys};
+use super::cluster_status::client_from_config;
+use super::output::{eprint, print_result};
+use super::{Code, CommandFailure, Exit, load_config, load_keys};
+use node_control::init::trust::AuthorityBundle;
 use node_control::init::{RenewError, renew};
 
-pub(super) fn run(path: &Path, as_json: bool) -> Result<(), CommandFailure> {
+/// Nodes read their authorities every 5 seconds.
+const RELOAD_TIME: Duration = Duration::from_secs(8);
+
+/// Fails if a running node would refuse a certificate of the newest authority.
+pub(super) async fn require_trusted(path: &Path) -> Result<(), CommandFailure> {
+    let authorities = AuthorityBundle::read(&load_config(path)?.peer.ca);
+    let Some(newest) = authorities.ok().and_then(|authorities| authorities.successor()) else { return Ok(()) };
+    let unknown = |who: &str| eprint(format_args!("warning: it is unknown whether {who} the new authority yet"));
+    // A node whose certificate has ended cannot be asked, and needs a new one all the more.
+    let asked = async {
+        let (_, admin) = client_from_config(path, None).ok()?;
+        Some((admin.status().await.ok()?.cluster, admin))
+    };
+    let Some((cluster, admin)) = asked.await else {
+        unknown("the other nodes trust");
+        return Ok(());
+    };
+    let begun = Instant::now();
+    for node in cluster.peers.iter().map(|peer| peer.node).filter(|node| *node != cluster.node) {
+        let trusted = loop {
+            let trusted = admin.node_status(&node).await.map(|status| status.authorities).unwrap_or_default();
+            if trusted.is_empty() || trusted.contains(&newest) || begun.elapsed() > RELOAD_TIME {
+                break trusted;
+            }
+            tokio::time::sleep(RELOAD_TIME / 20).await;
+        };
+        if trusted.is_empty() {
+            unknown(&format!("node {node} trusts"));
+        } else if !trusted.contains(&newest) {
+            let message = format!("node {node} does not trust the new authority yet: it would shut this node out");
+            return Err(CommandFailure::new(Code::Argument, Exit::Refused, message)
+                .next("run campanile node trust for it first; campanile node renew --insist renews anyway"));
+        }
+    }
+    Ok(())
+}
+
+pub(super) async fn run(path: &Path, insists: bool, as_json: bool) -> Result<(), CommandFailure> {
+    if !insists {
+        require_trusted(path).await?;
+    }
     let config = load_config(path)?;
     let renewed = renew(&config, &load_keys(&config)?).map_err(|error| {
         let failure = CommandFailure::of_file(&error);

@@ -33,6 +33,7 @@ pub(super) fn run(path: &Path, exit_with_stdin: bool, server: Server) -> Result<
     let dir = config.node.data_dir.clone();
     let restart_command = format!("campanile node start --config {}", shell_quoted(path.display()));
     let data_dir = dir.clone();
+    let is_alone = config.members().len() == 1;
     let start_command = restart_command.clone();
     let disk_failed = Box::new(move |error: &storage::StorageError| {
         node_disk::exit_on_failure(error, node, &data_dir, &start_command)
@@ -50,7 +51,13 @@ pub(super) fn run(path: &Path, exit_with_stdin: bool, server: Server) -> Result<
             }
         };
         let causes = error.chain().skip(1).map(ToString::to_string);
-        let next = if is_damaged(&error) {
+        let next = if is_damaged(&error) && is_alone {
+            format!(
+                "after a bad read, {restart_command}; otherwise try campanile node repair --config {}, or restore a backup \
+                 (docs/operate/verify-data.md)",
+                shell_quoted(path.display())
+            )
+        } else if is_damaged(&error) {
             format!(
                 "after a bad read, {restart_command}; otherwise it has lost data that it acknowledged, replace it: campanile node \
                  remove {node} --config FILE of another node, then campanile cluster join-token and node join \
@@ -92,7 +99,7 @@ fn is_removed(error: &anyhow::Error) -> bool {
 /// Returns true if the cause is damage that no other node can repair.
 fn is_damaged(error: &anyhow::Error) -> bool {
     let is_storage_damaged = error.chain().any(|cause| {
-        cause.downcast_ref::<storage::StorageError>().is_some_and(|error| error.damage() == Some(storage::Damage::Meta))
+        cause.downcast_ref::<storage::StorageError>().is_some_and(|error| error.damage().is_some())
             || matches!(cause.downcast_ref(), Some(storage::OpenError::Corrupt { .. }))
     });
     is_storage_damaged

@@ -26,6 +26,12 @@ pub struct FileCounts {
     /// `lacking` is current: this node has compared all files since members or connections last changed.
     #[serde(default)]
     pub known: bool,
+    /// Files of messages that this node has found missing or damaged on all nodes.
+    #[serde(default)]
+    pub missing: u64,
+    /// A scrub is checking the files.
+    #[serde(default)]
+    pub checking: bool,
 }
 
 /// Files of all nodes that respond, each counted once.

@@ -8,6 +8,7 @@ use security::addresses::SharedAddress;
 use serde::{Deserialize, Serialize};
 use zeroize::Zeroizing;
 
+use crate::damage::KnownDamage;
 use crate::files::FileCounts;
 
 /// `GET /v1/status`: the cluster as this node sees it.
@@ -30,11 +31,19 @@ pub struct NodeStatus {
     /// An address that stands for many clients, although `[client] proxies` does not name it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub shared_address: Option<SharedAddress>,
+    /// The fingerprints of the certificate authorities that the node trusts. Earlier releases report none.
+    #[serde(default)]
+    pub authorities: Vec<String>,
     #[serde(flatten)]
     pub cluster: ClusterStatus,
 }
 
 impl NodeStatus {
+    /// The damage of its shards and of files that is not repaired.
+    pub fn damage(&self) -> Vec<KnownDamage> {
+        self.cluster.shards.iter().filter_map(KnownDamage::of_shard).chain(KnownDamage::of_files(&self.files)).collect()
+    }
+
     /// Number of shards that the node leads.
     pub fn leads(&self) -> usize {
         self.cluster.shards.iter().filter(|shard| shard.leader == Some(self.cluster.node)).count()
@@ -104,6 +113,9 @@ impl Readiness {
             }
         }
         let mut warnings = Vec::new();
+        for damage in cluster.shards.iter().filter_map(KnownDamage::of_shard) {
+            if damage.stops_shard { &mut reasons } else { &mut warnings }.push(damage.advice());
+        }
         let stopped = if cluster.is_mostly_stopped() { &mut reasons } else { &mut warnings };
         stopped.extend(cluster.stopped_writes());
         let clock = match cluster.clock.state {

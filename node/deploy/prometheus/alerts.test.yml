@@ -145,6 +145,8 @@ tests:
       - { series: 'campanile_shard_diverged{job="campanile", instance="a", shard="3"}', values: '0x9 1 0x20' }
       - { series: 'campanile_shard_damaged_records{job="campanile", instance="a", shard="4"}', values: '2x30' }
       - { series: 'campanile_shard_damaged_records{job="campanile", instance="a", shard="5"}', values: '2x5 0x25' }
+      - { series: 'campanile_shard_copy_failing{job="campanile", instance="a", shard="6"}', values: '1x30' }
+      - { series: 'campanile_files_missing{job="campanile", instance="a"}', values: '3x30' }
     promql_expr_test:
       - eval_time: 20m
         expr: count by (alertname, shard) (ALERTS{alertstate="firing"})
@@ -153,6 +155,8 @@ tests:
           - { labels: '{alertname="CampanileReplicaBehind", shard="2"}', value: 1 }
           - { labels: '{alertname="CampanileReplicaDiffers", shard="3"}', value: 1 }
           - { labels: '{alertname="CampanileDamagedRecords", shard="4"}', value: 1 }
+          - { labels: '{alertname="CampanileCopyFails", shard="6"}', value: 1 }
+          - { labels: '{alertname="CampanileFilesMissing"}', value: 1 }
       - eval_time: 30m
         expr: count by (shard) (ALERTS{alertstate="firing", alertname="CampanileReplicaDiffers"})
         exp_samples: []

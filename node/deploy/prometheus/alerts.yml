@@ -118,6 +118,22 @@ groups:
           summary: Shard {{ $labels.shard }} on node {{ $labels.instance }} has damaged records
           description: '{{ $value }} records cannot be read, and the other nodes have not repaired them.'
           runbook: docs/operate/alerts.md#campaniledamagedrecords
+      - alert: CampanileCopyFails
+        expr: campanile_shard_copy_failing == 1
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: Node {{ $labels.instance }} cannot copy shard {{ $labels.shard }} to another node
+          description: The shard lacks a replica until that succeeds.
+          runbook: docs/operate/alerts.md#campanilecopyfails
+      - alert: CampanileFilesMissing
+        expr: max by (job) (campanile_files_missing) > 0
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: Files of {{ $labels.job }} are missing
+          description: '{{ $value }} files of messages are missing or damaged on all nodes. Their downloads fail.'
+          runbook: docs/operate/alerts.md#campanilefilesmissing
 
   - name: campanile-storage
     rules:

@@ -108,6 +108,11 @@ impl BackupManifest {
         self.reused_bytes.unwrap_or(0)
     }
 
+    /// Returns the number of backups since the last one that shared nothing with an earlier one.
+    pub fn round(&self) -> u64 {
+        self.round.unwrap_or(0)
+    }
+
     /// Returns the bytes that came from the nodes.
     pub fn new_bytes(&self) -> u64 {
         self.bytes().saturating_sub(self.reused_bytes())

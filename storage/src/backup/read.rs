@@ -55,8 +55,8 @@ impl Backup {
         let manifest = self.manifest.cuts.get(usize::from(shard.0))?;
         let files = ChunkFiles { dir: &self.files.dir, backup: self.manifest.backup, sealer: &self.files.sealer };
         let parts = (self.manifest.format == SHARED_FORMAT).then(|| self.files.shard(shard.0, &self.manifest.parts));
-        let has_all_records = self.left_out.iter().all(|part| part.shard != shard.0);
-        Some(ShardReader { parts, has_all_records, ..files.shard(manifest) })
+        let is_whole = self.left_out.iter().all(|part| part.shard != shard.0);
+        Some(ShardReader { parts, is_whole, ..files.shard(manifest) })
     }
 
     /// Passes on the pieces of the audit logs. Each is checked before.
@@ -108,15 +108,7 @@ pub(super) struct ChunkFiles<'b> {
 impl<'b> ChunkFiles<'b> {
     pub(super) fn shard(self, manifest: &'b ShardManifest) -> ShardReader<'b> {
         let content = ShardContent::new(ShardId(manifest.shard), manifest.index);
-        ShardReader {
-            files: self,
-            manifest,
-            content,
-            next_chunk: 0,
-            frames: Bytes::new(),
-            parts: None,
-            has_all_records: true,
-        }
+        ShardReader { files: self, manifest, content, next_chunk: 0, frames: Bytes::new(), parts: None, is_whole: true }
     }
 }
 
@@ -130,8 +122,8 @@ pub struct ShardReader<'b> {
     frames: Bytes,
     /// Takes the place of numbered chunk files in format 2.
     parts: Option<ChunkedItems<'b, SnapshotChunk>>,
-    /// False if a damaged part of the log is left out.
-    has_all_records: bool,
+    /// False if a damaged chunk is left out.
+    is_whole: bool,
 }
 
 impl ShardReader<'_> {
@@ -153,10 +145,8 @@ impl ShardReader<'_> {
         };
         let checked = match &chunk {
             Some(chunk) => self.content.add(chunk),
-            None if self.has_all_records => self.content.compare(self.manifest),
-            None => {
-                self.content.compare(&ShardManifest { log_records: self.content.log_records, ..self.manifest.clone() })
-            }
+            None if self.is_whole => self.content.compare(self.manifest),
+            None => Ok(()),
         };
         checked.map_err(|what| self.damage(what))?;
         Ok(chunk)

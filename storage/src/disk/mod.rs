@@ -13,7 +13,6 @@ mod synced;
 use std::collections::BTreeMap;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
 use std::sync::atomic::{AtomicU8, Ordering};
 
 use chat::ids::ShardId;
@@ -21,7 +20,7 @@ use serde::de::DeserializeOwned;
 use zeroize::Zeroizing;
 
 use crate::cipher::{SealContext, ValueSealer};
-use crate::error::{FaultPoint, PlannedFaults, StorageError, WriterError};
+use crate::error::{DamageListeners, FaultPoint, PlannedFaults, StorageError, WriterError};
 use crate::key;
 use crate::limits::{SEGMENT_BYTES, SLED_FLUSH_MS};
 use crate::medium::{File, sled};
@@ -83,6 +82,7 @@ pub(crate) struct RecordDatabase {
     fresh_dead_percent: AtomicU8,
     pub(crate) faults: PlannedFaults,
     pub(crate) segment_files: SegmentFiles,
+    pub(crate) damage: DamageListeners,
 }
 
 impl RecordDatabase {
@@ -111,6 +111,7 @@ impl RecordDatabase {
             fresh_dead_percent: AtomicU8::new(0),
             faults: PlannedFaults::default(),
             segment_files: SegmentFiles::beside(dir),
+            damage: DamageListeners::default(),
         };
         disk.live.set(&disk.load_live()?);
         // If this record is damaged, a scrub reports it. Without it there may be one compaction too many.
@@ -177,6 +178,10 @@ impl RecordDatabase {
         self.db.range(range).filter(is_record)
     }
 
+    pub(crate) fn path(&self) -> &Path {
+        &self.path
+    }
+
     pub(crate) fn seal(&self, key: Vec<u8>, plain: &[u8]) -> Write {
         let value = self.sealer.seal(&seal_context(&key), plain);
         Write { key, value: Some(value) }
@@ -191,7 +196,7 @@ impl RecordDatabase {
 
     /// Returns the decrypted value at `key`.
     pub(crate) fn get(&self, key: &[u8]) -> Result<Option<Vec<u8>>, StorageError> {
-        let sealed = self.db.get(key).map_err(|error| read_error(key, error))?;
+        let sealed = self.db.get(key).map_err(|error| self.read_error(key, &error))?;
         sealed.filter(|value| !is_placeholder(key, value)).map(|sealed| self.open_value(key, &sealed)).transpose()
     }
 
@@ -216,9 +221,9 @@ impl RecordDatabase {
     pub(crate) fn raw_range(
         &self,
         range: Range<Vec<u8>>,
-    ) -> impl DoubleEndedIterator<Item = Result<RawRecord, StorageError>> + use<> {
+    ) -> impl DoubleEndedIterator<Item = Result<RawRecord, StorageError>> + use<'_> {
         let first = range.start.clone();
-        self.stored(range).map(move |item| item.map_err(|error| read_error(&first, error)))
+        self.stored(range).map(move |item| item.map_err(|error| self.read_error(&first, &error)))
     }
 
     /// Checks if the values in `range` can be decrypted. Returns a result for each key, in order.
@@ -245,7 +250,7 @@ impl RecordDatabase {
         self.db
             .range(range)
             .take(limit)
-            .map(|item| item.map(|(key, _)| key.to_vec()).map_err(|error| read_error(&first, error)))
+            .map(|item| item.map(|(key, _)| key.to_vec()).map_err(|error| self.read_error(&first, &error)))
             .collect()
     }
 
@@ -332,7 +337,7 @@ impl RecordDatabase {
 
     /// Returns all records as they are stored, in order.
     pub(crate) fn raw_records(&self) -> impl Iterator<Item = Result<RawRecord, StorageError>> {
-        self.db.iter().filter(is_record).map(|record| record.map_err(|error| read_error(&[], error)))
+        self.db.iter().filter(is_record).map(|record| record.map_err(|error| self.read_error(&[], &error)))
     }
 
     /// Inserts a record of another database under the same key.
@@ -360,6 +365,15 @@ impl RecordDatabase {
 
     pub(crate) fn open_value(&self, key: &[u8], sealed: &[u8]) -> Result<Vec<u8>, StorageError> {
         self.sealer.open(&seal_context(key), sealed).map_err(|error| corrupt(key, error.to_string()))
+    }
+
+    fn read_error(&self, key: &[u8], error: &sled::Error) -> StorageError {
+        self.damage.report(StorageError::Read {
+            shard: key::shard_of(key).unwrap_or(key::ENGINE),
+            space: key::space_of(key).map_or("unknown", key::KeySpace::name),
+            path: self.path.clone(),
+            why: error.to_string(),
+        })
     }
 
     /// Raw bytes for tests that damage them.
@@ -412,13 +426,5 @@ pub(crate) fn corrupt(key: &[u8], what: String) -> StorageError {
         space: key::space_of(key).map_or("unknown", key::KeySpace::name),
         key: key::display(key),
         what,
-    }
-}
-
-fn read_error(key: &[u8], error: sled::Error) -> StorageError {
-    StorageError::Read {
-        shard: key::shard_of(key).unwrap_or(key::ENGINE),
-        space: key::space_of(key).map_or("unknown", key::KeySpace::name),
-        source: Arc::new(error),
     }
 }

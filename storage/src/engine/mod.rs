@@ -328,7 +328,9 @@ fn create_database(dir: &Path, options: &EngineOptions) -> Result<(), WriterErro
 }
 
 fn load_engine_records(disk: &RecordDatabase) -> Result<Vec<RecordPair>, StorageError> {
-    disk.range(key::space_range(ENGINE, key::KeySpace::Meta)).collect()
+    let records: Result<Vec<RecordPair>, _> = disk.range(key::space_range(ENGINE, key::KeySpace::Meta)).collect();
+    // Written again from here, it would be an old one.
+    Ok(records?.into_iter().filter(|(key, _)| *key != key::named(ENGINE, meta::SYNCED)).collect())
 }
 
 /// Compacts the database if `compaction` requires it.

@@ -77,6 +77,11 @@ impl Engine {
 }
 
 impl StateStore {
+    /// Fails if sled cannot read a page with records of the shard. For the blocking pool.
+    pub fn check_pages(&self) -> Result<(), StorageError> {
+        self.0.shared.disk.raw_range(key_range(Some(self.0.shard))).try_for_each(|stored| stored.map(drop))
+    }
+
     /// Returns the first damage in each segment that is missing or cut short. Reads only the ends of the other files. For
     /// the blocking pool.
     pub fn lost_segments(&self) -> Result<Vec<StorageError>, StorageError> {

@@ -1,6 +1,7 @@
 //! Errors of this crate, by what a caller can do about them.
 
 mod fault;
+mod listeners;
 
 use std::io;
 use std::path::PathBuf;
@@ -10,6 +11,7 @@ use chat::ids::ShardId;
 
 pub use fault::DiskFault;
 pub(crate) use fault::{FaultPoint, PlannedFaults, WriterError};
+pub(crate) use listeners::DamageListeners;
 
 /// Errors of an open engine. They are cloned when one failure ends many waiting requests.
 #[derive(Debug, Clone, thiserror::Error)]
@@ -24,8 +26,8 @@ pub enum StorageError {
     #[error("corrupt {space} record {key} of shard {shard}: {what}")]
     Corrupt { shard: ShardId, space: &'static str, key: String, what: String },
     /// sled could not read.
-    #[error("reading {space} records of shard {shard}")]
-    Read { shard: ShardId, space: &'static str, source: Arc<dyn std::error::Error + Send + Sync> },
+    #[error("cannot read {space} records of shard {shard} in {}: {why}", path.display())]
+    Read { shard: ShardId, space: &'static str, path: PathBuf, why: String },
     #[error("{what} has {len} bytes, at most {max} are allowed")]
     TooLarge { what: &'static str, len: usize, max: usize },
     /// The caller violated the order of the log, which is a bug in the caller. Nothing was changed.
@@ -59,11 +61,18 @@ pub enum StorageError {
 pub enum Damage {
     /// A log record. Other members have it, too.
     Log { index: u64 },
-    /// A state record. Other replicas have the same state.
+    /// A part of a state segment. Other replicas have the same keys.
+    Segment { id: u128 },
+    /// A state record in sled. Other replicas have the same state.
     State,
     /// A named record. An open engine has its content in memory.
     Meta,
+    /// A page of sled. It can be neither read nor written again.
+    Database,
 }
+
+/// In place of a key space in the damage of a state segment, whose id is the key.
+pub(crate) const SEGMENT_SPACE: &str = "history";
 
 /// Follows the path of a segment in the description of its records' damage.
 pub(crate) const LOST_FILE: &str = " is missing, cut short or unreadable";
@@ -71,8 +80,11 @@ pub(crate) const LOST_FILE: &str = " is missing, cut short or unreadable";
 impl StorageError {
     /// Returns the damaged record if the error reports one.
     pub fn damage(&self) -> Option<Damage> {
-        let Self::Corrupt { space, key, .. } = self else { return None };
+        let Self::Corrupt { space, key, .. } = self else {
+            return matches!(self, Self::Read { .. }).then_some(Damage::Database);
+        };
         match *space {
+            SEGMENT_SPACE => u128::from_str_radix(key, 16).ok().map(|id| Damage::Segment { id }),
             "log" => key.parse().ok().map(|index| Damage::Log { index }),
             "state" => Some(Damage::State),
             "meta" => Some(Damage::Meta),

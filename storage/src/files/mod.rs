@@ -100,9 +100,7 @@ impl FileStore {
     }
 
     fn path(&self, file: Uuid, extension: &str) -> PathBuf {
-        let name = file.simple().to_string();
-        // The last digits of random ids are evenly distributed; the first ones may be a time.
-        self.0.dir.join(&name[30..]).join(format!("{name}.{extension}"))
+        path_in(&self.0.dir, file, extension)
     }
 
     fn lock_file(&self, file: Uuid) -> parking_lot::MutexGuard<'_, ()> {
@@ -336,6 +334,12 @@ impl FileStore {
     fn sync_dir(&self, path: &Path) -> io::Result<()> {
         File::open(path.parent().unwrap_or(&self.0.dir))?.sync_all()
     }
+}
+
+/// Returns the path of a file's parts, names or metadata in a directory of files.
+pub fn path_in(dir: &Path, file: Uuid, extension: &str) -> PathBuf {
+    // The last digits of random ids are evenly distributed; the first ones may be a time.
+    dir.join(format!("{:02x}/{}.{extension}", batch_of(file), file.simple()))
 }
 
 /// Converts a size on the disk to the number of unsealed bytes.

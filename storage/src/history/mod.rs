@@ -11,6 +11,7 @@ mod state;
 mod state_writer;
 
 use bytes::Bytes;
+use serde::{Deserialize, Serialize};
 
 pub(crate) use merge::{MergedChanges, due_merge};
 pub(crate) use state::{SegmentAge, StateSegment};
@@ -19,7 +20,29 @@ pub(crate) use state_writer::StateSegmentWriter;
 use crate::error::StorageError;
 
 /// A state record. Without a value it is a tombstone, which hides the key in older segments.
-pub(crate) type Change = (Bytes, Option<Bytes>);
+pub type Change = (Bytes, Option<Bytes>);
+
+/// The keys behind `after`, up to `through` or to the end.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct KeyRange {
+    pub after: Bytes,
+    pub through: Option<Bytes>,
+}
+
+impl KeyRange {
+    pub fn contains(&self, key: &[u8]) -> bool {
+        key > &self.after[..] && !self.ends_before(key)
+    }
+
+    pub(crate) fn ends_before(&self, key: &[u8]) -> bool {
+        self.through.as_ref().is_some_and(|through| &through[..] < key)
+    }
+
+    /// The smallest key in it.
+    pub(crate) fn start(&self) -> Bytes {
+        [&self.after[..], &[0]].concat().into()
+    }
+}
 
 /// Changes in key order.
 pub(crate) type ChangeSource<'a> = Box<dyn Iterator<Item = Result<Change, StorageError>> + Send + Sync + 'a>;

@@ -4,19 +4,19 @@
 //! place of each, and a [`filter`] of its keys and conversations. Only the list is kept in memory, from the first read on.
 
 use std::fmt::Display;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::{Arc, OnceLock};
 
 use bytes::{Buf, Bytes};
 use chat::ids::ShardId;
 use serde::{Deserialize, Serialize};
 
-use super::Change;
 use super::block::BlockReader;
 use super::filter::{self, FilterHash, LINE_BYTES};
+use super::{Change, KeyRange};
 use crate::cipher::{SealContext, ValueSealer};
 use crate::disk::{RecordDatabase, Write, corrupt, read_at};
-use crate::error::StorageError;
+use crate::error::{DamageListeners, SEGMENT_SPACE, StorageError};
 use crate::key::{self, KeySpace, SegmentName};
 use crate::medium::File;
 use crate::record;
@@ -73,6 +73,7 @@ struct SegmentSection {
 }
 
 pub(crate) struct StateSegment {
+    shard: ShardId,
     key: Vec<u8>,
     id: u128,
     record: StateSegmentRecord,
@@ -81,6 +82,7 @@ pub(crate) struct StateSegment {
     file: Option<File>,
     sealer: ValueSealer,
     sections: OnceLock<Vec<SegmentSection>>,
+    damage: DamageListeners,
 }
 
 impl StateSegment {
@@ -108,12 +110,18 @@ impl StateSegment {
         let id = SegmentName::in_key(&key).ok_or_else(|| corrupt(&key, "the key names no file".to_owned()))?.id;
         let path = disk.segment_files.path(shard, id);
         let file = disk.segment_files.open(shard, id)?;
-        Ok(Arc::new(Self { key, id, record, path, file, sealer: disk.sealer.clone(), sections: OnceLock::new() }))
+        let sealer = disk.sealer.clone();
+        let damage = disk.damage.clone();
+        Ok(Arc::new(Self { shard, key, id, record, path, file, sealer, sections: OnceLock::new(), damage }))
     }
 
     /// A random number that no other content has, on any node.
     pub(crate) fn id(&self) -> u128 {
         self.id
+    }
+
+    pub(crate) fn path(&self) -> &Path {
+        &self.path
     }
 
     pub(crate) fn age(&self) -> SegmentAge {
@@ -140,7 +148,7 @@ impl StateSegment {
     /// Asks the filter for a key, or for a conversation's keys from `key` on. `hash` is that of the one or the other.
     pub(crate) fn may_have(&self, key: &[u8], hash: &FilterHash) -> Result<bool, StorageError> {
         let Some(section) = self.sections()?.get(self.section_of(key)?) else { return Ok(false) };
-        // A filter only saves reads, so a damaged line rules nothing out. The scrub reports it.
+        // A filter only saves reads, so a damaged line rules nothing out.
         let line = self.filter_lines(section, filter::line_of(hash, section.filter_lines), 1);
         Ok(line.ok().is_none_or(|line| filter::passes(&line, hash)))
     }
@@ -154,6 +162,27 @@ impl StateSegment {
             index: BlockReader::default(),
             block: BlockReader::default(),
         }
+    }
+
+    /// Returns all blocks in order. One that cannot be read gives the range of its keys instead.
+    pub(crate) fn blocks(&self) -> impl Iterator<Item = Result<Vec<Change>, KeyRange>> {
+        let sections = self.sections();
+        let lost_list = sections.is_err().then(|| (None, None));
+        let places = sections.unwrap_or_default().iter().flat_map(|section| self.places_in(section));
+        let mut after = Bytes::new();
+        lost_list.into_iter().chain(places).map(move |(through, place)| {
+            let next = through.clone().unwrap_or_default();
+            let range = KeyRange { after: std::mem::replace(&mut after, next), through };
+            let mut block = place.and_then(|place| self.block(place).ok()).ok_or(range)?;
+            Ok(std::iter::from_fn(|| block.next_from(&[])).collect())
+        })
+    }
+
+    /// Returns the last key and the place of each block. Without its index, a section is one block without a place.
+    fn places_in(&self, section: &SegmentSection) -> Vec<(Option<Bytes>, Option<BlockPlace>)> {
+        let Ok(mut index) = self.block(section.index) else { return vec![(Some(section.last_key.clone()), None)] };
+        let entries = std::iter::from_fn(|| index.next_from(&[]));
+        entries.map(|(last_key, place)| (Some(last_key), place.map(|mut place| BlockPlace::take(&mut place)))).collect()
     }
 
     /// Reads all of a section. Returns its bytes, or none behind the last one.
@@ -218,7 +247,9 @@ impl StateSegment {
     }
 
     fn damaged(&self, why: impl Display) -> StorageError {
-        corrupt(&self.key, format!("{}: {why}", self.path.display()))
+        let key = format!("{:032x}", self.id);
+        let what = format!("{}: {why}", self.path.display());
+        self.damage.report(StorageError::Corrupt { shard: self.shard, space: SEGMENT_SPACE, key, what })
     }
 }
 

@@ -137,6 +137,10 @@ impl StateLayout {
     }
 
     pub(crate) fn get(&self, disk: &RecordDatabase, key: &[u8]) -> Result<Option<Bytes>, StorageError> {
+        self.find(disk, key).map_err(|error| disk.damage.report(error))
+    }
+
+    fn find(&self, disk: &RecordDatabase, key: &[u8]) -> Result<Option<Bytes>, StorageError> {
         self.check()?;
         let record_key = self.record_key(disk, key);
         let Some(plain) = disk.get(&record_key)? else { return self.get_in_segments(disk, key) };
@@ -187,6 +191,15 @@ impl StateLayout {
 
     /// Returns some records in sled from `from` up to `end`, in order, and the key at which to continue, or none at the end.
     pub(crate) fn read_piece(
+        &self,
+        disk: &RecordDatabase,
+        from: &[u8],
+        end: Option<&[u8]>,
+    ) -> Result<(Vec<Change>, Option<Bytes>), StorageError> {
+        self.find_piece(disk, from, end).map_err(|error| disk.damage.report(error))
+    }
+
+    fn find_piece(
         &self,
         disk: &RecordDatabase,
         from: &[u8],

@@ -134,8 +134,9 @@ impl LogMemory {
             }
         }
         let key = key::log(self.shard, index);
-        let plain = history::log::get(disk, self.shard, index, cursor)?;
-        plain.map(|plain| decode(&key, index, &plain).map(Arc::new)).transpose()
+        let plain = history::log::get(disk, self.shard, index, cursor).transpose();
+        let record = plain.map(|plain| decode(&key, index, &plain?).map(Arc::new));
+        record.transpose().map_err(|error| disk.damage.report(error))
     }
 
     /// Returns the record at `index` if it is in memory, where the newest ones are.
@@ -168,19 +169,20 @@ impl LogMemory {
             return Ok(tail);
         }
         let mut batch = RecordBatch::new(max_bytes);
+        let report = |error| disk.damage.report(error);
         for item in disk.range(key::log_range(self.shard, range.clone())) {
-            let (key, plain) = item?;
+            let (key, plain) = item.map_err(report)?;
             let expected = range.start + batch.records.len() as u64;
             if key::log_index(&key) != Some(expected) {
-                return Err(missing_record(self.shard, expected));
+                return Err(report(missing_record(self.shard, expected)));
             }
-            if !batch.push(Arc::new(decode(&key, expected, &plain)?)) {
+            if !batch.push(Arc::new(decode(&key, expected, &plain).map_err(report)?)) {
                 return Ok(batch.records);
             }
         }
         let next = range.start + batch.records.len() as u64;
         if next < range.end {
-            return Err(missing_record(self.shard, next));
+            return Err(report(missing_record(self.shard, next)));
         }
         for record in tail {
             if !batch.push(record) {
@@ -203,12 +205,13 @@ impl LogMemory {
         let mut bytes = 0;
         for (index, sealed) in history::log::read(disk, self.shard, from..through.saturating_add(1), max_bytes)? {
             let key = key::log(self.shard, index);
-            let plain = history::log::open(disk, self.shard, index, &sealed)?;
+            let report = |error| disk.damage.report(error);
+            let plain = history::log::open(disk, self.shard, index, &sealed).map_err(report)?;
             bytes += plain.len();
             if bytes > max_bytes && !records.is_empty() {
                 break;
             }
-            records.push(decode(&key, index, &plain)?);
+            records.push(decode(&key, index, &plain).map_err(report)?);
         }
         Ok(records)
     }

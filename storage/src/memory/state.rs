@@ -4,7 +4,7 @@
 //! state is that of the last checkpoint. Raft then applies the later entries of its log again, which is durable before
 //! a request is acknowledged.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, VecDeque};
 use std::ops::Bound;
 use std::sync::Arc;
 use std::time::Duration;
@@ -22,7 +22,7 @@ use crate::disk::{RecordDatabase, Write};
 use crate::error::{StorageError, WriterError};
 use crate::history::{Change, existing};
 use crate::key::{self, meta};
-use crate::limits::{CHECKPOINT_BYTES, CHECKPOINT_MS, MEMTABLE_BYTES, STATE_CACHE_BYTES};
+use crate::limits::{CHECKPOINT_BYTES, CHECKPOINT_MS, KEPT_CHANGES_BYTES, MEMTABLE_BYTES, STATE_CACHE_BYTES};
 use crate::record::{self, AppliedPosition, StateMarker};
 
 /// The state that readers and the storage thread share.
@@ -57,6 +57,10 @@ struct StateContents {
     /// The number of `frozen` memtables that the storage thread may write: it froze them before it drained the queue,
     /// which contains the log records that they depend on. A copy freezes, too, at any time.
     ready: usize,
+    /// The last memtables that reached sled, oldest first, for [`StateMemory::changes_since`].
+    written: VecDeque<Arc<FrozenMemtable>>,
+    /// The memtables together have all changes behind this entry.
+    changes_from: u64,
     /// Recently used values from sled. The memtables are newer.
     cache: Cache,
     /// Incremented by checkpoints and installations. A value that was read from sled before the last one may be
@@ -106,6 +110,7 @@ impl StateMemory {
         let layout = StateLayout::load(disk, shard, marker.generation, encrypts_keys)?;
         let contents = StateContents {
             generation: marker.generation,
+            changes_from: marker.applied.index(),
             applied: marker.applied,
             cache: Cache::new(STATE_CACHE_BYTES),
             changed: layout.has_repairs(),
@@ -160,6 +165,7 @@ impl StateMemory {
         let mut contents = self.contents.lock();
         contents.frozen.drain(..frozen.len());
         contents.ready -= frozen.len();
+        contents.keep_written(frozen);
         contents.cache_epoch += 1;
         for (key, value) in writes {
             contents.cache.put(key, value);
@@ -243,6 +249,27 @@ impl StateMemory {
                 return Ok(pairs);
             }
         }
+    }
+
+    /// Returns the present value of at least each key that has changed behind entry `index`, and their position. Returns
+    /// none if memory no longer has them all.
+    pub(crate) fn changes_since(&self, index: u64) -> Option<(Memtable, AppliedPosition)> {
+        let contents = self.contents.lock();
+        let memtables = contents.written.iter().chain(&contents.frozen);
+        let later: Vec<_> = memtables.filter(|memtable| memtable.applied.index() > index).cloned().collect();
+        (contents.changes_from <= index)
+            .then(|| (merge(&later, &contents.active, unbounded()), contents.applied.clone()))
+    }
+
+    /// Returns the pairs of the state in key order, from `start` on. They may be of different moments.
+    pub(crate) fn pairs_from<'a>(
+        &'a self,
+        disk: &'a RecordDatabase,
+        start: Bytes,
+    ) -> impl Iterator<Item = Result<StatePair, StorageError>> + use<'a> {
+        let contents = self.contents.lock();
+        let newer = merge(&contents.frozen, &contents.active, (Bound::Included(&start), Bound::Unbounded));
+        StateRange { start, ..StateRange::default() }.read(disk, &self.layout, newer).filter_map(existing)
     }
 
     /// Pins the state for a copy: later changes stay in memory until [`StateMemory::unpin`].
@@ -382,6 +409,8 @@ impl StagedSnapshot {
         contents.changed = false;
         contents.frozen.clear();
         contents.ready = 0;
+        contents.written.clear();
+        contents.changes_from = self.marker.applied.index();
         contents.cache.clear();
         contents.cache_epoch += 1;
         contents.version += 1;
@@ -405,6 +434,19 @@ impl StateContents {
 
     fn has_room(&self) -> bool {
         self.bytes() <= MEMTABLE_BYTES
+    }
+
+    fn keep_written(&mut self, memtables: Vec<Arc<FrozenMemtable>>) {
+        self.written.extend(memtables);
+        // An entry counts even without writes.
+        let size = |memtable: &Arc<FrozenMemtable>| memtable.bytes + 64 * (memtable.writes.len() + 4);
+        let mut bytes: usize = self.written.iter().map(size).sum();
+        while bytes > KEPT_CHANGES_BYTES
+            && let Some(oldest) = self.written.pop_front()
+        {
+            bytes -= size(&oldest);
+            self.changes_from = oldest.applied.index();
+        }
     }
 
     fn insert(&mut self, key: Bytes, value: Option<Bytes>) {

@@ -252,7 +252,7 @@ impl StateShared {
         self.shared.submit_and_wait(WriterWork::ChangeLayout(Box::new(RecordDatabase::commit)))
     }
 
-    fn write_segment(
+    pub(super) fn write_segment(
         &self,
         changes: impl Iterator<Item = Result<Change, StorageError>>,
         age: SegmentAge,
@@ -271,7 +271,7 @@ impl StateShared {
     }
 
     /// Runs `change` on the storage thread, and waits for it.
-    fn change_layout(
+    pub(super) fn change_layout(
         &self,
         change: impl FnOnce(&mut StateLayout, &RecordDatabase) -> Result<(), WriterError> + Send + 'static,
     ) -> Result<(), StorageError> {

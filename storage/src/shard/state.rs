@@ -134,6 +134,11 @@ impl Drop for PinnedState {
 }
 
 impl StateStore {
+    /// From now on, every read that meets damage in the shard's state or log calls `listener`, which must not read them.
+    pub fn on_damage(&self, listener: impl Fn(&StorageError) + Send + Sync + 'static) {
+        self.0.shared.disk.damage.set(self.0.shard, Box::new(listener));
+    }
+
     pub fn get(&self, key: &[u8]) -> Result<Option<Bytes>, StorageError> {
         self.0.memory.get(&self.0.shared.disk, key)
     }

@@ -10,6 +10,7 @@
 
 mod frame;
 mod replay;
+mod synced_mark;
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -19,6 +20,7 @@ use crate::error::{FaultPoint, PlannedFaults, WriterError};
 use crate::limits::{WAL_BYTES, WAL_KEPT_BUFFER_BYTES, WAL_MAX_BYTES};
 use crate::medium::{self, File, FileExt, OpenOptions, SideWork};
 use frame::{FrameBuilder, FrameHead};
+use synced_mark::SyncedMark;
 
 const NAMES: [&str; 2] = ["wal.0", "wal.1"];
 
@@ -44,6 +46,8 @@ pub(crate) struct Wal {
     lengths: [u64; 2],
     /// The header of the next frame.
     head: FrameHead,
+    /// The epoch with which the log was opened.
+    opened: u64,
     /// The value of [`FrameHead::oldest`] in the last frame that was synced.
     synced_oldest: u64,
     frame: FrameBuilder,
@@ -73,6 +77,10 @@ impl Wal {
             .map_err(|replay::WalDamage { file, what }| WalError::Corrupt { path: dir.join(NAMES[file]), what })?;
         let last = replay.last.map(|(head, _)| head);
         check_epoch(dir, disk, last)?;
+        if last.is_some_and(|last| SyncedMark::is_before(disk, last.oldest)) {
+            let what = "it has lost writes that were synced: the file is damaged or cut short, or is an older copy";
+            return Err(WalError::Corrupt { path: disk.path().to_owned(), what: what.to_owned() });
+        }
         let replayed = replay.writes.len();
         for writes in replay.writes {
             #[cfg(feature = "simulation")]
@@ -92,15 +100,28 @@ impl Wal {
         let files = [first, second];
         let paths = NAMES.map(|name| dir.join(name));
         let faults = disk.faults.clone();
-        let mut wal =
-            Self { files, paths, faults, active, offset: 0, lengths, head, synced_oldest: 0, frame, flushing: None };
-        wal.begin_epoch(disk, last.map_or(1, |last| last.epoch + 1))?;
+        let opened = last.map_or(1, |last| last.epoch + 1);
+        let mut wal = Self {
+            files,
+            paths,
+            faults,
+            active,
+            offset: 0,
+            lengths,
+            head,
+            opened,
+            synced_oldest: 0,
+            frame,
+            flushing: None,
+        };
+        wal.begin_epoch(disk, opened)?;
         disk.save_wal_epoch(wal.head.epoch)?;
         Ok(wal)
     }
 
     /// Syncs sled, which has all writes of the log, and begins an epoch that needs no earlier frame.
     fn begin_epoch(&mut self, disk: &RecordDatabase, epoch: u64) -> Result<(), WriterError> {
+        SyncedMark { opened: self.opened, before: epoch }.write(disk)?;
         disk.commit()?;
         self.head.epoch = epoch;
         self.head.oldest = epoch;
@@ -147,6 +168,7 @@ impl Wal {
     /// sled by now. `flush` makes them durable there, on a thread of its own.
     pub(crate) fn rotate(
         &mut self,
+        disk: &RecordDatabase,
         flush: impl FnOnce() -> Result<(), WriterError> + Send + 'static,
     ) -> Result<(), WriterError> {
         if self.flushing.is_some() {
@@ -161,6 +183,7 @@ impl Wal {
         self.active = 1 - self.active;
         self.offset = 0;
         self.head.epoch += 1;
+        SyncedMark { opened: self.opened, before: self.head.epoch }.write(disk)?;
         // An engine that closes meanwhile syncs sled itself.
         let flushing = SideWork::begin("settle", flush);
         let failed = WriterError::file("starting a thread for", &self.paths[self.active]);

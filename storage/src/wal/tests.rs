@@ -15,8 +15,8 @@ fn open(dir: &Path) -> Arc<RecordDatabase> {
 }
 
 fn rotate(wal: &mut Wal, disk: &Arc<RecordDatabase>) {
-    let disk = disk.clone();
-    wal.rotate(move || disk.commit()).unwrap();
+    let synced = disk.clone();
+    wal.rotate(disk, move || synced.commit()).unwrap();
 }
 
 /// Commits records as the storage thread does.

@@ -145,7 +145,7 @@ impl StorageWriter {
         }
         self.encrypt_keys()?;
         let shared = self.shared.clone();
-        self.wal.rotate(move || shared.disk.commit())?;
+        self.wal.rotate(&self.shared.disk, move || shared.disk.commit())?;
         Ok(false)
     }
 

@@ -29,6 +29,8 @@ mod backups {
     mod backup;
     mod backup_damage;
     mod backup_moment;
+    mod data_damage;
+    mod site;
 }
 
 mod bench {

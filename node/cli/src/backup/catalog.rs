@@ -4,6 +4,7 @@ use std::cmp::Reverse;
 use std::collections::BTreeSet;
 use std::fs;
 use std::io;
+use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
 use storage::backup::{Backup, BackupError, BackupKey, BackupManifest, MANIFEST};
@@ -94,6 +95,12 @@ impl FoundBackup {
         let of_id = OffsetDateTime::from_unix_timestamp(seconds.unwrap_or(0));
         time_of(&self.dir).or(of_id.ok()).unwrap_or(OffsetDateTime::UNIX_EPOCH)
     }
+}
+
+/// True if two backups have links to the same file.
+pub(crate) fn is_shared(one: &Path, other: &Path, file: &Path) -> bool {
+    let inode = |backup: &Path| backup.join(file).metadata().ok().map(|found| (found.dev(), found.ino()));
+    inode(one).is_some_and(|found| Some(found) == inode(other))
 }
 
 fn is_in_future(time: OffsetDateTime) -> bool {

@@ -21,7 +21,7 @@ use super::user_keys;
 /// No sealed copy of user keys is shorter.
 const USER_KEYS_MIN_BYTES: u64 = 128;
 
-/// What the operator has beside the backup.
+/// The keys and files that the operator has beside the backup.
 #[derive(Default)]
 pub(crate) struct CheckOptions {
     pub(crate) key: Option<BackupKey>,
@@ -174,7 +174,8 @@ impl CheckedBackup {
             self.add((copy.clone(), "it is cut short".to_owned()), false);
         }
         if !is_named && copy != own {
-            let (own, copy) = (own.display(), copy.display());
+            let own = own.display();
+            let copy = copy.display();
             self.warnings.push(format!("{own}: {what}, so a restore takes {copy}. The next backup writes it again"));
         }
         if let Some((backup, vault)) = self.opened.as_ref().zip(vault.clone()).filter(|_| !self.has_fatal_damage()) {
@@ -236,10 +237,9 @@ impl CheckedBackup {
             }
             (None, Some(backup)) => {
                 let store = dir.store(&backup.cluster_key()?);
-                store
-                    .iter()
-                    .flat_map(|store| FileDirectory::ids(store).map(|file| (file, dir.examine(store, file))))
-                    .collect()
+                let unreadable = |source| BackupError::Io { what: "cannot read", path: dir.0.clone(), source };
+                let ids = store.as_ref().map(FileDirectory::ids).transpose().map_err(unreadable)?.unwrap_or_default();
+                store.iter().flat_map(|store| ids.iter().map(|file| (*file, dir.examine(store, *file)))).collect()
             }
             (None, None) => Vec::new(),
         };

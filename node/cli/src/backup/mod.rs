@@ -1,7 +1,7 @@
 //! Backups of a cluster, and clusters made from them. [`storage::backup`] defines the format. [`create()`] copies the
 //! shards of running nodes, [`restore()`] creates the directory of a new cluster like `campanile cluster init`, and
 //! [`drill()`] tests that a backup can be restored. [`back_up()`] makes a backup with files, keys and settings every night,
-//! and [`check()`] says what a restore would get from it.
+//! and [`check()`] says what a restore would get from it. [`NodeRepair`] mends a stopped node from one.
 
 mod audit_logs;
 mod catalog;
@@ -17,6 +17,7 @@ mod manifest;
 mod needed;
 mod nightly;
 mod nightly_files;
+mod repair;
 mod reserve;
 mod restore;
 mod rotation;
@@ -27,7 +28,7 @@ mod tests;
 mod user_keys;
 mod waiting;
 
-pub(crate) use catalog::{Catalog, FoundBackup};
+pub(crate) use catalog::{Catalog, FoundBackup, is_shared};
 pub(crate) use check::{BackupDamage, CheckOptions, CheckedBackup, check};
 pub(crate) use create::{CreateError, CreateOptions, CreateProgress, CreatedBackup, create};
 pub(crate) use drill::{DrillError, DrillOptions, Interrupt, OpenedFiles, Proof, drill};
@@ -35,6 +36,7 @@ pub(crate) use error::NightlyError;
 pub(crate) use files::{MirrorError, MirrorOptions, Mirrored, mirror};
 pub(crate) use keep::KeepRule;
 pub(crate) use nightly::{NightlyBackup, NightlyOptions, back_up};
+pub(crate) use repair::{NodeRepair, RepairError, RepairReport};
 pub(crate) use restore::{BackupRestoreError, Gaps, RestoreOptions, RestoredCluster, restore};
 pub(crate) use rotation::{Rotation, prune};
 pub(crate) use settings::{OUTSIDE, RestoredSettings, move_config};

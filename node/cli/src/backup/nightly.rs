@@ -3,7 +3,6 @@
 //! [`layout`]: super::layout
 
 use std::fs;
-use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -15,7 +14,7 @@ use storage::vault::VaultContents;
 use time::OffsetDateTime;
 use tokio::time::sleep;
 
-use super::catalog::{Catalog, FoundBackup};
+use super::catalog::{Catalog, FoundBackup, is_shared};
 use super::create::{CreateOptions, CreateProgress, CreatedBackup, create};
 use super::error::{NightlyError, disk};
 use super::files::{MirrorError, MirrorOptions, Mirrored, mirror};
@@ -28,7 +27,10 @@ use super::rotation::{Rotation, is_intact, lock, remove_if_there, rotate, unfini
 use super::stored_files::FileDirectory;
 use super::{Gaps, reserve, user_keys};
 
-/// What is backed up, and where to.
+/// The number of runs after which a backup of its own is made, unless an earlier one is still kept.
+const SHARING_RUNS: u64 = 7;
+
+/// The source and the target of a backup.
 #[derive(Clone, Copy)]
 pub(crate) struct NightlyOptions<'a> {
     pub(crate) admin: &'a AdminClient,
@@ -88,8 +90,9 @@ pub(crate) async fn back_up(
     }
     let (made, people) = made?;
     let catalog = Catalog::within(dir)?;
+    // This comes first, because rotation can take long, and erased keys must not outlive an interruption there.
+    let replaced = user_keys::replace_all(&catalog, cluster, key, &people);
     let mut rotation = rotate(&catalog, cluster, options.keep, |backup| backup.dir == made.dir || is_intact(backup));
-    let replaced = user_keys::replace_all(&Catalog::within(dir)?, cluster, key, &people);
     rotation.error = rotation.error.or(replaced.err().map(|(path, source)| NightlyError::Disk { path, source }));
     Ok((made, rotation))
 }
@@ -104,7 +107,10 @@ async fn make(
     let catalog = Catalog::within(dir)?;
     let earlier = catalog.rotated(cluster);
     let number = catalog.of_cluster(cluster).filter_map(FoundBackup::number).max().unwrap_or(0).saturating_add(1);
-    let options = &NightlyOptions { full: options.full || newest_has_known_damage(&earlier), ..*options };
+    let wants_own = all_share_files(&earlier) && reserve::has_room_for(&earlier[0].dir, config);
+    // An interrupted run goes on, and leaves the backup of its own to the next one.
+    let is_own = wants_own && !unfinished_dir(dir, cluster).exists();
+    let options = &NightlyOptions { full: options.full || is_own || newest_has_known_damage(&earlier), ..*options };
     let target = new_dir(dir).await;
     let staging = Staging::resumable(&target, unfinished_dir(dir, cluster), options.full)?;
     let part = |name: &str| staging.dir().join(name);
@@ -123,12 +129,13 @@ async fn make(
     let CreatedBackup { manifest, gaps, messages, missing_logs, .. } = created;
     let backup = Backup::open(&part(MESSAGES), key)?;
     let messages = messages.map_or_else(|| read_back(&backup), Ok)?;
-    let files = take_inventory(options, &backup, &files_dir, base.as_ref(), &earlier)?;
+    let mut people = read_user_keys(options, &backup)?;
+    let files = take_inventory(options, &backup, &people, &files_dir, base.as_ref(), &earlier)?;
     let mirrored = Mirrored { copied: before.copied + after.copied, ..after };
     let made = NightlyBackup { dir: target, manifest, messages, gaps, missing_logs, mirrored, files };
     describe(options, &made, staging.dir(), number)?;
     // Copied last: keys that were destroyed meanwhile are not in it.
-    let people = read_user_keys(options, &backup)?;
+    people.merge(&config.vault_contents(keys)?);
     key.save_vault(&part(PEOPLE), cluster, &people).map_err(disk(&part(PEOPLE)))?;
     staging.commit()?;
     Ok((made, people))
@@ -147,13 +154,20 @@ async fn new_dir(dir: &Path) -> PathBuf {
 
 /// True if the newest backup shares a file in which the check of any backup has found damage.
 fn newest_has_known_damage(newest_first: &[&FoundBackup]) -> bool {
-    let inode = |backup: &FoundBackup, file: &str| backup.dir.join(file).metadata().ok().map(|found| found.ino());
     newest_first.iter().any(|checked| {
         let damaged = fs::read_to_string(checked.dir.join(DAMAGED)).unwrap_or_default();
         let mut shared =
-            damaged.lines().filter(|file| [MESSAGES, FILES].iter().any(|part| Path::new(file).starts_with(part)));
-        shared.any(|file| inode(checked, file).is_some_and(|found| Some(found) == inode(newest_first[0], file)))
+            damaged.lines().map(Path::new).filter(|file| [MESSAGES, FILES].iter().any(|part| file.starts_with(part)));
+        shared.any(|file| is_shared(&checked.dir, &newest_first[0].dir, file))
     })
+}
+
+/// True if several backups are kept, and all have descended from the same one for a week. One bad block can be in all.
+pub(super) fn all_share_files(newest_first: &[&FoundBackup]) -> bool {
+    let origin = |backup: &FoundBackup| backup.number().map(|number| number.saturating_sub(backup.manifest.round()));
+    let [newest, _, ..] = newest_first else { return false };
+    newest.manifest.round() + 1 >= SHARING_RUNS
+        && newest_first.iter().all(|backup| origin(backup).is_none_or(|other| Some(other) == origin(newest)))
 }
 
 async fn copy_files(options: &NightlyOptions<'_>, to: &Path, removes: bool) -> Result<Mirrored, MirrorError> {
@@ -194,7 +208,9 @@ fn read_back(backup: &Backup) -> Result<u64, BackupError> {
 /// The keys beside the configuration may be those of a node that is stopped, or a copy.
 fn read_user_keys(options: &NightlyOptions<'_>, backup: &Backup) -> Result<VaultContents, NightlyError> {
     let mut keys = options.config.vault_contents(options.keys)?;
-    user_keys::merge_copies(options.dir, &options.config.cluster.id, options.key, &mut keys);
+    user_keys::load_all(options.dir, &options.config.cluster.id, options.key)
+        .iter()
+        .for_each(|copies| _ = keys.merge(copies));
     current_keys(backup, keys).map_err(|error| match error {
         BackupRestoreError::Backup(error) => error.into(),
         error => NightlyError::OldKeys(error.into()),
@@ -204,13 +220,14 @@ fn read_user_keys(options: &NightlyOptions<'_>, backup: &Backup) -> Result<Vault
 fn take_inventory(
     options: &NightlyOptions<'_>,
     backup: &Backup,
+    people: &VaultContents,
     dir: &FileDirectory,
     base: Option<&EarlierFiles<'_>>,
     earlier: &[&FoundBackup],
 ) -> Result<FileInventory, NightlyError> {
     let NightlyOptions { keys, key, .. } = *options;
     let mut files = FileInventory::of(dir, &keys.cluster, base.filter(|_| !options.full)).map_err(disk(&dir.0))?;
-    files.compare(backup, &read_user_keys(options, backup)?, base)?;
+    files.compare(backup, people, base)?;
     for earlier in earlier {
         if !files.missing.is_empty() {
             files.rescue(dir, &keys.cluster, &EarlierFiles::of(earlier, key, &keys.cluster)).map_err(disk(&dir.0))?;

@@ -48,7 +48,8 @@ impl<'a> EarlierFiles<'a> {
         // Half of the links must not be taken for a copy.
         let staging = Staging::begin(to)?;
         let links = FileDirectory(staging.dir().to_owned());
-        for file in self.store.iter().flat_map(FileDirectory::ids) {
+        // The nodes have what cannot be listed here.
+        for file in self.store.iter().flat_map(FileDirectory::ids).flatten() {
             if self.has_intact(file, |checksum| checksum.is_due(number)) {
                 links.take(&self.dir, file, true).map_err(disk(to))?;
             }
@@ -75,7 +76,7 @@ impl FileInventory {
     pub(super) fn of(dir: &FileDirectory, key: &ClusterKey, base: Option<&EarlierFiles<'_>>) -> io::Result<Self> {
         let store = FileStore::at(&dir.0, key)?;
         let mut inventory = Self::default();
-        for file in FileDirectory::ids(&store) {
+        for file in FileDirectory::ids(&store)? {
             match dir.checksums(&store, file, base.and_then(|base| base.checksums(file)))? {
                 Some(checksums) => drop(inventory.files.insert(file, checksums)),
                 None => store.remove(file)?,

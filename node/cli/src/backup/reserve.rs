@@ -1,5 +1,6 @@
 //! Ends a backup before it takes the disk space that a node on the same volume needs.
 
+use std::fs::DirEntry;
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 use std::time::Duration;
@@ -27,4 +28,18 @@ pub(super) async fn reached(dir: &Path, config: &NodeConfig) -> NightlyError {
         tokio::time::sleep(LOOK_EVERY).await;
     }
     NightlyError::Reserve { dir: dir.to_owned(), bytes }
+}
+
+/// True if the disk of a backup can take it twice more, and still has the node's reserve then.
+pub(super) fn has_room_for(backup: &Path, config: &NodeConfig) -> bool {
+    let needed = bytes_in(backup).saturating_mul(2).saturating_add(config.storage.stop_below_bytes);
+    statvfs(backup).is_ok_and(|space| space.f_bavail.saturating_mul(space.f_frsize) > needed)
+}
+
+fn bytes_in(dir: &Path) -> u64 {
+    let entries = std::fs::read_dir(dir).into_iter().flatten().flatten();
+    let bytes = |entry: DirEntry| {
+        entry.metadata().ok().map(|found| if found.is_dir() { bytes_in(&entry.path()) } else { found.len() })
+    };
+    entries.filter_map(bytes).sum()
 }

@@ -17,10 +17,10 @@ use chat::state::outside::{self, OutsideKind, OutsideLink};
 use chat::state::record::ClusterSettings;
 use chat::state::{query, relist};
 use chat::webhook::WebhookCommand;
-use cluster::{RestoredShard, RestoredView};
+use cluster::{LostEvents, RestoredShard, RestoredView};
 use storage::backup::{Backup, BackupError, BackupGap, Staging};
-use storage::vault::VaultContents;
-use storage::{Engine, OpenError, SnapshotChunk, StorageError, WordSealer, hex};
+use storage::vault::{Vault, VaultContents};
+use storage::{Engine, OpenError, SnapshotChunk, StorageError, Texts, WordSealer, hex};
 use uuid::Uuid;
 
 use node_base::config::{ConfigError, NodeConfig, SecretError};
@@ -97,6 +97,8 @@ pub(crate) struct RestoredCluster {
     pub(crate) repaired_list_entries: usize,
     /// Messages that the backup lacks. Each is replaced by an event without a body.
     pub(crate) missing_messages: usize,
+    /// Further events, whose place in the log was in a damaged chunk.
+    pub(crate) lost_events: BTreeMap<ShardId, Vec<LostEvents>>,
     /// Number of destroyed keys in the backup's ledger. They are removed even if the copy of user keys still has them.
     pub(crate) destroyed_keys: u64,
     /// Apps whose signing keys are not in the new cluster's directory.
@@ -139,6 +141,8 @@ pub(crate) fn restore(
         layout: &created.layout,
         members: (1..=NodeId::from(options.init.nodes)).collect(),
         interrupted,
+        texts: Texts::new(Vault::for_reading(origin.vault.clone())),
+        lost_events: BTreeMap::new(),
     };
     let words = WordSealer::new(&origin.cluster_key);
     let links =
@@ -180,6 +184,7 @@ pub(crate) fn restore(
     let settings = options.settings.as_ref().map(|saved| restore_settings(saved, &configs, options.old_is_gone));
     let settings = settings.transpose().map_err(BackupRestoreError::Settings)?;
     staging.commit()?;
+    let RestoreWork { lost_events, .. } = work;
     let created = Created { layout: ClusterLayout::new(&options.init.dir), ..created };
     let apps_without_key = origin.apps.into_iter().filter(|app| app.private.is_none()).map(|app| app.app).collect();
     let missing_messages = gaps.values().map(Vec::len).sum();
@@ -190,6 +195,7 @@ pub(crate) fn restore(
         one_moment: backup.manifest().one_moment,
         repaired_list_entries,
         missing_messages,
+        lost_events,
         destroyed_keys,
         apps_without_key,
         disabled_links,
@@ -354,6 +360,8 @@ struct RestoreWork<'a> {
     layout: &'a ClusterLayout,
     members: BTreeSet<NodeId>,
     interrupted: &'a AtomicBool,
+    texts: Texts,
+    lost_events: BTreeMap<ShardId, Vec<LostEvents>>,
 }
 
 impl RestoreWork<'_> {
@@ -386,7 +394,7 @@ impl RestoreWork<'_> {
     }
 
     /// Installs every shard as it was cut.
-    fn install(&self, node: NodeId) -> Result<(Engine, Vec<RestoredShard>), BackupRestoreError> {
+    fn install(&mut self, node: NodeId) -> Result<(Engine, Vec<RestoredShard>), BackupRestoreError> {
         let engine = self.open(node)?;
         let mut shards = Vec::new();
         for shard in (0..=self.backup.manifest().shards).map(ShardId) {
@@ -415,6 +423,9 @@ impl RestoreWork<'_> {
             }
             if let Some(gaps) = self.gaps.get(&shard) {
                 installed.fill(gaps)?;
+            }
+            if self.backup.lacks_history(shard) {
+                self.lost_events.insert(shard, installed.salvage(&self.texts)?);
             }
             shards.push(installed);
         }

@@ -13,7 +13,7 @@ use super::user_keys;
 /// Held while backups are made or removed.
 const LOCK: &str = "lock";
 
-/// What has become of the backups of a cluster.
+/// The result for the backups of a cluster.
 #[derive(Debug, Default)]
 pub(crate) struct Rotation {
     pub(crate) kept: usize,
@@ -68,7 +68,7 @@ pub(super) fn is_intact(backup: &FoundBackup) -> bool {
     check(backup.clone(), CheckOptions::default()).is_ok_and(|checked| checked.damages.is_empty())
 }
 
-/// Removes backups by the rule. The newest one that is complete and intact always stays.
+/// Removes backups by the rule. The newest one that is complete and intact always stays, or else the newest intact one.
 pub(super) fn rotate(
     catalog: &Catalog,
     cluster: &str,
@@ -78,10 +78,12 @@ pub(super) fn rotate(
     let all = catalog.rotated(cluster);
     let made: Vec<_> = all.iter().filter_map(|backup| time_of(&backup.dir)).collect();
     let mut stays = keep.kept(&made);
+    let newest_intact =
+        |is_complete| all.iter().position(|backup| backup.is_complete() == is_complete && is_intact(backup));
     if stays.contains(&false)
-        && let Some(last_complete) = all.iter().position(|backup| backup.is_complete() && is_intact(backup))
+        && let Some(best) = newest_intact(true).or_else(|| newest_intact(false))
     {
-        stays[last_complete] = true;
+        stays[best] = true;
     }
     let (staying, old): (Vec<_>, Vec<_>) = all.iter().zip(stays).partition(|(_, stays)| *stays);
     let mut removed = Vec::new();

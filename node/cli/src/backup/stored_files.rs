@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use chat::limits::FILE_PART_BYTES;
 use storage::ClusterKey;
 use storage::backup::FileChecksum;
-use storage::files::{FileStore, batch_of};
+use storage::files::{FileStore, batch_of, path_in};
 use uuid::Uuid;
 
 use super::files::copy_synced;
@@ -48,7 +48,7 @@ impl FileDirectory {
     }
 
     pub(super) fn path(&self, file: Uuid, extension: &str) -> PathBuf {
-        self.batch_dir(batch_of(file)).join(format!("{}.{extension}", file.simple()))
+        path_in(&self.0, file, extension)
     }
 
     /// Opens the files for reading. Returns `None` if the directory is missing.
@@ -57,8 +57,13 @@ impl FileDirectory {
     }
 
     /// The files that have metadata.
-    pub(super) fn ids(store: &FileStore) -> impl Iterator<Item = Uuid> {
-        (0..=u8::MAX).flat_map(|batch| store.batch(batch).unwrap_or_default())
+    pub(super) fn ids(store: &FileStore) -> io::Result<Vec<Uuid>> {
+        let batches = (0..=u8::MAX).map(|batch| match store.batch(batch) {
+            // A foreign file has the name of a directory.
+            Err(error) if error.kind() == ErrorKind::NotADirectory => Ok(Vec::new()),
+            files => files,
+        });
+        batches.collect::<io::Result<Vec<_>>>().map(|batches| batches.concat())
     }
 
     /// Reads a whole file for which no manifest has checksums. Its parts have their own.
@@ -114,8 +119,18 @@ impl FileDirectory {
     /// Takes a file from another directory. With `shares`, both then have the same parts and metadata, which are never
     /// changed in place. The file is durable after [`Self::sync`].
     pub(super) fn take(&self, from: &Self, file: Uuid, shares: bool) -> io::Result<()> {
+        self.take_some(from, file, &EXTENSIONS, shares)
+    }
+
+    /// The same for a file that is damaged here. Intact metadata stays, because it may know of more messages.
+    pub(super) fn take_damaged(&self, from: &Self, store: &FileStore, file: Uuid) -> io::Result<()> {
+        let has_facts = store.facts(file).is_ok_and(|facts| facts.is_some());
+        self.take_some(from, file, if has_facts { &[PARTS] } else { &EXTENSIONS }, false)
+    }
+
+    fn take_some(&self, from: &Self, file: Uuid, extensions: &[&str], shares: bool) -> io::Result<()> {
         DirBuilder::new().recursive(true).mode(0o700).create(self.batch_dir(batch_of(file)))?;
-        for extension in EXTENSIONS {
+        for extension in extensions.iter().copied() {
             let [from, to] = [from, self].map(|dir| dir.path(file, extension));
             // A copy onto a leftover link would empty its original.
             if to.exists() {

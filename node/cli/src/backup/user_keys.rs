@@ -22,20 +22,21 @@ fn copies_near(backup: &FoundBackup) -> Vec<PathBuf> {
 
 /// Returns the keys for a backup, and the first copy that had them. A key that any copy has destroyed stays destroyed.
 pub(super) fn load(backup: &FoundBackup, key: &BackupKey) -> Option<(VaultContents, PathBuf)> {
-    let open = |copy: PathBuf| Some((key.load_vault(&copy, &backup.manifest.cluster).ok()?, copy));
-    copies_near(backup).into_iter().filter_map(open).reduce(|mut merged, (other, _)| {
+    merged(copies_near(backup), &backup.manifest.cluster, key)
+}
+
+/// Returns what the copies in a directory of backups know together.
+pub(super) fn load_all(dir: &Path, cluster: &str, key: &BackupKey) -> Option<VaultContents> {
+    let copies = directories_in(dir).into_iter().flatten().map(|backup| backup.join(PEOPLE));
+    merged(copies.collect(), cluster, key).map(|(keys, _)| keys)
+}
+
+fn merged(copies: Vec<PathBuf>, cluster: &str, key: &BackupKey) -> Option<(VaultContents, PathBuf)> {
+    let open = |copy: PathBuf| Some((key.load_vault(&copy, cluster).ok()?, copy));
+    copies.into_iter().filter_map(open).reduce(|mut merged, (other, _)| {
         merged.0.merge(&other);
         merged
     })
-}
-
-/// Adds to `keys` what the copies in a directory of backups know, so that old keys of a node make no backup worse.
-pub(super) fn merge_copies(dir: &Path, cluster: &str, key: &BackupKey, keys: &mut VaultContents) {
-    for backup in directories_in(dir).into_iter().flatten() {
-        if let Ok(copy) = key.load_vault(&backup.join(PEOPLE), cluster) {
-            keys.merge(&copy);
-        }
-    }
 }
 
 /// Returns a copy that may be the right one, as far as that shows without the backup key.

@@ -1,7 +1,8 @@
 //! Checks that only a running node can answer: peers, replicas, backups and the feature level.
 
 use cluster::PeerStatus;
-use node_control::status::{NodeStatus, Readiness, shard_name};
+use node_control::damage::KnownDamage;
+use node_control::status::{NodeStatus, Readiness};
 
 use super::backups;
 use super::finding::Finding;
@@ -71,14 +72,10 @@ fn peers(status: &NodeStatus, config: &str) -> Vec<Finding> {
 }
 
 fn damage(status: &NodeStatus, config: &str) -> Vec<Finding> {
-    let next = format!("campanile cluster scrub --config {config}");
-    let shards = status.cluster.shards.iter().filter(|shard| shard.integrity.pending > 0);
-    let damaged = shards.map(|shard| {
-        let found =
-            format!("{} damaged records of {} are not repaired", shard.integrity.pending, shard_name(shard.shard));
-        Finding::problem(DATA, found, &next)
-    });
-    let mut findings: Vec<Finding> = damaged.collect();
+    let finding = |damage: KnownDamage| {
+        Finding::problem(DATA, damage.what, damage.next.replace("--config FILE", &format!("--config {config}")))
+    };
+    let mut findings: Vec<Finding> = status.damage().into_iter().map(finding).collect();
     if findings.is_empty() {
         findings.push(Finding::ok(DATA, "no damage is known"));
     }

@@ -31,6 +31,11 @@ pub enum TrustError {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct AuthorityBundle(Vec<CertificateDer<'static>>);
 
+/// Tells one authority from another.
+pub fn fingerprint(certificate: &CertificateDer<'_>) -> String {
+    blake3::hash(certificate).to_hex()[..32].to_owned()
+}
+
 impl AuthorityBundle {
     pub fn read(path: &Path) -> Result<Self, TrustError> {
         let text = read_pem(path).map_err(|source| TrustError::Read { path: path.to_owned(), source })?;
@@ -50,6 +55,11 @@ impl AuthorityBundle {
 
     pub fn newest(&self) -> Self {
         Self(self.0[..1].to_vec())
+    }
+
+    /// The fingerprint of the newest authority, while it takes the place of another one.
+    pub fn successor(&self) -> Option<String> {
+        (self.len() > 1).then(|| fingerprint(&self.0[0]))
     }
 
     pub(crate) fn len(&self) -> usize {

@@ -22,6 +22,7 @@ use super::{LogKeeper, source_of};
 /// Logs are signed at the same pace.
 const INTERVAL: Duration = Duration::from_millis(limits::AUDIT_CHECKPOINT_MS);
 const EXPIRY_INTERVAL: Duration = Duration::from_millis(limits::AUDIT_EXPIRE_MS);
+const LENGTHS_INTERVAL: Duration = Duration::from_secs(300);
 const TIMEOUT: Duration = Duration::from_millis(limits::REQUEST_TIMEOUT_MS);
 /// The end of a file is fetched again, to see that the new bytes continue it. That covers a hash or a signature.
 const OVERLAP_BYTES: u64 = 64;
@@ -50,6 +51,7 @@ fn is_behind(kept: &LogCopyHead, offered: &LogCopyHead, is_original: bool) -> bo
 impl LogKeeper {
     /// Fetches what is new from all nodes that answer in time.
     pub async fn refresh(self: &Arc<Self>, cluster: &Cluster) {
+        self.lengths_checked.lock().clear();
         let rounds = peers(cluster).into_iter().map(|peer| tokio::spawn(self.clone().round(cluster.clone(), peer)));
         // A copy that is late says how far it goes.
         let _ = timeout(TIMEOUT, join_all(rounds)).await;
@@ -156,6 +158,7 @@ impl LogFetch<'_> {
         let is_wanted =
             || self.keeper.copies.heads().get(source).is_none_or(|kept| is_behind(kept, &offered, is_original));
         let _lock = self.keeper.lock(source).await;
+        self.complete_short_files(source).await?;
         if !is_wanted() {
             return Ok(());
         }
@@ -175,6 +178,26 @@ impl LogFetch<'_> {
             self.keeper.on_disk(source, |copies, source| copies.set_aside(source, unix_ms())).await?;
         }
         Err(io::Error::other(format!("the logs of node {} do not continue this node's copy", source.node)))
+    }
+
+    /// Fetches the bytes again that the files of a copy have lost. Those that are left must be the peer's, too.
+    async fn complete_short_files(&self, source: &LogSource) -> io::Result<()> {
+        let key = (source.clone(), self.peer);
+        if self.keeper.lengths_checked.lock().get(&key).is_some_and(|checked| checked.elapsed() < LENGTHS_INTERVAL) {
+            return Ok(());
+        }
+        self.keeper.lengths_checked.lock().insert(key, Instant::now());
+        for (path, lacking) in self.keeper.on_disk(source, |copies, source| copies.short_files(source)).await? {
+            let is_repaired = self.extend(source, &path, lacking).await.unwrap_or(false);
+            tracing::warn!(
+                event = "audit_copy_damaged",
+                peer = source.node,
+                path,
+                is_repaired,
+                "a file in the copy of a node's audit logs was missing or cut short"
+            );
+        }
+        Ok(())
     }
 
     /// Returns false, and leaves the copy as it is, if the peer's files do not continue it.

@@ -12,6 +12,7 @@ use std::io;
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
+use std::time::Instant;
 
 use chat::ids::{NodeId, ShardId};
 use chat::level;
@@ -52,6 +53,8 @@ pub struct LogKeeper {
     leaving: Mutex<BTreeMap<NodeId, bool>>,
     /// Nodes from which the last fetch failed, so that a failure is logged once.
     failing: Mutex<BTreeSet<NodeId>>,
+    /// When the files of a copy were last compared with their lengths, in a round with a peer.
+    lengths_checked: Mutex<BTreeMap<(LogSource, NodeId), Instant>>,
     /// Held while this node has clients.
     in_use: AsyncMutex<()>,
     is_closed: AtomicBool,
@@ -80,6 +83,7 @@ impl LogKeeper {
             locks: Mutex::default(),
             leaving: Mutex::default(),
             failing: Mutex::default(),
+            lengths_checked: Mutex::default(),
             in_use: AsyncMutex::new(()),
             is_closed: AtomicBool::new(false),
         }))

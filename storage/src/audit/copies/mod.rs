@@ -9,6 +9,7 @@ mod source;
 use std::collections::BTreeMap;
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, Write};
+use std::ops::Range;
 use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 
@@ -144,6 +145,16 @@ impl LogCopies {
     pub fn state(&self, source: &LogSource) -> io::Result<LogCopyState> {
         let exists = self.heads.lock().contains_key(source);
         if exists { LogCopyState::load(&self.dir(source)?) } else { Ok(LogCopyState::default()) }
+    }
+
+    /// Returns the files of a copy that are missing or cut short, each with the bytes that it lacks.
+    pub fn short_files(&self, source: &LogSource) -> io::Result<Vec<(String, Range<u64>)>> {
+        let dir = self.dir(source)?;
+        let lacking = self.state(source)?.files.into_iter().map(|(path, len)| {
+            let found = dir.join(&path).metadata().map_or(0, |found| found.len());
+            (path, found..len)
+        });
+        Ok(lacking.filter(|(_, lacking)| !lacking.is_empty()).collect())
     }
 
     /// Writes a piece. A file is durable after its last one.

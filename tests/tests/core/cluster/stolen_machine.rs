@@ -76,6 +76,9 @@ async fn the_token_of_a_stolen_machine_opens_no_node() -> Result<()> {
     run(&stage, 1, &["cluster", "authority", "--to", &at("")]).await?;
     for node in [1, 2] {
         run(&stage, node, &["node", "trust", "--authority", &at("ca.next.pem"), "--key", &at("ca.next.key")]).await?;
+        if node == 1 {
+            refused(&["node", "renew", "--config", &stage.config_file(1)], 5, "node 2 does not trust").await?;
+        }
     }
     for node in [1, 2] {
         run(&stage, node, &["node", "renew"]).await?;

@@ -200,7 +200,14 @@ impl FileService {
         let figures = self.0.figures.0.lock();
         let known = self.members().is_ok_and(|members| figures.is_known(&members));
         let lacking = figures.sum(|batch| batch.own_lacking);
-        FileCounts { files: stored.files, bytes: stored.bytes, lacking, known }
+        FileCounts {
+            files: stored.files,
+            bytes: stored.bytes,
+            lacking,
+            known,
+            missing: self.0.missing.count(),
+            checking: self.0.missing.is_checking(),
+        }
     }
 
     /// Returns the statistics of the cluster's files, as this node has compared them.

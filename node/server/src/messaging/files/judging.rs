@@ -6,8 +6,9 @@
 
 use std::collections::BTreeSet;
 
+use chat::body::FileKey;
 use chat::hold::Holdable;
-use chat::ids::{AppId, NodeId, ShardId};
+use chat::ids::{AppId, ClientMsgId, ConversationId, NodeId, ShardId, UserId};
 use chat::limits::{FILE_NAMES_INLINE, FILE_UNNAMED_MS};
 use chat::state::query;
 use cluster::Cluster;
@@ -250,20 +251,33 @@ async fn await_shards(cluster: &Cluster, shards: BTreeSet<ShardId>) -> Result<()
 /// True if the message has the file, or is being sent. Blocks on storage.
 fn has_file(history: &HistoryReader, named: &NamedFile, name: &NamedBy) -> Result<bool, FileFailure> {
     let NamedBy { conversation, author, message, at_ms } = name;
-    let cluster = history.cluster();
     let app = &named.app;
+    if let Some(keys) = files_of_message(history, app, conversation, author, *message)? {
+        return Ok(keys.iter().any(|key| key.id == named.file));
+    }
+    let cluster = history.cluster();
+    let view = cluster.view(cluster.conversation_shard(app, conversation)).ok_or(FileFailure::Unavailable)?;
+    let held = query::held_message(&view, app, conversation, author, *message).map_err(|_| FileFailure::Unavailable)?;
+    Ok(named.is_recent(*at_ms) || held.is_some())
+}
+
+/// The files that a message has now, or `None` if its id is unknown. Blocks on storage.
+pub(super) fn files_of_message(
+    history: &HistoryReader,
+    app: &AppId,
+    conversation: &ConversationId,
+    author: &UserId,
+    message: ClientMsgId,
+) -> Result<Option<Vec<FileKey>>, FileFailure> {
+    let cluster = history.cluster();
     let unavailable = |_| FileFailure::Unavailable;
     let view = cluster.view(cluster.conversation_shard(app, conversation)).ok_or(FileFailure::Unavailable)?;
-    let place = match query::seq_of_message(&view, app, conversation, author, *message).map_err(unavailable)? {
-        None => query::imported_id(&view, app, conversation, *message).map_err(unavailable)?.map(|known| known.seq),
+    let place = match query::seq_of_message(&view, app, conversation, author, message).map_err(unavailable)? {
+        None => query::imported_id(&view, app, conversation, message).map_err(unavailable)?.map(|known| known.seq),
         sent => sent,
     };
-    let Some(seq) = place else {
-        let held = query::held_message(&view, app, conversation, author, *message).map_err(unavailable)?;
-        return Ok(named.is_recent(*at_ms) || held.is_some());
-    };
+    let Some(seq) = place else { return Ok(None) };
     let span = history.events(app, conversation, seq, 1, usize::MAX).map_err(|_| FileFailure::Unavailable)?;
-    let Some(event) = span.events.iter().find(|event| event.seq() == seq) else { return Ok(false) };
-    let keys = history.encoder().files(event).map_err(|_| FileFailure::Unavailable)?;
-    Ok(keys.iter().any(|key| key.id == named.file))
+    let Some(event) = span.events.iter().find(|event| event.seq() == seq) else { return Ok(Some(Vec::new())) };
+    history.encoder().files(event).map(Some).map_err(|_| FileFailure::Unavailable)
 }

@@ -9,11 +9,13 @@
 //! - `bucket`, `offload`: the operator's S3 store. `copying`: copies for backups. `importing`: imported files.
 //! - `comparing`, `schedule`, `spreading`, `small_copies`: compare the nodes' files, make and remove copies. `figures`:
 //!   statistics.
-//! - `judging`, `sweeping`: remove files without a message, and repair damaged parts. ADR 97.
+//! - `judging`, `sweeping`: remove files without a message, and repair damaged parts. `checking`, `missing`: find and
+//!   list the files that no node has whole. ADR 97.
 
 mod address;
 mod bucket;
 mod buffers;
+mod checking;
 mod comparing;
 mod copying;
 mod figures;
@@ -22,6 +24,7 @@ mod importing;
 mod judging;
 mod limits;
 mod members;
+mod missing;
 mod naming;
 mod offload;
 mod peers;
@@ -39,6 +42,7 @@ mod turns;
 mod upload;
 
 use std::collections::BTreeSet;
+use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -61,8 +65,10 @@ pub(crate) use address::{AddressHolder, DownloadGrant, Grant, HolderToken, Opene
 pub(crate) use bucket::Bucket;
 pub(crate) use buffers::BufferPermit;
 use buffers::UploadBuffers;
+pub(crate) use checking::run as check;
 pub(crate) use copying::CopiedParts;
 use figures::ComparedFigures;
+use missing::MissingList;
 use offload::OffloadQueue;
 pub(crate) use peers::FilesMessage;
 use peers::{FileRequest, FileResponse, RequestContext};
@@ -123,6 +129,7 @@ struct ServiceInner {
     /// Files that this node is to move to the bucket.
     offload_queue: OffloadQueue,
     figures: ComparedFigures,
+    missing: MissingList,
     pending: PendingBatches,
     away: Mutex<BTreeSet<NodeId>>,
     unknown_keys: UnknownKeys,
@@ -132,6 +139,7 @@ struct ServiceInner {
 impl FileService {
     pub(crate) fn new(
         store: FileStore,
+        data_dir: &Path,
         key: &ClusterKey,
         (has_space, bucket): (HasSpace, Option<Bucket>),
         cluster: StartedCluster,
@@ -150,6 +158,7 @@ impl FileService {
             bucket,
             offload_queue: OffloadQueue::default(),
             figures: ComparedFigures::default(),
+            missing: MissingList::open(data_dir),
             pending: PendingBatches::default(),
             away: Mutex::default(),
             unknown_keys: UnknownKeys::default(),
@@ -221,6 +230,7 @@ impl FileService {
             Ok(answer) => {
                 if let Some(file) = finished {
                     self.offload_soon(file);
+                    self.0.missing.create().await;
                 }
                 answer
             }

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use chat::limits::{FILE_PART_BYTES, FILES_PAGE, SCRUB_BYTES_PER_S};
 use storage::files::{FileEntry, PartFor};
-use tokio::time::{MissedTickBehavior, interval};
+use tokio::time::{MissedTickBehavior, interval, sleep};
 use uuid::Uuid;
 
 use super::FileService;
@@ -18,6 +18,8 @@ use crate::messaging::history::HistoryReader;
 /// Directories in one round. With one round per minute, all are checked in half an hour.
 const BATCHES: u8 = 8;
 const _: () = assert!(256 % BATCHES as usize == 0);
+/// The pace of a check that an operator waits for.
+const CHECKED_BYTES_PER_S: f64 = 64.0 * 1024.0 * 1024.0;
 
 /// Runs as long as the node.
 pub(crate) async fn run(files: FileService, history: HistoryReader, every: Duration, replace_after: Duration) {
@@ -94,31 +96,47 @@ impl Sweep {
                 continue;
             };
             self.scrubbed.1 = Some(file);
-            let checked = self.repair_file(file).await;
+            let checked = self.files.repair_file(file).await;
             bytes = bytes.saturating_sub(checked.max(1));
+        }
+    }
+}
+
+impl FileService {
+    /// Checks all parts on this disk.
+    pub(super) async fn repair_all_parts(&self) {
+        for batch in 0..=u8::MAX {
+            let store = self.0.store.clone();
+            for file in blocking(move || store.batch(batch)).await.unwrap_or_default() {
+                let bytes = self.repair_file(file).await;
+                sleep(Duration::from_secs_f64(bytes as f64 / CHECKED_BYTES_PER_S)).await;
+            }
         }
     }
 
     /// Returns the number of bytes that were checked.
     async fn repair_file(&self, file: Uuid) -> u64 {
-        let store = self.files.0.store.clone();
+        let store = self.0.store.clone();
         let damaged = blocking(move || {
             let facts = store.facts(file)?.filter(|facts| facts.is_whole && !facts.in_bucket);
             let parts = facts.map_or(0, |facts| facts.size.div_ceil(FILE_PART_BYTES as u64));
             let mut damaged = Vec::new();
             for number in 0..parts {
-                if store.part(file, number)?.is_none() {
+                if store.part(file, number).ok().flatten().is_none() {
                     damaged.push(number);
                 }
             }
             Ok((parts, damaged))
         });
         let Ok((parts, damaged)) = damaged.await else { return 0 };
+        if !damaged.is_empty() {
+            self.0.missing.suspect(file);
+        }
         for number in damaged {
             tracing::error!(event = "file_damaged", part = number, "a part of a file is damaged on this disk");
-            for (node, answer) in self.files.request_all(FileRequest::Part { file, number }).await {
+            for (node, answer) in self.request_all(FileRequest::Part { file, number }).await {
                 if let FileResponse::Part(Some(part)) = answer {
-                    let store = self.files.0.store.clone();
+                    let store = self.0.store.clone();
                     let at = number * FILE_PART_BYTES as u64;
                     let repaired = blocking(move || store.put(file, at, &part, PartFor::Repair)).await;
                     tracing::info!(

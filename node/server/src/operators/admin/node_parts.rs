@@ -15,6 +15,8 @@ use node_base::apps::quota::{self, QuotaExceeded};
 use node_base::connection_limit::ConnectionLimit;
 use node_base::operator_error::OperatorRefusal;
 use node_base::tls::PublicCertificate;
+use node_control::damage::KnownDamage;
+use node_control::init::trust::fingerprint;
 use node_control::status::{NewUser, NodeStatus, Readiness, StorageStatus};
 use security::SecurityLog;
 use security::addresses::Proxies;
@@ -110,12 +112,14 @@ impl NodeParts {
             passwords: self.passwords.observable_state(),
             files: self.files.counts(),
             shared_address: self.proxies.shared_address(),
+            authorities: self.authorities.certificates().iter().map(fingerprint).collect(),
             cluster: self.cluster.status(),
         }
     }
 
     pub(super) fn readiness(&self) -> Readiness {
         let mut readiness = Readiness::of(&self.cluster.status(), self.engine.failed().as_deref());
+        readiness.warnings.extend(KnownDamage::of_files(&self.files.counts()).map(|damage| damage.advice()));
         if self.security.has_failed() {
             readiness.ready = false;
             readiness.reasons.push("cannot write the security log: no user can log in".to_owned());

@@ -274,6 +274,7 @@ pub(super) async fn try_outbound(
 /// Starts to check every stored record. The status shows the progress.
 pub(super) async fn scrub(node: web::Data<NodeParts>) -> HttpResponse {
     node.cluster.scrub();
+    node.files.request_check();
     HttpResponse::NoContent().finish()
 }
 

@@ -33,7 +33,9 @@ fn is_good_choice(cluster: &ClusterStatus) -> bool {
 
 fn is_sound(shard: &ShardStatus) -> bool {
     let is_caught_up = shard.applied > 0 && shard.applied + CAUGHT_UP_ENTRIES >= shard.last;
-    shard.failed.is_none() && shard.diverged.is_none() && is_caught_up
+    // No node is a better choice for a shard that only this one has.
+    let is_stalled = shard.integrity.stalled && shard.voters.len() > 1;
+    shard.failed.is_none() && shard.diverged.is_none() && is_caught_up && !is_stalled
 }
 
 #[cfg(test)]
@@ -67,5 +69,15 @@ mod tests {
         let mut failed = cluster(&[(0, Some(2), 5, 5), (1, Some(2), 7, 7)]);
         failed.shards[1].failed = Some("disk".into());
         assert!(!is_good_choice(&failed));
+    }
+
+    #[test]
+    fn a_node_that_cannot_apply_entries_serves_on_only_if_no_other_has_the_shard() {
+        let mut stalled = cluster(&[(0, Some(1), 5, 5), (1, Some(1), 7, 8)]);
+        stalled.shards[1].integrity.stalled = true;
+        stalled.shards[1].voters = vec![1];
+        assert!(is_good_choice(&stalled));
+        stalled.shards[1].voters = vec![1, 2, 3];
+        assert!(!is_good_choice(&stalled));
     }
 }

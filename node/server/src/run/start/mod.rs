@@ -1,6 +1,7 @@
 //! The composition root: opens the storage, starts the replicas, the services and the listeners, and stops them in
 //! order.
 
+mod accepted_losses;
 mod apply_listener;
 mod audit_peers;
 mod compacted;
@@ -89,6 +90,7 @@ async fn serve(config: NodeConfig, disk_failed: FailureHook) -> anyhow::Result<N
     let supervisor = Supervisor::start();
     let stored = storage::open(&config, disk_failed).await?;
     let (replicas, mail) = replicas::start(&config, &stored).await?;
+    accepted_losses::record(&config.node.data_dir, &replicas.security).await?;
     let parts = services::start(&config, &stored, &replicas, mail)?;
     let listeners = NodeListeners::open(&config, &stored, &replicas, &parts)?;
     let mut node = RunningNode { stored, replicas, parts, listeners, supervisor };
@@ -159,6 +161,7 @@ fn start_background_tasks(config: &NodeConfig, RunningNode { replicas, parts, ..
         }
     });
     let every = config.retention.sweep_every;
+    tokio::spawn(files::check(replicas.files.clone(), parts.history.clone(), config.storage.scrub_every));
     tokio::spawn(files::sweep(replicas.files.clone(), parts.history.clone(), every, config.cluster.replace_after));
 }
 

@@ -149,8 +149,14 @@ pub(super) async fn start(config: &NodeConfig, stored: &Stored) -> anyhow::Resul
         send: |cluster, node, message| cluster.send_message(node, Topic::AuditCopies.encode(&message)),
     });
     let log_keeper = log_keeper.context("cannot open the copies of audit logs")?;
-    let files = FileService::new(store, &keys.cluster, (has_space.clone(), bucket), started_cluster.clone())
-        .context("cannot start the thread for files")?;
+    let files = FileService::new(
+        store,
+        &config.node.data_dir,
+        &keys.cluster,
+        (has_space.clone(), bucket),
+        started_cluster.clone(),
+    )
+    .context("cannot start the thread for files")?;
     let sealer = BodySealer::new(vault.clone());
     let encoder = EventEncoder::new(sealer.clone());
     let reads = security.backend_reads().clone();

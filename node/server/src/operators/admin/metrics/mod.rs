@@ -260,7 +260,9 @@ impl NodeReadings {
     }
 
     fn files(&self, writer: &mut Writer<'_>) -> fmt::Result {
-        let FileCounts { files, bytes, .. } = self.status.files;
+        let FileCounts { files, bytes, missing, .. } = self.status.files;
+        let help = "Files of messages that this node has found missing or damaged on all nodes";
+        writer.gauge("campanile_files_missing", help, None, missing)?;
         writer.gauge("campanile_files", "Files of messages on this node", None, files)?;
         writer.gauge("campanile_files_size", "Size of the files of messages on this node", Some(Unit::Bytes), bytes)?;
         let Some(all) = &self.files else { return Ok(()) };
@@ -304,6 +306,14 @@ impl NodeReadings {
         writer.counters("campanile_shard_snapshots", help, copies)?;
         let damaged = shards.iter().map(|shard| (shard_label(shard.shard), shard.integrity.pending));
         writer.gauges("campanile_shard_damaged_records", "Damaged records not yet repaired", None, damaged)?;
+        let failing =
+            shards.iter().map(|shard| (shard_label(shard.shard), u64::from(shard.integrity.copy_failure.is_some())));
+        writer.gauges(
+            "campanile_shard_copy_failing",
+            "1 if the shard's copy for another node keeps failing",
+            None,
+            failing,
+        )?;
         let differs = shards.iter().map(|shard| (shard_label(shard.shard), u64::from(shard.diverged.is_some())));
         writer.gauges("campanile_shard_diverged", "1 if this replica differs from the others", None, differs)
     }

@@ -45,6 +45,7 @@ fn readings() -> NodeReadings {
         passwords: Default::default(),
         files: Default::default(),
         shared_address: None,
+        authorities: Vec::new(),
         cluster: ClusterStatus {
             cluster: "c".into(),
             node: 1,

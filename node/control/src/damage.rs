@@ -1,0 +1,60 @@
+//! Describes the damage that a node knows of, with the next step. `/readyz`, `doctor` and the `cluster` commands all say this.
+
+use cluster::ShardStatus;
+
+use crate::files::FileCounts;
+
+const REPAIR: &str = "stop the node, and run campanile node repair --config FILE --backup DIR --key FILE";
+
+/// Damage that is not repaired.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct KnownDamage {
+    pub what: String,
+    pub next: &'static str,
+    /// The node cannot serve a shard.
+    pub stops_shard: bool,
+    /// It stays until an operator acts.
+    pub needs_operator: bool,
+}
+
+impl KnownDamage {
+    pub fn of_shard(status: &ShardStatus) -> Option<Self> {
+        let integrity = &status.integrity;
+        let shard = status.shard;
+        let why = integrity.last.iter().chain(&integrity.stuck).map(|why| format!("; {why}")).collect::<String>();
+        let copy = integrity.copy_failure.iter().map(|why| format!("; {why}")).collect::<String>();
+        let what = match (integrity.pending, integrity.stalled) {
+            (0, _) => format!("shard {shard}: {}", integrity.copy_failure.as_ref()?),
+            (_, true) => format!("shard {shard} applies no entries until its damage is repaired{why}{copy}"),
+            (count, false) => format!("{count} damaged records of shard {shard} are not repaired{why}{copy}"),
+        };
+        let next = match (integrity.database_unreadable, integrity.hopeless) {
+            (true, _) if status.voters.len() > 1 => {
+                "check the disk, and replace this node: campanile node remove --help"
+            }
+            (true, _) => "check the disk, and restore a backup: campanile backup restore --help",
+            (false, true) => REPAIR,
+            (false, false) if integrity.pending == 0 => "look at the log and the disk of that node: campanile doctor",
+            (false, false) => "start the nodes that are away, and run campanile cluster scrub --config FILE",
+        };
+        let stops_shard = integrity.stalled || integrity.database_unreadable;
+        Some(Self { what, next, stops_shard, needs_operator: integrity.hopeless })
+    }
+
+    pub fn of_files(files: &FileCounts) -> Option<Self> {
+        (files.missing > 0).then(|| Self {
+            what: format!(
+                "{} files of messages are missing or damaged on all nodes; is data/files mounted?",
+                files.missing
+            ),
+            next: REPAIR,
+            stops_shard: false,
+            needs_operator: true,
+        })
+    }
+
+    /// One line with the next step.
+    pub fn advice(&self) -> String {
+        format!("{}; next: {}", self.what, self.next)
+    }
+}
