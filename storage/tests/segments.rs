@@ -269,12 +269,12 @@ fn every_changed_byte_of_a_state_segment_is_found_and_hides_no_record() {
         let mut bytes = intact.clone();
         bytes[at] ^= 0xff;
         std::fs::write(&file, bytes).unwrap();
-        assert_eq!(scrub(&engine), [Damage::State], "byte {at}");
+        assert!(matches!(scrub(&engine)[..], [Damage::Segment { .. }]), "byte {at}");
         assert!(state.scan(&history_key(0, 0)[..5], None, 99).ok().is_none_or(|pairs| pairs.len() == 16));
     }
     std::fs::write(&file, intact).unwrap();
     std::fs::remove_file(&file).unwrap();
-    assert_eq!(scrub(&engine), [Damage::State]);
+    assert!(matches!(scrub(&engine)[..], [Damage::Segment { .. }]));
 }
 
 #[test]

@@ -4,6 +4,7 @@ use node_base::clock::unix_ms;
 use node_base::config::NodeConfig;
 use node_base::quoting::shell_quoted;
 use serde_json::json;
+use storage::audit::{AuditOptions, Day};
 use storage::vault::Vault;
 use storage::{Engine, OpenError, Texts};
 
@@ -19,7 +20,7 @@ const RESTORE: &str = "replace the node, or restore a backup if it is the only o
 pub(super) fn run(args: &RepairArgs) -> Result<(), CommandFailure> {
     let config = load_config(&args.config)?;
     let keys = load_keys(&config)?;
-    let vault = config.vault_contents(&keys).map_err(|error| CommandFailure::of_file(&error))?;
+    let vault = Vault::for_reading(config.vault_contents(&keys).map_err(|error| CommandFailure::of_file(&error))?);
     let engine = Engine::open(config.storage_options(&keys)).map_err(|error| open_failure(&error))?;
     let repaired = backup_of(args, &config).and_then(|backup| {
         let repair = NodeRepair {
@@ -28,11 +29,14 @@ pub(super) fn run(args: &RepairArgs) -> Result<(), CommandFailure> {
             shards: config.cluster.shards,
             data_dir: &config.node.data_dir,
             cluster_key: &keys.cluster,
-            texts: &Texts::new(Vault::for_reading(vault)),
+            texts: &Texts::new(vault.clone()),
             backup: backup.as_ref(),
             accepted_ms: args.accept_loss.then(unix_ms),
         };
-        repair.run().map_err(|error| repair_failure(&error))
+        let cluster = config.cluster.id.clone();
+        let logs =
+            AuditOptions { dir: config.audit_dir(), cluster, node: config.node.id, key: keys.node.clone(), vault };
+        repair.run(logs).map_err(|error| repair_failure(&error))
     });
     engine.close();
     // Root may have made files that the node's user must change.
@@ -73,13 +77,12 @@ fn repair_failure(error: &RepairError) -> CommandFailure {
 }
 
 fn loss_lines(report: &RepairReport) -> Vec<String> {
-    let day = |ms: u64| storage::audit::Day::of(ms);
     let segments = report.lost_segments.iter().map(|(path, (since_ms, until_ms))| {
         format!(
             "a part of {}, stored from {} to {}: edits, recalls, reactions, votes and threads in it may be undone",
             path.display(),
-            day(*since_ms),
-            day(*until_ms)
+            Day::of(*since_ms),
+            Day::of(*until_ms)
         )
     });
     let records = (report.lost_records > 0).then(|| format!("{} log records", report.lost_records));
@@ -91,8 +94,11 @@ fn loss_lines(report: &RepairReport) -> Vec<String> {
     });
     let files = (!report.lost_files.is_empty())
         .then(|| format!("{} files; campanile backup run names their messages", report.lost_files.len()));
+    let logs = report.lost_logs.iter().map(|(why, dir)| {
+        format!("the audit logs so far, which stay in {} but are in no answer and no backup: {why}", dir.display())
+    });
     let events = backup_lacks::event_lines(&report.lost_events);
-    segments.chain(records).chain(unapplied).chain(events).chain(files).collect()
+    segments.chain(records).chain(unapplied).chain(events).chain(files).chain(logs).collect()
 }
 
 fn describe(report: &RepairReport, args: &RepairArgs) -> String {
@@ -121,7 +127,7 @@ fn as_json(report: &RepairReport, is_accepted: bool) -> serde_json::Value {
     json!({
         "repaired": { "records": report.repaired_records, "segments": report.repaired_segments, "files": report.repaired_files },
         "lost": {
-            "records": report.lost_records, "segments": segments, "files": report.lost_files,
+            "records": report.lost_records, "segments": segments, "files": report.lost_files, "audit_logs": report.lost_logs.is_some(),
             "messages": backup_lacks::events_json(&report.lost_events), "accepted": is_accepted && report.has_loss(),
         },
         "left_to_other_nodes": report.left_to_peers.iter().map(|shard| shard.0).collect::<Vec<_>>(),

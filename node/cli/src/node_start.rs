@@ -44,14 +44,22 @@ pub(super) fn run(path: &Path, exit_with_stdin: bool, server: Server) -> Result<
                 let (exit, next) = node_disk::advice(fault, &dir, &restart_command);
                 (exit, Code::Disk, next)
             }
-            None if is_unfit(&error) => (Exit::Unfit, Code::Node, "see the reason above".to_owned()),
+            None if is_unfit(&error) => {
+                let next = "see that this node's own data directory is mounted; if it is damaged: docs/operate/verify-data.md";
+                (Exit::Unfit, Code::Node, next.to_owned())
+            }
             None => {
                 let next = "see the log lines above; campanile config check FILE checks the files";
                 (Exit::Failed, Code::Node, next.to_owned())
             }
         };
         let causes = error.chain().skip(1).map(ToString::to_string);
-        let next = if is_damaged(&error) && is_alone {
+        let next = if has_damaged_logs(&error) {
+            format!(
+                "put intact files back (docs/operate/verify-audit-logs.md), or begin new logs: campanile node repair --config {}",
+                shell_quoted(path.display())
+            )
+        } else if is_damaged(&error) && is_alone {
             format!(
                 "after a bad read, {restart_command}; otherwise try campanile node repair --config {}, or restore a backup \
                  (docs/operate/verify-data.md)",
@@ -85,7 +93,11 @@ fn is_unfit(error: &anyhow::Error) -> bool {
             Some(OtherCluster { .. } | OtherNode { .. } | WrongKey { .. } | Missing { .. } | Unfinished { .. })
         )
     };
-    is_removed(error) || is_damaged(error) || is_outgrown(error) || error.chain().any(is_others_data)
+    is_removed(error)
+        || is_damaged(error)
+        || has_damaged_logs(error)
+        || is_outgrown(error)
+        || error.chain().any(is_others_data)
 }
 
 /// Returns true if the cluster does not know this node any more.
@@ -104,6 +116,10 @@ fn is_damaged(error: &anyhow::Error) -> bool {
     });
     is_storage_damaged
         || matches!(error.chain().find_map(|cause| cause.downcast_ref()), Some(cluster::StartError::Damaged { .. }))
+}
+
+fn has_damaged_logs(error: &anyhow::Error) -> bool {
+    error.chain().find_map(|cause| cause.downcast_ref()).is_some_and(security::journal::SecurityOpenError::is_damage)
 }
 
 /// Returns true if this release is too old for the cluster.

@@ -199,6 +199,29 @@ pub enum SecurityOpenError {
     Start { why: String },
 }
 
+impl SecurityOpenError {
+    /// True if files are changed or missing, and false if the system refuses to read or write them.
+    pub fn is_damage(&self) -> bool {
+        match self {
+            Self::Logs { source: AuditError::Io { source, .. }, .. } => {
+                source.raw_os_error().is_none() || source.kind() == std::io::ErrorKind::NotFound
+            }
+            Self::Logs { source, .. } => matches!(source, AuditError::Broken { .. }),
+            Self::Read { .. } => true,
+            Self::Start { .. } => false,
+        }
+    }
+}
+
+/// Opens and closes the logs of a stopped node, to see whether it can start with them. The logs record both.
+pub fn try_open(options: AuditOptions) -> Result<(), SecurityOpenError> {
+    let dir = options.dir.clone();
+    let failed = |source| SecurityOpenError::Logs { dir: dir.clone(), source };
+    let (mut logs, _) = AuditLogs::open(options, unix_ms()).map_err(failed)?;
+    read_newest(&logs).map_err(|why| SecurityOpenError::Read { dir: dir.clone(), why })?;
+    logs.goodbye(unix_ms()).map(drop).map_err(failed)
+}
+
 /// Opens the logs, verifies their newest part, starts the actor and records the start of the node. Needs a running
 /// actix system.
 pub fn open(options: SecurityOptions) -> Result<SecurityLog, SecurityOpenError> {

@@ -70,7 +70,10 @@ impl Wal {
             let path = dir.join(name);
             let file = OpenOptions::new().read(true).write(true).open(&path);
             let read = medium::read(&path);
-            file.and_then(|file| Ok((file, read?))).map_err(|error| WalError::Io(path, error))
+            file.and_then(|file| Ok((file, read?))).map_err(|error| match error.kind() {
+                io::ErrorKind::NotFound => WalError::Corrupt { path, what: "it is missing".to_owned() },
+                _ => WalError::Io(path, error),
+            })
         };
         let [(first, first_bytes), (second, second_bytes)] = [open(NAMES[0])?, open(NAMES[1])?];
         let replay = replay::read([&first_bytes, &second_bytes])

@@ -9,6 +9,9 @@ use std::path::{Path, PathBuf};
 use chat::ids::{NodeId, ShardId};
 use cluster::{LostEvents, StoppedShard};
 use node_control::losses::{AcceptedLosses, MissingFiles};
+use security::journal::SecurityOpenError;
+use storage::audit::AuditOptions;
+use storage::audit::copies::{LogCopies, LogSource};
 use storage::backup::{Backup, BackupError};
 use storage::{Change, ClusterKey, Damage, DamagedSegment, Engine, MendedSegment, StorageError, Texts};
 use uuid::Uuid;
@@ -25,6 +28,8 @@ pub(crate) enum RepairError {
     Storage(#[from] StorageError),
     #[error(transparent)]
     Backup(#[from] BackupError),
+    #[error(transparent)]
+    Logs(#[from] SecurityOpenError),
     #[error("cannot write in the data directory")]
     Disk(#[from] io::Error),
 }
@@ -43,6 +48,8 @@ pub(crate) struct RepairReport {
     pub(crate) lost_segments: Vec<(PathBuf, (u64, u64))>,
     pub(crate) lost_events: BTreeMap<ShardId, Vec<LostEvents>>,
     pub(crate) lost_files: BTreeSet<Uuid>,
+    /// The reason why the node cannot go on with its audit logs, and their directory.
+    pub(crate) lost_logs: Option<(String, PathBuf)>,
     /// Shards with damage that the running node takes from the other replicas.
     pub(crate) left_to_peers: Vec<ShardId>,
     /// Damage that only a restore ends.
@@ -51,7 +58,10 @@ pub(crate) struct RepairReport {
 
 impl RepairReport {
     pub(crate) fn has_loss(&self) -> bool {
-        self.lost_records > 0 || !self.lost_segments.is_empty() || !self.lost_files.is_empty()
+        self.lost_records > 0
+            || !self.lost_segments.is_empty()
+            || !self.lost_files.is_empty()
+            || self.lost_logs.is_some()
     }
 }
 
@@ -78,7 +88,7 @@ pub(crate) struct NodeRepair<'a> {
 
 impl NodeRepair<'_> {
     /// Reads all of the node's data. Blocks. After an interruption, it can be run again.
-    pub(crate) fn run(&self) -> Result<RepairReport, RepairError> {
+    pub(crate) fn run(&self, logs: AuditOptions) -> Result<RepairReport, RepairError> {
         let mut report = RepairReport::default();
         for shard in (0..=self.shards).map(ShardId) {
             match self.repair_shard(shard, &mut report) {
@@ -89,7 +99,22 @@ impl NodeRepair<'_> {
             }
         }
         self.repair_files(&mut report)?;
+        report.lost_logs = self.check_logs(logs)?;
         Ok(report)
+    }
+
+    /// Nothing may be appended to audit logs whose end is damaged, so the node can only begin new ones.
+    fn check_logs(&self, logs: AuditOptions) -> Result<Option<(String, PathBuf)>, RepairError> {
+        let own = LogSource { cluster: logs.cluster.clone(), node: self.node };
+        let dir = logs.dir.clone();
+        let why = match security::journal::try_open(logs) {
+            Ok(()) => return Ok(None),
+            Err(error) if error.is_damage() => format!("{:#}", anyhow::Error::from(error)),
+            Err(error) => return Err(error.into()),
+        };
+        self.note_loss("audit_logs=1")?;
+        let aside = self.accepted_ms.map(|now_ms| LogCopies::set_aside_own(&dir, &own, now_ms)).transpose()?;
+        Ok(Some((why, aside.unwrap_or(dir))))
     }
 
     fn messages(&self) -> Option<&Backup> {

@@ -72,12 +72,14 @@ impl LogKeeper {
     }
 
     fn heads(&self, own: &LogSource) -> Vec<(LogSource, LogCopyHead)> {
-        [(own.clone(), self.own_head())].into_iter().chain(self.copies.heads()).collect()
+        let others = self.copies.heads().into_iter().filter(|(source, _)| source != own);
+        [(own.clone(), self.own_head(own))].into_iter().chain(others).collect()
     }
 
-    fn own_head(&self) -> LogCopyHead {
+    fn own_head(&self, own: &LogSource) -> LogCopyHead {
         let is_final = self.is_closed();
-        LogCopyHead { as_of_ms: unix_ms(), bytes: self.options.lengths.bytes(), is_final, ..LogCopyHead::default() }
+        let replaced_ms = self.copies.heads().get(own).and_then(|set_aside| set_aside.replaced_ms);
+        LogCopyHead { as_of_ms: unix_ms(), bytes: self.options.lengths.bytes(), is_final, replaced_ms, ended_ms: None }
     }
 
     fn state(&self, own: &LogSource, source: &LogSource) -> io::Result<LogCopyState> {
@@ -85,7 +87,7 @@ impl LogKeeper {
             return self.copies.state(source);
         }
         // The head is read first, so that it never claims more than the files have.
-        let head = self.own_head();
+        let head = self.own_head(own);
         Ok(LogCopyState { head, files: self.options.lengths.get() })
     }
 

@@ -21,7 +21,7 @@ use serde::{Deserialize, Serialize};
 
 pub use self::plan::{FirstDays, caught_up};
 pub use self::source::{LogGap, LogSource};
-use super::lengths::{COPY_STATE, LogCopyHead, LogCopyState};
+use super::lengths::{COPY_STATE, CommittedLengths, LogCopyHead, LogCopyState};
 use super::{Day, LogName};
 use crate::limits::AUDIT_PIECE_BYTES;
 use crate::record;
@@ -196,6 +196,24 @@ impl LogCopies {
         self.heads.lock().remove(source);
         let head = LogCopyHead { replaced_ms: Some(now_ms), ..LogCopyHead::default() };
         self.commit(source, &LogCopyState { head, ..LogCopyState::default() })
+    }
+
+    /// Does the same with the damaged logs of the stopped node `own` in `audit`, which begins new ones at its next start.
+    /// Returns their new directory.
+    pub fn set_aside_own(audit: &Path, own: &LogSource, now_ms: u64) -> io::Result<PathBuf> {
+        let copies = Self::beside(audit)?;
+        LogName::ALL.into_iter().try_for_each(|log| fs::create_dir_all(audit.join(log.as_str())))?;
+        let lengths = CommittedLengths::default();
+        lengths.measure(audit)?;
+        save(audit, &LogCopyState { files: lengths.get(), ..LogCopyState::default() })?;
+        let head = LogCopyHead { replaced_ms: Some(now_ms), ..LogCopyHead::default() };
+        copies.commit(own, &LogCopyState { head, ..LogCopyState::default() })?;
+        let aside = copies.dir(own)?.with_extension(format!("replaced-{now_ms}"));
+        fs::rename(audit, &aside)?;
+        // Signing keys and the journal would never expire.
+        let others = names_in(&aside)?.into_iter().filter(|name| name != COPY_STATE).map(|name| aside.join(name));
+        others.filter(|path| path.is_file()).try_for_each(fs::remove_file)?;
+        Ok(aside)
     }
 
     /// Removes expired days from a copy, and from those that were set aside for it.

@@ -6,12 +6,12 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, bail, ensure};
-use chat::ids::NodeId;
+use chat::ids::{ConversationId, NodeId, ShardId};
 use node_control::local::LocalError;
 use serde_json::{Value, json};
 use tests::attachments::{all_files, ask};
 use tests::cli::{CommandEnd, campanile, done};
-use tests::{DEADLINE, TestStage, sample, until};
+use tests::{DEADLINE, TestStage, app, sample, until, user};
 use uuid::Uuid;
 
 use super::site::{Fault, Site, TALK, copy, json_of, reported, sorted_files, text};
@@ -98,10 +98,32 @@ async fn on_node(site: &Site, node: NodeId, words: &[&str]) -> Result<CommandEnd
     campanile(&[words, &["--config", &site.stage.config_file(node)]].concat()).await
 }
 
-async fn says(site: &Site, from: &str, to: &str) -> Result<Value> {
+/// Sends a message in a shard that does not have the file.
+async fn other_shard_goes_on(site: &Site, file: &Path) -> Result<()> {
+    let is_elsewhere = |name: &String| {
+        let shard = ShardId::of_conversation(&app(), &ConversationId::private(user(name), user("bob")), 2);
+        !file.parent().is_some_and(|dir| dir.ends_with(format!("{:04}", shard.0)))
+    };
+    let from = (0..).map(|number| format!("carol{number}")).find(is_elsewhere).context("a name")?;
     let body = json!({ "kind": "text", "text": "still here" });
-    let send = json!({ "type": "send", "to": { "user": to }, "client_msg_id": Uuid::now_v7(), "body": body });
-    ask(&mut site.stage.logged_in(from, "desk", 1).await?, 1, send).await
+    let send = json!({ "type": "send", "to": { "user": "bob" }, "client_msg_id": Uuid::now_v7(), "body": body });
+    let answer = ask(&mut site.stage.logged_in(&from, "desk", 1).await?, 1, send).await?;
+    ensure!(answer["type"] == "ack", "the other shard does not go on: {answer}");
+    Ok(())
+}
+
+/// As [`starts`], but a node that refuses because of its audit logs begins new ones.
+async fn starts_with_any_logs(site: &mut Site, file: &Path) -> Result<bool> {
+    if starts(site, 1, file).await? {
+        return Ok(true);
+    }
+    if !file.starts_with(data_dir(site, 1)?.join("audit")) {
+        return Ok(false);
+    }
+    ensure!(repair(site).await? == (BTreeSet::new(), 0) && starts(site, 1, file).await?);
+    let readers = on_node(site, 1, &["privacy", "readers", "bob"]).await?;
+    ensure!(readers.out.contains("may be missing: records of node 1"), "{readers:?}");
+    Ok(true)
 }
 
 /// A backup is either refused with a reason, or restores what its report says.
@@ -138,7 +160,7 @@ async fn repair(site: &Site) -> Result<(BTreeSet<u64>, usize)> {
 
 async fn try_alone(site: &mut Site, file: &Path, fault: Fault) -> Result<()> {
     fault.strike(file)?;
-    if !starts(site, 1, file).await? {
+    if !starts_with_any_logs(site, file).await? {
         ensure!(fault != Fault::Stranger);
         return Ok(());
     }
@@ -154,7 +176,7 @@ async fn try_alone(site: &mut Site, file: &Path, fault: Fault) -> Result<()> {
         for said in [&scrub.err, &status, &doctor, &ready] {
             ensure!(said.contains("node repair"), "{said}");
         }
-        ensure!(says(site, "carol", "dave").await?["type"] == "ack", "the other shard goes on");
+        other_shard_goes_on(site, file).await?;
         backs_up(site, &lost, &[]).await?;
         ensure!(site.stage.cluster.stop(1, DEADLINE).await?);
         let (seqs, files) = repair(site).await?;
@@ -176,7 +198,6 @@ async fn try_alone(site: &mut Site, file: &Path, fault: Fault) -> Result<()> {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_single_node_names_every_damaged_file_and_goes_on_after_its_repair() -> Result<()> {
     let mut site = Site::on(TestStage::start(1, 2).await?).await?;
-    drop(site.stage.logged_in("dave", "desk", 1).await?);
     let pristine = Pristine::of(&mut site).await?;
     let files = kinds(&data_dir(&site, 1)?)?;
     let mut failures = Vec::new();
@@ -193,7 +214,7 @@ async fn try_among_three(site: &mut Site, file: &Path, fault: Fault) -> Result<(
     fault.strike(file)?;
     site.stage.cluster.start(2)?;
     site.stage.cluster.start(3)?;
-    if !starts(site, 1, file).await? {
+    if !starts_with_any_logs(site, file).await? {
         site.stage.cluster.wait_ready(2, DEADLINE).await?;
         ensure!(fault != Fault::Stranger && site.unreadable(&site.stage, 2).await?.is_empty());
         return Ok(());
