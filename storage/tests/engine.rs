@@ -386,7 +386,7 @@ fn a_write_ahead_log_that_was_emptied_or_removed_is_noticed() {
         let removed = copy(dir.path());
         std::fs::remove_file(removed.path().join(file)).unwrap();
         let error = Engine::open(options(removed.path())).err().unwrap();
-        assert!(matches!(&error, OpenError::Io { path, .. } if path.ends_with(file)), "{error}");
+        assert!(matches!(&error, OpenError::Corrupt { path, .. } if path.ends_with(file)), "{error}");
     }
     assert_eq!(open(dir.path()).log(SHARD).unwrap().bounds().last, Some(position(1, 9)));
 }

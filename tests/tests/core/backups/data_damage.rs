@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, Result, bail, ensure};
 use chat::ids::{ConversationId, NodeId, ShardId};
 use node_control::local::LocalError;
-use serde_json::{Value, json};
+use serde_json::json;
 use tests::attachments::{all_files, ask};
 use tests::cli::{CommandEnd, campanile, done};
 use tests::{DEADLINE, TestStage, app, sample, until, user};
